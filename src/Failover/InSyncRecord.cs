@@ -27,8 +27,8 @@ public sealed record InSyncRecord(
     /// <summary>The start number of the primary role that wrote the record; 0 before the first promotion of the branch.</summary>
     public ulong RoleStart { get; init; }
 
-    /// <summary>The witness's grant to the view that wrote the record, or the latest earlier one.</summary>
-    public uint WitnessGrant { get; init; }
+    /// <summary>The witness's grant to the view that wrote the record, or an earlier one.</summary>
+    public WitnessGrantId WitnessGrant { get; init; }
 
     /// <summary>The durable attributes of an OCF agent, in the order of their names.</summary>
     public IReadOnlyList<NodeAttribute> Attributes { get; init; } = [];
@@ -61,7 +61,7 @@ public sealed record InSyncRecord(
         writer.WriteNodeIds(Authors);
         writer.WritePosition(Version);
         writer.WriteUInt64(RoleStart);
-        writer.WriteUInt32(WitnessGrant);
+        WitnessGrant.Write(writer);
         NodeAttribute.WriteAll(writer, Attributes);
     }
 
@@ -77,7 +77,7 @@ public sealed record InSyncRecord(
         {
             Version = reader.ReadPosition(),
             RoleStart = reader.ReadUInt64(),
-            WitnessGrant = reader.ReadUInt32(),
+            WitnessGrant = WitnessGrantId.Read(ref reader),
             Attributes = NodeAttribute.ReadAll(ref reader),
         };
     }

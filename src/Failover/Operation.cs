@@ -1,4 +1,5 @@
 using Membership.Links;
+using Membership.Quorum;
 using Membership.Replication;
 
 namespace Membership.Failover;
@@ -219,7 +220,7 @@ public abstract partial record Operation
     public sealed record RecordProposed(string Name, ulong Number, InSyncRecord Record) : Operation;
 
     /// <summary>The sender has been in every ring that had the witness's votes after this grant.</summary>
-    public sealed record WitnessHistory(uint LastGrantWithoutSender) : Operation;
+    public sealed record WitnessHistory(WitnessGrantId LastGrantWithoutSender) : Operation;
 
     /// <summary>An operator begins a branch with the data on a node.</summary>
     public sealed record Promote(string Name, NodeId Node, bool MayLoseWrites) : Operation;

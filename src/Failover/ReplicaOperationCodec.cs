@@ -23,7 +23,7 @@ internal static class ReplicaOperationCodec
                 return true;
             case Operation.WitnessHistory history:
                 writer.WriteByte(82);
-                writer.WriteUInt32(history.LastGrantWithoutSender);
+                history.LastGrantWithoutSender.Write(writer);
                 return true;
             case Operation.Promote promote:
                 WriteHeader(writer, 83, promote.Name);
@@ -52,7 +52,7 @@ internal static class ReplicaOperationCodec
     {
         80 => new Operation.CopiesReported(CopyReport.ReadAll(ref reader)),
         81 => new Operation.RecordProposed(reader.ReadString(), reader.ReadUInt64(), InSyncRecord.Read(ref reader)),
-        82 => new Operation.WitnessHistory(reader.ReadUInt32()),
+        82 => new Operation.WitnessHistory(WitnessGrantId.Read(ref reader)),
         83 => new Operation.Promote(reader.ReadString(), reader.ReadNodeId(), reader.ReadBoolean()),
         84 => new Operation.ClaimFailed(reader.ReadString(), reader.ReadUInt64()),
         85 => new Operation.Rebuild(reader.ReadString(), reader.ReadNodeId()),

@@ -27,7 +27,7 @@ public sealed partial class QuorumNode
     private uint _grantNumber;
     private uint _minimumEra;
     private uint _lastGrantWithoutMembers = UnknownGrant;
-    private uint? _lastGrantWithoutSelf;
+    private (WitnessGrantId? Own, WitnessGrantId? LastWithoutSelf) _announcedGrant;
     private bool _dependsOnWitness;
     private bool _hasAnnouncedGrant;
     private Instant _grantExpiresAt = Instant.Never;
@@ -52,6 +52,8 @@ public sealed partial class QuorumNode
         if (isGranted == _hasAnnouncedGrant) return;
         _hasAnnouncedGrant = isGranted;
         _grantWithdrawalDeadline = isGranted ? Instant.Never : now + ShortestLeases.LinkDown;
+        if (isGranted)
+            _announcedGrant = (IdentifyGrant(response!, response!.Epoch), IdentifyGrant(response, response.LastGrantWithoutNode));
         if (isGranted && Record.Voting.ProtocolVersion >= ProtocolFeatures.WitnessGrantHistory)
         {
             var elsewhere = BeginMessage(QuorumMessageKind.LastGrantElsewhere);
@@ -86,11 +88,14 @@ public sealed partial class QuorumNode
         effects.Submit(writer.ToArray());
     }
 
+    private static WitnessGrantId? IdentifyGrant(WitnessResponse response, ulong? number) =>
+        number < UnknownGrant ? new WitnessGrantId(response.HistoryId, (uint)number) : null;
+
     private void ResetWitnessState()
     {
         _grantHolders.Clear();
         _hasAnnouncedGrant = _dependsOnWitness = false;
-        (_grantWithdrawalDeadline, _lastGrantWithoutSelf) = (Instant.Never, null);
+        (_grantWithdrawalDeadline, _announcedGrant) = (Instant.Never, default);
         (_grantNumber, _minimumEra, _lastGrantWithoutMembers, _witnessVotingNumber) = (0, 0, UnknownGrant, 0);
     }
 
@@ -122,13 +127,12 @@ public sealed partial class QuorumNode
     /// Handles a member's report of the latest grant that excluded it. The minimum is kept and one report is enough, because a grant that
     /// no member knows of excluded all of them.
     /// </summary>
-    private bool OnLastGrantElsewhereMessage(NodeId sender, RingId ring, ref StateReader reader)
+    private bool OnLastGrantElsewhereMessage(RingId ring, ref StateReader reader)
     {
         var number = reader.ReadUInt32();
         if (!reader.IsComplete) return false;
         if (!IsCurrentRing(ring) || _isInTransitionalView) return true;
         _lastGrantWithoutMembers = Math.Min(_lastGrantWithoutMembers, number);
-        if (sender == _self) _lastGrantWithoutSelf = number == UnknownGrant ? null : number;
         return true;
     }
 

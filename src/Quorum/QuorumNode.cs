@@ -112,7 +112,7 @@ public sealed partial class QuorumNode
             QuorumMessageKind.Witness => OnWitnessMessage(now, delivery.Sender, ring, ref reader, effects),
             QuorumMessageKind.WitnessVotingNumber => OnWitnessVotingNumberMessage(now, ring, ref reader, effects),
             QuorumMessageKind.LastGrantElsewhere when _supportedProtocolVersion >= ProtocolFeatures.WitnessGrantHistory =>
-                OnLastGrantElsewhereMessage(delivery.Sender, ring, ref reader),
+                OnLastGrantElsewhereMessage(ring, ref reader),
             QuorumMessageKind.ProtocolVersion when _supportedProtocolVersion >= ProtocolFeatures.VersionNegotiation =>
                 OnProtocolVersionMessage(now, delivery.Sender, ring, ref reader, effects),
             _ => false,
@@ -340,7 +340,8 @@ public sealed partial class QuorumNode
         Lease = decision.IsQuorate ? _lease : null,
         WitnessGrantHolders = [.. _grantHolders],
         WitnessGrantNumber = _grantNumber,
-        LastWitnessGrantWithoutSelf = _grantHolders.Contains(_self) ? _lastGrantWithoutSelf : null,
+        OwnWitnessGrant = _grantHolders.Contains(_self) ? _announcedGrant.Own : null,
+        LastWitnessGrantWithoutSelf = _grantHolders.Contains(_self) ? _announcedGrant.LastWithoutSelf : null,
         WitnessVotes = ActiveOptions.Witness == WitnessAlgorithm.None ? 0 : ActiveOptions.WitnessVotes,
         TieBreakerNode = QuorumRule.FindTieBreakerNode(ActiveOptions, Record.Voting.LastPrimaryMembers),
         MinimumEra = _minimumEra,
@@ -372,6 +373,7 @@ public sealed partial class QuorumNode
         var hasSameDetails = state.LongestLeases == State.LongestLeases && state.WitnessGrantNumber == State.WitnessGrantNumber
             && state.MinimumEra == State.MinimumEra && state.NodesQuorateAlone.SequenceEqual(State.NodesQuorateAlone)
             && state.PossiblyActiveAbsentNodes.SequenceEqual(State.PossiblyActiveAbsentNodes)
+            && state.OwnWitnessGrant == State.OwnWitnessGrant
             && state.LastWitnessGrantWithoutSelf == State.LastWitnessGrantWithoutSelf && state.TieBreakerNode == State.TieBreakerNode;
         State = state;
         if (!isSame) effects.Changed(state);

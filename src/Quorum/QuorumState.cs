@@ -55,10 +55,12 @@ public sealed record QuorumState(
     public uint WitnessGrantNumber { get; init; }
 
     /// <summary>
-    /// The latest grant of the witness to a ring without this node. Null unless this node holds the current grant and the witness knows
-    /// that number. Unlike the quorum decision, it differs between the members.
+    /// The grant that this node holds itself; null if it holds none. Unlike the quorum decision, it differs between the members.
     /// </summary>
-    public uint? LastWitnessGrantWithoutSelf { get; init; }
+    public WitnessGrantId? OwnWitnessGrant { get; init; }
+
+    /// <summary>The latest grant to a ring without this node. Null unless this node holds a grant and the witness knows that one.</summary>
+    public WitnessGrantId? LastWitnessGrantWithoutSelf { get; init; }
 
     /// <summary>The votes of the witness under the committed configuration, granted or not; 0 if there is no witness.</summary>
     public ulong WitnessVotes { get; init; }
@@ -156,6 +158,9 @@ public sealed record WitnessResponse(RingId Ring, bool IsGranted, ulong Epoch, s
     /// older version.
     /// </summary>
     public ulong? LastGrantWithoutNode { get; init; }
+
+    /// <summary>For a grant, the history in which its numbers count; 0 if the witness runs an older version.</summary>
+    public ulong HistoryId { get; init; }
 }
 
 /// <summary>The actions that the quorum state machine requests from its host. The host executes them in order.</summary>

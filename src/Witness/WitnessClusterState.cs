@@ -53,6 +53,9 @@ public sealed record WitnessSessionResponse(
 
     /// <summary>The number of the latest grant to a ring without this node; null if unknown.</summary>
     public ulong? LastGrantWithoutNode { get; init; }
+
+    /// <summary>Identifies the grant history in which the numbers count; 0 before its first grant.</summary>
+    public ulong HistoryId { get; init; }
 }
 
 /// <summary>The state that the witness must persist before it sends its responses.</summary>
@@ -75,6 +78,12 @@ public sealed record PersistedWitnessGrant(ulong Epoch, RingId Ring, IReadOnlyLi
 
     /// <summary>For each known node, the number of the latest grant to a ring without that node.</summary>
     public IReadOnlyDictionary<NodeId, ulong> LastGrantWithoutNode { get; init; } = new Dictionary<NodeId, ulong>();
+
+    /// <summary>
+    /// Identifies the grant history. A witness that has lost its disk begins another one, and may use the same grant numbers again. 0
+    /// before the first grant, and in records of an older witness.
+    /// </summary>
+    public ulong HistoryId { get; init; }
 }
 
 /// <summary>
@@ -112,6 +121,7 @@ public sealed class WitnessClusterState
     private PersistedWitnessGrant? _record;   // persisted before the next response is sent
     private WitnessVoteGrant? _currentGrant;
     private ulong _highestGrantNumber;
+    private ulong _historyId;
     private ulong _era;   // the highest era reported by a node or issued with a grant
     private ulong _votingNumber;   // the highest configuration number reported by a node
     private bool _isInQuietPeriod = true;
@@ -127,8 +137,8 @@ public sealed class WitnessClusterState
         _startedAt = started;
         _record = record;
         if (record is null) return;
-        (_highestGrantNumber, _era, _votingNumber, _quietPeriod) =
-            (record.Epoch, record.Era, record.VotingNumber, (record.Hold, record.FailureDetectionTime));
+        (_highestGrantNumber, _historyId, _era, _votingNumber, _quietPeriod) =
+            (record.Epoch, record.HistoryId, record.Era, record.VotingNumber, (record.Hold, record.FailureDetectionTime));
         foreach (var (node, grant) in record.LastGrantWithoutNode) _lastGrantWithoutNode.Add(node, grant);
         if (record.Members.Count == 0) return;
         _currentGrant = new WitnessVoteGrant(record.Ring, record.Members, record.Epoch, record.Era);
@@ -249,6 +259,7 @@ public sealed class WitnessClusterState
         if (decision.Ring is { } ring)
         {
             _isInQuietPeriod = false;
+            if (_historyId == 0) _historyId = (ulong)now.Nanoseconds;   // only its equality matters
             if (ring != _currentGrant?.Ring) GrantVotesTo(ring, reports.First(report => report.Ring == ring).Members);
         }
 
@@ -301,7 +312,9 @@ public sealed class WitnessClusterState
         var hold = _sessions.Values.Max(session => GetVoteWithholdTime(session.Hello with { FailureDetectionTime = detectionTime }));
         if (_record is { } known && known.Ring == (_currentGrant?.Ring ?? RingId.None))
         {
-            if (known.VotingNumber == _votingNumber && known.Hold >= hold && known.FailureDetectionTime >= detectionTime) return null;
+            if (known.VotingNumber == _votingNumber && known.HistoryId == _historyId && known.Hold >= hold
+                && known.FailureDetectionTime >= detectionTime)
+                return null;
             // Nodes may still rely on earlier responses.
             (hold, detectionTime) = (Longer(known.Hold, hold), Longer(known.FailureDetectionTime, detectionTime));
         }
@@ -313,6 +326,7 @@ public sealed class WitnessClusterState
             VotingNumber = _votingNumber,
             FailureDetectionTime = detectionTime,
             LastGrantWithoutNode = new SortedDictionary<NodeId, ulong>(_lastGrantWithoutNode),
+            HistoryId = _historyId,
         };
     }
 
@@ -338,6 +352,7 @@ public sealed class WitnessClusterState
                 Era = verdict is VoteDecision.Granted ? _currentGrant!.Era : 0,
                 VotingNumber = _votingNumber,
                 LastGrantWithoutNode = _lastGrantWithoutNode.TryGetValue(node, out var lastGrantElsewhere) ? lastGrantElsewhere : null,
+                HistoryId = _historyId,
             }); // a grant implies that _holder is set
         }
 

@@ -125,6 +125,7 @@ internal static class WitnessCodec
     {
         var written = ToProtoRequiredFields(response);
         if (response.LastGrantWithoutNode is { } lastGrantElsewhere) written.Elsewhere = lastGrantElsewhere;
+        written.HistoryId = response.HistoryId;
         return written;
     }
 

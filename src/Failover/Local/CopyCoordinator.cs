@@ -1,4 +1,5 @@
 using Membership.Links;
+using Membership.Quorum;
 
 namespace Membership.Failover.Local;
 
@@ -8,7 +9,7 @@ internal sealed class CopyCoordinator(ReplicaContext context, KeeperTracker keep
     private readonly ListReporter<CopyReport> _reports = new(context, static reports => new Operation.CopiesReported(reports));
     private readonly SortedDictionary<string, LocalCopy> _copies = new(StringComparer.Ordinal);
     private readonly SortedDictionary<string, (RecordWriter Writer, DurableAttributes Attributes)> _records = new(StringComparer.Ordinal);
-    private uint? _reportedWitnessHistory;
+    private WitnessGrantId? _reportedWitnessHistory;
 
     public IReadOnlyList<CopyReport> Reports => _reports.Latest;
 

@@ -51,5 +51,5 @@ internal sealed class RecordWriter(ReplicaContext context, string name)
     public void OnView() => IsProposing = false;
 
     private InSyncRecord WithWitnessGrant(InSyncRecord record) =>
-        context.Table.Quorum is { WitnessGranted: true } quorum ? record with { WitnessGrant = quorum.WitnessGrantNumber } : record;
+        context.Table.Quorum is { OwnWitnessGrant: { } grant } ? record with { WitnessGrant = grant } : record;
 }

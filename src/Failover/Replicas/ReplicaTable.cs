@@ -45,11 +45,11 @@ internal sealed class ReplicaTable
     }
 
     /// <summary>A member that has been in every ring with the witness's votes since a record was written knows all newer ones.</summary>
-    public void OnWitnessHistory(NodeId sender, uint lastGrantWithoutSender)
+    public void OnWitnessHistory(NodeId sender, WitnessGrantId lastGrantWithoutSender)
     {
         foreach (var (name, entry) in Records.Where(static pair => !pair.Value.IsCurrent).ToList())
         {
-            if (lastGrantWithoutSender <= entry.Record.WitnessGrant && !entry.Forgetful.Contains(sender))
+            if (lastGrantWithoutSender.IsAtOrBefore(entry.Record.WitnessGrant) && !entry.Forgetful.Contains(sender))
                 Records[name] = entry.ConfirmIfCurrent(Reports.Keys, static _ => false, wasInEveryGrant: true);
         }
     }

@@ -26,7 +26,12 @@ internal sealed class TableSimulation(ResourceTable table, QuorumState quorum)
         NodeId[] lost = [.. State.Members.Keys.Except(members)];
         ReportingMember[] reports = [.. members.Order().Select(CreateReport)];
         table.BeginView(new LogPosition(table.Position.Era + 1, 0), reports, earlierLeasesExpired: false);
-        if (quorum.WitnessGranted) table.Apply(members.Min(), new Operation.WitnessHistory(LastGrantWithoutSender: 0));
+        // The members have the witness's votes now, so they have missed no grant since any record.
+        foreach (var grant in State.Catalog.Replicas.Records.Values.Select(static entry => entry.Record.WitnessGrant).Distinct().ToList())
+        {
+            if (quorum.WitnessGranted) table.Apply(members.Min(), new Operation.WitnessHistory(grant));
+        }
+
         AnswerProbes();
         ExpireLeases();
         List<FencingForecast> fenced = [];

@@ -39,6 +39,13 @@ public class SimulationTests(ITestOutputHelper output)
         }
     }
 
+    [Theory]
+    // A witness with a new disk used a grant number again, and an old record was taken as current.
+    [InlineData(30219779734764)]
+    [InlineData(54674396652119)]
+    public void Regression_seeds_with_replicated_data_lose_no_write(ulong seed) =>
+        Assert.Empty(CopySimulator.Run(seed, trace: null).Violations);
+
     [Fact]
     public void Random_seeds_with_replicated_data_lose_no_write()
     {

@@ -56,7 +56,7 @@ public sealed class SerializationTests
         new Operation.CopiesReported([new CopyReport("db@n1", 7, CopyState.Following) { Identity = 9 }]),
         new Operation.RecordProposed(
             "db", 7, new InSyncRecord(3, [new(new NodeId(2), 9)], [new NodeId(2)], [new RecordVoters([(new NodeId(2), 2)], 2, false)])),
-        new Operation.WitnessHistory(7),
+        new Operation.WitnessHistory(new(History: 9, Number: 7)),
         new Operation.Promote("db", new NodeId(2), true),
         new Operation.ClaimFailed("db", 7),
         new Operation.Rebuild("db", new NodeId(2)),

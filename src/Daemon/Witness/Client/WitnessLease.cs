@@ -169,6 +169,7 @@ internal sealed class WitnessLease(WitnessSessionHello hello, IReadOnlyDictionar
         {
             Era = isGranted ? response.Era : 0,
             LastGrantWithoutNode = isGranted && response.HasElsewhere ? response.Elsewhere : null,
+            HistoryId = isGranted ? response.HistoryId : 0,
         };
         return null;
     }

@@ -17,6 +17,7 @@ internal sealed class WitnessGrantStore : IDisposable
     private const int EraBytes = 8;
     private const int TailBytes = EraBytes + 8 + 8;
     private const int LastGrantEntryBytes = 2 + 8;
+    private const int HistoryIdBytes = 8;
     private const long HoldMillisecondsMax = 24 * 3600 * 1000;
 
     private const string FailureConsequenceText = "The witness cannot continue, because a grant must be saved before it is sent. "
@@ -25,8 +26,8 @@ internal sealed class WitnessGrantStore : IDisposable
 
     /// <summary>
     /// The format of a grant file: epoch, ring, hold time (ms), members, era, highest configuration number, failure detection time (ms),
-    /// and for each node the latest grant to a ring without it. Files from older witnesses end before the era, after the era, or before the
-    /// per-node list.
+    /// for each node the latest grant to a ring without it, and the history id. Files from older witnesses end before the era, after the
+    /// era, before the per-node list, or after it.
     /// </summary>
     public static readonly StateFileFormat<PersistedWitnessGrant> GrantFileFormat = new("MBRWITN1", Encode, Decode);
 
@@ -98,7 +99,7 @@ internal sealed class WitnessGrantStore : IDisposable
     private static byte[] Encode(PersistedWitnessGrant record)
     {
         var tailOffset = HeaderBytes + (record.Members.Count * MemberBytes);
-        var bytes = new byte[tailOffset + TailBytes + (record.LastGrantWithoutNode.Count * LastGrantEntryBytes)];
+        var bytes = new byte[tailOffset + TailBytes + (record.LastGrantWithoutNode.Count * LastGrantEntryBytes) + HistoryIdBytes];
         BinaryPrimitives.WriteUInt64LittleEndian(bytes, record.Epoch);
         BinaryPrimitives.WriteUInt16LittleEndian(bytes.AsSpan(8), record.Ring.Representative.Value);
         BinaryPrimitives.WriteUInt64LittleEndian(bytes.AsSpan(10), record.Ring.Sequence);
@@ -124,6 +125,7 @@ internal sealed class WitnessGrantStore : IDisposable
             lastGrants = lastGrants[LastGrantEntryBytes..];
         }
 
+        BinaryPrimitives.WriteUInt64LittleEndian(lastGrants, record.HistoryId);
         return bytes;
     }
 
@@ -133,7 +135,8 @@ internal sealed class WitnessGrantStore : IDisposable
         var hold = BinaryPrimitives.ReadInt64LittleEndian(bytes[26..]);
         var count = BinaryPrimitives.ReadUInt16LittleEndian(bytes[34..]);
         var tail = bytes[Math.Min(bytes.Length, HeaderBytes + (count * MemberBytes))..];
-        var hasFullTail = tail.Length >= TailBytes && (tail.Length - TailBytes) % LastGrantEntryBytes == 0;
+        var historyBytes = (tail.Length - TailBytes) % LastGrantEntryBytes;
+        var hasFullTail = tail.Length >= TailBytes && (historyBytes is 0 or HistoryIdBytes);
         if (count > NodeTable.NodesMax || bytes.Length != HeaderBytes + (count * MemberBytes) + tail.Length
             || !(hasFullTail || tail.Length is 0 or EraBytes) || hold is < 0 or > HoldMillisecondsMax)
             return null;
@@ -155,7 +158,8 @@ internal sealed class WitnessGrantStore : IDisposable
             Era = tail.IsEmpty ? 0 : BinaryPrimitives.ReadUInt64LittleEndian(tail),
             VotingNumber = hasFullTail ? BinaryPrimitives.ReadUInt64LittleEndian(tail[EraBytes..]) : 0,
             FailureDetectionTime = TimeSpan.FromMilliseconds(detectionTime),
-            LastGrantWithoutNode = hasFullTail ? DecodeLastGrants(tail[TailBytes..]) : new SortedDictionary<NodeId, ulong>(),
+            LastGrantWithoutNode = hasFullTail ? DecodeLastGrants(tail[TailBytes..^historyBytes]) : new SortedDictionary<NodeId, ulong>(),
+            HistoryId = historyBytes == HistoryIdBytes ? BinaryPrimitives.ReadUInt64LittleEndian(tail[^HistoryIdBytes..]) : 0,
         };
     }
 

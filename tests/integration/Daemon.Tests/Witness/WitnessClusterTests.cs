@@ -102,6 +102,22 @@ public class WitnessClusterTests
     }
 
     [Fact]
+    public void Grant_history_continues_after_a_restart_but_not_after_the_loss_of_the_disk()
+    {
+        var first = new WitnessClusterState(InstantAtSeconds(0), null);
+        Join(first, 20, session: 1, 11);
+        Assert.Null(first.RecordNodeReport(InstantAtSeconds(20), 1, 1, CreateReport(11, CreateRingId(4, 11), 2, 11), 0));
+        var history = Assert.Single(first.Evaluate(InstantAtSeconds(20), out var record)).HistoryId;
+        var withDisk = new WitnessClusterState(InstantAtSeconds(0), record);
+        var withoutDisk = new WitnessClusterState(InstantAtSeconds(0), null);
+        Join(withDisk, 30, session: 1, 11);
+        Join(withoutDisk, 30, session: 1, 11);
+
+        Assert.Equal(history, RequestVotes(withDisk, 30, 1, 1, 8, 11).HistoryId);
+        Assert.DoesNotContain(RequestVotes(withoutDisk, 30, 1, 1, 8, 11).HistoryId, new[] { 0UL, history });
+    }
+
+    [Fact]
     public void Witness_without_saved_state_continues_above_the_epochs_that_nodes_report()
     {
         var cluster = new WitnessClusterState(InstantAtSeconds(0), null);

@@ -40,6 +40,17 @@ public sealed class WitnessStoreTests : IDisposable
         Assert.Equal([new(new(1), 3), new(new(2), 5)], store.Load("web", out _)!.LastGrantWithoutNode);
     }
 
+    [Fact]
+    public void History_id_is_saved_and_loaded()
+    {
+        using var store = WitnessGrantStore.Open(_path);
+        store.Save("web", CreateRecord(5) with { HistoryId = 77, LastGrantWithoutNode = new Dictionary<NodeId, ulong> { [new(1)] = 3 } });
+
+        var read = store.Load("web", out _)!;
+
+        Assert.Equal((77UL, 3UL), (read.HistoryId, Assert.Single(read.LastGrantWithoutNode).Value));
+    }
+
     [Theory]
     [InlineData("cluster-web.0")]
     [InlineData("cluster-web.1")]
