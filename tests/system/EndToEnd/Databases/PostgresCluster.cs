@@ -102,6 +102,12 @@ internal sealed class PostgresCluster(Action<string> output) : IDisposable
         await Hosts.PowerOnAsync(node);
     }
 
+    /// <summary>Shows each running node's view of the cluster, to explain a failure.</summary>
+    public async Task ShowStatusAsync()
+    {
+        foreach (var node in Nodes) await Hosts.RunAsync(node, "mbr status || true; mbr resource show db || true");
+    }
+
     public void Dispose() => Hosts.Dispose();
 
     private IReadOnlyList<string> ReadAcknowledged() => Hosts.ReadLines(Witness, AcknowledgedFile);

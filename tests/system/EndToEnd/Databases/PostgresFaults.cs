@@ -50,13 +50,16 @@ internal sealed class PostgresFaults(PostgresCluster cluster)
         foreach (var each in Nodes) await Hosts.RunAsync(each, "nft delete table ip fault");
     }
 
-    /// <summary>The clients still reach the node.</summary>
+    /// <summary>
+    /// The clients still reach the node. The witness must not hear it either, or it may send a grant that the peer has to assume was used.
+    /// </summary>
     private async Task IsolateAsync(string node)
     {
+        await AddRulesAsync(Witness, $"ip saddr {node} tcp dport 5403 drop");
         await AddRulesAsync(node, $"ip saddr {GetPeer(node)} drop; tcp sport 5403 drop");
         await Hosts.RunAsync(GetPeer(node), $"(mbr resource list || true) | grep 'db@{node} .* outdated'", isRepeated: true);
         await cluster.WaitForWritesAsync(GetPeer(node));
-        await Hosts.RunAsync(node, "nft delete table ip fault");
+        foreach (var each in (string[])[node, Witness]) await Hosts.RunAsync(each, "nft delete table ip fault");
     }
 
     private async Task FreezeAsync(string node)

@@ -1,6 +1,7 @@
 using System.Globalization;
 using Xunit;
 using Xunit.Abstractions;
+using Xunit.Sdk;
 using static Membership.EndToEnd.Databases.PostgresCluster;
 
 namespace Membership.EndToEnd.Databases;
@@ -24,9 +25,18 @@ public sealed class PostgresTests(ITestOutputHelper output)
             if (round % faults.Length == 0) random.Shuffle(faults);
             var (fault, node) = (faults[round % faults.Length], random.Next(3) == 0 ? GetPeer(primary) : primary);
             output.WriteLine($"== seed {seed}, round {round + 1}: {fault.Name}, on {node}; the primary is {primary}");
-            await fault.Run(fault.Name == "move" ? GetPeer(primary) : node);
-            await cluster.WaitForWritesAsync();
-            await cluster.WaitForSyncAsync();
+            try
+            {
+                await fault.Run(fault.Name == "move" ? GetPeer(primary) : node);
+                await cluster.WaitForWritesAsync();
+                await cluster.WaitForSyncAsync();
+            }
+            catch (XunitException)
+            {
+                await cluster.ShowStatusAsync();
+                throw;
+            }
+
             output.WriteLine($"== both copies have all {await cluster.AssertNothingLostAsync()} acknowledged records");
             primary = await cluster.WaitForSyncAsync();
         }
@@ -69,8 +79,9 @@ public sealed class PostgresTests(ITestOutputHelper output)
         using var cluster = new PostgresCluster(output.WriteLine);
         var hosts = cluster.Hosts;
         await cluster.SetUpAsync();
-        await hosts.RunAsync(
-            "n2", """echo 'api: { page: "127.0.0.1:7800" }' >>/etc/membership/membership.yaml; systemctl restart membershipd""");
+        await hosts.RunAsync("n2", """echo 'api: { page: "127.0.0.1:7800" }' >>/etc/membership/membership.yaml""");
+        hosts.PowerOff("n2");
+        await cluster.PowerOnAsync("n2");
         await cluster.WaitForSyncAsync();
         await hosts.RunAsync("n2", "mbr resource move db n2", isRepeated: true);
         Assert.Equal("n2", await cluster.WaitForSyncAsync());
@@ -83,7 +94,7 @@ public sealed class PostgresTests(ITestOutputHelper output)
         await hosts.RunAsync("n1", "nft 'table ip fault { chain in { type filter hook input priority 0; tcp sport 5432 drop; }; }'");
 
         await hosts.RunAsync("n2", "(mbr status || true) | grep 'copy of db on n1 does not replicate'", isRepeated: true);
-        Assert.Matches("db.*in sync", await hosts.RunAsync("n2", "if mbr whatif power n2; then exit 1; fi"));
+        Assert.Matches("db .*no in-sync copy", await hosts.RunAsync("n2", "if mbr whatif power n2; then exit 1; fi"));
         await hosts.RunAsync("n2", $$"""{{Fetch}} metrics >&3; grep -F 'copy_in_sync{resource="db",node="n1"} 0' <&3""");
         await hosts.RunAsync(
             "n2", $$"""{{Fetch}} live >&3; timeout 20 grep -qF '"node":1,"role":"secondary","sync_state":"outdated"' <&3""");
