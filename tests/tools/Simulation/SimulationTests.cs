@@ -43,6 +43,7 @@ public class SimulationTests(ITestOutputHelper output)
     // A witness with a new disk used a grant number again, and an old record was taken as current.
     [InlineData(30219779734764)]
     [InlineData(54674396652119)]
+    [InlineData(133091127688919)]   // a copy crashes while it starts
     public void Regression_seeds_with_replicated_data_lose_no_write(ulong seed) =>
         Assert.Empty(CopySimulator.Run(seed, trace: null).Violations);
 

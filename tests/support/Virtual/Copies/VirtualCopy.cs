@@ -63,7 +63,7 @@ internal sealed class VirtualCopy(ReplicatedDatabase database, SimulatedCluster 
     public void Crash()
     {
         host.Keeper.SetRunningByHand(ReplicatedDatabase.Name, isRunning: false);
-        host.Keeper.SetRunningByHand(ReplicatedDatabase.GetCopyName(host.Id), isRunning: false);
+        host.Keeper.KillProcess(ReplicatedDatabase.GetCopyName(host.Id));
         host.Keeper.Processes.Remove(_copyStart);
     }
 

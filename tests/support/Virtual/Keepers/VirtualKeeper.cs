@@ -202,6 +202,18 @@ internal sealed partial class VirtualKeeper(SimulatedCluster world, SimulatedHos
         ReportStarted(start);
     }
 
+    /// <summary>Kills the process of a resource. If its start is still under way, that start fails.</summary>
+    public void KillProcess(string name)
+    {
+        SetRunningByHand(name, isRunning: false);
+        if (_resourceRuns.GetValueOrDefault((name, FindActiveRun(name))) is not { IsRunning: false } start) return;
+        Processes.Remove(start.StartNumber);
+        RunWhenAwake(HealthCheckDelay, () =>
+        {
+            if (IsRunTracked(start) && !start.IsStopping) FinishResourceRun(start, hasFailed: true, leaseEnded: false, "it exited");
+        });
+    }
+
     /// <summary>Starts or stops the process of a managed resource behind the keeper's back, which notices at its next check.</summary>
     public void SetRunningByHand(string name, bool isRunning)
     {
