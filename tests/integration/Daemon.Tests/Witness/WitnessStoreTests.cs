@@ -80,8 +80,8 @@ public sealed class WitnessStoreTests : IDisposable
     }
 
     [Theory]
-    [InlineData(24, 0)]
-    [InlineData(16, 9)]
+    [InlineData(32, 0)]
+    [InlineData(24, 9)]
     [InlineData(0, 9)]
     public void Older_grant_files_without_era_or_voting_number_are_readable(int missing, ulong era)
     {
