@@ -83,6 +83,24 @@ public sealed class ServerTests
         Assert.Equal(StatusCode.Unavailable, later.StatusCode);
     }
 
+    [Fact]
+    public async Task Shutdown_completes_when_the_last_call_ends_on_a_connection_that_is_already_closing()
+    {
+        var service = new SlowService();
+        await using var server = await TestGrpcServer.StartAsync(service);
+        using var client = new Socket(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified);
+        await client.ConnectAsync(new UnixDomainSocketEndPoint(server.SocketPath));
+        await using var connection = new SilentHttp2Client(client);
+        await connection.CallAsync($"/{Probe.Descriptor.FullName}/Unary");
+        await service.UnaryStarted.Task.WaitAsync(WaitLimit);
+
+        var stopped = server.Server.StopAsync(CancellationToken.None);
+        await connection.WaitForGoAwayAsync().WaitAsync(WaitLimit);
+        service.UnaryMayFinish.SetResult();
+
+        await stopped.WaitAsync(WaitLimit);
+    }
+
     [Theory]
     [InlineData(true)]
     [InlineData(false)]

@@ -1,10 +1,6 @@
 namespace Membership.Grpc.Server.Calls;
 
 /// <summary>Tracks the running streaming calls, so that shutdown can cancel them and wait until they have ended. Thread-safe.</summary>
-/// <remarks>
-/// The streams must end before Kestrel stops. A stopping Kestrel rechecks a connection only when its client sends data, so an idle
-/// connection whose last stream ends later would delay shutdown for the full timeout.
-/// </remarks>
 internal sealed class ActiveStreamTracker : IDisposable
 {
     private readonly Lock _gate = new();
