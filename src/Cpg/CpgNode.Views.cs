@@ -44,7 +44,13 @@ public sealed partial class CpgNode
         EmitStagedChanges(GroupChangeReason.NodeDown, effects);
         if (!_table.TryGetNode(_self.Node, _self.Incarnation, out _)) _table.AddNode(_self);
         Invariant.Holds(_table.NodeCount <= view.Members.Count, "CPG-2", $"{_table.NodeCount} nodes in a view of {view.Members.Count}");
-        if (_table.NodeCount == view.Members.Count) return;
+        if (_table.NodeCount == view.Members.Count)
+        {
+            effects.Synchronized(view);
+            return;
+        }
+
+        _synchronizingView = view;
         _joinLists.Begin(view);
         _isJoinListPending = true;
         SubmitPendingJoinList(effects);
@@ -103,6 +109,7 @@ public sealed partial class CpgNode
 
         EmitStagedChanges(GroupChangeReason.NodeUp, effects);
         _joinLists.End();
+        effects.Synchronized(_synchronizingView!);   // Not null: set when the exchange began.
         ProcessBufferedMessages(effects);
     }
 

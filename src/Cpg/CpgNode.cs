@@ -17,6 +17,7 @@ public sealed partial class CpgNode
     private readonly DeferredMessageBuffer _bufferedMessages = new();
     private readonly Dictionary<string, int> _watchCountsByGroup = [];
     private ViewId _view;
+    private View? _synchronizingView;
     private ViewMember _self;
     private int _ownJoinListPartsInFlight;      // parts of this node's join lists that are submitted but not yet delivered
     private bool _isJoinListPending;     // the current view needs this node's join list, which is not yet submitted

@@ -135,6 +135,14 @@ public interface ICpgEffects
     void Changed(GroupChange change);
 
     /// <summary>
+    /// Reports a regular view after the membership changes that it caused and before its messages. Not called for a view whose join list
+    /// exchange is aborted.
+    /// </summary>
+    void Synchronized(View view)
+    {
+    }
+
+    /// <summary>
     /// Delivers a message if its group has local members or watchers, or if its sender is local. The payload is valid only during the call.
     /// </summary>
     void Message(in GroupDelivery message, ReadOnlySpan<byte> payload);

@@ -1,5 +1,6 @@
 using Grpc.Core;
 using Membership.Daemon.Configuration;
+using Membership.Daemon.Nodes;
 using Membership.Daemon.Reconfiguration;
 using Membership.Daemon.Ring;
 using Membership.Daemon.Streams;
@@ -21,6 +22,7 @@ namespace Membership.Daemon;
 /// <param name="records">The pending vote changes and the resulting quorum and configuration states.</param>
 /// <param name="protoQuorum">Replaces node ids with node names in messages.</param>
 /// <param name="reload">Reloads the configuration and key files.</param>
+/// <param name="guards">The clients that can object to a stop.</param>
 /// <param name="leave">Starts a graceful shutdown, as SIGTERM does, and returns immediately.</param>
 /// <param name="whoAmI">Asks the access layer for the caller's identity and permissions.</param>
 /// <param name="time">The clock for timeouts.</param>
@@ -30,6 +32,7 @@ internal sealed class AdminApi(
     RingEventStores records,
     QuorumProtoMapper protoQuorum,
     ConfigurationReloader reload,
+    StopGuards guards,
     Action leave,
     Func<ServerCallContext, string, Proto.WhoAmIResponse> whoAmI,
     TimeProvider time) : Proto.AdminService.AdminServiceBase, IDaemonModule
@@ -72,10 +75,16 @@ internal sealed class AdminApi(
     }
 
     /// <summary>Starts leaving the cluster. The response to this call is still sent.</summary>
-    public override Task<Proto.LeaveResponse> Leave(Proto.LeaveRequest request, ServerCallContext context)
+    public override async Task<Proto.LeaveResponse> Leave(Proto.LeaveRequest request, ServerCallContext context)
     {
+        if (!request.Force && await guards.AskAsync(context.CancellationToken) is { Count: > 0 } objections)
+            throw RichError.Of(
+                StatusCode.FailedPrecondition,
+                "STOP_REFUSED",
+                $"the daemon was not stopped: {string.Join("; ", objections)}. Stop that program first, or run: mbr node stop --force")
+                .ToException();
         leave();
-        return Task.FromResult(new Proto.LeaveResponse());
+        return new Proto.LeaveResponse();
     }
 
     /// <summary>Reports what a reload of the files would change. If requested, also applies the changes that need no restart.</summary>

@@ -4,6 +4,7 @@ using Membership.Daemon.Groups;
 using Membership.Daemon.History;
 using Membership.Daemon.Locks;
 using Membership.Daemon.Metrics;
+using Membership.Daemon.Nodes;
 using Membership.Daemon.Problems;
 using Membership.Daemon.Reconfiguration;
 using Membership.Daemon.Resources;
@@ -47,6 +48,7 @@ internal sealed class DaemonModules
         _membership = CreateMembershipApi(problems, slowClients, leaving);
         _groups = CreateGroupApi(slowClients, fastPath, leaving);
         var operations = new ResourceOperationSubmitter(RingHost, resources, TimeProvider.System);
+        var stopGuards = new StopGuards(TimeProvider.System);
         var whatIf = new WhatIfApi(node, resources);
         var history = new HistoryModule(parts.HistoryRecorder, parts.HistoryFile, ReadDecisionLogAsync);
 
@@ -64,8 +66,9 @@ internal sealed class DaemonModules
             whatIf,
             CreateReconfigurationModule(reload),
             new AdminApi(
-                RingHost, CurrentConfiguration, records, node.QuorumFormatter, reload, () => parts.RequestStop("an operator's request"),
-                parts.Access.AccessControl.DescribeCaller, TimeProvider.System),
+                RingHost, CurrentConfiguration, records, node.QuorumFormatter, reload, stopGuards,
+                () => parts.RequestStop("an operator's request"), parts.Access.AccessControl.DescribeCaller, TimeProvider.System),
+            new NodeApi(Self.Id, RingHost, CurrentConfiguration, stopGuards),
             new FaultInjectionApi(RingHost, CurrentConfiguration, parts.CommandLine.AllowFaultInjection),
             new ServiceManagerNotifier(parts.ServiceManager, node, records.Views),
             history,

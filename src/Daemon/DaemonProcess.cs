@@ -75,6 +75,7 @@ internal sealed class DaemonProcess
     private readonly DaemonCounters _counters = new(TimeProvider.System);
     private readonly ConfigurationSignals _configurationSignals = new();
     private readonly TaskCompletionSource<string> _stopRequested = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private readonly TaskCompletionSource<RingThreadExit> _expelled = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private DaemonTelemetry? _telemetry;   // events that occur before telemetry starts are only logged
 
     private DaemonProcess(CommandLine commandLine, ILoggerFactory loggers, ClusterConfiguration configuration, NodeConfiguration self)
@@ -159,6 +160,7 @@ internal sealed class DaemonProcess
             _self.Id, incarnation.ShortId, _records, OnRingEvent, feed, resources, _lockEventRouter, _configurationSignals, _problems)
         {
             RecordResources = _history.RecordResources,
+            Expelled = OnExpelled,
         };
         await using var host = StartRing(keys, incarnation, seed, state, observer);
         var witness = WitnessSetup.CreateClientSupervisor(_currentConfiguration.Value, _self, incarnation, feed, host, _logger);
@@ -222,8 +224,10 @@ internal sealed class DaemonProcess
             modules.SelectMany(module => module.Start(backgroundStop.Token))
                 .Select(loop => BackgroundTaskSupervisor.SuperviseAsync(loop, _stopRequested))
                 .ToList());
-        await Task.WhenAny(_stopRequested.Task, node.Host.Completion);
-        var signal = _stopRequested.Task.IsCompleted ? await _stopRequested.Task : null;
+        await Task.WhenAny(_stopRequested.Task, node.Host.Completion, _expelled.Task);
+        var isExpelled = _expelled.Task.IsCompleted;
+        if (isExpelled) await node.Host.DisposeAsync();   // no handover and no clean departure, so that the other nodes see a crash
+        var signal = _stopRequested.Task.IsCompleted && !isExpelled ? await _stopRequested.Task : null;
         _serviceManager.NotifyStopping();
         await leaving.CancelAsync();   // the ring would reject any message accepted from now on
         if (signal is not null)
@@ -310,6 +314,11 @@ internal sealed class DaemonProcess
         }
     }
 
+    private void OnExpelled(NodeId by, string reason) => _expelled.TrySetResult(new RingThreadExit(
+        ExitCode.Expelled,
+        $"{_currentConfiguration.GetDisplayName(by)} expelled this node from the cluster "
+        + $"({Printable.Escape(reason, Expulsion.ReasonLengthMax)}). Find the cause in that node's log before you start the daemon again."));
+
     private void OnRingEvent(RingEvent ringEvent)
     {
         _ringLog.Enqueue(ringEvent);
@@ -353,6 +362,7 @@ internal sealed class DaemonProcess
             }
         }
         var exit = host.Completion.IsCompleted ? await host.Completion : null;
+        if (exit is { Code: 0 } && _expelled.Task.IsCompleted) exit = await _expelled.Task;
         if (exit is { Code: not 0 }) Log.RingThreadEnded(_logger, _self.Name, exit.Code, exit.Message);
         if (exit is not null)
         {

@@ -36,6 +36,9 @@ internal sealed class RingObserver(
     /// <summary>Receives every resource state at once. The state history gets only the last one of each batch.</summary>
     public Action<FailoverState>? RecordResources { get; init; }
 
+    /// <summary>Called with the requesting node and its reason when this daemon is expelled.</summary>
+    public Action<NodeId, string>? Expelled { get; init; }
+
     private readonly List<ulong> _completedOperations = [];   // completed operations whose callers have not been notified yet
     private readonly WakeupBatch _wakeups = new();
     private Instant _now;
@@ -104,6 +107,8 @@ internal sealed class RingObserver(
         Metrics.RecordGroupChange(change);
     }
 
+    public void GroupsSynchronized(View view) => records.Groups.OnView(view, _nowMonotonicNanoseconds);
+
     public void GroupMessage(in GroupDelivery message, ReadOnlySpan<byte> payload)
     {
         records.Groups.OnMessage(message, payload, _nowMonotonicNanoseconds);
@@ -154,6 +159,11 @@ internal sealed class RingObserver(
     public void OnLockEvent(in LockEvent lockEvent) => locks?.NotifyClient(lockEvent, _wakeups);
 
     public void ProblemReportReceived(NodeId from, ReadOnlySpan<byte> report) => problems?.ReceiveReport(from, report.ToArray());
+
+    public void ExpulsionReceived(NodeId from, Expulsion expulsion)
+    {
+        if (expulsion.Target == new ViewMember(self, incarnation)) Expelled?.Invoke(from, expulsion.Reason);
+    }
 
     public void OperationDone(ulong number) => _completedOperations.Add(number);
 

@@ -71,6 +71,11 @@ public interface INodeObserver
     {
     }
 
+    /// <inheritdoc cref="ICpgEffects.Synchronized"/>
+    void GroupsSynchronized(View view)
+    {
+    }
+
     /// <summary>
     /// Reports that an accepted local message will not be delivered anywhere. This happens only when the node leaves. A message that was
     /// ordered but not yet delivered locally is not reported, because other nodes may still deliver it.
@@ -167,6 +172,11 @@ public interface INodeObserver
 
     /// <summary>Delivers a payload that the host of a member, possibly this one, passed to <see cref="MembershipNode.Report"/>.</summary>
     void ProblemReportReceived(NodeId from, ReadOnlySpan<byte> report)
+    {
+    }
+
+    /// <summary>Delivers an expulsion of any member. The host of its target must stop as if it had crashed.</summary>
+    void ExpulsionReceived(NodeId from, Expulsion expulsion)
     {
     }
 

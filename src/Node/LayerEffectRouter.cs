@@ -141,6 +141,8 @@ internal sealed class LayerEffectRouter(
         EnqueueControlMessage(RingServiceId.ProblemReports, payload);
     }
 
+    public void SubmitExpulsion(Expulsion expulsion) => EnqueueControlMessage(RingServiceId.Expulsions, expulsion.ToBytes());
+
     /// <summary>Stops renewing the leases of all replicas, so that neither the keeper nor a lock client gets more time.</summary>
     public void StopRenewingLeases()
     {
@@ -290,6 +292,9 @@ internal sealed class LayerEffectRouter(
                 quorum.OnMessage(_now, delivery, payload, this);
                 break;
             case RingServiceId.ProblemReports: _host.Observer.ProblemReportReceived(delivery.Sender, payload); break;
+            case RingServiceId.Expulsions:
+                if (Expulsion.TryParse(payload) is { } expulsion) _host.Observer.ExpulsionReceived(delivery.Sender, expulsion);
+                break;
             default: _host.Observer.Deliver(delivery, payload); break;
         }
     }
@@ -352,6 +357,8 @@ internal sealed class LayerEffectRouter(
     void ICpgEffects.SubmitControl(ReadOnlySpan<byte> payload) => EnqueueControlMessage(RingServiceId.Groups, payload);
 
     void ICpgEffects.Changed(GroupChange change) => _host.Observer.GroupChanged(change);
+
+    void ICpgEffects.Synchronized(View view) => _host.Observer.GroupsSynchronized(view);
 
     void ICpgEffects.Message(in GroupDelivery message, ReadOnlySpan<byte> payload) => _host.Observer.GroupMessage(message, payload);
 

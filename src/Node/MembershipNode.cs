@@ -325,6 +325,16 @@ public sealed partial class MembershipNode : IDisposable
         return true;
     }
 
+    /// <summary>Broadcasts an expulsion. Returns false if a member's protocol version is too old to understand it.</summary>
+    public bool Expel(Instant now, Expulsion expulsion, INodeEffects effects)
+    {
+        if (_quorum.State is not { ProtocolVersion: >= ProtocolFeatures.Expulsions, OutdatedMembers.Count: 0 }) return false;
+        BeginInput(now, effects);
+        _wiring.SubmitExpulsion(expulsion);
+        EndInput();
+        return true;
+    }
+
     /// <summary>Reports that a record from <see cref="INodeEffects.PersistQuorum"/> is durable.</summary>
     public void OnQuorumPersisted(Instant now, QuorumRecord record, INodeEffects effects)
     {

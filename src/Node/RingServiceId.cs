@@ -14,4 +14,7 @@ public static class RingServiceId
 
     /// <summary>The problem reports that the members' hosts exchange.</summary>
     public const byte ProblemReports = 3;
+
+    /// <summary>Requests that a member's daemon exit. See <see cref="Expulsion"/>.</summary>
+    public const byte Expulsions = 4;
 }

@@ -116,6 +116,9 @@ public static class ProtocolFeatures
     /// </summary>
     public const uint KeeperReports = ProtocolVersions.V1;
 
+    /// <summary>A member can make the daemon of another member exit.</summary>
+    public const uint Expulsions = ProtocolVersions.V4;
+
     /// <summary>The resource table is made of grants and doubts, and a node that stops for good announces its clean departure.</summary>
     public const uint ResourceActivity = ProtocolVersions.V4;
 }

@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using Membership.Cpg;
+using Membership.Totem;
 using Proto = Membership.V1;
 
 namespace Membership.Requests;
@@ -22,6 +23,17 @@ public static class GroupProtoConverter
         Left = { change.Left.Select(ToProtoMember) },
         Reason = ToProtoReason(change.Reason),
         Change = change.Change,
+    };
+
+    /// <summary>Converts a regular view to the event for group members. Omits the handle, which is added per reader.</summary>
+    public static Proto.GroupView ToProtoView(View view) => new()
+    {
+        View = new Proto.View
+        {
+            Id = view.Id.ToString(),
+            Number = view.Number,
+            Members = { view.Members.Select(static member => new Proto.ViewMember { Node = member.Node.Value }) },
+        },
     };
 
     /// <summary>Converts the reason for a membership change to its protobuf value.</summary>

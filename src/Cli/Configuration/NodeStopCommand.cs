@@ -29,6 +29,7 @@ internal static class NodeStopCommand
             HelpName = "DURATION",
             DefaultValueFactory = static _ => "30s",
         };
+        var force = new Option<bool>("--force") { Description = "Stop the daemon even if a client, such as Pacemaker, objects." };
         var command = new Command(
             "stop",
             "Make the local daemon, or the one given with --at, leave the cluster and exit. Waits until the node has left the view.")
@@ -36,6 +37,7 @@ internal static class NodeStopCommand
                 node,
                 at,
                 wait,
+                force,
             };
         return command.WithDaemon(host, async (context, parse, cancellationToken) =>
         {
@@ -46,9 +48,10 @@ internal static class NodeStopCommand
             if (parse.GetValue(node) is { } name && name != status.NodeName)
                 throw new CliException(
                     ErrorCatalogue.ConnectedToWrongNode, ("node", name), ("socket", endpoint), ("self", status.NodeName));
+            var request = new LeaveRequest { Force = parse.GetValue(force) };
             await context.WithinTimeoutAsync(
                 "asking the daemon to leave",
-                token => daemon.CallAsync("Leaving", call => daemon.RawAdminService.LeaveAsync(new LeaveRequest(), call), token),
+                token => daemon.CallAsync("Leaving", call => daemon.RawAdminService.LeaveAsync(request, call), token),
                 cancellationToken);
             var observerEndpoint = endpoint == context.Socket ? null : context.Socket;
             await WaitForExitAsync(context, status, endpoint, observerEndpoint, limit, cancellationToken);

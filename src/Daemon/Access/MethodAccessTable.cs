@@ -58,8 +58,9 @@ internal sealed class MethodAccessTable
         .. new[]
         {
             AccessReflection.Descriptor, AdminReflection.Descriptor, FencingReflection.Descriptor, GroupReflection.Descriptor,
-            HistoryReflection.Descriptor, LocksReflection.Descriptor, MembershipReflection.Descriptor, ProblemsReflection.Descriptor,
-            QuorumReflection.Descriptor, ResourcesReflection.Descriptor, WhatifReflection.Descriptor, WitnessReflection.Descriptor,
+            HistoryReflection.Descriptor, LocksReflection.Descriptor, MembershipReflection.Descriptor, NodeReflection.Descriptor,
+            ProblemsReflection.Descriptor, QuorumReflection.Descriptor, ResourcesReflection.Descriptor, WhatifReflection.Descriptor,
+            WitnessReflection.Descriptor,
         }
             .SelectMany(static file => file.Services).OrderBy(static service => service.FullName, StringComparer.Ordinal),
     ];

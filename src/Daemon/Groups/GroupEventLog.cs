@@ -45,16 +45,16 @@ internal sealed class GroupEventLog(int bytes = CircularRecordLog.DefaultBytes)
         record.IndexInFrame = order.Index;
         record.RingContextNumber = _ringContextNumber;
         record.SenderNodeId = message.Sender.Node.Value;
-        record.IsMessage = true;
+        record.Kind = GroupRecordKind.Message;
         record.DeliveryLevel = (byte)order.Level;
         return offset;
     }
 
-    /// <summary>Appends a group membership event and returns its log offset. Call only on the ring thread.</summary>
-    public long AppendMembershipChange(uint group, ReadOnlySpan<byte> change, long time)
+    /// <summary>Appends a membership event or a view and returns its log offset. Call only on the ring thread.</summary>
+    public long AppendChange(GroupRecordKind kind, uint group, ReadOnlySpan<byte> change, long time)
     {
         ref var record = ref Add<GroupLogRecordHeader>(change, out var offset);
-        record.IsMessage = false;
+        record.Kind = kind;
         record.MonotonicTimeNs = time;
         record.GroupNumber = group;
         return offset;

@@ -108,9 +108,7 @@ internal sealed class GroupEventLogReader(GroupEventLog log, BatchSignal signal)
             if (!_subscriptions.TryGetValue(record.GroupNumber, out var list)
                 || FindSubscription(list, record.Prefix.Position) is not { } matching)
                 continue;
-            if (matching.ExcludesOwnMessages && record.IsMessage && record.SenderSessionId == OwnSessionId
-                && record.SenderNodeId == OwnNodeId)
-                continue;
+            if (!IsWanted(record, matching)) continue;
             (_previousPosition, Position) = (Position, record.Prefix.Position);
             subscription = matching;
             return found;
@@ -131,8 +129,8 @@ internal sealed class GroupEventLogReader(GroupEventLog log, BatchSignal signal)
         prefix = record.Prefix;
         // Sender node, time and counter need no comparison: a frame has one sender and one delivery time, and its messages have consecutive
         // counters.
-        return found == LogReadResult.Event && record.IsMessage && record.Prefix.Position == first.Prefix.Position + distance
-            && record.IndexInFrame == first.IndexInFrame + distance
+        return found == LogReadResult.Event && record.Kind == GroupRecordKind.Message
+            && record.Prefix.Position == first.Prefix.Position + distance && record.IndexInFrame == first.IndexInFrame + distance
             && record.Seq == first.Seq && record.RingContextNumber == first.RingContextNumber && record.GroupNumber == first.GroupNumber
             && record.SenderSessionId == first.SenderSessionId && record.DeliveryLevel == first.DeliveryLevel;
     }
@@ -165,6 +163,15 @@ internal sealed class GroupEventLogReader(GroupEventLog log, BatchSignal signal)
         list.Remove(subscription);
         if (list.Count == 0) _subscriptions.Remove(subscription.GroupNumber);
     }
+
+    private bool IsWanted(in GroupLogRecordHeader record, GroupSubscription subscription) => record.Kind switch
+    {
+        GroupRecordKind.Message =>
+            !subscription.ExcludesOwnMessages || record.SenderSessionId != OwnSessionId || record.SenderNodeId != OwnNodeId,
+        GroupRecordKind.View => subscription.IncludesViews,
+        GroupRecordKind.InitialView => subscription.IncludesViews && record.Prefix.Position == subscription.FirstPosition + 1,
+        _ => true,
+    };
 
     // A session that left and rejoined a group temporarily has two subscriptions. Their position ranges do not overlap.
     private static GroupSubscription? FindSubscription(List<GroupSubscription> list, long position)

@@ -3,6 +3,7 @@ using Membership.Cpg;
 using Membership.Daemon.Streams;
 using Membership.Links;
 using Membership.Requests;
+using Membership.Totem;
 
 namespace Membership.Daemon.Groups;
 
@@ -22,6 +23,7 @@ internal sealed class GroupEventRouter(NodeId self, GroupEventLog log)
     private readonly List<GroupEventLogReader> _markedReaders = [];
     private GroupRoutingEntry? _lastUsedEntry;
     private uint _lastGroupNumber;
+    private byte[]? _serializedView;
 
     /// <summary>Returns true if the session is a member of the group or has a pending join.</summary>
     public bool IsMemberOrJoining(uint session, string group) =>
@@ -121,7 +123,21 @@ internal sealed class GroupEventRouter(NodeId self, GroupEventLog log)
             if (member.Node == self) EndSubscription(entry, member.Session, position);
         }
         entry.LastPosition = position;
-        MarkDirty(entry, log.AppendMembershipChange(entry.Number, GroupProtoConverter.ToProtoMembership(change).ToByteArray(), time));
+        var serialized = GroupProtoConverter.ToProtoMembership(change).ToByteArray();
+        MarkDirty(entry, log.AppendChange(GroupRecordKind.Membership, entry.Number, serialized, time));
+        if (_serializedView is not null && entry.Readers is [.., { IncludesViews: true } newest] && newest.FirstPosition == position)
+            log.AppendChange(GroupRecordKind.InitialView, entry.Number, _serializedView, time);
+    }
+
+    /// <summary>Logs a regular view for each group with a local member that asked for views.</summary>
+    public void OnView(View view, long time)
+    {
+        _serializedView = GroupProtoConverter.ToProtoView(view).ToByteArray();
+        foreach (var entry in _entries.Values)
+        {
+            if (entry.Readers.Exists(static subscription => subscription.IncludesViews))
+                MarkDirty(entry, log.AppendChange(GroupRecordKind.View, entry.Number, _serializedView, time));
+        }
     }
 
     /// <summary>Logs a delivered group message if its group is being recorded.</summary>

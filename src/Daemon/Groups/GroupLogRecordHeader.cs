@@ -37,12 +37,24 @@ internal struct GroupLogRecordHeader
     /// <summary>The node id of the sender.</summary>
     public ushort SenderNodeId;
 
-    /// <summary>
-    /// True for a message, false for a membership event. A membership event's header is followed by the serialized GroupMembership fields
-    /// (group.proto), except handle and group.
-    /// </summary>
-    public bool IsMessage;
+    public GroupRecordKind Kind;
 
     /// <summary>The delivery guarantee that the sender requested (agreed or safe).</summary>
     public byte DeliveryLevel;
+}
+
+/// <summary>Determines what follows the header of a record in the group log.</summary>
+internal enum GroupRecordKind : byte
+{
+    /// <summary>The payload of a message.</summary>
+    Message,
+
+    /// <summary>The serialized GroupMembership fields (group.proto), except handle and group.</summary>
+    Membership,
+
+    /// <summary>The serialized GroupView fields except the handle, for all members that asked for views.</summary>
+    View,
+
+    /// <summary>Like <see cref="View"/>, but only for the member whose join is the previous record.</summary>
+    InitialView,
 }

@@ -75,9 +75,9 @@ internal sealed class GroupResponseEncoder(GroupEventLog log, bool hashesOnly) :
     public bool TryAdd(GroupEventLogReader reader, in GroupLogRecordHeader record, long offset, GroupSubscription subscription)
     {
         var isAdded = log.TryGetPayload(offset, record.Prefix, out var payload)
-            && (record.IsMessage
+            && (record.Kind == GroupRecordKind.Message
                 ? TryAddMessage(reader, record, offset, subscription, payload)
-                : TryAddMembershipChange(record, offset, subscription, payload));
+                : TryAddChange(record, offset, subscription, payload));
         if (!isAdded) reader.MarkOverrun(offset);
         return isAdded;
     }
@@ -164,19 +164,22 @@ internal sealed class GroupResponseEncoder(GroupEventLog log, bool hashesOnly) :
         }
     }
 
-    // The log record already holds the serialized GroupMembership fields that come after handle and group.
-    private bool TryAddMembershipChange(
+    // The log record already holds the serialized fields of the GroupMembership or GroupView that come after handle and group.
+    private bool TryAddChange(
         in GroupLogRecordHeader record, long offset, GroupSubscription subscription, ReadOnlySpan<byte> payload)
     {
         var name = subscription.IsGroupNameSent ? [] : Encoding.UTF8.GetBytes(subscription.GroupName);
         var (startLength, minLength) = (Length, payload.Length + name.Length);
         var groupEvent = BeginEvent(record, minLength);
-        var membership = BeginMessage(Proto.GroupEvent.MembershipFieldNumber, minLength);
-        WriteVarint(Proto.GroupMembership.HandleFieldNumber, subscription.Handle);
+        var (eventField, handleField) = record.Kind == GroupRecordKind.Membership
+            ? (Proto.GroupEvent.MembershipFieldNumber, Proto.GroupMembership.HandleFieldNumber)
+            : (Proto.GroupEvent.ViewFieldNumber, Proto.GroupView.HandleFieldNumber);
+        var change = BeginMessage(eventField, minLength);
+        WriteVarint(handleField, subscription.Handle);
         if (name.Length > 0) WriteBytes(Proto.GroupMembership.GroupFieldNumber, name);
         payload.CopyTo(AppendSpan(payload.Length));
         if (!log.IsIntact(offset, record.Prefix)) return RollBack(startLength);
-        EndMessage(membership);
+        EndMessage(change);
         EventBytes += EndMessage(groupEvent);
         subscription.IsGroupNameSent = true;
         return true;

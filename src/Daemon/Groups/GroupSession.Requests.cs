@@ -91,6 +91,10 @@ internal sealed partial class GroupSession
         if (Encoding.UTF8.GetByteCount(request.Open.Name) > ClientNameBytesMax)
             throw ApiErrors.InvalidArgument(
                 "PROGRAM_NAME", $"the client name is longer than {ClientNameBytesMax} bytes. Use a shorter name.");
+        if (request.Open.Pid != 0)
+            ClientPid = _client is { UserId: 0 } ? request.Open.Pid : throw RichError.Of(
+                StatusCode.PermissionDenied, "ROOT_REQUIRED",
+                "only root on the Unix socket may open a session for another process. Leave OpenSession.pid unset.").ToException();
         ClientName = Printable.Escape(request.Open.Name, ClientNameBytesMax);
         // A window of uint.MaxValue disables credits: the client relies on the stream's own flow control.
         if (request.Open.WindowBytes == uint.MaxValue) Volatile.Write(ref _windowBytes, long.MaxValue);
@@ -170,6 +174,7 @@ internal sealed partial class GroupSession
         // The caller ignores the subscription unless the join is accepted.
         if (_services.Router.IsMemberOrJoining(Id, join.Group)) return (GroupRequestStatus.AlreadyJoined, null!);
         var subscription = _services.Router.RegisterPendingJoin(Id, _reader, join.Group, join.Handle, join.WithoutOwn);
+        subscription.IncludesViews = join.Views;
         var result = loop.Node.JoinGroup(loop.Now, Id, ClientPid, join.Group, loop);
         _services.Router.CompleteJoin(Id, subscription, result);
         return (result.Status, subscription);

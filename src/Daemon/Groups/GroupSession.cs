@@ -61,6 +61,7 @@ internal sealed partial class GroupSession : IStallMonitoredStream, IDisposable
     public GroupSession(GroupClientDependencies services, uint id, UnixPeer? client)
     {
         (_services, Id, _client) = (services, id, client);
+        ClientPid = (uint)(client?.ProcessId ?? 0);
         _disconnect = new SlowClientDisconnectState(_signal);
         _receiptWindow = new ReceiptWindow(services.Receipts, _signal);
         _reader = new GroupEventLogReader(services.Log, _signal) { OwnNodeId = services.Self.Value, OwnSessionId = id };
@@ -70,8 +71,8 @@ internal sealed partial class GroupSession : IStallMonitoredStream, IDisposable
     /// <summary>The session id, which is unique within this run of the daemon.</summary>
     public uint Id { get; }
 
-    /// <summary>The client's process id, or 0 for a remote client.</summary>
-    public uint ClientPid => (uint)(_client?.ProcessId ?? 0);
+    /// <summary>The id of the client's process or of the process that it represents. 0 for a remote client.</summary>
+    public uint ClientPid { get; private set; }
 
     /// <summary>The name that the client gave when it opened the session.</summary>
     public string ClientName { get; private set; } = "";

@@ -31,6 +31,9 @@ internal sealed class GroupSubscription
     /// <summary>True if messages that the reader's own session sent are skipped.</summary>
     public bool ExcludesOwnMessages { get; }
 
+    /// <summary>True if the member also receives the cluster's views. Set before the join is submitted.</summary>
+    public bool IncludesViews { get; set; }
+
     /// <summary>The slot number by which the node identifies this membership. Set when the join is accepted.</summary>
     public uint Slot { get; set; }
 

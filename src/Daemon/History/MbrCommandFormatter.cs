@@ -29,7 +29,7 @@ internal static class MbrCommandFormatter
         RebuildCopyRequest copy => $"resource rebuild {Escape(copy.Name)} {nameOf(copy.Node)}",
         SetNodeStandbyRequest node => $"node {(node.Standby ? "standby" : "online")} {nameOf(node.Node)}",
         ConfirmNodeDownRequest node => $"node confirm-down {nameOf(node.Node)}",
-        LeaveRequest => "node stop",
+        LeaveRequest leave => leave.Force ? "node stop --force" : "node stop",
         SwitchMachineRequest power => $"fence {(power.On ? "on" : "off")} {nameOf(power.Node)}",
         SetVotesRequest votes => $"quorum set-votes {nameOf(votes.Node)} {votes.Votes}",
         SetExpectedVotesRequest expected => $"quorum set-expected {expected.Votes}",
@@ -61,6 +61,7 @@ internal static class MbrCommandFormatter
     private static string DescribeWithoutCommand(AuditedCall call, Func<uint, string> nameOf) => call.Request switch
     {
         RevokeLocksRequest locks => $"revoked the locks of session {locks.Session} of {nameOf(locks.Node)} with `mbr lock release`",
+        ExpelRequest expel => $"expelled {nameOf(expel.Node)} ({Escape(expel.Reason)})",
         ReloadRequest => "reloaded the local configuration file",
         SetFaultsRequest { Faults.Count: 0 } => "removed all injected network faults",
         SetFaultsRequest faults => $"injected {Plural.Format(faults.Faults.Count, "network fault")}",

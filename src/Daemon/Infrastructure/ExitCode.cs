@@ -14,6 +14,9 @@ internal static class ExitCode
     /// <summary>The state directory is in use, belongs to another node or cannot be parsed.</summary>
     public const int BadStateDirectory = 65;
 
+    /// <summary>A member of the cluster expelled this node.</summary>
+    public const int Expelled = 69;
+
     /// <summary>An internal error, such as a violated invariant.</summary>
     public const int Internal = 70;
 

@@ -37,22 +37,25 @@ internal sealed class QuorumProtoMapper(
             RulesAwait = { state.NodesBlockingUpgrade.Select(static node => (uint)node.Value) },
         };
         if (settings.Witness is { } witnessSettings) quorum.Witness = GetWitnessState(witnessSettings, state);
-        if (state.Lease is { } lease && lease.QuorateUntil != default) AddLeaseTimes(quorum, lease, entry.ClockOrigin);
+        if (state.Lease is { } lease) AddLeaseTimes(quorum, lease, entry.ClockOrigin);
         return quorum;
     }
 
     private static void AddLeaseTimes(Proto.Quorum quorum, QuorumLease lease, long origin)
     {
         var now = Stopwatch.GetTimestamp(); // MonotonicClock has verified that this is CLOCK_MONOTONIC.
+        var exclusiveFrom = origin + lease.ExclusiveFrom.Nanoseconds;
+        quorum.EarlierLeasesEndInMs = (Math.Max(0, exclusiveFrom - now) + NanosecondsPerMillisecond - 1) / NanosecondsPerMillisecond;
+        if (lease.QuorateUntil == default) return;
         var until = origin + lease.QuorateUntil.Nanoseconds;
 
         // If quorum depends on the witness's votes, it also ends when the witness's grant to this node expires.
         if (quorum.Witness is { Granted: true, LeaseMs: > 0 } witness && quorum.Votes - witness.Votes < quorum.VotesNeeded)
             until = Math.Min(until, now + (witness.LeaseMs * NanosecondsPerMillisecond));
         quorum.QuorateUntilNs = until;
-        quorum.ExclusiveFromNs = origin + lease.ExclusiveFrom.Nanoseconds;
+        quorum.ExclusiveFromNs = exclusiveFrom;
         quorum.QuorateForMs = Math.Max(0, until - now) / NanosecondsPerMillisecond;
-        quorum.ExclusiveInMs = (Math.Max(0, quorum.ExclusiveFromNs - now) + NanosecondsPerMillisecond - 1) / NanosecondsPerMillisecond;
+        quorum.ExclusiveInMs = quorum.EarlierLeasesEndInMs;
     }
 
     private const long NanosecondsPerMillisecond = 1_000_000;

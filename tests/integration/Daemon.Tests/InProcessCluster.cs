@@ -8,6 +8,7 @@ using Membership.Daemon.Access;
 using Membership.Daemon.Configuration;
 using Membership.Daemon.Groups;
 using Membership.Daemon.Locks;
+using Membership.Daemon.Nodes;
 using Membership.Daemon.Reconfiguration;
 using Membership.Daemon.Ring;
 using Membership.Daemon.State;
@@ -124,6 +125,8 @@ internal sealed class InProcessDaemon : IAsyncDisposable
     /// <summary>Completes when the admin service receives a request to leave the cluster.</summary>
     public TaskCompletionSource LeaveRequested { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
+    public TaskCompletionSource<(uint By, string Reason)> Expelled { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
+
     public string Socket { get; private set; } = "";
 
     public uint Id { get; private set; }
@@ -150,7 +153,10 @@ internal sealed class InProcessDaemon : IAsyncDisposable
         var router = new GroupEventRouter(self.Id, daemon._log);
         var records = new RingEventStores(new DeliveryLog(), daemon._views, daemon.QuorumStates, daemon.Changes, router, receipts, states);
         var locks = new LockEventRouter();
-        var observer = new RingObserver(self.Id, incarnation.ShortId, records, _ => { }, locks: locks);
+        var observer = new RingObserver(self.Id, incarnation.ShortId, records, _ => { }, locks: locks)
+        {
+            Expelled = (by, reason) => daemon.Expelled.TrySetResult((by.Value, reason)),
+        };
         ClusterKey[] keys = [new(1, true, SHA256.HashData("k"u8))];
         var groups = ClusterConfiguration.CreateGroupOptions(self.Id);
         if (maxMemberships is { } max) groups = groups with { LocalMembershipsMax = max };
@@ -174,8 +180,9 @@ internal sealed class InProcessDaemon : IAsyncDisposable
         var current = new CurrentConfiguration(configuration);
         var protoQuorum = new QuorumProtoMapper(current, new ViewProtoMapper(current));
         daemon.Reload = new ConfigurationReloader(daemon.Host, configuration, self.Name, keys, current);
+        var stopGuards = new StopGuards(time);
         var admin = new AdminApi(
-            daemon.Host, current, records, protoQuorum, daemon.Reload, () => daemon.LeaveRequested.TrySetResult(),
+            daemon.Host, current, records, protoQuorum, daemon.Reload, stopGuards, () => daemon.LeaveRequested.TrySetResult(),
             (_, _) => new Proto.WhoAmIResponse { Identity = "test" }, time);
         daemon._clientMonitor = daemon.Groups.MonitorClientsAsync(daemon._shutdown.Token);
         daemon._server = await GrpcServer.StartAsync(
@@ -191,6 +198,7 @@ internal sealed class InProcessDaemon : IAsyncDisposable
                 map.MapGrpcService(new QuorumApi(daemon.Host, daemon.QuorumStates, protoQuorum, incarnation.ShortId));
                 map.MapGrpcService(new LockApi(daemon.Host, locks, new LockSessionNameSigner(() => keys), time, daemon._fastPath));
                 map.MapGrpcService(admin);
+                map.MapGrpcService(new NodeApi(self.Id, daemon.Host, current, stopGuards));
             },
             CancellationToken.None);
         return daemon;

@@ -4,6 +4,7 @@ using System.Security.Cryptography;
 using Grpc.Core;
 using Grpc.Net.Client;
 using Membership.Daemon.Infrastructure;
+using Membership.Grpc.Errors;
 using Membership.Grpc.Tls;
 using Membership.Grpc.Unix;
 using Membership.V1;
@@ -29,13 +30,17 @@ public sealed class WholeDaemonTests : IAsyncLifetime
         Write("ca.pem", authority.CertificatePem);
         IssueCertificate(authority, CertificateUse.Node, "node", ["127.0.0.1"]);
         IssueCertificate(authority, CertificateUse.Client, "stranger", []);
+        IssueCertificate(authority, CertificateUse.Client, "admin", []);
         Write("k", $"1 active {Convert.ToBase64String(SHA256.HashData("k"u8))}\n");
         Write("m.yaml", $$"""
             cluster: lab
             key_file: k
             timing: fast
             nodes: [{ name: n1, id: 1, links: ["127.0.0.1:{{FreePorts.AllocateEndpoint(IPAddress.Loopback).Port}}"] }]
-            api: { tcp: "127.0.0.1:{{_tcpPort}}", tls: { ca: ca.pem, certificate: node.pem, key: node.key } }
+            api:
+              tcp: "127.0.0.1:{{_tcpPort}}"
+              tls: { ca: ca.pem, certificate: node.pem, key: node.key }
+              roles: { admin: ["cert:admin"] }
             """);
         _daemon = DaemonProcess.RunAsync(CommandLine.Parse(
             [
@@ -73,6 +78,20 @@ public sealed class WholeDaemonTests : IAsyncLifetime
         Assert.Equal(
             ["membership_auth_denied_total{rpc=\"membership.v1.AdminService/Leave\",role=\"none\"} 1"],
             await GetMetricLinesAsync("membership_auth_denied_total"));
+    }
+
+    [Fact]
+    public async Task Remote_client_cannot_open_a_session_for_another_process()
+    {
+        using var channel = TlsChannel.Open(
+            new Uri($"https://127.0.0.1:{_tcpPort}"),
+            new TlsFiles { Authorities = GetPath("ca.pem"), Certificate = GetPath("admin.pem"), Key = GetPath("admin.key") });
+        using var session = new GroupService.GroupServiceClient(channel).Session();
+
+        await session.RequestStream.WriteAsync(new GroupRequest { Open = new OpenSession { Pid = 1 } });
+
+        var refused = await Assert.ThrowsAsync<RpcException>(() => session.ResponseStream.MoveNext(CancellationToken.None));
+        Assert.Equal("ROOT_REQUIRED", RichError.From(refused)?.Reason);
     }
 
     private async Task<bool> IsListeningAsync()

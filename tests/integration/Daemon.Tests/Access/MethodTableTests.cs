@@ -20,10 +20,10 @@ public sealed class MethodTableTests
     }
 
     /// <summary>
-    /// Every method that requires the operate or admin role is marked as mutating, and so audited, except for two read-only methods.
+    /// Every method that requires the operate or admin role is marked as mutating, and so audited, unless it changes no state.
     /// </summary>
     [Fact]
-    public void Operator_and_admin_methods_are_audited_except_the_two_read_only_ones()
+    public void Operator_and_admin_methods_are_audited_unless_they_change_no_state()
     {
         var unaudited =
             from service in MethodAccessTable.GetDeclaredServices()
@@ -33,7 +33,7 @@ public sealed class MethodTableTests
                 && !options.GetExtension(AccessExtensions.Mutates)
             select method.Name;
 
-        Assert.Equal(["GetDecisions", "TestMachine"], unaudited.Order(StringComparer.Ordinal));
+        Assert.Equal(["GetDecisions", "GuardStop", "TestMachine"], unaudited.Order(StringComparer.Ordinal));
     }
 
     [Fact]

@@ -29,13 +29,14 @@ internal sealed class TestGroupSession : IAsyncDisposable
         bool givesCredit = true,
         GrpcChannel? channel = null,
         bool usesFastPath = false,
-        bool readsRuns = false)
+        bool readsRuns = false,
+        uint pid = 0)
     {
         channel ??= daemon.OpenChannel();
         var session = new TestGroupSession(channel, daemon.CreateGroupClient(channel).Session()) { GrantsFlowControlCredit = givesCredit };
         await session.WriteRequestAsync(new Proto.GroupRequest
         {
-            Open = new Proto.OpenSession { Name = "test", WindowBytes = window, Lane = usesFastPath, Runs = readsRuns },
+            Open = new Proto.OpenSession { Name = "test", WindowBytes = window, Lane = usesFastPath, Runs = readsRuns, Pid = pid },
         });
         session.OpenedResponse = (await session.NextEventAsync()).Opened;
         session.Self = session.OpenedResponse.Self;

@@ -26,6 +26,8 @@ public class CommandTextTests
         (new PromoteCopyRequest { Name = "db", Node = 2, LoseWrites = true }, "ran `mbr resource promote db n2 --lose-writes`"),
         (new RebuildCopyRequest { Name = "db", Node = 2 }, "ran `mbr resource rebuild db n2`"),
         (new LeaveRequest(), "ran `mbr node stop`"),
+        (new LeaveRequest { Force = true }, "ran `mbr node stop --force`"),
+        (new ExpelRequest { Node = 2, Reason = "dlm" }, "expelled n2 (dlm)"),
         (new SwitchMachineRequest { Node = 2 }, "ran `mbr fence off n2`"),
         (new SwitchMachineRequest { Node = 2, On = true }, "ran `mbr fence on n2`"),
         (new SetVotesRequest { Node = 2, Votes = 3 }, "ran `mbr quorum set-votes n2 3`"),
