@@ -10,7 +10,7 @@ namespace Membership.Repo.Tests;
 public partial class ModuleLayeringTests
 {
     /// <summary>The files in the root of these projects are above all modules. The root of a core holds its public types instead.</summary>
-    private static readonly string[] Programs = ["Daemon", "Cli"];
+    private static readonly string[] Programs = ["Daemon", "Cli", "Corosync"];
 
     private static readonly string[] Projects = [.. Programs, "Failover"];
 

@@ -29,6 +29,7 @@ public class ProjectReferenceTests
         ["Web"] = ["Proto"],
         ["Requests"] = ["Node", "Proto"],
         ["Daemon"] = ["Node", "Witness", "KeeperContract", "Grpc.Server", "Linux", "Settings", "Web", "Requests"],
+        ["Corosync"] = ["Proto", "KeeperContract", "Linux"],
         ["Client"] = ["Grpc", "Proto"],
         ["Testing"] = ["Requests", "Client"],
         ["Cli"] = ["Client", "Linux", "Settings", "Web"],

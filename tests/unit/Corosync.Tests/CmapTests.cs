@@ -1,0 +1,47 @@
+using Membership.Corosync.Cluster;
+using Membership.Corosync.Cmap;
+using Membership.Corosync.Ipc;
+using Membership.V1;
+
+namespace Membership.Corosync.Tests;
+
+public class CmapTests
+{
+    private readonly CmapStore _store = new();
+
+    [Fact]
+    public void Reload_reports_only_the_keys_that_changed()
+    {
+        var keys = new ClusterKeys(_store);
+        var settings = new GetSettingsResponse { Cluster = "c", Quorum = new ConfiguredQuorum { TwoNode = true, WaitForAll = true } };
+        keys.Update(settings, ReportedView.None);
+        List<(string, bool)> changes = [];
+        _store.Changed += (key, _, value) => changes.Add((key, value is not null));
+
+        settings.Quorum = new ConfiguredQuorum();
+        keys.Update(settings, ReportedView.None);
+
+        Assert.Equal([("quorum.two_node", false), ("runtime.votequorum.two_node", true)], changes);
+    }
+
+    [Fact]
+    public void Client_cannot_pretend_to_change_the_cluster() =>
+        Assert.Equal(CsError.Access, _store.Write("quorum.expected_votes", CmapValue.Of(1)));
+
+    [Fact]
+    public void Users_are_admitted_by_a_file_or_a_key_until_that_is_removed()
+    {
+        var directory = Directory.CreateTempSubdirectory();
+        File.WriteAllText(Path.Combine(directory.CreateSubdirectory("uidgid.d").FullName, "app"), "uidgid {\n  uid: 700\n  # gid: 9\n}\n");
+        var access = new AccessKeys(_store, directory.FullName);
+        access.LoadFiles();
+        directory.Delete(recursive: true);
+        _store.Write("uidgid.gid.800", CmapValue.Of(true));
+        Assert.Equal((true, true, false), (access.IsAdmitted(700, 9), access.IsAdmitted(9, 800), access.IsAdmitted(800, 9)));
+
+        access.LoadFiles();
+        _store.Write("uidgid.gid.800", CmapValue.Of(false));
+
+        Assert.False(access.IsAdmitted(700, 800));
+    }
+}
