@@ -104,11 +104,18 @@ endure_partition() {
 
     for network; do isolate "$network" on n1 n2; done
 
-    await "a node is fenced" has_event "$mark" 'switch off'
-    survivor=$(peer_of "$(awk -v mark="$mark" 'NR > mark && $2 == "switch" && $3 == "off" { print $4; exit }' "$LAB/events")")
+    await "one partition has lost" find_loser
+    survivor=$(peer_of "$(find_loser)")
     await_writes "$survivor"
+    [[ $survivor == "$owner" ]] || expect_fenced "$mark" "$owner"
     for network; do isolate "$network" off n1 n2; done
     await_whole_pair "$survivor"
+}
+
+# Prints the node that was fenced. If a witness prefers the primary, the secondary is recorded as outdated and need not be fenced.
+find_loser() {
+    awk -v mark="$mark" 'NR > mark && $2 == "switch" && $3 == "off" { print $4; exit }' "$LAB/events" | grep . && return
+    [[ -e $LAB/witness.yaml ]] && (has_copy "$peer" outdated "$owner") && echo "$peer"
 }
 
 # await_whole_pair PRIMARY: both copies are in sync, the service runs, and it has every acknowledged record.
