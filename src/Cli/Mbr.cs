@@ -80,7 +80,7 @@ internal static class Mbr
         root.Subcommands.Add(PageCommand.Create(host));
         root.Subcommands.Add(CreateCommandGroup("fence", "Fence nodes (STONITH), test fence devices and show the fencing history.",
             FenceCommands.CreateListCommand(host), FenceCommands.CreateTestCommand(host), FenceCommands.CreatePowerOffCommand(host),
-            FenceCommands.CreatePowerOnCommand(host), FenceCommands.CreateHistoryCommand(host)));
+            FenceCommands.CreatePowerOnCommand(host), FenceRequestCommand.Create(host), FenceCommands.CreateHistoryCommand(host)));
         root.Subcommands.Add(CreateCommandGroup(
             "lock", "Acquire, inspect and release cluster-wide locks.",
             LockRunCommand.Create(host), LockInspectionCommands.CreateListCommand(host), LockInspectionCommands.CreateShowCommand(host),

@@ -54,6 +54,10 @@ internal static class ActivityOperationCodec
                 writer.WriteByte(67);
                 NodeAttribute.WriteAll(writer, attributes.Attributes);
                 return true;
+            case Operation.FencingRequests fencing:
+                writer.WriteByte(68);
+                FencingRequest.WriteAll(writer, fencing.Requests);
+                return true;
             default: return false;
         }
     }
@@ -70,6 +74,7 @@ internal static class ActivityOperationCodec
         65 => new Operation.SkipProbe(reader.ReadString(), reader.ReadNodeId()),
         66 => new Operation.ReadinessReport(NotReadyResource.ReadAll(ref reader)),
         67 => new Operation.AttributeReport(NodeAttribute.ReadAll(ref reader)),
+        68 => new Operation.FencingRequests(FencingRequest.ReadAll(ref reader)),
         _ => null,
     };
 

@@ -16,6 +16,7 @@ public sealed class FailoverNode : IInlineReplicatedTable
     private readonly TroubleReporter _troubles;
     private readonly ListReporter<NotReadyResource> _readiness;
     private readonly ListReporter<NodeAttribute> _attributes;
+    private readonly ListReporter<FencingRequest> _fencingRequests;
     private readonly CopyCoordinator _copies;
     private readonly FencingReporter _fencingReporter;
     private readonly FencingCoordinator _fencing;
@@ -43,6 +44,7 @@ public sealed class FailoverNode : IInlineReplicatedTable
         _troubles = new TroubleReporter(_context);
         _readiness = new(_context, static notReady => new Operation.ReadinessReport(notReady));
         _attributes = new(_context, static attributes => new Operation.AttributeReport(attributes));
+        _fencingRequests = new(_context, static requests => new Operation.FencingRequests(requests));
         _copies = new CopyCoordinator(_context, _keeper);
         _shutdown = new ShutdownCoordinator(_context, _keeper, _prober);
         _commands = new CommandAcknowledgements(_context);
@@ -188,6 +190,9 @@ public sealed class FailoverNode : IInlineReplicatedTable
     /// <summary>Reports whether a local client has waited a long time for a lock that an absent node may hold.</summary>
     public void OnLocksWait(bool areWaiting) => _fencingReporter.OnLocksWait(areWaiting);
 
+    /// <summary>Reports all open requests of local clients. The answers are in <see cref="FailoverState.FencingRequests"/>.</summary>
+    public void OnFencingRequests(IReadOnlyList<FencingRequest> requests) => _fencingRequests.OnChanged(requests);
+
     /// <summary>Reports the result of a fence order, from the keeper or on behalf of a keeper that does not answer.</summary>
     public void OnFenceResult(Instant now, ulong number, PowerStatus answer, string reason, IFailoverEffects effects) =>
         _fencing.OnResult(now, number, answer, reason, effects);
@@ -300,6 +305,7 @@ public sealed class FailoverNode : IInlineReplicatedTable
         if (sender != _context.Self) return;
         if (decoded is Operation.ReadinessReport readiness) _readiness.OnApplied(readiness.NotReady);
         if (decoded is Operation.AttributeReport attributes) _attributes.OnApplied(attributes.Attributes);
+        if (decoded is Operation.FencingRequests fencing) _fencingRequests.OnApplied(fencing.Requests);
         _shutdown.OnOwnOperation(decoded);
         if (!_context.IsSuspended) _keeper.OnOwnOperation(decoded);
     }
@@ -314,6 +320,7 @@ public sealed class FailoverNode : IInlineReplicatedTable
         _keeper.OnView(ownReport);
         _readiness.OnApplied(ownReport.NotReady);
         _attributes.OnApplied(ownReport.Attributes);
+        _fencingRequests.OnApplied(ownReport.FencingRequests);
         _copies.OnView(ownReport);
         _fencingReporter.OnView(ownReport);
         _fencing.OnView();
@@ -352,6 +359,7 @@ public sealed class FailoverNode : IInlineReplicatedTable
             Memory = Table.GetMemory(),
             NotReady = _readiness.Latest,
             Attributes = _attributes.Latest,
+            FencingRequests = _fencingRequests.Latest,
             Copies = _copies.Reports,
             Records = Table.RememberRecords(_context.Self),
         }.Write(writer);
@@ -384,6 +392,7 @@ public sealed class FailoverNode : IInlineReplicatedTable
         _prober.ReportUnmanaged(effects);
         _readiness.Settle(effects);
         _attributes.Settle(effects);
+        _fencingRequests.Settle(effects);
         _copies.Settle(effects);
         _troubles.Settle(effects);
         _fencing.Settle(now, effects);
@@ -398,6 +407,7 @@ public sealed class FailoverNode : IInlineReplicatedTable
             Applied = [.. _applied],
         };
         _applied.Clear();
+        if (!_context.CanDecide) State = State with { FencingRequests = [] };
 
         // If both nodes of a pair stop together, their next daemons must not each recall the other's departure.
         if (_context.IsDeparting) State = State with { Confirmed = [.. State.Confirmed.Where(static absence => !absence.IsDeparture)] };

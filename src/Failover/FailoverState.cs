@@ -125,6 +125,9 @@ public sealed record FailoverState(
     /// <summary>The nodes that can be fenced or that have a fencing record, in ascending order.</summary>
     public IReadOnlyList<NodeFencingState> Fencing { get; init; } = [];
 
+    /// <summary>The fencing requests of the members' clients. Empty while this node cannot decide.</summary>
+    public IReadOnlyList<FencingRequestStatus> FencingRequests { get; init; } = [];
+
     /// <summary>The transient attributes of the members that have any, in the order of their names.</summary>
     public IReadOnlyDictionary<NodeId, IReadOnlyList<NodeAttribute>> Attributes { get; init; } =
         ReadOnlyDictionary<NodeId, IReadOnlyList<NodeAttribute>>.Empty;

@@ -81,6 +81,9 @@ internal sealed record MemberReport(KeeperState Keeper, bool IsLeaving, ulong Di
     /// <summary>The in-sync records of the member's own table. Empty before protocol version 4.</summary>
     public IReadOnlyList<RememberedRecord> Records { get; init; } = [];
 
+    /// <summary>The fencing requests of the member's clients. Empty before protocol version 4.</summary>
+    public IReadOnlyList<FencingRequest> FencingRequests { get; init; } = [];
+
     /// <summary>Writes the report in the writer's protocol version.</summary>
     public void Write(StateWriter writer)
     {
@@ -122,6 +125,7 @@ internal sealed record MemberReport(KeeperState Keeper, bool IsLeaving, ulong Di
         NodeAttribute.WriteAll(writer, Attributes);
         CopyReport.WriteAll(writer, Copies);
         RememberedRecord.WriteAll(writer, Records);
+        FencingRequest.WriteAll(writer, FencingRequests);
     }
 
     /// <summary>Reads a report in the reader's protocol version.</summary>
@@ -154,6 +158,7 @@ internal sealed record MemberReport(KeeperState Keeper, bool IsLeaving, ulong Di
             Attributes = NodeAttribute.ReadAll(ref reader),
             Copies = CopyReport.ReadAll(ref reader),
             Records = RememberedRecord.ReadAll(ref reader),
+            FencingRequests = FencingRequest.ReadAll(ref reader),
         };
     }
 

@@ -211,6 +211,9 @@ public abstract partial record Operation
     /// <summary>The complete list of the sender's transient attributes.</summary>
     public sealed record AttributeReport(IReadOnlyList<NodeAttribute> Attributes) : Operation;
 
+    /// <summary>All fencing requests that the sender's clients have open.</summary>
+    public sealed record FencingRequests(IReadOnlyList<FencingRequest> Requests) : Operation;
+
     /// <summary>The complete list of the sender's reports about its copies of resources with roles.</summary>
     public sealed record CopiesReported(IReadOnlyList<CopyReport> Reports) : Operation;
 

@@ -264,6 +264,14 @@ public sealed partial class MembershipNode
         EndInput();
     }
 
+    /// <inheritdoc cref="FailoverNode.OnFencingRequests"/>
+    public void OnFencingRequests(Instant now, IReadOnlyList<FencingRequest> requests, INodeEffects effects)
+    {
+        BeginInput(now, effects);
+        _resources.Failover.OnFencingRequests(requests);
+        EndInput();
+    }
+
     /// <summary>Reports that a record from <see cref="INodeEffects.PersistTables"/> is durable.</summary>
     public void OnTablesPersisted(Instant now, PersistedTableState record, INodeEffects effects)
     {

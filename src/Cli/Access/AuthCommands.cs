@@ -47,6 +47,7 @@ internal static class AuthCommands
         ["fence test"] = "FencingService/TestMachine",
         ["fence off"] = "FencingService/SwitchMachine",
         ["fence on"] = "FencingService/SwitchMachine",
+        ["fence request"] = "FencingService/RequestFencing",
         ["fence history"] = "FencingService/GetFencingHistory",
         ["why"] = "ResourceService/ExplainResource",
         ["history"] = "HistoryService/GetHistory",

@@ -77,6 +77,22 @@ public sealed class FencingClient
     public Task<MachineTable> SwitchOnAsync(uint node, CancellationToken cancellationToken = default) =>
         SwitchAsync(node, true, cancellationToken);
 
+    /// <summary>
+    /// Has a node fenced unless its copy of a clone is known to be stopped, and returns once either is proved. That can take any time, so
+    /// use an infinite <see cref="MembershipClientOptions.CallTimeout"/>.
+    /// </summary>
+    /// <param name="node">The id of the node with which the caller has lost contact.</param>
+    /// <param name="resource">The name of the clone.</param>
+    /// <param name="cancellationToken">Withdraws the request. A fencing operation that has begun is completed.</param>
+    public async Task<FencingEvidence> RequestAsync(uint node, string resource, CancellationToken cancellationToken = default)
+    {
+        var request = new RequestFencingRequest { Node = node, Resource = resource };
+        var response = await _client
+            .CallAsync("Requesting fencing", call => _service.RequestFencingAsync(request, call), cancellationToken)
+            .ConfigureAwait(false);
+        return response.Evidence;
+    }
+
     /// <summary>Gets the fencing operations that the connected node has seen, newest first.</summary>
     public async Task<IReadOnlyList<SwitchedOff>> GetHistoryAsync(CancellationToken cancellationToken = default) =>
         (await _client

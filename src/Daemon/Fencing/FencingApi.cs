@@ -19,6 +19,7 @@ namespace Membership.Daemon.Fencing;
 /// <param name="quorumStates">Provides the quorum state, including the cluster protocol version.</param>
 /// <param name="machines">Converts the fencing state to protobuf messages.</param>
 /// <param name="deviceTester">Tests fence devices.</param>
+/// <param name="requests">Waits for the answers to fencing requests.</param>
 /// <param name="history">The record of past fencing operations.</param>
 /// <param name="time">The clock that measures the response time of fence devices.</param>
 internal sealed class FencingApi(
@@ -29,6 +30,7 @@ internal sealed class FencingApi(
     QuorumHistory quorumStates,
     FencingStateMapper machines,
     FenceDeviceTester deviceTester,
+    FencingRequestWaiter requests,
     FencingHistory history,
     TimeProvider time) : Proto.FencingService.FencingServiceBase
 {
@@ -38,8 +40,12 @@ internal sealed class FencingApi(
     /// <summary>The maximum number of concurrent device tests. Some fence devices accept only one session at a time.</summary>
     public const int ConcurrentDeviceTestsMax = 16;
 
+    /// <summary>The maximum number of open fencing requests. They are all sent to the members in one operation.</summary>
+    public const int OpenRequestsMax = 64;
+
     private readonly StreamLimiter _watchLimiter = new(WatchesMax, "the fencing state is being watched by");
     private readonly StreamLimiter _deviceTestLimiter = new(ConcurrentDeviceTestsMax, "fence devices are being tested by");
+    private readonly StreamLimiter _requestLimiter = new(OpenRequestsMax, "fencing is being requested by");
 
     public override Task<Proto.GetMachinesResponse> GetMachines(Proto.GetMachinesRequest request, ServerCallContext context) =>
         Task.FromResult(new Proto.GetMachinesResponse { Table = machines.ToProto(operations.Current) });
@@ -80,13 +86,7 @@ internal sealed class FencingApi(
     public override async Task<Proto.SwitchMachineResponse> SwitchMachine(Proto.SwitchMachineRequest request, ServerCallContext context)
     {
         var machine = FindNode(request.Node);
-        if (machine.Id == self && !request.On)
-            throw RichError
-                .Of(
-                    StatusCode.FailedPrecondition, "OWN_MACHINE",
-                    $"this daemon cannot fence its own node {machine.Name}, because it could not report the result. "
-                    + $"Send the request to another node.")
-                .ToException();
+        if (machine.Id == self && !request.On) throw CreateOwnNodeError(machine);
         if (quorumStates.Current?.State is { IsQuorate: true, ProtocolVersion: < ProtocolFeatures.Fencing })
             throw RichError
                 .Of(
@@ -108,6 +108,30 @@ internal sealed class FencingApi(
         return new Proto.SwitchMachineResponse { Table = machines.ToProto(after) };
     }
 
+    public override async Task<Proto.RequestFencingResponse> RequestFencing(Proto.RequestFencingRequest request, ServerCallContext context)
+    {
+        var machine = FindNode(request.Node);
+        if (machine.Id == self) throw CreateOwnNodeError(machine);
+
+        // Any other name would count as stopped on every member.
+        var copies = operations.Current.State.Resources.Select(static each => each.Spec)
+            .Where(spec => spec.CopyOf == request.Resource)
+            .ToList();
+        if (copies.Count == 0)
+            throw RichError
+                .Of(
+                    StatusCode.NotFound, "RESOURCE_NOT_FOUND", $"the cluster has no resource with copies that is named {request.Resource}.",
+                    ("resource", request.Resource))
+                .ToException();
+        using var open = _requestLimiter.AdmitStream();
+        var copy = copies.Find(spec => spec.MayRunOn(machine.Id))?.Name ?? $"{request.Resource}@{machine.Name}";
+        var proof = await requests.WaitAsync(machine.Id, copy, context.CancellationToken);
+        return new Proto.RequestFencingResponse
+        {
+            Evidence = proof == FencingProof.NodeDown ? Proto.FencingEvidence.NodeDown : Proto.FencingEvidence.CopyStopped,
+        };
+    }
+
     public override Task<Proto.GetFencingHistoryResponse> GetFencingHistory(
         Proto.GetFencingHistoryRequest request, ServerCallContext context) =>
         Task.FromResult(
@@ -115,6 +139,14 @@ internal sealed class FencingApi(
 
     // Not null: FindNode throws for an unknown node.
     private NodeConfiguration FindNode(uint nodeId) => configuration.Value.FindNode(ApiErrors.FindNode(configuration.Value, nodeId))!;
+
+    private static RpcException CreateOwnNodeError(NodeConfiguration machine) =>
+        RichError
+            .Of(
+                StatusCode.FailedPrecondition, "OWN_MACHINE",
+                $"this daemon cannot fence its own node {machine.Name}, because it could not report the result. "
+                + $"Send the request to another node.")
+            .ToException();
 
     private static RpcException CreateNoDeviceError(NodeConfiguration machine) =>
         RichError

@@ -135,6 +135,8 @@ internal sealed class FencingEventDetector(Func<NodeId, string> nameOf, Func<str
     private static string DescribeReason(FailoverState state, NodeFencingState machine)
     {
         if (machine.IsWantedOff) return "requested by an operator";
+        if (state.FencingRequests.FirstOrDefault(each => each.Request.Node == machine.Node && each.Proof is null) is { } open)
+            return $"{open.Request.Copy} was lost, and another copy requested the fencing";
         var stuck = state.Resources.Where(resource => resource.Owner == machine.Node && resource.State == ResourceState.Stopping)
             .Select(static resource => resource.Spec.Name)
             .ToList();

@@ -22,7 +22,8 @@ internal sealed class FencingModule(DaemonContext node, ResourceOutputRouter fee
             node.CurrentConfiguration, node.QuorumFormatter, node.QuorumHistory, feed.FencingClient.GetTimeSinceResponse);
         services.MapGrpcService(new FencingApi(
             node.LocalNodeId, operations, node.CurrentConfiguration, feed.StateHistory, node.QuorumHistory, machines,
-            new FenceDeviceTester(node.Host, feed.FencingClient), _history, TimeProvider.System));
+            new FenceDeviceTester(node.Host, feed.FencingClient), new FencingRequestWaiter(node.Host, feed.StateHistory), _history,
+            TimeProvider.System));
     }
 
     public IEnumerable<Task> Start(CancellationToken cancellationToken) =>

@@ -31,6 +31,7 @@ internal static class MbrCommandFormatter
         ConfirmNodeDownRequest node => $"node confirm-down {nameOf(node.Node)}",
         LeaveRequest leave => leave.Force ? "node stop --force" : "node stop",
         SwitchMachineRequest power => $"fence {(power.On ? "on" : "off")} {nameOf(power.Node)}",
+        RequestFencingRequest fencing => $"fence request {nameOf(fencing.Node)} --for {fencing.Resource}",
         SetVotesRequest votes => $"quorum set-votes {nameOf(votes.Node)} {votes.Votes}",
         SetExpectedVotesRequest expected => $"quorum set-expected {expected.Votes}",
         CancelWaitForAllRequest => "quorum cancel-wait-for-all",

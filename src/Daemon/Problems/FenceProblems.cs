@@ -15,6 +15,8 @@ internal static class FenceProblems
         if (facts.Resources?.State is not { IsPrimary: true } state || facts.Quorum is not { ProtocolVersion: >= ProtocolFeatures.Fencing })
             yield break;
         if (DetectMissingFencing(facts, state) is { } missing) yield return missing;
+        foreach (var open in state.FencingRequests.Where(static each => each.Proof is null).DistinctBy(static each => each.Request.Node))
+            yield return DescribeOpenRequest(facts, open);
         foreach (var machine in state.Fencing)
         {
             var name = facts.NameOf(machine.Node);
@@ -30,6 +32,16 @@ internal static class FenceProblems
                 };
             if (DescribeFencingInProgress(facts, state, machine, name) is { } inProgress) yield return inProgress;
         }
+    }
+
+    private static Problem DescribeOpenRequest(ProblemFacts facts, FencingRequestStatus open)
+    {
+        var name = facts.NameOf(open.Request.Node);
+        return new Problem(
+            ProblemKind.FencingRequested, name,
+            $"{facts.NameOf(open.Requester)} has lost contact with {open.Request.Copy}, and is blocked until {name} is fenced.",
+            $"If the cluster cannot fence {name}, power it off by hand, then run mbr node confirm-down {name}.")
+        { SuggestedCommand = "mbr fence list" };
     }
 
     /// <summary>Reports unresponsive fence devices before they are needed.</summary>

@@ -41,6 +41,7 @@ internal sealed record ProblemKind(string Name, params ProblemLevel[] Levels)
     public static readonly ProblemKind FencingNotConfigured = new("fence-missing", Note);
     public static readonly ProblemKind FencingInProgress = new("fence-running", Warning);
     public static readonly ProblemKind FencingLimitReached = new("fence-limit", Warning);
+    public static readonly ProblemKind FencingRequested = new("fence-requested", Critical);
     public static readonly ProblemKind FenceTimeout = new("fence-timeout", Warning);
     public static readonly ProblemKind FenceUnsafe = new("fence-unsafe", Warning);
     public static readonly ProblemKind FenceDeviceShared = new("fence-shared", Warning);
@@ -99,6 +100,7 @@ internal sealed record ProblemKind(string Name, params ProblemLevel[] Levels)
         ResourceNotReady, ServiceStartsAutomatically, AgentCommandRefused, AgentProbeFailed,
         WritesBlocked, CopyDiverged, CopyFailed, CopyBehind, ReplicationUnsafe,
         FenceDeviceFaulty, FencingNotConfigured, FencingInProgress, FencingLimitReached, FenceTimeout, FenceUnsafe, FenceDeviceShared,
+        FencingRequested,
         FenceSecretExposed, FenceAfter,
         NodeFencedAndOff, WatchdogUnusable,
         NodeLost, NodeFrozen, NodeReceivesNothing, NodePairDisconnected, NodeNotAdmitted, DuplicateNodeId, WrongKey, Standby, KeeperMissing,

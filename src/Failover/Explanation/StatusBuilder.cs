@@ -36,6 +36,7 @@ internal sealed class StatusBuilder(InstanceCatalog catalog, FencingPolicy fenci
             ConfirmedDown = [.. Nodes.ConfirmedDown],
             WithoutKeeper = [.. Nodes.Members.Keys.Where(node => !Nodes.IsAnswering(node))],
             Fencing = [.. fencing.KnownNodes.Select(DescribeFencing)],
+            FencingRequests = fencing.Requested.Describe(),
             Confirmed = [.. Nodes.ConfirmedDown.Select(GetAbsence), .. FindDepartures()],
             PermanentlyDown = [.. Nodes.PermanentlyDown],
             Awaited = [.. FindAwaitedNodes().Select(GetAbsence)],
@@ -66,6 +67,7 @@ internal sealed class StatusBuilder(InstanceCatalog catalog, FencingPolicy fenci
     private SortedSet<NodeId> FindAwaitedNodes()
     {
         SortedSet<NodeId> awaited = [.. fencing.Unaccounted];
+        awaited.UnionWith(Nodes.AllNodes.Where(node => !Nodes.IsMember(node) && fencing.Requested.IsAwaited(node)));
         foreach (var instance in catalog.Activity.Instances)
         {
             foreach (var doubt in instance.Doubts)

@@ -8,7 +8,7 @@ namespace Membership.Failover.Fencing;
 /// <remarks>
 /// An absent node is fenced only for an exclusive lost grant, an exclusive unmanaged copy, or because it can act alone. It is never fenced
 /// for a missing probe, for an instance on hold, within its restart lease or after a clean departure. A member is fenced only for a failed
-/// stop. An operator can have any node fenced.
+/// stop. An operator can have any node fenced, and so can a client (<see cref="RequestedFencing"/>).
 /// </remarks>
 internal sealed class FencingPolicy(FencingState state, ActivityTable activity, IFencingDemand demand, QuorumState? quorum) : IFencingTable
 {
@@ -16,6 +16,8 @@ internal sealed class FencingPolicy(FencingState state, ActivityTable activity, 
     private const double WatchdogFactor = 2.4;
 
     public FencingRecords Records => state.Records;
+
+    public RequestedFencing Requested => new(state, activity, demand);
 
     /// <summary>The absent nodes that can be quorate alone and are not known to be down. They keep the view from becoming clear.</summary>
     public IEnumerable<NodeId> Unaccounted =>
@@ -52,6 +54,9 @@ internal sealed class FencingPolicy(FencingState state, ActivityTable activity, 
         if (Nodes.IsMember(node))
         {
             var isDue = state.Evacuating.Contains(node) && Records.FenceOperation?.Node != node && demand.HasReleasedAllItCan(node);
+
+            // The member is not evacuated first, because its resources cannot stop while the lock manager waits for the fencing.
+            isDue |= Records.FenceOperation?.Node != node && HasAttemptsLeft(record) && Requested.JustifiesFencing(node);
             return isDue ? FencingNeed.Off : FencingNeed.Nothing;
         }
 
@@ -67,7 +72,10 @@ internal sealed class FencingPolicy(FencingState state, ActivityTable activity, 
             : FencingNeed.Nothing;
     }
 
-    public bool IsAwaited(NodeId node) => AreLocksWaiting(node) || demand.Waiting.Any(instance => IsWaitingFor(instance, node));
+    public bool IsRequested(NodeId node) => Requested.JustifiesFencing(node);
+
+    public bool IsAwaited(NodeId node) =>
+        AreLocksWaiting(node) || Requested.IsAwaited(node) || demand.Waiting.Any(instance => IsWaitingFor(instance, node));
 
     /// <summary>
     /// An absent node is fenced only once its lease has expired: it may be about to return, and nothing could start earlier.
@@ -76,7 +84,7 @@ internal sealed class FencingPolicy(FencingState state, ActivityTable activity, 
         Records.FenceOperation is null && (Nodes.IsClear || Nodes.IsParted || Nodes.IsMember(node)) && GetNeed(node) == FencingNeed.Off;
 
     public bool IsStillNeeded(FenceOperation operation) =>
-        Records.Find(operation.Node) is { IsWantedOff: true }
+        Records.Find(operation.Node) is { IsWantedOff: true } || Requested.JustifiesFencing(operation.Node)
         || (operation.AbsenceId == 0
             ? activity.Instances.Any(instance => !instance.IsHeld && instance.FindGrant(operation.Node) is { RequestsFencing: true })
             : !Nodes.ConfirmedDown.Contains(operation.Node) && IsFencingJustified(operation.Node));
@@ -146,6 +154,7 @@ internal sealed class FencingPolicy(FencingState state, ActivityTable activity, 
 
     private bool IsFencingJustified(NodeId node)
     {
+        if (Requested.JustifiesFencing(node)) return true;
         if (Records.Find(node) is { HasLeftCleanly: true }) return false;
         if (AreLocksWaiting(node)) return true;
 

@@ -44,6 +44,9 @@ internal sealed class NodePowerRecord
     /// <summary>The node's daemon stopped cleanly and has not been a member since.</summary>
     public bool HasLeftCleanly { get; set; }
 
+    /// <summary>The instances that may have been active at that departure; null if unknown. Recorded from protocol version 4 on.</summary>
+    public IReadOnlyList<string>? LeftBehind { get; set; }
+
     /// <summary>An operator has asked for the node to be fenced.</summary>
     public bool IsWantedOff { get; set; }
 
@@ -129,6 +132,8 @@ internal sealed class FencingRecords
             if (writer.ProtocolVersion < ProtocolFeatures.ResourceActivity) continue;
             writer.WriteByte((byte)record.LastResult.Kind);
             writer.WriteNodeId(record.LastResult.Executor);
+            writer.WriteBoolean(record.LeftBehind is not null);
+            if (record.LeftBehind is { } names) writer.WriteStrings(names);
         }
     }
 
@@ -154,6 +159,7 @@ internal sealed class FencingRecords
             if (reader.ProtocolVersion < ProtocolFeatures.ResourceActivity) continue;
             record.LastResult = ((FenceOutcome)reader.ReadByte(), reader.ReadNodeId());
             if (record.LastResult.Kind > FenceOutcome.TimedOut) reader.MarkFailed();
+            if (reader.ReadBoolean()) record.LeftBehind = reader.ReadStrings();
         }
 
         return records;

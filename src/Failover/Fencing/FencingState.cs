@@ -13,9 +13,17 @@ internal sealed class FencingState(FencingRecords records)
     /// <summary>The members on which a client has waited a long time for a lock.</summary>
     public SortedSet<NodeId> LockWaiters { get; private init; } = [];
 
+    /// <summary>The requests of the clients, for the members that have any.</summary>
+    public SortedDictionary<NodeId, IReadOnlyList<FencingRequest>> Requests { get; private init; } = [];
+
     /// <summary>The members that get no more resources, because they are about to be fenced.</summary>
     public SortedSet<NodeId> Evacuating { get; private init; } = [];
 
-    public FencingState Copy() =>
-        new(records.Copy()) { Capabilities = new(Capabilities), LockWaiters = [.. LockWaiters], Evacuating = [.. Evacuating] };
+    public FencingState Copy() => new(records.Copy())
+    {
+        Capabilities = new(Capabilities),
+        LockWaiters = [.. LockWaiters],
+        Requests = new(Requests),
+        Evacuating = [.. Evacuating],
+    };
 }

@@ -24,6 +24,8 @@ internal readonly struct FencingSteps(FencingState state, ActivityTable activity
             case Operation.FenceCapabilities reported: state.Capabilities[sender] = reported.Capabilities; break;
             case Operation.LocksWaiting { AreWaiting: true }: state.LockWaiters.Add(sender); break;
             case Operation.LocksWaiting: state.LockWaiters.Remove(sender); break;
+            case Operation.FencingRequests { Requests.Count: 0 }: state.Requests.Remove(sender); break;
+            case Operation.FencingRequests reported: state.Requests[sender] = reported.Requests; break;
             case Operation.WatchdogChanged watchdog: Records.GetOrAdd(sender).Watchdog = watchdog.Milliseconds; break;
             case Operation.FenceDecided decided: Decide(sender, decided); break;
             case Operation.FenceFinished finished when open?.DecidedAt == finished.DecidedAt && open.Executor == sender:
@@ -48,10 +50,12 @@ internal readonly struct FencingSteps(FencingState state, ActivityTable activity
     {
         state.Capabilities.Clear();
         state.LockWaiters.Clear();
+        state.Requests.Clear();
         foreach (var (node, incarnation, report) in members)
         {
             state.Capabilities[node] = report.Capabilities;
             if (report.LocksWait) state.LockWaiters.Add(node);
+            if (report.FencingRequests.Count > 0) state.Requests[node] = report.FencingRequests;
             if (Records.Find(node) is null && report.Watchdog == 0) continue;
             var record = Records.GetOrAdd(node);
 
@@ -59,6 +63,7 @@ internal readonly struct FencingSteps(FencingState state, ActivityTable activity
             if (report.Keeper != KeeperState.Starting) record.Watchdog = report.Watchdog;
             (record.IsClear, record.IsBooting) = (false, false);
             record.HasLeftCleanly &= Nodes.Departures.ContainsKey(node);
+            if (!record.HasLeftCleanly) record.LeftBehind = null;
             if (record.Incarnation != incarnation) (record.IsWantedOff, record.IsPowerOnPending, record.Incarnation) = (false, false, 0);
         }
 
@@ -79,9 +84,18 @@ internal readonly struct FencingSteps(FencingState state, ActivityTable activity
     }
 
     /// <summary>A member has departed. It may still be fenced if its keeper has not stopped an exclusive instance.</summary>
-    public void OnDeparture(NodeId node) => Records.GetOrAdd(node).HasLeftCleanly = !activity.Instances.Any(
-        instance => instance is { Traits.IsExclusive: true, IsHeld: false }
-            && (instance.FindGrant(node) is not null || instance.HasDoubt(node, DoubtCause.LostGrant)));
+    public void OnDeparture(NodeId node)
+    {
+        var record = Records.GetOrAdd(node);
+        record.HasLeftCleanly = !activity.Instances.Any(
+            instance => instance is { Traits.IsExclusive: true, IsHeld: false }
+                && (instance.FindGrant(node) is not null || instance.HasDoubt(node, DoubtCause.LostGrant)));
+        var leftBehind =
+            from instance in activity.Instances
+            where instance.FindGrant(node) is not null || instance.Doubts.Any(doubt => doubt.Node == node)
+            select instance.Name;
+        record.LeftBehind = record.HasLeftCleanly && (Nodes.IsAnswering(node) || Nodes.RunsNoResources(node)) ? [.. leftBehind] : null;
+    }
 
     /// <summary>
     /// The sender has judged the need from its quorum state, which may already differ here, so only the timing is checked.
@@ -92,7 +106,8 @@ internal readonly struct FencingSteps(FencingState state, ActivityTable activity
         var (node, record) = (decided.Node, Records.Find(decided.Node));
         var isAllowed = record is { IsWantedOff: true } || FencingPolicy.HasAttemptsLeft(record);
         var isInTime = decided.AbsenceId == 0
-            ? state.Evacuating.Contains(node) && demand.HasReleasedAllItCan(node)
+            ? (state.Evacuating.Contains(node) && demand.HasReleasedAllItCan(node))
+                || (Nodes.IsMember(node) && new RequestedFencing(state, activity, demand).JustifiesFencing(node))
             : (Nodes.IsClear || Nodes.IsParted) && Nodes.IsAbsentSince(node, decided.AbsenceId) && !Nodes.ConfirmedDown.Contains(node);
         if (!(isAllowed && isInTime) && !decided.HasBegun) return;
         Records.FenceOperation =

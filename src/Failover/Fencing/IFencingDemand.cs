@@ -17,4 +17,7 @@ internal interface IFencingDemand
 
     /// <summary>Returns true if everything that can leave this member has left it.</summary>
     bool HasReleasedAllItCan(NodeId node);
+
+    /// <summary>Returns true if a keeper is starting the instance, and has reported no failure.</summary>
+    bool IsStarting(string name);
 }

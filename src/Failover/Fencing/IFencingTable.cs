@@ -30,6 +30,9 @@ internal interface IFencingTable
     /// <summary>Returns true if something could start once this absent node is known to be off.</summary>
     bool IsAwaited(NodeId node);
 
+    /// <summary>Returns true if a client's request justifies fencing the node. Before protocol version 4 there are no requests.</summary>
+    bool IsRequested(NodeId node) => false;
+
     /// <summary>Returns true if the node must be powered off and an operation on it may be decided now.</summary>
     bool CanFence(NodeId node);
 

@@ -18,6 +18,9 @@ internal sealed class FencingCoordinator(ReplicaContext context, KeeperTracker k
     /// <summary>A crashed daemon is back within this time. Its node is left alone for that long unless something waits for it.</summary>
     private static readonly TimeSpan DaemonRestartTime = TimeSpan.FromSeconds(3);
 
+    /// <summary>A member that a client wants fenced gets this time to stop its copy, and the client to withdraw the request.</summary>
+    private static readonly TimeSpan RequestGrace = TimeSpan.FromSeconds(15);
+
     /// <summary>A node has other work right after its start, and some devices serve only one client at a time.</summary>
     private static readonly TimeSpan FirstCheckDelay = TimeSpan.FromSeconds(10);
 
@@ -168,6 +171,7 @@ internal sealed class FencingCoordinator(ReplicaContext context, KeeperTracker k
         var delay = need == FencingNeed.Nothing
             ? (tracker.DevicesRespond ? CheckInterval : FirstCheckDelay)
             : (MemberStagger * earlierMembers) + (isUrgent ? TimeSpan.Zero : DaemonRestartTime);
+        if (need == FencingNeed.Off && context.Table.IsMember(node) && Fencing.IsRequested(node)) delay += RequestGrace;
         var turn = need == FencingNeed.Off ? _permissions.GetTurn(now, tracker.Target, Plan) : FencingTurn.None;
         tracker.Begin(need, absenceId, now + delay, turn);
     }

@@ -125,6 +125,7 @@ internal sealed class TableSimulation(ResourceTable table, QuorumState quorum)
             Capabilities = State.Fencing.Capabilities.GetValueOrDefault(node, []),
             Watchdog = State.Fencing.Records.Find(node)?.Watchdog ?? 0,
             LocksWait = State.Fencing.LockWaiters.Contains(node),
+            FencingRequests = State.Fencing.Requests.GetValueOrDefault(node, []),
             KeeperSession = Nodes.Keepers[node].Session,
             NotReady = status.ListNotReady(),
             Attributes = status.Attributes,

@@ -127,6 +127,11 @@ internal sealed class TableState(InstanceCatalog catalog, FencingState fencing) 
     bool IFencingDemand.HasReleasedAllItCan(NodeId node) =>
         catalog.Entries.All(entry => entry.Holder != node || entry.Activity.IsHeld || CannotLeave(entry, node));
 
+    bool IFencingDemand.IsStarting(string name) => catalog.Find(name) is
+    {
+        Activity.ActiveGrant.Phase: GrantPhase.Starting, Record.Trouble: null or { Trouble: Trouble.Starting },
+    };
+
     /// <summary>Capacity that others use now does not count, because it may be free by the time the instance can start.</summary>
     private bool IsSuitable(InstanceEntry entry, NodeId node) =>
         entry.Instance.MayRunOn(node) && !entry.HasFailedOn(node)

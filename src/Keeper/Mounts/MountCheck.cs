@@ -14,7 +14,7 @@ internal sealed class MountCheck(MountSettings settings, MountCommandRunner comm
     public async Task<HealthCheckResult> RunAsync(MountEntry mount, BlockDevice? disk, CancellationToken cancellationToken)
     {
         if (DescribeWrongMode(mount) is { } fault) return new HealthCheckResult(Health.Exited, $"the file system at {settings.At} {fault}");
-        foreach (var (subject, command) in ListProbes(disk))
+        foreach (var (subject, command) in ListProbes(mount, disk))
         {
             var result = await commands.RunAsync(command, settings.CheckTimeout, cancellationToken);
             if (result.Exit is null) return new HealthCheckResult(Health.NoResponse, $"{subject} does not respond: {result.Summary}");
@@ -27,6 +27,7 @@ internal sealed class MountCheck(MountSettings settings, MountCommandRunner comm
     private string? DescribeWrongMode(MountEntry mount)
     {
         if (mount.Options.Contains("shutdown")) return "has been shut down; see the kernel log";
+        if (ClusterFileSystem.IsWithdrawn(mount)) return "has withdrawn from its device; see the kernel log";
         // Since Linux 6.15, ext4 shows emergency_ro after an error, and no longer ro.
         var isReadOnly = mount.Options.Any(static option => option is "ro" or "emergency_ro");
         if (isReadOnly == settings.IsReadOnly) return null;
@@ -35,11 +36,15 @@ internal sealed class MountCheck(MountSettings settings, MountCommandRunner comm
             : "is writable, but the resource has the option ro";
     }
 
-    private IEnumerable<(string Subject, string[] Command)> ListProbes(BlockDevice? disk)
+    private IEnumerable<(string Subject, string[] Command)> ListProbes(MountEntry mount, BlockDevice? disk)
     {
-        // statfs always reaches a file server, and stat fails on an XFS that has shut down. Neither reaches a disk.
-        yield return ($"the file system at {settings.At}", ["stat", "--file-system", "--format=", settings.At]);
-        yield return ($"the file system at {settings.At}", ["stat", "--format=", settings.At]);
+        if (!ClusterFileSystem.WaitsForFencing(mount))
+        {
+            // statfs always reaches a file server, and stat fails on an XFS that has shut down. Neither reaches a disk.
+            yield return ($"the file system at {settings.At}", ["stat", "--file-system", "--format=", settings.At]);
+            yield return ($"the file system at {settings.At}", ["stat", "--format=", settings.At]);
+        }
+
         if (disk is not null)
             yield return ($"the device {disk.Path}", ["dd", $"if={disk.Path}", "of=/dev/null", "iflag=direct", "bs=4096", "count=1"]);
     }

@@ -382,6 +382,9 @@ internal sealed class FakeDaemon
                     return new SwitchMachineResponse { Table = daemon.Machines = table };
                 }, context);
 
+        public override Task<RequestFencingResponse> RequestFencing(RequestFencingRequest request, ServerCallContext context) =>
+            daemon.RecordAndRespondAsync(request, static () => new RequestFencingResponse { Evidence = FencingEvidence.NodeDown }, context);
+
         public override Task<GetFencingHistoryResponse> GetFencingHistory(GetFencingHistoryRequest request, ServerCallContext context) =>
             daemon.RespondAsync(() => new GetFencingHistoryResponse { Events = { daemon.FencingHistory } }, context);
     }

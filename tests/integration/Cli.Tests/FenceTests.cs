@@ -199,6 +199,18 @@ public sealed class FenceTests
     }
 
     [Fact]
+    public async Task Fence_request_takes_a_number_as_an_id_and_prints_the_evidence()
+    {
+        var daemon = CreateDaemonWithWorkingDevices();
+        daemon.Machines!.Machines[0].Name = "2";
+
+        var run = await Run(daemon, "fence", "request", "2", "--for", "dlm", "--json");
+
+        Assert.Equal(("node-down", 0), (run.Json.GetProperty("evidence").GetString(), run.ExitCode));
+        Assert.Equal(new RequestFencingRequest { Node = 2, Resource = "dlm" }, Assert.Single(daemon.RecordedRequests));
+    }
+
+    [Fact]
     public async Task Fence_on_waits_until_the_node_has_power()
     {
         var daemon = CreateDaemonWithWorkingDevices();

@@ -53,5 +53,18 @@ public sealed record PlacementFaults(long Interval)
             if (random.Chance(0.5)) world.ScheduleAt(at, () => host.ReportAttributes([health]));
             else world.ScheduleAt(at, () => host.KillResource(victim));
         }
+
+        ScheduleFencingRequests(world, new SeededRandom(seed).Fork(52), end);
+    }
+
+    private static void ScheduleFencingRequests(SimulatedCluster world, SeededRandom random, long end)
+    {
+        foreach (var host in world.Hosts)
+        {
+            var target = world.Hosts[random.Next(world.Hosts.Count)];
+            if (target == host) continue;
+            world.ScheduleAt(random.Between(0, end - 2), () => host.FencingClient.Request(target, $"{Cache}@n{target.Id}"));
+            world.ScheduleAt(end - 1, host.FencingClient.Withdraw);
+        }
     }
 }

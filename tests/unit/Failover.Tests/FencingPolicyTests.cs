@@ -157,6 +157,8 @@ public sealed class FencingPolicyTests : IFencingDemand
 
     bool IFencingDemand.HasReleasedAllItCan(NodeId node) => true;
 
+    bool IFencingDemand.IsStarting(string name) => false;
+
     private void AddDoubt(DoubtCause cause) => _db.SetDoubt(new Doubt(Absent, cause, default) { IsExclusiveInKeeper = true });
 
     /// <summary>Decides to fence the absent node, lets a member report the result, and returns the position of the decision.</summary>

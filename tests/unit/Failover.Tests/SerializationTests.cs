@@ -53,6 +53,7 @@ public sealed class SerializationTests
         new Operation.SkipProbe("db", new NodeId(2)),
         new Operation.ReadinessReport([new NotReadyResource("db", NotReadyCause.NoCarrier)]),
         new Operation.AttributeReport([NodeAttribute.Create("#health-smart", "red")]),
+        new Operation.FencingRequests([new FencingRequest(1, new NodeId(2), "dlm@n2")]),
         new Operation.CopiesReported([new CopyReport("db@n1", 7, CopyState.Following) { Identity = 9 }]),
         new Operation.RecordProposed(
             "db", 7, new InSyncRecord(3, [new(new NodeId(2), 9)], [new NodeId(2)], [new RecordVoters([(new NodeId(2), 2)], 2, false)])),

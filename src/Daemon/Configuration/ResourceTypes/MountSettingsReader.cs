@@ -1,4 +1,5 @@
 using System.Text.Json.Nodes;
+using Membership.Settings;
 
 namespace Membership.Daemon.Configuration.ResourceTypes;
 
@@ -31,6 +32,8 @@ internal static class MountSettingsReader
         if (fsck == "always" && device is not null && !isDisk)
             map.AddError("fsck", "is always, but only the file system of a block device can be checked. Delete the line.");
         if (isDisk) CheckSharedUse(map, options, fstype, fsck);
+        if (map.Find("copies") is not null && ClusterMountOptions.GetLockingOption(fstype) is { } locking && !options.Contains(locking))
+            options.Add(locking);
 
         var settings = new JsonObject { ["device"] = device, ["at"] = at };
         if (fstype is not null) settings["fstype"] = fstype;
@@ -168,18 +171,32 @@ internal static class MountSettingsReader
                     "is false, so another node mounts the device without waiting for fencing. On a shared disk, that can destroy the "
                     + "file system. Delete the line, unless each node has a disk of its own.");
         }
-        else if (!isReadOnly)
+        else if (!isReadOnly && fstype is not ("gfs2" or "ocfs2"))
             map.AddError(
                 "copies",
-                "would mount a block device writable on several nodes, which destroys its file system. Cluster file systems are not "
-                + "supported. Delete copies, add options: [ro], or use an NFS share.");
+                "would mount a block device writable on several nodes, which destroys its file system. For a cluster file system, "
+                + "set fstype to gfs2 or ocfs2. Otherwise delete copies, add options: [ro], or use an NFS share.");
         else if (fsck == "always")
             map.AddError("fsck", "is always, but fsck would write to the device while other nodes have it mounted. Delete the line.");
+        else if (fstype is "gfs2" or "ocfs2") CheckClusterFileSystem(map, options, fstype);
         else if (fstype is null or "ext3" or "ext4" or "xfs" && !options.Any(static option => option is "norecovery" or "noload"))
             map.AddWarning(
                 "options",
                 "lacks norecovery. Without it, ext3, ext4 and XFS replay their journal even when read-only, and so write to the device. "
                 + "Add norecovery, or set fstype to a type without a journal.");
+    }
+
+    private static void CheckClusterFileSystem(YamlMapBinder map, List<string> options, string fstype)
+    {
+        if (map.Find("with_copy") is null)
+            map.AddError(
+                "copies",
+                $"mounts {fstype} on several nodes, which needs the lock manager. Add a resource with the agent membership:dlm, and name "
+                + "it, or the shared volume that runs with it, in with_copy.");
+        foreach (var option in options.Where(ClusterMountOptions.BypassesLockManager))
+            map.AddError(
+                "options",
+                $"has the option {Printable.Quote(option)}, which bypasses the lock manager and would destroy the file system. Delete it.");
     }
 
     /// <summary>Removes repeated and trailing slashes. Returns null if the path is relative or contains . or .. as a component.</summary>

@@ -29,7 +29,26 @@ internal static class FencingSuites
         new ServiceSetup(Pair) { Fencing = options => options with { ForLocks = true } }.CreateSuite(
             "fence-for-locks", "I44, I54: with for_locks, a waiting client gets the lock of a lost node, but only after fencing",
             LoseLockHolder),
+        new ServiceSetup(Majority, Pair) { CloneName = "dlm" }.CreateSuite(
+            "fence-requested", "I54, I65: a client's request is answered only when the lost copy is gone", RequestFencing),
     ];
+
+    /// <summary>Two copies lose each other, with or without a fault of a node, and each may ask for the other to be fenced.</summary>
+    private static void RequestFencing(ServiceScenario scenario)
+    {
+        var run = scenario.Run;
+        scenario.Boot();
+        var lost = run.ChooseHost();
+        var peer = scenario.ChooseOther(lost);
+        if (run.Choose()) run.RunNow(() => lost.FreezeKeeper(30 * Second));
+        if (run.Choose()) scenario.Lose(lost);
+        scenario.Interleave(peer, () => peer.FencingClient.Request(lost, $"dlm@n{lost.Id}"));
+        if (run.Choose()) scenario.Interleave(lost, () => lost.FencingClient.Request(peer, $"dlm@n{peer.Id}"));
+        run.AdvanceByChosenTime();
+        if (run.Choose()) scenario.Interleave(lost, run.Heal);
+        scenario.Expect("I65: the request is never answered", () => peer.FencingClient.Proof is not null || peer.TimesFenced > 0);
+        foreach (var host in run.Hosts) run.RunNow(host.FencingClient.Withdraw);
+    }
 
     private static void LoseOneNode(ServiceScenario scenario)
     {

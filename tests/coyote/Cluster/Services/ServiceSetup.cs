@@ -20,6 +20,9 @@ internal sealed record ServiceSetup(params IReadOnlyList<SimulatedClusterOptions
 
     public bool HasWatchdogs { get; init; }
 
+    /// <summary>The name of a clone that also runs on every node; null for none.</summary>
+    public string? CloneName { get; init; }
+
     /// <summary>Adjusts the options of the fence devices and watchdogs.</summary>
     public Func<VirtualFencingOptions, VirtualFencingOptions> Fencing { get; init; } = options => options;
 
@@ -39,7 +42,7 @@ internal sealed record ServiceSetup(params IReadOnlyList<SimulatedClusterOptions
         var quorum = Quorums[Quorums.Count == 1 ? 0 : exploration.NextInteger(Quorums.Count)];
         var options = quorum with
         {
-            Resources = [DatabaseSpec, new ResourceSpec(Address, "ip", "{}")],
+            Resources = [DatabaseSpec, new ResourceSpec(Address, "ip", "{}"), .. ListCopies(quorum.NodeCount)],
             KeeperTiming = new KeeperDelays { MaxResponseTime = Second / 10, MaxStartTime = Second / 5, MaxStopTime = Second / 5 },
             Fencing = Fencing(ChooseFencing(exploration, quorum.NodeCount)),
             RecallsConfirmations = true,
@@ -47,6 +50,10 @@ internal sealed record ServiceSetup(params IReadOnlyList<SimulatedClusterOptions
         return new ClusterTemplate { Options = options, IsRingFormed = false, Seed = (ulong)exploration.NextInteger(SeedCount) }
             .CreateState();
     }
+
+    private IEnumerable<ResourceSpec> ListCopies(int nodes) =>
+        from id in Enumerable.Range(1, CloneName is null ? 0 : nodes)
+        select new ResourceSpec($"{CloneName}@n{id}", "ocf", "{}") { CopyOf = CloneName, Only = [new((ushort)id)] };
 
     private VirtualFencingOptions ChooseFencing(IExploration exploration, int nodes) => new()
     {

@@ -66,6 +66,7 @@ public sealed class MethodTableTests
     [InlineData("membership.v1.WhatIfService/Simulate", Role.Read, false)]
     [InlineData("membership.v1.FencingService/TestMachine", Role.Operate, false)]
     [InlineData("membership.v1.FencingService/SwitchMachine", Role.Admin, true)]
+    [InlineData("membership.v1.FencingService/RequestFencing", Role.Admin, true)]
     [InlineData("membership.v1.FaultService/Freeze", Role.Admin, true)]
     [InlineData("grpc.health.v1.Health/Check", Role.Read, false)]
     [InlineData("grpc.reflection.v1.ServerReflection/ServerReflectionInfo", Role.Read, false)]

@@ -60,8 +60,10 @@ public sealed class MountConfigurationTests
     [InlineData("device: 'a:/b', at: /srv, options: ['hard,bg']", "options[0]", "in the background")]
     [InlineData("device: 'a:/b', at: /srv, fsck: always", "fsck", "only the file system of a block device")]
     [InlineData("device: /dev/sdb, at: /srv, fsck: force", "fsck", "auto, always or never")]
-    [InlineData("device: /dev/sdb, at: /srv, copies: all", "copies", "Cluster file systems are not supported")]
-    [InlineData("device: LABEL=a, at: /srv, options: [ro, rw], copies: all", "copies", "Cluster file systems are not supported")]
+    [InlineData("device: /dev/sdb, at: /srv, copies: all", "copies", "set fstype to gfs2 or ocfs2")]
+    [InlineData("device: LABEL=a, at: /srv, options: [ro, rw], copies: all", "copies", "set fstype to gfs2 or ocfs2")]
+    [InlineData("device: /dev/sdb, at: /srv, fstype: gfs2, copies: all", "copies", "needs the lock manager")]
+    [InlineData("device: /dev/sdb, at: /srv, fstype: ocfs2, fsck: always, copies: all", "fsck", "while other nodes have it mounted")]
     [InlineData("device: /dev/sdb, at: /srv, options: [ro], fsck: always, copies: all", "fsck", "would write to the device")]
     public void Invalid_setting_is_one_error_at_its_key(string keys, string key, string text)
     {
@@ -111,6 +113,27 @@ public sealed class MountConfigurationTests
         Assert.Equal(isRefused, errors.Any(static error => error.ToString().Contains("data mounts too", StringComparison.Ordinal)));
         Assert.Equal(isRefused ? 1 : 0, errors.Count);
     }
+
+    [Theory]
+    [InlineData("gfs2", "lockproto=lock_dlm")]
+    [InlineData("ocfs2", "cluster_stack=pcmk")]
+    public void Cluster_file_system_with_copies_is_always_mounted_with_the_lock_manager(string type, string option)
+    {
+        var resources = Assert.IsType<ClusterConfiguration>(ReadWithLockManager($"fstype: {type}").Configuration).Resources;
+
+        Assert.Contains($"\"options\":[\"{option}\"]", resources[0].Settings, StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData("fstype: gfs2, options: [lockproto=lock_nolock]")]
+    [InlineData("fstype: ocfs2, options: [nocluster]")]
+    [InlineData("fstype: ocfs2, options: [cluster_stack=o2cb]")]
+    public void Option_that_bypasses_the_lock_manager_is_refused(string keys) =>
+        Assert.Contains("bypasses the lock manager", Assert.Single(ReadWithLockManager(keys).Errors).ToString(), StringComparison.Ordinal);
+
+    private static ConfigurationResult ReadWithLockManager(string keys) => Read(
+        $"device: /dev/sdb, at: /srv, {keys}, copies: all, with_copy: dlm }}\n"
+        + "  - { name: dlm, type: ocf, agent: 'membership:dlm', copies: all");
 
     private static ConfigurationResult Read(string keys) =>
         ConfigurationReader.Read("m.yaml", Encoding.UTF8.GetBytes($"{Header}  - {{ name: data, type: mount, {keys} }}\n"), null);

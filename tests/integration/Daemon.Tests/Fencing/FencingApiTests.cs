@@ -39,6 +39,20 @@ public sealed class FencingApiTests
         Assert.Equal((StatusCode.FailedPrecondition, reason), (refused.StatusCode, RichError.From(refused)?.Reason));
     }
 
+    [Theory]
+    [InlineData(1, "OWN_MACHINE")]
+    [InlineData(2, "RESOURCE_NOT_FOUND")]
+    public async Task Request_is_rejected_for_the_own_node_and_for_a_name_that_is_no_clone(uint target, string reason)
+    {
+        await using var node = await TelemetryTestNode.StartAsync();
+        var api = CreateApi(node, hasDevice: true, 4, isReachable: true);
+
+        var refused = await Assert.ThrowsAsync<RpcException>(
+            () => api.RequestFencing(new Proto.RequestFencingRequest { Node = target, Resource = "dlm" }, new StubServerCallContext()));
+
+        Assert.Equal(reason, RichError.From(refused)?.Reason);
+    }
+
     [Fact]
     public async Task Device_test_reports_a_missing_keeper_and_is_rejected_without_a_device()
     {
@@ -68,7 +82,7 @@ public sealed class FencingApiTests
         return new FencingApi(
             first.Id, new ResourceOperationSubmitter(node.Host, feed, TimeProvider.System), current, feed.StateHistory, quorumStates,
             new FencingStateMapper(current, new QuorumProtoMapper(current, new ViewProtoMapper(current)), quorumStates, static _ => null),
-            new FenceDeviceTester(node.Host, feed.FencingClient),
+            new FenceDeviceTester(node.Host, feed.FencingClient), new FencingRequestWaiter(node.Host, feed.StateHistory),
             new FencingHistory(
                 node.GetFilePath("state"), static id => $"n{id}", static text => text, static () => { }, TimeProvider.System),
             TimeProvider.System);

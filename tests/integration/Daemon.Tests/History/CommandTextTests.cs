@@ -30,6 +30,7 @@ public class CommandTextTests
         (new ExpelRequest { Node = 2, Reason = "dlm" }, "expelled n2 (dlm)"),
         (new SwitchMachineRequest { Node = 2 }, "ran `mbr fence off n2`"),
         (new SwitchMachineRequest { Node = 2, On = true }, "ran `mbr fence on n2`"),
+        (new RequestFencingRequest { Node = 2, Resource = "dlm" }, "ran `mbr fence request n2 --for dlm`"),
         (new SetVotesRequest { Node = 2, Votes = 3 }, "ran `mbr quorum set-votes n2 3`"),
         (new SetExpectedVotesRequest { Votes = 2 }, "ran `mbr quorum set-expected 2`"),
         (new CancelWaitForAllRequest(), "ran `mbr quorum cancel-wait-for-all`"),

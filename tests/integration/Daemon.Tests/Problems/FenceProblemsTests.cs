@@ -140,6 +140,16 @@ public sealed class FenceProblemsTests
     }
 
     [Fact]
+    public void Fencing_request_is_reported_until_it_has_a_proof()
+    {
+        var open = new FencingRequestStatus(new NodeId(1), new FencingRequest(1, new NodeId(2), "dlm@n2"), null);
+        var state = ProblemFactsBuilder.CreateFailoverState();
+
+        Assert.Equal("fence-requested:n2", Assert.Single(Detect(state with { FencingRequests = [open] })).Id);
+        Assert.Empty(Detect(state with { FencingRequests = [open with { Proof = FencingProof.NodeDown }] }));
+    }
+
+    [Fact]
     public void Fencing_limit_is_reported_after_three_operations_within_an_hour()
     {
         var machine =

@@ -13,11 +13,14 @@ public sealed partial class SimulatedHost
 
     private readonly SortedSet<NodeId> _fencedBy = [];   // the nodes that fenced this host and have not shared a view with it since
     private long _fencingNeededUntil;   // the last time at which this node's resource table required fencing
+    private SimulatedFencingClient? _fencingClient;
 
     /// <summary>The fence devices of this host, or null if it has none.</summary>
     internal SimulatedPowerOutlets? Outlets { get; }
 
     internal SimulatedWatchdog? Watchdog { get; }
+
+    public SimulatedFencingClient FencingClient => _fencingClient ??= new SimulatedFencingClient(_world, this);
 
     /// <summary>True if the host has mains power, so that it runs unless it has been fenced.</summary>
     internal bool HasMainsPower { get; private set; } = true;
@@ -122,6 +125,7 @@ public sealed partial class SimulatedHost
 
     private void TrackFencingNeed(FailoverState state)
     {
+        _fencingClient?.OnState(state);
         if (_world.FencingOptions is null) return;
         var isNeeded = state.IsPrimary
             && state.Resources.Any(
@@ -129,7 +133,7 @@ public sealed partial class SimulatedHost
                 {
                     Spec.Exclusive: true, IsHeld: false, State: ResourceState.Blocked or ResourceState.Stopping or ResourceState.Unknown,
                 });
-        if (isNeeded) _fencingNeededUntil = long.MaxValue;
+        if (isNeeded || state.FencingRequests.Any(static request => request.Proof is null)) _fencingNeededUntil = long.MaxValue;
         else if (_fencingNeededUntil == long.MaxValue) _fencingNeededUntil = _world.Now;
     }
 }

@@ -66,6 +66,7 @@ internal sealed class ResourceTableHarness : IFailoverEffects
         new Operation.SkipProbe("ip", Three), new Operation.DepartureRecalled(Three, 1),
         new Operation.ReadinessReport([new NotReadyResource("ip", NotReadyCause.NoCarrier)]),
         new Operation.AttributeReport([NodeAttribute.Create("#health-smart", "red")]),
+        new Operation.FencingRequests([new FencingRequest(1, Two, "fs@n2")]),
         new Operation.Departure(["db"], new Operation.ProbeReport(new LogPosition(1, 37), ["ip"], [])),
     ];
 
