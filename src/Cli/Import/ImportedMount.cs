@@ -22,7 +22,7 @@ internal static partial class ImportedMount
         var isPath = PathPattern().IsMatch(device);
         var hasType = !(fstype is "" or "auto" || (isBind && fstype == "none"));
         var isSupported = PathPattern().IsMatch(directory) && !SystemDirectoryPattern().IsMatch(directory)
-            && fstype is not ("gfs" or "gfs2" or "ocfs2") && (options.Length == 0 || options.Split(',').All(OptionPattern().IsMatch))
+            && fstype != "gfs" && (options.Length == 0 || options.Split(',').All(OptionPattern().IsMatch))
             && (isBind ? isPath && !hasType && !$"{device}/".StartsWith($"{directory.TrimEnd('/')}/", StringComparison.Ordinal)
                 : SharePattern().IsMatch(device) ? !hasType || fstype is "nfs" or "nfs4"
                 : (isPath || TagPattern().IsMatch(device))

@@ -14,6 +14,7 @@ public sealed class PacemakerResourceImportTests : IDisposable
     private const string Three = "primitive a Dummy\nprimitive b Dummy\nprimitive c Dummy\n";
     private const string Disk = "primitive a Filesystem params device=/dev/sdb directory=/srv ";
     private const string Promotable = "primitive r ocf:pacemaker:Stateful\nms m r\n";
+    private const string Dlm = "primitive d ocf:pacemaker:controld\n";
     private const string Drbd = "primitive a ocf:linbit:drbd drbd_resource=r0 op monitor interval=9 role=Master\nms m a meta notify=true\n";
 
     private readonly ScratchDirectory _scratch = new();
@@ -27,6 +28,12 @@ public sealed class PacemakerResourceImportTests : IDisposable
     [InlineData("primitive a Filesystem device=\"-U 12-ab\" directory=/srv", "type: mount, device: UUID=12-ab, at: /srv,")]
     [InlineData("primitive b Filesystem device=/dev/sdb directory=/mnt\n" + Disk, "type: ocf, agent: heartbeat:Filesystem")]
     [InlineData(Disk + "force_unmount=false", "type: ocf, agent: heartbeat:Filesystem")]
+    [InlineData("primitive a ocf:pacemaker:controld args=-K\nclone k a", "type: ocf, agent: membership:dlm, copies: all")]
+    [InlineData(Dlm + Disk + "fstype=gfs2\ngroup g d a\nclone k g", "at: /srv, fstype: gfs2, copies: all, with_copy: [d]")]
+    [InlineData(Dlm + Disk + "fstype=ocfs2\nclone j d\nclone k a\norder o j k", "fstype: ocfs2, copies: all, with_copy: [d]")]
+    [InlineData(
+        Dlm + "primitive l lvmlockd\nprimitive a LVM-activate vgname=v vg_access_mode=lvmlockd\ngroup g d l a\nclone k g",
+        "vg_access_mode: lvmlockd }, copies: all, with_copy: [l]")]
     [InlineData("primitive a systemd:nginx@x op monitor interval=5", "type: systemd, unit: nginx@x, check: 5s, check_timeout: 20s")]
     [InlineData("primitive a lsb:mail op stop timeout=2min on-fail=block", "script: /etc/init.d/mail, stop_timeout: 120s, on_stop_failure: block")]
     [InlineData("primitive a Dummy op monitor interval=60 op monitor interval=1500ms OCF_CHECK_LEVEL=10", "check: 1500ms, check_level: 10")]
@@ -110,7 +117,11 @@ public sealed class PacemakerResourceImportTests : IDisposable
     [InlineData(Drbd + "location drbd-fence-by-handler-r0 m rule $role=Master -inf: #uname ne n1", "a", "is outdated")]
     [InlineData(Three + Promotable + "location l a rule -inf: db-state ne sync", "a", "which a promotable clone such as r may set")]
     [InlineData("primitive a ocf:linbit:drbd", "a", "DRBD must be in a promotable clone")]
-    [InlineData(Disk + "fstype=gfs2\nclone k a", "a", "it mounts a cluster file system")]
+    [InlineData(Disk + "fstype=gfs2\nclone k a", "a", "no constraint ties it to a clone of controld")]
+    [InlineData(Dlm, "d", "must be in a clone")]
+    [InlineData(Dlm + Disk + "fstype=gfs2 options=\"lockproto=lock_nolock\"\ngroup g d a\nclone k g", "a", "bypass the lock manager")]
+    [InlineData(Dlm + "primitive a clvm\ngroup g d a\nclone k g", "a", "convert the volume group to lvmlockd")]
+    [InlineData("primitive a ocf:pacemaker:controld daemon=gfs_controld.pcmk\nclone k a", "a", "current kernels do the work")]
     [InlineData(Disk + "fstype=ext4\nclone k a", "a", "writable on several nodes")]
     [InlineData(Three + "clone k a meta globally-unique=true", "a", "globally unique")]
     [InlineData(Three + "rsc_ticket t site: a", "a", "it needs a ticket")]

@@ -1,5 +1,6 @@
 using System.Net;
 using Membership.Cli.Configuration;
+using Membership.Settings;
 using Membership.Settings.Agents;
 
 namespace Membership.Cli.Import.Pacemaker.Resources;
@@ -34,6 +35,8 @@ internal sealed class AgentTranslator(IReadOnlyList<ImportedNode> nodes, ImportO
         var (agent, parameters) = (draft.Definition.Agent, draft.Definition.Parameters);
         if (parameters.FirstOrDefault(static each => MaskedParameters.IsMasked(each.Key, each.Value)).Key is { } masked)
             draft.Fail($"its parameter {masked} is masked or a placeholder; put the real value in the input file");
+        else if (ClusterStorage.IsLockManager(draft))
+            ClusterStorage.TranslateLockManager(draft);
         else if (agent.Class != "ocf")
             TranslateService(draft);
         else if (draft.HasRoles)
@@ -112,7 +115,10 @@ internal sealed class AgentTranslator(IReadOnlyList<ImportedNode> nodes, ImportO
         string Take(string name) => parameters.Remove(name, out var value) ? value : "";
         var (device, directory, fstype, mountOptions) = (Take("device"), Take("directory"), Take("fstype"), Take("options"));
         draft.IsStorage = ImportedMount.IsOnDisk(device, fstype, mountOptions);
-        if (draft.IsStorage && draft.IsClone && mountOptions.Split(',').LastOrDefault(static each => each is "ro" or "rw") != "ro")
+        if (draft.IsClone && mountOptions.Split(',').Any(ClusterMountOptions.BypassesLockManager))
+            draft.Fail("its options bypass the lock manager (DLM)");
+        if (draft.IsStorage && draft.IsClone && fstype is not ("gfs2" or "ocfs2")
+            && mountOptions.Split(',').LastOrDefault(static each => each is "ro" or "rw") != "ro")
             draft.Fail("it mounts a block device writable on several nodes, which needs a cluster file system");
         var fsck = Take("run_fsck") switch { "" or "auto" => "auto", "force" => "always", "no" => "never", _ => null };
         var forcesUnmount = Take("force_unmount") is var force && (force is "" or "safe" || PacemakerValues.IsTrue(force));

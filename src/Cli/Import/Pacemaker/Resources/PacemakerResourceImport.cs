@@ -56,6 +56,7 @@ internal sealed class PacemakerResourceImport
         }
         ApplyConstraints(nodes);
         FailMentionsInRawXml();
+        ClusterStorage.RequireLockManager(_catalog.Drafts);
         foreach (var draft in _catalog.Drafts)
             CapacityTranslator.AddNeeds(draft, nodes, _cluster);
 

@@ -5,24 +5,18 @@ namespace Membership.Cli.Import.Pacemaker.Resources;
 /// <summary>Recognizes the resources that cannot be imported, whatever their constraints are.</summary>
 internal static partial class UnsupportedResources
 {
-    /// <summary>The agents and units of cluster file systems and shared volume groups, which link against corosync's libraries.</summary>
-    private static readonly string[] ClusterStorageAgents =
-        ["controld", "dlm", "dlm_controld", "gfs_controld", "o2cb", "ocfs2", "clvm", "clvmd", "cmirrord", "lvmlockd"];
-
     /// <summary>Returns why the resource cannot be imported, as a clause that follows "because". Returns null if it can.</summary>
     public static string? FindReason(ResourceDraft draft)
     {
-        var (agent, parameters) = (draft.Definition.Agent, draft.Definition.Parameters);
+        var agent = draft.Definition.Agent;
         if (agent is { Class: "ocf", Type: "drbd" } && !draft.HasRoles)
             return "DRBD must be in a promotable clone";
         if (draft.HasRoles && (draft.GetMeta("promoted-max") ?? draft.GetMeta("master-max")) is not (null or "1"))
             return "its promoted-max is not 1, and a resource with roles has exactly one primary";
         if (draft.HasRoles && agent.Class != "ocf")
             return "only an OCF agent can have roles";
-        if (ClusterStorageAgents.Contains(agent.Type) || parameters.GetValueOrDefault("vg_access_mode") is "lvmlockd" or "clvmd")
-            return "it belongs to a cluster file system or a shared volume group, whose lock manager (DLM) needs corosync";
-        if (agent.Type == "Filesystem" && parameters.GetValueOrDefault("fstype")?.ToLowerInvariant() is "gfs" or "gfs2" or "ocfs2")
-            return "it mounts a cluster file system, whose lock manager (DLM) needs corosync";
+        if (ClusterStorage.FindObstacle(draft) is { } obstacle)
+            return obstacle;
         if (agent is { Class: "ocf", Provider: "pacemaker", Type: "remote" })
             return "it connects a Pacemaker Remote node; make that host a member of the cluster instead";
         if (agent is { Class: "ocf", Type: "ClusterMon" })
