@@ -7,7 +7,7 @@
 
 # shellcheck disable=SC2034  # read by test.sh
 system_parts=(cluster fencing diagnosis migration pacemaker browser agents containers databases owners upgrade package native
-    guests guest-storage guest-nfs guest-drbd guest-drbd-witness)
+    guests guest-storage guest-nfs guest-drbd guest-drbd-witness guest-gfs2 guest-ocfs2)
 
 # A part selects the tests whose full name contains one of these strings.
 declare -A system_filters=(
@@ -91,6 +91,10 @@ stage_guest-nfs() { tests/system/Guests/run.sh nfs-server nfs-client; }
 # DRBD's kernel module on a pair with fence devices, and on a pair with a witness.
 stage_guest-drbd() { tests/system/Guests/run.sh drbd-pair; }
 stage_guest-drbd-witness() { tests/system/Guests/run.sh drbd-witness; }
+
+# Cluster file systems on the kernel's lock manager.
+stage_guest-gfs2() { tests/system/Guests/run.sh gfs2; }
+stage_guest-ocfs2() { tests/system/Guests/run.sh ocfs2; }
 
 # Builds the Debian package, and installs, upgrades and removes it on three Debian systems without .NET.
 stage_package() { run_system_part package '^tests/integration/Packages.Tests/'; }

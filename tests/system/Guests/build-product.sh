@@ -1,7 +1,8 @@
 #!/usr/bin/env bash
 # Builds the layer of the guests' root file system that holds the product, the .NET runtime and the folder "guest".
 #   build-product.sh FILE
-# MBR and MEMBERSHIPD name the executables, and DOTNET_ROOT the runtime. The keeper is found as the daemon finds it.
+# MBR, MEMBERSHIPD and MEMBERSHIP_COROSYNC name the executables, and DOTNET_ROOT the runtime.
+# The keeper is found as the daemon finds it.
 set -euo pipefail
 
 here=$(dirname "$(readlink -f "${BASH_SOURCE[0]}")")
@@ -36,6 +37,8 @@ cp "$root"/packaging/systemd/*.service "$files/usr/lib/systemd/system/"
 install_program "$(readlink -f "$MBR")" usr/bin
 install_program "$daemon" usr/sbin
 install_program "$keeper" usr/sbin
+if [[ -f $MEMBERSHIP_COROSYNC ]]; then install_program "$(readlink -f "$MEMBERSHIP_COROSYNC")" usr/sbin; fi
+cp -r "$root/packaging/corosync/files/." "$files"
 install -D -t "$files/usr/lib/membership" "$(dirname "$keeper")"/{ocf-shim,drbd-fence-peer}
 mke2fs -q -t ext4 -O ^has_journal -d "$files" "$1" "$(($(du -sm "$files" | cut -f1) * 5 / 4 + 8))M" >/dev/null
 rm -r "$files"

@@ -76,6 +76,7 @@ case $? in
 esac
 [[ -n ${MBR:-} && -n ${MEMBERSHIPD:-} ]] || "$root/packaging/debian/build.sh" --programs || give_up "to build the product"
 export MBR=${MBR:-$root/.build/native/mbr/mbr} MEMBERSHIPD=${MEMBERSHIPD:-$root/.build/native/membershipd/membershipd}
+export MEMBERSHIP_COROSYNC=${MEMBERSHIP_COROSYNC:-$root/.build/native/membership-corosync/membership-corosync}
 export DOTNET_ROOT=${DOTNET_ROOT:-$(dirname "$(readlink -f "$(command -v dotnet)")")}
 "$GUESTS/build-product.sh" "$GUESTS_PRODUCT" || give_up "to copy the product"
 if [[ -z ${GUESTS_ACCELERATOR:-} ]]; then

@@ -11,3 +11,5 @@ source "$GUESTS/lib/cluster.sh"
 source "$GUESTS/lib/shared-disk.sh"
 # shellcheck source=drbd.sh
 source "$GUESTS/lib/drbd.sh"
+# shellcheck source=dlm.sh
+source "$GUESTS/lib/dlm.sh"

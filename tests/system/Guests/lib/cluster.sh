@@ -126,7 +126,7 @@ type_block() {
             on_each "${1#sh }" "$2"
             ;;
         *' file='*) printf %s "$2" | put "$nodes" "${1#*file=}" ;;
-        yaml) printf %s "$2" | put "$nodes" /run/addition && on_each "$nodes" "cat /run/addition >>$configuration" ;;
+        yaml) printf %s "$2" | put "$nodes" /run/addition && on_each "$nodes" "cat /run/addition >>$configuration; sync $configuration" ;;
         *) fail "a code block does not say where it applies: $1" ;;
     esac
 }
