@@ -21,6 +21,9 @@ public enum ResourceState
 
     /// <summary>The resource may be running, but the cluster cannot determine whether it is.</summary>
     Unknown,
+
+    /// <summary>A router outside the cluster serves this virtual IP, or the one that this resource runs with.</summary>
+    Backup,
 }
 
 /// <summary>The status of a resource, which is the same on all members of the view. Sentences name nodes as <c>node 3</c>.</summary>

@@ -45,6 +45,7 @@ public static class ResourceSpecCodec
         if (!spec.HasVersion4Settings) return;
         writer.WriteString(spec.OnlyAttributes ?? "");
         writer.WriteString(spec.CopyOf ?? "");
+        writer.WriteString(spec.Router ?? "");
         writer.WriteStrings(spec.WithCopy);
         CapacityNeed.WriteAll(writer, spec.Needs);
         writer.WriteByte((byte)(spec.Replication?.MinInSync ?? 0));
@@ -82,6 +83,7 @@ public static class ResourceSpecCodec
         {
             OnlyAttributes = ReadOptionalString(ref reader),
             CopyOf = ReadOptionalString(ref reader),
+            Router = ReadOptionalString(ref reader),
             WithCopy = reader.ReadStrings(),
             Needs = CapacityNeed.ReadAll(ref reader),
             Replication = reader.ReadByte() is > 0 and var minInSync

@@ -9,6 +9,7 @@ public sealed record ResourceType
     private static readonly ResourceType Address = new() { CanProbe = true, IsProbeCheap = true };
     private static readonly ResourceType Consumer = new() { RunsInClient = true };
     private static readonly ResourceType Process = new();
+    private static readonly ResourceType Route = new() { NeedsVersion4 = true };
     private static readonly ResourceType Mount = Unit with { AwaitsStopAfterFailure = true, NeedsVersion4 = true };
     private static readonly ResourceType Agent = Script with { AwaitsStopAfterFailure = true, NeedsVersion4 = true };
     private static readonly ResourceType Container = Script with { NeedsVersion4 = true };
@@ -17,7 +18,7 @@ public sealed record ResourceType
 
     /// <summary>The names of the types that this release runs.</summary>
     public static IReadOnlyList<string> Names { get; } =
-        ["systemd", "script", "process", "ip", "hook", "consumer", "mount", "ocf", "container", "postgresql", "drbd"];
+        ["systemd", "script", "process", "ip", "hook", "consumer", "mount", "ocf", "container", "postgresql", "drbd", "route"];
 
     /// <summary>The keeper can find a copy that it did not start. Otherwise its list of what it holds is the only evidence.</summary>
     public bool CanProbe { get; private init; }
@@ -58,6 +59,7 @@ public sealed record ResourceType
         "postgresql" => Database,
         "drbd" => Device,
         "ip" => Address,
+        "route" => Route,
         "consumer" => Consumer,
         _ => Process,
     };

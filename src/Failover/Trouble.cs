@@ -20,4 +20,7 @@ public enum Trouble : byte
 
     /// <summary>The resource is on hold and is not running. The keeper keeps its grant until the hold is released.</summary>
     StoppedOnHold = 6,
+
+    /// <summary>The start waits while a router outside the cluster serves the address. The grant stays, and the followers stop.</summary>
+    Backup = 7,
 }

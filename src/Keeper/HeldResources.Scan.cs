@@ -115,6 +115,7 @@ internal sealed partial class HeldResources
                 .. result.Remarks ?? [],
                 .. _supervisors.Select(static each => each.ConflictWarning).OfType<ScanWarning>(),
                 .. ocf.Warnings.GetAll(),
+                .. routers.Warnings,
             ],
         });
 

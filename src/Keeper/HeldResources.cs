@@ -3,6 +3,7 @@ using System.Threading.Channels;
 using Membership.Keeper.Ocf;
 using Membership.Keeper.Replicas;
 using Membership.Keeper.Resources;
+using Membership.Keeper.Routers;
 using Membership.Keeper.Watchdog;
 using Membership.KeeperContract;
 using Membership.Linux;
@@ -24,6 +25,7 @@ internal sealed partial class HeldResources(
     WatchdogController watchdog,
     OcfNodeState ocf,
     CopyRegistry copies,
+    VirtualRouters routers,
     KeeperLog log)
 {
     private const string CgroupPrefix = "membership-";
@@ -58,6 +60,8 @@ internal sealed partial class HeldResources(
     {
         ocf.Attributes.Changed += SendAttributes;
         ocf.Warnings.Changed += ReportWarnings;
+        routers.WarningsChanged += ReportWarnings;
+        routers.Restore();
         ocf.Durable.Requested += SendToCurrentDaemon;
         copies.StatusChanged += SendCopyStatus;
         ControlGroup.RemoveAbandoned(CgroupPrefix, [.. records.Select(static record => record.Group)]);
@@ -97,6 +101,7 @@ internal sealed partial class HeldResources(
                 _scanTargets.Add(seek);
             else if (command is KeeperCommand.Scan look) QueueScan(look.Number, from);
             else if (command is KeeperCommand.SetClusterState cluster) ocf.SetCluster(cluster);
+            else if (command is KeeperCommand.SetRouters configured) routers.Configure(configured);
             else if (command is KeeperCommand.OrderCopy order) copies.Dispatch(order);
             else if (command is KeeperCommand.AttributeAnswer answer) ocf.Durable.OnAnswer(answer);
             else if (command is KeeperCommand.Announce) AnnounceAddresses();
@@ -154,7 +159,8 @@ internal sealed partial class HeldResources(
                 supervisor.WasStoppedByLeaseExpiry, GetCurrentRecord(supervisor).Exclusive, supervisor.Maintenance.IsSet));
         SendEvent(new KeeperEvent.Inventory(
             [.. held, .. _finalStatusByName.Values], KeeperVersion.Text, watchdog.ReliableTimeoutMs, Fences: true,
-            SupportsMaintenance: true, ReportsInactive: true, ReportsReadiness: true, SupportsAttributes: true));
+            SupportsMaintenance: true, ReportsInactive: true, ReportsReadiness: true, SupportsAttributes: true,
+            HasRouters: !routers.IsEmpty));
         SendAttributes();
         foreach (var copy in copies.All) SendCopyStatus(copy);
         foreach (var request in ocf.Durable.ListUnanswered()) SendToCurrentDaemon(request);

@@ -14,6 +14,8 @@ using Membership.Keeper.Processes;
 using Membership.Keeper.Readiness;
 using Membership.Keeper.Replicas;
 using Membership.Keeper.Resources;
+using Membership.Keeper.Routers;
+using Membership.Keeper.Routes;
 using Membership.Keeper.Watchdog;
 using Membership.KeeperContract;
 using Membership.Linux;
@@ -116,13 +118,15 @@ internal static class KeeperProcess
         IResourceType[] types =
         [
             new MountType(options.RuntimeDirectory, children, log), ocf, new ContainerType(options.RuntimeDirectory, children, log),
+            new RouteType(interfaces),
             new ReplicatedType("postgresql", copies, hold => new PostgresData(hold, children, () => ocf.Node.Cluster)),
             new ReplicatedType("drbd", copies, hold => new DrbdData(hold, options.RuntimeDirectory, children, () => ocf.Node.Cluster)),
         ];
-        var scanner = new UnmanagedResourceScanner(options.RuntimeDirectory, interfaces, children, log, types);
+        var routers = new VirtualRouters(options.RuntimeDirectory, interfaces, log.WriteLine);
+        var scanner = new UnmanagedResourceScanner(options.RuntimeDirectory, interfaces, children, log, types, routers);
         var resources = new HeldResources(
-            stateFile, lease, new ResourceFactory(options.RuntimeDirectory, page, lease, interfaces, children, log, types),
-            scanner, watchdog, ocf.Node, copies, log);
+            stateFile, lease, new ResourceFactory(options.RuntimeDirectory, page, lease, interfaces, children, log, types, routers),
+            scanner, watchdog, ocf.Node, copies, routers, log);
         // With an unlimited lease an operator has pinned the resources here. No other node takes them over, so no reset is needed.
         watchdog.Start(SystemdDescriptorStore.GetInheritedDescriptor(), () => !lease.IsExpired, () =>
             !resources.HasExclusiveResource || lease.IsUnlimited);

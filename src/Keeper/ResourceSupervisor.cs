@@ -163,7 +163,7 @@ internal sealed partial class ResourceSupervisor
         var failure = await work;
         if (_stopRequested.Task.IsCompleted) return await _stopRequested.Task;
         var cause = first == _resource.Ended
-            ? new StopCause(await _resource.Ended, Failed: true, LeaseEnded: false, LeftoverStopTimeout)
+            ? new StopCause(await _resource.Ended, Failed: !_resource.HasYielded, LeaseEnded: false, LeftoverStopTimeout)
             : new StopCause(failure, Failed: true, LeaseEnded: false, StopTimeout);
         return Record is { State: HeldState.Running, Type: "ocf" or "mount" or "drbd" } ? await WaitForStopCommandAsync(cause) : cause;
     }
@@ -186,6 +186,7 @@ internal sealed partial class ResourceSupervisor
     {
         try
         {
+            _resource.OnBackup(reason => ReportProblem(HeldResourceProblem.Backup, reason));
             if (isAdopted) _resource.Adopt(Record.Trace);
             else await _resource.StartAsync(cancellationToken);
             Record = Record with { Trace = _resource.MainProcess, RanBeforeStart = _resource.RanBeforeStart };

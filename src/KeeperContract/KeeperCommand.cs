@@ -22,6 +22,7 @@ namespace Membership.KeeperContract;
 [JsonDerivedType(typeof(Fence), "power")]
 [JsonDerivedType(typeof(ConfigureWatchdog), "guard")]
 [JsonDerivedType(typeof(SetClusterState), "cluster")]
+[JsonDerivedType(typeof(SetRouters), "routers")]
 [JsonDerivedType(typeof(OrderCopy), "order-copy")]
 [JsonDerivedType(typeof(AttributeAnswer), "attribute-answer")]
 public abstract record KeeperCommand
@@ -205,6 +206,10 @@ public abstract record KeeperCommand
     /// <param name="Nodes">All configured nodes, including those that are not members.</param>
     public sealed record SetClusterState(
         string Node, bool IsQuorate, IReadOnlyList<ClusterNodeState> Nodes, IReadOnlyList<ClusterResourceState> Resources) : KeeperCommand;
+
+    /// <summary>Replaces the virtual routers for which the keeper listens, and advertises while it holds their addresses.</summary>
+    /// <param name="Ending">The names of the routers that no node is going to take over. These resign when they are stopped.</param>
+    public sealed record SetRouters(IReadOnlyList<VirtualRouterSpec> Routers, IReadOnlyList<string> Ending) : KeeperCommand;
 
     /// <summary>
     /// Changes a copy of a resource with roles, and cancels the previous order if that is still in progress. The response is

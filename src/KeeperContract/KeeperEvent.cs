@@ -47,6 +47,7 @@ public abstract record KeeperEvent
     /// <param name="SupportsAttributes">
     /// Whether the keeper supports <see cref="KeeperCommand.SetClusterState"/> and sends <see cref="TransientAttributes"/>.
     /// </param>
+    /// <param name="HasRouters">Whether the keeper has routers from an earlier <see cref="KeeperCommand.SetRouters"/>.</param>
     public sealed record Inventory(
         IReadOnlyList<HeldResourceStatus> Resources,
         string? Version = null,
@@ -55,7 +56,8 @@ public abstract record KeeperEvent
         bool SupportsMaintenance = false,
         bool ReportsInactive = false,
         bool ReportsReadiness = false,
-        bool SupportsAttributes = false) : KeeperEvent;
+        bool SupportsAttributes = false,
+        bool HasRouters = false) : KeeperEvent;
 
     /// <summary>
     /// The complete set of this node's transient attributes, sent after <see cref="Inventory"/> and after each change. Sent only to a
@@ -259,4 +261,8 @@ public enum HeldResourceProblem
     /// <summary>The resource is in maintenance and is not running. Sent only to a daemon that supports maintenance.</summary>
     [JsonStringEnumMemberName("stopped-in-maintenance")]
     StoppedInMaintenance,
+
+    /// <summary>The start of a virtual IP waits, because a router outside the cluster is the master.</summary>
+    [JsonStringEnumMemberName("backup")]
+    Backup,
 }

@@ -9,6 +9,10 @@ internal static class KeeperMessageValidator
     public static bool IsValid(object message, ReadOnlySpan<byte> line) => HasValidTokens(line) && message switch
     {
         KeeperCommand.Fence power => Enum.IsDefined(power.Action) && power.Levels.SelectMany(static level => level).All(IsValid),
+        KeeperCommand.SetRouters routers => routers.Ending.All(static name => name is not null) && routers.Routers.All(static router =>
+            router is { Addresses.Count: > 0 and <= VirtualRouterSpec.AddressesMax, IntervalMs: > 0 } && Enum.IsDefined(router.Protocol)
+            && router.Addresses.Select(static each => each?.Address).Concat(router.Peers)
+                .All(static address => System.Net.IPAddress.TryParse(address, out _))),
         KeeperCommand.SetClusterState cluster => cluster.Nodes.All(static node =>
             TransientAttributeLimits.IsValid(node.Transient) && node.Configured.Values.All(static value => value is not null)),
         KeeperEvent.TransientAttributes attributes => TransientAttributeLimits.IsValid(attributes.Values),

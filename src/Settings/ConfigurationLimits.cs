@@ -40,4 +40,7 @@ public static class ConfigurationLimits
     /// The most copies of a resource with roles. An agent's copies act one after another, and every member gets each plan.
     /// </summary>
     public const int RoleCopiesMax = 32;
+
+    /// <summary>The macvlan device of a virtual MAC address is named after its resource, with this prefix.</summary>
+    public const string VirtualMacDevicePrefix = "vm.";
 }

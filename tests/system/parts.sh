@@ -6,7 +6,7 @@
 # the part "cluster" runs every test with [Trait("Depth", "system")] that no other part selects, so no such test is left out.
 
 # shellcheck disable=SC2034  # read by test.sh
-system_parts=(cluster fencing diagnosis migration pacemaker browser agents containers databases owners upgrade package native
+system_parts=(cluster fencing diagnosis migration routers pacemaker browser agents containers databases owners upgrade package native
     guests guest-storage guest-nfs guest-drbd guest-drbd-witness guest-gfs2 guest-ocfs2)
 
 # A part selects the tests whose full name contains one of these strings.
@@ -14,6 +14,7 @@ declare -A system_filters=(
     [fencing]='EndToEnd.Fencing EndToEnd.Watchdog EndToEnd.MaintenanceTests'
     [diagnosis]='EndToEnd.Diagnosis.'
     [migration]='EndToEnd.MovingTests'
+    [routers]='EndToEnd.Routers.'
     [pacemaker]='EndToEnd.PacemakerMigrationTests Daemon.Tests.Pacemaker.'
     [browser]='EndToEnd.Browser.'
     [agents]='EndToEnd.Agents. Cli.Tests.ResourceAgentsTests'
@@ -51,6 +52,9 @@ stage_diagnosis() { run_system_part diagnosis '^tests/system/EndToEnd/'; }
 
 # Takes over from Debian's heartbeat, keepalived and ucarp while they serve.
 stage_migration() { run_system_part migration '^tests/system/EndToEnd/'; }
+
+# VRRP and CARP against Debian's keepalived and ucarp, virtual MAC addresses and routes.
+stage_routers() { run_system_part routers '^tests/system/EndToEnd/'; }
 
 # Compares imported configurations with Debian's Pacemaker, and takes over from it while it serves.
 stage_pacemaker() {

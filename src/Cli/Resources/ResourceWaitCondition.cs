@@ -12,14 +12,15 @@ internal sealed record ResourceWaitCondition(Func<ResourceStatus, bool> IsReache
     public static ResourceWaitCondition AsPlacedByCluster { get; } = new(ResourceConvergence.HasReachedTarget);
 
     /// <summary>The resource is running on any node.</summary>
-    public static ResourceWaitCondition Running { get; } = new(static resource => resource.State is ResourceState.Running);
+    public static ResourceWaitCondition Running { get; } =
+        new(static resource => resource.State is ResourceState.Running or ResourceState.Backup);
 
     /// <summary>The resource is stopped on all nodes.</summary>
     public static ResourceWaitCondition Stopped { get; } = new(static resource => resource.State is ResourceState.Stopped);
 
     /// <summary>Creates the goal that the resource is running on the given node.</summary>
     public static ResourceWaitCondition RunningOn(uint node) =>
-        new(resource => resource.State is ResourceState.Running && resource.Owner == node, node);
+        new(resource => resource.State is ResourceState.Running or ResourceState.Backup && resource.Owner == node, node);
 
     /// <summary>Creates the goal that each resource that a change restarts is running again. Other resources always meet it.</summary>
     public static ResourceWaitCondition RestartedBy(ActOnResourceResponse change) =>

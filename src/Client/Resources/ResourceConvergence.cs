@@ -30,6 +30,7 @@ internal static class ResourceConvergence
     public static bool HasReachedTarget(ResourceStatus resource) => resource.State switch
     {
         ResourceState.Running => resource.Owner == resource.Wanted,
+        ResourceState.Backup => resource.Owner == 0 || resource.Owner == resource.Wanted,
         ResourceState.Stopped => resource.Wanted == 0,
         _ => false,
     };

@@ -15,6 +15,7 @@ internal static class ConfigurationCheck
     {
         var result = await OcfConfigurationReview.ReviewAsync(
             await ReadWithAgentsAsync(line.ConfigFile, line.NodeName), line.ConfigFile, OcfAgentName.Root);
+        result = VirtualRouterReview.Review(result, line.ConfigFile);
         result = CheckLinkNetworks(CheckCertificates(CheckSecretFiles(CheckKeyFile(ReplicationReview.Review(result, line.ConfigFile)))));
         if (line.JsonOutput)
             output.WriteLine(

@@ -34,7 +34,8 @@ internal sealed partial class ConfigurationReader
         ("systemd", ["unit", .. CheckKeys]),
         ("script", ["script", "arguments", "status", "monitor", "environment", "user", "group", .. CheckKeys]),
         ("process", ["command", "directory", "environment", "user", "group", .. CheckKeys]),
-        ("ip", ["address", "interface", "health", "start_timeout"]),
+        ("ip", ["address", "interface", "mac", "vrrp", "carp", "health", "start_timeout"]),
+        ("route", RouteSettingsReader.Keys),
         ("hook", ["started", "stopped", "environment", "user", "group", .. CheckKeys]),
         ("mount", MountSettingsReader.Keys),
         ("ocf", OcfSettingsReader.Keys),
@@ -45,13 +46,13 @@ internal sealed partial class ConfigurationReader
     ];
 
     // The line on which each virtual IP address first appears, for reporting duplicates.
-    private readonly Dictionary<IPAddress, int> _resourceAddresses = [];
+    private readonly Dictionary<(IPAddress Address, string? LinkLocalInterface), int> _resourceAddresses = [];
 
     private (string Type, string Settings) ReadResourceTypeAndSettings(YamlMapBinder map, List<NodeConfiguration> nodes)
     {
         map.Require(
             "type",
-            "Set type to systemd (a unit), script (an init script), process (a program), ip (a virtual IP), "
+            "Set type to systemd (a unit), script (an init script), process (a program), ip (a virtual IP), route, "
             + "mount (a file system), ocf (an OCF resource agent), container, postgresql, drbd, "
             + "hook (commands run on start and stop) or consumer (an application connected to the daemon).");
         var type = map.ReadChoice("type", "", [.. KeysByResourceType.Select(each => (each.Type, each.Type))]);
@@ -75,6 +76,7 @@ internal sealed partial class ConfigurationReader
         var settings = type switch
         {
             "ip" => ReadVirtualIpSettings(map, nodes),
+            "route" => RouteSettingsReader.Read(map, ReadInterface(map)),
             "systemd" => ReadSystemdSettings(map),
             "script" => ReadScriptSettings(map),
             "hook" => ReadHookSettings(map),
@@ -234,17 +236,22 @@ internal sealed partial class ConfigurationReader
         map.Require("address", Remedy);
         if (map.ReadString("address", Form, Remedy) is { } text)
         {
-            if (!TryParseAddressWithPrefix(text, out var address, out var prefix))
+            var isAddress = TryParseAddressWithPrefix(text, out var address, out var prefix);
+            var scope = address.IsIPv6LinkLocal ? (map.Find("interface") as YamlScalar)?.Text : null;
+            if (!isAddress)
                 map.AddError("address", $"is {Printable.Quote(text)}, but must be {Form}. {Remedy}");
-            else if (NodeAddress.CheckVirtualIp(address, prefix) is { } why)
+            else if (address.IsIPv6LinkLocal && scope is null)
+                map.AddError("address", $"is {text}, a link-local address, which is ambiguous across interfaces. Set interface.");
+            else if (!address.IsIPv6LinkLocal && NodeAddress.CheckVirtualIp(address, prefix) is { } why)
                 map.AddError("address", $"is {text}, {why}. Use an address that clients can reach and that no host already uses.");
             else if (nodes.Find(node => node.Links.Any(link => link.Address.Equals(address))) is { } owner)
                 map.AddError(
                     "address", $"is {text}, which is the link address of node {owner.Name}. Use an address that no host already uses.");
-            else if (!_resourceAddresses.TryAdd(address, map.LocationOf("address").Line))
+            else if (!_resourceAddresses.TryAdd((address, scope), map.LocationOf("address").Line))
                 map.AddError(
                     "address",
-                    $"is {text}, which is already used on line {_resourceAddresses[address]}. Give each resource a unique address.");
+                    $"is {text}, which is already used on line {_resourceAddresses[(address, scope)]}. "
+                    + "Give each resource a unique address.");
             settings["address"] = prefix == 0 ? address.ToString() : string.Create(CultureInfo.InvariantCulture, $"{address}/{prefix}");
         }
         if (ReadInterface(map) is { } name) settings["interface"] = name;

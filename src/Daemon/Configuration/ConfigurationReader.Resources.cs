@@ -25,7 +25,8 @@ internal sealed partial class ConfigurationReader
     // The line on which each resource name first appears, for reporting duplicates.
     private readonly Dictionary<string, int> _seenResourceNames = new(StringComparer.Ordinal);
 
-    private List<ResourceSpec> ReadResources(YamlMapBinder file, List<NodeConfiguration> nodes, QuorumConfiguration quorum)
+    private List<ResourceSpec> ReadResources(
+        YamlMapBinder file, List<NodeConfiguration> nodes, QuorumConfiguration quorum, TimingConfiguration timing)
     {
         const string Remedy =
             "Use a list with one entry per resource, such as - { name: web-ip, type: ip, address: 10.0.0.100/24 }, or delete the line.";
@@ -44,6 +45,7 @@ internal sealed partial class ConfigurationReader
         List<(ResourceSpec Spec, YamlMapBinder Map)> resources =
             [.. named.Select(each => (ReadResource(each.Name, each.Map, nodes, quorum), each.Map))];
         new ResourceConstraintValidator(resources, nodes, _errors).Check();
+        ResourceTypes.VirtualRouterResolver.Resolve(resources, (file.Find("cluster") as YamlScalar)?.Text ?? "", timing);
         ResourceTypes.MountConflictValidator.Check(resources);
         ResourceTypes.ReplicationValidator.Check(resources, nodes, quorum.Mode == QuorumMode.TwoNode);
         return new CloneExpander(resources, nodes).Expand(file);

@@ -109,7 +109,7 @@ internal sealed partial class ConfigurationReader
             Nodes = nodes,
             Api = ReadApi(file),
             Telemetry = ReadTelemetry(file),
-            Resources = ReadResources(file, nodes, quorum),
+            Resources = ReadResources(file, nodes, quorum, timing),
             Fencing = ReadFencingSection(file, nodes, timing),
             NodeTable = new NodeTable(nodes.Count == 0 || !_errors.HasNoErrors ? [new NodeId(1)] : nodes.Select(n => n.Id)),
         };

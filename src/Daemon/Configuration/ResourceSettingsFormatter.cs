@@ -43,6 +43,7 @@ internal static class ResourceSettingsFormatter
         if (resource.FencesOnStopFailure != resource.Exclusive)
             text.Append(CultureInfo.InvariantCulture, $" on_stop_failure {FormatStopFailurePolicy(resource)}");
         text.Append(CultureInfo.InvariantCulture, $" {resource.Settings}");
+        if (resource.Router is { } router) Append("router", [router]);
         return text.ToString();
 
         void Append(string word, IReadOnlyList<string> values)
@@ -57,6 +58,7 @@ internal static class ResourceSettingsFormatter
         ["name"] = resource.Name,
         ["type"] = resource.Type,
         ["settings"] = JsonNode.Parse(Redact(resource).Settings),
+        ["router"] = resource.Router is { } router ? JsonNode.Parse(router) : null,
         ["with"] = resource.With,
         ["copy_of"] = resource.CopyOf,
         ["min_in_sync"] = resource.Capabilities.KeepsInSyncSet ? resource.Replication?.MinInSync : null,

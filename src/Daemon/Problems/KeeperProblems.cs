@@ -105,6 +105,12 @@ internal static class KeeperProblems
             "claimed" => new Problem(
                 ProblemKind.AddressConflict, finding.Name, text,
                 "Some clients reach the wrong host. Find that host by its MAC address and remove the IP address from it."),
+            "router-mismatch" => new Problem(
+                ProblemKind.RouterMismatch, finding.Name, text,
+                "Both routers can be the master. Make their settings agree, or give unrelated routers different ids."),
+            "router-packets" => new Problem(
+                ProblemKind.RouterPackets, $"{finding.Name}:{self}", text,
+                $"Fix the reported error, or find the sender on {self} with `tcpdump -e proto 112`."),
             "agent-command-refused" => new Problem(
                 ProblemKind.AgentCommandRefused, $"{finding.Name}:{self}", text,
                 "The agent needs a Pacemaker feature that is not supported. Check that the resource works, or change its parameters."),

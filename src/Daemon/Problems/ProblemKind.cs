@@ -21,6 +21,8 @@ internal sealed record ProblemKind(string Name, params ProblemLevel[] Levels)
     public static readonly ProblemKind ResourceUnknown = new("resource-unknown", Critical, Warning);
     public static readonly ProblemKind ResourceMoving = new("resource-moving", Warning, Critical);
     public static readonly ProblemKind AddressConflict = new("resource-elsewhere", Critical);
+    public static readonly ProblemKind RouterMismatch = new("router-mismatch", Critical);
+    public static readonly ProblemKind RouterPackets = new("router-packets", Warning);
     public static readonly ProblemKind ResourceFailures = new("resource-failures", Note, Warning);
     public static readonly ProblemKind ResourceStopped = new("resource-stopped", Note);
     public static readonly ProblemKind ResourceOnHold = new("resource-held", Note);
@@ -96,6 +98,7 @@ internal sealed record ProblemKind(string Name, params ProblemLevel[] Levels)
     public static IReadOnlyList<ProblemKind> All { get; } =
     [
         NoQuorum, RingStalled, RingForming, ResourceDown, ResourceUnknown, ResourceMoving, AddressConflict, ResourceFailures,
+        RouterMismatch, RouterPackets,
         ResourceStopped, ResourceOnHold, HeldResourceFaulty, ResourceCannotFailOver, UnmanagedInstance, PossibleSplitBrain,
         ResourceNotReady, ServiceStartsAutomatically, AgentCommandRefused, AgentProbeFailed,
         WritesBlocked, CopyDiverged, CopyFailed, CopyBehind, ReplicationUnsafe,

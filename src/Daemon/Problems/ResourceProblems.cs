@@ -78,7 +78,7 @@ internal static class ResourceProblems
         var owner = resource.Owner is { } node ? facts.NameOf(node) : "";
         switch (resource.State)
         {
-            case ResourceState.Running or ResourceState.Stopped: return null;
+            case ResourceState.Running or ResourceState.Stopped or ResourceState.Backup: return null;
             case ResourceState.Starting or ResourceState.Stopping:
                 var step = resource.State == ResourceState.Starting ? "started" : "stopped";
                 return new Problem(

@@ -10,7 +10,7 @@ namespace Membership.Daemon.Resources;
 /// <param name="startupResources">The resources to watch until a configuration is active, so that the first placement can use it.</param>
 internal sealed class KeeperMonitor(
     KeeperConnection link, ResourceOutputRouter feed, NodeId self, IReadOnlyList<ResourceSpec> startupResources,
-    ClusterStatePublisher? clusterState, TimeProvider time)
+    ClusterStatePublisher? clusterState, RouterPublisher routers, TimeProvider time)
 {
     private readonly KeeperHeartbeat _heartbeat = new(
         command => link.SendAsync(command, CancellationToken.None).AsTask(), isFrozen => feed.IsKeeperFrozen = isFrozen);
@@ -32,7 +32,7 @@ internal sealed class KeeperMonitor(
                 if (!sending.IsCompleted) continue;
                 await sending;
                 sending = state.ConfigurationDigest == watchedDigest
-                    ? clusterState?.SendIfChangedAsync(cancellationToken) ?? Task.CompletedTask
+                    ? SendChangesAsync(cancellationToken)
                     : SendTargetsAsync(
                         state.ConfigurationDigest == 0 ? startupResources : [.. state.Resources.Select(static each => each.Spec)]);
                 watchedDigest = state.ConfigurationDigest;
@@ -43,6 +43,12 @@ internal sealed class KeeperMonitor(
         {
             feed.IsKeeperFrozen = false;   // the connection has ended, which is reported by itself
         }
+    }
+
+    private async Task SendChangesAsync(CancellationToken cancellationToken)
+    {
+        if (clusterState is not null) await clusterState.SendIfChangedAsync(cancellationToken);
+        await routers.SendIfChangedAsync(cancellationToken);
     }
 
     private async Task SendTargetsAsync(IReadOnlyList<ResourceSpec> resources)

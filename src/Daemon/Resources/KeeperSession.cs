@@ -116,10 +116,11 @@ internal sealed class KeeperSession(
             if (!await link.SendAsync(hello, cancellationToken)) return false;
             using var ended = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
             var clusterState = CreateStatePublisher?.Invoke(link);
-            var sending = ForwardCommandsAsync(link, commands, clusterState, ended.Token);
+            var routers = new RouterPublisher(link, self, host, feed.StateHistory, GetConfiguredResources, ResolvePath);
+            var sending = ForwardCommandsAsync(link, commands, clusterState, routers, ended.Token);
             var firstProbe = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
             var watchdogController = new KeeperWatchdogClient(node, link, host, feed, watchdog, logger, time);
-            var monitor = new KeeperMonitor(link, feed, self, StartupResources, clusterState, time);
+            var monitor = new KeeperMonitor(link, feed, self, StartupResources, clusterState, routers, time);
             var handshakeCompleted = false;
             List<Task> work = [StopDaemonOnFailure(sending)];
             await using var events = link.ReadAsync(cancellationToken).GetAsyncEnumerator(cancellationToken);
@@ -135,6 +136,7 @@ internal sealed class KeeperSession(
                     feed.ProbeClient.OnConnected(first.Version is null ? null : link.SendAsync);
                     feed.FencingClient.OnConnected(first.Fences ? link.SendAsync : null);
                     clusterState?.IsSupported = first.SupportsAttributes;
+                    if (first.HasRouters) routers.KeeperHasRouters = true;
                     _upgradeLimit.OnConnected(first);
                     await ApplyUpgradeLimitAsync(cancellationToken);
                     await host.InvokeAsync(loop => BeginProbing(loop, first, firstProbe), cancellationToken);
@@ -240,7 +242,7 @@ internal sealed class KeeperSession(
     }
 
     private async Task ForwardCommandsAsync(
-        KeeperConnection link, ChannelReader<KeeperCommand> commands, ClusterStatePublisher? clusterState,
+        KeeperConnection link, ChannelReader<KeeperCommand> commands, ClusterStatePublisher? clusterState, RouterPublisher routers,
         CancellationToken cancellationToken)
     {
         try
@@ -253,6 +255,8 @@ internal sealed class KeeperSession(
                     if (command is KeeperCommand.Announce && feed.KeeperVersion is null) continue;
                     if (command is KeeperCommand.Start or KeeperCommand.Scan or KeeperCommand.OrderCopy && clusterState is not null)
                         await clusterState.SendIfChangedAsync(cancellationToken);
+                    if (command is KeeperCommand.Start or KeeperCommand.Stop or KeeperCommand.Scan)
+                        await routers.SendIfChangedAsync(cancellationToken);
                     if (!await link.SendAsync(AddEnvironment(command), cancellationToken)) return;
                 }
             }
@@ -326,7 +330,8 @@ internal sealed class KeeperSession(
                         loop.Now, CreateEndedOperation(stopped.Name, stopped.Hold, stopped.Failed, stopped.LeaseEnded, stopped.Reason),
                         loop), cancellationToken);
             case KeeperEvent.Troubled troubled:
-                KeeperSessionLog.ResourceUnhealthy(logger, node, troubled.Name, troubled.Reason);
+                if (troubled.Trouble != HeldResourceProblem.Backup)
+                    KeeperSessionLog.ResourceUnhealthy(logger, node, troubled.Name, troubled.Reason);
                 return host.InvokeAsync(
                     loop => loop.Node.OnResourceTroubled(
                         loop.Now, new Operation.Troubled(troubled.Name, troubled.Hold, ToTrouble(troubled.Trouble), troubled.Reason), loop),
@@ -388,6 +393,7 @@ internal sealed class KeeperSession(
         HeldResourceProblem.Starting => Trouble.Starting,
         HeldResourceProblem.Stopping => Trouble.Stopping,
         HeldResourceProblem.Stuck => Trouble.Stuck,
+        HeldResourceProblem.Backup => Trouble.Backup,
         HeldResourceProblem.CheckFailsInMaintenance => Trouble.CheckFailsOnHold,
         HeldResourceProblem.StoppedInMaintenance => Trouble.StoppedOnHold,
         _ => Trouble.Unknown,

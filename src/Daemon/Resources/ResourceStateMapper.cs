@@ -88,6 +88,7 @@ internal sealed class ResourceStateMapper(CurrentConfiguration configuration, Qu
             ResourceState.Stopped => Proto.ResourceState.Stopped,
             ResourceState.Starting => Proto.ResourceState.Starting,
             ResourceState.Running => Proto.ResourceState.Running,
+            ResourceState.Backup => Proto.ResourceState.Backup,
             ResourceState.Stopping => Proto.ResourceState.Stopping,
             ResourceState.Failed => Proto.ResourceState.Failed,
             ResourceState.Blocked => Proto.ResourceState.Blocked,

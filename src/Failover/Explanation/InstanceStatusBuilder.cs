@@ -84,6 +84,7 @@ internal sealed class InstanceStatusBuilder(
             ResourceState.Stopping, node,
             new(ReasonCodes.StopFailed, $"it failed to stop, and cannot start elsewhere until it has: {trouble.Reason}"),
             NeedsOperator: true),
+        Trouble.Backup => new(ResourceState.Backup, node, new(ReasonCodes.ForeignMaster, trouble.Reason)),
         Trouble.CheckFailsOnHold =>
             new(ResourceState.Unknown, node, new(ReasonCodes.HeldCheckFails, $"it is on hold and fails its check: {trouble.Reason}")),
         Trouble.StoppedOnHold => new(
@@ -118,6 +119,13 @@ internal sealed class InstanceStatusBuilder(
         }
 
         if (entry.Record.IsStopped || activity.IsRemoved || activity.IsHeld) return DescribeUnplaced(entry, placed);
+
+        for (var leader = entry.Instance.Leader; leader is not null; leader = leader.Leader)
+        {
+            if (catalog[leader].IsBackup)
+                return new Finding(ResourceState.Backup, null,
+                    new(ReasonCodes.ForeignMaster, $"it starts when {leader.Name} is the master"));
+        }
 
         // Losing a copy with its node is normal, as long as the clone is still placed somewhere.
         if (wish.Cause == PlacementCause.NodeUnavailable && IsCloneServed(entry))

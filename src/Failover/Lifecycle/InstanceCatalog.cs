@@ -31,6 +31,9 @@ internal sealed class InstanceEntry(Instance instance, InstanceActivity activity
     /// <summary>The instance has failed, and its keeper stops it only on command, so that its followers can stop first.</summary>
     public bool AwaitsStopAfterFailure => record.Trouble is { Trouble: Trouble.Stopping } && Spec.Capabilities.AwaitsStopAfterFailure;
 
+    /// <summary>A router outside the cluster serves the instance's address.</summary>
+    public bool IsBackup => record.Trouble is { Trouble: Trouble.Backup };
+
     /// <summary>The instance should run, and no member has it.</summary>
     public bool IsWaiting => activity.ActiveGrant is null && !activity.IsHeld && Wish.Target is not null;
 

@@ -170,7 +170,8 @@ internal sealed class Transitions
     }
 
     private bool IsLeaving(InstanceEntry entry, NodeId? node) =>
-        !entry.Activity.IsHeld && (entry.Holder != node || entry.Activity.ActiveGrant is { IsStopping: true } || MustStop(entry));
+        !entry.Activity.IsHeld
+        && (entry.Holder != node || entry.IsBackup || entry.Activity.ActiveGrant is { IsStopping: true } || MustStop(entry));
 
     private bool HasActiveFollowers(InstanceEntry entry) =>
         entry.Instance.Followers.Exists(follower => _catalog[follower] is { Holder: not null, Activity.IsHeld: false })

@@ -29,6 +29,7 @@ internal sealed class AddressGuard(string name, LeasePage lease, long leaseExpir
     /// The reference count of each address. If two resources request the same address, the rejected one must not remove the other's guard.
     /// </summary>
     private readonly Dictionary<IPAddress, int> _referenceCounts = [];
+    private readonly List<GuardedMac> _macs = [];   // One entry for each address that has a virtual MAC address.
     private readonly TaskCompletionSource<string> _failed = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private IReadOnlyList<GuardTable> _tables = [];   // The tables installed in the kernel.
     private IReadOnlyList<ListedTable> _listedTables = [];     // The installed tables as the kernel lists them, with their handles.
@@ -55,6 +56,8 @@ internal sealed class AddressGuard(string name, LeasePage lease, long leaseExpir
 
     /// <summary>The addresses that this guard must cover.</summary>
     public IReadOnlyCollection<IPAddress> Addresses => _referenceCounts.Keys;
+
+    public IReadOnlyList<GuardedMac> Macs => _macs;
 
     /// <summary>The guarded addresses as a short list for log messages.</summary>
     public string AddressSummary =>
@@ -91,8 +94,11 @@ internal sealed class AddressGuard(string name, LeasePage lease, long leaseExpir
     public void MarkFailed(string reason) => _failed.TrySetResult(reason);
 
     /// <summary>Increments or decrements the reference count of an address.</summary>
-    public void ChangeReferenceCount(IPAddress address, bool isWanted)
+    public void ChangeReferenceCount(GuardedAddress guarded, bool isWanted)
     {
+        var (address, mac) = guarded;
+        if (mac is not null && isWanted) _macs.Add(mac);
+        else if (mac is not null) _macs.Remove(mac);
         _hasAddressChanges = true;
         var count = _referenceCounts.GetValueOrDefault(address) + (isWanted ? 1 : -1);
         if (count > 0) _referenceCounts[address] = count;
@@ -100,7 +106,8 @@ internal sealed class AddressGuard(string name, LeasePage lease, long leaseExpir
     }
 
     /// <summary>Returns whether this guard uses the given kernel table, or is about to.</summary>
-    public bool UsesTable(ListedTable found) => found.Name == name && _referenceCounts.Count > 0;
+    public bool UsesTable(ListedTable found) =>
+        (found.Name == name && _referenceCounts.Count > 0) || _macs.Exists(mac => found.Name == name + mac.TableSuffix);
 
     /// <summary>Whether the guard's tables were created or reset since <see cref="AreTablesIntact"/> last recorded their handles.</summary>
     public bool HasUnlistedTables => _listedTables.Count != _tables.Count;
@@ -152,7 +159,7 @@ internal sealed class AddressGuard(string name, LeasePage lease, long leaseExpir
 
         onCommitted = () =>
         {
-            if (tables.Count != _tables.Count) _listedTables = [];
+            if (!tables.SequenceEqual(_tables)) _listedTables = [];
             CommittedTimeoutMs = remaining;
             (_tables, _installedAddresses, _hasAddressChanges, _isPassingTraffic) =
                 (tables, guarded, false, remaining > 0 && tables.Count > 0);
@@ -170,6 +177,7 @@ internal sealed class AddressGuard(string name, LeasePage lease, long leaseExpir
             .Select(static address => address.AddressFamily)
             .Distinct();
         List<GuardTable> created = [.. families.SelectMany(family => GuardTable.ForFamily(family, name))];
+        created.AddRange(_macs.Distinct().Where(mac => _tables.All(table => table.Mac != mac)).Select(mac => GuardTable.ForMac(mac, name)));
         messages.AddRange(created.SelectMany(static table => table.BuildCreate()));
         foreach (var table in (IEnumerable<GuardTable>)[.. _tables, .. created])
         {
@@ -181,6 +189,6 @@ internal sealed class AddressGuard(string name, LeasePage lease, long leaseExpir
             if (removed.Count > 0) messages.Add(table.BuildRemoveAddresses(removed));
         }
 
-        return [.. _tables, .. created];
+        return [.. _tables.Where(table => table.Mac is null || _macs.Contains(table.Mac)), .. created];
     }
 }

@@ -1,4 +1,3 @@
-using System.Net;
 using Membership.KeeperContract;
 using Membership.Linux;
 
@@ -29,7 +28,8 @@ internal sealed class AddressGuardWorker(string keeperId, LeasePage lease, Actio
     private (long LeaseExpiryCount, AddressGuard Guard)? _latestGuard;
     private bool _isRunning;
 
-    private sealed record AddressChange(AddressGuard Guard, IReadOnlyList<IPAddress> Addresses, bool IsWanted, TaskCompletionSource Done);
+    private sealed record AddressChange(
+        AddressGuard Guard, IReadOnlyList<GuardedAddress> Addresses, bool IsWanted, TaskCompletionSource Done);
 
     /// <summary>Returns the guard for addresses that are started at the given lease expiry count, creating it if necessary.</summary>
     public AddressGuard GetGuard(long leaseExpiryCount)
@@ -44,7 +44,7 @@ internal sealed class AddressGuardWorker(string keeperId, LeasePage lease, Actio
 
     /// <summary>Adds addresses to a guard or removes them. Completes when the kernel has applied the change.</summary>
     /// <exception cref="ResourceException">The kernel rejected the change.</exception>
-    public Task ChangeAddressesAsync(AddressGuard guard, IReadOnlyList<IPAddress> addresses, bool isWanted)
+    public Task ChangeAddressesAsync(AddressGuard guard, IReadOnlyList<GuardedAddress> addresses, bool isWanted)
     {
         var change =
             new AddressChange(guard, addresses, isWanted, new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously));

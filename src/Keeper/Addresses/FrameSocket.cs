@@ -5,7 +5,8 @@ namespace Membership.Keeper.Addresses;
 
 /// <summary>A filter condition that requires one byte of an Ethernet frame to have a given value.</summary>
 /// <param name="Offset">The byte's offset from the start of the frame.</param>
-internal readonly record struct FrameField(int Offset, byte Value);
+/// <param name="IsExcluded">True if the byte must have any other value instead.</param>
+internal readonly record struct FrameField(int Offset, byte Value, bool IsExcluded = false);
 
 /// <summary>A raw packet socket that sends and receives whole Ethernet frames on one interface.</summary>
 internal sealed class FrameSocket : IDisposable
@@ -14,6 +15,8 @@ internal sealed class FrameSocket : IDisposable
     private const int AttachFilter = 26;
     private const int ForceSendBuffer = 32;
     private const int ForceReceiveBuffer = 33;
+    private const int PacketLevel = 263;
+    private const int PacketStatistics = 6;
 
     /// <summary>
     /// The socket buffer size. It must absorb announcements for hundreds of addresses at once, and the replies if another host also has
@@ -64,10 +67,10 @@ internal sealed class FrameSocket : IDisposable
     public unsafe void SetFilter(IReadOnlyCollection<uint> words)
     {
         var program = new List<byte>();
-        foreach (var (offset, value) in _requiredFields)
+        foreach (var (offset, value, isExcluded) in _requiredFields)
         {
             AppendInstruction(program, BpfLoadByte, (uint)offset);
-            AppendJumpIfEqual(program, value, skippedIfEqual: 1, skippedElse: 0);
+            AppendJumpIfEqual(program, value, skippedIfEqual: (byte)(isExcluded ? 0 : 1), skippedElse: (byte)(isExcluded ? 1 : 0));
             AppendInstruction(program, BpfReturn, 0);
         }
 
@@ -95,15 +98,23 @@ internal sealed class FrameSocket : IDisposable
     public void Send(ReadOnlySpan<byte> frame) => _socket.SendTo(frame, new PacketSocketEndPoint(0, _interfaceIndex));
 
     /// <summary>Receives a queued frame without blocking. Returns false if there is none.</summary>
-    public bool TryReceive(byte[] frame)
+    public bool TryReceive(byte[] frame, out int length)
     {
         while (true)
         {
-            _ = _socket.Receive(frame, SocketFlags.None, out var error);
+            length = _socket.Receive(frame, SocketFlags.None, out var error);
             if (error is SocketError.WouldBlock) return false;
             if (error is SocketError.Success) return true;
             if (error is not SocketError.NetworkDown) throw new SocketException((int)error);
         }
+    }
+
+    /// <summary>Returns the number of frames that the kernel has dropped since the last call, because the buffer was full.</summary>
+    public uint TakeOverflowCount()
+    {
+        Span<byte> statistics = stackalloc byte[2 * sizeof(uint)];
+        _socket.GetRawSocketOption(PacketLevel, PacketStatistics, statistics);
+        return BitConverter.ToUInt32(statistics[sizeof(uint)..]);
     }
 
     /// <summary>Completes when a frame may be available.</summary>

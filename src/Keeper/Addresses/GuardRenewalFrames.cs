@@ -61,10 +61,7 @@ internal static class GuardRenewalFrames
 
     private static byte[] WithChecksum(byte[] header)
     {
-        var sum = 0;
-        for (var at = 0; at < header.Length; at += sizeof(ushort)) sum += BinaryPrimitives.ReadUInt16BigEndian(header.AsSpan(at));
-        while (sum > ushort.MaxValue) sum = (sum & ushort.MaxValue) + (sum >> 16);
-        BinaryPrimitives.WriteUInt16BigEndian(header.AsSpan(10), (ushort)~sum);
+        BinaryPrimitives.WriteUInt16BigEndian(header.AsSpan(10), InternetChecksum.Compute(header));
         return header;
     }
 }

@@ -12,7 +12,8 @@ namespace Membership.Keeper.Addresses;
 /// <remarks>
 /// The lease is represented by a set with one element that has a timeout. While the element exists, the table accepts all packets. After it
 /// expires, the table drops packets to and from the guarded addresses. The element is the table's EtherType, so the same match also works
-/// for neighbour messages, which do not carry the address in the usual header field.
+/// for neighbour messages, which do not carry the address in the usual header field. The table of a virtual MAC address filters
+/// frames of all protocols at the interface, so its element is that MAC address.
 /// </remarks>
 internal sealed class GuardTable
 {
@@ -40,6 +41,7 @@ internal sealed class GuardTable
     private const string TicketSetName = "tickets";
     private const string RenewalChainName = "renew";
     private const int GuardPriority = -300;
+    private const int PostroutingHook = 4, AfterSourceNatPriority = 300;
     private const int RenewalPriority = -500;   // A firewall might drop renewal frames because of their addresses.
     private const int MetaProtocol = 1;
     private const int MetaMark = 3;
@@ -48,6 +50,7 @@ internal sealed class GuardTable
     private const int AcceptVerdict = 1;
     private const int ProtocolType = 10;   // nft's key type ID, which only affects how the rules are displayed.
     private const int HasTimeouts = 0x10;
+    private const int MacType = 9, MacBytes = 6, DestinationMacOffset = 0, SourceMacOffset = 6;
 
     /// <summary>
     /// The parameters that differ between IPv4, ARP and IPv6. The offsets locate the destination and source addresses in the header.
@@ -73,10 +76,18 @@ internal sealed class GuardTable
     private static readonly ProtocolLayout Ipv6 =
         new(10, 0x86DD, AddressType: 8, AddressBytes: 16, HookIn: 0, HookOut: 3, TargetOffset: 24, SourceOffset: 8);
 
+    /// <summary>The netdev family with its ingress and egress hooks. The other parameters describe its renewal frames.</summary>
+    private static readonly ProtocolLayout Device = Ipv4 with { NetfilterFamily = 5, HookOut = 1 };
+
     private readonly ProtocolLayout _layout;
     private readonly string _name;
 
     private GuardTable(ProtocolLayout layout, string name) => (_layout, _name) = (layout, name);
+
+    /// <summary>The virtual MAC address that this table guards, or null if it guards IP addresses.</summary>
+    public GuardedMac? Mac { get; private init; }
+
+    public static GuardTable ForMac(GuardedMac mac, string name) => new(Device, name + mac.TableSuffix) { Mac = mac };
 
     /// <summary>The EtherType of the packets that this table filters.</summary>
     public ushort EtherType => _layout.EtherType;
@@ -122,7 +133,7 @@ internal sealed class GuardTable
 
     /// <summary>Returns the guard table for a listed table, or null if keepers do not use its family.</summary>
     public static GuardTable? FromListed(ListedTable found) =>
-        new[] { Ipv4, Arp, Ipv6 }.FirstOrDefault(layout => layout.NetfilterFamily == found.Family) is { } layout
+        new[] { Ipv4, Arp, Ipv6, Device }.FirstOrDefault(layout => layout.NetfilterFamily == found.Family) is { } layout
             ? new GuardTable(layout, found.Name)
             : null;
 
@@ -130,18 +141,36 @@ internal sealed class GuardTable
     public bool Matches(ListedTable found) => found.Family == _layout.NetfilterFamily && found.Name == _name;
 
     /// <summary>Returns whether this table handles the address's family.</summary>
-    public bool HandlesFamilyOf(IPAddress address) => address.GetAddressBytes().Length == _layout.AddressBytes;
+    public bool HandlesFamilyOf(IPAddress address) => _layout != Device && address.GetAddressBytes().Length == _layout.AddressBytes;
 
     /// <summary>Builds messages that delete the table. They succeed even if it does not exist.</summary>
     public IEnumerable<byte[]> BuildDelete() => [BuildMessage(NewTable, Netlink.CreateFlag), BuildMessage(DeleteTable, 0)];
 
     /// <summary>Builds messages that recreate the table empty, with no guarded addresses and no lease element.</summary>
     public IEnumerable<byte[]> BuildCreate() =>
+        [.. BuildDelete(), BuildMessage(NewTable, Netlink.CreateFlag), .. Mac is { } mac ? BuildMacFilter(mac) : BuildAddressFilter()];
+
+    private IEnumerable<byte[]> BuildMacFilter(GuardedMac mac)
+    {
+        yield return BuildSet(LeaseSetName, 1, MacType, MacBytes, HasTimeouts);
+        foreach (var (chain, hook, offset) in
+            new[] { ("in", _layout.HookIn, DestinationMacOffset), ("out", _layout.HookOut, SourceMacOffset) })
+        {
+            var field = BuildMacExpression(offset);
+            yield return BuildBaseChain(chain, hook, GuardPriority, mac.Interface);
+            // ether daddr @lease accept; ether daddr MAC drop
+            yield return BuildRule(chain, field, BuildLookupExpression(LeaseSetName), BuildVerdictExpression(AcceptVerdict));
+            yield return BuildRule(chain, field, BuildCompareExpression(0, EncodeLeaseKey()), BuildVerdictExpression(DropVerdict));
+        }
+    }
+
+    private IEnumerable<byte[]> BuildAddressFilter() =>
     [
-        .. BuildDelete(), BuildMessage(NewTable, Netlink.CreateFlag),
         BuildSet(LeaseSetName, 1, ProtocolType, sizeof(ushort), HasTimeouts),
         BuildSet(AddressSetName, 2, _layout.AddressType, _layout.AddressBytes, 0),
         .. BuildGuardChain("in", _layout.HookIn, _layout.TargetOffset), .. BuildGuardChain("out", _layout.HookOut, _layout.SourceOffset),
+        // A forwarded packet gets the address as its source only through NAT.
+        .. _layout == Arp ? [] : BuildGuardChain("forwarded", PostroutingHook, _layout.SourceOffset, AfterSourceNatPriority),
     ];
 
     /// <summary>
@@ -151,12 +180,12 @@ internal sealed class GuardTable
     public byte[] BuildAddLease(long milliseconds) =>
         BuildElementsMessage(
             NewElement, LeaseSetName,
-            [Netlink.BuildAttribute(NestedAttributeFlag | 1, BuildInt64Attribute(4, milliseconds), BuildKeyAttribute(EncodeEtherType()))]);
+            [Netlink.BuildAttribute(NestedAttributeFlag | 1, BuildInt64Attribute(4, milliseconds), BuildKeyAttribute(EncodeLeaseKey()))]);
 
     /// <summary>Builds a message that deletes the lease element. If the element has already expired, the whole transaction fails.</summary>
     public byte[] BuildDeleteLease() =>
         BuildElementsMessage(
-            DeleteElement, LeaseSetName, [Netlink.BuildAttribute(NestedAttributeFlag | 1, BuildKeyAttribute(EncodeEtherType()))]);
+            DeleteElement, LeaseSetName, [Netlink.BuildAttribute(NestedAttributeFlag | 1, BuildKeyAttribute(EncodeLeaseKey()))]);
 
     /// <summary>
     /// Builds the chain that lets frames with the given packet mark renew the lease element. See <see cref="LoopbackGuardRenewal"/>.
@@ -164,11 +193,14 @@ internal sealed class GuardTable
     public IEnumerable<byte[]> BuildRenewalChain(int mark)
     {
         var (ticket, step) = (BuildPayloadExpression(_layout.SourceOffset), BuildPayloadExpression(_layout.TargetOffset));
+        var leaseKey = Mac is null ? BuildMetaExpression(MetaProtocol) : BuildMacExpression(DestinationMacOffset);
+        // In the netdev family, nft can list and reload a match on an IP header only after a match on the protocol.
+        if (Mac is not null) step = [.. BuildMetaExpression(MetaProtocol), .. BuildCompareExpression(0, EncodeEtherType()), .. step];
         byte[] EqualsStep(int number) => BuildCompareExpression(0, GuardRenewalFrames.EncodeAddress(_layout.AddressBytes, number));
         return
         [
             BuildSet(TicketSetName, 3, _layout.AddressType, _layout.AddressBytes, HasTimeouts),
-            BuildBaseChain(RenewalChainName, _layout.HookIn, RenewalPriority),
+            BuildBaseChain(RenewalChainName, _layout.HookIn, RenewalPriority, Mac is null ? null : "lo"),
             // meta mark != MARK accept; iif != lo accept
             BuildRule(
                 RenewalChainName, BuildMetaExpression(MetaMark), BuildCompareExpression(1, BitConverter.GetBytes(mark)),
@@ -182,14 +214,14 @@ internal sealed class GuardTable
                 BuildSetUpdateExpression(TicketSetName, 0, GuardRenewalFrames.TicketLifetimeMs), BuildVerdictExpression(DropVerdict)),
             // meta protocol != @lease drop (a packet must never revive an expired lease)
             BuildRule(
-                RenewalChainName, BuildMetaExpression(MetaProtocol),
+                RenewalChainName, leaseKey,
                 BuildExpression("lookup", BuildStringAttribute(1, LeaseSetName), BuildInt32Attribute(2, 1), BuildInt32Attribute(5, 1)),
                 BuildVerdictExpression(DropVerdict)),
             // ip daddr STEP ip saddr @tickets update @lease { meta protocol timeout TIMEOUT }
             .. GuardRenewalFrames.SelectableTimeoutsMs.Select((timeout, index) =>
                 BuildRule(
                     RenewalChainName, step, EqualsStep(index + 1), ticket, BuildLookupExpression(TicketSetName),
-                    BuildMetaExpression(MetaProtocol), BuildSetUpdateExpression(LeaseSetName, 1, timeout))),
+                    leaseKey, BuildSetUpdateExpression(LeaseSetName, 1, timeout))),
             BuildRule(RenewalChainName, BuildVerdictExpression(DropVerdict)),
         ];
     }
@@ -199,7 +231,7 @@ internal sealed class GuardTable
     /// </summary>
     public byte[] BuildLeaseQuery() =>
         BuildElementsMessage(
-            GetElement, LeaseSetName, [Netlink.BuildAttribute(NestedAttributeFlag | 1, BuildKeyAttribute(EncodeEtherType()))]);
+            GetElement, LeaseSetName, [Netlink.BuildAttribute(NestedAttributeFlag | 1, BuildKeyAttribute(EncodeLeaseKey()))]);
 
     /// <summary>Builds a query for a renewal ticket's set element, like <see cref="BuildLeaseQuery"/>.</summary>
     public byte[] BuildTicketQuery(int ticket) =>
@@ -220,21 +252,28 @@ internal sealed class GuardTable
 
     private static byte[] BuildBatchMarker(int type) => Netlink.BuildMessage(type, Netlink.RequestFlag, [0, 0, 0, NftablesSubsystem >> 8]);
 
-    private IEnumerable<byte[]> BuildGuardChain(string name, int hook, int addressOffset) =>
+    private IEnumerable<byte[]> BuildGuardChain(string name, int hook, int addressOffset, int priority = GuardPriority) =>
     [
-        BuildBaseChain(name, hook, GuardPriority),
+        BuildBaseChain(name, hook, priority),
         // meta protocol @lease accept
         BuildRule(name, BuildMetaExpression(MetaProtocol), BuildLookupExpression(LeaseSetName), BuildVerdictExpression(AcceptVerdict)),
         // ip daddr @addresses drop
         BuildRule(name, BuildPayloadExpression(addressOffset), BuildLookupExpression(AddressSetName), BuildVerdictExpression(DropVerdict)),
     ];
 
-    private byte[] BuildBaseChain(string name, int hook, int priority) =>
+    private byte[] BuildBaseChain(string name, int hook, int priority, string? device = null) =>
         BuildMessage(NewChain, Netlink.CreateFlag, BuildStringAttribute(3, name),
-            Netlink.BuildAttribute(NestedAttributeFlag | 4, BuildInt32Attribute(1, hook), BuildInt32Attribute(2, priority)),
+            Netlink.BuildAttribute(
+                NestedAttributeFlag | 4, BuildInt32Attribute(1, hook), BuildInt32Attribute(2, priority),
+                device is null ? [] : BuildStringAttribute(3, device)),
             BuildStringAttribute(7, "filter"));
 
     private static byte[] BuildMetaExpression(int key) => BuildExpression("meta", BuildInt32Attribute(1, 1), BuildInt32Attribute(2, key));
+
+    private static byte[] BuildMacExpression(int offset) =>
+        BuildExpression(
+            "payload", BuildInt32Attribute(1, 1), BuildInt32Attribute(2, 0), BuildInt32Attribute(3, offset),
+            BuildInt32Attribute(4, MacBytes));
 
     private byte[] BuildPayloadExpression(int addressOffset) =>
         BuildExpression(
@@ -291,6 +330,8 @@ internal sealed class GuardTable
 
     private static byte[] BuildKeyAttribute(byte[] value) =>
         Netlink.BuildAttribute(NestedAttributeFlag | 1, Netlink.BuildAttribute(1, value));
+
+    private byte[] EncodeLeaseKey() => Mac?.Address.GetAddressBytes() ?? EncodeEtherType();
 
     private byte[] EncodeEtherType() => [(byte)(_layout.EtherType >> 8), (byte)_layout.EtherType];
 

@@ -28,7 +28,9 @@ internal sealed class GuardTableNames(string keeperId)
         var addresses = held.SelectMany(static guard => guard.Addresses).Distinct().ToList();
         var perAddress = addresses.Select(static address => $"{LegacyPrefix}{Convert.ToHexStringLower(address.GetAddressBytes())}")
             .ToHashSet();
-        var stale = others.Where(found => perAddress.Contains(found.Name) || found.Name.StartsWith(_ownPrefix, StringComparison.Ordinal))
+        var macs = held.SelectMany(static guard => guard.Macs).ToList();
+        var stale = others.Where(found => perAddress.Contains(found.Name) || found.Name.StartsWith(_ownPrefix, StringComparison.Ordinal)
+                || macs.Exists(mac => found.Name.EndsWith(mac.TableSuffix, StringComparison.Ordinal)))
             .ToList();
         if (stale.Count > 0)
             yield return GuardTable.BuildTransaction(

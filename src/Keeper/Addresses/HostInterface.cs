@@ -17,6 +17,13 @@ internal sealed record HostInterface(string Name, int Index, byte[] Mac)
     private const int LifetimesAttribute = 6;
     private const int PerFamilyAttribute = 26;
     private const int PromoteSecondaries = 20;
+    private const int RouteMetricAttribute = 9;
+
+    /// <summary>The metric of a virtual MAC device's subnet route. The host's own traffic must keep using the parent.</summary>
+    private const int VirtualMacRouteMetric = 65535;
+
+    /// <summary>For the device of a virtual MAC address, the index of its parent interface. Otherwise null.</summary>
+    public int? VirtualMacParent { get; init; }
 
     /// <summary>Builds a netlink request that adds a new address to the interface.</summary>
     public byte[] BuildAddRequest(IPAddress address, int prefixLength) =>
@@ -60,6 +67,7 @@ internal sealed record HostInterface(string Name, int Index, byte[] Mac)
         return Netlink.BuildMessage(type, Netlink.RequestFlag | Netlink.AcknowledgeFlag | flags, header,
             [
                 Netlink.BuildAttribute(1, address.GetAddressBytes()), Netlink.BuildAttribute(2, address.GetAddressBytes()),
+                Netlink.BuildAttribute(RouteMetricAttribute, BitConverter.GetBytes(VirtualMacParent is null ? 0 : VirtualMacRouteMetric)),
                 .. isIpv4 ? Array.Empty<byte[]>() : [Netlink.BuildAttribute(LifetimesAttribute, lifetimes)],
             ]);
     }

@@ -29,8 +29,29 @@ internal sealed class InterfaceMonitor
 
     /// <summary>Returns the network interface with the given name.</summary>
     /// <exception cref="ResourceException">The interface does not exist.</exception>
-    public HostInterface GetByName(string name) =>
-        Query(table => table.FindByName(name)) ?? throw new ResourceException($"network interface {name} not found");
+    public HostInterface GetByName(string name) => FindByName(name) ?? throw new ResourceException($"network interface {name} not found");
+
+    public HostInterface? FindByName(string name) => Query(table => table.FindByName(name));
+
+    /// <summary>Returns the interface on whose network a virtual IP is served. It is never the device of a virtual MAC address.</summary>
+    /// <param name="name">The configured interface, or null to select it by route.</param>
+    /// <exception cref="ResourceException">There is no such interface.</exception>
+    public HostInterface GetServingInterface(string? name, IPAddress address)
+    {
+        var nic = name is null ? GetByRoute(address) : GetByName(name);
+        return FindParent(nic) ?? nic;
+    }
+
+    /// <summary>Returns the parent of a virtual MAC address's device, or null for any other interface.</summary>
+    public HostInterface? FindParent(HostInterface nic) =>
+        nic.VirtualMacParent is { } index ? Query(table => table.FindByIndex(index)) : null;
+
+    /// <summary>
+    /// Returns the interface that already has a virtual IP, or null. A link-local address counts only on the configured interface.
+    /// </summary>
+    public HostInterface? FindCurrentOwner(string? name, IPAddress address) => address.IsIPv6LinkLocal && name is not null
+        ? FindByName(name) is { } nic && HasAddress(nic, address) ? nic : null
+        : FindInterfaceWithAddress(address);
 
     /// <summary>Returns the network interface through which this host routes to an address.</summary>
     /// <exception cref="ResourceException">There is no route to the address.</exception>
@@ -136,7 +157,8 @@ internal sealed class InterfaceMonitor
         }
     }
 
-    private int SendRequest(byte[] message)
+    /// <summary>Sends a routing netlink request. Returns 0 or an errno.</summary>
+    public int SendRequest(byte[] message)
     {
         lock (_gate) return (_netlink ??= new Netlink(Netlink.RouteProtocol)).SendAndReceive(message);
     }

@@ -43,6 +43,8 @@ internal sealed class InterfaceTable
 
     public HostInterface? FindByName(string name) => _interfaces.Values.FirstOrDefault(each => each.Interface.Name == name).Interface;
 
+    public HostInterface? FindByIndex(int index) => _interfaces.GetValueOrDefault(index).Interface;
+
     public HostInterface? FindInterfaceWithAddress(IPAddress address) =>
         _addresses.TryGetValue(WithoutScope(address), out var owners) && _interfaces.TryGetValue(owners[0].Interface, out var known)
             ? known.Interface
@@ -102,15 +104,19 @@ internal sealed class InterfaceTable
             return;
         }
 
-        var (name, mac) = ("", Array.Empty<byte>());
+        var (name, mac, parent, isMacvlan) = ("", Array.Empty<byte>(), 0, false);
         foreach (var (attribute, value) in Netlink.ParseAttributes(body[LinkHeaderBytes..]))
         {
             if (attribute == 1 && value.Length == MacBytes) mac = value.ToArray();
             else if (attribute == 3) name = Encoding.UTF8.GetString(value.Span).TrimEnd('\0');
+            else if (attribute == 5) parent = BinaryPrimitives.ReadInt32LittleEndian(value.Span);
+            else if (attribute == 18)
+                isMacvlan = Netlink.ParseAttributes(value).Any(static info => info.Value.Span.StartsWith("macvlan"u8));
         }
 
-        _interfaces[index] =
-            (new HostInterface(name, index, mac), (BinaryPrimitives.ReadUInt32LittleEndian(body.Span[8..]) & CarrierFlag) != 0);
+        var nic = new HostInterface(name, index, mac)
+            { VirtualMacParent = isMacvlan && VirtualMacDevices.IsDeviceName(name) ? parent : null };
+        _interfaces[index] = (nic, (BinaryPrimitives.ReadUInt32LittleEndian(body.Span[8..]) & CarrierFlag) != 0);
     }
 
     private void ApplyAddressMessage(int type, ReadOnlyMemory<byte> body)

@@ -96,7 +96,9 @@ internal sealed class LoopbackGuardRenewal : IDisposable
 
     private bool SendRenewalFrame(int ticket, int step)
     {
-        _socket.Send(GuardRenewalFrames.BuildFrame(_table.EtherType, ticket, step), SocketFlags.None, out var error);
+        var frame = GuardRenewalFrames.BuildFrame(_table.EtherType, ticket, step);
+        _table.Mac?.Address.GetAddressBytes().CopyTo(frame, 0);
+        _socket.Send(frame, SocketFlags.None, out var error);
         return error is SocketError.Success;
     }
 }

@@ -33,6 +33,9 @@ internal sealed class NeighbourChannel : IDisposable
 
     public HostInterface Interface { get; }
 
+    /// <summary>The MAC address to announce instead of the interface's. Probes avoid it, because switches learn from them.</summary>
+    public VirtualMac? VirtualMac { get; init; }
+
     /// <summary>
     /// Whether IPv6 forwarding is enabled on the interface. Advertising a false value makes neighbours remove this host from their router
     /// lists.
@@ -73,7 +76,9 @@ internal sealed class NeighbourChannel : IDisposable
     /// <summary>Announces that this host has the address, by gratuitous ARP or an unsolicited neighbour advertisement.</summary>
     public void AnnounceAddress()
     {
-        if (SegmentKey.Family is AddressFamily.InterNetwork) _listener.SendFrame(_messages.BuildGratuitousArp());
+        if (VirtualMac?.Address.GetAddressBytes() is { } mac)
+            _listener.SendFrame(new NeighbourMessages(mac, new IPAddress(_address)).BuildVirtualMacAnnouncement(IsRouter));
+        else if (SegmentKey.Family is AddressFamily.InterNetwork) _listener.SendFrame(_messages.BuildGratuitousArp());
         else _listener.SendIpv6Multicast(_messages.BuildAdvertisement(IsRouter), NeighbourMessages.AllNodesMulticast);
     }
 

@@ -90,7 +90,7 @@ internal sealed class NeighbourListener : IDisposable
         {
             lock (_gate)
             {
-                while (_frameSocket.TryReceive(_frame)) DispatchFrame(_frame);
+                while (_frameSocket.TryReceive(_frame, out _)) DispatchFrame(_frame);
             }
         }
         catch (SocketException e)

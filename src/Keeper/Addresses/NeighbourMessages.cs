@@ -32,6 +32,7 @@ internal sealed class NeighbourMessages(byte[] mac, IPAddress address)
     private const int MacBytes = 6;
 
     private static readonly byte[] BroadcastMac = [0xFF, 0xFF, 0xFF, 0xFF, 0xFF, 0xFF];
+    private static readonly byte[] ArpReplyHeader = [0, 1, 8, 0, MacBytes, 4, 0, 2];
 
     /// <summary>The IPv6 all-nodes multicast address.</summary>
     public static IPAddress AllNodesMulticast { get; } = IPAddress.Parse("ff02::1");
@@ -61,6 +62,14 @@ internal sealed class NeighbourMessages(byte[] mac, IPAddress address)
     /// <summary>Builds a gratuitous ARP frame that announces the IPv4 address.</summary>
     public byte[] BuildGratuitousArp() => BuildArpRequest(BroadcastMac, _address);
 
+    /// <summary>
+    /// Builds the frame that announces an address on a virtual MAC address. For IPv4 it is an ARP reply: a previous master with the same
+    /// MAC address would answer a request, and switches would move that address back to it.
+    /// </summary>
+    public byte[] BuildVirtualMacAnnouncement(bool isRouter) => IsIpv4
+        ? [.. BroadcastMac, .. mac, ArpEtherType >> 8, ArpEtherType & 0xFF, .. ArpReplyHeader, .. mac, .. _address, .. mac, .. _address]
+        : [0x33, 0x33, 0, 0, 0, 1, .. mac, Ipv6EtherType >> 8, Ipv6EtherType & 0xFF, .. BuildAdvertisement(isRouter)];
+
     /// <summary>Builds an unsolicited neighbour advertisement that announces the IPv6 address.</summary>
     /// <param name="isRouter">
     /// Whether this host forwards packets. If the flag is clear, neighbours remove the host from their router lists.
@@ -84,18 +93,7 @@ internal sealed class NeighbourMessages(byte[] mac, IPAddress address)
 
     private static byte[] BuildIpv6Packet(byte[] sender, byte[] receiver, byte[] message)
     {
-        BinaryPrimitives.WriteUInt16BigEndian(
-            message.AsSpan(2),
-            ComputeChecksum([.. sender, .. receiver, 0, 0, 0, (byte)message.Length, 0, 0, 0, Icmpv6Protocol, .. message]));
+        BinaryPrimitives.WriteUInt16BigEndian(message.AsSpan(2), InternetChecksum.Compute(message, sender, receiver, Icmpv6Protocol));
         return [0x60, 0, 0, 0, 0, (byte)message.Length, Icmpv6Protocol, LinkLocalHopLimit, .. sender, .. receiver, .. message];
-    }
-
-    /// <summary>Computes the Internet checksum (RFC 1071), folding in carries until none remain.</summary>
-    private static ushort ComputeChecksum(ReadOnlySpan<byte> summed)
-    {
-        var sum = 0;
-        for (var i = 0; i < summed.Length; i += 2) sum += BinaryPrimitives.ReadUInt16BigEndian(summed[i..]);
-        while (sum > ushort.MaxValue) sum = (sum & ushort.MaxValue) + (sum >> 16);
-        return (ushort)~sum;
     }
 }

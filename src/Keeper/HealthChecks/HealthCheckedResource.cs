@@ -89,6 +89,10 @@ internal sealed class HealthCheckedResource(
 
     public void OnAddressConflict(Action callback) => resource.OnAddressConflict(callback);
 
+    public bool HasYielded => resource.HasYielded;
+
+    public void OnBackup(Action<string> callback) => resource.OnBackup(callback);
+
     public void AnnounceAddress() => resource.AnnounceAddress();
 
     public Task<string> ReadFailureDetailsAsync() => resource.ReadFailureDetailsAsync();

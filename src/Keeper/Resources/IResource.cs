@@ -47,6 +47,14 @@ internal interface IResource
     {
     }
 
+    /// <summary>Whether <see cref="Ended"/> completed because a router outside the cluster took over, which is no failure.</summary>
+    bool HasYielded => false;
+
+    /// <summary>Registers a callback that <see cref="StartAsync"/> calls with the reason while it waits as a backup router.</summary>
+    void OnBackup(Action<string> callback)
+    {
+    }
+
     /// <summary>
     /// Announces the resource's address again, because clients may have learned another location. Thread-safe, non-blocking and valid at
     /// any time.

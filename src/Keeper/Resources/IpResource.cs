@@ -2,6 +2,7 @@ using System.Diagnostics.CodeAnalysis;
 using System.Net;
 using System.Net.Sockets;
 using Membership.Keeper.Addresses;
+using Membership.Keeper.Routers;
 using Membership.Linux;
 
 namespace Membership.Keeper.Resources;
@@ -68,6 +69,9 @@ internal sealed class IpResource : IResource
     private readonly InterfaceMonitor _interfaces;
     private readonly AddressGuardHandle _guard;
     private readonly NeighbourListenerPool _listenerPool;
+    private readonly VirtualMac? _mac;
+    private readonly VirtualMacDevices _macDevices;
+    private readonly RouterSeat _router;
     private readonly MaintenanceFlag _maintenance;
     private readonly Action<string> _log;
     private readonly SemaphoreSlim _healthChanged = new(0);
@@ -77,28 +81,28 @@ internal sealed class IpResource : IResource
     private NeighbourChannel? _neighbours;   // Null if the interface has no MAC address.
     private HostInterface? _nic;        // Set once the address may be configured on it.
     private bool _isGuarded;
+    private bool _usesMacDevice;
     private bool _wasLeftToOperator;   // The address or its link was lost during maintenance.
     private volatile HealthCheckResult _health = HealthCheckResult.Healthy;   // Outside maintenance, a failure ends the resource instead.
     private volatile ConflictClaim? _latestConflictClaim;    // The latest claim by another host.
     private Action _onConflict = static () => { };
+    private Action<string> _onBackup = static _ => { };
     private Task _monitoringTask = Task.CompletedTask;
 
     private sealed record ConflictClaim(string Mac, long At);
 
-    /// <param name="interfaces">The host's network interfaces.</param>
     /// <param name="guard">Creates the handle to the nftables guard for an address.</param>
-    /// <param name="segments">The shared sockets for announcing addresses and detecting conflicts.</param>
     /// <param name="log">Writes a message to the keeper's log.</param>
     public IpResource(
-        (IPAddress Address, int PrefixLength, string? Interface) settings,
-        InterfaceMonitor interfaces,
-        Func<IPAddress, AddressGuardHandle> guard,
-        NeighbourListenerPool segments,
-        MaintenanceFlag maintenance,
+        HoldRecord record, AddressServices services, Func<IPAddress, AddressGuardHandle> guard, MaintenanceFlag maintenance,
         Action<string> log)
     {
-        (_address, _prefixLength, _interfaceName) = settings;
-        (_interfaces, _guard, _listenerPool, _maintenance, _log) = (interfaces, guard(_address), segments, maintenance, log);
+        (_address, _prefixLength, _interfaceName) = IpSettings.Parse(record.Settings);
+        (_interfaces, _listenerPool, _macDevices, var routers) = services;
+        (_mac, _guard, _maintenance, _log) = (IpSettings.ParseMac(record.Settings), guard(_address), maintenance, log);
+        _router = new RouterSeat(
+            routers, record.Name, () => _guard.RemainingLeaseMs > 0, AnnounceAddress,
+            () => _ended.TrySetResult($"{_address} was left to the other routers"));
     }
 
     public TimeSpan? HealthCheckInterval => null;
@@ -111,21 +115,30 @@ internal sealed class IpResource : IResource
 
     public async Task StartAsync(CancellationToken cancellationToken)
     {
-        var nic = FindInterface();
-        if (!_interfaces.HasCarrier(nic)) throw new ResourceException($"interface {nic.Name} has no carrier (link down)");
+        await _router.WaitForTurnAsync(() => GetConnectedInterface(), _onBackup, cancellationToken);
+        var nic = GetConnectedInterface();
         NetworkCapabilities.Require();
+        if (_mac is not null)
+        {
+            VirtualMacDevices.RequireKernelSupport();
+            _guard.Mac = new GuardedMac(_mac.Address, nic.Name);
+        }
+
         // Check this before installing the guard, which would otherwise block one of the host's own addresses.
-        if (_interfaces.FindInterfaceWithAddress(_address) is { } owner)
+        if (_interfaces.FindCurrentOwner(_interfaceName, _address) is { } owner)
             throw new ResourceException(
                 $"{_address} is already configured on {owner.Name}; remove it from the host's own network configuration");
         OpenNeighbourChannel(nic);
         // Install the guard before adding the address, which must never pass traffic unguarded.
-        SendOrLogFailure(neighbours => neighbours.SendProbe());
-        var replyWait = Task.Delay(_neighbours is null ? TimeSpan.Zero : ProbeReplyTimeout, cancellationToken);
+        var isDisplacing = _router.IsDisplacing;   // The previous master answers for the address until this node advertises.
+        if (!isDisplacing) SendOrLogFailure(neighbours => neighbours.SendProbe());
+        var replyWait = Task.Delay(_neighbours is null || isDisplacing ? TimeSpan.Zero : ProbeReplyTimeout, cancellationToken);
         await _guard.InstallAsync();
         _isGuarded = true;
         await replyWait;
         await WaitUntilAddressFreeAsync(nic, cancellationToken);
+        _usesMacDevice = _mac is not null;
+        if (_mac is not null) nic = _macDevices.Acquire(_mac, nic);
         if (_guard.RemainingLeaseMs == 0) throw new ResourceException("the lease expired before the address could be added");
         if (_interfaces.AddAddress(nic, _address, _prefixLength) is not 0 and var errno)
             throw new ResourceException($"cannot add {_address} to {nic.Name}: {Libc.Describe(errno)}");
@@ -134,21 +147,27 @@ internal sealed class IpResource : IResource
         // Announce immediately: until then, clients send to the previous owner.
         SendOrLogFailure(neighbours => neighbours.AnnounceAddress());
         StartMonitoring(nic, TimeProvider.System.GetTimestamp());
+        _router.Serve();
     }
 
     public void Adopt(ProcessKey? mainProcess)
     {
         _isGuarded = true;
+        _guard.Mac = _mac is null ? null : _macDevices.FindGuard(_mac);
+        _usesMacDevice = _guard.Mac is not null;
         try
         {
-            var nic = _nic = FindInterface();
+            var nic = FindInterface();
             OpenNeighbourChannel(nic);
+            _nic = nic = (_mac is null ? null : _interfaces.FindByName(_mac.Device)) ?? nic;
             // Do not restore a missing address. It may have been stopped and moved to another node before the state file was updated.
             var isIntact = _interfaces.HasAddress(nic, _address) && _interfaces.UpdateAddress(nic, _address, _prefixLength) == 0;
             _wasLeftToOperator = _maintenance.IsSet;
             if (_wasLeftToOperator && FindFault(nic) is { } fault) SetHealth(fault);
             if (isIntact || _wasLeftToOperator) StartMonitoring(nic, takenAt: null);
+            else if (_router.HasRouter) _router.Yield();   // The previous keeper was waiting as a backup.
             else _ended.TrySetResult($"{_address} is no longer configured on {nic.Name}");
+            if (isIntact) _router.Serve();
         }
         catch (ResourceException e)
         {
@@ -173,6 +192,10 @@ internal sealed class IpResource : IResource
 
     public void OnAddressConflict(Action callback) => _onConflict = callback;
 
+    public bool HasYielded => _router.HasYielded;
+
+    public void OnBackup(Action<string> callback) => _onBackup = callback;
+
     public void AnnounceAddress()
     {
         if (_mustAnnounce.CurrentCount == 0) _mustAnnounce.Release();   // Concurrent requests are coalesced into one or two announcements.
@@ -184,7 +207,7 @@ internal sealed class IpResource : IResource
         {
             try
             {
-                return _interfaces.HasCarrier(FindInterface()) && _interfaces.FindInterfaceWithAddress(_address) is null;
+                return _interfaces.HasCarrier(FindInterface()) && _interfaces.FindCurrentOwner(_interfaceName, _address) is null;
             }
             catch (ResourceException)
             {
@@ -196,6 +219,7 @@ internal sealed class IpResource : IResource
     public async Task StopAsync(TimeSpan timeout)
     {
         // Remove the address as late as possible: clients see an outage from then until the next node has it.
+        await _router.LeaveAsync();
         await _stopping.CancelAsync();
         await _monitoringTask;
         if (_nic is { } nic)
@@ -205,11 +229,13 @@ internal sealed class IpResource : IResource
         }
 
         // An operator may have added the address again with another prefix length, or on another interface.
-        while (_wasLeftToOperator && _interfaces.FindAssignment(_address) is var (other, prefixLength))
+        while (_wasLeftToOperator && !_address.IsIPv6LinkLocal && _interfaces.FindAssignment(_address) is var (other, prefixLength))
         {
             if (_interfaces.RemoveAddress(other, _address, prefixLength) != 0) await Task.Delay(RemovalRetryInterval);
         }
 
+        if (_usesMacDevice && _mac is not null && _guard.Mac is { } guarded) _macDevices.Release(_mac, guarded.Interface);
+        _usesMacDevice = false;
         if (_isGuarded) await _guard.RemoveAsync();
         _neighbours?.Dispose();
     }
@@ -217,9 +243,15 @@ internal sealed class IpResource : IResource
     /// <remarks>This only marks the guard as expired. <see cref="StopAsync"/> removes the address.</remarks>
     public void ForceStop() => _guard.MarkExpired();
 
+    private HostInterface GetConnectedInterface()
+    {
+        var nic = FindInterface();
+        return _interfaces.HasCarrier(nic) ? nic : throw new ResourceException($"interface {nic.Name} has no carrier (link down)");
+    }
+
     private HostInterface FindInterface()
     {
-        var nic = _interfaceName is null ? _interfaces.GetByRoute(_address) : _interfaces.GetByName(_interfaceName);
+        var nic = _interfaces.GetServingInterface(_interfaceName, _address);
         if (_prefixLength == 0) _prefixLength = _interfaces.GetPrefixLength(nic, _address);
         return nic;
     }
@@ -228,7 +260,7 @@ internal sealed class IpResource : IResource
     {
         try
         {
-            if (nic.Mac.Length > 0) _neighbours = new NeighbourChannel(_listenerPool, nic, _address);
+            if (nic.Mac.Length > 0) _neighbours = new NeighbourChannel(_listenerPool, nic, _address) { VirtualMac = _mac };
         }
         catch (SocketException e)
         {
@@ -246,7 +278,7 @@ internal sealed class IpResource : IResource
         var startedAt = TimeProvider.System.GetTimestamp();
         var lease = TimeSpan.FromMilliseconds(_guard.RemainingLeaseMs);
         var waitMax = lease < PreviousOwnerWaitMax ? lease : PreviousOwnerWaitMax;
-        for (var isFirst = true; neighbours.TakeConflictingMac() is { } claimant; isFirst = false)
+        for (var isFirst = true; neighbours.TakeConflictingMac() is { } claimant && !_router.IsDisplacing; isFirst = false)
         {
             if (TimeProvider.System.GetElapsedTime(startedAt) > waitMax) throw AddressInUseError(nic, claimant);
             if (isFirst)
@@ -362,7 +394,15 @@ internal sealed class IpResource : IResource
         while (true)
         {
             var claimant = await neighbours.WaitForConflictingMacAsync(_stopping.Token);
-            if (_health.IsStopped) continue;
+            if (_health.IsStopped || _router.IsYielding) continue;
+            if (_router.IsDisplacing)
+            {
+                // The election ends this conflict.
+                AnnounceIfLeased();
+                await Task.Delay(ConflictProbeInterval, _stopping.Token);
+                continue;
+            }
+
             if (takenAt is { } since && TimeProvider.System.GetElapsedTime(since) < LateReplyWindow) throw AddressInUseError(nic, claimant);
             AnnounceIfLeased();
             if (await DefendAddressAsync(neighbours, claimant)) AnnounceAddress();
@@ -407,7 +447,8 @@ internal sealed class IpResource : IResource
     {
         // Outgoing ARP frames bypass the nftables guard. A keeper that was frozen must not announce an address that has moved to another
         // node.
-        if (_guard.RemainingLeaseMs > 0 && !_health.IsStopped) SendOrLogFailure(neighbours => neighbours.AnnounceAddress());
+        if (_guard.RemainingLeaseMs > 0 && !_health.IsStopped && !_router.IsYielding)
+            SendOrLogFailure(neighbours => neighbours.AnnounceAddress());
     }
 
     /// <summary>

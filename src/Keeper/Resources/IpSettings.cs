@@ -1,5 +1,7 @@
 using System.Globalization;
 using System.Net;
+using System.Net.NetworkInformation;
+using Membership.Keeper.Addresses;
 using Membership.Keeper.HealthChecks;
 
 namespace Membership.Keeper.Resources;
@@ -10,8 +12,21 @@ namespace Membership.Keeper.Resources;
 /// </param>
 /// <param name="Interface">The interface name, or null for the interface through which this host routes to the address.</param>
 /// <param name="Health">See <see cref="ResourceCommonSettings"/>, also for the start timeout.</param>
-internal sealed record IpSettings(string Address, string? Interface = null, HealthSettings? Health = null, int? StartTimeoutMs = null)
+internal sealed record IpSettings(
+    string Address, string? Interface = null, HealthSettings? Health = null, int? StartTimeoutMs = null, string? Mac = null,
+    string MacDevice = "")
 {
+    /// <summary>Returns the virtual MAC address in the settings, or null if there is none.</summary>
+    /// <exception cref="ResourceException">The settings are invalid.</exception>
+    public static VirtualMac? ParseMac(string text)
+    {
+        var settings = new SettingsReader("address").Read(text, SettingsJsonContext.Default.IpSettings);
+        if (settings.Mac is null) return null;
+        return PhysicalAddress.TryParse(settings.Mac, out var mac) && VirtualMacDevices.IsDeviceName(settings.MacDevice)
+            ? new VirtualMac(mac, settings.MacDevice)
+            : throw new ResourceException($"{settings.Mac} on {settings.MacDevice} is not a valid virtual MAC address");
+    }
+
     /// <summary>Parses and validates the settings from JSON. A prefix length of 0 in the result means that none was given.</summary>
     /// <exception cref="ResourceException">The settings are invalid. The message describes the error.</exception>
     public static (IPAddress Address, int PrefixLength, string? Interface) Parse(string text)

@@ -49,6 +49,7 @@ internal sealed record ProcessSettings(
     RespectRequiredConstructorParameters = true)]
 [JsonSerializable(typeof(ProcessSettings))]
 [JsonSerializable(typeof(IpSettings))]
+[JsonSerializable(typeof(Routes.RouteSettings))]
 [JsonSerializable(typeof(SystemdSettings))]
 [JsonSerializable(typeof(ScriptSettings))]
 [JsonSerializable(typeof(HookSettings))]

@@ -1,7 +1,7 @@
-using System.Net;
 using Membership.Keeper.Addresses;
 using Membership.Keeper.HealthChecks;
 using Membership.Keeper.Processes;
+using Membership.Keeper.Routers;
 using Membership.KeeperContract;
 using Membership.Linux;
 
@@ -12,11 +12,12 @@ namespace Membership.Keeper.Resources;
 /// <param name="leaseMonitor">Provides the number of lease expiries handled so far.</param>
 internal sealed class ResourceFactory(
     string directory, LeasePage lease, LeaseMonitor leaseMonitor, InterfaceMonitor interfaces, ChildProcesses children, KeeperLog log,
-    IReadOnlyList<IResourceType> types)
+    IReadOnlyList<IResourceType> types, VirtualRouters routers)
 {
     private readonly string _logDirectory = Path.Combine(directory, "log");
     private readonly string _pipeDirectory = Path.Combine(directory, "output");
-    private readonly NeighbourListenerPool _listenerPool = new(interfaces.IsLocalMac);
+    private readonly AddressServices _addresses =
+        new(interfaces, new NeighbourListenerPool(interfaces.IsLocalMac), new VirtualMacDevices(directory, interfaces), routers);
     private readonly AddressGuardWorker _guardWorker = new(FileCalls.GetDirectoryId(directory), lease, log.WriteLine);
 
     /// <summary>Creates the resource object for a hold, without changing anything on the node.</summary>
@@ -61,8 +62,7 @@ internal sealed class ResourceFactory(
     /// </summary>
     public async Task GuardAdoptedAddressesAsync(IReadOnlyList<HoldRecord> records)
     {
-        List<IPAddress> addresses =
-            [.. records.Where(static record => record.Type == "ip").Select(static record => IpSettings.Parse(record.Settings).Address)];
+        List<GuardedAddress> addresses = [.. records.Where(static record => record.Type == "ip").Select(AdoptAddress)];
         if (addresses.Count == 0) return;
         var guard = _guardWorker.GetGuard(leaseMonitor.HandledExpiryCount);
         try
@@ -73,6 +73,12 @@ internal sealed class ResourceFactory(
         {
             guard.MarkFailed(e.Message);   // Each ip resource then releases its address.
         }
+    }
+
+    private GuardedAddress AdoptAddress(HoldRecord record)
+    {
+        var address = IpSettings.Parse(record.Settings).Address;
+        return new GuardedAddress(address, IpSettings.ParseMac(record.Settings) is { } mac ? _addresses.MacDevices.Adopt(mac) : null);
     }
 
     private IHealthCheck CreateCheck(HoldRecord record, ResourceCommonSettings settings, HealthSettings health) =>
@@ -91,8 +97,8 @@ internal sealed class ResourceFactory(
 
     private IpResource CreateIpResource(HoldRecord record, MaintenanceFlag maintenance, Action<string> logMessage) =>
         new(
-            IpSettings.Parse(record.Settings), interfaces,
-            address => new AddressGuardHandle(address, _guardWorker.GetGuard(leaseMonitor.HandledExpiryCount), _guardWorker), _listenerPool,
+            record, _addresses,
+            address => new AddressGuardHandle(address, _guardWorker.GetGuard(leaseMonitor.HandledExpiryCount), _guardWorker),
             maintenance, logMessage);
 
     private ServiceResource CreateService(

@@ -1,5 +1,6 @@
 using Membership.Keeper.Addresses;
 using Membership.Keeper.Processes;
+using Membership.Keeper.Routers;
 using Membership.KeeperContract;
 
 namespace Membership.Keeper.Resources;
@@ -13,7 +14,8 @@ namespace Membership.Keeper.Resources;
 /// </remarks>
 /// <param name="directory">The keeper's runtime directory.</param>
 internal sealed class UnmanagedResourceScanner(
-    string directory, InterfaceMonitor interfaces, ChildProcesses children, KeeperLog log, IReadOnlyList<IResourceType> types)
+    string directory, InterfaceMonitor interfaces, ChildProcesses children, KeeperLog log, IReadOnlyList<IResourceType> types,
+    VirtualRouters routers)
 {
     private readonly UnitDropIns _dropIns = new(directory, children, log);
     private readonly UnitScanner _units = new(directory, children, log);
@@ -47,9 +49,10 @@ internal sealed class UnmanagedResourceScanner(
     {
         foreach (var each in targets.Where(static each => each.Type == "ip"))
         {
-            if (TryParse(() => IpSettings.Parse(each.Settings)) is ({ } address, _, _))
-                yield return new(
-                    each.Name, interfaces.FindInterfaceWithAddress(address) is null ? ScannedState.Inactive : ScannedState.Active);
+            if (TryParse(() => IpSettings.Parse(each.Settings)) is not ({ } address, _, var nic)) continue;
+            // During a migration, the other router runs on a node. The election takes the address from it.
+            var isActive = routers.Find(each.Name) is null && interfaces.FindCurrentOwner(nic, address) is not null;
+            yield return new(each.Name, isActive ? ScannedState.Active : ScannedState.Inactive);
         }
     }
 

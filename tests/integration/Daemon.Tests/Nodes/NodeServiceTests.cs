@@ -20,7 +20,7 @@ public class NodeServiceTests
         var settings = await new Proto.NodeService.NodeServiceClient(channel).GetSettingsAsync(new Proto.GetSettingsRequest());
 
         Assert.Equal(2U, settings.Node);
-        Assert.Equal(["n1 127.0.0.1", "n2 127.0.0.1"], settings.Nodes.Select(node => $"{node.Name} {node.Addresses.Single()}"));
+        Assert.Equal(["n1 127.0.0.1", "n2 127.0.0.2"], settings.Nodes.Select(node => $"{node.Name} {node.Addresses.Single()}"));
     }
 
     [Fact]

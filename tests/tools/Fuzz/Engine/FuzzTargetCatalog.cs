@@ -21,6 +21,7 @@ internal static class FuzzTargetCatalog
         () => new ResourceOperationTarget(), () => new ResourceStateTarget(), () => new LockOperationTarget(),
         () => new LockSnapshotTarget(),
         () => new FastPathRequestTarget(), () => new FastPathResponseTarget(), () => new KeeperCommandTarget(),
+        () => new AdvertisementTarget(),
         () => new KeeperEventTarget(),
         () => new HistoryFileTarget(), () => new ReplayFileTarget(), () => new ReplayStepTarget(), () => new CrmImportTarget(),
         () => new CibImportTarget(),

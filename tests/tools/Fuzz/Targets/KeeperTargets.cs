@@ -81,6 +81,7 @@ internal sealed class KeeperCommandTarget : KeeperLineTarget
         new KeeperCommand.Fence(1, "n2", PowerAction.Off,
             [[new FenceDeviceSpec("fence_apc", new Dictionary<string, string> { ["plug"] = "1" }, null, 1000)]], 5),
         new KeeperCommand.ConfigureWatchdog("device", true), new KeeperCommand.SetMaintenance("db", 1, true),
+        new KeeperCommand.SetRouters([new VirtualRouterSpec(RouterProtocol.Carp, 1, 9, 1000, [new("gw", "::1")], ["::2"])], ["gw"]),
     }.Select(KeeperJson.SerializeLine);
 
     protected override byte[]? Reencode(ReadOnlySpan<byte> line) =>

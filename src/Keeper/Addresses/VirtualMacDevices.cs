@@ -1,0 +1,152 @@
+using System.Text;
+using Membership.Linux;
+using Membership.Settings;
+
+namespace Membership.Keeper.Addresses;
+
+/// <summary>Creates and deletes the macvlan devices of virtual MAC addresses. Several virtual IPs can share one. Thread-safe.</summary>
+/// <param name="directory">The keeper's runtime directory, in which the original settings of the parent interfaces are kept.</param>
+internal sealed class VirtualMacDevices(string directory, InterfaceMonitor interfaces)
+{
+    // rtnetlink(7) and linux/if_link.h
+    private const int NewLink = 16, DeleteLink = 17;
+    private const int AddressAttribute = 1, NameAttribute = 3, ParentAttribute = 5, InfoAttribute = 18;
+    private const byte UpFlag = 1;
+
+    /// <summary>In the mode "private", the parent would not receive the advertisements of a router with the same MAC address.</summary>
+    private const int BridgeMode = 4;
+
+    /// <summary>Without these, the parent would use its own MAC address for the virtual IP in ARP replies and requests.</summary>
+    private static readonly (string Name, int Minimum)[] ParentSettings = [("arp_ignore", 1), ("arp_announce", 2)];
+
+    private readonly Lock _gate = new();
+    private readonly List<(string Device, string Parent)> _uses = [];
+
+    public static bool IsDeviceName(string name) => name.StartsWith(ConfigurationLimits.VirtualMacDevicePrefix, StringComparison.Ordinal);
+
+    /// <exception cref="ResourceException">The kernel has no egress hook for the guard.</exception>
+    public static void RequireKernelSupport()
+    {
+        if (Environment.OSVersion.Version < new Version(5, 16))
+            throw new ResourceException($"mac needs Linux 5.16 or later, but this node runs {Environment.OSVersion.Version.ToString(2)}");
+    }
+
+    /// <summary>Returns the device, and creates it for its first user. Call <see cref="Release"/> later, even after a failure.</summary>
+    /// <exception cref="ResourceException">The device cannot be created.</exception>
+    public HostInterface Acquire(VirtualMac mac, HostInterface parent)
+    {
+        lock (_gate)
+        {
+            var isShared = _uses.Contains((mac.Device, parent.Name));
+            _uses.Add((mac.Device, parent.Name));
+            if (!isShared || interfaces.FindByName(mac.Device) is null) WithFileErrors(mac, () => Create(mac, parent));
+            return interfaces.GetByName(mac.Device);
+        }
+    }
+
+    /// <summary>Counts a use that the previous keeper began, and returns its guard. Returns null if the device does not exist.</summary>
+    public GuardedMac? Adopt(VirtualMac mac)
+    {
+        if (interfaces.FindByName(mac.Device) is not { } device || interfaces.FindParent(device) is not { } parent) return null;
+        lock (_gate) _uses.Add((mac.Device, parent.Name));
+        return FindGuard(mac);
+    }
+
+    /// <summary>Returns the guard of a device that is in use, or null.</summary>
+    public GuardedMac? FindGuard(VirtualMac mac)
+    {
+        lock (_gate) return _uses.Find(use => use.Device == mac.Device).Parent is { } parent ? new GuardedMac(mac.Address, parent) : null;
+    }
+
+    /// <exception cref="ResourceException">The device cannot be deleted. The use then still counts.</exception>
+    public void Release(VirtualMac mac, string parent)
+    {
+        lock (_gate)
+        {
+            if (_uses.Count(use => use.Device == mac.Device) == 1) Delete(mac);
+            if (_uses.Count(use => use.Parent == parent) == 1) WithFileErrors(mac, () => RestoreParent(parent));
+            _uses.Remove((mac.Device, parent));
+        }
+    }
+
+    private void Create(VirtualMac mac, HostInterface parent)
+    {
+        Delete(mac);
+        foreach (var (name, minimum) in ParentSettings)
+        {
+            var (setting, backup) = (GetPath("ipv4", parent.Name, name), GetBackupPath(parent.Name, name));
+            var original = File.ReadAllText(setting);
+            if (int.TryParse(original, out var value) && value >= minimum) continue;
+            File.WriteAllText(backup, original);
+            File.WriteAllText(setting, $"{minimum}");
+        }
+
+        var kind = Netlink.BuildAttribute(1, "macvlan\0"u8.ToArray());
+        var mode = Netlink.BuildAttribute(2, Netlink.BuildAttribute(1, BitConverter.GetBytes(BridgeMode)));
+        Send(
+            mac, "create", NewLink, Netlink.CreateFlag | Netlink.ExclusiveFlag, linkFlags: 0,
+            Netlink.BuildAttribute(AddressAttribute, mac.Address.GetAddressBytes()),
+            Netlink.BuildAttribute(ParentAttribute, BitConverter.GetBytes(parent.Index)),
+            Netlink.BuildAttribute(InfoAttribute, kind, mode));
+
+        // Replies leave through the parent, so a strict reverse path filter would drop every request.
+        Configure("ipv4", mac.Device, parent.Name, ("arp_ignore", 1), ("rp_filter", 2));
+        // An address that is derived from the MAC address would be the same on all nodes.
+        if (File.Exists(GetPath("ipv6", parent.Name, "forwarding")))
+            Configure("ipv6", mac.Device, parent.Name, ("addr_gen_mode", 1), ("accept_ra", 0));
+        Send(mac, "start", NewLink, 0, UpFlag);
+    }
+
+    private static void Configure(string family, string device, string parent, params ReadOnlySpan<(string Name, int Value)> settings)
+    {
+        foreach (var (name, value) in settings) File.WriteAllText(GetPath(family, device, name), $"{value}");
+        var forwarding = File.ReadAllText(GetPath(family, parent, "forwarding"));
+        // Writing 1 for IPv6 makes the kernel drop the default routes that it has learned, even if the value does not change.
+        if (File.ReadAllText(GetPath(family, device, "forwarding")) != forwarding)
+            File.WriteAllText(GetPath(family, device, "forwarding"), forwarding);
+    }
+
+    // A device with the same name and another MAC address is not the cluster's.
+    private void Delete(VirtualMac mac)
+    {
+        if (interfaces.FindByName(mac.Device) is { } device && device.Mac.AsSpan().SequenceEqual(mac.Address.GetAddressBytes()))
+            Send(mac, "delete", DeleteLink, 0, linkFlags: 0);
+    }
+
+    private void RestoreParent(string parent)
+    {
+        foreach (var (name, _) in ParentSettings)
+        {
+            var (setting, backup) = (GetPath("ipv4", parent, name), GetBackupPath(parent, name));
+            if (File.Exists(backup) && File.Exists(setting) && File.ReadAllText(backup) is var original
+                && original != File.ReadAllText(setting))
+                File.WriteAllText(setting, original);
+            File.Delete(backup);
+        }
+    }
+
+    private void Send(VirtualMac mac, string verb, int type, int flags, byte linkFlags, params ReadOnlySpan<byte[]> attributes)
+    {
+        byte[] header = [0, 0, 0, 0, 0, 0, 0, 0, linkFlags, 0, 0, 0, linkFlags, 0, 0, 0];   // struct ifinfomsg: the flags and their mask
+        var name = Netlink.BuildAttribute(NameAttribute, Encoding.ASCII.GetBytes($"{mac.Device}\0"));
+        var request = Netlink.BuildMessage(type, Netlink.RequestFlag | Netlink.AcknowledgeFlag | flags, header, [name, .. attributes]);
+        if (interfaces.SendRequest(request) is not 0 and var errno)
+            throw new ResourceException($"cannot {verb} the macvlan device {mac.Device}: {Libc.Describe(errno)}");
+    }
+
+    private static void WithFileErrors(VirtualMac mac, Action action)
+    {
+        try
+        {
+            action();
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            throw new ResourceException($"cannot change the kernel settings for the device {mac.Device}: {e.Message}");
+        }
+    }
+
+    private static string GetPath(string family, string nic, string name) => $"/proc/sys/net/{family}/conf/{nic}/{name}";
+
+    private string GetBackupPath(string nic, string name) => Path.Combine(directory, $"{name}.{nic}");
+}

@@ -1,0 +1,70 @@
+using Membership.Keeper.Addresses;
+using Membership.Keeper.Resources;
+using Membership.Linux;
+
+namespace Membership.Keeper.Routes;
+
+/// <summary>A route in the kernel. It has no lease guard: under a frozen keeper it stays until a keeper stops it.</summary>
+internal sealed class RouteResource(RouteSettings settings, InterfaceMonitor interfaces, HoldContext hold) : IResource
+{
+    private const int NoSuchRoute = 3;
+
+    private bool _mayExist;
+    private volatile bool _isExpired;
+
+    public TimeSpan? HealthCheckInterval => TimeSpan.FromSeconds(1);
+
+    public TimeSpan StartTimeout => TimeSpan.FromSeconds(5);
+
+    public Task<string> Ended { get; } = new TaskCompletionSource<string>().Task;
+
+    public ProcessKey? MainProcess => null;
+
+    public bool HasPrerequisites => RouteType.FindFault(settings, interfaces) is null;
+
+    public Task StartAsync(CancellationToken cancellationToken)
+    {
+        NetworkCapabilities.Require();
+        var errno = Add(Netlink.ExclusiveFlag);
+        if (errno == Libc.Eexist && Remove() == 0) errno = Add(Netlink.ExclusiveFlag);   // left by a keeper whose directory is gone
+        _mayExist = errno == 0;
+        return _mayExist ? Task.CompletedTask : throw new ResourceException(Describe(errno));
+    }
+
+    public void Adopt(ProcessKey? mainProcess) => _mayExist = true;
+
+    /// <summary>Restores a missing route. The kernel deletes routes silently when their interface or source address goes away.</summary>
+    public Task<HealthCheckResult> CheckHealthAsync(CancellationToken cancellationToken)
+    {
+        if (hold.Maintenance.IsSet) return Task.FromResult(HealthCheckResult.Healthy);
+        var errno = Add(flags: 0);
+        if (errno == 0) hold.Log($"restored the route to {settings.To}, which had been removed");
+        return Task.FromResult(errno is 0 or Libc.Eexist
+            ? HealthCheckResult.Healthy
+            : new HealthCheckResult(Health.Exited, Describe(errno)));
+    }
+
+    public Task StopAsync(TimeSpan timeout) => _mayExist && Remove() is not (0 or NoSuchRoute or Libc.Enodev) and var errno
+        ? throw new ResourceException($"cannot remove the route to {settings.To}: {Libc.Describe(errno)}")
+        : Task.CompletedTask;
+
+    public void ForceStop() => _isExpired = true;
+
+    private int Add(int flags) => _isExpired
+        ? throw new ResourceException("the lease expired before the route could be added")
+        : interfaces.SendRequest(settings.BuildAddRequest(settings.Interface is { } name ? interfaces.GetByName(name) : null, flags));
+
+    private int Remove()
+    {
+        var nic = settings.Interface is { } name ? interfaces.FindByName(name) : null;
+        return settings.Interface is not null && nic is null ? Libc.Enodev : interfaces.SendRequest(settings.BuildRemoveRequest(nic));
+    }
+
+    private string Describe(int errno) => $"cannot add the route to {settings.To}: " + errno switch
+    {
+        Libc.Eexist => "this host already has one with the same metric; remove that route, or set another metric",
+        Libc.Enetunreach or Libc.Ehostunreach => $"{settings.Via} is not on a network of this node",
+        Libc.Einval when settings.Source is not null => $"check that this node has the source address {settings.Source}",
+        _ => Libc.Describe(errno),
+    };
+}

@@ -1,0 +1,32 @@
+using Membership.Keeper.Addresses;
+using Membership.Keeper.Readiness;
+using Membership.Keeper.Resources;
+using Membership.KeeperContract;
+
+namespace Membership.Keeper.Routes;
+
+/// <summary>The resource type <c>route</c>.</summary>
+internal sealed class RouteType(InterfaceMonitor interfaces) : IResourceType
+{
+    public string Name => "route";
+
+    public static PrerequisiteFault? FindFault(RouteSettings settings, InterfaceMonitor interfaces)
+    {
+        if (settings.Interface is not { } name) return null;
+        if (interfaces.FindByName(name) is not { } nic) return PrerequisiteFault.InterfaceMissing;
+        return interfaces.HasCarrier(nic) ? null : PrerequisiteFault.NoCarrier;
+    }
+
+    public IResource Create(HoldContext hold) => new RouteResource(RouteSettings.Parse(hold.Record.Settings), interfaces, hold);
+
+    /// <summary>Routes are not probed, because a route on another node does no harm.</summary>
+    public Task<IReadOnlyDictionary<string, ScannedState>> ScanAsync(IReadOnlyList<KeeperCommand.AddScanTarget> targets) =>
+        Task.FromResult<IReadOnlyDictionary<string, ScannedState>>(new Dictionary<string, ScannedState>());
+
+    public PrerequisiteCheck? CreateReadinessCheck(KeeperCommand.AddReadinessTarget target)
+    {
+        var settings = RouteSettings.Parse(target.Settings);
+        var mayAppearLater = target.StartsAfterOthers || (settings.Interface is { } name && VirtualMacDevices.IsDeviceName(name));
+        return mayAppearLater ? null : new PrerequisiteCheck(target.Name, false, () => FindFault(settings, interfaces));
+    }
+}
