@@ -1,6 +1,7 @@
 using System.CommandLine;
 using System.CommandLine.Help;
 using Membership.Cli.Access;
+using Membership.Cli.Balancing;
 using Membership.Cli.Bench;
 using Membership.Cli.Checks;
 using Membership.Cli.Configuration;
@@ -72,6 +73,8 @@ internal static class Mbr
             CopyCommands.CreatePromoteCommand(host), CopyCommands.CreateRebuildCommand(host),
             ResourceCommands.CreateReleaseCommand(host), WithAlias(ResourceCommands.CreateClearCommand(host), "cleanup"),
             ResourceAgentsCommand.Create(host)));
+        root.Subcommands.Add(CreateCommandGroup(
+            "balancer", "Show, drain and weight the servers of load balancers.", BalancerCommands.Create(host)));
         root.Subcommands.Add(ExplainPlacementCommand.Create(host));
         root.Subcommands.Add(WhatIfCommand.Create(host));
         root.Subcommands.Add(HistoryCommand.Create(host));

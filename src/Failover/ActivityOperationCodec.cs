@@ -9,6 +9,8 @@ internal static class ActivityOperationCodec
     /// <summary>The lowest kind number. The table of earlier versions must treat these kinds as unknown, as earlier releases do.</summary>
     public const byte FirstKind = 60;
 
+    public const byte ServerReportKind = 70;
+
     /// <summary>Writes the operation, or returns false if it is of another kind.</summary>
     public static bool TryWrite(StateWriter writer, Operation operation)
     {
@@ -58,6 +60,18 @@ internal static class ActivityOperationCodec
                 writer.WriteByte(68);
                 FencingRequest.WriteAll(writer, fencing.Requests);
                 return true;
+            case Operation.ServerCommand command:
+                writer.WriteByte(69);
+                writer.WriteString(command.Name);
+                command.Intent.Write(writer);
+                writer.WriteBoolean(command.SetsWeight);
+                return true;
+            case Operation.ServerReport report:
+                writer.WriteByte(ServerReportKind);
+                writer.WriteString(report.Name);
+                writer.WriteUInt64(report.StartNumber);
+                ServerObservation.WriteAll(writer, report.Servers);
+                return true;
             default: return false;
         }
     }
@@ -75,6 +89,8 @@ internal static class ActivityOperationCodec
         66 => new Operation.ReadinessReport(NotReadyResource.ReadAll(ref reader)),
         67 => new Operation.AttributeReport(NodeAttribute.ReadAll(ref reader)),
         68 => new Operation.FencingRequests(FencingRequest.ReadAll(ref reader)),
+        69 => new Operation.ServerCommand(reader.ReadString(), ServerIntent.Read(ref reader), reader.ReadBoolean()),
+        ServerReportKind => new Operation.ServerReport(reader.ReadString(), reader.ReadUInt64(), ServerObservation.ReadAll(ref reader)),
         _ => null,
     };
 

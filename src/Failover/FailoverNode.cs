@@ -171,6 +171,12 @@ public sealed class FailoverNode : IInlineReplicatedTable
     /// <summary>Reports all transient attributes of this node, in the order of their names.</summary>
     public void OnAttributes(IReadOnlyList<NodeAttribute> attributes) => _attributes.OnChanged(attributes);
 
+    /// <summary>Reports the servers of a local balancer. Outside a primary view the report is dropped; the keeper repeats it.</summary>
+    public void OnServersObserved(Operation.ServerReport report, IFailoverEffects effects)
+    {
+        if (_context.IsLive) effects.Submit(report);
+    }
+
     /// <summary>Reports the keeper's latest observation of a local copy of a resource with roles.</summary>
     public void OnCopyStatus(CopyStatus status) => _copies.OnStatus(status);
 

@@ -75,6 +75,9 @@ public sealed record ResourceStatus(
 
     /// <summary>For a primary role and for each of its copies, the state of all those copies; otherwise null.</summary>
     public ReplicaSet? Replicas { get; init; }
+
+    /// <summary>The state of a balancer's servers. Empty for other resources.</summary>
+    public ServerPool Servers { get; init; } = ServerPool.Empty;
 }
 
 /// <summary>An ordered operation, and the member that sent it.</summary>

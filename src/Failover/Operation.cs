@@ -214,6 +214,12 @@ public abstract partial record Operation
     /// <summary>All fencing requests that the sender's clients have open.</summary>
     public sealed record FencingRequests(IReadOnlyList<FencingRequest> Requests) : Operation;
 
+    /// <summary>An operator sets either the mode or the weight of a balancer's server.</summary>
+    public sealed record ServerCommand(string Name, ServerIntent Intent, bool SetsWeight) : Operation;
+
+    /// <summary>The holder of a balancer reports all its servers. This changes no decision, so the decision log omits it.</summary>
+    public sealed record ServerReport(string Name, ulong StartNumber, IReadOnlyList<ServerObservation> Servers) : Operation;
+
     /// <summary>The complete list of the sender's reports about its copies of resources with roles.</summary>
     public sealed record CopiesReported(IReadOnlyList<CopyReport> Reports) : Operation;
 

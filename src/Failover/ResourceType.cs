@@ -15,10 +15,11 @@ public sealed record ResourceType
     private static readonly ResourceType Container = Script with { NeedsVersion4 = true };
     private static readonly ResourceType Device = new() { KeepsInSyncSet = true, AwaitsStopAfterFailure = true, NeedsVersion4 = true };
     private static readonly ResourceType Database = new() { KeepsInSyncSet = true, MarksBranch = true, NeedsVersion4 = true };
+    private static readonly ResourceType Balancer = new() { NeedsVersion4 = true };
 
     /// <summary>The names of the types that this release runs.</summary>
     public static IReadOnlyList<string> Names { get; } =
-        ["systemd", "script", "process", "ip", "hook", "consumer", "mount", "ocf", "container", "postgresql", "drbd", "route"];
+        ["systemd", "script", "process", "ip", "hook", "consumer", "mount", "ocf", "container", "postgresql", "drbd", "route", "balancer"];
 
     /// <summary>The keeper can find a copy that it did not start. Otherwise its list of what it holds is the only evidence.</summary>
     public bool CanProbe { get; private init; }
@@ -58,6 +59,7 @@ public sealed record ResourceType
         "container" => Container,
         "postgresql" => Database,
         "drbd" => Device,
+        "balancer" => Balancer,
         "ip" => Address,
         "route" => Route,
         "consumer" => Consumer,

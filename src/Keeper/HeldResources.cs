@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using System.Threading.Channels;
+using Membership.Keeper.Balancing;
 using Membership.Keeper.Ocf;
 using Membership.Keeper.Replicas;
 using Membership.Keeper.Resources;
@@ -26,6 +27,7 @@ internal sealed partial class HeldResources(
     OcfNodeState ocf,
     CopyRegistry copies,
     VirtualRouters routers,
+    BalancerType balancers,
     KeeperLog log)
 {
     private const string CgroupPrefix = "membership-";
@@ -64,6 +66,7 @@ internal sealed partial class HeldResources(
         routers.Restore();
         ocf.Durable.Requested += SendToCurrentDaemon;
         copies.StatusChanged += SendCopyStatus;
+        balancers.Observed += SendToCurrentDaemon;
         ControlGroup.RemoveAbandoned(CgroupPrefix, [.. records.Select(static record => record.Group)]);
         var adopted = records.Select(CreateAdoptedSupervisor).ToList();
         await types.GuardAdoptedAddressesAsync(records);
@@ -103,6 +106,7 @@ internal sealed partial class HeldResources(
             else if (command is KeeperCommand.SetClusterState cluster) ocf.SetCluster(cluster);
             else if (command is KeeperCommand.SetRouters configured) routers.Configure(configured);
             else if (command is KeeperCommand.OrderCopy order) copies.Dispatch(order);
+            else if (command is KeeperCommand.SetBalancers definitions) balancers.Configure(definitions);
             else if (command is KeeperCommand.AttributeAnswer answer) ocf.Durable.OnAnswer(answer);
             else if (command is KeeperCommand.Announce) AnnounceAddresses();
             else if (command is KeeperCommand.ConfigureWatchdog watchdogCommand)
@@ -160,7 +164,7 @@ internal sealed partial class HeldResources(
         SendEvent(new KeeperEvent.Inventory(
             [.. held, .. _finalStatusByName.Values], KeeperVersion.Text, watchdog.ReliableTimeoutMs, Fences: true,
             SupportsMaintenance: true, ReportsInactive: true, ReportsReadiness: true, SupportsAttributes: true,
-            HasRouters: !routers.IsEmpty));
+            HasRouters: !routers.IsEmpty, SupportsBalancers: true));
         SendAttributes();
         foreach (var copy in copies.All) SendCopyStatus(copy);
         foreach (var request in ocf.Durable.ListUnanswered()) SendToCurrentDaemon(request);
@@ -236,8 +240,11 @@ internal sealed partial class HeldResources(
             }
 
             _finalStatusByName.Remove(start.Name);
+
+            // An address that came up before its balancers' ports were reserved would answer their connections with resets.
+            var reserved = start.Type == "ip" ? balancers.Settled : Task.CompletedTask;
             supervisor.StartSupervising(
-                Task.WhenAll([.. older.Select(each => each.Completion), Task.Delay(_restartBackoff.GetDelay(start.Name))]),
+                Task.WhenAll([.. older.Select(each => each.Completion), reserved, Task.Delay(_restartBackoff.GetDelay(start.Name))]),
                 isAdopted: false);
             lease.Wake();
         }
@@ -416,12 +423,14 @@ internal sealed partial class HeldResources(
     private ResourceSupervisor AddSupervisor(ResourceSupervisor supervisor)
     {
         ImmutableInterlocked.Update(ref _supervisors, held => held.Add(supervisor));
+        balancers.SetHeldResources(_supervisors.Select(static each => each.Record.Name));
         return supervisor;
     }
 
     private void RemoveSupervisor(ResourceSupervisor supervisor)
     {
         ImmutableInterlocked.Update(ref _supervisors, held => held.Remove(supervisor));
+        balancers.SetHeldResources(_supervisors.Select(static each => each.Record.Name));
         _exclusiveOverrides = _exclusiveOverrides.Remove(supervisor.Record.Hold);
     }
 

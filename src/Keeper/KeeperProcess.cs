@@ -3,6 +3,7 @@ using System.Globalization;
 using System.Net.Sockets;
 using System.Runtime.InteropServices;
 using Membership.Keeper.Addresses;
+using Membership.Keeper.Balancing;
 using Membership.Keeper.Commands;
 using Membership.Keeper.Containers;
 using Membership.Keeper.Drbd;
@@ -115,18 +116,20 @@ internal static class KeeperProcess
             Path.Combine(options.RuntimeDirectory, WatchdogFileName), log);
         var copies = new CopyRegistry();
         var ocf = new OcfType(options.RuntimeDirectory, children, copies, log);
+        var balancers = new BalancerType(options.RuntimeDirectory, children, log);
         IResourceType[] types =
         [
             new MountType(options.RuntimeDirectory, children, log), ocf, new ContainerType(options.RuntimeDirectory, children, log),
             new RouteType(interfaces),
             new ReplicatedType("postgresql", copies, hold => new PostgresData(hold, children, () => ocf.Node.Cluster)),
             new ReplicatedType("drbd", copies, hold => new DrbdData(hold, options.RuntimeDirectory, children, () => ocf.Node.Cluster)),
+            balancers,
         ];
         var routers = new VirtualRouters(options.RuntimeDirectory, interfaces, log.WriteLine);
         var scanner = new UnmanagedResourceScanner(options.RuntimeDirectory, interfaces, children, log, types, routers);
         var resources = new HeldResources(
             stateFile, lease, new ResourceFactory(options.RuntimeDirectory, page, lease, interfaces, children, log, types, routers),
-            scanner, watchdog, ocf.Node, copies, routers, log);
+            scanner, watchdog, ocf.Node, copies, routers, balancers, log);
         // With an unlimited lease an operator has pinned the resources here. No other node takes them over, so no reset is needed.
         watchdog.Start(SystemdDescriptorStore.GetInheritedDescriptor(), () => !lease.IsExpired, () =>
             !resources.HasExclusiveResource || lease.IsUnlimited);
@@ -157,6 +160,7 @@ internal static class KeeperProcess
             await resources.RemoveDropInsAsync();
         }
 
+        await balancers.Settled;
         await fencing.ShutDownAsync();
         await watchdog.ShutDownAsync(isPermanent);
         await shutdown.CancelAsync();

@@ -25,6 +25,7 @@ namespace Membership.KeeperContract;
 [JsonDerivedType(typeof(SetRouters), "routers")]
 [JsonDerivedType(typeof(OrderCopy), "order-copy")]
 [JsonDerivedType(typeof(AttributeAnswer), "attribute-answer")]
+[JsonDerivedType(typeof(SetBalancers), "balancers")]
 public abstract record KeeperCommand
 {
     private KeeperCommand()
@@ -236,6 +237,9 @@ public abstract record KeeperCommand
     /// <summary>The response to <see cref="KeeperEvent.AttributeRequest"/>.</summary>
     /// <param name="Value">The attribute's durable value, or null if it has none.</param>
     public sealed record AttributeAnswer(ulong Number, string? Value) : KeeperCommand;
+
+    /// <summary>Replaces the definitions of all balancers, including those that run on other nodes.</summary>
+    public sealed record SetBalancers(IReadOnlyList<BalancerDefinition> Balancers) : KeeperCommand;
 }
 
 /// <summary>The action that a fencing operation performs on a node's power.</summary>

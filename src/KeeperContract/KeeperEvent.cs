@@ -22,6 +22,7 @@ namespace Membership.KeeperContract;
 [JsonDerivedType(typeof(TransientAttributes), "attributes")]
 [JsonDerivedType(typeof(CopyObserved), "copy")]
 [JsonDerivedType(typeof(AttributeRequest), "attribute-request")]
+[JsonDerivedType(typeof(ServersObserved), "servers")]
 public abstract record KeeperEvent
 {
     private KeeperEvent()
@@ -48,6 +49,7 @@ public abstract record KeeperEvent
     /// Whether the keeper supports <see cref="KeeperCommand.SetClusterState"/> and sends <see cref="TransientAttributes"/>.
     /// </param>
     /// <param name="HasRouters">Whether the keeper has routers from an earlier <see cref="KeeperCommand.SetRouters"/>.</param>
+    /// <param name="SupportsBalancers">Whether the keeper supports <see cref="KeeperCommand.SetBalancers"/>.</param>
     public sealed record Inventory(
         IReadOnlyList<HeldResourceStatus> Resources,
         string? Version = null,
@@ -57,7 +59,8 @@ public abstract record KeeperEvent
         bool ReportsInactive = false,
         bool ReportsReadiness = false,
         bool SupportsAttributes = false,
-        bool HasRouters = false) : KeeperEvent;
+        bool HasRouters = false,
+        bool SupportsBalancers = false) : KeeperEvent;
 
     /// <summary>
     /// The complete set of this node's transient attributes, sent after <see cref="Inventory"/> and after each change. Sent only to a
@@ -96,6 +99,9 @@ public abstract record KeeperEvent
     /// <param name="Key">The attribute, as <c>NODE/NAME</c>, or as <c>/NAME</c> for the whole cluster.</param>
     /// <param name="Value">For a write, the new value, or null to delete the attribute.</param>
     public sealed record AttributeRequest(string Name, ulong Number, string Key, bool IsWrite = false, string? Value = null) : KeeperEvent;
+
+    /// <summary>All servers of a running balancer. Sent after each change, and every few seconds.</summary>
+    public sealed record ServersObserved(string Name, ulong Hold, IReadOnlyList<ServerCondition> Servers) : KeeperEvent;
 
     /// <summary>The complete list of the watched resources that could not start on this node now.</summary>
     public sealed record Readiness(IReadOnlyList<MissingPrerequisite> NotReady) : KeeperEvent;

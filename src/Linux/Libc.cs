@@ -66,6 +66,7 @@ public static unsafe partial class Libc
     public const int EpollChange = 3;
     public const int EpollCloseOnExec = 0x80000;
 
+    public const int Eperm = 1;
     public const int Enoent = 2;
     public const int Eintr = 4;
     public const int Eio = 5;

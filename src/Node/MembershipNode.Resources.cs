@@ -192,6 +192,14 @@ public sealed partial class MembershipNode
         EndInput();
     }
 
+    /// <inheritdoc cref="FailoverNode.OnServersObserved"/>
+    public void OnServersObserved(Instant now, Operation.ServerReport report, INodeEffects effects)
+    {
+        BeginInput(now, effects);
+        _resources.Failover.OnServersObserved(report, _resources);
+        EndInput();
+    }
+
     /// <inheritdoc cref="FailoverNode.OnCopyStatus"/>
     public void OnCopyStatus(Instant now, CopyStatus status, INodeEffects effects)
     {

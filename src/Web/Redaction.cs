@@ -16,7 +16,7 @@ public static class Redaction
         "node-lost", "node-frozen", "node-deaf", "node-unheard", "node-held-out", "node-twins", "node-standby",
         "keeper-missing", "keeper-version", "resource-stopped", "resources-differ", "served-twice",
         "disk-full", "disk-low", "disk-failing", "certificate", "clock", "stalls", "client-slow",
-        "restart-needed", "upgrade", "versions", "fault-injection", "report-unreadable",
+        "restart-needed", "upgrade", "versions", "fault-injection", "report-unreadable", "balancer-server-drained",
     ];
 
     private static readonly HashSet<string> PublicEventKinds =
@@ -69,6 +69,8 @@ public static class Redaction
         "resource-held-faulty" => $"{subject} is held by an operator and may not be working.",
         "resource-not-ready" => $"Some nodes are not ready to run {subject}.",
         "resource-no-failover" => $"{subject} cannot fail over.",
+        "balancer-empty" => $"{subject} has no server for new connections.",
+        "balancer-server-down" => $"A server of {subject} fails its health check.",
         "fence-device" => $"A fence device of {subject} needs attention.",
         "fence-missing" => "Some nodes cannot be fenced.",
         "fence-running" => $"{subject} is being fenced.",

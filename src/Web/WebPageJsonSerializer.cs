@@ -57,6 +57,8 @@ public sealed class WebPageJsonSerializer(bool showsReasons)
             };
         }
 
+        if (resources.Resources.Where(static each => each.Balancer is not null).ToList() is [_, ..] balancers)
+            snapshot["balancers"] = ToJsonArray(balancers, ToBalancerJson);
         if (otherPartitions is not null) snapshot["via"] = status.Node;
         if (otherPartitions is { Count: > 0 })
             snapshot["partitions"] = ToJsonArray(otherPartitions.Append(status).OrderBy(static each => each.Node), ToPartitionJson);
@@ -177,6 +179,21 @@ public sealed class WebPageJsonSerializer(bool showsReasons)
             ["reason"] = showsReasons ? node.Reason : "",
         }),
         ["copy"] = resource.Copy is { } copy ? ToJson(resource.CopyOf, copy) : null,
+    };
+
+    private JsonObject ToBalancerJson(ResourceStatus resource) => new()
+    {
+        ["name"] = resource.Name,
+        ["servers"] = ToJsonArray(resource.Balancer.Servers.Index(), each => new JsonObject
+        {
+            // The address is a quotation from the configuration file.
+            ["name"] = showsReasons ? each.Item.Name : $"server {each.Index + 1}",
+            ["mode"] = each.Item.Fallback ? "fallback" : each.Item.Mode.ToString().ToLowerInvariant(),
+            ["health"] = each.Item.Health switch { BalancerServerHealth.Up => "up", BalancerServerHealth.Down => "down", _ => "" },
+            ["failure"] = showsReasons ? each.Item.Failure : "",
+            ["weight"] = each.Item.Weight,
+            ["connections"] = resource.Balancer.Observed ? each.Item.Connections : null,
+        }),
     };
 
     private static JsonObject ToJson(string resource, CopyStatus copy) => new()

@@ -101,7 +101,7 @@ function services() {
   return cluster.services.filter(each => !cluster.services.some(other => other.name === each.with)).map(first => {
     const parts = [first];
     for (const part of parts) parts.push(...cluster.services.filter(each => each.with === part.name));
-    const worst = parts.find(part => ['failed', 'blocked', 'unknown'].includes(part.state)) ?? parts.find(part => part.state !== 'running') ?? first;
+    const worst = parts.find(part => ['backup', 'failed', 'blocked', 'unknown'].includes(part.state)) ?? parts.find(part => part.state !== 'running') ?? first;
     const intent = [parts.some(part => part.stopped && !['stopped', 'stopping'].includes(part.state)) && 'stopped', parts.some(part => part.held) && 'held'].filter(Boolean).join(', ');
     const notReady = parts.flatMap(part => (part.not_ready ?? []).map(each => ({ ...each, part: part.name })));
     return { name: first.name, copy: first.copy, notReady, intent: intent && ` (${intent})`, label: parts.map(part => part.name).join(' + '), owner: first.owner, state: worst.state, reason: worst.reason, needsOperator: parts.some(part => part.needs_operator), worst: worst.name };
@@ -118,7 +118,8 @@ function headline(all) {
   const sick = named(service => service.state !== 'unknown' && (service.needsOperator || service.state === 'failed'));
   const between = named(service => !service.needsOperator && ['starting', 'stopping', 'blocked'].includes(service.state));
   const stopped = named(service => service.state === 'stopped');
-  const rest = `All services are running${stopped.length ? ` except ${few(stopped, 'stopped service')}` : ''}`;
+  const backup = named(service => service.state === 'backup');
+  const rest = backup.length ? `Another router serves ${few(backup, 'service')}` : `All services are running${stopped.length ? ` except ${few(stopped, 'stopped service')}` : ''}`;
   const critical = cluster.problems.find(problem => problem.level === 'critical');
   const heldFaulty = cluster.problems.find(problem => problem.id.startsWith('resource-held-faulty:'));
   if (!cluster.quorum.quorate) return ['bad', `${cluster.asked} has no quorum: no services can run on this node.`];
@@ -168,6 +169,18 @@ function drawProblems() {
 
   const notes = isOld() ? [] : cluster.problems.filter(problem => problem.level === 'note');
   $('notes').replaceChildren(...notes.length ? [h('h2', {}, 'Notes'), h('ul', {}, notes.map(drawProblem))] : []);
+}
+
+function drawBalancers() {
+  const balancers = isOld() || past || game ? [] : cluster.balancers ?? [];
+  const row = server => h('tr', { class: server.health === 'down' && 'bad' },
+    [server.name, server.mode, server.failure ? `down: ${server.failure}` : server.health || '–', server.weight, server.connections ?? '–']
+      .map(value => h('td', {}, `${value}`)));
+  $('balancers').hidden = !balancers.length;
+  $('balancers').replaceChildren(...balancers.flatMap(balancer => [
+    h('h2', {}, `Servers of ${balancer.name}`),
+    h('table', {}, h('tr', {}, ['Server', 'Mode', 'Health', 'Weight', 'Connections'].map(title => h('th', { scope: 'col' }, title))),
+      balancer.servers.map(row))]));
 }
 
 function drawProblem(problem) {
@@ -223,7 +236,7 @@ function drawPicture(all) {
     : !cluster.quorum.quorate && game?.then?.quorate ? ['With quorum, services could run here again.']
     : !cluster.quorum.quorate && partitions().length ? []
     : !cluster.quorum.quorate ? [icon('bad'), 'This node has no quorum, so it runs no services. The state of the other nodes is unknown.']
-    : nowhere.length ? [icon(nowhere.some(service => service.state !== 'stopped') ? 'bad' : 'unknown'), 'Not running:', nowhere.slice(0, 12).map(service => drawService(service)), nowhere.length > 12 && `and ${nowhere.length - 12} more`]
+    : nowhere.length ? [icon(nowhere.some(service => !['stopped', 'backup'].includes(service.state)) ? 'bad' : 'unknown'), nowhere.every(service => service.state === 'backup') ? 'Backup:' : 'Not running:', nowhere.slice(0, 12).map(service => drawService(service)), nowhere.length > 12 && `and ${nowhere.length - 12} more`]
     : all.some(service => service.state !== 'running') && !game ? [icon('warning'), `${all.filter(service => service.state === 'running').length} of ${many(all.length, 'service')} running.`]
     : all.length ? [icon('good'), all.length === 1 ? 'The service is running.' : all.length === 2 ? 'Both services are running.' : `All ${all.length} services are running.`] : ['No services are configured.'];
   $('picture').className = `panel${game ? ' scenario' : past ? ' past' : ''}${isOld() ? ' old' : ''}`;
@@ -507,6 +520,7 @@ function draw() {
   const all = services();
   drawHead(all);
   drawProblems();
+  drawBalancers();
   drawPicture(all);
   drawSide(all);
   document.body.classList.toggle('inspecting', Boolean(selected || game || past));

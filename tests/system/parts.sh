@@ -6,8 +6,8 @@
 # the part "cluster" runs every test with [Trait("Depth", "system")] that no other part selects, so no such test is left out.
 
 # shellcheck disable=SC2034  # read by test.sh
-system_parts=(cluster fencing diagnosis migration routers pacemaker browser agents containers databases owners upgrade package native
-    guests guest-storage guest-nfs guest-drbd guest-drbd-witness guest-gfs2 guest-ocfs2)
+system_parts=(cluster fencing diagnosis migration routers pacemaker browser agents containers databases balancer owners upgrade package
+    native guests guest-storage guest-nfs guest-drbd guest-drbd-witness guest-gfs2 guest-ocfs2)
 
 # A part selects the tests whose full name contains one of these strings.
 declare -A system_filters=(
@@ -82,6 +82,9 @@ stage_databases() {
     tests/system/unpack-packages.sh agents databases || echo "could not unpack PostgreSQL and Redis: their tests are skipped"
     run_system_part databases '^tests/system/EndToEnd/'
 }
+
+# Load balancing in network namespaces, through drains, failed servers, a frozen director and a power loss.
+stage_balancer() { tests/system/Balancer/run.sh; }
 
 # Debian guests under QEMU, and a virtual machine that fails over between them. Builds the guests' image and the native programs.
 stage_guests() { tests/system/Guests/run.sh machines virtual-machines; }

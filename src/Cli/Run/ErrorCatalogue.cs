@@ -112,6 +112,11 @@ internal static partial class ErrorCatalogue
         "an OCF agent must describe itself as XML when it is run with the argument meta-data",
         "install what the agent needs, and check its permissions; test it with OCF_ROOT=/usr/lib/ocf PATH-OF-THE-AGENT meta-data");
 
+    public static readonly ErrorEntry NoSuchBalancerOrServer = new("MB1021", ExitCode.NotFound,
+        "{kind} {name} not found; known {kind}s: {names}",
+        "a balancer is a resource of type balancer; a server is named by its address, and by its port if that differs from the balancer's",
+        "see mbr balancer show");
+
     public static readonly ErrorEntry SocketMissing = new("MB1201", ExitCode.Unreachable,
         "cannot reach the daemon: there is no socket at {socket}",
         "the daemon is not running on this host or listens on another socket; "
@@ -297,6 +302,11 @@ internal static partial class ErrorCatalogue
         "the daemon on {node} (version {version}) is too old to support fencing",
         "fencing was added in a later version of membershipd",
         "upgrade membershipd on {node} and on every node that mbr node list shows with the same version");
+
+    public static readonly ErrorEntry ServerWaitTimedOut = new("MB1324", ExitCode.TimedOut,
+        "still waiting after {limit}: {detail}",
+        "the change was committed and stays; a drained server keeps its connections and persistent clients for as long as they are active",
+        "wait longer with --wait, or break the remaining connections with mbr balancer disable");
 
     public static readonly ErrorEntry SlowReaderDisconnected = new("MB1501", ExitCode.Failed,
         "disconnected by the daemon: this reader was too slow ({detail})",

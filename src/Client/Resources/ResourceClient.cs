@@ -124,6 +124,17 @@ public sealed class ResourceClient
         return response.Change ?? new ActOnResourceResponse();
     }
 
+    /// <summary>Drains, disables or enables a server of a balancer. Returns when the cluster has stored the change.</summary>
+    /// <remarks><see cref="ResourceStatus.Balancer"/> shows when it is in force, and the server's connections.</remarks>
+    public Task<ActOnResourceResponse> SetServerModeAsync(
+        string name, string server, BalancerServerMode mode, CancellationToken cancellationToken = default) =>
+        SetServerAsync(new SetBalancerServerRequest { Name = name, Server = server, Mode = mode }, cancellationToken);
+
+    /// <summary>Overrides the weight of a balancer's server with 0 to 65535. The configured weight removes the override.</summary>
+    public Task<ActOnResourceResponse> SetServerWeightAsync(
+        string name, string server, uint weight, CancellationToken cancellationToken = default) =>
+        SetServerAsync(new SetBalancerServerRequest { Name = name, Server = server, Weight = weight }, cancellationToken);
+
     /// <summary>Stops a resource on all nodes until <see cref="StartAsync"/> is called.</summary>
     public Task<ActOnResourceResponse> StopAsync(string name, CancellationToken cancellationToken = default) =>
         ActAsync("Stopping", name, ResourceAction.Stop, 0, cancellationToken);
@@ -237,6 +248,14 @@ public sealed class ResourceClient
         ArgumentException.ThrowIfNullOrEmpty(name);
         var request = new ActOnResourceRequest { Name = name, Action = action, Node = node };
         return _client.CallAsync($"{operation} {name}", call => _service.ActOnResourceAsync(request, call), cancellationToken);
+    }
+
+    private async Task<ActOnResourceResponse> SetServerAsync(SetBalancerServerRequest request, CancellationToken cancellationToken)
+    {
+        var response = await _client
+            .CallAsync($"Changing a server of {request.Name}", call => _service.SetBalancerServerAsync(request, call), cancellationToken)
+            .ConfigureAwait(false);
+        return response.Change ?? new ActOnResourceResponse();
     }
 
     private async Task<ActOnResourceResponse> PromoteAsync(PromoteCopyRequest request, CancellationToken cancellationToken)

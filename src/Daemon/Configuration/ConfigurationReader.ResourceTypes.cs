@@ -42,6 +42,7 @@ internal sealed partial class ConfigurationReader
         ("container", ContainerSettingsReader.Keys),
         ("postgresql", PostgresSettingsReader.Keys),
         ("drbd", DrbdSettingsReader.Keys),
+        ("balancer", BalancerSettingsReader.Keys),
         (ResourceTypeNames.Consumer, []),
     ];
 
@@ -53,7 +54,7 @@ internal sealed partial class ConfigurationReader
         map.Require(
             "type",
             "Set type to systemd (a unit), script (an init script), process (a program), ip (a virtual IP), route, "
-            + "mount (a file system), ocf (an OCF resource agent), container, postgresql, drbd, "
+            + "mount (a file system), ocf (an OCF resource agent), container, postgresql, drbd, balancer, "
             + "hook (commands run on start and stop) or consumer (an application connected to the daemon).");
         var type = map.ReadChoice("type", "", [.. KeysByResourceType.Select(each => (each.Type, each.Type))]);
         if (type.Length == 0) return ("", "{}");
@@ -85,11 +86,12 @@ internal sealed partial class ConfigurationReader
             "container" => ContainerSettingsReader.Read(_errors, map),
             "postgresql" => PostgresSettingsReader.Read(map),
             "drbd" => DrbdSettingsReader.Read(map),
+            "balancer" => new BalancerSettingsReader(_errors, map, nodes).Read(),
             ResourceTypeNames.Consumer => [],
             _ => ReadProcessSettings(map),
         };
         if (typeKeys.Contains("user")) AccountSettingsReader.Read(map, settings);
-        if (typeKeys.Contains("health")) ReadHealthCheck(map, type, settings);
+        if (typeKeys.Contains("health") && type != "balancer") ReadHealthCheck(map, type, settings);
         return (type, settings.ToJsonString(CompactJson));
     }
 

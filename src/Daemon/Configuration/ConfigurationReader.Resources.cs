@@ -46,6 +46,7 @@ internal sealed partial class ConfigurationReader
             [.. named.Select(each => (ReadResource(each.Name, each.Map, nodes, quorum), each.Map))];
         new ResourceConstraintValidator(resources, nodes, _errors).Check();
         ResourceTypes.VirtualRouterResolver.Resolve(resources, (file.Find("cluster") as YamlScalar)?.Text ?? "", timing);
+        ResourceTypes.BalancerAddressResolver.Resolve(resources, CompactJson);
         ResourceTypes.MountConflictValidator.Check(resources);
         ResourceTypes.ReplicationValidator.Check(resources, nodes, quorum.Mode == QuorumMode.TwoNode);
         return new CloneExpander(resources, nodes).Expand(file);

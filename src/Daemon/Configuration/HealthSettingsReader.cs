@@ -18,9 +18,9 @@ internal sealed class HealthSettingsReader(ConfigurationErrorList errors)
     private static readonly TimeSpan DurationMin = TimeSpan.FromMilliseconds(100);
     private static readonly TimeSpan DurationMax = TimeSpan.FromHours(1);
 
-    private static readonly string[] Kinds = ["http", "https", "tcp", "command"];
+    public static readonly string[] Kinds = ["http", "https", "tcp", "command"];
 
-    private static readonly (string Key, string[] Kinds)[] KindsByKey =
+    public static readonly (string Key, string[] Kinds)[] KindsByKey =
     [
         ("status", ["http", "https"]), ("host", ["http", "https"]), ("ca_file", ["https"]), ("verify", ["https"]),
         ("user", ["command"]), ("group", ["command"]),
@@ -79,7 +79,7 @@ internal sealed class HealthSettingsReader(ConfigurationErrorList errors)
         return new YamlMapBinder(map with { Entries = [.. isFragment[false]] }, resource.PathOf("health"), errors, Keys);
     }
 
-    private void ReadCommandCheck(YamlMapBinder map, JsonObject settings)
+    public void ReadCommandCheck(YamlMapBinder map, JsonObject settings)
     {
         settings["command"] = SharedResourceKeys.ReadCommand(errors, map, "command", "[/usr/bin/pg_isready, -q]");
         AccountSettingsReader.Read(map, settings);
@@ -103,6 +103,12 @@ internal sealed class HealthSettingsReader(ConfigurationErrorList errors)
         var scheme = url.StartsWith("https://", StringComparison.OrdinalIgnoreCase) ? "https" : key;
         if (FindUrlError(url, scheme) is { } error) map.AddError(key, $"{error}. {example}");
         settings[scheme] = url;
+        ReadHttpOptions(map, scheme, settings);
+        return scheme;
+    }
+
+    public void ReadHttpOptions(YamlMapBinder map, string scheme, JsonObject settings)
+    {
         if (map.Find("status") is not null) settings["status"] = ReadStatusCodes(map);
         if (map.ReadString("host", "a host name", "Example: host: www.example.com.") is { } host)
         {
@@ -112,7 +118,6 @@ internal sealed class HealthSettingsReader(ConfigurationErrorList errors)
         }
 
         if (scheme == "https") ReadVerification(map, settings);
-        return scheme;
     }
 
     private static string? FindUrlError(string text, string scheme)
@@ -128,7 +133,7 @@ internal sealed class HealthSettingsReader(ConfigurationErrorList errors)
         return Uri.TryCreate(text, UriKind.Absolute, out var url) && url.Port > 0 ? null : "has no valid host and port";
     }
 
-    private static bool IsUrlCharacter(char character) => character is > ' ' and <= '~' and not ('"' or '\\');
+    public static bool IsUrlCharacter(char character) => character is > ' ' and <= '~' and not ('"' or '\\');
 
     private JsonArray ReadStatusCodes(YamlMapBinder map)
     {
@@ -158,7 +163,7 @@ internal sealed class HealthSettingsReader(ConfigurationErrorList errors)
         settings["ca_file"] = file;
     }
 
-    private static void ReadSchedule(YamlMapBinder map, TimeSpan startTimeout, JsonObject settings)
+    public static void ReadSchedule(YamlMapBinder map, TimeSpan startTimeout, JsonObject settings)
     {
         var every = map.ReadDuration("every", DurationMin, DurationMax, DefaultEvery);
         var rise = map.ReadNumber("rise", 1, CountMax, 1);

@@ -27,6 +27,7 @@ internal static class MbrCommandFormatter
             + string.Concat(start.Nodes.Distinct().Take(ListedNodesMax).Select(node => $" --without {nameOf(node)}")),
         PromoteCopyRequest copy => $"resource promote {Escape(copy.Name)} {nameOf(copy.Node)}{(copy.LoseWrites ? " --lose-writes" : "")}",
         RebuildCopyRequest copy => $"resource rebuild {Escape(copy.Name)} {nameOf(copy.Node)}",
+        SetBalancerServerRequest server => FindBalancerCommand(server, $"{Escape(server.Name)} {Escape(server.Server)}"),
         SetNodeStandbyRequest node => $"node {(node.Standby ? "standby" : "online")} {nameOf(node.Node)}",
         ConfirmNodeDownRequest node => $"node confirm-down {nameOf(node.Node)}",
         LeaveRequest leave => leave.Force ? "node stop --force" : "node stop",
@@ -39,6 +40,14 @@ internal static class MbrCommandFormatter
         HideProblemRequest { ForMs: 0 } problem => $"problem show {Escape(problem.Id)}",
         HideProblemRequest problem => $"problem hide {Escape(problem.Id)} --for {FormatDuration(problem.ForMs)}",
         _ => null,
+    };
+
+    private static string? FindBalancerCommand(SetBalancerServerRequest request, string arguments) => request.Mode switch
+    {
+        BalancerServerMode.Enabled => $"balancer enable {arguments}",
+        BalancerServerMode.Drained => $"balancer drain {arguments}",
+        BalancerServerMode.Disabled => $"balancer disable {arguments}",
+        _ => request.HasWeight ? $"balancer weight {arguments} {request.Weight}" : null,
     };
 
     private static string? FindResourceCommand(ActOnResourceRequest request, Func<uint, string> nameOf)

@@ -12,6 +12,7 @@ internal static class ProblemDetectors
         ResourceProblems.Detect,
         ReadinessProblems.Detect,
         ReplicaProblems.Detect,
+        BalancerProblems.Detect,
         KeeperProblems.Detect,
         FenceProblems.Detect,
         FenceSetupProblems.Detect,

@@ -36,6 +36,9 @@ internal sealed record ProblemKind(string Name, params ProblemLevel[] Levels)
     public static readonly ProblemKind CopyFailed = new("copy-failed", Critical);
     public static readonly ProblemKind CopyBehind = new("copy-behind", Warning);
     public static readonly ProblemKind ReplicationUnsafe = new("replication-unsafe", Warning);
+    public static readonly ProblemKind BalancerEmpty = new("balancer-empty", Critical);
+    public static readonly ProblemKind BalancerServerDown = new("balancer-server-down", Warning);
+    public static readonly ProblemKind BalancerServerDrained = new("balancer-server-drained", Note);
     public static readonly ProblemKind UnmanagedInstance = new("resource-beside", Warning);
     public static readonly ProblemKind PossibleSplitBrain = new("served-twice", Warning);
     public static readonly ProblemKind ServiceStartsAutomatically = new("starts-by-itself", Note);
@@ -101,7 +104,7 @@ internal sealed record ProblemKind(string Name, params ProblemLevel[] Levels)
         RouterMismatch, RouterPackets,
         ResourceStopped, ResourceOnHold, HeldResourceFaulty, ResourceCannotFailOver, UnmanagedInstance, PossibleSplitBrain,
         ResourceNotReady, ServiceStartsAutomatically, AgentCommandRefused, AgentProbeFailed,
-        WritesBlocked, CopyDiverged, CopyFailed, CopyBehind, ReplicationUnsafe,
+        WritesBlocked, CopyDiverged, CopyFailed, CopyBehind, ReplicationUnsafe, BalancerEmpty, BalancerServerDown, BalancerServerDrained,
         FenceDeviceFaulty, FencingNotConfigured, FencingInProgress, FencingLimitReached, FenceTimeout, FenceUnsafe, FenceDeviceShared,
         FencingRequested,
         FenceSecretExposed, FenceAfter,

@@ -1,5 +1,6 @@
 using System.Net.Sockets;
 using System.Threading.Channels;
+using Membership.Daemon.Balancing;
 using Membership.Daemon.Configuration;
 using Membership.Daemon.Ring;
 using Membership.Failover;
@@ -116,8 +117,9 @@ internal sealed class KeeperSession(
             if (!await link.SendAsync(hello, cancellationToken)) return false;
             using var ended = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
             var clusterState = CreateStatePublisher?.Invoke(link);
+            var balancers = new KeeperBalancerClient(link, host, feed.StateHistory, GetConfiguredResources);
             var routers = new RouterPublisher(link, self, host, feed.StateHistory, GetConfiguredResources, ResolvePath);
-            var sending = ForwardCommandsAsync(link, commands, clusterState, routers, ended.Token);
+            var sending = ForwardCommandsAsync(link, commands, clusterState, routers, balancers, ended.Token);
             var firstProbe = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
             var watchdogController = new KeeperWatchdogClient(node, link, host, feed, watchdog, logger, time);
             var monitor = new KeeperMonitor(link, feed, self, StartupResources, clusterState, routers, time);
@@ -137,6 +139,7 @@ internal sealed class KeeperSession(
                     feed.FencingClient.OnConnected(first.Fences ? link.SendAsync : null);
                     clusterState?.IsSupported = first.SupportsAttributes;
                     if (first.HasRouters) routers.KeeperHasRouters = true;
+                    if (first.SupportsBalancers) work.Add(StopDaemonOnFailure(balancers.RunAsync(ended.Token)));
                     _upgradeLimit.OnConnected(first);
                     await ApplyUpgradeLimitAsync(cancellationToken);
                     await host.InvokeAsync(loop => BeginProbing(loop, first, firstProbe), cancellationToken);
@@ -148,6 +151,7 @@ internal sealed class KeeperSession(
                 if (events.Current is KeeperEvent.Leaving) work.Add(StopDaemonOnFailure(HandleKeeperShutdownAsync(link, ended.Token)));
                 else if (events.Current is KeeperEvent.ProbeResult probed) feed.ProbeClient.HandleResponse(probed);
                 else if (events.Current is KeeperEvent.FenceResult powered) feed.FencingClient.HandleResponse(powered);
+                else if (events.Current is KeeperEvent.ServersObserved servers) await balancers.ReportAsync(servers, cancellationToken);
                 else if (events.Current is KeeperEvent.ScanResult seen)
                     await host.InvokeAsync(loop => HandleScanResult(loop, seen, firstProbe), cancellationToken);
                 else if (events.Current is KeeperEvent.WatchdogStatus guarded)
@@ -243,7 +247,7 @@ internal sealed class KeeperSession(
 
     private async Task ForwardCommandsAsync(
         KeeperConnection link, ChannelReader<KeeperCommand> commands, ClusterStatePublisher? clusterState, RouterPublisher routers,
-        CancellationToken cancellationToken)
+        KeeperBalancerClient balancers, CancellationToken cancellationToken)
     {
         try
         {
@@ -257,6 +261,7 @@ internal sealed class KeeperSession(
                         await clusterState.SendIfChangedAsync(cancellationToken);
                     if (command is KeeperCommand.Start or KeeperCommand.Stop or KeeperCommand.Scan)
                         await routers.SendIfChangedAsync(cancellationToken);
+                    if (command is KeeperCommand.Start) await balancers.SendIfChangedAsync(cancellationToken);
                     if (!await link.SendAsync(AddEnvironment(command), cancellationToken)) return;
                 }
             }

@@ -1,4 +1,5 @@
 using Grpc.Core;
+using Membership.Daemon.Balancing;
 using Membership.Daemon.Configuration;
 using Membership.Daemon.Resources.Consumers;
 using Membership.Daemon.Streams;
@@ -117,6 +118,14 @@ internal sealed class ResourceApi(
             new Operation.Rebuild(request.Name, node), "the copies might have changed by the time quorum returns",
             context.CancellationToken);
         return new Proto.RebuildCopyResponse { Change = DescribeChange(known, copy.Spec.Name) };
+    }
+
+    public override async Task<Proto.SetBalancerServerResponse> SetBalancerServer(
+        Proto.SetBalancerServerRequest request, ServerCallContext context)
+    {
+        var command = ServerCommandParser.Parse(request, FindResource(request.Name).Spec);
+        var known = await operations.SubmitAsync(command, null, context.CancellationToken);
+        return new Proto.SetBalancerServerResponse { Change = DescribeChange(known, request.Name) };
     }
 
     public override async Task<Proto.ConfirmNodeDownResponse> ConfirmNodeDown(

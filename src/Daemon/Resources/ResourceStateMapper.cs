@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using System.Globalization;
+using Membership.Daemon.Balancing;
 using Membership.Daemon.Configuration;
 using Membership.Daemon.Views;
 using Membership.Failover;
@@ -119,6 +120,7 @@ internal sealed class ResourceStateMapper(CurrentConfiguration configuration, Qu
         WithCopy = { resource.Spec.WithCopy },
         PrimaryRole = resource.Spec.IsPrimaryRole,
         Copy = CopyStatusMapper.ToProto(resource, names.ReplaceNodeIdsWithNames),
+        Balancer = BalancerStatusMapper.ToProto(resource),
         Code = resource.Code,
         UnmanagedOn = { UnmanagedCopies.FindNodes(resource).Select(static node => (uint)node.Value) },
         AwaitedProbes = { resource.AwaitedProbes.Select(static node => (uint)node.Value) },

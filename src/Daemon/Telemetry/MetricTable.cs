@@ -110,6 +110,15 @@ internal static class MetricTable
             "membership.resource.copy.lag", MetricKind.Gauge, "By", "How far a replicating secondary is behind its primary.",
             ResourceSamples.CopyLagSamples),
         new(
+            "membership.balancer.server.up", MetricKind.Gauge, "", "1 while a balancer's server passes its health check.",
+            BalancerSamples.HealthSamples),
+        new(
+            "membership.balancer.server.weight", MetricKind.Gauge, "",
+            "The weight of a balancer's server, or 0 while it gets no new connections.", BalancerSamples.WeightSamples),
+        new(
+            "membership.balancer.server.connections", MetricKind.Gauge, "{connection}",
+            "Number of open TCP connections or recent UDP flows of a balancer's server.", BalancerSamples.ConnectionSamples),
+        new(
             "membership.resource.section.differs", MetricKind.Gauge, "",
             "1 while the resources section of this node's configuration file differs from the active one.",
             ResourceSamples.ConfigurationDiffersSamples),

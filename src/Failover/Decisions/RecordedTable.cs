@@ -45,7 +45,9 @@ public sealed class RecordedTable(FailoverNode table, DecisionLog log) : IInline
         writer.WritePosition(position);
         writer.WriteNodeId(sender);
         writer.WriteBlob(operation);
-        log.RecordInput(DecisionInput.Operation, writer.ToArray());
+
+        // Connection counts arrive every few seconds, and would fill the log.
+        if (operation is not [ActivityOperationCodec.ServerReportKind, ..]) log.RecordInput(DecisionInput.Operation, writer.ToArray());
         _table.Apply(position, sender, operation);
     }
 

@@ -44,6 +44,7 @@ internal sealed class InstanceStatusBuilder(
             UnmanagedOn = finding is { Owner: null, Reason.Code: ReasonCodes.Unmanaged } ? unmanaged : duplicates,
             MayRunOutside = mayRunOutside,
             IsRemoved = activity.IsRemoved,
+            Servers = record.Servers,
             Replicas = entry.Spec is { Replication: not null, CopyOf: { } role }
                 ? ReplicaSets.Describe(catalog, catalog.Find(role), quorum)
                 : replicas,

@@ -40,6 +40,10 @@ internal sealed class InstanceEntry(Instance instance, InstanceActivity activity
     /// <summary>Returns true if the grant must be replaced by a new one, for new settings or because an operator has asked.</summary>
     public bool IsRestartDue(in Grant grant) => activity.IsOutdated(grant) || record.Restart == (grant.Node, grant.Number);
 
+    /// <summary>Returns true if the node holds the instance under this number and with the settings that are configured now.</summary>
+    public bool IsCurrentHolder(NodeId node, ulong number) =>
+        activity.ActiveGrant is { } grant && (grant.Node, grant.Number) == (node, number) && !activity.IsOutdated(grant);
+
     public bool HasFailedOn(NodeId node) => record.Failures.TryGetValue(node, out var failure) && failure.Count > Spec.Restarts;
 }
 

@@ -7,6 +7,9 @@ namespace Membership.Failover.Lifecycle;
 /// <summary>The operator's intent for an instance and its recent history. Safety depends on none of it.</summary>
 internal sealed class InstanceRecord
 {
+    private const int StoppedFlag = 1;
+    private const int ServersFlag = 2;
+
     /// <summary>An operator has stopped the instance.</summary>
     public bool IsStopped { get; set; }
 
@@ -29,6 +32,8 @@ internal sealed class InstanceRecord
 
     public SortedDictionary<NodeId, ResourceFailure> Failures { get; private init; } = [];
 
+    public ServerPool Servers { get; set; } = ServerPool.Empty;
+
     public InstanceRecord Copy() => new()
     {
         IsStopped = IsStopped,
@@ -39,12 +44,15 @@ internal sealed class InstanceRecord
         PlacedNumber = PlacedNumber,
         Trouble = Trouble,
         Failures = new(Failures),
+        Servers = Servers,
     };
 
     /// <summary>Writes the record. The disk gets only the operator's intent.</summary>
     public void Write(StateWriter writer, bool isDurable)
     {
-        writer.WriteBoolean(IsStopped);
+        var hasServers = Servers.HasContent(isDurable);
+        writer.WriteByte((byte)((IsStopped ? StoppedFlag : 0) | (hasServers ? ServersFlag : 0)));
+        if (hasServers) Servers.Write(writer, isDurable);
         writer.WriteNodeId(MovedTo ?? default);
         if (isDurable) return;
         writer.WriteNodeId(Restart?.Node ?? default);
@@ -64,7 +72,10 @@ internal sealed class InstanceRecord
 
     public static InstanceRecord Read(ref StateReader reader, bool isDurable)
     {
-        var record = new InstanceRecord { IsStopped = reader.ReadBoolean() };
+        var flags = reader.ReadByte();
+        if (flags > (StoppedFlag | ServersFlag)) reader.MarkFailed();
+        var record = new InstanceRecord { IsStopped = (flags & StoppedFlag) != 0 };
+        if ((flags & ServersFlag) != 0) record.Servers = ServerPool.Read(ref reader, isDurable);
         if (reader.ReadNodeId() is { Value: > 0 } node) record.MovedTo = node;
         if (isDurable) return record;
         if (reader.ReadNodeId() is { Value: > 0 } restarting) record.Restart = (restarting, reader.ReadUInt64());

@@ -22,7 +22,7 @@ internal readonly struct OperationDispatcher(TableState state)
 
         // An operator's command is acknowledged only once enough disks have it.
         if (operation is Operation.ResourceCommand or Operation.Standby or Operation.ConfirmAbsence or Operation.SkipProbe
-            or Operation.DepartureRecalled or Operation.Promote or Operation.Rebuild)
+            or Operation.DepartureRecalled or Operation.Promote or Operation.Rebuild or Operation.ServerCommand)
             Activity.Disks.Await(Activity.Position);
     }
 
@@ -57,6 +57,12 @@ internal readonly struct OperationDispatcher(TableState state)
                 break;
             case Operation.ResourceCommand command:
                 foreach (var entry in Catalog.FindAll(command.Name)) InstanceEvents.OnCommand(Catalog, entry, command);
+                break;
+            case Operation.ServerCommand command when Catalog.Find(command.Name) is { } entry:
+                entry.Record.Servers = entry.Record.Servers.After(command);
+                break;
+            case Operation.ServerReport report when Catalog.Find(report.Name) is { } entry:
+                if (entry.IsCurrentHolder(sender, report.StartNumber)) entry.Record.Servers = entry.Record.Servers.After(report);
                 break;
             case Operation.SkipProbe skip when Catalog.Find(skip.Name) is { } entry:
                 InstanceEvents.OnSkipProbe(Catalog, entry, skip.Node);

@@ -109,6 +109,7 @@ internal sealed class ResourceTable(TableState state, Dictionary<ulong, IReadOnl
     {
         if (!Nodes.IsMember(sender)) return;
         new OperationDispatcher(state).Apply(sender, operation);
+        if (operation is Operation.ServerReport) return;
         if (operation is Operation.ConfigurationRead) ActivateAgreedConfiguration();
         Advance();
     }

@@ -19,6 +19,7 @@ namespace Membership.Keeper.HealthChecks;
 /// <param name="Fall">The number of consecutive failed checks that fail the resource.</param>
 /// <param name="Rise">The number of consecutive passed checks that complete a start or a recovery.</param>
 /// <param name="KillAfterMs">The stop timeout after the check has timed out, or null for the resource's usual one.</param>
+/// <param name="Expect">A text that the body of the HTTP response must contain, or null.</param>
 internal sealed record HealthSettings(
     string? Http = null,
     string? Https = null,
@@ -34,7 +35,8 @@ internal sealed record HealthSettings(
     int TimeoutMs = 5000,
     int Fall = 3,
     int Rise = 1,
-    int? KillAfterMs = null)
+    int? KillAfterMs = null,
+    string? Expect = null)
 {
     private static readonly SettingsReader Reader = new("health check");
 

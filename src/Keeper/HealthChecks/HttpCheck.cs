@@ -11,7 +11,8 @@ namespace Membership.Keeper.HealthChecks;
 /// <param name="tls">Secures the connection, or null for plain HTTP, which then loads no TLS code.</param>
 internal sealed class HttpCheck(Uri url, HealthSettings settings, HealthCheckTls? tls) : IHealthCheck
 {
-    private readonly byte[] _request = BuildRequest(url, settings.Host);
+    private readonly byte[] _request = BuildRequest(url, settings);
+    private readonly byte[] _expected = Encoding.UTF8.GetBytes(settings.Expect ?? "");
 
     public string Target { get; } = $"{url.Scheme}://{url.Authority}{url.AbsolutePath}";
 
@@ -24,9 +25,9 @@ internal sealed class HttpCheck(Uri url, HealthSettings settings, HealthCheckTls
             await using var connection = new NetworkStream(await TcpCheck.ConnectAsync(url, cancellationToken), ownsSocket: true);
             await using var stream = tls is null ? connection : await tls.AuthenticateAsync(connection, cancellationToken);
             await stream.WriteAsync(_request, cancellationToken);
-            var status = await HttpResponseReader.ReadStatusAsync(stream, cancellationToken);
+            var (status, hasText) = await HttpResponseReader.ReadAsync(stream, _expected, cancellationToken);
             return settings.AcceptsStatus(status)
-                ? null
+                ? hasText ? null : "the response does not contain the expected text"
                 : $"status {status}, expected {string.Join(" or ", settings.Status ?? ["2xx"])}"
                     + (status / 100 == 3 ? " (redirects are not followed)" : "");
         }
@@ -40,9 +41,11 @@ internal sealed class HttpCheck(Uri url, HealthSettings settings, HealthCheckTls
         }
     }
 
-    private static byte[] BuildRequest(Uri url, string? host)
+    private static byte[] BuildRequest(Uri url, HealthSettings settings)
     {
-        var request = new StringBuilder($"GET {url.PathAndQuery} HTTP/1.1\r\nHost: {host ?? url.Authority}\r\n");
+        // HTTP/1.0 rules out chunked encoding, which could split the expected text.
+        var version = settings.Expect is null ? "1.1" : "1.0";
+        var request = new StringBuilder($"GET {url.PathAndQuery} HTTP/{version}\r\nHost: {settings.Host ?? url.Authority}\r\n");
         if (url.UserInfo.Length > 0)
         {
             var credentials = Uri.UnescapeDataString(url.UserInfo.Contains(':') ? url.UserInfo : $"{url.UserInfo}:");

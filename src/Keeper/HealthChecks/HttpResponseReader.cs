@@ -16,16 +16,17 @@ internal static class HttpResponseReader
 
     private static readonly TimeSpan BodyWait = TimeSpan.FromMilliseconds(100);
 
-    /// <summary>Returns the status code of the final response, once its headers are complete.</summary>
+    /// <summary>Returns the status code of the final response, and whether its body has the expected text, if any.</summary>
     /// <exception cref="IOException">The connection failed, or the response is not HTTP or has oversized headers.</exception>
-    public static async Task<int> ReadStatusAsync(Stream stream, CancellationToken cancellationToken)
+    public static async Task<(int Status, bool HasText)> ReadAsync(Stream stream, byte[] expected, CancellationToken cancellationToken)
     {
         var buffer = ArrayPool<byte>.Shared.Rent(BytesMax);
         try
         {
-            var status = await ReadHeadersAsync(stream, buffer.AsMemory(0, BytesMax), cancellationToken);
+            var (status, bodyLength) = await ReadHeadersAsync(stream, buffer.AsMemory(0, BytesMax), cancellationToken);
+            var hasText = await FindAsync(stream, buffer.AsMemory(0, BytesMax), bodyLength, expected, cancellationToken);
             await DiscardBodyAsync(stream, buffer.AsMemory(0, BytesMax), cancellationToken);
-            return status;
+            return (status, hasText);
         }
         finally
         {
@@ -33,7 +34,22 @@ internal static class HttpResponseReader
         }
     }
 
-    private static async Task<int> ReadHeadersAsync(Stream stream, Memory<byte> buffer, CancellationToken cancellationToken)
+    private static async Task<bool> FindAsync(
+        Stream stream, Memory<byte> buffer, int length, byte[] expected, CancellationToken cancellationToken)
+    {
+        while (buffer.Span[..length].IndexOf(expected) < 0)
+        {
+            var read = length < buffer.Length ? await stream.ReadAsync(buffer[length..], cancellationToken) : 0;
+            if (read == 0) return false;
+            length += read;
+        }
+
+        return true;
+    }
+
+    /// <summary>Leaves the part of the body that has already arrived at the start of the buffer.</summary>
+    private static async Task<(int Status, int BodyLength)> ReadHeadersAsync(
+        Stream stream, Memory<byte> buffer, CancellationToken cancellationToken)
     {
         var (responseStart, lineStart, length) = (0, 0, 0);
         while (length < buffer.Length)
@@ -47,7 +63,12 @@ internal static class HttpResponseReader
                 var isEndOfHeaders = buffer.Span[lineStart..length] is [] or [(byte)'\r'];
                 lineStart = length + 1;
                 if (!isEndOfHeaders) continue;
-                if (status is >= 200 or SwitchingProtocols) return status;
+                if (status is >= 200 or SwitchingProtocols)
+                {
+                    buffer[lineStart..end].CopyTo(buffer);
+                    return (status, end - lineStart);
+                }
+
                 responseStart = lineStart;   // An interim response, such as 103 Early Hints.
             }
         }

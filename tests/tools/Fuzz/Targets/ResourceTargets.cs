@@ -67,6 +67,8 @@ internal sealed class ResourceTableHarness : IFailoverEffects
         new Operation.ReadinessReport([new NotReadyResource("ip", NotReadyCause.NoCarrier)]),
         new Operation.AttributeReport([NodeAttribute.Create("#health-smart", "red")]),
         new Operation.FencingRequests([new FencingRequest(1, Two, "fs@n2")]),
+        new Operation.ServerCommand("ip", new("10.0.0.11", ServerMode.Drained, 3), SetsWeight: true),
+        new Operation.ServerReport("ip", 1, [new(new("10.0.0.11"), "refused", 7), new(new("10.0.0.12"), null, 0)]),
         new Operation.Departure(["db"], new Operation.ProbeReport(new LogPosition(1, 37), ["ip"], [])),
     ];
 

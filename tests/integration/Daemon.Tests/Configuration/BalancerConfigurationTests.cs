@@ -1,0 +1,60 @@
+using System.Text;
+using Membership.Daemon.Configuration;
+using Membership.KeeperContract;
+
+namespace Membership.Daemon.Tests.Configuration;
+
+/// <summary>Tests the keys of <c>type: balancer</c>.</summary>
+public sealed class BalancerConfigurationTests
+{
+    private const string Service = "with: ip, ports: 80";
+    private const string Valid = $"{Service}, servers: [10.0.0.11]";
+    private const string Header = """
+        cluster: farm
+        key_file: k
+        nodes: [{ name: n1, id: 1, links: ["10.0.0.1:5405"] }]
+        resources:
+          - { name: ip, type: ip, address: 10.0.0.100/24 }
+          - { name: mail, type: balancer, with: ip, ports: 25, servers: [10.0.0.11] }
+
+        """;
+
+    [Fact]
+    public void Servers_override_the_defaults_of_the_balancer()
+    {
+        var result = Read(
+            $"{Service}, method: nat, on_failure: drain, health: {{ https: /ready, port: 81, host: a.example, expect: OK }}, servers: "
+            + "[{ address: 10.0.0.11, port: 80 }, { address: 10.0.0.11, port: 8080, weight: 0, on_failure: remove, health: none }]");
+
+        var settings = BalancerSettings.Parse(Assert.IsType<ClusterConfiguration>(result.Configuration).Resources[2].Settings);
+        Assert.Equal("10.0.0.100", settings.Address);
+        Assert.Equal([new("10.0.0.11", DrainsOnFailure: true), new("10.0.0.11", 8080, 0, Check: new())], settings.Servers);
+        Assert.Equal(
+            new("""{"https":"/ready","host":"a.example","expect":"OK","every_ms":5000,"timeout_ms":5000,"fall":3,"rise":1}""", Port: 81),
+            settings.ServerCheck);
+    }
+
+    [Theory]
+    [InlineData("ports: 80, servers: [10.0.0.11]", "with is missing")]
+    [InlineData("with: mail, ports: 80, servers: [10.0.0.11]", "must be a resource of type ip")]
+    [InlineData("with: ip, ports: 25, servers: [10.0.0.11]", "mail already balances")]
+    [InlineData("with: ip, ports: [0], servers: [10.0.0.11]", "from 1 to 65535")]
+    [InlineData(Service, "servers is missing")]
+    [InlineData($"{Service}, servers: []", "1 to 64 servers")]
+    [InlineData($"{Service}, servers: [web1]", "must be an IP address")]
+    [InlineData($"{Service}, servers: [10.0.0.1]", "belongs to node n1")]
+    [InlineData($"{Service}, servers: [10.0.0.100]", "is the virtual IP")]
+    [InlineData($"{Service}, servers: [127.0.0.1]", "only the fallback")]
+    [InlineData($"{Service}, servers: ['fd00::11']", "same IP version")]
+    [InlineData($"{Service}, servers: [{{ address: 10.0.0.11, port: 81 }}]", "needs method: nat")]
+    [InlineData($"{Valid}, fallback: 10.0.0.11", "already a server")]
+    [InlineData($"{Valid}, method: nat, idle_timeout: 1h", "only with method direct")]
+    [InlineData($"{Valid}, health: {{ http: 'http://a/' }}", "must be a path")]
+    [InlineData($"{Valid}, health: {{ tcp: true, expect: OK }}", "only with http or https")]
+    [InlineData($"{Valid}, health: {{ every: 1s }}", "exactly one of")]
+    public void Mistake_is_reported_once(string keys, string message) =>
+        Assert.Contains(message, Assert.Single(Read(keys).Errors).ToString(), StringComparison.Ordinal);
+
+    private static ConfigurationResult Read(string keys) =>
+        ConfigurationReader.Read("m.yaml", Encoding.UTF8.GetBytes($"{Header}  - {{ name: lb, type: balancer, {keys} }}\n"), null);
+}
