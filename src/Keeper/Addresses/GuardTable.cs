@@ -13,7 +13,7 @@ namespace Membership.Keeper.Addresses;
 /// The lease is represented by a set with one element that has a timeout. While the element exists, the table accepts all packets. After it
 /// expires, the table drops packets to and from the guarded addresses. The element is the table's EtherType, so the same match also works
 /// for neighbour messages, which do not carry the address in the usual header field. The table of a virtual MAC address filters
-/// frames of all protocols at the interface, so its element is that MAC address.
+/// frames of all protocols at the interface, so its element is the constant 0.
 /// </remarks>
 internal sealed class GuardTable
 {
@@ -50,7 +50,7 @@ internal sealed class GuardTable
     private const int AcceptVerdict = 1;
     private const int ProtocolType = 10;   // nft's key type ID, which only affects how the rules are displayed.
     private const int HasTimeouts = 0x10;
-    private const int MacType = 9, MacBytes = 6, DestinationMacOffset = 0, SourceMacOffset = 6;
+    private const int MarkType = 19, MacBytes = 6, DestinationMacOffset = 0, SourceMacOffset = 6;
 
     /// <summary>
     /// The parameters that differ between IPv4, ARP and IPv6. The offsets locate the destination and source addresses in the header.
@@ -152,15 +152,15 @@ internal sealed class GuardTable
 
     private IEnumerable<byte[]> BuildMacFilter(GuardedMac mac)
     {
-        yield return BuildSet(LeaseSetName, 1, MacType, MacBytes, HasTimeouts);
-        foreach (var (chain, hook, offset) in
-            new[] { ("in", _layout.HookIn, DestinationMacOffset), ("out", _layout.HookOut, SourceMacOffset) })
+        yield return BuildSet(LeaseSetName, 1, MarkType, sizeof(uint), HasTimeouts);
+        var equalsMac = BuildCompareExpression(0, mac.Address.GetAddressBytes());
+        var chains = new[] { ("in", _layout.HookIn, DestinationMacOffset), ("out", _layout.HookOut, SourceMacOffset) };
+        foreach (var (chain, hook, offset) in chains)
         {
-            var field = BuildMacExpression(offset);
             yield return BuildBaseChain(chain, hook, GuardPriority, mac.Interface);
-            // ether daddr @lease accept; ether daddr MAC drop
-            yield return BuildRule(chain, field, BuildLookupExpression(LeaseSetName), BuildVerdictExpression(AcceptVerdict));
-            yield return BuildRule(chain, field, BuildCompareExpression(0, EncodeLeaseKey()), BuildVerdictExpression(DropVerdict));
+            // meta mark & 0 @lease accept; ether daddr MAC drop
+            yield return BuildRule(chain, BuildZeroKey(), BuildLookupExpression(LeaseSetName), BuildVerdictExpression(AcceptVerdict));
+            yield return BuildRule(chain, BuildMacExpression(offset), equalsMac, BuildVerdictExpression(DropVerdict));
         }
     }
 
@@ -193,7 +193,7 @@ internal sealed class GuardTable
     public IEnumerable<byte[]> BuildRenewalChain(int mark)
     {
         var (ticket, step) = (BuildPayloadExpression(_layout.SourceOffset), BuildPayloadExpression(_layout.TargetOffset));
-        var leaseKey = Mac is null ? BuildMetaExpression(MetaProtocol) : BuildMacExpression(DestinationMacOffset);
+        var leaseKey = Mac is null ? BuildMetaExpression(MetaProtocol) : BuildZeroKey();
         // In the netdev family, nft can list and reload a match on an IP header only after a match on the protocol.
         if (Mac is not null) step = [.. BuildMetaExpression(MetaProtocol), .. BuildCompareExpression(0, EncodeEtherType()), .. step];
         byte[] EqualsStep(int number) => BuildCompareExpression(0, GuardRenewalFrames.EncodeAddress(_layout.AddressBytes, number));
@@ -270,6 +270,16 @@ internal sealed class GuardTable
 
     private static byte[] BuildMetaExpression(int key) => BuildExpression("meta", BuildInt32Attribute(1, 1), BuildInt32Attribute(2, key));
 
+    // The mark with all bits cleared. With a MAC address as the key, nft could not reload its own listing of the rule set.
+    private static byte[] BuildZeroKey()
+    {
+        var zero = BuildInt32Attribute(1, 0);
+        var mask = BuildExpression(
+            "bitwise", BuildInt32Attribute(1, 1), BuildInt32Attribute(2, 1), BuildInt32Attribute(3, sizeof(uint)),
+            Netlink.BuildAttribute(NestedAttributeFlag | 4, zero), Netlink.BuildAttribute(NestedAttributeFlag | 5, zero));
+        return [.. BuildMetaExpression(MetaMark), .. mask];
+    }
+
     private static byte[] BuildMacExpression(int offset) =>
         BuildExpression(
             "payload", BuildInt32Attribute(1, 1), BuildInt32Attribute(2, 0), BuildInt32Attribute(3, offset),
@@ -331,7 +341,7 @@ internal sealed class GuardTable
     private static byte[] BuildKeyAttribute(byte[] value) =>
         Netlink.BuildAttribute(NestedAttributeFlag | 1, Netlink.BuildAttribute(1, value));
 
-    private byte[] EncodeLeaseKey() => Mac?.Address.GetAddressBytes() ?? EncodeEtherType();
+    private byte[] EncodeLeaseKey() => Mac is null ? EncodeEtherType() : new byte[sizeof(uint)];
 
     private byte[] EncodeEtherType() => [(byte)(_layout.EtherType >> 8), (byte)_layout.EtherType];
 

@@ -96,9 +96,7 @@ internal sealed class LoopbackGuardRenewal : IDisposable
 
     private bool SendRenewalFrame(int ticket, int step)
     {
-        var frame = GuardRenewalFrames.BuildFrame(_table.EtherType, ticket, step);
-        _table.Mac?.Address.GetAddressBytes().CopyTo(frame, 0);
-        _socket.Send(frame, SocketFlags.None, out var error);
+        _socket.Send(GuardRenewalFrames.BuildFrame(_table.EtherType, ticket, step), SocketFlags.None, out var error);
         return error is SocketError.Success;
     }
 }

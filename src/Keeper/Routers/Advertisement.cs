@@ -26,14 +26,15 @@ internal sealed record Advertisement(IPAddress Source, RouterProtocol Protocol, 
     public byte[] Authentication { get; init; } = [];
 
     /// <summary>Parses an IP packet. Allocates nothing if the packet is malformed.</summary>
-    public static Advertisement? TryParse(ReadOnlySpan<byte> bytes, out AdvertisementError error)
+    /// <param name="peers">The routers whose unicast may have any TTL. keepalived sends IPv6 unicast with the system's default.</param>
+    public static Advertisement? TryParse(ReadOnlySpan<byte> bytes, out AdvertisementError error, ReadOnlySpan<byte[]> peers = default)
     {
         error = AdvertisementError.Truncated;
         if (!RouterPacket.TryParse(bytes, out var packet) || packet.Body.Length < HeaderBytes) return null;
         var body = packet.Body;
         var hasPseudoHeader = (packet.IsIpv6 || body[0] == Version3Type)
             && InternetChecksum.Compute(body, packet.Source, packet.Destination, RouterPacket.Protocol) == 0;
-        if (packet.HopLimit != RouterPacket.LinkLocalHopLimit) error = AdvertisementError.WrongTtl;
+        if (packet.HopLimit != RouterPacket.LinkLocalHopLimit && !packet.IsUnicastFrom(peers)) error = AdvertisementError.WrongTtl;
         else if (body[0] is not (Version2Type or Version3Type)) error = AdvertisementError.UnknownType;
         else if (!hasPseudoHeader && (packet.IsIpv6 || InternetChecksum.Compute(body) != 0)) error = AdvertisementError.WrongChecksum;
         else if ((IsCarp(body) ? ReadCarp(packet) : ReadVrrp(packet)) is { } advertisement)

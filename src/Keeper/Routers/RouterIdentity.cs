@@ -19,6 +19,8 @@ internal sealed class RouterIdentity(VirtualRouterSpec spec, string? password)
 
     private byte[] PaddedPassword => [.. _key.Concat(new byte[Advertisement.PasswordBytes]).Take(Advertisement.PasswordBytes)];
 
+    public byte[][] Peers { get; } = [.. spec.Peers.Select(static peer => IPAddress.Parse(peer).GetAddressBytes())];
+
     /// <summary>Builds a whole IP packet.</summary>
     /// <param name="usesPseudoHeader">The checksum variant of VRRP version 3 over IPv4.</param>
     public byte[] BuildPacket(int priority, IPAddress source, IPAddress destination, bool usesPseudoHeader)

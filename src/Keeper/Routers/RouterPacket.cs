@@ -25,6 +25,16 @@ internal readonly ref struct RouterPacket(ReadOnlySpan<byte> addresses, byte hop
 
     public bool IsMulticast => Destination[0] == (IsIpv6 ? 0xFF : 224);
 
+    public bool IsUnicastFrom(ReadOnlySpan<byte[]> senders)
+    {
+        foreach (var sender in senders)
+        {
+            if (Source.SequenceEqual(sender)) return !IsMulticast;
+        }
+
+        return false;
+    }
+
     public static IPAddress GetGroup(AddressFamily family) =>
         IPAddress.Parse(family == AddressFamily.InterNetwork ? "224.0.0.18" : "ff02::12");
 

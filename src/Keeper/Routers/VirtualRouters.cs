@@ -13,7 +13,7 @@ internal sealed class VirtualRouters(string directory, InterfaceMonitor interfac
 
     private readonly string _file = Path.Combine(directory, "routers.json");
     private readonly Dictionary<string, RouterSeat> _served = [];
-    private List<VirtualRouter> _routers = [];
+    private List<RouterInstance> _routers = [];
     private IReadOnlyList<string> _ending = [];
     private TaskCompletionSource _changed = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private long _warningsChangedAt;
@@ -47,7 +47,7 @@ internal sealed class VirtualRouters(string directory, InterfaceMonitor interfac
             var previous = _routers;
             _routers =
                 [.. command.Routers.Select(spec => previous.Find(each => each.TryUpdate(spec))
-                    ?? new VirtualRouter(spec, this, interfaces))];
+                    ?? new RouterInstance(spec, this, interfaces))];
             foreach (var router in previous.Except(_routers)) router.Dispose();
             (_ending, _warningsChangedAt) = (command.Ending, 0);
             OnRouterChanged();
@@ -65,9 +65,9 @@ internal sealed class VirtualRouters(string directory, InterfaceMonitor interfac
     }
 
     /// <summary>Returns the router that advertises a resource's address, or null. Needs no lock.</summary>
-    public VirtualRouter? Find(string resource) => _routers.Find(router => router.Spec.Addresses.Any(each => each.Resource == resource));
+    public RouterInstance? Find(string resource) => _routers.Find(router => router.Spec.Addresses.Any(each => each.Resource == resource));
 
-    public bool IsEnding(VirtualRouter router) => _ending.Contains(router.Spec.Name);
+    public bool IsEnding(RouterInstance router) => _ending.Contains(router.Spec.Name);
 
     public List<RouterSeat> ListServed(VirtualRouterSpec router) =>
         [.. router.Addresses.Select(each => _served.GetValueOrDefault(each.Resource)).OfType<RouterSeat>()];
@@ -87,7 +87,7 @@ internal sealed class VirtualRouters(string directory, InterfaceMonitor interfac
     {
         Interlocked.Exchange(ref _changed, new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously)).SetResult();
         if (Stopwatch.GetElapsedTime(_warningsChangedAt) < WarningInterval) return;
-        List<ScanWarning> current = [.. _routers.SelectMany(static router => router.Findings.List(VirtualRouter.Now, router.Spec.Name))];
+        List<ScanWarning> current = [.. _routers.SelectMany(static router => router.Findings.List(RouterInstance.Now, router.Spec.Name))];
         if (current.SequenceEqual(Warnings)) return;
         foreach (var warning in
             current.ExceptBy(Warnings.Select(static old => (old.Name, old.Kind)), static each => (each.Name, each.Kind)))

@@ -10,7 +10,7 @@ namespace Membership.Keeper.Routers;
 
 /// <summary>Connects one router's election to its socket, its timer and the addresses that this node serves.</summary>
 /// <remarks>Callers must hold <see cref="VirtualRouters.Gate"/>.</remarks>
-internal sealed class VirtualRouter : IDisposable
+internal sealed class RouterInstance : IDisposable
 {
     /// <summary>After this many packets the router pauses, so a flood costs bounded processor time. The kernel drops the rest.</summary>
     private const int PacketsPerBatch = 128;
@@ -27,7 +27,7 @@ internal sealed class VirtualRouter : IDisposable
     private bool _heardPseudoHeader = true;
     private bool _isDisposed;
 
-    public VirtualRouter(VirtualRouterSpec spec, VirtualRouters owner, InterfaceMonitor interfaces)
+    public RouterInstance(VirtualRouterSpec spec, VirtualRouters owner, InterfaceMonitor interfaces)
     {
         (Election, _identity, _owner, _interfaces) = (new RouterElection(spec), new RouterIdentity(spec, null), owner, interfaces);
         _timer = TimeProvider.System.CreateTimer(_ => OnTimer(), null, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
@@ -90,7 +90,7 @@ internal sealed class VirtualRouter : IDisposable
 
     private void OnPacket(TimeSpan now, ReadOnlySpan<byte> packet)
     {
-        if (Advertisement.TryParse(packet, out var error) is not { } heard) Findings.OnMalformed(now, error);
+        if (Advertisement.TryParse(packet, out var error, _identity.Peers) is not { } heard) Findings.OnMalformed(now, error);
         else if (_interfaces.FindInterfaceWithAddress(heard.Source)?.Index == _socket?.Interface.Index) return;   // an echo
         else if (_identity.FindMismatch(heard) is { } mismatch) Findings.OnMismatch(now, heard, mismatch);
         else
