@@ -201,6 +201,9 @@ public sealed partial class SimulatedHost
     /// <summary>Ends the process of a resource that the keeper runs here, if there is one. The keeper notices at its next check.</summary>
     public void KillResource(string name) => Keeper.SetRunningByHand(name, isRunning: false);
 
+    /// <inheritdoc cref="VirtualKeeper.YieldToForeignMaster"/>
+    public void YieldToForeignMaster(string name, long until) => Keeper.YieldToForeignMaster(name, until);
+
     /// <summary>Makes the keeper report that it could not start the given resources. Their starts still succeed.</summary>
     public void ReportNotReady(IReadOnlyList<NotReadyResource> notReady)
     {

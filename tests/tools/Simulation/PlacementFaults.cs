@@ -6,13 +6,14 @@ namespace Membership.Simulation;
 
 /// <summary>
 /// The extra resources and faults of a run with <c>--placement</c>: a clone that another resource needs, capacities, nodes that turn
-/// unhealthy, and a mount that fails under its follower.
+/// unhealthy, a mount that fails under its follower, and a virtual IP that yields to a router outside the cluster.
 /// </summary>
 /// <remarks>The last health attributes stay when the faults end, and must not keep any service down (I52).</remarks>
 /// <param name="Interval">The mean time between two faults, in nanoseconds.</param>
 public sealed record PlacementFaults(long Interval)
 {
     private const string Cache = "cache";
+    private const string Gateway = "gateway";
     private const string Mount = "database";
 
     /// <summary>Changes the resources of a run with keeper faults. Earlier releases refuse these resources, so no node runs one.</summary>
@@ -32,6 +33,8 @@ public sealed record PlacementFaults(long Interval)
                 _ => spec,
             }),
             .. nodes.Select(static node => new ResourceSpec($"{Cache}@n{node}", "process", "{}") { CopyOf = Cache, Only = [node] }),
+            new(Gateway, "ip", "{}") { Router = "{}" },
+            new("uplink", "route", "{}") { With = Gateway },
         ];
         return swarm with
         {
@@ -55,6 +58,16 @@ public sealed record PlacementFaults(long Interval)
         }
 
         ScheduleFencingRequests(world, new SeededRandom(seed).Fork(52), end);
+        ScheduleForeignMasters(world, new SeededRandom(seed).Fork(53), end);
+    }
+
+    private void ScheduleForeignMasters(SimulatedCluster world, SeededRandom random, long end)
+    {
+        for (var at = random.Between(0, Interval); at < end; at += random.Between(Interval, 4 * Interval))
+        {
+            var until = Math.Min(end, at + random.Between(0, Interval));
+            foreach (var host in world.Hosts) world.ScheduleAt(at, () => host.YieldToForeignMaster(Gateway, until));
+        }
     }
 
     private static void ScheduleFencingRequests(SimulatedCluster world, SeededRandom random, long end)

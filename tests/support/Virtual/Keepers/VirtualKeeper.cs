@@ -31,6 +31,7 @@ internal sealed partial class VirtualKeeper(SimulatedCluster world, SimulatedHos
     // How the last run of each resource ended.
     private readonly SortedDictionary<string, Operation.Ended> _lastEndReports = new(StringComparer.Ordinal);
     private readonly Dictionary<string, int> _startCommandCounts = [];
+    private readonly Dictionary<string, long> _foreignMasterEnds = [];
     private long _leaseEnd;
     private bool _isLeaseWatched;
     private bool _isRestartGraceActive;
@@ -102,6 +103,20 @@ internal sealed partial class VirtualKeeper(SimulatedCluster world, SimulatedHos
     public bool HasLease => world.Now < _leaseEnd;
 
     public bool Holds(string name) => _resourceRuns.Keys.Any(key => key.Name == name);
+
+    /// <summary>Makes a router outside the cluster the master of a virtual IP until the given time.</summary>
+    public void YieldToForeignMaster(string name, long until)
+    {
+        _foreignMasterEnds[name] = until;
+        foreach (var run in _resourceRuns.Values.Where(run => run.Spec.Name == name))
+        {
+            RunWhenAwake(StepDelay, () =>
+            {
+                if (IsRunTracked(run) && run is { IsRunning: true, IsStopping: false, HasLeaseExpired: false })
+                    FinishResourceRun(run, hasFailed: false, leaseEnded: false, "another router is the master");
+            });
+        }
+    }
 
     /// <summary>Returns how many start commands for a resource the keepers of this host have accepted.</summary>
     public int CountStartCommands(string name) => _startCommandCounts.GetValueOrDefault(name);
@@ -418,6 +433,13 @@ internal sealed partial class VirtualKeeper(SimulatedCluster world, SimulatedHos
             if (!IsRunTracked(start) || start.HasLeaseExpired || start.IsStopping || start.IsRunning || start.Spec.IsPrimaryRole
                 || !Processes.Contains(start.StartNumber))
                 return;
+            if (_foreignMasterEnds.GetValueOrDefault(start.Spec.Name) - world.Now is > 0 and var remaining)
+            {
+                ReportTrouble(start, Trouble.Backup);
+                RunWhenAwake(remaining, () => ScheduleStartCompletion(start));
+                return;
+            }
+
             start.IsRunning = true;
             ReportStarted(start);
         });
