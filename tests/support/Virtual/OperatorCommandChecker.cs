@@ -5,6 +5,7 @@ namespace Membership.Virtual;
 
 /// <summary>
 /// Records operator start and stop commands, and checks that every later resource table reflects the acknowledged ones (I43).
+/// Draining and enabling a resource's server is checked in the same way (I70).
 /// </summary>
 /// <param name="world">The simulation that provides the clock.</param>
 internal sealed class OperatorCommandChecker(SimulatedCluster world)
@@ -20,6 +21,9 @@ internal sealed class OperatorCommandChecker(SimulatedCluster world)
         /// <summary>The node's table had the resource. Otherwise the daemon refuses the command, so it need not take effect.</summary>
         public required bool IsResourceKnown { get; init; }
 
+        /// <summary>The server that the command drains or enables, or null if it concerns the resource.</summary>
+        public string? Server { get; init; }
+
         public long SettledAt { get; set; } = long.MaxValue;
 
         /// <summary>The era of the primary view in which the command was acknowledged, or 0 if it never was.</summary>
@@ -28,10 +32,18 @@ internal sealed class OperatorCommandChecker(SimulatedCluster world)
 
     public void OnSubmitted(SimulatedHost host, Operation operation, ulong number)
     {
-        if (operation is not Operation.ResourceCommand { Action: ResourceAction.Stop or ResourceAction.Start } act) return;
-        _commands.Add(new Command(host, host.DaemonGeneration, number, act.Name, act.Action == ResourceAction.Stop, world.Now)
+        (string? name, string? server, bool isStopped) = operation switch
         {
-            IsResourceKnown = host.ReportedResources?.Resources.Any(resource => resource.Spec.Name == act.Name) == true,
+            Operation.ResourceCommand { Action: ResourceAction.Stop or ResourceAction.Start } act =>
+                (act.Name, null, act.Action == ResourceAction.Stop),
+            Operation.ServerCommand { SetsWeight: false } act => (act.Name, act.Intent.Server, act.Intent.Mode != ServerMode.Enabled),
+            _ => default((string?, string?, bool)),
+        };
+        if (name is null) return;
+        _commands.Add(new Command(host, host.DaemonGeneration, number, name, isStopped, world.Now)
+        {
+            IsResourceKnown = host.ReportedResources?.Resources.Any(resource => resource.Spec.Name == name) == true,
+            Server = server,
         });
     }
 
@@ -55,18 +67,20 @@ internal sealed class OperatorCommandChecker(SimulatedCluster world)
     /// </summary>
     public void CheckCommandsAreDurable(SimulatedHost host, FailoverState state)
     {
-        foreach (var resource in state.Resources)
+        foreach (var commands in _commands.GroupBy(static command => (command.Resource, command.Server)))
         {
-            var commands = _commands.Where(command => command.Resource == resource.Spec.Name).ToList();
+            var (name, server) = commands.Key;
+            if (state.Resources.FirstOrDefault(each => each.Spec.Name == name) is not { } resource) continue;
+            var isStopped = server is null ? resource.IsStopped : resource.Servers.GetIntent(server).Mode != ServerMode.Enabled;
             if (commands.Where(command => command.Era > 0 && command.Era < state.Position.Era).MaxBy(command => command.SubmittedAt)
                 is not { } last)
                 continue;
-            if (resource.IsStopped == last.IsStopped
-                || commands.Exists(command => command.IsStopped != last.IsStopped && command.SettledAt > last.SubmittedAt))
+            if (isStopped == last.IsStopped
+                || commands.Any(command => command.IsStopped != last.IsStopped && command.SettledAt > last.SubmittedAt))
                 continue;
             throw new InvariantViolationException(
-                "I43",
-                $"node {host.Id} has {resource.Spec.Name} {(resource.IsStopped ? "stopped" : "enabled")} in era {state.Position.Era:x}, "
+                server is null ? "I43" : "I70",
+                $"node {host.Id} has {server ?? name} {(isStopped ? "stopped" : "enabled")} in era {state.Position.Era:x}, "
                 + $"but node {last.Host.Id} acknowledged the opposite command in era {last.Era:x}");
         }
     }

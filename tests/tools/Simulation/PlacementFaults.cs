@@ -6,7 +6,7 @@ namespace Membership.Simulation;
 
 /// <summary>
 /// The extra resources and faults of a run with <c>--placement</c>: a clone that another resource needs, capacities, nodes that turn
-/// unhealthy, a mount that fails under its follower, and a virtual IP that yields to a router outside the cluster.
+/// unhealthy, a mount that fails under its follower, drains of a server, and a virtual IP that yields to a router outside the cluster.
 /// </summary>
 /// <remarks>The last health attributes stay when the faults end, and must not keep any service down (I52).</remarks>
 /// <param name="Interval">The mean time between two faults, in nanoseconds.</param>
@@ -47,6 +47,7 @@ public sealed record PlacementFaults(long Interval)
     internal void Schedule(SimulatedCluster world, ulong seed)
     {
         var random = new SeededRandom(seed).Fork(51);
+        var drains = new SeededRandom(seed).Fork(70);
         var end = (long)RandomizedRunSettings.FaultPhaseDuration.TotalNanoseconds;
         for (var at = 0L; at < end; at += (long)(-Math.Log(1 - random.NextDouble()) * Interval))
         {
@@ -55,6 +56,8 @@ public sealed record PlacementFaults(long Interval)
             var victim = random.Chance(0.5) ? Mount : $"{Cache}@n{host.Id}";
             if (random.Chance(0.5)) world.ScheduleAt(at, () => host.ReportAttributes([health]));
             else world.ScheduleAt(at, () => host.KillResource(victim));
+            var intent = new ServerIntent("10.0.0.11", drains.Chance(0.5) ? ServerMode.Drained : ServerMode.Enabled);
+            world.ScheduleAt(at, () => host.SubmitOperatorCommand(new Operation.ServerCommand("job", intent, SetsWeight: false)));
         }
 
         ScheduleFencingRequests(world, new SeededRandom(seed).Fork(52), end);
