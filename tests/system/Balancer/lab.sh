@@ -10,7 +10,8 @@ if [[ -z ${BALANCER_LAB:-} ]]; then
     exit
 fi
 export MBR=${MBR:-$root/.build/current/mbr/mbr} MEMBERSHIPD=${MEMBERSHIPD:-$root/.build/current/membershipd/membershipd}
-export DOTNET_ROOT=${DOTNET_ROOT:-$(dirname "$(readlink -f "$(command -v dotnet)")")} MEMBERSHIP_NO_WATCHDOG=1
+export DOTNET_ROOT=${DOTNET_ROOT:-$(dirname "$(readlink -f "$(command -v dotnet)")")} MEMBERSHIP_NO_WATCHDOG=1 MBR_DAEMON=$MEMBERSHIPD
+trap 'exit 130' INT TERM    # process 1 ignores signals that it does not handle
 mount -t tmpfs lab /run && cd "$BALANCER_LAB" && ulimit -n 4096 || exit 1
 sysctl -qew net.bridge.bridge-nf-call-{ip,ip6,arp}tables=0
 
