@@ -249,10 +249,10 @@ test_frozen_director() {
     await prints '(.*(web|app)-lb is running on n[12]){2}.*' mbr balancer show
     count_frames sent ingress
     await prints '.*requests.*packets [0-9]{3}.*replies.*packets [0-9]{3}.*' count_frames received egress
-    count_frames sent ingress >sent
+    count_frames sent ingress >frames
     signal n3 CONT
     for host in router s31 s32; do ip -n "$host" neighbour flush all nud permanent; done
-    prints '.*requests.*packets 0 .*replies.*packets 0 .*' cat sent
+    prints '.*requests.*packets 0 .*replies.*packets 0 .*' cat frames
     await prints '' at n3 nft list tables
     await prints '(.*member){3}.*' mbr node list
 }
