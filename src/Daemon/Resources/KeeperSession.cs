@@ -1,6 +1,5 @@
 using System.Net.Sockets;
 using System.Threading.Channels;
-using Membership.Daemon.Balancing;
 using Membership.Daemon.Configuration;
 using Membership.Daemon.Ring;
 using Membership.Failover;

@@ -199,6 +199,7 @@ test_keeper_restart() {
 }
 
 test_firewall_reload() {
+    at n2 nft list ruleset | unshare --net nft -f -    # a saved rule set must load
     at n2 nft flush ruleset
     await prints 's11=[0-9]+ s12=[0-9]+ s13=[0-9]+' ask tcp "$web" 80 100
     await at n2 nft list chain ip membership_balancer_dns entry

@@ -1,10 +1,9 @@
 using System.Threading.Channels;
-using Membership.Daemon.Resources;
 using Membership.Daemon.Ring;
 using Membership.Failover;
 using Membership.KeeperContract;
 
-namespace Membership.Daemon.Balancing;
+namespace Membership.Daemon.Resources;
 
 /// <summary>Exchanges the state of the balancers' servers between the resource table and the keeper, over one connection.</summary>
 /// <param name="getConfigured">Returns the resources in this node's file. An address may start before the table is published.</param>
