@@ -114,8 +114,8 @@ internal sealed class InterfaceTable
                 isMacvlan = Netlink.ParseAttributes(value).Any(static info => info.Value.Span.StartsWith("macvlan"u8));
         }
 
-        var nic = new HostInterface(name, index, mac)
-            { VirtualMacParent = isMacvlan && VirtualMacDevices.IsDeviceName(name) ? parent : null };
+        var hasVirtualMac = isMacvlan && VirtualMacDevices.IsDeviceName(name);
+        var nic = new HostInterface(name, index, mac) { VirtualMacParent = hasVirtualMac ? parent : null };
         _interfaces[index] = (nic, (BinaryPrimitives.ReadUInt32LittleEndian(body.Span[8..]) & CarrierFlag) != 0);
     }
 
