@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Makes the Debian package: native programs that need no .NET, their units, manual pages and completions. Beside it a package with the symbols, and a tarball for other systems.
+# Makes the Debian package: native programs that need no .NET, their units, manual pages and completions. Beside it the package membership-corosync, one with the symbols, and a tarball for other systems.
 #   packaging/debian/build.sh [FOLDER]        into .build/debian, or that folder
 #   packaging/debian/build.sh --programs      only the native programs, into .build/native
 # Needs the .NET SDK, gcc and dpkg-deb, and some five minutes on two cores.
@@ -30,10 +30,11 @@ native() {
 native Cli mbr
 native Keeper membership-keeper
 native Daemon membershipd
+native Corosync membership-corosync
 [[ $out != --programs ]] || exit 0
 
-files=$work/files
-rm -rf "$files" "$work/man" "$work/symbols"
+files=$work/files bridge=$work/bridge-files
+rm -rf "$files" "$bridge" "$work/man" "$work/symbols"
 install -D "$work/mbr/mbr" "$files/usr/bin/mbr"
 for program in membershipd membership-keeper; do install -D "$work/$program/$program" "$files/usr/sbin/$program"; done
 install -D src/Keeper/Ocf/Shims/ocf-shim "$files/usr/lib/membership/ocf-shim"
@@ -59,25 +60,32 @@ install -D -m 644 -t "$files/usr/share/doc/membership/examples" packaging/promet
 for page in README.md SECURITY.md docs/*.md docs/operating/*.md; do install -D -m 644 "$page" "$files/usr/share/doc/membership/$page"; done
 gzip -9nc CHANGELOG.md >"$files/usr/share/doc/membership/changelog.gz"
 
-# The newest version of the C library that a program asks for.
-libc=$(objdump -T "$files"/usr/bin/* "$files"/usr/sbin/* | grep -o 'GLIBC_[0-9.]*' | sort -uV | tail -n 1)
+install -D "$work/membership-corosync/membership-corosync" "$bridge/usr/sbin/membership-corosync"
+# A drop-in, unlike a diversion, works whether corosync's unit is in /lib or in /usr/lib, and leaves /etc to the operator.
+install -D -m 644 packaging/corosync/corosync.service "$bridge/usr/lib/systemd/system/corosync.service.d/membership.conf"
+[[ ! -d packaging/corosync/files ]] || cp -r packaging/corosync/files/. "$bridge"
+install -d "$bridge/usr/share/doc"
+ln -s membership "$bridge/usr/share/doc/membership-corosync"
 
-# package FOLDER NAME SCRIPTS DEPENDS DESCRIPTION
+# The newest version of the C library that a program asks for.
+libc=$(objdump -T "$files"/usr/bin/* "$files"/usr/sbin/* "$bridge/usr/sbin/membership-corosync" | grep -o 'GLIBC_[0-9.]*' | sort -uV | tail -n 1)
+
+# package FOLDER NAME SCRIPT_FOLDER DEPENDS DESCRIPTION
 package() {
     install -d "$1/DEBIAN"
     {
         printf 'Package: %s\nVersion: %s\nArchitecture: %s\nMaintainer: Membership project <root@localhost>\n' "$2" "$version" "$arch"
         printf 'Section: admin\nPriority: optional\nInstalled-Size: %s\nDepends: %s\n%s\n' "$(du -sk --exclude=DEBIAN "$1" | cut -f1)" "$4" "$5"
     } >"$1/DEBIAN/control"
-    for script in $3; do install "packaging/debian/$script" "$1/DEBIAN/$script"; done
+    [[ -z $3 ]] || install -t "$1/DEBIAN" "$3"/{postinst,prerm,postrm}
     dpkg-deb --build --root-owner-group -Zxz "$1" "$out/${2}_${version}_$arch.deb" >/dev/null
     echo "$out/${2}_${version}_$arch.deb"
 }
 
 mkdir -p "$out"
-rm -f "$out"/membership{,-dbgsym}_*_"$arch".{deb,tar.gz}     # of earlier versions: whoever installs membership_*.deb means one
+rm -f "$out"/membership{,-corosync,-dbgsym}_*_"$arch".{deb,tar.gz}     # of earlier versions: whoever installs membership_*.deb means one
 packaging/debian/tarball.sh "$files" "$out/membership_${version}_$arch.tar.gz" "$changed"
-package "$files" membership "postinst prerm postrm" "libc6 (>= ${libc#GLIBC_}), libssl3t64 | libssl3" \
+package "$files" membership packaging/debian "libc6 (>= ${libc#GLIBC_}), libssl3t64 | libssl3" \
     'Description: cluster membership, quorum, failover and locks
  Membership is a high-availability cluster layer. It provides cluster
  membership, quorum, failover of virtual IPs and services, fencing (STONITH)
@@ -85,7 +93,12 @@ package "$files" membership "postinst prerm postrm" "libc6 (>= ${libc#GLIBC_}), 
  .
  This package contains the cluster daemon (membershipd), the resource executor
  (membership-keeper) and the command-line tool (mbr).'
-for program in bin/mbr sbin/membershipd sbin/membership-keeper; do
+package "$bridge" membership-corosync packaging/corosync "membership (= $version), corosync (>= 3.1), libqb100" \
+    'Description: run Pacemaker and other corosync clients on Membership
+ membership-corosync serves the cpg, quorum, votequorum, cmap and cfg
+ interfaces of corosync from a Membership cluster. While this package is
+ installed, corosync.service starts it instead of corosync.'
+for program in bin/mbr sbin/membershipd sbin/membership-keeper sbin/membership-corosync; do
     install -D -m 644 "$work/${program#*/}/${program#*/}.dbg" "$work/symbols/usr/lib/debug/usr/$program.dbg"
 done
 package "$work/symbols" membership-dbgsym "" "membership (= $version)" 'Description: debug symbols for membership'
