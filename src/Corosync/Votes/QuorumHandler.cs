@@ -28,7 +28,10 @@ internal sealed class QuorumHandler : IIpcHandler
         {
             case QuorumCall.GetQuorate: _connection.RespondLater(QuorateResponse, GetQuorateAsync()); break;
             case QuorumCall.TrackStart: _connection.Respond(TrackStartResponse, StartTracking(request.Field<uint>())); break;
-            case QuorumCall.TrackStop: _connection.Respond(TrackStopResponse, _tracking.Stop()); break;
+            case QuorumCall.TrackStop:
+                _tracking.Stop();
+                _connection.Respond(TrackStopResponse);   // Succeeds even without tracking. corosync-quorumtool relies on that.
+                break;
             case QuorumCall.GetType: _connection.Respond(new IpcMessage(TypeResponse).Field(QuorumType)); break;
             case QuorumCall.SetModel:
                 _model = request.Field<uint>();
