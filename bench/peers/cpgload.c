@@ -1,7 +1,7 @@
 /*
  * cpgload: load on a closed process group of corosync, measured by the program that makes it.
  *
- *   cpgload --nodes N --size BYTES --seconds S [--group NAME] [--warmup S] [--outstanding K] [--rate R] [--receive-only]
+ *   cpgload --nodes N --size BYTES --seconds S [--group NAME] [--warmup S] [--outstanding K] [--rate R] [--stall S] [--receive-only]
  *
  * Joins the group (a new name per run keeps late leavers of the last one out), waits until N members are in it, sends messages of BYTES bytes for warm-up plus S seconds with at most K of
  * its own on their way (K = 0: as many as the library takes) and at most R a second, and then reads on until the group is silent. What is
@@ -9,7 +9,9 @@
  * deliveries per second here, latency from the call to the delivery for own messages ("self") and for those of others
  * (all nodes share one kernel, hence one monotonic clock), and the messages that broke a sender's order (must be 0).
  *
- * Exit: 0 ok, 1 order broken or the service failed, 6 the group never became complete, 64 usage.
+ * The longest gap is the longest time without a delivery from the start of the warm-up to the end of the S seconds.
+ *
+ * Exit: 0 ok, 1 order broken or the service failed, 5 a gap longer than --stall seconds, 6 the group never became complete, 64 usage.
  */
 #define _GNU_SOURCE
 #include <corosync/cpg.h>
@@ -28,6 +30,7 @@
 
 enum {
     EXIT_USAGE = 64,
+    EXIT_STALLED = 5,
     EXIT_NO_GROUP = 6,
     NODE_ID_MAX = 64,
     SIZE_MIN = 32,
@@ -56,7 +59,7 @@ struct histogram {
 
 static struct {
     int nodes, size, outstanding;
-    double seconds, warmup, rate;
+    double seconds, warmup, rate, stall;
     bool receive_only;
     const char *group;
 } options = { .nodes = 3, .size = 64, .outstanding = 0, .seconds = 3, .warmup = 0.7, .group = "load" };
@@ -111,6 +114,12 @@ static double percentile_us(const struct histogram *histogram, double share)
     return 0;
 }
 
+static void record_gap(int64_t now)
+{
+    if (now - state.last_delivery > state.longest_gap)
+        state.longest_gap = now - state.last_delivery;
+}
+
 static void on_delivery(cpg_handle_t handle, const struct cpg_name *group, uint32_t node, uint32_t pid, void *message, size_t length)
 {
     struct header header;
@@ -131,9 +140,9 @@ static void on_delivery(cpg_handle_t handle, const struct cpg_name *group, uint3
     if (state.window_start && now >= state.window_start && now < state.window_end) {
         state.delivered++;
         record(node == state.self ? &state.self_latency : &state.other_latency, now - header.sent_ns);
-        if (state.last_delivery >= state.window_start && now - state.last_delivery > state.longest_gap)
-            state.longest_gap = now - state.last_delivery;
     }
+    if (state.last_delivery < state.window_end)
+        record_gap(now);
     state.last_delivery = now;
 }
 
@@ -248,7 +257,7 @@ static void print_result(void)
 
 static void usage(const char *problem)
 {
-    fprintf(stderr, "cpgload: %s\nusage: cpgload --nodes N --size %d..%d --seconds S [--group NAME] [--warmup S] [--outstanding K] [--rate R] [--receive-only]\n",
+    fprintf(stderr, "cpgload: %s\nusage: cpgload --nodes N --size %d..%d --seconds S [--group NAME] [--warmup S] [--outstanding K] [--rate R] [--stall S] [--receive-only]\n",
         problem, SIZE_MIN, SIZE_MAX_BYTES);
     exit(EXIT_USAGE);
 }
@@ -259,7 +268,8 @@ static void parse(int argc, char **argv)
         { "nodes", required_argument, 0, 'n' }, { "size", required_argument, 0, 's' },
         { "seconds", required_argument, 0, 't' }, { "warmup", required_argument, 0, 'w' },
         { "outstanding", required_argument, 0, 'o' }, { "receive-only", no_argument, 0, 'r' },
-        { "group", required_argument, 0, 'g' }, { "rate", required_argument, 0, 'p' }, { 0, 0, 0, 0 },
+        { "group", required_argument, 0, 'g' }, { "rate", required_argument, 0, 'p' },
+        { "stall", required_argument, 0, 'l' }, { 0, 0, 0, 0 },
     };
     int letter;
     while ((letter = getopt_long(argc, argv, "", longs, 0)) != -1) {
@@ -271,6 +281,7 @@ static void parse(int argc, char **argv)
         case 'o': options.outstanding = atoi(optarg); break;
         case 'g': options.group = optarg; break;
         case 'p': options.rate = atof(optarg); break;
+        case 'l': options.stall = atof(optarg); break;
         case 'r': options.receive_only = true; break;
         default: usage("unknown option");
         }
@@ -279,7 +290,7 @@ static void parse(int argc, char **argv)
     if (options.size < SIZE_MIN || options.size > SIZE_MAX_BYTES) usage("--size is out of range");
     if (strlen(options.group) < 1 || strlen(options.group) >= CPG_MAX_NAME_LENGTH) usage("--group is out of range");
     if (options.nodes < 1 || options.nodes >= NODE_ID_MAX) usage("--nodes is out of range");
-    if (options.seconds <= 0 || options.warmup < 0 || options.outstanding < 0 || options.rate < 0) usage("a number is out of range");
+    if (options.seconds <= 0 || options.warmup < 0 || options.outstanding < 0 || options.rate < 0 || options.stall < 0) usage("a number is out of range");
 }
 
 int main(int argc, char **argv)
@@ -309,10 +320,16 @@ int main(int argc, char **argv)
     wait_for_group(handle, fd);
     state.window_start = now_ns() + (int64_t)(options.warmup * 1e9);
     state.window_end = state.window_start + (int64_t)(options.seconds * 1e9);
+    state.last_delivery = now_ns();
     send_until_window_ends(handle, fd, buffer);
+    record_gap(now_ns());   /* a stall that no delivery has ended */
     drain(handle, fd);
     print_result();
     cpg_finalize(handle);
     free(buffer);
+    if (options.stall > 0 && (double)state.longest_gap > options.stall * 1e9) {
+        fprintf(stderr, "cpgload: stalled: no delivery for %.0f ms\n", (double)state.longest_gap / 1e6);
+        return EXIT_STALLED;
+    }
     return state.order_errors || state.own_delivered < state.sent ? 1 : 0;
 }

@@ -8,6 +8,8 @@
 # sha256. corosync-udpu is the unencrypted udpu transport without SCHED_RR. membership is ./membershipd with its defaults, measured on
 # the raw ring; membership-cpg is the same measured in a closed process group by one client at each daemon, as corosync's library is.
 # Its clients read messages in place; those of membership-cpg-copies get an object for each. With -native behind the name, daemon and client are those that packaging/debian/build.sh has compiled.
+# bridge is corosync's client on membership-corosync (MEMBERSHIP_COROSYNC, or its Release build); bridge-native is the same with the package's programs.
+# A case of the bridge fails if deliveries stall for a second, and this script then exits with 1.
 # The systems take turns: each round starts one, measures every case, stops it, goes on to the next. Only ratios inside one run
 # count. Results: DIR/rows.jsonl (one object per case and round) and a markdown table on standard output.
 #
@@ -48,6 +50,7 @@ if [ -n "$before" ] && [ "$systems$paced" != no ]; then echo "run.sh: --before c
 netns_require nsenter unshare jq
 
 launched_daemon=$MEMBERSHIPD launched_client=$MBR
+built_bridge=${MEMBERSHIP_COROSYNC:-$root/src/Corosync/bin/Release/net10.0/membership-corosync}
 if [ -n "$before" ]; then
     rounds=${rounds:-11} systems=membership-cpg
     builds_find "$before"
@@ -134,6 +137,25 @@ membership_client() {
           self_us: (.latency_us.self | latency), other_us: (.latency_us.other | latency), order_errors, view_changes }'
 }
 
+# ---- corosync's client on membership-corosync ----
+
+bridge_start() {
+    local node bridges=() bridge=$built_bridge
+    [[ $1 != *-native ]] || bridge=$root/.build/native/membership-corosync/membership-corosync
+    [ -x "$bridge" ] || { echo "run.sh: $bridge is missing; build it first" >&2; exit 69; }
+    membership_start
+    for ((node = 1; node <= NODES; node++)); do
+        ip netns exec "$(netns_name $node)" unshare --mount --propagation private sh -c '
+                mount -t tmpfs tmpfs /run && mount -t tmpfs tmpfs /dev/shm &&
+                exec "$0" --socket "$1"' "$bridge" "$work/n$node.sock" > "$work/$1.$node.log" 2>&1 &
+        bridges+=($!)
+        netns_own $!
+    done
+    daemons=("${bridges[@]}" "${daemons[@]}")     # clients enter the namespaces of the first ones
+}
+
+bridge_client() { corosync_client "$@" --warmup "$warmup" --stall 1; }
+
 # ---- one case ----
 
 # What one sender has to send a second for a share (percent) of what the system delivered in a case of this round.
@@ -149,7 +171,7 @@ run_case() {
     cpu0=$(measure_cpu_ms "${daemons[@]}") user0=$(measure_user_ms)
     for ((node = NODES; node >= 1; node--)); do
         flags=(--size "$size" --seconds "$seconds")
-        if [ "$family" = corosync ]; then flags+=(--group "$kind-$size-$round"); else flags=(--size "$size" --seconds "${seconds}s"); fi
+        if [ "$family" != membership ]; then flags+=(--group "$kind-$size-$round"); else flags=(--size "$size" --seconds "${seconds}s"); fi
         if [ "$kind" = lone ]; then
             flags+=(--outstanding 1)
         elif [ "$kind" = steady ]; then
@@ -175,7 +197,7 @@ run_case() {
           machine_user_ms: $user_ms, nodes: .}' >> "$rows"
 }
 
-if [[ $systems == *corosync* ]]; then gcc -O2 -Wall -Wextra -std=gnu11 -o "$work/cpgload" "$here/cpgload.c" -lcpg; fi
+if [[ $systems =~ corosync|bridge ]]; then gcc -O2 -Wall -Wextra -std=gnu11 -o "$work/cpgload" "$here/cpgload.c" -lcpg; fi
 netns_up $NODES
 echo "logs and rows: $out" >&2
 stolen=$(measure_stolen_ms) began=$SECONDS
@@ -211,3 +233,4 @@ fi
 echo "$(measure_machine), MTU 1500, $NODES nodes, $rounds rounds of $seconds s, $(corosync -v | sed -n "1s/.*version '\(.*\)'.*/corosync \1/p"); the host took $((($(measure_stolen_ms) - stolen) / (10 * $(nproc) * (SECONDS - began)))) % of the processors' time"
 echo
 jq -rs -f "$here/table.jq" "$rows"
+jq -es 'all(.status == 0 or (.system | startswith("bridge") | not))' "$rows" > /dev/null

@@ -81,13 +81,12 @@ internal sealed record MembershipSystem(string Timing, ResourceGroupKind Group =
             quorum: { mode: {{(IsTwoNode ? "two-node" : "majority")}} }
             nodes:
             {{string.Join('\n', nodes)}}
-            resources:
-              {{FormatResources(bed)}}
+            {{(VirtualIpCount == 0 ? "" : $"resources:\n  {FormatResources(bed)}")}}
 
             """);
         // The fake fence device only reports the power state: its "on" and "off" actions fail. With a shared disk it has to work as it
         // does for Pacemaker, which always sends "off".
-        if (WebServerRole != WebServerRole.ManagedOnSharedDisk) machine.WriteFile("/dead", "on off\n");
+        if (HasFenceDevices && WebServerRole != WebServerRole.ManagedOnSharedDisk) machine.WriteFile("/dead", "on off\n");
         machine.WriteFile("/cluster.key", $"1 active {Convert.ToBase64String(SHA256.HashData("bench"u8))}\n");
     }
 

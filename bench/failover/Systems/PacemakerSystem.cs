@@ -6,7 +6,7 @@ namespace Membership.Bench.Failover.Systems;
 /// <param name="IsTuned">
 /// Whether the token timeout is exactly 1 s, as in Membership's profile <c>lan</c>. By default corosync adds 650 ms for the third node.
 /// </param>
-internal sealed record PacemakerSystem(bool IsTuned = false)
+internal record PacemakerSystem(bool IsTuned = false)
     : FailoverSystem(
         IsTuned ? "pacemaker-tuned" : "pacemaker",
         $"pacemaker with corosync, token 1 s{(IsTuned ? ", token_coefficient 0" : "")}, majority of three machines, "
@@ -69,8 +69,7 @@ internal sealed record PacemakerSystem(bool IsTuned = false)
         {(HasSharedDisk ? InstallFenceAgentScript : "")}
         mkdir -p /run/crm /run/resource-agents /var/log/pacemaker
         chown hacluster:haclient /run/crm
-        cp "$2/corosync.conf" /etc/corosync
-        corosync -f >> /var/log/corosync.out 2>&1 &
+        {GetClusterLayerScript(bed, machine)}
         PCMK_logfile=/var/log/pacemaker/pacemaker.log PCMK_logfacility=none pacemakerd >> /var/log/pacemaker/pacemakerd.out 2>&1 &
         """;
 
@@ -103,6 +102,12 @@ internal sealed record PacemakerSystem(bool IsTuned = false)
 
     public override void ClearMoveConstraint(FailoverTestBed bed, EmulatedMachine previousOwner) =>
         previousOwner.RunShellCommand($"crm_resource --resource {VirtualIpResourceName} --clear");
+
+    /// <summary>Returns the part of the boot script that starts the cluster layer below Pacemaker.</summary>
+    protected virtual string GetClusterLayerScript(FailoverTestBed bed, EmulatedMachine machine) => """
+        cp "$2/corosync.conf" /etc/corosync
+        corosync -f >> /var/log/corosync.out 2>&1 &
+        """;
 
     /// <summary>Returns a fence device for each machine, and a group of the file system, the virtual IP and the web server.</summary>
     private static string FormatSharedDiskResources(FailoverTestBed bed, string address) =>

@@ -27,6 +27,14 @@ public static class ExecutablesUnderTest
     /// <summary>The path of <c>mbr</c>. The environment variable MBR overrides it.</summary>
     public static string CliPath => Environment.GetEnvironmentVariable("MBR") ?? Path.Combine(Build.Value, "mbr", "mbr");
 
+    /// <summary>
+    /// The path of <c>membership-corosync</c> in the output of <c>dotnet build src/Corosync -c Release</c>. The environment variable
+    /// MEMBERSHIP_COROSYNC overrides it.
+    /// </summary>
+    public static string CorosyncBridgePath =>
+        Environment.GetEnvironmentVariable("MEMBERSHIP_COROSYNC")
+        ?? Path.Combine(RepositoryRoot, "src/Corosync/bin/Release/net10.0/membership-corosync");
+
     /// <summary>The directory of the .NET runtime, for programs that start without a login environment.</summary>
     public static string? DotnetRoot
     {
