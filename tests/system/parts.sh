@@ -6,7 +6,7 @@
 # the part "cluster" runs every test with [Trait("Depth", "system")] that no other part selects, so no such test is left out.
 
 # shellcheck disable=SC2034  # read by test.sh
-system_parts=(cluster fencing diagnosis migration pacemaker browser agents containers databases owners upgrade package native
+system_parts=(cluster fencing diagnosis migration pacemaker corosync browser agents containers databases owners upgrade package native
     guests guest-storage guest-nfs guest-drbd guest-drbd-witness guest-gfs2 guest-ocfs2)
 
 # A part selects the tests whose full name contains one of these strings.
@@ -15,6 +15,7 @@ declare -A system_filters=(
     [diagnosis]='EndToEnd.Diagnosis.'
     [migration]='EndToEnd.MovingTests'
     [pacemaker]='EndToEnd.PacemakerMigrationTests Daemon.Tests.Pacemaker.'
+    [corosync]='EndToEnd.Corosync.'
     [browser]='EndToEnd.Browser.'
     [agents]='EndToEnd.Agents. Cli.Tests.ResourceAgentsTests'
     [containers]='EndToEnd.Containers.'
@@ -56,6 +57,12 @@ stage_migration() { run_system_part migration '^tests/system/EndToEnd/'; }
 stage_pacemaker() {
     tests/system/unpack-packages.sh pacemaker || echo "could not unpack Pacemaker: the tests that need it are skipped"
     run_system_part pacemaker '^tests/(system/EndToEnd|integration/Daemon.Tests)/'
+}
+
+# corosync's libraries, its tools and Pacemaker on membership-corosync, compared with Debian's corosync.
+stage_corosync() {
+    tests/system/unpack-packages.sh pacemaker corosync || echo "could not unpack corosync and its clients: their tests are skipped"
+    run_system_part corosync '^tests/system/EndToEnd/'
 }
 
 # The web page in Chromium.

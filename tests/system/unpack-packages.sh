@@ -10,6 +10,7 @@ declare -A sets=(
     [agents]='resource-agents'
     [services]='apache2 nginx mariadb-server postgresql slapd ldap-utils bind9 bind9-dnsutils bind9-host postfix rsync curl wget psmisc e2fsprogs kmod'
     [containers]='podman runc systemd-container busybox-static'
+    [corosync]='libcpg-dev libquorum-dev libvotequorum-dev libcmap-dev libcfg-dev libcorosync-common-dev libqb-dev dlm-controld sbd'
     [databases]='postgresql redis-server redis-tools'
     [pacemaker]='pacemaker pacemaker-cli-utils corosync crmsh resource-agents'
 )

@@ -19,7 +19,7 @@ internal sealed class PackagedHost(string name, string network, string root, IRe
     private Process? _unshare;
     private string _init = "";
 
-    /// <summary>Returns the directory into which a set of packages is unpacked.</summary>
+    /// <summary>Returns the directory into which a set of packages is unpacked. An absolute path is such a directory itself.</summary>
     public static string GetSetDirectory(string set) => Path.Combine(ExecutablesUnderTest.RepositoryRoot, ".build/debian", set);
 
     /// <summary>Returns why hosts with these sets of packages cannot be simulated here, or null if they can.</summary>
@@ -79,6 +79,7 @@ internal sealed class PackagedHost(string name, string network, string root, IRe
             mount -t tmpfs tmpfs /dev/shm
             mount -t sysfs sysfs /sys
             mount -t cgroup2 cgroup2 /sys/fs/cgroup
+            [ ! -e /proc/sysrq-trigger ] || mount --bind /dev/null /proc/sysrq-trigger    # Pacemaker resets a host through it
             mkdir -m 1777 /run/lock
             mkdir /sys/fs/cgroup/init.scope /sys/fs/cgroup/commands
             echo $$ >/sys/fs/cgroup/init.scope/cgroup.procs

@@ -6,7 +6,7 @@ using Xunit.Abstractions;
 namespace Membership.Packages.Tests.Debian;
 
 /// <summary>
-/// Runs docs/operating/first-cluster.md, from the installation to the removal of the package, on three Debian systems without .NET.
+/// Runs pages of the manual, from the installation to the removal of the packages, on three Debian systems without .NET.
 /// </summary>
 public sealed class DebianPackageTests(ITestOutputHelper output)
 {
@@ -35,6 +35,27 @@ public sealed class DebianPackageTests(ITestOutputHelper output)
 
             await FailOverVirtualIpAsync(hosts);
             Upgrade(hosts, sections["Upgrade and remove"]);
+        }
+        finally
+        {
+            Directory.Delete(folder, recursive: true);
+        }
+    }
+
+    [Trait("Depth", "system")]
+    [DebootstrapFact]
+    public async Task Pacemaker_changes_to_Membership_and_back_with_its_services_running_and_survives_an_upgrade()
+    {
+        var folder = Directory.CreateTempSubdirectory("membership-debian-").FullName;
+        try
+        {
+            var packages = Run("packaging/debian/build.sh", Path.Combine(folder, "packages")).Split('\n');
+            Run("tests/integration/Packages.Tests/Debian/tree.sh", Path.Combine(folder, "tree"), packages[0], PacemakerChangeover.Install);
+            File.Copy(packages[1], Path.Combine(folder, "tree/root", Path.GetFileName(packages[1])));
+            using var hosts = new DebianTestHosts(folder, Names, output.WriteLine);
+            await Task.WhenAll(Names.Select(hosts.BootAsync));
+
+            new PacemakerChangeover(hosts, Names).Run();
         }
         finally
         {

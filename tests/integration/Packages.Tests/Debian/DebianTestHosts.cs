@@ -99,7 +99,7 @@ internal sealed class DebianTestHosts : IDisposable
         foreach (var name in _names)
         {
             if (_running.ContainsKey(name))
-                _output($"{name}:\n{Execute(name, "journalctl --no-pager --output short-precise --unit 'membership*'").Output}");
+                _output($"{name}:\n{Execute(name, "journalctl --no-pager --output short-precise -u 'membership*' -u corosync -u pacemaker").Output}");
             PowerOff(name);
         }
 

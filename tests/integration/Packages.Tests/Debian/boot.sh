@@ -20,6 +20,7 @@ exec ip netns exec "$namespace" unshare --mount --uts --ipc --pid --cgroup --for
     mount --bind proc/sys/net proc/sys/net
     mount --bind proc/sys proc/sys
     mount -o remount,bind,ro proc/sys
+    [ ! -e proc/sysrq-trigger ] || mount --bind /dev/null proc/sysrq-trigger
     mount -t sysfs -o ro sysfs sys
     mount -t cgroup2 cgroup2 sys/fs/cgroup
     mount -t tmpfs -o mode=755 tmpfs run

@@ -1,0 +1,105 @@
+using System.Globalization;
+using Xunit;
+using Xunit.Abstractions;
+using static Membership.EndToEnd.Corosync.CorosyncCluster;
+
+namespace Membership.EndToEnd.Corosync;
+
+/// <summary>The bridge with clients that misbehave, without its daemon, and beside corosync.</summary>
+[Trait("Depth", "system")]
+public sealed class BridgeFaultTests(ITestOutputHelper output) : IAsyncLifetime, IDisposable
+{
+    private readonly CorosyncCluster _cluster = new(1, output.WriteLine);
+
+    public Task InitializeAsync() => _cluster.StartAsync();
+
+    public Task DisposeAsync() => Task.CompletedTask;
+
+    public void Dispose() => _cluster.Dispose();
+
+    [PackagedHostFact("pacemaker", "corosync")]
+    public async Task Clients_that_are_killed_in_a_call_leave_nothing_behind()
+    {
+        await _cluster.RunAsync("n1", """
+            for delay in $(seq 0.002 0.003 0.2); do
+                timeout --foreground --signal KILL $delay client churn shop || test $? = 137
+            done
+            """);
+
+        await _cluster.WaitAsync("n1", "groups=$(mbr group list); [[ $groups != *corosync/* ]]");
+        await _cluster.RunAsync("n1", "client cpg rejoin");
+        await _cluster.WaitAsync("n1", "! find /dev/shm -type f | grep /qb-");
+    }
+
+    [PackagedHostFact("pacemaker", "corosync")]
+    public async Task Client_that_never_reads_is_disconnected_and_costs_bounded_memory()
+    {
+        await _cluster.SpawnAsync("n1", "stalled", "client never-read shop");
+        await _cluster.WaitForLineAsync("n1", "stalled", "joined");
+        var (lines, peak) = (_cluster.ReadOutput("n1", Server).Count, await ReadPeakMebibytesAsync());
+
+        await _cluster.RunAsync("n1", "client flood shop");   // Sends and receives 256 MiB.
+
+        Assert.Contains("64 MiB", Assert.Single(_cluster.ReadOutput("n1", Server).Skip(lines)), StringComparison.Ordinal);
+        Assert.InRange(await ReadPeakMebibytesAsync() - peak, 0, 192);
+        await _cluster.SignalAsync("n1", "stalled", "CONT");
+        await _cluster.WaitForLineAsync("n1", "stalled", "CS_ERR_LIBRARY");
+    }
+
+    [PackagedHostFact("pacemaker", "corosync")]
+    public async Task Lost_daemon_breaks_the_connections_and_ends_the_bridge()
+    {
+        await JoinAsync();
+
+        await _cluster.SignalAsync("n1", "membershipd", "KILL");
+
+        Assert.Equal("69", await _cluster.WaitForExitAsync("n1", Server));
+        await _cluster.WaitForLineAsync("n1", "member", "CS_ERR_LIBRARY");
+    }
+
+    [PackagedHostFact("pacemaker", "corosync")]
+    public async Task Next_bridge_removes_the_shared_memory_of_a_killed_one()
+    {
+        await JoinAsync();
+        await _cluster.SignalAsync("n1", "member", "STOP");   // Otherwise the client cleans up.
+        await _cluster.SignalAsync("n1", Server, "KILL");
+        await _cluster.WaitForExitAsync("n1", Server);
+        await _cluster.RunAsync("n1", "ls -d /dev/shm/qb-*");
+
+        await _cluster.StartServerAsync("n1");
+
+        await _cluster.WaitAsync("n1", "client cpg");
+        await _cluster.WaitAsync("n1", "! ls /dev/shm | grep ^qb-");
+    }
+
+    [PackagedHostFact("pacemaker", "corosync")]
+    public async Task Bridge_and_corosync_refuse_to_start_beside_each_other()
+    {
+        await AssertRefusedAsync("membership-corosync", 75, "corosync");
+        Assert.Contains("already running", await _cluster.RunAsync("n1", "! corosync -f 2>&1"), StringComparison.Ordinal);
+        await _cluster.RunAsync("n1", "client cpg; systemctl stop membershipd");
+        await _cluster.WaitForExitAsync("n1", Server);
+
+        await _cluster.SpawnAsync("n1", "real", "corosync -f");
+        await _cluster.WaitAsync("n1", "corosync-quorumtool -s");
+        await AssertRefusedAsync("membership-corosync", 75, "corosync");
+        await _cluster.RunAsync("n1", "client cpg");
+    }
+
+    /// <remarks>In a new user namespace the process is nobody, but can still read a build in root's home directory.</remarks>
+    [PackagedHostFact("pacemaker", "corosync")]
+    public Task Bridge_needs_root() => AssertRefusedAsync("unshare --user membership-corosync", 77, "root");
+
+    private async Task AssertRefusedAsync(string command, int code, string reason) =>
+        Assert.Matches($@"\A.*{reason}.*\nexit {code}\n\z", await _cluster.RunAsync("n1", $"{command} 2>&1 || echo \"exit $?\""));
+
+    private async Task JoinAsync()
+    {
+        await _cluster.SpawnAsync("n1", "member", "client watch-cpg shop");
+        await _cluster.WaitForLineAsync("n1", "member", "from 1/self");
+    }
+
+    private async Task<int> ReadPeakMebibytesAsync() => int.Parse(
+        await _cluster.RunAsync("n1", $"grep VmHWM /proc/$(cat /run/{Server}.pid)/status | tr -dc 0-9"),
+        CultureInfo.InvariantCulture) / 1024;
+}

@@ -1,0 +1,131 @@
+using Membership.Namespaces;
+
+namespace Membership.EndToEnd.Corosync;
+
+/// <summary>
+/// Hosts n1, n2 and so on that serve corosync's interfaces, either with Debian's corosync or with Membership and the bridge. Each has
+/// corosync's tools, Pacemaker, the stand-in fence agent and the program in the folder <c>client</c>.
+/// </summary>
+internal sealed class CorosyncCluster : IDisposable
+{
+    /// <summary>The job that serves the clients: corosync or the bridge.</summary>
+    public const string Server = "server";
+
+    private readonly bool _isRealCorosync;
+
+    public CorosyncCluster(int nodes, Action<string> output, bool isRealCorosync = false)
+    {
+        _isRealCorosync = isRealCorosync;
+        Names = [.. Enumerable.Range(1, nodes).Select(static id => $"n{id}")];
+        var programs = Directory.CreateDirectory(Path.Combine(SharedDirectory, "usr/sbin")).FullName;
+        File.Copy(Path.Combine(ExecutablesUnderTest.RepositoryRoot, "tests/support/StandIns/fence_standin"), $"{programs}/fence_standin");
+        File.CreateSymbolicLink($"{programs}/membership-corosync", ExecutablesUnderTest.CorosyncBridgePath);
+        Hosts = new DocumentationTestHosts(Names, output, packageSets: [SharedDirectory, "pacemaker", "corosync"]);
+    }
+
+    public IReadOnlyList<string> Names { get; }
+
+    public DocumentationTestHosts Hosts { get; }
+
+    /// <summary>A directory that the test and all hosts can write to.</summary>
+    public string SharedDirectory { get; } = Directory.CreateTempSubdirectory("membership-corosync.").FullName;
+
+    /// <summary>Compiles the client and configures all hosts.</summary>
+    public async Task InstallAsync()
+    {
+        foreach (var host in Names) Hosts.WriteFile(host, "/etc/corosync/corosync.conf", FormatConfiguration());
+        await RunAsync("n1", $"""
+            cd {SharedDirectory}
+            gcc -Wall -Werror -o client '{ExecutablesUnderTest.RepositoryRoot}'/tests/system/EndToEnd/Corosync/client/*.c \
+                -lcpg -lquorum -lvotequorum -lcmap -lcfg -lcorosync_common
+            mkdir membership
+            mbr config import /etc/corosync/corosync.conf --out membership
+            """);
+        foreach (var host in Names) await RunAsync(host, $"cd {SharedDirectory}; cp client /usr/local/sbin; cp -a membership /etc");
+    }
+
+    /// <summary>Installs and starts all nodes.</summary>
+    public async Task StartAsync()
+    {
+        await InstallAsync();
+        await StartNodesAsync(Names);
+    }
+
+    /// <summary>Starts the nodes that are down, and waits until every node reports the whole cluster.</summary>
+    public async Task StartNodesAsync(params IReadOnlyList<string> hosts)
+    {
+        foreach (var host in hosts)
+        {
+            Hosts.Network.SetAllLinksPlugged(Hosts.GetHostNumber(host), plugged: true);
+            await StartServerAsync(host);
+            if (!_isRealCorosync) await RunAsync(host, "systemctl start membershipd");
+        }
+
+        foreach (var host in Names) await WaitAsync(host, $"corosync-quorumtool -s | grep 'Total votes: *{Names.Count}'");
+    }
+
+    public Task StartServerAsync(string host) => SpawnAsync(host, Server, _isRealCorosync ? "corosync -f" : "membership-corosync");
+
+    public Task<string> RunAsync(string host, string script) => Hosts.RunAsync(host, script);
+
+    /// <summary>Repeats a script until it succeeds.</summary>
+    public Task<string> WaitAsync(string host, string script) => Hosts.RunAsync(host, script, isRepeated: true);
+
+    /// <summary>Starts a background job. Its process id is in /run/JOB.pid, and its output is appended to /var/log/JOB.out.</summary>
+    public Task SpawnAsync(string host, string job, string command) => RunAsync(host, $"""
+        rm -f /run/{job}.pid /run/{job}.exit
+        setsid -f sh -c '{command} >>/var/log/{job}.out 2>&1 & echo $! >/run/{job}.pid; wait $!; echo $? >/run/{job}.exit' \
+            </dev/null >/dev/null 2>&1
+        until test -s /run/{job}.pid; do sleep 0.01; done
+        """);
+
+    public Task SignalAsync(string host, string job, string signal) => RunAsync(host, $"kill -{signal} $(cat /run/{job}.pid)");
+
+    /// <summary>Waits for the end of a job and returns its exit code.</summary>
+    public async Task<string> WaitForExitAsync(string host, string job) => (await WaitAsync(host, $"grep . /run/{job}.exit")).Trim();
+
+    /// <summary>Waits until the last line of a job's output contains a text.</summary>
+    public Task WaitForLineAsync(string host, string job, string text) =>
+        WaitAsync(host, $"tail -n 1 /var/log/{job}.out | grep -F '{text}'");
+
+    public IReadOnlyList<string> ReadOutput(string host, string job) => Hosts.ReadLines(host, $"/var/log/{job}.out");
+
+    public void Dispose()
+    {
+        var logged = Names.SelectMany(host => ReadOutput(host, Server)).ToList();
+        try
+        {
+            Hosts.Dispose();
+        }
+        finally
+        {
+            Directory.Delete(SharedDirectory, recursive: true);
+        }
+
+        UnexpectedErrorCollector.ThrowIfAnyIn(logged);
+    }
+
+    private string FormatConfiguration() => $$"""
+        totem {
+            version: 2
+            cluster_name: shop
+            transport: knet
+            token: 2000
+        }
+        nodelist {
+        {{string.Join('\n', Names.Select(static name => $"node {{\nname: {name}\nnodeid: {name[1..]}\nring0_addr: 10.0.0.{name[1..]}\n}}"))}}
+        }
+        quorum {
+            provider: corosync_votequorum
+            {{(Names.Count == 2 ? "two_node: 1" : "")}}
+        }
+        logging {
+            to_syslog: no
+        }
+        system {
+            sched_rr: no
+            move_to_root_cgroup: no
+        }
+
+        """;
+}
