@@ -6,8 +6,8 @@
 # the part "cluster" runs every test with [Trait("Depth", "system")] that no other part selects, so no such test is left out.
 
 # shellcheck disable=SC2034  # read by test.sh
-system_parts=(cluster fencing diagnosis migration routers pacemaker browser agents containers databases balancer owners upgrade package
-    native guests guest-storage guest-nfs guest-drbd guest-drbd-witness guest-gfs2 guest-ocfs2)
+system_parts=(cluster fencing diagnosis migration routers pacemaker corosync browser agents containers databases balancer owners
+    upgrade package native guests guest-storage guest-nfs guest-drbd guest-drbd-witness guest-gfs2 guest-ocfs2)
 
 # A part selects the tests whose full name contains one of these strings.
 declare -A system_filters=(
@@ -16,6 +16,7 @@ declare -A system_filters=(
     [migration]='EndToEnd.MovingTests'
     [routers]='EndToEnd.Routers.'
     [pacemaker]='EndToEnd.PacemakerMigrationTests Daemon.Tests.Pacemaker.'
+    [corosync]='EndToEnd.Corosync.'
     [browser]='EndToEnd.Browser.'
     [agents]='EndToEnd.Agents. Cli.Tests.ResourceAgentsTests'
     [containers]='EndToEnd.Containers.'
@@ -60,6 +61,12 @@ stage_routers() { run_system_part routers '^tests/system/EndToEnd/'; }
 stage_pacemaker() {
     tests/system/unpack-packages.sh pacemaker || echo "could not unpack Pacemaker: the tests that need it are skipped"
     run_system_part pacemaker '^tests/(system/EndToEnd|integration/Daemon.Tests)/'
+}
+
+# corosync's libraries, its tools and Pacemaker on membership-corosync, compared with Debian's corosync.
+stage_corosync() {
+    tests/system/unpack-packages.sh pacemaker corosync || echo "could not unpack corosync and its clients: their tests are skipped"
+    run_system_part corosync '^tests/system/EndToEnd/'
 }
 
 # The web page in Chromium.
