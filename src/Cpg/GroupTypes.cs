@@ -87,6 +87,9 @@ public enum GroupRequestStatus
 
     /// <summary>A group or membership limit in <see cref="CpgOptions"/> has been reached.</summary>
     LimitReached,
+
+    /// <summary>The host refused the message, because a serial line carries the ring. The core never returns this status.</summary>
+    LinkTooSlow,
 }
 
 /// <summary>The result of a join. The slot identifies the membership in all later calls and on the wire.</summary>

@@ -291,6 +291,7 @@ internal sealed class DaemonProcess
             TripwireRetryInterval = _currentConfiguration.Value.Timing.LinkDownTimeout,
             AllowFaultInjection = _commandLine.AllowFaultInjection,
             FaultSeed = seed,
+            LinkRates = _startupConfiguration.LinkRates,
             // The keeper session lifts the limit.
             ProtocolUpgradeLimit = _startupConfiguration.NeedsKeeper ? ProtocolVersions.V3 : null,
         };

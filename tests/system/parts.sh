@@ -7,7 +7,8 @@
 
 # shellcheck disable=SC2034  # read by test.sh
 system_parts=(cluster fencing diagnosis migration routers pacemaker corosync browser agents containers databases balancer owners
-    upgrade package native guests guest-storage guest-nfs guest-drbd guest-drbd-witness guest-gfs2 guest-ocfs2)
+    upgrade package native network-recipes guests guest-storage guest-nfs guest-drbd guest-drbd-witness guest-gfs2 guest-ocfs2
+    guest-serial-ipvs)
 
 # A part selects the tests whose full name contains one of these strings.
 declare -A system_filters=(
@@ -19,6 +20,7 @@ declare -A system_filters=(
     [corosync]='EndToEnd.Corosync.'
     [browser]='EndToEnd.Browser.'
     [agents]='EndToEnd.Agents. Cli.Tests.ResourceAgentsTests'
+    [network-recipes]='EndToEnd.NetworkRecipes.'
     [containers]='EndToEnd.Containers.'
     [databases]='EndToEnd.Databases.'
     [upgrade]='EndToEnd.RollingUpgradeTests'
@@ -78,6 +80,12 @@ stage_agents() {
     run_system_part agents '^tests/(system/EndToEnd|integration/Cli.Tests)/'
 }
 
+# The firewall pair with Debian's conntrackd, and a link that is as slow as a serial line.
+stage_network-recipes() {
+    tests/system/unpack-packages.sh firewall || echo "could not unpack conntrackd: its test is skipped"
+    run_system_part network-recipes '^tests/system/EndToEnd/'
+}
+
 # Containers under podman and systemd-nspawn.
 stage_containers() {
     tests/system/unpack-packages.sh containers || echo "could not unpack podman and systemd-nspawn: their tests are skipped"
@@ -95,6 +103,9 @@ stage_balancer() { tests/system/Balancer/run.sh; }
 
 # Debian guests under QEMU, and a virtual machine that fails over between them. Builds the guests' image and the native programs.
 stage_guests() { tests/system/Guests/run.sh machines virtual-machines; }
+
+# PPP over a null-modem cable between the guests, and IPVS under keepalived.
+stage_guest-serial-ipvs() { tests/system/Guests/run.sh serial-ipvs; }
 
 # LVM and a file system on the guests' shared disk, through power loss, partitions, a freeze and failed stops.
 stage_guest-storage() { tests/system/Guests/run.sh shared-storage; }

@@ -9,6 +9,7 @@ set -euo pipefail
 declare -A sets=(
     [agents]='resource-agents'
     [services]='apache2 nginx mariadb-server postgresql slapd ldap-utils bind9 bind9-dnsutils bind9-host postfix rsync curl wget psmisc e2fsprogs kmod'
+    [firewall]='conntrack conntrackd procps'
     [containers]='podman runc systemd-container busybox-static'
     [haproxy]='haproxy apache2-utils'
     [corosync]='libcpg-dev libquorum-dev libvotequorum-dev libcmap-dev libcfg-dev libcorosync-common-dev libqb-dev dlm-controld sbd'

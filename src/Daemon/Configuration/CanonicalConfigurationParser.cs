@@ -41,6 +41,7 @@ internal static class CanonicalConfigurationParser
         var configuration = (read with
         {
             KeyFile = local.KeyFile,
+            LinkRates = local.LinkRates,
             Timing = read.Timing.MatchingProfile,
             Quorum = read.Quorum with { Witness = WithLocalWitnessSettings(read.Quorum.Witness, local) },
             Api = local.Api,

@@ -40,6 +40,12 @@ internal sealed record ClusterConfiguration
     /// </summary>
     public required IReadOnlyList<int> LinkPriorities { get; init; }
 
+    /// <summary>
+    /// The baud rate of each link, or null for a network link. Empty without a serial link. The setting is node-local: it only limits what
+    /// this node accepts from its clients.
+    /// </summary>
+    public IReadOnlyList<int?> LinkRates { get; init; } = [];
+
     /// <summary>The largest UDP payload that path MTU probing tries, in bytes.</summary>
     public required int DatagramBytesMax { get; init; }
 

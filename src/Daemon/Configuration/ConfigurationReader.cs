@@ -30,8 +30,8 @@ internal sealed partial class ConfigurationReader
 
     private static readonly string[] TopLevelKeys =
         [
-            "cluster", "key_file", "timing", "link_policy", "link_priorities", "datagram_max", "ring", "quorum", "nodes", "fencing", "api",
-            "telemetry", "resources",
+            "cluster", "key_file", "timing", "link_policy", "link_priorities", "link_rates", "datagram_max", "ring", "quorum", "nodes",
+            "fencing", "api", "telemetry", "resources",
         ];
 
     private readonly ConfigurationErrorList _errors;
@@ -93,7 +93,7 @@ internal sealed partial class ConfigurationReader
         var quorum = ReadQuorum(file, nodes);
         var timing = ReadTiming(file);
         WarnOfTwoNodeFencing(file, nodes, quorum);
-        return new ClusterConfiguration
+        var configuration = new ClusterConfiguration
         {
             FilePath = _file,
             ClusterName = ReadName(file, "cluster", "Give the cluster a name, such as cluster: web."),
@@ -113,6 +113,7 @@ internal sealed partial class ConfigurationReader
             Fencing = ReadFencingSection(file, nodes, timing),
             NodeTable = new NodeTable(nodes.Count == 0 || !_errors.HasNoErrors ? [new NodeId(1)] : nodes.Select(n => n.Id)),
         };
+        return configuration with { LinkRates = LinkRateReader.Read(file, configuration, _errors) };
     }
 
     internal static string ReadName(YamlMapBinder map, string key, string remedy)

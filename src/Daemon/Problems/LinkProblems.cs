@@ -19,7 +19,8 @@ internal static class LinkProblems
             foreach (var link in peer.Links)
             {
                 if (link.State != LinkState.Up) yield return CreateLinkDownProblem(facts.Self.Name, facts.NameOf(peer.Node), link);
-                else if (link is { IsPathMtuSettled: true, PathMtuBytes: > 0 and < HealthyDatagramBytesMin })
+                else if (link is { IsPathMtuSettled: true, PathMtuBytes: > 0 and < HealthyDatagramBytesMin }
+                    && facts.Configuration.LinkRates.ElementAtOrDefault(link.Link.Index) is null)
                     yield return CreateLowMtuProblem(facts.Self.Name, facts.NameOf(peer.Node), link);
             }
         }

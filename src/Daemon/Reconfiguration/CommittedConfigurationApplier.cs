@@ -115,6 +115,7 @@ internal sealed class CommittedConfigurationApplier(
         Ring = _runningConfiguration.Ring,
         LinkPolicy = _runningConfiguration.LinkPolicy,
         LinkPriorities = _runningConfiguration.LinkPriorities,
+        LinkRates = _runningConfiguration.LinkRates,
         DatagramBytesMax = _runningConfiguration.DatagramBytesMax,
         Nodes =
         [

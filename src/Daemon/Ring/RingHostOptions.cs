@@ -30,6 +30,9 @@ internal sealed record RingHostOptions
     /// </summary>
     public bool AllowFaultInjection { get; init; }
 
+    /// <summary>The baud rate of each link, or null for a network link. Empty if there is no serial link.</summary>
+    public IReadOnlyList<int?> LinkRates { get; init; } = [];
+
     /// <summary>The highest protocol version that the node offers for an upgrade at its start, or null if there is no limit.</summary>
     public uint? ProtocolUpgradeLimit { get; init; }
 

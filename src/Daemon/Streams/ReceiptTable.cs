@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using System.Globalization;
 using Membership.Cpg;
+using Membership.Daemon.Ring;
 using Membership.Totem;
 
 namespace Membership.Daemon.Streams;
@@ -38,6 +39,11 @@ internal sealed class ReceiptTable
 
     private const int InitialEntries = 4096;
 
+    private static readonly string LinkTooSlowText = string.Create(
+        CultureInfo.InvariantCulture,
+        $"not sent: only a serial link is up, which allows {SerialLinkBudget.MessageBytesMax} bytes per message and "
+        + $"{SerialLinkBudget.BytesPerSecond} bytes per second (link_rates). Send less, or repair the network link");
+
     private readonly Dictionary<ulong, (Delivery Delivery, long Time)> _earlyDeliveries = [];
     private readonly HashSet<ReceiptWindow> _windowsToWake = [];
     private Entry[] _entries = new Entry[InitialEntries];
@@ -58,6 +64,7 @@ internal sealed class ReceiptTable
     {
         GroupRequestStatus.TooLarge => TooLargeText,
         GroupRequestStatus.NotJoined => NotJoinedText,
+        GroupRequestStatus.LinkTooSlow => LinkTooSlowText,
         GroupRequestStatus.NotRunning => "not sent: this node is leaving the cluster or has not started yet",
         _ => throw new UnreachableException($"unexpected send status: {status}"),
     };

@@ -8,8 +8,9 @@ public class GroupRejectionTests
     [Fact]
     public void Every_rejection_has_an_API_error_code_and_a_message()
     {
-        // A full queue makes the sender wait and is not an error.
-        var rejections = Enum.GetValues<GroupRequestStatus>().Except([GroupRequestStatus.Accepted, GroupRequestStatus.QueueFull]).ToList();
+        // A full queue makes the sender wait and is not an error. A slow link is reported in the receipt, which has no error code.
+        var rejections = Enum.GetValues<GroupRequestStatus>()
+            .Except([GroupRequestStatus.Accepted, GroupRequestStatus.QueueFull, GroupRequestStatus.LinkTooSlow]).ToList();
 
         Assert.Equal(
             ["GROUP_NAME", "ALREADY_JOINED", "NOT_JOINED", "MESSAGE_TOO_LARGE", "NODE_LEAVING", "MEMBERSHIPS_LIMIT"],

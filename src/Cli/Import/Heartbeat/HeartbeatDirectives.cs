@@ -17,7 +17,7 @@ internal static class HeartbeatDirectives
         ("deadping", "a probe result takes effect once the probe has returned it twice"),
         ("udpport",
             "links use UDP and TCP port 5405, so that both products can coexist during the migration; open that port in the firewall"),
-        ("baud", "serial links are not supported"),
+        ("baud", "a serial link needs PPP and at least 115200 baud: docs/operating/serial-link.md"),
         ("hbaping", "Fibre Channel ping is not supported"),
         ("watchdog",
             "a two-node cluster benefits from a watchdog only with a witness; once you have one, add watchdog: { device: "

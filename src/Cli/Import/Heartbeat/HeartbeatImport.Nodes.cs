@@ -83,8 +83,8 @@ internal sealed partial class HeartbeatImport
                 case "serial":
                     ReportActionNeeded(
                         line.Origin,
-                        $"{line.Origin.Text}: serial links are not supported, so a network failure makes both nodes active (split brain); "
-                        + $"for redundancy, add an address in a second network to each node's links");
+                        $"{line.Origin.Text}: not imported, so a network failure makes both nodes active (split brain); "
+                        + $"add a second network to each node's links, or run PPP on the cable: docs/operating/serial-link.md");
                     break;
             }
         foreach (var line in otherHosts.SelectMany(static host => host.Directives)

@@ -19,6 +19,7 @@ internal static class YamlFuzzing
     public static IReadOnlyList<byte[]> DictionaryTokens { get; } = [.. new[]
     {
         "cluster", "key_file", "timing", "link_policy", "link_priorities", "datagram_max", "ring", "quorum", "nodes", "api", "telemetry",
+        "link_rates", "[any, 115200baud]",
         "resources", "name", "id", "links", "votes", "mode",
         "majority", "wait_for_all", "socket", "tcp", "tls", "roles", "page", "token", "consensus", "link_down", "listen", "ca",
         "certificate", "key", "clusters", "algorithm", "any", "true", "false",
