@@ -3,6 +3,7 @@ using System.Net;
 using System.Net.Sockets;
 using System.Text.Json;
 using Membership.Cli.Configuration;
+using Membership.Cli.Import.Routers;
 using Membership.Settings;
 using Membership.Text;
 
@@ -21,7 +22,8 @@ internal static class ConfigImportCommand
     {
         var sources = new Argument<string[]>("SOURCE")
         {
-            Description = "A heartbeat directory (/etc/ha.d), a keepalived.conf, a corosync.conf, or a ucarp file or command line. "
+            Description = "A heartbeat directory (/etc/ha.d), a keepalived.conf, an ldirectord.cf, a corosync.conf, "
+                + "or a ucarp file or command line. "
                 + "If the nodes have different files, give one source per node. "
                 + "To import resources and fence devices, add Pacemaker's cib.xml after the corosync.conf.",
             Arity = ArgumentArity.ZeroOrMore,
@@ -49,19 +51,30 @@ internal static class ConfigImportCommand
         };
         var strict = new Option<bool>("--strict")
         {
-            Description = "Fail if a Pacemaker resource cannot be imported. By default it is left out, and the reason is reported.",
+            Description = "Fail if a Pacemaker resource or a virtual server cannot be imported. "
+                + "By default it is left out, and the reason is reported.",
         };
         var keepAgents = new Option<bool>("--keep-agents")
         {
             Description = "Keep Pacemaker's IPaddr2 and Filesystem resources as type ocf, so that they can be adopted while they run.",
         };
+        var coexist = new Option<bool>("--coexist")
+        {
+            Description = "Speak VRRP or CARP with the running keepalived or ucarp, to migrate one node at a time.",
+        };
+        var configIds = new Option<string?>("--config-ids")
+        {
+            Description = "The ids in keepalived's conditional lines, in the order of --nodes. By default they are the node names.",
+            HelpName = "ID,ID",
+        };
         var json = new Option<bool>("--json") { Description = "Write JSON instead of text." };
         var command = new Command(
             "import",
-            "Convert a heartbeat, keepalived, ucarp, corosync or Pacemaker configuration to membership.yaml. Prints the result, "
-            + "or with --out writes it to a directory together with a new key. Reports lines that have no equivalent.")
+            "Convert a heartbeat, keepalived, ucarp, ldirectord, corosync or Pacemaker configuration to membership.yaml. "
+            + "Prints the result, or with --out writes it to a directory together with a new key. "
+            + "Reports lines that have no equivalent.")
         {
-            sources, output, cluster, nodes, addresses, strict, keepAgents, json,
+            sources, output, cluster, nodes, addresses, strict, keepAgents, coexist, configIds, json,
         };
         command.SetAction(async (parse, cancellationToken) =>
         {
@@ -69,7 +82,7 @@ internal static class ConfigImportCommand
                 throw new CliException(ErrorCatalogue.BadName, ("option", cluster.Name), ("value", name));
             var notes = new List<ImportNote>();
             var machine = host.InspectLocalHost();
-            var imported = await ImportSourceReader.ReadAsync(parse.GetRequiredValue(sources), machine, notes, cancellationToken);
+            var imported = await ImportSourceReader.ReadAsync(parse.GetRequiredValue(sources), notes, cancellationToken);
             var known = ParseAddressOptions(addresses.Name, parse.GetValue(addresses) ?? []);
             var explicitNodes = parse.GetValue(nodes) is { } list ? ConfigInitCommand.ParseNodeList(list) : [];
             var found = explicitNodes.Count > 0 ? known : await ResolveHostNamesAsync(host, imported.HostNames, known, cancellationToken);
@@ -78,12 +91,15 @@ internal static class ConfigImportCommand
                 Machine = machine,
                 IsStrict = parse.GetValue(strict),
                 KeepsAgents = parse.GetValue(keepAgents),
+                Coexists = parse.GetValue(coexist),
+                ConfigIds = parse.GetValue(configIds)?.Split(',') ?? [],
                 SecretDirectory = parse.GetValue(output) is { Length: > 0 } folder
                     ? Path.GetFullPath(folder)
                     : ImportOptions.DefaultSecretDirectory,
                 AgentParameters = await InstalledFenceAgents.QueryParametersAsync(imported.Agents, machine, host.Time, cancellationToken),
                 OcfAgents = await InstalledOcfAgents.QueryAsync(imported.OcfAgents, machine),
             };
+            CheckRouterOptions(imported, choices);
             var configuration = imported.Translate(choices, notes);
             if (configuration is not null)
                 notes.AddRange(
@@ -106,6 +122,16 @@ internal static class ConfigImportCommand
             return await WriteAsync(host, configuration, notes, parse.GetValue(output), parse.GetValue(json));
         });
         return command;
+    }
+
+    private static void CheckRouterOptions(IImportableConfiguration imported, ImportOptions options)
+    {
+        var problem = options.Coexists && !imported.CanCoexist ? "--coexist applies only to keepalived and ucarp"
+            : options.ConfigIds.Count > 0 && (imported is not KeepalivedConfiguration || options.ConfigIds.Count != options.Nodes.Count)
+                ? "--config-ids needs a keepalived.conf, and one id for each node in --nodes"
+            : null;
+        if (problem is not null)
+            throw new CliException(ErrorCatalogue.InvalidCommandLine, ("problem", problem), ("help", "mbr config import --help"));
     }
 
     private static async Task<int> WriteAsync(

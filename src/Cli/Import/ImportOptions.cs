@@ -23,6 +23,12 @@ internal sealed record ImportOptions(
     /// <summary>Whether addresses and file systems keep their OCF agents, which can adopt them while they are in use.</summary>
     public bool KeepsAgents { get; init; }
 
+    /// <summary>Whether the virtual IPs speak VRRP or CARP, so that the cluster can run beside the routers that it replaces.</summary>
+    public bool Coexists { get; init; }
+
+    /// <summary>The id of each node in keepalived's conditional lines. Empty if the ids are the host names.</summary>
+    public IReadOnlyList<string> ConfigIds { get; init; } = [];
+
     /// <summary>The absolute path of the directory for the secret files of resources.</summary>
     public string SecretDirectory { get; init; } = DefaultSecretDirectory;
 
@@ -53,6 +59,9 @@ internal interface IImportableConfiguration
     /// import error.
     /// </summary>
     bool HasExplicitAddresses => false;
+
+    /// <summary>Whether <see cref="ImportOptions.Coexists"/> applies to the product.</summary>
+    bool CanCoexist => false;
 
     /// <summary>
     /// Translates the configuration deterministically. Returns null only if <paramref name="notes"/> contains at least one error.

@@ -46,6 +46,10 @@ internal static class ImportRules
         return bits.TrimEnd('0').Contains('0', StringComparison.Ordinal) || bits[0] == '0' ? null : bits.Count(static bit => bit == '1');
     }
 
+    /// <summary>Formats a duration in whole seconds, or else in milliseconds.</summary>
+    public static string FormatSeconds(double seconds) =>
+        double.IsInteger(seconds) ? $"{(long)seconds}s" : $"{(long)Math.Round(seconds * 1000)}ms";
+
     /// <summary>Returns whether the text is a valid network interface name.</summary>
     public static bool IsValidInterfaceName(string name) =>
         name.Length is >= 1 and <= ConfigurationLimits.InterfaceNameLengthMax && name is not ("." or "..")

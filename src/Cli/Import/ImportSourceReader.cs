@@ -1,3 +1,4 @@
+using Membership.Cli.Import.Balancers;
 using Membership.Cli.Import.Corosync;
 using Membership.Cli.Import.Heartbeat;
 using Membership.Cli.Import.Pacemaker;
@@ -12,20 +13,17 @@ internal static class ImportSourceReader
     private const string KeepalivedFileName = "keepalived.conf";
     private const string CorosyncFileName = "corosync.conf";
     private const string UcarpCommonFileName = "vip-common.conf";
-    private const string VrrpNewKeyReason = "VRRP and CARP passwords can be read or guessed by anyone on the network";
 
     /// <summary>Reads the import sources: one file or directory, one per node, or a ucarp command line.</summary>
     /// <exception cref="CliException">A source cannot be read, or its format is not recognized.</exception>
     public static async Task<IImportableConfiguration> ReadAsync(
-        string[] sources, LocalHostFacts machine, List<ImportNote> notes, CancellationToken cancellationToken)
+        string[] sources, List<ImportNote> notes, CancellationToken cancellationToken)
     {
         var words = sources is [var line] && line.Contains(' ', StringComparison.Ordinal) && !File.Exists(line)
             ? [.. UcarpFile.SplitShellWords(line)]
             : sources;
         if (words.Length > 1 && Path.GetFileName(words[0]) == "ucarp")
-            return new VirtualRouterConfiguration(
-                "the ucarp command line", VrrpNewKeyReason,
-                UcarpImport.Run("ucarp", [UcarpFile.ParseCommandLine("ucarp", 1, words[1..])], notes, machine));
+            return new UcarpConfiguration("the ucarp command line", [("ucarp", [UcarpFile.ParseCommandLine("ucarp", 1, words[1..])])]);
         if (sources.Any(static source =>
             File.Exists(Path.Combine(source, HeartbeatNodeFiles.MainFile))
             || Path.GetFileName(source) is HeartbeatNodeFiles.MainFile or HeartbeatNodeFiles.ResourcesFile or HeartbeatNodeFiles.KeysFile))
@@ -37,27 +35,25 @@ internal static class ImportSourceReader
         var text = TextFileDecoder.Decode(texts[0]);
         if (Path.GetFileName(files[0]) == KeepalivedFileName || KeepalivedFile.Recognizes(text))
         {
-            var machines = new List<NodeVirtualRouters>();
+            var machines = new List<(string, IReadOnlyList<ImportSourceLine>)>();
             foreach (var (file, bytes) in files.Zip(texts))
                 machines.Add(
-                    KeepalivedImport.Run(
-                        file,
-                        KeepalivedFile.Read(
-                            await new KeepalivedIncludes(path => ReadAsync(path, cancellationToken), notes).ReadAsync(file, bytes), notes),
-                        machine, notes));
-            return new VirtualRouterConfiguration(string.Join(" and ", files), VrrpNewKeyReason, machines);
+                    (file, await new KeepalivedIncludes(path => ReadAsync(path, cancellationToken), notes).ReadAsync(file, bytes)));
+            return new KeepalivedConfiguration(machines);
         }
+        if (Path.GetFileName(files[0]) == LdirectordFile.FileName || LdirectordFile.Recognizes(text))
+            return new LdirectordConfiguration([.. files.Zip(texts, static (file, bytes) => (file, TextFileDecoder.Decode(bytes)))]);
         if (UcarpFile.Recognizes(text) && !PacemakerFile.Recognizes(text))
         {
-            var machines = new List<NodeVirtualRouters>();
+            var machines = new List<(string, IReadOnlyList<UcarpSettings>)>();
             foreach (var (source, file, bytes) in sources.Zip(files, texts))
             {
                 List<UcarpSettings> all = [.. await ReadUcarpAsync(file, bytes, cancellationToken)];
                 foreach (var otherFile in Directory.Exists(source) ? UcarpFilesIn(source).Where(other => other != file) : [])
                     all.AddRange(await ReadUcarpAsync(otherFile, await ReadAsync(otherFile, cancellationToken), cancellationToken));
-                machines.AddRange(UcarpImport.Run(file, all, notes, machine));
+                machines.Add((file, all));
             }
-            return new VirtualRouterConfiguration(string.Join(" and ", files), VrrpNewKeyReason, machines);
+            return new UcarpConfiguration(string.Join(" and ", files), machines);
         }
         return ReadCorosync(sources, files, texts, notes);
     }

@@ -271,9 +271,7 @@ public sealed class RouterImportTests : IDisposable
         "10.0.0.50: the label eth0:1 is not imported, so the virtual IP appears in ip address but not in ifconfig eth0:1")]
     [InlineData("priority 300", "priority 300: not a number from 1 to 255")]
     [InlineData("priority 150,", "priority 150,: not a number from 1 to 255, so priority 100 is used, as in keepalived")]
-    [InlineData(
-        "virtual_ipaddress_excluded {\nfe80::1/64\n}",
-        "fe80::1/64: link-local addresses do not fail over; clients that use this one as their gateway must switch to another virtual IP")]
+    [InlineData("virtual_ipaddress_excluded {\nfe80::1/64\n}", "address: \"fe80::1/64\", interface: \"eth0\"")]
     public async Task Each_line_of_a_VRRP_instance_is_imported_or_reported(string line, string expected) =>
         Assert.Contains(
             expected, await Import(await WriteFile("keepalived.conf", Scripts + FormatVrrpInstance("V", 50, line))),
@@ -383,7 +381,7 @@ public sealed class RouterImportTests : IDisposable
     [InlineData(
         "# {{ A }}\nvrrp_instance A {\n virtual_ipaddress { {{ vip }}/24 }\n}",
         ":3: error: {{ vip }} is a template placeholder; import the file deployed on the node")]
-    [InlineData("vrrp_script a {\n@left script /etc/a\n}", ":2: error: @left script /etc/a: host-conditional lines are not supported")]
+    [InlineData("vrrp_script a {\n@left script /etc/a\n}", ":2: error: @left: no node in --nodes has this name")]
     [InlineData("vrrp_instance A {\n}\ninclude some.conf", ":3: error: include some.conf: more than 500 files are included")]
     [InlineData("vrrp_instance A {\n}\ninclude none.conf", ":3: error: include none.conf: file not found; copy the included file too")]
     [InlineData("virtual_server 10.0.0.100 80 {\n}", "some.conf: error: nothing to import, because no virtual IP was found")]

@@ -63,32 +63,13 @@ internal static partial class KeepalivedFile
     ];
 
     /// <summary>
-    /// Parses the lines into a tree and returns the top-level statements. Syntax errors are added to <paramref name="notes"/>.
+    /// Parses preprocessed lines into a tree and returns the top-level statements. Syntax errors are added to <paramref name="notes"/>.
     /// </summary>
     public static IReadOnlyList<KeepalivedLine> Read(IReadOnlyList<ImportSourceLine> lines, List<ImportNote> notes)
     {
-        if (TemplatePlaceholderDetector.Find(lines) is { Count: > 0 } placeholderErrors)
-        {
-            notes.AddRange(placeholderErrors);
-            return [];
-        }
         var root = new KeepalivedLine(new ImportSourceLine("", 0, ""), [""]);
         var openSections = new Stack<KeepalivedLine>([root]);
-        var values = new Dictionary<string, string>(StringComparer.Ordinal);
-        foreach (var line in lines)
-        {
-            string ExpandParameters(string text) =>
-                ParameterPattern().Replace(text, match => values.GetValueOrDefault(match.Groups[1].Value, match.Value));
-            if (DefinitionPattern().Match(line.Text) is { Success: true } definition)
-                values[definition.Groups[1].Value] = ExpandParameters(line.Text[definition.Length..]);
-            else if (line.Text.StartsWith('@'))
-                notes.Add(ImportNote.At(
-                    line, ImportNoteSeverity.Mistake,
-                    $"{FormatRedacted([.. line.Text.Split([' ', '\t'], StringSplitOptions.RemoveEmptyEntries)])}: host-conditional lines "
-                    + $"are not supported; delete the lines meant for other hosts and remove the words that begin with @"));
-            else
-                ParseLine(line, ExpandParameters(line.Text), openSections, notes);
-        }
+        foreach (var line in lines) ParseLine(line, openSections, notes);
         if (openSections.Count > 1)
             notes.Add(ImportNote.At(
                 openSections.Peek().Origin, ImportNoteSeverity.Mistake,
@@ -96,10 +77,10 @@ internal static partial class KeepalivedFile
         return root.Children;
     }
 
-    private static void ParseLine(ImportSourceLine line, string text, Stack<KeepalivedLine> openSections, List<ImportNote> notes)
+    private static void ParseLine(ImportSourceLine line, Stack<KeepalivedLine> openSections, List<ImportNote> notes)
     {
         var words = new List<string>();
-        foreach (var word in Tokenize(text).Append("\n"))
+        foreach (var word in Tokenize(line.Text).Append("\n"))
         {
             if (word is not ("{" or "}" or "\n"))
             {
@@ -124,13 +105,6 @@ internal static partial class KeepalivedFile
 
     [GeneratedRegex(@"^\s*(vrrp_instance|vrrp_sync_group|vrrp_script|virtual_server|global_defs)\b", RegexOptions.Multiline)]
     private static partial Regex SectionPattern();
-
-    // A line such as $VIP=10.0.0.100 defines the value of $VIP and ${VIP} for all following lines.
-    [GeneratedRegex(@"^\$([A-Za-z_]\w*)=")]
-    private static partial Regex DefinitionPattern();
-
-    [GeneratedRegex(@"\$\{?([A-Za-z_]\w*)\}?")]
-    private static partial Regex ParameterPattern();
 
     private static string FormatRedacted(List<string> words) =>
         string.Join(' ', words.IndexOf("auth_pass") is >= 0 and var secret ? words.Take(secret + 1) : words);

@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Net;
+using Membership.Cli.Import.Balancers;
 using Membership.Settings;
 
 namespace Membership.Cli.Import.Routers;
@@ -14,20 +15,25 @@ internal sealed partial class KeepalivedImport
 
     private readonly IReadOnlyList<KeepalivedLine> _lines;
     private readonly LocalHostFacts _machine;
+    private readonly bool _coexists;
     private readonly List<ImportNote> _notes;
     private readonly TrackScriptTranslator _trackScripts;
     private readonly HashSet<string> _instancesInSyncGroups = new(StringComparer.Ordinal);
 
-    private KeepalivedImport(IReadOnlyList<KeepalivedLine> lines, LocalHostFacts machine, List<ImportNote> notes)
+    private KeepalivedImport(IReadOnlyList<KeepalivedLine> lines, ImportOptions options, List<ImportNote> notes)
     {
-        (_lines, _machine, _notes) = (lines, machine, notes);
-        _trackScripts = new TrackScriptTranslator(machine, notes, ReadNumber);
+        (_lines, _machine, _coexists, _notes) = (lines, options.Machine, options.Coexists, notes);
+        _trackScripts = new TrackScriptTranslator(_machine, notes, ReadNumber);
     }
 
     /// <summary>Reads the virtual routers from one node's keepalived.conf.</summary>
-    public static NodeVirtualRouters Run(
-        string file, IReadOnlyList<KeepalivedLine> lines, LocalHostFacts machine, List<ImportNote> notes) =>
-        new(file, new KeepalivedImport(lines, machine, notes).Read()) { CandidateNames = GuessHostNames(file, lines, machine) };
+    public static NodeVirtualRouters Run(string file, IReadOnlyList<KeepalivedLine> lines, ImportOptions options, List<ImportNote> notes)
+    {
+        var import = new KeepalivedImport(lines, options, notes);
+        var services = new KeepalivedServiceReader(
+            lines, notes, import.ReadNumber, line => import.ParseCommand(line, "the health check of the server")).Read();
+        return new(file, import.Read()) { Services = services, CandidateNames = GuessHostNames(file, lines, options.Machine) };
+    }
 
     // Guesses which node a file belongs to. The file at keepalived's default path belongs to this host, and router_id often contains the
     // host name.
@@ -50,15 +56,15 @@ internal sealed partial class KeepalivedImport
         foreach (var script in _lines.Where(static line => line.Key == "vrrp_script"))
             _trackScripts.ReportProbeOptions(script);
         KeepalivedUnusedLines.Report(_lines, _notes);
-        foreach (var router in routers.Where(static router => !HasAddressOrHook(router)))
+        foreach (var router in routers.Where(static router => !HasResources(router)))
             Report(
                 ImportNoteSeverity.Difference, router.Origin,
                 $"{router.Origin.Text}: not imported; it has neither an address nor a notify script");
-        return [.. routers.Where(HasAddressOrHook)];
+        return [.. routers.Where(HasResources)];
     }
 
-    // An instance without an address is still imported if it has notify scripts, which learn from it which node is the master.
-    private static bool HasAddressOrHook(VirtualRouter router) => router.Addresses.Count > 0 || router.Hooks.Count > 0;
+    // An instance without an address is still imported if it has routes, or notify scripts that learn which node is the master.
+    private static bool HasResources(VirtualRouter router) => router.ResourceCount > 0;
 
     // A sync group fails over as a unit. Each member is colocated with the previous one, and the first member gets the probes of all
     // members.
@@ -77,7 +83,7 @@ internal sealed partial class KeepalivedImport
                 + $"because it is not a vrrp_instance or already belongs to an earlier group: {string.Join(", ", unmatchedNames)}");
         if (all.Count == 0)
             return;
-        var members = all.Exists(HasAddressOrHook) ? all.FindAll(HasAddressOrHook) : all[..1];
+        var members = all.Exists(HasResources) ? all.FindAll(HasResources) : all[..1];
         var insertIndex = routers.FindIndex(members.Contains);
         routers.RemoveAll(members.Contains);
         for (var index = 1; index < members.Count; index++)
@@ -109,12 +115,11 @@ internal sealed partial class KeepalivedImport
 
     private VirtualRouter ReadVrrpInstance(KeepalivedLine instance)
     {
-        foreach (var line in instance.MarkUsed().Children)
-            ReportUnsupportedKeyword(line);
         var (interval, priority, isMaster) =
             (ReadNumber(instance.ConsumeLastChild("advert_int"), 1), ReadPriority(instance), IsMaster(instance));
         var (addresses, scripts) = (ReadAddresses(instance), ReadTrackedScripts(instance));
-        return new VirtualRouter(instance.Value, instance.ConsumeLastChild("virtual_router_id")?.Value ?? instance.Value, instance.Origin)
+        var router = new VirtualRouter(
+            instance.Value, instance.ConsumeLastChild("virtual_router_id")?.Value ?? instance.Value, instance.Origin)
         {
             Addresses = addresses,
             Priority = priority,
@@ -133,7 +138,18 @@ internal sealed partial class KeepalivedImport
             Probes = LimitProbes(instance, ReadProbes(instance, scripts, addresses)),
             HealthSettings = _trackScripts.ChooseHealthCheck(scripts, hasAddress: addresses.Count > 0),
             Hooks = [.. ReadHooks(instance, "INSTANCE", priority)],
+            Routes =
+            [
+                .. instance.ConsumeSectionEntries("virtual_routes").Select(line => KeepalivedRouteReader.Read(line, _notes))
+                    .OfType<ImportedRoute>(),
+            ],
         };
+        var (wire, interfaceName) = (new KeepalivedWireReader(_lines, instance, _notes), GetInterfaceName(instance));
+        if (interfaceName is not null && ImportRules.IsValidInterfaceName(interfaceName)) router = wire.AddMac(router, interfaceName);
+        if (_coexists) router = wire.AddAdvertisement(router, interfaceName, interval);
+        foreach (var line in instance.MarkUsed().Children.Where(static line => !line.IsUsed))
+            ReportUnsupportedKeyword(line);
+        return router;
     }
 
     // The state must be exactly MASTER. A missing state is derived from the priority, and a missing priority from the state.
@@ -159,25 +175,15 @@ internal sealed partial class KeepalivedImport
 
     private List<ImportedVirtualIp> ReadAddresses(KeepalivedLine instance)
     {
-        var lines = instance.ConsumeSectionEntries("virtual_ipaddress", "virtual_ipaddress_excluded");
-        // VRRP for IPv6 requires a link-local address, but clients rarely use it.
-        var linkLocal = lines.FindAll(static line => ParseAddress(line.Key) is { IsIPv6LinkLocal: true });
-        if (linkLocal.Count < lines.Count)
-            foreach (var line in linkLocal)
-            {
-                lines.Remove(line);
-                Report(
-                    ImportNoteSeverity.Decision, line.Origin,
-                    $"{line.Key}: link-local addresses do not fail over; clients that use this one as their gateway must switch to another "
-                    + $"virtual IP");
-            }
+        var advertised = instance.ConsumeSectionEntries("virtual_ipaddress");
+        var lines = advertised.Concat(instance.ConsumeSectionEntries("virtual_ipaddress_excluded"));
         var interfaceName = GetInterfaceName(instance);
         // An address may be listed again with a label.
         return
         [
-            .. lines.Select(line => ReadAddress(line, interfaceName))
+            .. lines.Select((line, index) => ReadAddress(line, interfaceName, isAdvertised: index < advertised.Count))
                 .OfType<ImportedVirtualIp>()
-                .DistinctBy(static address => address.WithoutPrefixLength),
+                .DistinctBy(static address => address.Identity),
         ];
     }
 
@@ -189,7 +195,7 @@ internal sealed partial class KeepalivedImport
 
     // The format is: address/length brd ADDRESS dev INTERFACE label NAME. Without a prefix length, the address is a host address (/32 or
     // /128).
-    private ImportedVirtualIp? ReadAddress(KeepalivedLine line, string? interfaceName)
+    private ImportedVirtualIp? ReadAddress(KeepalivedLine line, string? interfaceName, bool isAdvertised)
     {
         var parts = line.Key.Split('/');
         var (length, why) = ((byte)0, $"{line.Key} is not an IP address; use an address such as 10.0.0.100/24");
@@ -198,6 +204,9 @@ internal sealed partial class KeepalivedImport
         var hostPrefixLength = ImportedAddressParser.Parse(parts[0])?.GetAddressBytes().Length * 8 ?? 0;
         var address = isWellFormed ? ImportRules.FormatVirtualIp(parts[0], length == 0 ? hostPrefixLength : length, out why) : null;
         var device = line.Words.SkipWhile(static word => word != "dev").Skip(1).FirstOrDefault() ?? interfaceName;
+        if (isWellFormed && device is not null && length <= hostPrefixLength
+            && ImportedAddressParser.ParseUnscoped(parts[0]) is { IsIPv6LinkLocal: true } linkLocal)
+            address = $"{linkLocal}/{(length == 0 ? hostPrefixLength : length)}";
         if (line.Words.SkipWhile(static word => word != "label").Skip(1).FirstOrDefault() is { } label)
             Report(
                 ImportNoteSeverity.Difference, line.Origin,
@@ -207,7 +216,7 @@ internal sealed partial class KeepalivedImport
         if (options.Count > 0)
             Report(ImportNoteSeverity.Difference, line.Origin, $"{parts[0]}: options that are not imported: {string.Join(' ', options)}");
         if (address is not null && (device is null || ImportRules.IsValidInterfaceName(device)))
-            return new ImportedVirtualIp(address, device, line.Origin);
+            return new ImportedVirtualIp(address, device, line.Origin) { IsAdvertised = isAdvertised };
         ReportError(line.Origin, address is null ? why : $"{device} is not a valid network interface name");
         return null;
     }
@@ -218,7 +227,8 @@ internal sealed partial class KeepalivedImport
         if (line is null)
             return fallback;
         var digits = string.Concat(line.Value.TakeWhile(static letter => char.IsAsciiDigit(letter) || letter == '.'));
-        if (double.TryParse(digits, NumberStyles.AllowDecimalPoint, CultureInfo.InvariantCulture, out var number))
+        if (double.TryParse(digits, NumberStyles.AllowDecimalPoint, CultureInfo.InvariantCulture, out var number)
+            && number <= int.MaxValue)
             return number;
         ReportError(line.Origin, $"{line.Origin.Text}: {line.Key} must be followed by a number");
         return fallback;
@@ -231,6 +241,8 @@ internal sealed partial class KeepalivedImport
             Report(kind, line.Origin, $"{line.Origin.Text}: {reason}");
             line.IsReported = true;
         }
+        if (line.Key is "global_defs" && line.ConsumeLastChild("lvs_sync_daemon") is { } sync)
+            ReportUnsupportedKeyword(sync);
         if (line.Key is "global_defs" && line.ConsumeLastChild("script_user") is { Value: not "root" } user)
             Report(ImportNoteSeverity.Difference, user.Origin, $"{user.Origin.Text}: scripts run as root");
     }

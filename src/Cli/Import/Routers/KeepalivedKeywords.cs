@@ -5,21 +5,19 @@ internal static class KeepalivedKeywords
 {
     private const string HostNetworkReason = "not managed by the cluster; move it to the host's own network configuration";
 
+    private const string ConnectionSyncReason = "connections are not synchronized. They survive a failover with direct routing and "
+        + "scheduler hash; otherwise see docs/operating/firewall-pair.md, or keep IPVS (docs/operating/ipvs.md)";
+
     private static readonly Dictionary<string, (ImportNoteSeverity Kind, string Reason)> Reasons = new(StringComparer.Ordinal)
     {
         ["authentication"] = (ImportNoteSeverity.Information, "all cluster traffic is encrypted and authenticated with a new key"),
-        ["virtual_server"] = (ImportNoteSeverity.Decision,
-            "load balancing is not supported; keep it in keepalived without the vrrp_instance sections, "
-            + "or run a load balancer such as haproxy as a resource"),
-        ["virtual_server_group"] = (ImportNoteSeverity.Information, "belongs to virtual_server"),
-        ["virtual_routes"] = (ImportNoteSeverity.Decision,
-            "routes do not fail over; a hook can set them: { type: hook, started: [/usr/sbin/ip, route, add, ..] }"),
+        ["lvs_sync_daemon"] = (ImportNoteSeverity.Decision, ConnectionSyncReason),
+        ["lvs_sync_daemon_interface"] = (ImportNoteSeverity.Decision, ConnectionSyncReason),
+        ["net_namespace"] = (ImportNoteSeverity.Decision, "the resources run in the network namespace of membership-keeper"),
         ["virtual_rules"] = (ImportNoteSeverity.Decision, "routing rules do not fail over; a hook can set them"),
         ["static_ipaddress"] = (ImportNoteSeverity.Decision, HostNetworkReason),
         ["static_routes"] = (ImportNoteSeverity.Decision, HostNetworkReason),
         ["static_rules"] = (ImportNoteSeverity.Decision, HostNetworkReason),
-        ["use_vmac"] =
-            (ImportNoteSeverity.Difference, "the virtual IP uses the node's own MAC address; each failover is announced to the neighbors"),
         ["track_file"] = (ImportNoteSeverity.Decision, "the file is no longer monitored; write a probe that checks it"),
         ["track_bfd"] = (ImportNoteSeverity.Decision,
             "the BFD neighbor is no longer monitored; write a probe such as \"/usr/bin/ping -c 1 10.0.0.254\""),
@@ -33,7 +31,7 @@ internal static class KeepalivedKeywords
     [
         "vrrp_script", "vrrp_track_process", "state", "interface", "virtual_router_id", "priority", "advert_int", "nopreempt", "preempt",
         "preempt_delay", "virtual_ipaddress", "virtual_ipaddress_excluded", "unicast_src_ip", "unicast_peer", "mcast_src_ip",
-        "track_script", "track_interface", "track_process",
+        "track_script", "track_interface", "track_process", "virtual_server", "virtual_server_group", "virtual_routes", "use_vmac",
         "notify", "notify_master", "notify_backup", "notify_fault", "notify_stop"];
 
     /// <summary>Returns the note to report for a keyword, or null if the keyword is translated elsewhere.</summary>

@@ -7,6 +7,7 @@ internal static class UcarpImport
 {
     private const double SkewPerSecond = 256;
     private const string InterfacesFile = "/etc/network/interfaces";
+    private const string WireOptions = "vhid pass passfile mcast nomcast";
 
     /// <summary>The default up scripts of Linux distributions, used when the imported file specifies none.</summary>
     private static readonly string[] DefaultUpScripts = ["/usr/share/ucarp/vip-up", "/usr/libexec/ucarp/vip-up"];
@@ -14,7 +15,7 @@ internal static class UcarpImport
     /// <summary>The ucarp options that are not imported, each with an explanation for the operator.</summary>
     private static readonly (string Options, ImportNoteSeverity Kind, string Reason)[] Untranslated =
     [
-        ("vhid pass passfile mcast nomcast", ImportNoteSeverity.Information,
+        (WireOptions, ImportNoteSeverity.Information,
             "nodes authenticate each other with the cluster key and communicate by unicast"),
         ("debug daemonize facility", ImportNoteSeverity.Information,
             "membershipd logs to the journal, and the service manager starts the daemon"),
@@ -29,14 +30,14 @@ internal static class UcarpImport
     /// list the commands of all nodes in one file.
     /// </summary>
     public static IReadOnlyList<NodeVirtualRouters> Run(
-        string file, IReadOnlyList<UcarpSettings> instances, List<ImportNote> notes, LocalHostFacts? machine = null)
+        string file, IReadOnlyList<UcarpSettings> instances, List<ImportNote> notes, ImportOptions options)
     {
         var machines = new List<List<VirtualRouter>> { new() };
         var lacksAddress = instances.ToLookup(settings => settings["addr"] is null && instances.Count > 1);
         notes.AddRange(lacksAddress[true].Select(static instance =>
             ImportNote.At(
                 instance.Origin, ImportNoteSeverity.Decision, $"{instance.Origin.Text}: not imported, because it has no address")));
-        foreach (var router in lacksAddress[false].Select(settings => Translate(settings, notes, machine ?? LocalHostFacts.Unknown))
+        foreach (var router in lacksAddress[false].Select(settings => Translate(settings, notes, options.Machine, options.Coexists))
             .OfType<VirtualRouter>())
         {
             if (machines.Find(each => !each.Exists(other => other.Name == router.Name)) is not { } hostRouters)
@@ -46,7 +47,7 @@ internal static class UcarpImport
         return [.. machines.Select(each => new NodeVirtualRouters(file, each))];
     }
 
-    private static VirtualRouter? Translate(UcarpSettings settings, List<ImportNote> notes, LocalHostFacts machine)
+    private static VirtualRouter? Translate(UcarpSettings settings, List<ImportNote> notes, LocalHostFacts machine, bool coexists)
     {
         var (origin, notesBefore) = (settings.Origin, notes.Count);
         void Report(ImportNoteSeverity kind, string text) => notes.Add(ImportNote.At(origin, kind, text));
@@ -95,12 +96,12 @@ internal static class UcarpImport
                 $"without --shutdown, ucarp leaves the virtual IP configured when it exits, so no other node can take it over; "
                 + $"after you stop ucarp, run this on the node that held the address: "
                 + $"{string.Join(" ", BuildDownCommand(settings, addresses[0]))}");
-        foreach (var (options, kind, reason) in Untranslated)
+        foreach (var (options, kind, reason) in Untranslated.Where(each => !coexists || each.Options != WireOptions))
             if (options.Split(' ').Where(option => settings[option] is not null).Select(static option => $"--{option}").ToList()
                 is { Count: > 0 } givenOptions)
                 Report(kind, $"{string.Join(", ", givenOptions)}: {reason}");
         var preempts = settings["preempt"] is not null;
-        return new VirtualRouter(address, settings["vhid"] ?? address, origin)
+        var router = new VirtualRouter(address, settings["vhid"] ?? address, origin)
         {
             Addresses = addresses,
             Priority = -(int)skew,
@@ -109,6 +110,26 @@ internal static class UcarpImport
             FailoverTimeout = TimeSpan.FromSeconds((ReadNumber("deadratio", 3) * interval) + (skew / SkewPerSecond)),
             SourceAddress = settings["srcip"] is { } source ? ImportedAddressParser.Parse(source) : null,
         };
+        return coexists ? AddAdvertisement(router, settings, interval + (skew / SkewPerSecond), machine, notes) : router;
+    }
+
+    private static VirtualRouter AddAdvertisement(
+        VirtualRouter router, UcarpSettings settings, double seconds, LocalHostFacts machine, List<ImportNote> notes)
+    {
+        var password = settings["passfile"] is { } file ? machine.ReadText(file)?.Split('\n')[0] : settings["pass"];
+        (bool IsUnmet, string Need)[] requirements =
+        [
+            (router.WireId is null, "a --vhid from 1 to 255"),
+            (password is null or "" or ['$', ..], "the password itself in --pass, or a readable --passfile"),
+            (router.Addresses[0].WithoutPrefixLength != router.Name || router.Addresses[0].IsIpv6,
+                "an IPv4 address in --addr that the up script configures, because the advertisements are signed with it"),
+            (settings["nomcast"] is not null || settings["mcast"] is not (null or "224.0.0.18"), "the standard multicast group"),
+            (seconds < 0.125, "an --advbase of at least 1, or an --advskew of at least 32"),
+        ];
+        notes.AddRange(requirements.Where(static each => each.IsUnmet)
+            .Select(each => ImportNote.At(router.Origin, ImportNoteSeverity.Mistake, $"--coexist needs {each.Need}")));
+        var interval = TimeSpan.FromSeconds(Math.Min(seconds, 1));
+        return router with { Advertisement = new ImportedAdvertisement(IsCarp: true, interval, [], password) };
     }
 
     /// <summary>

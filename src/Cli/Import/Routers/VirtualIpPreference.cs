@@ -51,6 +51,8 @@ internal sealed class VirtualIpPreferenceResolver
             .OrderByDescending(static each => each.Router.Priority ?? 0)
             .ThenByDescending(static each => each.Router.StartsAsMaster ?? false)
             .ToList();
+        if (ranked.Count == 0)   // The address of a balancer that belongs to no router.
+            return new VirtualIpPreference([], "never");
         if (ranked is [var (node, only)])
             return ResolveFromSingleFile(node, only, notes);
         // Only a node with a strictly higher priority preempts. Otherwise, prefer the node that starts as master.

@@ -1,4 +1,6 @@
+using System.Globalization;
 using System.Net;
+using Membership.Cli.Import.Balancers;
 
 namespace Membership.Cli.Import.Routers;
 
@@ -49,7 +51,22 @@ internal sealed record VirtualRouter(string Name, string Id, ImportSourceLine Or
 
     /// <summary>The name of the earlier router with which this one is colocated, or null if it is placed independently.</summary>
     public string? ColocatedWith { get; init; }
+
+    /// <summary>The routes that move with the virtual IPs.</summary>
+    public IReadOnlyList<ImportedRoute> Routes { get; init; } = [];
+
+    /// <summary>The advertisement that the cluster sends with <c>--coexist</c>, or null.</summary>
+    public ImportedAdvertisement? Advertisement { get; init; }
+
+    /// <summary>The id as a number, or null if it is not one from 1 to 255.</summary>
+    public byte? WireId => byte.TryParse(Id, NumberStyles.None, CultureInfo.InvariantCulture, out var id) && id > 0 ? id : null;
+
+    /// <summary>The number of resources that the router becomes.</summary>
+    public int ResourceCount => Addresses.Count + Routes.Count + Hooks.Count;
 }
+
+/// <summary>The keys and YAML values of a resource of <c>type: route</c>.</summary>
+internal sealed record ImportedRoute(ImportSourceLine Origin, IReadOnlyList<(string Key, string Value)> Settings);
 
 /// <summary>A virtual IP address that fails over between nodes.</summary>
 /// <param name="Text">The address, with an optional prefix length.</param>
@@ -58,6 +75,21 @@ internal sealed record ImportedVirtualIp(string Text, string? Interface, ImportS
 {
     /// <summary>The address without its prefix length.</summary>
     public string WithoutPrefixLength => Text.Split('/')[0];
+
+    /// <summary>Whether this is an IPv6 address.</summary>
+    public bool IsIpv6 => Text.Contains(':', StringComparison.Ordinal);
+
+    /// <summary>Whether this is an IPv6 link-local address.</summary>
+    public bool IsLinkLocal => ImportedAddressParser.Parse(WithoutPrefixLength) is { IsIPv6LinkLocal: true };
+
+    /// <summary>What must be unique in the cluster. A link-local address may repeat on another interface.</summary>
+    public string Identity => IsLinkLocal ? $"{WithoutPrefixLength}%{Interface}" : WithoutPrefixLength;
+
+    /// <summary>Whether VRRP advertisements list the address.</summary>
+    public bool IsAdvertised { get; init; }
+
+    /// <summary>The virtual MAC address, or null to use the interface's own.</summary>
+    public string? Mac { get; init; }
 }
 
 /// <summary>The commands to run when a node acquires (started) or releases (stopped) a virtual IP. Either may be null.</summary>
@@ -69,6 +101,9 @@ internal sealed record NodeVirtualRouters(string File, IReadOnlyList<VirtualRout
 {
     /// <summary>Possible names of the host, most reliable first. Often none of them matches a node name.</summary>
     public IReadOnlyList<string> CandidateNames { get; init; } = [];
+
+    /// <summary>The load-balanced services.</summary>
+    public IReadOnlyList<VirtualService> Services { get; init; } = [];
 
     /// <summary>
     /// Finds this host's definition of another host's router. The ids must match and, because an id is unique only per interface and

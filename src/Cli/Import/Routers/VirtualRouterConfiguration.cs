@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Net;
+using Membership.Cli.Import.Balancers;
 using Membership.Settings;
 
 namespace Membership.Cli.Import.Routers;
@@ -12,8 +13,10 @@ namespace Membership.Cli.Import.Routers;
 /// <param name="NewKeyReason">A clause that explains why the old password is not reused.</param>
 /// <param name="Hosts">The virtual routers in each node's files. If the files differ, the first node's take precedence.</param>
 internal sealed record VirtualRouterConfiguration(string Name, string NewKeyReason, IReadOnlyList<NodeVirtualRouters> Hosts)
-    : IImportableConfiguration
 {
+    /// <summary>The reason for a new key after keepalived and ucarp.</summary>
+    public const string WeakPasswordReason = "VRRP and CARP passwords can be read or guessed by anyone on the network";
+
     private static readonly string[] TwoNodeRemarks =
     [
         "Two nodes alone cannot distinguish a node failure from a network partition. split: serve-both keeps the VRRP and CARP behavior: "
@@ -22,11 +25,13 @@ internal sealed record VirtualRouterConfiguration(string Name, string NewKeyReas
         + "A witness on a third host prevents this: docs/operating/two-node.md.",
     ];
 
-    public IReadOnlyList<string> HostNames => [];
-
+    /// <summary>Translates the routers and services. Returns null only if <paramref name="notes"/> contains an error.</summary>
     public ImportedConfiguration? Translate(ImportOptions options, List<ImportNote> notes)
     {
-        var routers = Hosts[0].Routers;
+        var translator = new BalancerTranslator(options, notes);
+        List<ImportedBalancer> balancers = [.. Hosts[0].Services.Select(translator.Translate).OfType<ImportedBalancer>()];
+        var routers = AddServiceAddresses(balancers, notes);
+        RemoveDuplicateNotes(notes);
         if (routers.Count > 0 && options.Nodes.Count == 0)
             ReportError(
                 notes, routers[0].Origin,
@@ -36,8 +41,10 @@ internal sealed record VirtualRouterConfiguration(string Name, string NewKeyReas
                 notes, new ImportSourceLine(Hosts[0].File, 0, ""),
                 "nothing to import, because no virtual IP was found (virtual_ipaddress in a vrrp_instance, or --addr for ucarp). "
                 + "If a script starts ucarp, pass the command line shown by ps -C ucarp -o args= after mbr config import --");
-        if (routers.Sum(static router => router.Addresses.Count + router.Hooks.Count) > ConfigurationLimits.ResourcesMax)
-            ReportError(notes, routers[^1].Origin, $"there are more than {ConfigurationLimits.ResourcesMax} virtual IPs and hooks");
+        if (Hosts[0].Services.Count + routers.Sum(static router => router.ResourceCount) > ConfigurationLimits.ResourcesMax)
+            ReportError(
+                notes, new ImportSourceLine(Hosts[0].File, 0, ""),
+                $"there are more than {ConfigurationLimits.ResourcesMax} virtual IPs, routes, services and hooks");
         if (notes.Exists(static note => note.IsError))
             return null;
 
@@ -45,19 +52,23 @@ internal sealed record VirtualRouterConfiguration(string Name, string NewKeyReas
             .Select(static (node, index) => new ImportedNode(index + 1, node.Name, [.. node.Links.Select(IPEndPoint.Parse)], 1))
             .ToList();
         var isTwoNode = nodes.Count == 2;
-        var failoverTimeout = routers.Min(static router => router.FailoverTimeout);
+        // A foreign backup takes over after three intervals, so the cluster must fail over sooner than the old routers did.
+        var failoverTimeout = routers.Min(static router => router.Advertisement?.Interval ?? router.FailoverTimeout);
         var token = Math.Clamp(
             (long)failoverTimeout.TotalMilliseconds, ConfigurationLimits.TokenTimeoutMinMs, ConfigurationLimits.TokenTimeoutMaxMs);
-        var resources = new List<ImportedResource>();
-        var lastResourceByRouter = new Dictionary<string, string>(StringComparer.Ordinal);
+        var builder = new RouterResourceBuilder(isTwoNode);
         var preferences = new VirtualIpPreferenceResolver(Hosts, nodes, options.Machine);
         foreach (var router in routers)
-            lastResourceByRouter[router.Name] = AddResources(
+        {
+            var others = Hosts.Skip(1).Select(host => host.FindMatchingRouter(router)).OfType<VirtualRouter>();
+            builder.AddRouter(
                 router with { Addresses = [.. router.Addresses.Select(address => ReconcileInterface(address, router, notes))] },
-                router.ColocatedWith is { } other ? lastResourceByRouter[other] : null, preferences.Resolve(router, notes), isTwoNode,
-                resources);
+                preferences.Resolve(router, notes), router.Advertisement?.Outrank([router, .. others], notes) ?? []);
+        }
+        balancers.ForEach(builder.AddBalancer);
         RemoveDuplicateNotes(notes);
         ReportAddressConflicts(routers, nodes, notes);
+        ReportRouterConflicts(routers, notes);
         ReportHostDifferences(notes);
         notes.Add(ImportNote.At(
             routers[0].Origin, ImportNoteSeverity.Decision,
@@ -68,12 +79,12 @@ internal sealed record VirtualRouterConfiguration(string Name, string NewKeyReas
                 routers[0].Origin,
                 "during a network partition both nodes hold the virtual IPs (split brain), as before (split: serve-both); "
                 + "a witness prevents this: docs/operating/two-node.md"));
-        notes.Add(CreateInformationNote(
-            routers[0].Origin,
-            string.Create(
-                CultureInfo.InvariantCulture,
-                $"failover starts {failoverTimeout.TotalSeconds:0.##} s after a node fails, as before; with timing: "
-                + $"lan it would start after 1.1 s, with fast after 0.3 s")));
+        var failover = string.Create(
+            CultureInfo.InvariantCulture, $"failover starts {failoverTimeout.TotalSeconds:0.##} s after a node fails");
+        if (Hosts[0].Routers.Count > 0)
+            notes.Add(CreateInformationNote(routers[0].Origin, options.Coexists
+                ? $"{failover}, before the old routers would take over; migrate one node at a time: docs/operating/vrrp.md"
+                : $"{failover}, as before; with timing: lan it would start after 1.1 s, with fast after 0.3 s"));
         return notes.Exists(static note => note.IsError) ? null : new ImportedConfiguration
         {
             ClusterName = options.Cluster ?? "cluster",
@@ -88,9 +99,36 @@ internal sealed record VirtualRouterConfiguration(string Name, string NewKeyReas
                 ]
                 : [("mode", "majority")],
             Nodes = nodes,
-            Resources = resources,
+            Resources = builder.Resources,
+            OmittedResources = translator.Omitted,
             ResourceComments = isTwoNode ? TwoNodeRemarks : [],
         };
+    }
+
+    /// <summary>
+    /// Returns the routers, and one more for each balanced address that none of them has. Those join the first group, because one director
+    /// served all of them.
+    /// </summary>
+    private List<VirtualRouter> AddServiceAddresses(List<ImportedBalancer> balancers, List<ImportNote> notes)
+    {
+        var routers = Hosts[0].Routers.ToList();
+        var known = routers.SelectMany(static router => router.Addresses).Select(static address => address.WithoutPrefixLength).ToHashSet();
+        foreach (var (origin, endPoint, _) in balancers)
+        {
+            var address = endPoint.Address.ToString();
+            if (!known.Add(address)) continue;
+            notes.Add(ImportNote.At(
+                origin, ImportNoteSeverity.Decision,
+                $"{address}: now a virtual IP of the cluster, because a balancer needs one; "
+                + $"remove it from whatever has configured it so far"));
+            routers.Add(new VirtualRouter(address, address, origin)
+            {
+                Addresses = [new ImportedVirtualIp(address, null, origin)],
+                ColocatedWith = routers.FirstOrDefault()?.Name,
+                FailoverTimeout = routers.FirstOrDefault()?.FailoverTimeout ?? TimeSpan.FromSeconds(1),
+            });
+        }
+        return routers;
     }
 
     /// <summary>Suggests a value for <c>--nodes</c>, with known names and addresses filled in and placeholders for the rest.</summary>
@@ -123,6 +161,13 @@ internal sealed record VirtualRouterConfiguration(string Name, string NewKeyReas
             .ToList();
         if (interfaceNames.Count < 2)
             return address;
+        if (address.IsLinkLocal)
+        {
+            notes.Add(ImportNote.At(
+                address.Origin, ImportNoteSeverity.Decision,
+                $"{address.WithoutPrefixLength}: a link-local address needs an interface named {address.Interface} on all nodes"));
+            return address;
+        }
         notes.Add(ImportNote.At(
             address.Origin, ImportNoteSeverity.Difference,
             $"{address.WithoutPrefixLength}: the nodes use different interfaces ({string.Join(" and ", interfaceNames)}); "
@@ -130,66 +175,7 @@ internal sealed record VirtualRouterConfiguration(string Name, string NewKeyReas
         return address with { Interface = null };
     }
 
-    /// <summary>
-    /// Adds a router's virtual IPs and hooks as resources, each colocated with the previous one, and returns the name of the last.
-    /// </summary>
-    private static string AddResources(
-        VirtualRouter router, string? previousName, VirtualIpPreference preference, bool isTwoNode, List<ImportedResource> resources)
-    {
-        var first = previousName is null;
-        var health = router.HealthSettings;
-        void AddResource(string name, string type, ImportSourceLine origin, params (string Key, string Value)[] settings)
-        {
-            var unique = name;
-            for (var number = 2; resources.Exists(each => each.Name == unique); number++)
-                unique = string.Create(CultureInfo.InvariantCulture, $"{name}-{number}");
-            var resource = new ImportedResource(unique, type) { SourceLines = [origin] }.WithSettings(settings);
-            if (first)
-                resource = (resource with { SourceLines = router.Origin == origin ? [origin] : [router.Origin, origin] })
-                    .WithSettings(PlacementSettings(router, preference));
-            else
-                // Every resource except the first has a predecessor.
-                resource = resource.WithSettings(("with", ImportedConfiguration.Quote(previousName!)));
-            resource = resource.WithSettings([.. health]);
-            resources.Add(isTwoNode ? resource.WithSettings(("split", "serve-both")) : resource);
-            (previousName, first, health) = (unique, false, []);
-        }
-        foreach (var address in router.Addresses)
-            AddResource(
-                ToResourceName(router.Name), "ip", address.Origin,
-                [
-                    ("address", ImportedConfiguration.Quote(address.Text)),
-                    .. address.Interface is { } interfaceName
-                        ? [("interface", ImportedConfiguration.Quote(interfaceName))]
-                        : Array.Empty<(string, string)>(),
-                ]);
-        foreach (var hook in router.Hooks)
-            AddResource(
-                ToResourceName(router.Name) + "-notify", "hook", hook.Origin,
-                [.. HookSetting("started", hook.Started), .. HookSetting("stopped", hook.Stopped)]);
-        return previousName!; // Every router has at least one address or hook.
-    }
-
-    private static (string Key, string Value)[] PlacementSettings(VirtualRouter router, VirtualIpPreference preference)
-    {
-        var settings = new List<(string Key, string Value)>();
-        if (preference.PreferredNodes.Count > 0)
-            settings.AddRange(
-                [
-                    ("prefer", $"[{string.Join(", ", preference.PreferredNodes.Select(ImportedConfiguration.Quote))}]"),
-                    ("failback", preference.Failback),
-                ]);
-        if (router.Probes.Count > 0)
-            settings.Add(("probes", $"[{string.Join(", ", router.Probes.Select(ImportedConfiguration.Quote))}]"));
-        return [.. settings];
-    }
-
-    private static IEnumerable<(string Key, string Value)> HookSetting(string key, IReadOnlyList<string>? command) =>
-        command is null ? [] : [(key, $"[{string.Join(", ", command.Select(ImportedConfiguration.Quote))}]")];
-
-    private static string ToResourceName(string text) => ImportRules.ToResourceName(text, "address", 50);
-
-    private static void ReportAddressConflicts(IReadOnlyList<VirtualRouter> routers, List<ImportedNode> nodes, List<ImportNote> notes)
+    private static void ReportAddressConflicts(List<VirtualRouter> routers, List<ImportedNode> nodes, List<ImportNote> notes)
     {
         var seen = new Dictionary<string, ImportSourceLine>();
         foreach (var address in routers.SelectMany(static router => router.Addresses))
@@ -198,17 +184,33 @@ internal sealed record VirtualRouterConfiguration(string Name, string NewKeyReas
                 ReportError(
                     notes, address.Origin,
                     $"{address.WithoutPrefixLength} is the address of {owner.Name} itself; a virtual IP must not belong to any node");
-            else if (!seen.TryAdd(address.WithoutPrefixLength, address.Origin))
+            else if (!seen.TryAdd(address.Identity, address.Origin))
                 ReportError(
                     notes, address.Origin,
-                    $"{address.WithoutPrefixLength} is already used in line {seen[address.WithoutPrefixLength].Number}; "
+                    $"{address.WithoutPrefixLength} is already used in line {seen[address.Identity].Number}; "
                     + $"delete one of them");
         }
+    }
+
+    private static void ReportRouterConflicts(List<VirtualRouter> routers, List<ImportNote> notes)
+    {
+        static bool Conflict(VirtualRouter one, VirtualRouter other) =>
+            one.Addresses.Any(address =>
+                address.Mac is not null && other.Addresses.Any(each => (each.Mac, each.Interface) == (address.Mac, address.Interface)))
+            || (one is { Advertisement: not null, Addresses: [var first, ..] }
+                && other is { Advertisement: not null, Addresses: [var second, ..] }
+                && (one.WireId, first.IsIpv6) == (other.WireId, second.IsIpv6)
+                && (first.Interface is null || second.Interface is null || first.Interface == second.Interface));
+        foreach (var (index, router) in routers.Index())
+            if (routers.Take(index).FirstOrDefault(other => Conflict(router, other)) is { } rival)
+                ReportError(notes, router.Origin, $"{router.Name}: {rival.Name} has the same router id or MAC on this network; change one");
     }
 
     // Removes notes that repeat a note from another file, because the nodes' files have most lines in common.
     private static void RemoveDuplicateNotes(List<ImportNote> notes)
     {
+        var seen = new HashSet<ImportNote>();
+        notes.RemoveAll(note => !seen.Add(note));
         var fileByText = new Dictionary<string, string>(StringComparer.Ordinal);
         notes.RemoveAll(note => !note.IsError && !fileByText.TryAdd(note.Text, note.File) && fileByText[note.Text] != note.File);
     }
@@ -219,9 +221,18 @@ internal sealed record VirtualRouterConfiguration(string Name, string NewKeyReas
         static IEnumerable<(string Text, ImportSourceLine Origin)> ComparableItems(VirtualRouter router) =>
         [
             .. router.Addresses.Select(static address => (address.WithoutPrefixLength, address.Origin)),
+            .. router.Routes.Select(static route => (route.Origin.Text, route.Origin)),
             .. router.Hooks.Select(static hook => (hook.Origin.Text, hook.Origin)),
             .. router.Probes.Select(probe => (probe, router.Origin)),
         ];
+        static string Summarize(VirtualService service) =>
+            $"{service.EndPoint} {service.Protocol} {service.Scheduler} {service.PersistenceSeconds} {service.Fallback?.EndPoint} "
+            + string.Join(
+                ' ', service.Servers.Select(static each => (each.EndPoint, each.Forwarding, each.Weight, each.Check?.Format([]))));
+        foreach (var host in Hosts.Skip(1))
+            notes.AddRange(host.Services.ExceptBy(Hosts[0].Services.Select(Summarize), Summarize).Select(service => ImportNote.At(
+                service.Origin, ImportNoteSeverity.Decision,
+                $"{service.Origin.Text}: ignored, because {Hosts[0].File} takes precedence and lacks it or defines it differently")));
         foreach (var router in Hosts.Skip(1).SelectMany(static machine => machine.Routers))
             if (Hosts[0].FindMatchingRouter(router) is { } counterpart)
                 notes.AddRange(

@@ -12,7 +12,7 @@ internal static class FuzzTargetCatalog
         () => new GroupMessageTarget(), () => new JoinListTarget(), () => new QuorumMessageTarget(), () => new QuorumRecordTarget(),
         () => new RingSequenceFileTarget(), () => new QuorumFileTarget(), () => new KeyFileTarget(),
         () => new ConfigurationTarget(), () => new WitnessConfigurationTarget(), () => new CorosyncImportTarget(),
-        () => new HeartbeatImportTarget(), () => new KeepalivedUcarpTarget(),
+        () => new HeartbeatImportTarget(), () => new KeepalivedUcarpTarget(), () => new LdirectordImportTarget(),
         () => new ApiMessageTarget(), () => new WireReaderTarget(), () => new GroupResponseTarget(), () => new RingEventsTarget(),
         () => new GrpcErrorDetailsTarget(), () => new SendBatchTarget(),
         () => new WitnessHelloTarget(), () => new WitnessReportTarget(), () => new RoleTarget(),

@@ -1,6 +1,7 @@
 using System.Text;
 using Membership.Cli.Configuration;
 using Membership.Cli.Import;
+using Membership.Cli.Import.Balancers;
 using Membership.Cli.Import.Heartbeat;
 using Membership.Cli.Import.Routers;
 using Membership.Cli.Run;
@@ -90,6 +91,8 @@ internal sealed class HeartbeatImportTarget : ImportTarget
 /// <summary>Fuzzes the import of keepalived.conf and of any file that configures ucarp.</summary>
 internal sealed class KeepalivedUcarpTarget : ImportTarget
 {
+    private const string CoexistMarker = "#coexist\n";
+
     public override string Name => "import/routers";
 
     public override IReadOnlyList<byte[]> DictionaryTokens { get; } = [.. new[]
@@ -98,8 +101,12 @@ internal sealed class KeepalivedUcarpTarget : ImportTarget
         "script \"/bin/true\"\n", "state MASTER\n", "interface eth0\n", "priority 100\n", "advert_int 1\n", "preempt_delay 300\n",
         "notify_master \"/bin/x a\"\n", "notify /bin/y\n", "10.0.0.100", "/24", " dev ", " label ", "fd00::1", "ucarp ", "-i eth0 ",
         "-s 10.0.0.1 ", "-a 10.0.0.100 ", "--addr=", "--preempt ", "-k 100 ", "\\\n", "iface eth0 inet static\n",
-        "ucarp-vip ", "ucarp-vid 1\n", "VIP_ADDRESS=", "OPTIONS=", "\"", "#", "!",
+        "ucarp-vip ", "ucarp-vid 1\n", "VIP_ADDRESS=", "OPTIONS=", "\"", "#", "!", CoexistMarker, "use_vmac\n", "version 3\n", "fe80::1",
+        "@n1 ", "@^n1 ", "$A", "$A=", "~SEQ(A, 2) ", "~LST(A, 1, 2) ", "lb_kind DR\n", "protocol UDP\n", "inhibit_on_failure\n", "-102",
     }.Select(Encoding.ASCII.GetBytes)];
+
+    // A macro or a range of a few characters can expand up to the preprocessor's limit, or to 500 resources.
+    public override long GetAllocationLimit(int length) => base.GetAllocationLimit(length) + (256 << 20);
 
     public override IEnumerable<SeedInput> CreateSeedInputs()
     {
@@ -108,6 +115,22 @@ internal sealed class KeepalivedUcarpTarget : ImportTarget
             "vrrp_script s {\nscript \"killall -0 x\"\n}\nvrrp_sync_group G {\ngroup { A B }\n}\nvrrp_instance A {\n"
             + "virtual_ipaddress { 10.0.0.100/24 dev eth1 }\ntrack_script { s }\nnotify_master \"/bin/x a\"\n}\nvrrp_instance B {\n"
             + "virtual_ipaddress {\n10.0.0.101\n}\n}\n");
+        yield return YamlFuzzing.TextSeed(
+            "gateway",
+            CoexistMarker + "vrrp_instance A {\ninterface eth0\nvirtual_router_id 5\nuse_vmac\nadvert_int 2\nunicast_src_ip 10.0.0.1\n"
+            + "unicast_peer { 10.0.0.2 }\nauthentication {\nauth_type PASS\nauth_pass x\n}\nvirtual_ipaddress {\n10.0.0.100\n10.0.0.101\n}\n"
+            + "virtual_routes {\nsrc 10.0.0.100 10.2.0.0/16 via 10.0.0.9 table 7 metric 1\ndefault via fe80::9 dev eth1\n}\n}\n");
+        yield return YamlFuzzing.TextSeed(
+            "macros",
+            "$M=\\\nvrrp_instance V$N { \\\ninterface eth$N \\\nvirtual_router_id $N \\\nuse_vmac \\\n@n2 priority 9 \\\n"
+            + "virtual_ipaddress { fe80::$N/64 } }\n~SEQ(N, 1, 2) $M\n");
+        yield return YamlFuzzing.TextSeed(
+            "balancer",
+            "virtual_server_group G { 10.0.0.100-101 80 }\nvirtual_server group G {\ndelay_loop 6\npersistence_timeout 50\n"
+            + "sorry_server 127.0.0.1 81\nvirtualhost a.example\nreal_server 10.0.0.11 81 {\nweight 2\n"
+            + "SSL_GET {\nurl {\npath /a\nstatus_code 200-301\nregex ok\n}\nconnect_ip 10.0.1.11\nconnect_port 82\nretry 2\n}\n}\n"
+            + "real_server 10.0.0.12 80 { MISC_CHECK { misc_path \"/bin/c a\" } }\n}\n");
+        yield return YamlFuzzing.TextSeed("carp", CoexistMarker + "ucarp -i eth0 -v 1 -p x -a 10.0.0.100 -b 0 -k 100\n");
         yield return YamlFuzzing.TextSeed("command", "ucarp -i eth0 -s 10.0.0.1 -v 1 -p x -a 10.0.0.100 -u /up -d /down -zB\n");
         yield return YamlFuzzing.TextSeed("stanza", "iface eth0 inet static\naddress 10.0.0.1\nucarp-vid 1\nucarp-vip 10.0.0.100\n");
         yield return YamlFuzzing.TextSeed("settings", "VIP_ADDRESS=\"10.0.0.100\"\nOPTIONS=\"-P -k 3\"\n");
@@ -117,14 +140,38 @@ internal sealed class KeepalivedUcarpTarget : ImportTarget
     protected override ImportedConfiguration? Translate(byte[] input, List<ImportNote> notes)
     {
         var text = TextFileDecoder.Decode(input);
-        IReadOnlyList<NodeVirtualRouters> hosts = KeepalivedFile.Recognizes(text)
-            ?
-            [
-                KeepalivedImport.Run(
-                    "keepalived.conf", KeepalivedFile.Read(KeepalivedFile.ReadLines("keepalived.conf", input), notes),
-                    LocalHostFacts.Unknown, notes),
-            ]
-            : UcarpImport.Run("rc.local", UcarpFile.Read("rc.local", text), notes);
-        return new VirtualRouterConfiguration("files", "a password", hosts).Translate(DefaultOptions, notes);
+        IImportableConfiguration files = KeepalivedFile.Recognizes(text)
+            ? new KeepalivedConfiguration([("keepalived.conf", KeepalivedFile.ReadLines("keepalived.conf", input))])
+            : new UcarpConfiguration("rc.local", [("rc.local", UcarpFile.Read("rc.local", text))]);
+        return files.Translate(DefaultOptions with { Coexists = text.Contains(CoexistMarker, StringComparison.Ordinal) }, notes);
     }
+}
+
+/// <summary>Fuzzes the import of ldirectord.cf.</summary>
+internal sealed class LdirectordImportTarget : ImportTarget
+{
+    public override string Name => "import/ldirectord";
+
+    public override IReadOnlyList<byte[]> DictionaryTokens { get; } = [.. new[]
+    {
+        "virtual=", "\treal=", "\tfallback=", "10.0.0.100", "10.0.0.1", "127.0.0.1", "[::1]", ":80", ":0", "->", " gate", " masq", " ipip",
+        "\tchecktype=ping\n", "\tchecktype=3\n", "\tprotocol=udp\n", "\tservice=https\n", "\tscheduler=sh\n", "quiescent=no\n", "\"", "#",
+    }.Select(Encoding.ASCII.GetBytes)];
+
+    // One range of addresses becomes up to 64 servers, each with a check of its own.
+    public override long GetAllocationLimit(int length) => 16 * base.GetAllocationLimit(length);
+
+    public override IEnumerable<SeedInput> CreateSeedInputs()
+    {
+        yield return YamlFuzzing.TextSeed(
+            "web",
+            "checkinterval=2\nvirtual=10.0.0.100:80\n\treal=10.0.0.11->10.0.0.13:80 gate 2\n\treal=10.0.0.14 gate \"a\", \"b\"\n"
+            + "\tfallback=127.0.0.1:80\n\trequest=\"up\"\n\treceive=\"ok\"\n\tvirtualhost=a.example\n\tpersistent=60\n\tcheckport=81\n");
+        yield return YamlFuzzing.TextSeed(
+            "external", "virtual6=[fd00::100]:25\n\treal6=[fd00::11]:26 masq\n\tchecktype=external\n\tcheckcommand=/bin/c\n");
+        yield return YamlFuzzing.TextSeed("mark", "virtual=1\n\treal=10.0.0.11 ipip\n");
+    }
+
+    protected override ImportedConfiguration? Translate(byte[] input, List<ImportNote> notes) =>
+        new LdirectordConfiguration([(LdirectordFile.FileName, TextFileDecoder.Decode(input))]).Translate(DefaultOptions, notes);
 }

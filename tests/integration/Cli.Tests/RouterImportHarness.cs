@@ -1,0 +1,61 @@
+using System.Net;
+using Membership.Cli.Run;
+using Membership.Settings;
+
+namespace Membership.Cli.Tests;
+
+/// <summary>Imports files for the nodes lb1 and lb2 in a scratch directory.</summary>
+internal sealed class RouterImportHarness : IDisposable
+{
+    private static readonly LocalHostFacts Host = new("lb1", [new LocalAddress("eth0", IPAddress.Parse("10.0.0.1"))], static _ => false)
+    {
+        ReadText = static file => file == "/etc/services" ? "# ports\nhttp\t80/tcp\twww # web\n" : null,
+    };
+
+    public ScratchDirectory Scratch { get; } = new();
+
+    public void Dispose() => Scratch.Dispose();
+
+    /// <summary>Runs the import, which must not print the password "geheim".</summary>
+    public async Task<MbrRun> TryImportAsync(string text, params string[] options)
+    {
+        await File.WriteAllTextAsync(Scratch["old.conf"], text);
+        var run = await RunAsync(["import", Scratch["old.conf"], "--nodes", "lb1=10.0.0.1,lb2=10.0.0.2", .. options]);
+        Assert.DoesNotContain("geheim", run.Output + run.Error, StringComparison.Ordinal);
+        return run;
+    }
+
+    /// <summary>Returns the imported configuration, with single instead of double quotes.</summary>
+    public async Task<string> ImportAsync(string text, params string[] options)
+    {
+        var run = await TryImportAsync(text, options);
+        Assert.True(run.ExitCode == 0, run.Error);
+        return run.Output.Replace('"', '\'');
+    }
+
+    /// <summary>Like <see cref="ImportAsync"/>, but also writes the files, which must pass <c>config check</c>.</summary>
+    public async Task<string> ImportAndCheckAsync(string text, params string[] options)
+    {
+        await ImportAsync(text, [.. options, "--out", Scratch.Folder]);
+        var check = await RunAsync(["check", Scratch["membership.yaml"]]);
+        Assert.True(check.ExitCode == 0, check.Output + check.Error);
+        return await ImportAsync(text, options);
+    }
+
+    /// <summary>Asserts that the import fails with an error that contains <paramref name="expected"/>.</summary>
+    public async Task AssertRefusedAsync(string text, string expected, params string[] options)
+    {
+        var run = await TryImportAsync(text, options);
+        Assert.Equal(65, run.ExitCode);
+        Assert.Contains(expected, run.Error, StringComparison.Ordinal);
+    }
+
+    private static Task<MbrRun> RunAsync(string[] arguments) => MbrRun.RunWithSetupAsync(
+        new MbrSetup(new FakeConnector())
+        {
+            Environment = { ["MBR_DAEMON"] = SourceTree.DaemonLauncher },
+            Time = TimeProvider.System,
+            Host = Host,
+        },
+        ["config", .. arguments]);
+}
