@@ -69,6 +69,8 @@ internal sealed class ResourceTable(TableState state, Dictionary<ulong, IReadOnl
 
     public void AddConfiguration(ulong digest, IReadOnlyList<ResourceSpec> resources) => configurations[digest] = resources;
 
+    public bool HasConfiguration(ulong digest) => configurations.ContainsKey(digest);
+
     public void BeginView(LogPosition position, IReadOnlyList<ReportingMember> members, bool earlierLeasesExpired)
     {
         var reconciliation = ViewReconciliation.Install(Activity, new ViewStart(position, members, earlierLeasesExpired)

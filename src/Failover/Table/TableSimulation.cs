@@ -119,7 +119,10 @@ internal sealed class TableSimulation(ResourceTable table, QuorumState quorum)
             from grant in entry.Activity.Grants
             where grant.Node == node && grant.Phase != GrantPhase.Reserved
             select new HeldResource(node, entry.Name, grant.Number, grant.Phase == GrantPhase.Running);
-        var report = new MemberReport(Nodes.Members[node], status.IsLeaving, status.Digest, [.. held])
+
+        // Without this node, the others may agree on a file that it has not read. The forecast then keeps the active configuration.
+        var digest = table.HasConfiguration(status.Digest) ? status.Digest : State.Digest;
+        var report = new MemberReport(Nodes.Members[node], status.IsLeaving, digest, [.. held])
         {
             FailedProbes = status.ReportedFailedProbes,
             Capabilities = State.Fencing.Capabilities.GetValueOrDefault(node, []),

@@ -35,6 +35,19 @@ public sealed class ForecastTests
         }
     }
 
+    [Fact]
+    public void Loss_of_this_node_can_be_forecast_while_only_the_others_have_reloaded()
+    {
+        var cluster = FailoverTestCluster.CreateFormed(2, "db only=1; web");
+        cluster[2].ReloadResources("db only=1; web; mail");
+        cluster.RunForSeconds(1);
+
+        // Not null: there are resources.
+        var stopped = cluster[1].Failover.Forecast!.Without([cluster[1].Id], cluster.CreateQuorumState(cluster[1], cluster[1].View));
+
+        Assert.Equal("db", Assert.Single(stopped).Name);
+    }
+
     private const string Resources = "ip prefer=2,1 failback=always; web with=ip restarts=1; db prefer=3 exclusive; log after=db apart=ip; "
         + "job only=1,4 failback=2s; mail";
     private static readonly string[] Names = ["ip", "web", "db", "log", "job", "mail"];
