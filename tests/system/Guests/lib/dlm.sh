@@ -1,4 +1,5 @@
 # shellcheck shell=bash
+# shellcheck disable=SC2154  # cluster.sh sets nodes
 # A cluster file system at /srv/data, on which both guests count in one file. Their journals tell the host what was acknowledged.
 
 start_counters() {

@@ -1,4 +1,5 @@
 # shellcheck shell=bash
+# shellcheck disable=SC2154  # cluster.sh sets nodes
 # shellcheck disable=SC2034  # run-suite.sh reads "tests"
 # shellcheck disable=SC2016  # quoted scripts are expanded in the guest
 # Types docs/operating/cluster-file-systems.md for GFS2 on a shared volume group, and injects its faults while both nodes write.
