@@ -22,9 +22,9 @@ internal sealed class RouterResourceBuilder(bool isTwoNode)
         var health = router.HealthSettings;
         void AddToGroup(ImportedResource resource)
         {
+            if (previous is null) resource = resource with { SourceLines = [.. resource.SourceLines.Prepend(router.Origin).Distinct()] };
             resource = previous is null
                 ? resource.WithSettings([.. ListPlacement(router, preference)])
-                    with { SourceLines = [.. resource.SourceLines.Prepend(router.Origin).Distinct()] }
                 : resource.WithSettings(("with", ImportedConfiguration.Quote(previous)));
             Add(resource.WithSettings([.. health]));
             (previous, health, _lastNameByRouter[router.Name]) = (resource.Name, [], resource.Name);

@@ -4,7 +4,6 @@ using Membership.Cli.Import;
 using Membership.Cli.Import.Balancers;
 using Membership.Cli.Import.Heartbeat;
 using Membership.Cli.Import.Routers;
-using Membership.Cli.Run;
 using Membership.Cli.Text;
 using Membership.Daemon.Configuration;
 using Membership.Fuzz.Engine;
