@@ -33,7 +33,7 @@ internal sealed class DaemonModules
     private readonly GroupApi _groups;
 
     /// <param name="fastPath">The listener of the local fast-path socket, or null if there is none.</param>
-    /// <param name="leaving">Cancelled when the daemon begins to shut down.</param>
+    /// <param name="leaving">Cancelled at shutdown, once locks and resources have been handed over.</param>
     public DaemonModules(DaemonModuleDependencies parts, FastPathListener? fastPath, CancellationToken leaving)
     {
         _parts = parts;

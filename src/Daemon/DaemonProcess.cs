@@ -229,14 +229,16 @@ internal sealed class DaemonProcess
         if (isExpelled) await node.Host.DisposeAsync();   // no handover and no clean departure, so that the other nodes see a crash
         var signal = _stopRequested.Task.IsCompleted && !isExpelled ? await _stopRequested.Task : null;
         _serviceManager.NotifyStopping();
-        await leaving.CancelAsync();   // the ring would reject any message accepted from now on
         if (signal is not null)
         {
             foreach (var module in modules) await module.HandOverAsync(signal == SigTerm);
-            // With resources, the departure is the last step of their handover.
-            if (_startupConfiguration.Resources.Count == 0)
-                await ShutdownHandover.DepartWithoutResourcesAsync(_self.Name, node.Host, signal == SigTerm, _logger);
         }
+
+        // Messages are accepted until now, because a resource may need its process groups in order to stop, as dlm does for an unmount.
+        await leaving.CancelAsync();
+        // With resources, the departure is the last step of their handover.
+        if (signal is not null && _startupConfiguration.Resources.Count == 0)
+            await ShutdownHandover.DepartWithoutResourcesAsync(_self.Name, node.Host, signal == SigTerm, _logger);
 
         var exit = await LeaveRingAsync(node.Host, signal);
         using var limit = new CancellationTokenSource(ServerStopTimeout);
