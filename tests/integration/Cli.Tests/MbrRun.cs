@@ -24,7 +24,7 @@ internal sealed record MbrRun(int ExitCode, string Output, string Error)
     {
         using var input = new MemoryStream(setup.RedirectedInput ?? Encoding.UTF8.GetBytes(setup.TerminalInput ?? ""));
         using var stop = CancellationTokenSource.CreateLinkedTokenSource(setup.Cancellation);
-        using var output = new InterruptingStream(setup.InterruptAfterLines, stop);
+        using var output = new InterruptingStream(setup.InterruptAfterLines, setup.Interrupt ?? stop.Cancel);
         using var error = new MemoryStream();
         var host = new CliHost(input, output, error)
         {
@@ -74,10 +74,13 @@ internal sealed record MbrSetup(Run.IDaemonConnector Daemons)
 
     /// <summary>Simulates Ctrl+C after the command has written this many lines. 0 disables the interruption.</summary>
     public int InterruptAfterLines { get; init; }
+
+    /// <summary>What happens after those lines instead of Ctrl+C.</summary>
+    public Action? Interrupt { get; init; }
 }
 
-/// <summary>An output stream that cancels the command once the given number of lines has been written.</summary>
-internal sealed class InterruptingStream(int lines, CancellationTokenSource stop) : MemoryStream
+/// <summary>An output stream that interrupts the command once the given number of lines has been written.</summary>
+internal sealed class InterruptingStream(int lines, Action interrupt) : MemoryStream
 {
     private int _linesWritten;
 
@@ -85,7 +88,7 @@ internal sealed class InterruptingStream(int lines, CancellationTokenSource stop
     {
         base.Write(buffer, offset, count);
         _linesWritten += buffer.AsSpan(offset, count).Count((byte)'\n');
-        if (lines > 0 && _linesWritten >= lines) stop.Cancel();
+        if (lines > 0 && _linesWritten >= lines) interrupt();
     }
 }
 

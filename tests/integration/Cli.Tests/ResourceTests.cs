@@ -437,10 +437,19 @@ public sealed class ResourceTests
             (table.Resources[0].State, table.Resources[0].Wanted) = (ResourceState.Stopping, 2);
             var partitioned = NextTable(table, ResourceState.Running, 2);
             partitioned.Quorate = false;
-            daemon.ResourceUpdates.Add(partitioned);
+            // The second line of progress shows that the command has read past the partitioned table.
+            daemon.ResourceUpdates.AddRange([partitioned, NextTable(partitioned, ResourceState.Starting, 2)]);
+        };
+        var clock = new ManualTimeoutClock(TimeSpan.FromMilliseconds(50));
+        var setup = new MbrSetup(FakeConnector.ForDaemon(daemon))
+        {
+            Terminal = Terminal.Plain with { SupportsRedraw = true },
+            Time = clock,
+            InterruptAfterLines = 2,
+            Interrupt = clock.Expire,
         };
 
-        var run = await Run(daemon, "resource", "move", "web-ip", "n2", "--wait", "50ms");
+        var run = await MbrRun.RunWithSetupAsync(setup, "resource", "move", "web-ip", "n2", "--wait", "50ms");
 
         Assert.StartsWith(
             "MB1309 web-ip has not reached its target state after 50ms: this partition has no quorum\n", run.Error,
