@@ -2,7 +2,7 @@
 # Builds everything and runs all tests. Last line: "N passed, N failed, N skipped". Exit 0 only when all is well.
 #   ./test.sh                    everything that guards a commit, in about 30 minutes on two cores; the target is 25
 #   ./test.sh STAGE...           only these stages, after an incremental build
-#   ./test.sh system [PART...]   the slow tests on real systems (tests/system/parts.sh), as root; about an hour
+#   ./test.sh system [PART...]   the slow tests on real systems (tests/system/parts.sh), as root; several hours in all
 #   ./test.sh deep               the long searches, for hours; writes docs/test-report.md
 # Stages and tests read the mode from MEMBERSHIP_TEST_DEPTH: commit, system or deep.
 #
