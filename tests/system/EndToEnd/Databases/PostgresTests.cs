@@ -79,7 +79,7 @@ public sealed class PostgresTests(ITestOutputHelper output)
         using var cluster = new PostgresCluster(output.WriteLine);
         var hosts = cluster.Hosts;
         await cluster.SetUpAsync();
-        await hosts.RunAsync("n2", """echo 'api: { page: "127.0.0.1:7800" }' >>/etc/membership/membership.yaml""");
+        await hosts.RunAsync("n2", """echo 'api: { page: "127.0.0.1:7800", page_shows: names }' >>/etc/membership/membership.yaml""");
         hosts.PowerOff("n2");
         await cluster.PowerOnAsync("n2");
         await cluster.WaitForSyncAsync();

@@ -50,6 +50,7 @@ public sealed class RedisTests(ITestOutputHelper output)
             nodes[0],
             $"""
             primary=$( (mbr resource list || true) | sed -n 's/.*redis@\(n.\) .* primary.*/\1/p')
+            [[ " {string.Join(' ', nodes)} " == *" $primary "* ]]
             for node in {string.Join(' ', nodes)}; do
                 [[ $node == "$primary" ]] && expected=role:master || expected=master_link_status:up
                 redis-cli -h $node info replication | grep $expected >&2
