@@ -27,6 +27,7 @@ public sealed class FailoverNode : IInlineReplicatedTable
     private readonly List<AppliedOperation> _applied = [];   // since the last state was published
     private Instant _nextRetry = Instant.Never;   // only the first member of a live view retries
     private ulong _digest;
+    private ulong? _lastOfferedDigest;
     private IReadOnlyList<string> _failedProbes = [];
     private bool _owesConnectivity;
     private LogPosition _reportedStored;
@@ -48,9 +49,12 @@ public sealed class FailoverNode : IInlineReplicatedTable
         _copies = new CopyCoordinator(_context, _keeper);
         _shutdown = new ShutdownCoordinator(_context, _keeper, _prober);
         _commands = new CommandAcknowledgements(_context);
-        _digest = ResourceSpecCodec.Digest(resources);
+        _lastOfferedDigest = _digest = ResourceSpecCodec.Digest(resources);
         AddConfiguration(_digest, resources);
     }
+
+    /// <summary>Returns false while this node's file is superseded, so that its resources must not become active.</summary>
+    public Func<bool> IsFileCurrent { get; set; } = static () => true;
 
     /// <summary>All resources, as this node knows them.</summary>
     public FailoverState State { get; private set; } = FailoverState.Unknown;
@@ -88,6 +92,8 @@ public sealed class FailoverNode : IInlineReplicatedTable
 
     private IResourceTable Table => _context.Table;
 
+    private ulong OfferedDigest => IsFileCurrent() || ((IReplicatedTable)this).IsUnused ? _digest : MemberReport.WithheldDigest;
+
     private Instant NextTableDeadline => Min(_reminders.Next, Min(_fencing.NextDeadline, _nextRetry));
 
     /// <summary>Supplies the resources from this node's reloaded configuration file.</summary>
@@ -97,7 +103,13 @@ public sealed class FailoverNode : IInlineReplicatedTable
         if (digest == _digest) return;
         (_context.OwnResources, _digest, _context.HasChanged) = (resources, digest, true);
         AddConfiguration(digest, resources);
-        effects.Submit(new Operation.ConfigurationRead(digest));
+        OfferConfiguration(effects);
+    }
+
+    private void OfferConfiguration(IFailoverEffects effects)
+    {
+        _lastOfferedDigest = OfferedDigest;
+        effects.Submit(new Operation.ConfigurationRead(OfferedDigest));
     }
 
     /// <summary>Reports the complete set of connectivity probes that fail on this node.</summary>
@@ -266,6 +278,7 @@ public sealed class FailoverNode : IInlineReplicatedTable
     /// <summary>Does whatever the table and the timers require of this node. Called at the end of each input.</summary>
     public void Settle(Instant now, IFailoverEffects effects)
     {
+        if (_context.IsLive && OfferedDigest != _lastOfferedDigest) OfferConfiguration(effects);
         if (_context.HasChanged) ActOnChanges(now, effects);
         _prober.Advance(now, effects);
         _shutdown.ContinueDeparture(now, effects);
@@ -288,6 +301,8 @@ public sealed class FailoverNode : IInlineReplicatedTable
 
     byte[] IReplicatedTable.Rewrite(ReadOnlySpan<byte> operation, uint encodedVersion) => Operation.Read(operation) switch
     {
+        Operation.ConfigurationRead when _context.Supports(ProtocolFeatures.ManagedConfiguration) =>
+            new Operation.ConfigurationRead(ReportDigest()).ToBytes(),
         Operation.KeeperInventory => _keeper.CreateAnnouncement().ToBytes(),
         Operation.KeeperAnswers or Operation.KeeperChanged { IsThere: true } when _context.Supports(ProtocolFeatures.KeeperReports) =>
             _keeper.CreateAnnouncement().ToBytes(),
@@ -351,8 +366,18 @@ public sealed class FailoverNode : IInlineReplicatedTable
 
     void IReplicatedTable.EndView() => (_context.IsLive, _context.HasChanged) = (false, true);
 
+    /// <summary>
+    /// Returns the digest for a report or a resent offer. If it differs from the last offer, the members may end up with either, so a new
+    /// offer is due in any case.
+    /// </summary>
+    private ulong ReportDigest()
+    {
+        if (OfferedDigest != _lastOfferedDigest) _lastOfferedDigest = null;
+        return OfferedDigest;
+    }
+
     void IReplicatedTable.WriteLocal(StateWriter writer) =>
-        new MemberReport(_keeper.IsLeaving ? KeeperState.None : _keeper.State, _shutdown.IsLeaving, _digest, _keeper.ListHeld())
+        new MemberReport(_keeper.IsLeaving ? KeeperState.None : _keeper.State, _shutdown.IsLeaving, ReportDigest(), _keeper.ListHeld())
         {
             FailedProbes = _failedProbes,
             Unmanaged = _prober.ListActive(),

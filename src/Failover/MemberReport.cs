@@ -37,6 +37,9 @@ internal sealed record ActivityClaim(NodeId Node, IReadOnlyList<string> Granted,
 /// <param name="Held">The resources that its keeper holds or has been told to start.</param>
 internal sealed record MemberReport(KeeperState Keeper, bool IsLeaving, ulong Digest, IReadOnlyList<HeldResource> Held)
 {
+    /// <summary>The digest that a member reports while its file is superseded. Members never agree on it.</summary>
+    public const ulong WithheldDigest = ulong.MaxValue;
+
     /// <summary>The connectivity probes that fail on the member.</summary>
     public IReadOnlyList<string> FailedProbes { get; init; } = [];
 

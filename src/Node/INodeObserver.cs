@@ -2,6 +2,7 @@ using Membership.Cpg;
 using Membership.Dlm;
 using Membership.Failover;
 using Membership.Links;
+using Membership.Node.Distribution;
 using Membership.Quorum;
 using Membership.Replication;
 using Membership.Totem;
@@ -51,6 +52,16 @@ public interface INodeObserver
     /// rejection.
     /// </summary>
     void QuorumChangeDone(ulong tag, NodeText? error)
+    {
+    }
+
+    /// <summary>Asks the host to check, load or install a bundle of the managed configuration.</summary>
+    void RunDistributionTask(DistributionTask task)
+    {
+    }
+
+    /// <summary>Reports the result of <see cref="MembershipNode.ApplyBundle"/>.</summary>
+    void ApplyDone(ApplyResult result)
     {
     }
 

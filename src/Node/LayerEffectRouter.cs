@@ -1,6 +1,7 @@
 using Membership.Cpg;
 using Membership.Failover;
 using Membership.Links;
+using Membership.Node.Distribution;
 using Membership.Quorum;
 using Membership.Replication;
 using Membership.Totem;
@@ -12,7 +13,8 @@ namespace Membership.Node;
 /// end of the input that caused them, so that no layer is re-entered while it iterates over its own state.
 /// </summary>
 internal sealed class LayerEffectRouter(
-    LinkLayer links, TotemNode totem, QuorumNode quorum, CpgNode groups, TableReplica[] replicas, NodeTable nodes, DecisionLog? decisions)
+    NodeId self, LinkLayer links, TotemNode totem, QuorumNode quorum, CpgNode groups, TableReplica[] replicas, NodeTable nodes,
+    DecisionLog? decisions)
     : ILinkEffects, ITotemEffects, IQuorumEffects, ICpgEffects
 {
     /// <summary>
@@ -46,6 +48,9 @@ internal sealed class LayerEffectRouter(
 
     /// <summary>The kinds of deliveries since this property was last reset.</summary>
     public DeliveryKinds DeliveredKinds { get; set; }
+
+    /// <summary>The layer that distributes the managed configuration.</summary>
+    public ConfigurationDistributor Distributor => field ??= new ConfigurationDistributor(self, quorum, this);
 
     public void BeginInput(Instant now, INodeEffects host)
     {
@@ -170,12 +175,14 @@ internal sealed class LayerEffectRouter(
     /// <summary>Moves waiting control messages into the ring's send queue, and lets the ring send them if it holds the token.</summary>
     public void DrainControlMessages()
     {
+        Distributor.Settle(_now);
         while (_hasNewControlMessages)
         {
             _hasNewControlMessages = false;
             FillRingSendQueue();
             totem.FlushSubmittedMessages(_now, this); // may deliver, and deliveries may submit
             DrainPeerUpdates();
+            Distributor.Settle(_now);
         }
 
         if (_controlMessages.Count > 0) FillRingSendQueue();
@@ -287,6 +294,9 @@ internal sealed class LayerEffectRouter(
                 DeliveredKinds |= replica.DeliveryKind;
                 replica.OnMessage(_now, delivery, payload);
                 break;
+            case RingServiceId.Quorum when payload is [DistributionMessage.Marker, ..]:
+                Distributor.OnMessage(_now, delivery.Sender, payload);
+                break;
             case RingServiceId.Quorum:
                 DeliveredKinds |= DeliveryKinds.Quorum;
                 quorum.OnMessage(_now, delivery, payload, this);
@@ -317,6 +327,7 @@ internal sealed class LayerEffectRouter(
         _host.Observer.InstallView(view);
         if (!view.IsTransitional) DropControlMessages(RingServiceId.Quorum);
         quorum.HasPeersWithoutVoterSets = links.HasWireVersion1Peers;
+        Distributor.OnView(view);
         quorum.OnView(_now, view, this);
         foreach (var replica in replicas) replica.OnView(_now, view, quorum.State, totem.GetLastTokenTimeBeforeRing(view.Id.Ring));
         groups.OnView(view, this);
@@ -349,7 +360,11 @@ internal sealed class LayerEffectRouter(
 
     void IQuorumEffects.Persist(QuorumRecord record) => _host.PersistQuorum(record);
 
-    void IQuorumEffects.ChangeDone(ulong tag, NodeText? error) => _host.Observer.QuorumChangeDone(tag, error);
+    void IQuorumEffects.ChangeDone(ulong tag, NodeText? error)
+    {
+        if (tag >= ApplyCoordinator.FirstQuorumTag) Distributor.OnCommitDone(error);
+        else _host.Observer.QuorumChangeDone(tag, error);
+    }
 
     SubmitResult ICpgEffects.Submit(ReadOnlySpan<byte> header, ReadOnlySpan<byte> payload, DeliveryLevel level) =>
         SubmitClientMessage(header, payload, level, RingServiceId.Groups);

@@ -2,6 +2,7 @@ using System.Runtime.CompilerServices;
 using Membership.Cpg;
 using Membership.Failover;
 using Membership.Links;
+using Membership.Node.Distribution;
 using Membership.Quorum;
 using Membership.Replication;
 using Membership.Totem;
@@ -35,6 +36,9 @@ public sealed record NodeStartOptions(
 {
     /// <summary>The cluster-wide part of this node's configuration file. Quorum stores it with the voter set.</summary>
     public string ConfigurationText { get; init; } = "";
+
+    /// <summary>The origin of this node's configuration file.</summary>
+    public FileOrigin FileOrigin { get; init; } = FileOrigin.Unmanaged;
 
     /// <summary>The resources defined in this node's configuration file.</summary>
     public IReadOnlyList<ResourceSpec> Resources { get; init; } = [];
@@ -80,17 +84,22 @@ public sealed partial class MembershipNode : IDisposable
         _links = new LinkLayer(start.Links, start.Incarnation, ciphers, new Random(start.Seed));
         _totem = new TotemNode(start.Totem, start.Incarnation.ShortId, start.RingSequence, start.ReservedUpTo, _links.FrameBytesMax);
         _quorum = new QuorumNode(
-            WithRingTimeouts(start.Quorum, start.Totem), start.Incarnation.ShortId, start.QuorumRecord, start.ConfigurationText);
+            WithRingTimeouts(start.Quorum, start.Totem), start.Incarnation.ShortId, start.QuorumRecord, start.ConfigurationText)
+        {
+            LocalFileOrigin = start.FileOrigin,
+        };
 
         // Cap the group message size at the ring's limit, because a group control message that the ring rejected would be lost.
         _groups = new CpgNode(start.Groups with { MessageBytesMax = Math.Min(start.Groups.MessageBytesMax, start.Totem.MessageBytesMax) });
         var tables = new ReplicationOptions { Self = start.Totem.Self, SupportedProtocolVersion = start.Quorum.SupportedProtocolVersion };
         _resources = new ResourceReplica(tables, start.Incarnation.ShortId, start.Resources, start.PersistedTables, start.DecisionRecorder);
+        _resources.Failover.IsFileCurrent = () => _quorum.LocalFileOrigin.IsCurrent(_quorum.NewestDesired);
         _locks = new LockReplica(
             tables with { SnapshotChunkBytes = start.SnapshotChunkBytes, PendingOperationsMax = start.PendingLockOperationsMax },
             start.Incarnation.ShortId, _resources.Failover, start.Totem.MessageBytesMax);
         _replicas = [_resources, _locks];
-        _wiring = new LayerEffectRouter(_links, _totem, _quorum, _groups, _replicas, start.Totem.Nodes, start.DecisionRecorder);
+        _wiring = new LayerEffectRouter(
+            start.Totem.Self, _links, _totem, _quorum, _groups, _replicas, start.Totem.Nodes, start.DecisionRecorder);
         SetStallThresholds(start.Totem.LinkDownTimeout);
     }
 
@@ -99,7 +108,7 @@ public sealed partial class MembershipNode : IDisposable
     {
         get
         {
-            var earliest = Min(Min(_links.NextDeadline, _totem.NextDeadline), _quorum.NextDeadline);
+            var earliest = Min(Min(_links.NextDeadline, _totem.NextDeadline), Min(_quorum.NextDeadline, Distribution.NextDeadline));
             foreach (var replica in _replicas) earliest = Min(earliest, replica.NextDeadline);
             return earliest;
         }
@@ -126,6 +135,9 @@ public sealed partial class MembershipNode : IDisposable
     /// </summary>
     public IReadOnlyList<NodeId> RequiredNodes => [.. Configuration.RequiredNodes.Union(_totem.RequiredNodes).Order()];
 
+    /// <summary>The state of the managed configuration.</summary>
+    public ConfigurationDistributor Distribution => _wiring.Distributor;
+
     /// <summary>The process groups. Callers must only read from them.</summary>
     public CpgNode Groups => _groups;
 
@@ -150,7 +162,7 @@ public sealed partial class MembershipNode : IDisposable
     /// <summary>
     /// The number of malformed quorum messages since startup. A nonzero value indicates a bug or a node with an incompatible version.
     /// </summary>
-    public long MalformedQuorumMessageCount => _quorum.MalformedCount;
+    public long MalformedQuorumMessageCount => _quorum.MalformedCount + Distribution.MalformedCount;
 
     /// <summary>An upper bound on all ring sequence numbers that this node has used or seen.</summary>
     public ulong HighestRingSequence => _totem.HighestRingSequence;
@@ -284,11 +296,34 @@ public sealed partial class MembershipNode : IDisposable
     /// <param name="problem">The first error in the file, or an empty string if there is none.</param>
     /// <param name="resources">The resources from the file, or null if the file has errors.</param>
     /// <param name="effects">The receiver of the resulting effects.</param>
-    public void OnFileRead(Instant now, VoterSet? file, string problem, IReadOnlyList<ResourceSpec>? resources, INodeEffects effects)
+    /// <param name="origin">The origin of the file, or null if it is unchanged or the file has errors.</param>
+    public void OnFileRead(
+        Instant now, VoterSet? file, string problem, IReadOnlyList<ResourceSpec>? resources, INodeEffects effects,
+        FileOrigin? origin = null)
     {
         BeginInput(now, effects);
+        if (origin is not null) _quorum.LocalFileOrigin = origin;
         _quorum.OnConfigFileReloaded(now, file, problem, _wiring);
         if (resources is not null) _resources.OnConfigurationFileRead(resources);
+        EndInput();
+    }
+
+    /// <summary>
+    /// Has every member check and store a bundle, and then commits it as the given version. <see cref="INodeObserver.ApplyDone"/> reports
+    /// the result, possibly before this method returns.
+    /// </summary>
+    public void ApplyBundle(Instant now, DesiredVersion version, Bundle bundle, bool mayOverwrite, INodeEffects effects)
+    {
+        BeginInput(now, effects);
+        Distribution.Apply(now, version, bundle, mayOverwrite);
+        EndInput();
+    }
+
+    /// <summary>Reports the result of <see cref="INodeObserver.RunDistributionTask"/>.</summary>
+    public void OnDistributionTaskDone(Instant now, DistributionTask task, DistributionTaskResult result, INodeEffects effects)
+    {
+        BeginInput(now, effects);
+        Distribution.OnTaskDone(now, task, result);
         EndInput();
     }
 

@@ -9,7 +9,11 @@ namespace Membership.Quorum;
 /// <param name="ReloadRequestId">
 /// The id of the latest <see cref="QuorumNode.RequestReload"/> request that the member has completed; 0 if none.
 /// </param>
-public sealed record MemberConfigurationFile(NodeId Node, VoterSet File, string Problem, ulong ReloadRequestId);
+public sealed record MemberConfigurationFile(NodeId Node, VoterSet File, string Problem, ulong ReloadRequestId)
+{
+    /// <summary>The origin of the file. Members report it after the state exchange, and only if there is a desired version.</summary>
+    public FileOrigin? Origin { get; init; }
+}
 
 /// <summary>The cluster's active configuration, together with the configuration file that each member has reported.</summary>
 /// <param name="Active">The committed voter set. Before the first primary view it is taken from the files.</param>

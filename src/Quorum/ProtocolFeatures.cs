@@ -119,6 +119,9 @@ public static class ProtocolFeatures
     /// <summary>A member can make the daemon of another member exit.</summary>
     public const uint Expulsions = ProtocolVersions.V4;
 
+    /// <summary>The voting configuration names a desired version of the configuration file, and members exchange its bundle.</summary>
+    public const uint ManagedConfiguration = ProtocolVersions.V4;
+
     /// <summary>The resource table is made of grants and doubts, and a node that stops for good announces its clean departure.</summary>
     public const uint ResourceActivity = ProtocolVersions.V4;
 }

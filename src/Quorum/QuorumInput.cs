@@ -110,7 +110,11 @@ public sealed record QuorumInput(QuorumOptions Options, QuorumRecord Record, IRe
     private static VotingConfiguration MapTexts(VotingConfiguration voting, Func<string, string>? mapText) =>
         mapText is null || voting.VoterSet is not { } voterSet
             ? voting
-            : voting with { VoterSet = new VoterSet(MapTexts(voterSet.Options, mapText), mapText(voterSet.ClusterConfigurationText)) };
+            : voting with
+            {
+                VoterSet = new VoterSet(MapTexts(voterSet.Options, mapText), mapText(voterSet.ClusterConfigurationText)),
+                Desired = voting.Desired is { } desired ? desired with { Author = mapText(desired.Author) } : null,
+            };
 
     private static QuorumOptions MapTexts(QuorumOptions quorumOptions, Func<string, string>? mapText) =>
         mapText is null || quorumOptions.WitnessName.Length == 0

@@ -25,6 +25,9 @@ public sealed partial class QuorumNode
             .Order(),
     ];
 
+    /// <summary>The absent nodes that are confirmed, in this view, to stay off until they can reach the others.</summary>
+    public IReadOnlyCollection<NodeId> PermanentlyDown { get; private set; } = [];
+
     /// <summary>Handles the confirmation that some absent nodes are down and run nothing.</summary>
     /// <param name="nodes">The nodes that are confirmed down.</param>
     /// <param name="permanentlyDown">
@@ -34,6 +37,7 @@ public sealed partial class QuorumNode
     /// <param name="effects">Receives the resulting effects.</param>
     public void OnConfirmedDown(IReadOnlyCollection<NodeId> nodes, IReadOnlyCollection<NodeId> permanentlyDown, IQuorumEffects effects)
     {
+        PermanentlyDown = permanentlyDown;
         if (nodes.Count == 0 || !_isPrimary || _isInTransitionalView) return;
         foreach (var node in nodes)
         {

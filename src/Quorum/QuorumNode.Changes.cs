@@ -40,7 +40,14 @@ public sealed partial class QuorumNode
     /// A proposed change as delivered in the total order. The meaning of <c>Node</c> and <c>Votes</c> depends on its kind.
     /// </summary>
     private readonly record struct Proposal(
-        NodeId Sender, ulong Incarnation, ulong Tag, ProposalKind Kind, NodeId Node, ulong Votes, bool IsForced);
+        NodeId Sender, ulong Incarnation, ulong Tag, ProposalKind Kind, NodeId Node, ulong Votes, bool IsForced)
+    {
+        /// <summary>The new version, for <see cref="ProposalKind.SetDesired"/>.</summary>
+        public DesiredVersion? Desired { get; init; }
+
+        /// <summary>The nodes that the sender knows to be permanently down, for <see cref="ProposalKind.SetDesired"/>.</summary>
+        public IReadOnlyList<NodeId> ConfirmedDown { get; init; } = [];
+    }
 
     /// <summary>
     /// The voting configuration that the members of the view are currently acknowledging, and the proposal that started it, if any.
@@ -66,6 +73,9 @@ public sealed partial class QuorumNode
         if (_view is not null && !_isSynchronizing) SendLocalChange(_localChanges[^1], effects);
     }
 
+    /// <summary>Stops resending a requested change, and reports no result for it.</summary>
+    public void ForgetChange(ulong tag) => _localChanges.RemoveAll(own => own.Tag == tag);
+
     /// <summary>
     /// Handles the completion of <see cref="IQuorumEffects.Persist"/> for this record or a later one. Acknowledges the pending
     /// configuration if the record contains it.
@@ -86,6 +96,15 @@ public sealed partial class QuorumNode
 
     private void SendLocalChange(LocalChange own, IQuorumEffects effects)
     {
+        if (own.Change is QuorumChange.SetDesired desired)
+        {
+            var writer = BeginProposal(ProposalKind.SetDesired, own.Tag, default, 0, false);
+            DesiredVersion.Write(writer, desired.Version);
+            writer.WriteNodeIds(PermanentlyDown);
+            effects.Submit(writer.ToArray());
+            return;
+        }
+
         var (kind, node, votes) = own.Change switch
         {
             QuorumChange.SetVotes change => (ProposalKind.SetVotes, change.Node, change.Votes),
@@ -96,7 +115,10 @@ public sealed partial class QuorumNode
         Propose(kind, own.Tag, node, votes, own.IsForced, effects);
     }
 
-    private void Propose(ProposalKind kind, ulong tag, NodeId node, ulong votes, bool isForced, IQuorumEffects effects)
+    private void Propose(ProposalKind kind, ulong tag, NodeId node, ulong votes, bool isForced, IQuorumEffects effects) =>
+        effects.Submit(BeginProposal(kind, tag, node, votes, isForced).ToArray());
+
+    private StateWriter BeginProposal(ProposalKind kind, ulong tag, NodeId node, ulong votes, bool isForced)
     {
         var writer = BeginMessage(QuorumMessageKind.Propose);
         writer.WriteUInt64(tag);
@@ -104,7 +126,7 @@ public sealed partial class QuorumNode
         writer.WriteUInt16(node.Value);
         writer.WriteUInt64(votes);
         writer.WriteByte(isForced ? (byte)1 : (byte)0);
-        effects.Submit(writer.ToArray());
+        return writer;
     }
 
     private bool OnChangeProposed(Instant now, in Delivery delivery, RingId ring, ref StateReader reader, IQuorumEffects effects)
@@ -112,7 +134,9 @@ public sealed partial class QuorumNode
         var (tag, kind, node, votes, isForced) =
             (reader.ReadUInt64(), (ProposalKind)reader.ReadByte(), new NodeId(reader.ReadUInt16()), reader.ReadUInt64(), reader.ReadByte());
         var proposal = new Proposal(delivery.Sender, delivery.SenderIncarnation, tag, kind, node, votes, isForced == 1);
-        if (!reader.IsComplete || isForced > 1 || proposal.Kind is < ProposalKind.SetVotes or > ProposalKind.ConfirmDown) return false;
+        if (kind == ProposalKind.SetDesired)
+            proposal = proposal with { Desired = DesiredVersion.Read(ref reader), ConfirmedDown = reader.ReadNodeIds() };
+        if (!reader.IsComplete || isForced > 1 || proposal.Kind is < ProposalKind.SetVotes or > ProposalKind.SetDesired) return false;
 
         // Members may still differ in state, so they could not validate the proposal identically. The sender resends it after the state
         // exchange.
@@ -170,6 +194,7 @@ public sealed partial class QuorumNode
         AbortChangeRound();
         if (!_isInTransitionalView) DecideQuorum(now, effects);
         if (round.Origin is { } origin) CompleteProposal(origin, null, effects);
+        if (!_isInTransitionalView && Desired is not null) SendConfigFile(effects);
         if (!_isInTransitionalView) StartNextChange(now, effects);
     }
 
@@ -237,9 +262,25 @@ public sealed partial class QuorumNode
 
     private void StartChangeRound(VotingConfiguration voting, Proposal? origin, IQuorumEffects effects)
     {
+        voting = WithNewestDesired(voting);
         _changeRound = new ChangeRound(voting, origin);
-        var pending = Record.Pending.Any(voting.IsSame) ? Record.Pending : [.. Record.Pending, voting];
+        var pending = Record.Pending.Any(voting.IsSame) ? Record.Pending : [.. Record.Pending.Where(IsStillNeeded), voting];
         PersistRecord(Record with { Pending = pending }, effects);
+
+        // An earlier ballot with the same votes adds no condition for quorum, and repeated view changes would fill the list with them.
+        bool IsStillNeeded(VotingConfiguration earlier) =>
+            earlier.Desired == voting.Desired || !voting.HasSameContentAs(earlier with { Desired = voting.Desired });
+    }
+
+    /// <summary>Carries the newest desired version into a round. A version that is not committed yet gets this view's ballot.</summary>
+    private VotingConfiguration WithNewestDesired(VotingConfiguration voting)
+    {
+        var desired = voting.Desired?.Version > (NewestDesired?.Version ?? 0) ? voting.Desired : NewestDesired;
+        var number = NextConfigurationNumber;
+        // Rounds start only within a view.
+        if (desired is not null && desired != Desired)
+            desired = desired with { Ballot = (number >> VotingConfiguration.GrantNumberShift, _view!.Id.Ring.Sequence) };
+        return desired == voting.Desired ? voting : voting with { Number = number, Desired = desired };
     }
 
     /// <summary>
@@ -329,6 +370,11 @@ public sealed partial class QuorumNode
                 return (WithoutNodes(Record.Voting, [proposal.Node]), null);
             case ProposalKind.ConfirmDown when _isPrimary && !IsPresent(proposal.Node):
                 return (ApplyConfirmedDown(proposal.Node, proposal.IsForced, effects), null);
+            // A proposal that is resent after a view change may have been committed meanwhile.
+            case ProposalKind.SetDesired when proposal.Desired is { } desired && desired.Digest != Desired?.Digest:
+                return DesiredVersionRule.FindRefusal(State, Desired, desired.Version, proposal.ConfirmedDown) is { } refusal
+                    ? (null, refusal)
+                    : (Record.Voting with { Desired = desired }, null);
             default: return (null, null);
         }
     }

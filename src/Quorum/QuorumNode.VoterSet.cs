@@ -32,6 +32,15 @@ public sealed partial class QuorumNode
     /// <summary>True if some peer runs a version that predates replicated voter sets.</summary>
     public bool HasPeersWithoutVoterSets { get; set; }
 
+    /// <summary>The committed version of the managed configuration; null if none was ever applied.</summary>
+    public DesiredVersion? Desired => Record.Voting.Desired;
+
+    /// <summary>The version of the managed configuration that is being committed, or else the committed one.</summary>
+    public DesiredVersion? NewestDesired { get; private set; }
+
+    /// <summary>The origin of this node's file. Set it at startup and before <see cref="OnConfigFileReloaded"/>.</summary>
+    public FileOrigin LocalFileOrigin { get; set; } = FileOrigin.Unmanaged;
+
     private VoterSet ActiveVoterSet => Record.Voting.VoterSet!;   // RestoreRecord and AdoptMergedRecord set the voter set
 
     private QuorumOptions ActiveOptions => ActiveVoterSet.Options;
@@ -53,6 +62,7 @@ public sealed partial class QuorumNode
         set
         {
             field = value;
+            NewestDesired = value.NewestDesired;
             ShortestLeases = ActiveAndPendingOptions.Select(LeaseDurations.From).Aggregate(static (left, right) => left.Shorter(right));
             LongestLeases = ActiveAndPendingOptions.Select(LeaseDurations.From)
                 .Aggregate(value.EarlierLeaseDurations, static (left, right) => left.Longer(right));
@@ -115,13 +125,22 @@ public sealed partial class QuorumNode
     /// <summary>Sends this node's file to the members, unless they already have this content or it was already sent in this view.</summary>
     private void SendConfigFile(IQuorumEffects effects)
     {
-        var current = new MemberConfigurationFile(_self, _localFileVoterSet, _localFileError, _completedReloadRequest);
+        var current = new MemberConfigurationFile(_self, _localFileVoterSet, _localFileError, _completedReloadRequest)
+        {
+            Origin = Desired is null ? null : LocalFileOrigin,
+        };
         if (current == (_lastSentConfigFile ?? _memberConfigFiles.GetValueOrDefault(_self))) return;
         _lastSentConfigFile = current;
         var writer = BeginMessage(QuorumMessageKind.File);
         writer.WriteString(_localFileError);
         writer.WriteBlob(_localFileVoterSet.SerializedBytes);
         writer.WriteUInt64(_completedReloadRequest);
+        if (current.Origin is { } origin)
+        {
+            writer.WriteBoolean(origin.IsManaged);
+            writer.WriteString(origin.BundleDigest);
+        }
+
         effects.Submit(writer.ToArray());
     }
 
@@ -130,11 +149,12 @@ public sealed partial class QuorumNode
         var problem = reader.ReadString();
         var file = VoterSet.Read(reader.ReadBlob());
         var request = reader.ReadUInt64();
+        var origin = reader.IsComplete ? null : new FileOrigin(reader.ReadBoolean(), reader.ReadString());
         if (!reader.IsComplete || file is null) return false;
 
         // The sender resends it after the state exchange.
         if (!IsCurrentRing(ring) || _isSynchronizing || _isInTransitionalView) return true;
-        _memberConfigFiles[sender] = new MemberConfigurationFile(sender, file, problem, request);
+        _memberConfigFiles[sender] = new MemberConfigurationFile(sender, file, problem, request) { Origin = origin };
         if (_recordBeforeBootstrap is { } known)
             Record = QuorumReport.WithVoterSets(known, _memberConfigFiles.Values.Select(member => member.File));
         DecideQuorum(now, effects);
@@ -175,8 +195,12 @@ public sealed partial class QuorumNode
         // Only called within a view.
         if (_memberConfigFiles.Count == 0 || _view!.Members.Any(member => !_memberConfigFiles.ContainsKey(member.Node))) return null;
         var first = _memberConfigFiles.Values.First().File;
-        return _memberConfigFiles.Values.All(member => member.File == first && member.Problem.Length == 0) ? first : null;
+        return _memberConfigFiles.Values.All(member => member.File == first && member.Problem.Length == 0 && IsCurrent(member))
+            ? first
+            : null;
     }
+
+    private bool IsCurrent(MemberConfigurationFile member) => member.Origin?.IsCurrent(NewestDesired) ?? NewestDesired is null;
 
     private VotingConfiguration CreateVotingFromFile(VoterSet file) =>
         WithAbsentSoloNodes(
@@ -230,6 +254,8 @@ public sealed partial class QuorumNode
         if (withoutFile.Count > 0)
             return $"{NodeText.FromNodeList(withoutFile)} {(withoutFile.Count == 1 ? "runs" : "run")} an older version that does not "
                 + $"support configuration changes";
+        if (NewestDesired is { } desired && _memberConfigFiles.Values.FirstOrDefault(member => !IsCurrent(member)) is { } behind)
+            return $"node {behind.Node} has not installed version {desired.Version} of the configuration";
         if (FindAgreedVoterSet() is not { } file)
             return $"the configuration files differ: "
                 + $"{NodeText.Join("; ", _memberConfigFiles.Values.GroupBy(member => member.File).Select(DescribeFileGroup))}";

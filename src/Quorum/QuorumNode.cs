@@ -159,6 +159,7 @@ public sealed partial class QuorumNode
         _reports.Clear();
         ResetWitnessState();
         _proposedDownConfirmations.Clear();
+        PermanentlyDown = [];
         _lastSentConfigFile = null;
         _excludeAbsentAt = Instant.Never;
         DiscardRoundAndProposals();

@@ -72,6 +72,7 @@ internal sealed record QuorumReport(bool WaitsForAll, bool WasQuorate, bool IsFr
             {
                 VoterSet = newest.Voting.VoterSet ?? newestWithVoterSet.VoterSet,
                 ProtocolVersion = reports.Max(static report => report.Record.Voting.ProtocolVersion),
+                Desired = DesiredVersion.FindNewest(reports.Select(static report => report.Record.Voting)),
             },
         };
         SortedSet<VotingConfiguration> pending = new(Comparer<VotingConfiguration>.Create(VotingConfiguration.Compare));

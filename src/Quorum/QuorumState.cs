@@ -138,6 +138,9 @@ public abstract record QuorumChange
 
     /// <summary>Ends wait-for-all. The operator confirms that the missing nodes are not running.</summary>
     public sealed record CancelWaitForAll : QuorumChange;
+
+    /// <summary>Commits the next version of the managed configuration. See <see cref="DesiredVersionRule"/>.</summary>
+    public sealed record SetDesired(DesiredVersion Version) : QuorumChange;
 }
 
 /// <summary>The witness's response to this node about one ring.</summary>

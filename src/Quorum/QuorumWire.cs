@@ -43,6 +43,8 @@ internal enum QuorumMessageKind : byte
     /// grant, from protocol version 1 on.
     /// </summary>
     LastGrantElsewhere = 10,
+
+    // The value 15 marks the messages that distribute configuration bundles.
 }
 
 /// <summary>The kind of change that a proposal requests.</summary>
@@ -63,6 +65,9 @@ internal enum ProposalKind : byte
 
     /// <summary>An operator confirms that a node is down, so the cluster stops waiting for it. Used from protocol version 1 on.</summary>
     ConfirmDown = 7,
+
+    /// <summary>Commits the next version of the managed configuration. Used from protocol version 4 on.</summary>
+    SetDesired = 8,
 }
 
 /// <summary>Serializes the quorum record for messages and for disk. The readers validate lengths, counts, order and limits.</summary>

@@ -40,6 +40,8 @@ internal static class VoterSetCodec
 
         writer.WriteUInt32(record.WitnessGrantNumber);
         writer.WriteShortNodeList(record.UnaccountedNodes);
+        if (record.NewestDesired is null) return;
+        foreach (var voting in record.Pending.Prepend(record.Voting)) DesiredVersion.Write(writer, voting.Desired);
 
         byte IndexOfOrAdd(VoterSet? voterSet)
         {
@@ -92,6 +94,16 @@ internal static class VoterSetCodec
         };
         // The writer omits these fields at protocol version 0.
         if (record.HighestProtocolVersion < ProtocolFeatures.VersionNegotiation) reader.MarkFailed();
+        return reader.HasFailed || reader.IsComplete ? record : ReadDesiredVersions(ref reader, record);
+    }
+
+    private static QuorumRecord ReadDesiredVersions(ref StateReader reader, QuorumRecord record)
+    {
+        var voting = record.Voting with { Desired = DesiredVersion.Read(ref reader) };
+        var pending = new VotingConfiguration[record.Pending.Count];
+        for (var i = 0; i < pending.Length; i++) pending[i] = record.Pending[i] with { Desired = DesiredVersion.Read(ref reader) };
+        record = record with { Voting = voting, Pending = pending };
+        if (record.NewestDesired is null) reader.MarkFailed();   // the writer omits these fields if there is no desired version
         return record;
     }
 

@@ -42,6 +42,9 @@ public sealed record VotingConfiguration(
     /// </summary>
     public IReadOnlyList<NodeId> AbsentNodesQuorateAlone { get; init; } = [];
 
+    /// <summary>The desired version of the managed configuration; null if none was ever applied.</summary>
+    public DesiredVersion? Desired { get; init; }
+
     /// <summary>Returns a node's votes with any operator override applied, even if the node is currently excluded.</summary>
     public ulong GetAssignedVotes(Voter voter)
     {
@@ -81,12 +84,13 @@ public sealed record VotingConfiguration(
         {
             VoterSet = file,
             ProtocolVersion = ProtocolVersion,
+            Desired = Desired,
         };
     }
 
     /// <summary>Compares the content of two configurations, ignoring their numbers.</summary>
     public bool HasSameContentAs(VotingConfiguration other) =>
-        VoterSet == other.VoterSet && ProtocolVersion == other.ProtocolVersion && Expected == other.Expected
+        VoterSet == other.VoterSet && ProtocolVersion == other.ProtocolVersion && Expected == other.Expected && Desired == other.Desired
         && Votes.SequenceEqual(other.Votes) && Excluded.SequenceEqual(other.Excluded)
         && LastPrimaryMembers.SequenceEqual(other.LastPrimaryMembers)
         && AbsentNodesQuorateAlone.SequenceEqual(other.AbsentNodesQuorateAlone);
@@ -112,6 +116,7 @@ public sealed record VotingConfiguration(
         if (order == 0)
             order = Compare(
                 [.. left.LastPrimaryMembers.Select(n => (ulong)n.Value)], [.. right.LastPrimaryMembers.Select(n => (ulong)n.Value)]);
+        if (order == 0) order = DesiredVersion.Compare(left.Desired, right.Desired);
         return order != 0
             ? order
             : Compare(
@@ -183,6 +188,15 @@ public sealed record QuorumRecord(
     /// </summary>
     internal uint HighestProtocolVersion =>
         Pending.Aggregate(Voting.ProtocolVersion, static (highest, voting) => Math.Max(highest, voting.ProtocolVersion));
+
+    /// <summary>
+    /// The desired version that the next committed configuration must have: a pending one, because an absent node may have committed it, or
+    /// else the committed one.
+    /// </summary>
+    internal DesiredVersion? NewestDesired =>
+        Pending.Count > 0 && DesiredVersion.FindNewest(Pending) is { } pending && pending.Version > (Voting.Desired?.Version ?? 0)
+            ? pending
+            : Voting.Desired;
 
     /// <summary>The record of a node on its first start.</summary>
     public static readonly QuorumRecord Empty = new(0, [], VotingConfiguration.Initial, [], 0);

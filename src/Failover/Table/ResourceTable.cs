@@ -140,6 +140,7 @@ internal sealed class ResourceTable(TableState state, Dictionary<ulong, IReadOnl
     {
         var digest = state.Members.Values.First().Digest;
         if (digest == state.Digest || state.Members.Values.Any(member => member.Digest != digest)) return false;
+        if (digest == MemberReport.WithheldDigest) return false;
         state.Digest = digest;
         Catalog.Configure(configurations[digest]);   // this node has reported that digest too
         return true;

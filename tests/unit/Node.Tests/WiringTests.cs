@@ -84,7 +84,7 @@ public sealed class WiringTests : IDisposable
                 new ReplicationOptions { Self = self, SnapshotChunkBytes = 1000 }, incarnation.ShortId, resources.Failover, 1 << 20),
         ];
         var wiring =
-            new LayerEffectRouter(_links, totem, quorum, new CpgNode(new CpgOptions { Self = self }), replicas, cluster.Table, null);
+            new LayerEffectRouter(self, _links, totem, quorum, new CpgNode(new CpgOptions { Self = self }), replicas, cluster.Table, null);
         wiring.BeginInput(default, cluster.Nodes[0]);
         foreach (var replica in replicas) replica.Start(default, wiring);
         totem.Start(default, wiring);

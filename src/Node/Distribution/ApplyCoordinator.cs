@@ -1,0 +1,102 @@
+using Membership.Links;
+using Membership.Quorum;
+
+namespace Membership.Node.Distribution;
+
+/// <summary>Runs an operator's apply on this node: stages the bundle on every member, and then has quorum commit it.</summary>
+internal sealed class ApplyCoordinator(QuorumNode quorum, BundleTransfers transfers, LayerEffectRouter router)
+{
+    /// <summary>The lowest tag of this class's quorum changes. Hosts count their tags up from 1.</summary>
+    public const ulong FirstQuorumTag = 1UL << 63;
+
+    /// <summary>Staging is abandoned if neither a chunk nor an answer is delivered for this time.</summary>
+    private static readonly TimeSpan SilenceMax = TimeSpan.FromSeconds(10);
+
+    private readonly SortedSet<NodeId> _awaited = [];
+    private DesiredVersion? _proposed;   // null while no apply is in progress
+    private bool _wasCommitInterrupted;
+    private ulong _quorumTag = FirstQuorumTag;
+
+    public Instant NextDeadline { get; private set; } = Instant.Never;
+
+    private bool IsStaging => _awaited.Count > 0;
+
+    /// <summary>Returns the result with which an apply of this version would end at once, or null if the apply could begin.</summary>
+    public ApplyResult? FindRefusal(DesiredVersion version)
+    {
+        if (_proposed is not null) return new(version.Digest, ApplyOutcome.Refused, "another change is being applied on this node");
+        if (quorum.State.IsSynchronizing) return new(version.Digest, ApplyOutcome.Refused, "the membership is changing; try again");
+        return DesiredVersionRule.FindRefusal(quorum.State, quorum.Desired, version.Version, quorum.PermanentlyDown) is { } reason
+            ? new ApplyResult(version.Digest, ClassifyRefusal(version), reason)
+            : null;
+    }
+
+    public void Begin(Instant now, DesiredVersion version, Bundle bundle, TransferPurpose purpose)
+    {
+        if (FindRefusal(version) is { } refusal)
+        {
+            router.Observer.ApplyDone(refusal);
+            return;
+        }
+
+        (_proposed, _wasCommitInterrupted, NextDeadline) = (version, false, now + SilenceMax);
+        _awaited.UnionWith(quorum.State.View!.Members.Select(static member => member.Node));   // a quorate state has a view
+        transfers.Send(bundle, purpose);
+    }
+
+    public void OnMessage(Instant now, NodeId sender, DistributionMessage message)
+    {
+        if (!IsStaging || message.Digest != _proposed?.Digest) return;
+        NextDeadline = now + SilenceMax;
+        if (message is not DistributionMessage.Answer answer) return;
+        if (answer.Refusal.Length > 0) Finish(ApplyOutcome.Refused, $"node {sender} refused the change: {answer.Refusal}");
+        else if (_awaited.Remove(sender) && !IsStaging)
+        {
+            NextDeadline = Instant.Never;
+            quorum.RequestChange(now, new QuorumChange.SetDesired(_proposed), ++_quorumTag, router);
+        }
+    }
+
+    public void OnViewChanged()
+    {
+        if (IsStaging) Finish(ApplyOutcome.Refused, "the membership changed while the nodes were checking the change; try again");
+        else _wasCommitInterrupted = true;
+    }
+
+    public void OnTick(Instant now)
+    {
+        if (now < NextDeadline) return;
+        Finish(ApplyOutcome.Refused, $"{NodeText.FromNodeList([.. _awaited])} did not answer within {SilenceMax.TotalSeconds} s");
+    }
+
+    /// <summary>
+    /// Handles the result of the commit. A proposal that is refused in a later view may have been accepted by members of the earlier one,
+    /// so that refusal is final only if another bundle has the version.
+    /// </summary>
+    public void OnCommitDone(NodeText? refusal)
+    {
+        if (_proposed is not { } version) return;
+        if (refusal is null) Finish(ApplyOutcome.Committed, NodeText.Empty);
+        else if (_wasCommitInterrupted && quorum.Desired?.Version != version.Version) Finish(ApplyOutcome.Unknown, refusal);
+        else Finish(ClassifyRefusal(version), refusal);
+    }
+
+    /// <summary>Ends an apply that is committed. Quorum reports no result for a round that was resumed within its view.</summary>
+    public void Settle()
+    {
+        if (_proposed is null || _proposed.Digest != quorum.Desired?.Digest) return;
+        quorum.ForgetChange(_quorumTag);
+        Finish(ApplyOutcome.Committed, NodeText.Empty);
+    }
+
+    private ApplyOutcome ClassifyRefusal(DesiredVersion version) =>
+        quorum.Desired?.Version >= version.Version ? ApplyOutcome.Conflict : ApplyOutcome.Refused;
+
+    private void Finish(ApplyOutcome outcome, NodeText reason)
+    {
+        var digest = _proposed!.Digest;   // called only during an apply
+        (_proposed, NextDeadline) = (null, Instant.Never);
+        _awaited.Clear();
+        router.Observer.ApplyDone(new ApplyResult(digest, outcome, reason));
+    }
+}

@@ -1,0 +1,25 @@
+using Membership.Quorum;
+
+namespace Membership.Node.Distribution;
+
+/// <summary>The outcomes of an apply.</summary>
+public enum ApplyOutcome
+{
+    /// <summary>The bundle is the desired version, and the nodes install it.</summary>
+    Committed,
+
+    /// <summary>The bundle will never be committed.</summary>
+    Refused,
+
+    /// <summary>The bundle will never be committed, because another one has its version.</summary>
+    Conflict,
+
+    /// <summary>The commit was interrupted. The bundle may have been committed, or may be committed later.</summary>
+    Unknown,
+}
+
+/// <summary>The result of <see cref="MembershipNode.ApplyBundle"/>.</summary>
+/// <param name="Digest">The digest of the bundle.</param>
+/// <param name="Outcome">The outcome.</param>
+/// <param name="Reason">Explains any outcome other than a commit.</param>
+public sealed record ApplyResult(string Digest, ApplyOutcome Outcome, NodeText Reason);

@@ -1,0 +1,99 @@
+using System.Diagnostics;
+using Membership.Links;
+using Membership.Quorum;
+using Membership.Totem;
+
+namespace Membership.Node.Distribution;
+
+/// <summary>Distributes the managed configuration. See docs/protocol/wire.md, "Managed configuration".</summary>
+/// <remarks>
+/// <see cref="ApplyCoordinator"/> stages and commits a bundle, and <see cref="InstallLoop"/> installs the committed one. The installed file
+/// then becomes active in the same way as a file that an operator has copied. A cluster that never applies a bundle sends nothing.
+/// </remarks>
+public sealed class ConfigurationDistributor
+{
+    private readonly QuorumNode _quorum;
+    private readonly LayerEffectRouter _router;
+    private readonly BundleTransfers _transfers;
+    private readonly ApplyCoordinator _apply;
+    private readonly InstallLoop _install;
+    private RingId? _ring;   // null outside a regular view
+
+    internal ConfigurationDistributor(NodeId self, QuorumNode quorum, LayerEffectRouter router)
+    {
+        (_quorum, _router) = (quorum, router);
+        _transfers = new BundleTransfers(self, Send);
+        _apply = new ApplyCoordinator(quorum, _transfers, router);
+        _install = new InstallLoop(self, quorum, _transfers, Send, router);
+    }
+
+    /// <summary>The committed version; null if none was ever applied.</summary>
+    public DesiredVersion? Desired => _quorum.Desired;
+
+    /// <summary>The origin of the file that this node has loaded.</summary>
+    public FileOrigin LocalFileOrigin => _quorum.LocalFileOrigin;
+
+    /// <summary>The progress with the desired version that the members have reported in this view.</summary>
+    public IReadOnlyDictionary<NodeId, DistributionMessage.Progress> Members => _install.Members;
+
+    /// <summary>True if every member has reported that it lacks the bundle of the desired version.</summary>
+    public bool IsBundleMissing =>
+        Members.Count == _quorum.State.View?.Members.Count && Members.Values.All(static member => !member.HasBundle);
+
+    internal long MalformedCount { get; private set; }
+
+    internal Instant NextDeadline => _apply.NextDeadline < _install.NextDeadline ? _apply.NextDeadline : _install.NextDeadline;
+
+    /// <inheritdoc cref="ApplyCoordinator.FindRefusal"/>
+    public ApplyResult? FindRefusal(DesiredVersion version) => _apply.FindRefusal(version);
+
+    internal void Apply(Instant now, DesiredVersion version, Bundle bundle, bool mayOverwrite) =>
+        _apply.Begin(now, version, bundle, mayOverwrite ? TransferPurpose.StageAndOverwrite : TransferPurpose.Stage);
+
+    internal void OnCommitDone(NodeText? refusal) => _apply.OnCommitDone(refusal);
+
+    internal void OnView(View view)
+    {
+        _ring = view.IsTransitional ? null : view.Id.Ring;
+        _transfers.Clear();
+        _apply.OnViewChanged();
+        _install.ForgetMembers();
+    }
+
+    internal void OnMessage(Instant now, NodeId sender, ReadOnlySpan<byte> payload)
+    {
+        var message = DistributionMessage.TryParse(payload, out var ring);
+        if (message is null) MalformedCount++;
+        if (message is null || ring != _ring) return;
+        _apply.OnMessage(now, sender, message);
+        if (message is DistributionMessage.Progress progress) _install.OnProgress(sender, progress);
+        if (message is not DistributionMessage.Chunk chunk || _transfers.Receive(sender, chunk) is not { } bundle) return;
+        var mayOverwrite = chunk.Purpose == TransferPurpose.StageAndOverwrite;
+        if (chunk.Purpose == TransferPurpose.Supply) _install.OnBundle(bundle);
+        else _router.Observer.RunDistributionTask(new DistributionTask.Stage(bundle, sender, mayOverwrite));
+    }
+
+    internal void OnTaskDone(Instant now, DistributionTask task, DistributionTaskResult result)
+    {
+        switch (task)
+        {
+            case DistributionTask.Stage stage: Send(new DistributionMessage.Answer(stage.Bundle.Digest, result.Error ?? "")); break;
+            case DistributionTask.Load load: _install.OnLoaded(load.Digest, result.Loaded); break;
+            case DistributionTask.Install install: _install.OnInstalled(now, install.Version.Digest, result.Error); break;
+            default: throw new UnreachableException($"unknown task {task.GetType().Name}");
+        }
+    }
+
+    /// <summary>Runs the timers and acts on changes of the quorum state. Called at the end of every input.</summary>
+    internal void Settle(Instant now)
+    {
+        _apply.OnTick(now);
+        _apply.Settle();
+        _install.Settle(now);
+    }
+
+    private void Send(DistributionMessage message)
+    {
+        if (_ring is { } ring) ((IQuorumEffects)_router).Submit(message.ToBytes(ring));
+    }
+}

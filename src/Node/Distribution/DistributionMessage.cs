@@ -1,0 +1,100 @@
+using System.Diagnostics;
+using Membership.Quorum;
+using Membership.Totem;
+
+namespace Membership.Node.Distribution;
+
+/// <summary>The reason for which a bundle is sent.</summary>
+public enum TransferPurpose : byte
+{
+    /// <summary>Every member checks and stores the bundle, and answers.</summary>
+    Stage = 1,
+
+    /// <summary>Like <see cref="Stage"/>, but a file that was edited by hand is no reason to refuse.</summary>
+    StageAndOverwrite = 2,
+
+    /// <summary>A member lacks the bundle of the desired version.</summary>
+    Supply = 3,
+}
+
+/// <summary>A message about one bundle. It is valid only on the ring on which it was sent.</summary>
+/// <remarks>
+/// The messages use the quorum service. Older releases drop unknown messages of that service, but would pass those of an unknown service,
+/// with their secrets, to clients. See docs/protocol/wire.md, "Managed configuration".
+/// </remarks>
+public abstract record DistributionMessage
+{
+    /// <summary>The first byte of each message, which distinguishes it from the other messages of the quorum service.</summary>
+    public const byte Marker = 15;
+
+    private DistributionMessage(string digest) => Digest = digest;
+
+    private enum MessageKind : byte
+    {
+        Chunk = 1,
+        Answer = 2,
+        Progress = 3,
+    }
+
+    /// <summary>The digest of the bundle.</summary>
+    public string Digest { get; }
+
+    /// <summary>Returns null if the message is malformed.</summary>
+    public static DistributionMessage? TryParse(ReadOnlySpan<byte> bytes, out RingId ring)
+    {
+        var reader = new StateReader(bytes);
+        var marker = reader.ReadByte();
+        ring = reader.ReadRingId();
+        var digest = reader.ReadString();
+        DistributionMessage? message = (MessageKind)reader.ReadByte() switch
+        {
+            MessageKind.Chunk when (TransferPurpose)reader.ReadByte() is var purpose && Enum.IsDefined(purpose) =>
+                new Chunk(digest, purpose, reader.ReadUInt32(), reader.ReadBoolean(), reader.ReadBlob().ToArray()),
+            MessageKind.Answer => new Answer(digest, reader.ReadString()),
+            MessageKind.Progress => new Progress(digest, reader.ReadBoolean(), reader.ReadBoolean(), reader.ReadString()),
+            _ => null,
+        };
+        return marker == Marker && reader.IsComplete && DesiredVersion.IsDigest(digest) ? message : null;
+    }
+
+    public byte[] ToBytes(RingId ring)
+    {
+        var writer = new StateWriter();
+        writer.WriteByte(Marker);
+        writer.WriteRingId(ring);
+        writer.WriteString(Digest);
+        switch (this)
+        {
+            case Chunk chunk:
+                writer.WriteByte((byte)MessageKind.Chunk);
+                writer.WriteByte((byte)chunk.Purpose);
+                writer.WriteUInt32(chunk.Offset);
+                writer.WriteBoolean(chunk.IsLast);
+                writer.WriteBlob(chunk.Content.Span);
+                break;
+            case Answer answer:
+                writer.WriteByte((byte)MessageKind.Answer);
+                writer.WriteString(answer.Refusal);
+                break;
+            case Progress progress:
+                writer.WriteByte((byte)MessageKind.Progress);
+                writer.WriteBoolean(progress.HasBundle);
+                writer.WriteBoolean(progress.IsInstalled);
+                writer.WriteString(progress.Error);
+                break;
+            default: throw new UnreachableException($"unknown message {GetType().Name}");
+        }
+
+        return writer.ToArray();
+    }
+
+    /// <summary>A part of a bundle.</summary>
+    public sealed record Chunk(string Digest, TransferPurpose Purpose, uint Offset, bool IsLast, ReadOnlyMemory<byte> Content)
+        : DistributionMessage(Digest);
+
+    /// <summary>The sender's answer to a proposed bundle. The refusal is empty if the sender has checked and stored the bundle.</summary>
+    public sealed record Answer(string Digest, string Refusal) : DistributionMessage(Digest);
+
+    /// <summary>The sender's progress with the desired version. The error is empty unless its last installation failed.</summary>
+    public sealed record Progress(string Digest, bool HasBundle, bool IsInstalled, string Error) : DistributionMessage(Digest);
+}
