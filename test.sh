@@ -58,13 +58,14 @@ fi
 # Programs that tests call, and the Debian package of each. Only root can install; without them the tests that need them are skipped.
 stage_packages() {
     local missing=() pair programs=(node:nodejs npm:npm ip:iproute2 tc:iproute2 nft:nftables tcpdump:tcpdump ps:procps unshare:util-linux flock:util-linux systemctl:systemd protoc:protobuf-compiler)
-    [[ $depth == system ]] && programs+=(gcc:gcc debootstrap:debootstrap chromium:chromium)
+    [[ $depth == system ]] && programs+=(gcc:gcc debootstrap:debootstrap chromium:chromium rpmbuild:rpm)
     [[ " ${stages[*]}" == *" guest"* ]] && programs+=(qemu-system-x86_64:qemu-system-x86 mmdebstrap:mmdebstrap socat:socat debugfs:e2fsprogs xz:xz-utils)
     [[ " ${stages[*]} " == *" model "* ]] && programs+=(spin:spin gcc:gcc)
     for pair in "${programs[@]}"; do
         command -v "${pair%%:*}" >/dev/null || [[ " ${missing[*]:-} " == *" ${pair##*:} "* ]] || missing+=("${pair##*:}")
     done
     /usr/bin/python3 -c 'import grpc' 2>/dev/null || missing+=(python3-grpcio)
+    /usr/bin/python3 -c 'import jsonschema' 2>/dev/null || missing+=(python3-jsonschema)
     [[ -e /usr/include/google/protobuf/descriptor.proto ]] || missing+=(libprotobuf-dev)
     if ((${#missing[@]})); then
         if ((EUID != 0)); then

@@ -15,10 +15,10 @@ internal sealed partial class ConfigurationReader
     /// <summary>
     /// This key is reserved only if its value is a map. For compatibility, a scalar value is passed to the agent as a parameter.
     /// </summary>
-    private const string SecretFilesKey = "secret_files";
+    internal const string SecretFilesKey = "secret_files";
 
     /// <summary>The device keys that the daemon interprets itself. All other keys are passed to the agent.</summary>
-    private static readonly string[] FenceDeviceKeys = ["agent", "secret_file", "off_within", "after", "cuts"];
+    internal static readonly string[] FenceDeviceKeys = ["agent", "secret_file", "off_within", "after", "cuts"];
 
     /// <summary>
     /// The agent parameters that are not allowed because they would change the agent's action or result, or expose a password. Each maps to
