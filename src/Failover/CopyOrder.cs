@@ -40,7 +40,7 @@ public abstract record CopyOrder
     public sealed record Notify(RoleTransition Transition) : CopyOrder;
 }
 
-/// <summary>What a copy may do to its data in order to follow a primary.</summary>
+/// <summary>The changes that a copy may make to its data in order to follow a primary.</summary>
 public enum FollowPermission
 {
     /// <summary>The copy is in the in-sync set, so it may only receive more of the log.</summary>

@@ -3,7 +3,7 @@ using Membership.Quorum;
 
 namespace Membership.Failover;
 
-/// <summary>What a copy of replicated data is doing. The values are replicated, so they are never renumbered.</summary>
+/// <summary>The activity of a copy of replicated data. The values are replicated, so they are never renumbered.</summary>
 public enum CopyState : byte
 {
     /// <summary>The copy has no data yet.</summary>

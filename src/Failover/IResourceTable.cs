@@ -153,7 +153,7 @@ internal readonly record struct InstanceView(string Name, ResourceSpec Spec, ulo
 /// <param name="StartNumber">The number of the grant.</param>
 /// <param name="Phase">The phase; never <see cref="GrantPhase.Reserved"/>.</param>
 /// <param name="AwaitsDisks">The grant must not be carried out now: too few disks have it, or its definition has changed.</param>
-/// <param name="IsExclusiveInKeeper">What the table believes the keeper knows; null before protocol version 4.</param>
+/// <param name="IsExclusiveInKeeper">The table's record of the keeper's exclusive flag; null before protocol version 4.</param>
 internal readonly record struct LocalGrant(ulong StartNumber, GrantPhase Phase, bool AwaitsDisks, bool? IsExclusiveInKeeper);
 
 /// <summary>The phases of a grant, in their usual order.</summary>

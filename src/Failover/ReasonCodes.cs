@@ -29,7 +29,7 @@ public static class ReasonCodes
     public const string CannotFollow = "cannot-follow";
     public const string NodeUnavailable = "node-unavailable";
 
-    // What an instance is waiting for.
+    // Reasons why an instance waits.
     public const string LeasesNotExpired = "leases-not-expired";
     public const string StillActive = "still-active";
     public const string LostGrant = "lost-grant";
@@ -47,7 +47,7 @@ public static class ReasonCodes
     public const string AwaitsTransition = "awaits-transition";
     public const string WritesBlocked = "writes-blocked";
 
-    // What the keeper reports about an instance.
+    // Reasons that the keeper reports about an instance.
     public const string KeeperSilent = "keeper-silent";
     public const string StatusUnknown = "status-unknown";
     public const string ExternalRestart = "external-restart";

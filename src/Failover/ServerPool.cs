@@ -2,7 +2,7 @@ using Membership.Quorum;
 
 namespace Membership.Failover;
 
-/// <summary>What an operator allows a balancer's server to receive.</summary>
+/// <summary>The traffic that an operator allows a balancer's server to receive.</summary>
 public enum ServerMode : byte
 {
     Enabled,
@@ -36,8 +36,8 @@ public sealed record ServerIntent(string Server, ServerMode Mode = ServerMode.En
     }
 }
 
-/// <summary>What the holder of a balancer reports about one server.</summary>
-/// <param name="Applied">The settings that were in force when the connections were counted.</param>
+/// <summary>The state of one server, as reported by the holder of its balancer.</summary>
+/// <param name="Applied">The settings that were active when the connections were counted.</param>
 /// <param name="Failure">Why the server fails its health check. Empty if it passes, and null if it has not been checked yet.</param>
 public sealed record ServerObservation(ServerIntent Applied, string? Failure, uint Connections)
 {

@@ -59,7 +59,7 @@ internal static class BalancerCommands
         var balancerName = new Argument<string>("BALANCER") { Description = "The resource name in the configuration." };
         var serverName = new Argument<string>("SERVER") { Description = "The server, as mbr balancer show lists it." };
         var wait = ResourceWaiter.CreateWaitOption();
-        wait.Description = $"How long to wait until {(waitsUntilIdle ? "the server is idle" : "the change is in force")} (0: do not wait).";
+        wait.Description = $"How long to wait until {(waitsUntilIdle ? "the server is idle" : "the change is applied")} (0: do not wait).";
         command.Arguments.Add(balancerName);
         command.Arguments.Add(serverName);
         command.Options.Add(wait);

@@ -33,7 +33,7 @@ internal static class BalancerFormatter
 
     public static string Describe(ResourceStatus resource, BalancerServer server) =>
         $"{server.Name} is {FormatMode(server)} in {resource.Name}: weight {server.Weight}, "
-        + (server.Applied ? Plural.Format((int)server.Connections, "connection") : "not yet in force")
+        + (server.Applied ? Plural.Format((int)server.Connections, "connection") : "not yet applied")
         + (server.Failure.Length > 0 ? $"; its health check fails: {server.Failure}" : "");
 
     public static void WriteFields(Utf8JsonWriter json, ResourceFormatter text, ResourceStatus resource)

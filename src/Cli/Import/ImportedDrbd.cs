@@ -3,7 +3,7 @@ using Membership.Settings.Drbd;
 
 namespace Membership.Cli.Import;
 
-/// <summary>What the imports from heartbeat and from Pacemaker have in common for <c>type: drbd</c>.</summary>
+/// <summary>The code that the imports from heartbeat and from Pacemaker share for <c>type: drbd</c>.</summary>
 internal static partial class ImportedDrbd
 {
     /// <summary>Returns whether the text names exactly one DRBD resource.</summary>

@@ -125,7 +125,7 @@ public sealed class ResourceClient
     }
 
     /// <summary>Drains, disables or enables a server of a balancer. Returns when the cluster has stored the change.</summary>
-    /// <remarks><see cref="ResourceStatus.Balancer"/> shows when it is in force, and the server's connections.</remarks>
+    /// <remarks><see cref="ResourceStatus.Balancer"/> shows when the mode is applied, and the server's connections.</remarks>
     public Task<ActOnResourceResponse> SetServerModeAsync(
         string name, string server, BalancerServerMode mode, CancellationToken cancellationToken = default) =>
         SetServerAsync(new SetBalancerServerRequest { Name = name, Server = server, Mode = mode }, cancellationToken);

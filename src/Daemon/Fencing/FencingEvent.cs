@@ -19,7 +19,7 @@ internal sealed record FencingEvent(NodeId Node, string Code, string Text, strin
     public const string Cancelled = "cancelled";
     public const string Unknown = "unknown";
 
-    // What can follow an operation, or happen without one.
+    // Events that can follow an operation, or happen without one.
     public const string ConfirmedOff = "confirmed-off";
     public const string ConfirmedDown = "confirmed-down";
     public const string WatchdogReset = "watchdog-reset";

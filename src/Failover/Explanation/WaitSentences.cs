@@ -35,7 +35,7 @@ internal sealed class WaitSentences(NodeEvidence nodes, FencingPolicy fencing)
     /// <summary>Describes a doubt and how it ends.</summary>
     /// <param name="instance">The instance in doubt.</param>
     /// <param name="doubt">The doubt.</param>
-    /// <param name="then">What happens when the doubt ends, such as "it starts".</param>
+    /// <param name="then">The consequence when the doubt ends, such as "it starts".</param>
     public CodedSentence Describe(InstanceActivity instance, in Doubt doubt, string then)
     {
         var node = doubt.Node;

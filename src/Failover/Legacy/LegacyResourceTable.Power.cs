@@ -4,7 +4,7 @@ using Membership.Quorum;
 
 namespace Membership.Failover.Legacy;
 
-/// <summary>What the cluster is doing about an absent node that something waits for.</summary>
+/// <summary>The cluster's response to an absent node that something waits for.</summary>
 /// <param name="Text">A clause for a reason text.</param>
 /// <param name="IsEnough">No operator is needed.</param>
 internal sealed record PowerHelp(string Text, bool IsEnough);

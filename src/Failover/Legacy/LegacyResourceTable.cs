@@ -4,7 +4,7 @@ using Membership.Replication;
 
 namespace Membership.Failover.Legacy;
 
-/// <summary>What the table knows about a member of the view.</summary>
+/// <summary>The table's record of a member of the view.</summary>
 /// <param name="Incarnation">The incarnation of its daemon.</param>
 /// <param name="Keeper">Whether its keeper answers.</param>
 /// <param name="IsLeaving">The member is about to leave the cluster.</param>

@@ -93,7 +93,7 @@ internal sealed class FenceTargetTracker(FenceTarget target, Instant firstCheck)
     }
 
     /// <summary>Starts working on a new need.</summary>
-    /// <param name="need">What the table needs.</param>
+    /// <param name="need">The fencing that the table needs.</param>
     /// <param name="absence">The absence to which it applies; 0 if the node is a member.</param>
     /// <param name="at">The time of the first step, which lets other members act first.</param>
     /// <param name="turn">When this node may power the target off.</param>

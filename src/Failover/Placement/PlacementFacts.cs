@@ -4,7 +4,7 @@ namespace Membership.Failover.Placement;
 
 /// <summary>A member of the view, as placement sees it.</summary>
 /// <param name="Node">The member.</param>
-/// <param name="Obstacle">What keeps every instance off this member; null if nothing does.</param>
+/// <param name="Obstacle">The reason that keeps every instance off this member; null if there is none.</param>
 /// <param name="FailedProbes">The connectivity probes that fail there.</param>
 internal readonly record struct Candidate(NodeId Node, ObstacleKind? Obstacle, IReadOnlyList<string> FailedProbes)
 {

@@ -2,7 +2,7 @@ using Membership.Linux;
 
 namespace Membership.Keeper.Mounts;
 
-/// <summary>What differs for GFS2 and OCFS2, which several nodes mount under the kernel's lock manager (dlm).</summary>
+/// <summary>The special handling of GFS2 and OCFS2, which several nodes mount under the kernel's lock manager (dlm).</summary>
 internal static class ClusterFileSystem
 {
     private const string Gfs2Directory = "/sys/fs/gfs2";

@@ -283,7 +283,7 @@ test_stop() {
     mbr resource stop app-ip
     await prints '' at n1 nft list tables
     await prints '' at n3 nft list tables
-    prints '.*not yet in force' mbr balancer enable web-lb 10.0.0.11
+    prints '.*not yet applied' mbr balancer enable web-lb 10.0.0.11
 }
 
 passed=0 failed=0

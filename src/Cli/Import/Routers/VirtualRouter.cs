@@ -82,7 +82,7 @@ internal sealed record ImportedVirtualIp(string Text, string? Interface, ImportS
     /// <summary>Whether this is an IPv6 link-local address.</summary>
     public bool IsLinkLocal => ImportedAddressParser.Parse(WithoutPrefixLength) is { IsIPv6LinkLocal: true };
 
-    /// <summary>What must be unique in the cluster. A link-local address may repeat on another interface.</summary>
+    /// <summary>The key that must be unique in the cluster. A link-local address may repeat on another interface.</summary>
     public string Identity => IsLinkLocal ? $"{WithoutPrefixLength}%{Interface}" : WithoutPrefixLength;
 
     /// <summary>Whether VRRP advertisements list the address.</summary>
