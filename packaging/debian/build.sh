@@ -2,7 +2,7 @@
 # Makes the Debian package: native programs that need no .NET, their units, manual pages and completions. Beside it the package membership-corosync, one with the symbols, and a tarball for other systems.
 #   packaging/debian/build.sh [FOLDER]        into .build/debian, or that folder
 #   packaging/debian/build.sh --programs      only the native programs, into .build/native
-# Needs the .NET SDK, gcc and dpkg-deb, and some five minutes on two cores.
+# Needs the .NET SDK, gcc and dpkg-deb, and some five minutes on two cores. If rpmbuild is installed, each package is also built as an rpm.
 set -euo pipefail
 
 root=$(dirname "$(readlink -f "${BASH_SOURCE[0]}")")/../..
@@ -41,6 +41,7 @@ install -D src/Keeper/Ocf/Shims/ocf-shim "$files/usr/lib/membership/ocf-shim"
 install -D src/Keeper/Drbd/drbd-fence-peer "$files/usr/lib/membership/drbd-fence-peer"
 install -D -m 644 -t "$files/usr/lib/systemd/system" packaging/systemd/*.service
 install -d "$files/etc/membership"
+install -D -m 644 -t "$files/usr/share/membership" packaging/schema/membership.schema.json
 "$work/mbr/mbr" man --out "$work/man" >/dev/null
 for section in 1 8; do install -D -m 644 -t "$files/usr/share/man/man$section" "$work/man/"*."$section"; done
 gzip -9n "$files"/usr/share/man/man?/*
@@ -86,7 +87,8 @@ mkdir -p "$out"
 rm -f "$out"/membership{,-corosync,-dbgsym}_*_"$arch".{deb,tar.gz}     # of earlier versions: whoever installs membership_*.deb means one
 packaging/debian/tarball.sh "$files" "$out/membership_${version}_$arch.tar.gz" "$changed"
 package "$files" membership packaging/debian "libc6 (>= ${libc#GLIBC_}), libssl3t64 | libssl3" \
-    'Description: cluster membership, quorum, failover and locks
+    'Recommends: nftables
+Description: cluster membership, quorum, failover and locks
  Membership is a high-availability cluster layer. It provides cluster
  membership, quorum, failover of virtual IPs and services, fencing (STONITH)
  and distributed locks.
@@ -103,3 +105,8 @@ for program in bin/mbr sbin/membershipd sbin/membership-keeper sbin/membership-c
 done
 package "$work/symbols" membership-dbgsym "" "membership (= $version)" 'Description: debug symbols for membership'
 echo "$out/membership_${version}_$arch.tar.gz"
+if command -v rpmbuild >/dev/null; then
+    packaging/rpm/build.sh "$version" "${libc#GLIBC_}" "$files" "$bridge" "$work/symbols" "$out"
+else
+    echo "no rpm was built, because rpmbuild is missing (apt install rpm)" >&2
+fi

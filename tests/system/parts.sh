@@ -8,7 +8,7 @@
 # shellcheck disable=SC2034  # read by test.sh
 system_parts=(cluster fencing diagnosis migration routers pacemaker corosync browser agents containers databases balancer owners
     upgrade package native network-recipes guests guest-storage guest-nfs guest-drbd guest-drbd-witness guest-gfs2 guest-ocfs2
-    guest-serial-ipvs)
+    guest-serial-ipvs rpm)
 
 # A part selects the tests whose full name contains one of these strings.
 declare -A system_filters=(
@@ -123,6 +123,9 @@ stage_guest-ocfs2() { tests/system/Guests/run.sh ocfs2; }
 
 # Builds the Debian package, and installs, upgrades and removes it on three Debian systems without .NET.
 stage_package() { run_system_part package '^tests/integration/Packages.Tests/'; }
+
+# The rpm packages have the files of the Debian packages, and their scriptlets act alike.
+stage_rpm() { packaging/debian/build.sh && tests/system/Packages/rpm.sh .build/debian; }
 
 # The default tests with real daemons and with foreign gRPC clients, against the native programs of the package.
 stage_native() {
