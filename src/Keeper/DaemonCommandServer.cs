@@ -1,6 +1,7 @@
 using System.Net.Sockets;
 using System.Threading.Channels;
 using Membership.Keeper.Fencing;
+using Membership.Keeper.Installation;
 using Membership.Keeper.Readiness;
 using Membership.KeeperContract;
 
@@ -16,6 +17,7 @@ internal sealed class DaemonCommandServer(
     /// <summary>The maximum number of concurrent connections. Further connections are closed immediately.</summary>
     private const int ConnectionsMax = 16;
 
+    private readonly InstallCommandHandler _installs = new(log);
     private int _connectionCount;
 
     /// <summary>Whether at least one connection is open.</summary>
@@ -88,6 +90,8 @@ internal sealed class DaemonCommandServer(
             else if (command is KeeperCommand.Probe probe) probes.HandleAsync(probe, events).LogOnFailure("a probe");
             else if (command is KeeperCommand.Fence fenceCommand && resources.IsActiveDaemon(events))
                 fencing.HandleAsync(fenceCommand, events).LogOnFailure("a fencing operation");
+            else if (command is KeeperCommand.CheckInstall check) _installs.HandleAsync(check, events).LogOnFailure("a directory check");
+            else if (command is KeeperCommand.Install install) _installs.HandleAsync(install, events).LogOnFailure("an installation");
             else if (command is KeeperCommand.AddReadinessTarget target) readiness.AddTarget(target);
             else if (command is KeeperCommand.WatchReadiness) await readiness.WatchAddedTargetsAsync();
             else resources.HandleCommand(command, events);

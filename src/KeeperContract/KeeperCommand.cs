@@ -26,6 +26,8 @@ namespace Membership.KeeperContract;
 [JsonDerivedType(typeof(OrderCopy), "order-copy")]
 [JsonDerivedType(typeof(AttributeAnswer), "attribute-answer")]
 [JsonDerivedType(typeof(SetBalancers), "balancers")]
+[JsonDerivedType(typeof(CheckInstall), "check-install")]
+[JsonDerivedType(typeof(Install), "install")]
 public abstract record KeeperCommand
 {
     private KeeperCommand()
@@ -240,6 +242,30 @@ public abstract record KeeperCommand
 
     /// <summary>Replaces the definitions of all balancers, including those that run on other nodes.</summary>
     public sealed record SetBalancers(IReadOnlyList<BalancerDefinition> Balancers) : KeeperCommand;
+
+    /// <summary>
+    /// Checks, without changing anything, that an <see cref="Install"/> could succeed. Needs no <see cref="Hello"/>, and is answered by
+    /// <see cref="KeeperEvent.InstallResult"/>.
+    /// </summary>
+    /// <param name="ConfigurationFile">The absolute path of the configuration file.</param>
+    /// <param name="SizeBytes">The total size of the new files.</param>
+    public sealed record CheckInstall(string ConfigurationFile, long SizeBytes) : KeeperCommand;
+
+    /// <summary>
+    /// Replaces a managed configuration file and the secret files beside it. Needs no <see cref="Hello"/>, is idempotent, and is answered
+    /// by <see cref="KeeperEvent.InstallResult"/>.
+    /// </summary>
+    /// <param name="ConfigurationFile">The absolute path of the configuration file.</param>
+    /// <param name="Version">The content of the installed-version file.</param>
+    /// <param name="Content">The content of the configuration file.</param>
+    /// <param name="Secrets">The content of each secret file, by file name.</param>
+    /// <param name="KeyFiles">The absolute paths of the key files, which must not be replaced.</param>
+    /// <param name="Until">
+    /// The latest start, in CLOCK_MONOTONIC nanoseconds. Without it, a keeper that resumes could install an abandoned request last.
+    /// </param>
+    public sealed record Install(
+        string ConfigurationFile, string Version, byte[] Content, IReadOnlyDictionary<string, byte[]> Secrets,
+        IReadOnlyList<string> KeyFiles, long Until) : KeeperCommand;
 }
 
 /// <summary>The action that a fencing operation performs on a node's power.</summary>

@@ -23,6 +23,7 @@ namespace Membership.KeeperContract;
 [JsonDerivedType(typeof(CopyObserved), "copy")]
 [JsonDerivedType(typeof(AttributeRequest), "attribute-request")]
 [JsonDerivedType(typeof(ServersObserved), "servers")]
+[JsonDerivedType(typeof(InstallResult), "install-result")]
 public abstract record KeeperEvent
 {
     private KeeperEvent()
@@ -177,6 +178,10 @@ public abstract record KeeperEvent
     /// <summary>Reports that a line was rejected and had no effect.</summary>
     /// <param name="Reason">The reason why the line was rejected.</param>
     public sealed record Rejected(string Reason) : KeeperEvent;
+
+    /// <summary>The response to <see cref="KeeperCommand.CheckInstall"/> and <see cref="KeeperCommand.Install"/>.</summary>
+    /// <param name="Error">The reason for the failure, or null on success. Never contains the content of a file.</param>
+    public sealed record InstallResult(string? Error) : KeeperEvent;
 }
 
 /// <summary>A node's power state, as reported by its fence devices.</summary>

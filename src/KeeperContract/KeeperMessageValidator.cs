@@ -15,6 +15,7 @@ internal static class KeeperMessageValidator
                 .All(static address => System.Net.IPAddress.TryParse(address, out _))),
         KeeperCommand.SetClusterState cluster => cluster.Nodes.All(static node =>
             TransientAttributeLimits.IsValid(node.Transient) && node.Configured.Values.All(static value => value is not null)),
+        KeeperCommand.Install install => install.Secrets.Values.All(static content => content is not null),
         KeeperEvent.TransientAttributes attributes => TransientAttributeLimits.IsValid(attributes.Values),
         KeeperCommand.OrderCopy order => Enum.IsDefined(order.Action) && order.Notification?.Values.Contains(null) != true,
         KeeperEvent.CopyObserved copy => Enum.IsDefined(copy.Data.Activity),

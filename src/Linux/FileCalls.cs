@@ -34,9 +34,11 @@ public static unsafe partial class FileCalls
     private const int PathBytesMax = 4096;
     private const int StatxBytes = 256;
     private const int StatxOwnerOffset = 20;
+    private const int StatxGroupOffset = 24;
     private const int StatxModeOffset = 28;
     private const int StatxInodeOffset = 32;
     private const int StatxDeviceMajorOffset = 136;   // stx_dev_major; stx_dev_minor follows it.
+    private const uint StatxGroupMask = 0x10;
     private const uint StatxInodeMask = 0x100;
     private const uint StatxTypeModeOwnerMask = 0x1 | 0x2 | 0x8;
     private const int FileTypeBits = 0xF000;
@@ -117,6 +119,16 @@ public static unsafe partial class FileCalls
         if (Statx(descriptor, "", AtEmptyPath, StatxTypeModeOwnerMask, buffer) != 0) return null;
         var mode = *(ushort*)(buffer + StatxModeOffset);
         return (mode & FileTypeBits) == RegularFile ? (*(uint*)(buffer + StatxOwnerOffset), (UnixFileMode)(mode & ~FileTypeBits)) : null;
+    }
+
+    /// <summary>
+    /// Gives an open file the owner and group of another. On failure, returns false and leaves the cause in <see cref="Libc.Errno"/>.
+    /// </summary>
+    public static bool TryCopyOwnership(int from, int to)
+    {
+        var buffer = stackalloc byte[StatxBytes];
+        return Statx(from, "", AtEmptyPath, StatxTypeModeOwnerMask | StatxGroupMask, buffer) == 0
+            && ChangeOwner(to, *(uint*)(buffer + StatxOwnerOffset), *(uint*)(buffer + StatxGroupOffset)) == 0;
     }
 
     /// <summary>
@@ -201,4 +213,10 @@ public static unsafe partial class FileCalls
 
     [LibraryImport("libc", EntryPoint = "chown", SetLastError = true, StringMarshalling = StringMarshalling.Utf8)]
     public static partial int ChangeOwner(string path, uint user, uint group);
+
+    [LibraryImport("libc", EntryPoint = "fchown", SetLastError = true)]
+    private static partial int ChangeOwner(int descriptor, uint user, uint group);
+
+    [LibraryImport("libc", EntryPoint = "faccessat", SetLastError = true, StringMarshalling = StringMarshalling.Utf8)]
+    public static partial int CheckAccessAt(int directory, string path, int mode, int flags);
 }

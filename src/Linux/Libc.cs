@@ -80,6 +80,7 @@ public static unsafe partial class Libc
     public const int Emediumtype = 124;
     public const int Enotdir = 20;
     public const int Einval = 22;
+    public const int Eloop = 40;
     public const int Emsgsize = 90;
     public const int Eaddrnotavail = 99;
     public const int Enetdown = 100;

@@ -1,0 +1,16 @@
+using Membership.Settings;
+
+namespace Membership.Daemon.Resources;
+
+/// <summary>Writes to the configuration directory, which is read-only for the daemon. Each call has a timeout.</summary>
+internal interface IConfigurationInstaller
+{
+    /// <summary>Checks, without changing anything, that files of this total size could be installed. Returns null or an error.</summary>
+    Task<string?> CheckAsync(ManagedDirectory directory, long sizeBytes, CancellationToken cancellationToken);
+
+    /// <summary>Durably replaces the secrets, the configuration file and the installed version. Returns null or an error.</summary>
+    /// <remarks>After an error or cancellation, each file is whole but may be old or new. A repeated call completes the work.</remarks>
+    Task<string?> InstallAsync(
+        ManagedDirectory directory, InstalledVersion version, ReadOnlyMemory<byte> file, IReadOnlyDictionary<string, byte[]> secrets,
+        CancellationToken cancellationToken);
+}

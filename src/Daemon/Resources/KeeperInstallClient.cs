@@ -1,0 +1,83 @@
+using System.Net.Sockets;
+using Membership.KeeperContract;
+using Membership.Settings;
+
+namespace Membership.Daemon.Resources;
+
+/// <summary>
+/// Has the keeper install configuration files. Each request has its own connection, so it needs no <see cref="KeeperSession"/> and delays
+/// no resource command.
+/// </summary>
+/// <param name="keeperDirectory">The directory that contains the keeper's socket.</param>
+/// <param name="getKeyFiles">Returns the paths of the key files, which no secret may replace.</param>
+/// <param name="launchKeeper">Called, by one thread at a time, when no keeper answers.</param>
+/// <param name="time">The clock for timeouts.</param>
+internal sealed class KeeperInstallClient(
+    string keeperDirectory, Func<IReadOnlyList<string>> getKeyFiles, Action launchKeeper, TimeProvider time) : IConfigurationInstaller
+{
+    private static readonly TimeSpan CheckTimeout = TimeSpan.FromSeconds(8);
+    private static readonly TimeSpan InstallTimeout = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan ReconnectDelay = TimeSpan.FromMilliseconds(100);
+
+    private readonly Lock _launching = new();
+
+    public async Task<string?> CheckAsync(ManagedDirectory directory, long sizeBytes, CancellationToken cancellationToken) =>
+        KeeperDirectory.CheckInstallSize(sizeBytes)
+        ?? await RequestAsync(new KeeperCommand.CheckInstall(directory.ConfigurationFile, sizeBytes), CheckTimeout, cancellationToken);
+
+    public async Task<string?> InstallAsync(
+        ManagedDirectory directory, InstalledVersion version, ReadOnlyMemory<byte> file, IReadOnlyDictionary<string, byte[]> secrets,
+        CancellationToken cancellationToken)
+    {
+        if (KeeperDirectory.CheckInstallSize(file.Length + secrets.Values.Sum(static each => each.LongLength)) is { } error) return error;
+        var until = LeasePage.MonotonicNowNs + (long)InstallTimeout.TotalNanoseconds;
+        return await RequestAsync(
+            new KeeperCommand.Install(directory.ConfigurationFile, version.Format(), file.ToArray(), secrets, getKeyFiles(), until),
+            InstallTimeout, cancellationToken);
+    }
+
+    private async Task<string?> RequestAsync(KeeperCommand command, TimeSpan timeout, CancellationToken cancellationToken)
+    {
+        using var timer = new CancellationTokenSource(timeout, time);
+        using var limit = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, timer.Token);
+        try
+        {
+            KeeperEvent? response;
+            while ((response = await TryExchangeAsync(command, limit.Token)) is null)
+            {
+                lock (_launching) launchKeeper();
+                await Task.Delay(ReconnectDelay, time, limit.Token);
+            }
+
+            return response is KeeperEvent.InstallResult result
+                ? result.Error
+                : "the running keeper is too old to install a configuration. Run `systemctl restart membership-keeper`, or without "
+                    + "systemd send the keeper SIGTERM; resources keep running.";
+        }
+        catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
+        {
+            return $"the keeper in {keeperDirectory} did not respond within {(int)timeout.TotalSeconds} s. "
+                + "Check that membership-keeper is running and that the disk with the configuration file responds.";
+        }
+    }
+
+    /// <summary>Returns the response, or null if no keeper is listening or the keeper exited first.</summary>
+    private async Task<KeeperEvent?> TryExchangeAsync(KeeperCommand command, CancellationToken cancellationToken)
+    {
+        try
+        {
+            await using var link = await KeeperConnection.ConnectAsync(keeperDirectory, cancellationToken);
+            // The write blocks if the keeper is frozen. If it fails, an older keeper may still have answered that the line is too long.
+            await link.SendAsync(command, cancellationToken).AsTask().WaitAsync(cancellationToken);
+            return await link.ReadAsync(cancellationToken).FirstOrDefaultAsync(cancellationToken);
+        }
+        catch (ArgumentOutOfRangeException)
+        {
+            return new KeeperEvent.InstallResult($"{keeperDirectory} is too long for a socket path. Choose another with --keeper-dir DIR.");
+        }
+        catch (SocketException)
+        {
+            return null;
+        }
+    }
+}
