@@ -92,6 +92,9 @@ internal sealed class AdminApi(
     {
         var response = await reload.RunAsync(request is { Apply: true, Everywhere: false }, context.CancellationToken)
             .WithStoppedAsRpcError();
+        // If every member were still waiting for its keeper at the timeout, the old configuration would be reported as settled.
+        if (request is { Apply: true, Everywhere: true } && response.Mistakes.Count == 0)
+            response.Mistakes.Add(await reload.PrepareKeeperAsync(context.CancellationToken).WithStoppedAsRpcError());
         if (request is { Apply: true, Everywhere: true } && response.Mistakes.Count == 0)
         {
             await ReloadOnAllMembersAsync(context.CancellationToken).WithStoppedAsRpcError();

@@ -42,6 +42,9 @@ internal sealed record DaemonModuleDependencies
 
     public required string KeeperDirectory { get; init; }
 
+    /// <summary>Locks the keeper directory until the daemon exits, or throws <see cref="DaemonStartException"/>.</summary>
+    public required Func<KeeperFiles> OpenKeeperDirectory { get; init; }
+
     public required ProblemRegistry Problems { get; init; }
 
     public required ConfigurationSignals ConfigurationSignals { get; init; }

@@ -39,11 +39,15 @@ internal sealed class DaemonModules
         _parts = parts;
         var (node, records, resources) = (parts.DaemonContext, parts.RingRecords, parts.ResourceFeed);
         var slowClients = new SlowClientLog(Logger, TimeProvider.System);
+        var keeper = new KeeperActivation(
+            RingHost, StartupConfiguration, CurrentConfiguration, resources, parts.OpenKeeperDirectory, CreateKeeperSession);
         var reload = new ConfigurationReloader(RingHost, StartupConfiguration, Self.Name, parts.Keys, CurrentConfiguration, reloaded =>
         {
             if (reloaded.Installed is { } installed) ReportKeysReloaded(reloaded.InUse, installed);
             parts.Access.ApplyReloadedFile(reloaded.LastValidFile);
-        });
+        })
+        { Keeper = keeper };
+        ConfigurationInstaller = CreateConfigurationInstaller(reload);
         var problems = CreateProblemMonitor(reload);
         _membership = CreateMembershipApi(problems, slowClients, leaving);
         _groups = CreateGroupApi(slowClients, fastPath, leaving);
@@ -52,12 +56,13 @@ internal sealed class DaemonModules
         var whatIf = new WhatIfApi(node, resources);
         var history = new HistoryModule(parts.HistoryRecorder, parts.HistoryFile, ReadDecisionLogAsync);
 
+        Resources = new ResourceModule(node, StartupConfiguration, resources, operations, keeper);
         TelemetrySource = CreateTelemetrySource(problems);
         WebPageRequestHandler = CreateWebPage(whatIf, history, leaving);
         All =
         [
             new LockModule(node, parts.LockEventRouter, new LockSessionNameSigner(() => reload.Keys), fastPath),
-            new ResourceModule(node, StartupConfiguration, resources, operations, CreateKeeperSession()),
+            Resources,
             new FencingModule(node, resources, operations),
             _membership,
             new QuorumApi(RingHost, records.QuorumStates, node.QuorumFormatter, Incarnation),
@@ -80,6 +85,10 @@ internal sealed class DaemonModules
 
     /// <summary>All modules except telemetry, in the order in which they release what they hold at shutdown.</summary>
     public IReadOnlyList<IDaemonModule> All { get; }
+
+    public ResourceModule Resources { get; }
+
+    public IConfigurationInstaller ConfigurationInstaller { get; }
 
     /// <summary>The source of metrics and health checks.</summary>
     public TelemetrySource TelemetrySource { get; }
@@ -149,16 +158,33 @@ internal sealed class DaemonModules
         return new ProblemMonitor(RingHost, _parts.Problems, facts.CollectAsync, TimeProvider.System, hidden, facts.GetLocalStateHash);
     }
 
-    private KeeperSession? CreateKeeperSession()
+    private KeeperLauncher? CreateKeeperLauncher() =>
+        _parts.ServiceManager.IsStartedBySystemd ? null : new KeeperLauncher(_parts.KeeperDirectory, Self.Name, Logger);
+
+    private KeeperInstallClient CreateConfigurationInstaller(ConfigurationReloader reload)
     {
-        if (!StartupConfiguration.NeedsKeeper) return null;
-        var launcher = _parts.ServiceManager.IsStartedBySystemd ? null : new KeeperLauncher(_parts.KeeperDirectory, Self.Name, Logger);
+        var launcher = CreateKeeperLauncher();
+        return new KeeperInstallClient(
+            _parts.KeeperDirectory, () => [.. ListKeyFiles(StartupConfiguration), .. ListKeyFiles(reload.LastValidFile)], LaunchKeeper,
+            TimeProvider.System);
+
+        static IEnumerable<string> ListKeyFiles(ClusterConfiguration file) =>
+            new[] { file.KeyFile, file.Api.Tls.Key, file.Quorum.Witness?.Tls.Key }.OfType<string>();
+
+        void LaunchKeeper()
+        {
+            if (!_parts.ResourceFeed.HasKeeper) launcher?.StartIfNeeded();   // otherwise the session launches it
+        }
+    }
+
+    private KeeperSession CreateKeeperSession(ClusterConfiguration file)
+    {
         _parts.ResourceFeed.GetNodeName = CurrentConfiguration.GetDisplayName;
         return new KeeperSession(
             _parts.KeeperDirectory, Self.Name, Self.Id, ViewProtoMapper.FormatIncarnationId(Incarnation), RingHost, _parts.ResourceFeed,
-            () => CurrentConfiguration.Value.FindNode(Self.Id)?.Watchdog, launcher, Logger, TimeProvider.System)
+            () => CurrentConfiguration.Value.FindNode(Self.Id)?.Watchdog, CreateKeeperLauncher(), Logger, TimeProvider.System)
         {
-            StartupResources = StartupConfiguration.Resources,
+            StartupResources = file.Resources,
             GetConfiguredResources = () => CurrentConfiguration.Value.Resources,
             ResolvePath = StartupConfiguration.ResolvePath,
             CreateStatePublisher = link => new ClusterStatePublisher(

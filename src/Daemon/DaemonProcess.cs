@@ -76,6 +76,7 @@ internal sealed class DaemonProcess
     private readonly ConfigurationSignals _configurationSignals = new();
     private readonly TaskCompletionSource<string> _stopRequested = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly TaskCompletionSource<RingThreadExit> _expelled = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private KeeperDirectoryLock? _keeperLock;
     private DaemonTelemetry? _telemetry;   // events that occur before telemetry starts are only logged
 
     private DaemonProcess(CommandLine commandLine, ILoggerFactory loggers, ClusterConfiguration configuration, NodeConfiguration self)
@@ -118,6 +119,7 @@ internal sealed class DaemonProcess
         }
         finally
         {
+            daemon._keeperLock?.Dispose();
             daemon._ringLog.Complete();
         }
     }
@@ -154,8 +156,8 @@ internal sealed class DaemonProcess
         var identity = new DaemonIdentity(_currentConfiguration, _self, incarnation, _commandLine.AllowFaultInjection);
         var feed = new WitnessReportSource();
         if (state.QuorumRecord is { } record) feed.QuorumPersisted(record);
-        using var keeper = AcquireKeeperDirectory();
-        var resources = keeper?.Feed ?? new ResourceOutputRouter(null);
+        var keeper = _startupConfiguration.NeedsKeeper ? OpenKeeperDirectory() : null;
+        using var resources = new ResourceOutputRouter(keeper?.Lease, keeper?.Consumers, keeper?.ConfirmedDown);
         var observer = new RingObserver(
             _self.Id, incarnation.ShortId, _records, OnRingEvent, feed, resources, _lockEventRouter, _configurationSignals, _problems)
         {
@@ -180,6 +182,7 @@ internal sealed class DaemonProcess
             LockEventRouter = _lockEventRouter,
             ResourceFeed = resources,
             KeeperDirectory = KeeperDirectory,
+            OpenKeeperDirectory = OpenKeeperDirectory,
             Problems = _problems,
             ConfigurationSignals = _configurationSignals,
             HistoryRecorder = _history,
@@ -237,7 +240,7 @@ internal sealed class DaemonProcess
         // Messages are accepted until now, because a resource may need its process groups in order to stop, as dlm does for an unmount.
         await leaving.CancelAsync();
         // With resources, the departure is the last step of their handover.
-        if (signal is not null && _startupConfiguration.Resources.Count == 0)
+        if (signal is not null && !built.Resources.HasBegunHandover)
             await ShutdownHandover.DepartWithoutResourcesAsync(_self.Name, node.Host, signal == SigTerm, _logger);
 
         var exit = await LeaveRingAsync(node.Host, signal);
@@ -273,15 +276,16 @@ internal sealed class DaemonProcess
                 ? CommandLine.DefaultKeeperDirectory
                 : Path.Combine(_commandLine.StateDirectory, "keeper")));
 
-    /// <summary>Opens this node's keeper directory. Returns null if the configuration needs no keeper.</summary>
-    private KeeperDirectoryLock? AcquireKeeperDirectory() => !_startupConfiguration.NeedsKeeper
-        ? null
-        : KeeperDirectoryLock.Acquire(
+    private KeeperFiles OpenKeeperDirectory()
+    {
+        _keeperLock = KeeperDirectoryLock.Acquire(
             KeeperDirectory,
             lease => new ConsumerResourceRunner(
                 _self, KeeperDirectory, lease,
                 () => ReplicationOptions.LeaseDurationFor(_currentConfiguration.Value.Timing.LinkDownTimeout), _logger,
                 TimeProvider.System));
+        return _keeperLock.Files;
+    }
 
     private RingHost StartRing(
         IReadOnlyList<ClusterKey> keys, IncarnationId incarnation, int seed, StateDirectory state, RingObserver observer)

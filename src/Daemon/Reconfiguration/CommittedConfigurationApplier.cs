@@ -100,6 +100,7 @@ internal sealed class CommittedConfigurationApplier(
                 var next = KeepRestartOnlySettings(
                     active.WithNonVotingNodes(known.Concat(current.Value.Nodes).Where(node => wanted.Contains(node.Id))))
                     .WithFencingFrom(reload.LastValidFile);
+                next = next with { Resources = current.Value.Resources };
                 if (!IsSame(next, current.Value)) loop.Reconfigure(next, reload.Keys, current);
             },
             cancellationToken);

@@ -1,5 +1,6 @@
 using System.Security.Cryptography;
 using Membership.Daemon.Configuration;
+using Membership.Daemon.Resources;
 using Membership.Daemon.Ring;
 using Membership.Failover;
 using Membership.Links;
@@ -38,6 +39,9 @@ internal sealed class ConfigurationReloader(
     private ClusterConfiguration? _file;   // null until the first successful reload
     private int _reloadCount;
 
+    /// <summary>Connects to the keeper before a file that needs one is announced. Null if the node runs nothing.</summary>
+    public KeeperActivation? Keeper { get; init; }
+
     /// <summary>The configuration file as of its last read without errors.</summary>
     public ClusterConfiguration LastValidFile => Volatile.Read(ref _file) ?? running;
 
@@ -50,8 +54,6 @@ internal sealed class ConfigurationReloader(
         .. ListDifferences(LastValidFile)
             .Where(difference => difference.NeedsRestart && (difference.RestartOf.Length == 0 || difference.RestartOf == node))
             .Select(static difference => difference.What),
-        .. running.Resources.Count == 0 && LastValidFile.Resources.Count > 0 ? ["resources"] : Array.Empty<string>(),
-        .. !running.NeedsKeeper && LastValidFile.NeedsKeeper && LastValidFile.Resources.Count == 0 ? ["fence"] : Array.Empty<string>(),
     ];
 
     /// <summary>The path of the key file.</summary>
@@ -79,8 +81,8 @@ internal sealed class ConfigurationReloader(
             response.Differences.Add(difference);
         }
         if (!apply || response.Mistakes.Count > 0 || keyFile != running.KeyFile) return response;
-        await ApplyAsync(keys, cancellationToken);
-        response.Applied = true;
+        response.Mistakes.Add((await ApplyAsync(keys, cancellationToken)).Mistakes);
+        response.Applied = response.Mistakes.Count == 0;
         return response;
     }
 
@@ -98,7 +100,7 @@ internal sealed class ConfigurationReloader(
         var keyInUseError = keys is null ? null : await CheckKeysStillInUseAsync(running.KeyFile, keys, cancellationToken);
         if (keyInUseError is not null) keys = null;
         if (keys is not null) await ReplaceKeysAsync(keys, cancellationToken);
-        var (result, response) = await ReadAsync(cancellationToken);
+        var (result, response) = await ReadAndActivateKeeperAsync(cancellationToken);
         applied?.Invoke(new ReloadOutcome(Keys, keys, result));
         var file = result.Configuration;
         if (file is not null) Volatile.Write(ref _file, file);
@@ -110,7 +112,8 @@ internal sealed class ConfigurationReloader(
             {
                 if (file is not null)
                 {
-                    current.Value = current.Value.WithFencingFrom(file);   // fence device settings need no agreement from other nodes
+                    // Fence device settings need no agreement from other nodes, and the active resources are in the resource table.
+                    current.Value = current.Value.WithFencingFrom(file) with { Resources = file.Resources };
                     // The daemon started as this node, so the node exists.
                     loop.Node.OnPowerPlan(loop.Now, current.Value.CreateFencingPlan(running.FindNode(node)!.Id), loop);
                 }
@@ -120,6 +123,10 @@ internal sealed class ConfigurationReloader(
             cancellationToken);
         return response;
     }
+
+    /// <summary>Connects to the keeper if the file is the first to need it, without announcing the file. Returns the errors.</summary>
+    public async Task<IReadOnlyList<Proto.ConfigurationMistake>> PrepareKeeperAsync(CancellationToken cancellationToken) =>
+        Keeper is { IsComplete: false } ? (await ReadAndActivateKeeperAsync(cancellationToken)).Response.Mistakes : [];
 
     /// <summary>Reads a key file. Returns null if it has errors.</summary>
     public static IReadOnlyList<ClusterKey>? ReadKeys(string file, out IReadOnlyList<ConfigurationError> errors)
@@ -161,6 +168,18 @@ internal sealed class ConfigurationReloader(
             Volatile.Write(ref _keys, keys);
         },
         cancellationToken);
+
+    private async Task<(ConfigurationResult File, Proto.ReloadResponse Response)> ReadAndActivateKeeperAsync(
+        CancellationToken cancellationToken)
+    {
+        var (result, response) = await ReadAsync(cancellationToken);
+        if (result.Configuration is not { NeedsKeeper: true } file || Keeper is not { IsComplete: false }) return (result, response);
+        // The file may change during the wait, so it is read again.
+        if (await Keeper.ActivateAsync(file, cancellationToken) is not { } reason) return await ReadAsync(cancellationToken);
+        var error = new ConfigurationError(file.FilePath, 0, 0, "", $"resources and fence devices need the keeper: {reason}");
+        response.Mistakes.Add(ToProtoError(error));
+        return (new ConfigurationResult(null, [error], result.Warnings), response);
+    }
 
     private async Task<(ConfigurationResult LastValidFile, Proto.ReloadResponse Response)> ReadAsync(CancellationToken cancellationToken)
     {
@@ -229,23 +248,15 @@ internal sealed class ConfigurationReloader(
         });
     }
 
-    /// <summary>
-    /// Lists the differences in resources. They need a restart if the daemon started without resources, because it then has no keeper.
-    /// </summary>
+    /// <summary>Lists the differences in resources.</summary>
     private IEnumerable<Proto.ConfigurationDifference> ListDifferences(ClusterConfiguration file, FailoverState resources)
     {
         if (resources.ConfigurationDigest == file.ResourcesDigest) return [];
         var isKnown = resources.IsPrimary || resources.ConfigurationDigest != 0;
-        return ConfigurationDifferences
-            .Compare(
-                file,
-                isKnown ? [.. resources.Resources.Select(resource => WithLocalStopFailurePolicy(resource.Spec))] : LastValidFile.Resources,
-                file.Resources)
-            .Select(difference =>
-            {
-                difference.NeedsRestart = running.Resources.Count == 0;
-                return difference;
-            });
+        return ConfigurationDifferences.Compare(
+            file,
+            isKnown ? [.. resources.Resources.Select(resource => WithLocalStopFailurePolicy(resource.Spec))] : LastValidFile.Resources,
+            file.Resources);
     }
 
     /// <summary>

@@ -4,6 +4,9 @@ using Membership.KeeperContract;
 
 namespace Membership.Daemon.Resources;
 
+/// <summary>The daemon's files in the keeper directory.</summary>
+internal sealed record KeeperFiles(LeasePage Lease, ConsumerResourceRunner? Consumers, ConfirmedDownStore ConfirmedDown);
+
 /// <summary>
 /// This daemon's exclusive lock on the keeper directory. A keeper must serve only one daemon: a second daemon would stop the resources that
 /// it does not know and overwrite the lease.
@@ -14,12 +17,10 @@ internal sealed class KeeperDirectoryLock : IDisposable
 
     private readonly DurableDirectory _lock;
 
-    private KeeperDirectoryLock(DurableDirectory lockedDirectory, ResourceOutputRouter feed) => (_lock, Feed) = (lockedDirectory, feed);
+    private KeeperDirectoryLock(DurableDirectory lockedDirectory, KeeperFiles files) => (_lock, Files) = (lockedDirectory, files);
 
-    /// <summary>
-    /// The feed that writes the shared lease page, from which the keeper learns how long this node may hold its resources.
-    /// </summary>
-    public ResourceOutputRouter Feed { get; }
+    /// <summary>The open files of the directory. The <see cref="ResourceOutputRouter"/> that receives them closes them.</summary>
+    public KeeperFiles Files { get; }
 
     /// <summary>Creates the keeper directory if it does not exist yet, and locks it.</summary>
     /// <param name="createConsumerHost">
@@ -30,35 +31,36 @@ internal sealed class KeeperDirectoryLock : IDisposable
     /// </exception>
     public static KeeperDirectoryLock Acquire(string directory, Func<LeasePage, ConsumerResourceRunner?> createConsumerHost)
     {
+        DurableDirectory? lockedDirectory = null;
+        LeasePage? lease = null;
         try
         {
             Directory.CreateDirectory(directory, UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute);
-            var lockedDirectory = DurableDirectory.Open(
-                Path.Combine(directory, LockSubdirectoryName), "new", "Choose another directory with --keeper-dir DIR.", out var owner)
+            lockedDirectory = DurableDirectory.Open(
+                Path.Combine(directory, LockSubdirectoryName), "new", "", out var owner)
                 ?? throw new DaemonStartException(
                     ExitCode.BadStateDirectory,
                     $"{directory}: this keeper is already used by another membershipd (process {owner}). "
-                    + $"A keeper can serve only one daemon, so this daemon will not start. "
-                        + "Fix: start a separate keeper with membership-keeper --dir DIR, and start this daemon with --keeper-dir DIR.");
-            var lease = LeasePage.Create(KeeperDirectory.GetLeasePath(directory));
+                    + "A keeper can serve only one daemon. "
+                    + "Fix: start a separate keeper with membership-keeper --dir DIR, and start this daemon with --keeper-dir DIR.");
+            lease = LeasePage.Create(KeeperDirectory.GetLeasePath(directory));
             return new KeeperDirectoryLock(
                 lockedDirectory,
-                new ResourceOutputRouter(
+                new KeeperFiles(
                     lease, createConsumerHost(lease),
                     new ConfirmedDownStore(Path.Combine(directory, ConfirmedDownStore.FileName), ConfirmedDownStore.GetHostBootId())));
         }
-        catch (Exception unusable) when (unusable is IOException or UnauthorizedAccessException)
+        catch (Exception unusable) when (unusable is IOException or UnauthorizedAccessException or StateDirectoryException)
         {
+            lease?.Dispose();
+            lockedDirectory?.Dispose();
             throw new DaemonStartException(
                 ExitCode.InputOutput,
-                $"the keeper directory {directory} cannot be used: {unusable.Message} Choose another directory with --keeper-dir DIR.");
+                $"the keeper directory {directory} cannot be used: {unusable.Message.TrimEnd()} "
+                + "Choose another directory with --keeper-dir DIR.");
         }
     }
 
     /// <summary>Releases the directory, so that another daemon can lock it.</summary>
-    public void Dispose()
-    {
-        Feed.Dispose();
-        _lock.Dispose();
-    }
+    public void Dispose() => _lock.Dispose();
 }

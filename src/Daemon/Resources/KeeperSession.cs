@@ -41,9 +41,13 @@ internal sealed class KeeperSession(
     private static readonly TimeSpan FirstScanTimeout = TimeSpan.FromSeconds(1);
 
     private readonly KeeperUpgradeLimit _upgradeLimit = new(node, logger);
+    private readonly TaskCompletionSource _firstReport = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private bool _isUnresponsive;   // initially false, because the node expects a keeper from startup
 
-    /// <summary>The resources in the configuration file with which the daemon started.</summary>
+    /// <summary>Completes when the node has the keeper's inventory, or has learned that the keeper is unresponsive.</summary>
+    public Task FirstReport => _firstReport.Task;
+
+    /// <summary>The resources in the first configuration file that needed the keeper.</summary>
     public IReadOnlyList<ResourceSpec> StartupResources { get; init; } = [];
 
     /// <summary>Creates the publisher of the cluster's state for a new keeper connection. If null, no state is sent.</summary>
@@ -88,6 +92,7 @@ internal sealed class KeeperSession(
         _isUnresponsive = true;
         KeeperSessionLog.Unresponsive(logger, node, directory);
         await host.InvokeAsync(loop => loop.Node.OnKeeper(loop.Now, null, loop), cancellationToken);
+        _firstReport.TrySetResult();
         _upgradeLimit.OnUnresponsive();
         await ApplyUpgradeLimitAsync(cancellationToken);
     }
@@ -383,6 +388,7 @@ internal sealed class KeeperSession(
         loop.Node.OnKeeper(loop.Now, [.. held, .. feed.Consumers?.HeldResources ?? []], loop);
         foreach (var confirmation in feed.TakeRecoveredConfirmations())
             loop.Node.Operate(loop.Now, ToOperation(confirmation), loop);
+        _firstReport.TrySetResult();
     }
 
     private static Operation ToOperation(Absence recovered) => recovered.IsDeparture

@@ -284,7 +284,7 @@ internal sealed class ResourceApi(
             ?? throw RichError
                 .Of(
                     StatusCode.FailedPrecondition, "NO_RESOURCES_HERE",
-                    "this daemon was started with no resources in its configuration. Restart the daemon to serve resources.")
+                    "this node's configuration file has no resources. Add them to the file, then run `mbr config reload`.")
                 .ToException();
     }
 

@@ -10,14 +10,17 @@ namespace Membership.Daemon.Resources;
 /// <param name="startupConfiguration">The configuration that the daemon started with.</param>
 /// <param name="feed">Provides the resource state from the ring thread.</param>
 /// <param name="operations">Submits operator commands to the cluster.</param>
-/// <param name="keeper">The session with the local keeper, or null if this node has no keeper.</param>
+/// <param name="keeper">Runs the session with the local keeper once the node needs one.</param>
 internal sealed class ResourceModule(
     DaemonContext node,
     ClusterConfiguration startupConfiguration,
     ResourceOutputRouter feed,
     ResourceOperationSubmitter operations,
-    KeeperSession? keeper) : IDaemonModule
+    KeeperActivation keeper) : IDaemonModule
 {
+    /// <summary>True once a handover has begun. The node's departure is its last step.</summary>
+    public bool HasBegunHandover { get; private set; }
+
     public void MapServices(IEndpointRouteBuilder services) =>
         services.MapGrpcService(new ResourceApi(
             operations, node.CurrentConfiguration, feed,
@@ -26,19 +29,22 @@ internal sealed class ResourceModule(
 
     public IEnumerable<Task> Start(CancellationToken cancellationToken) =>
     [
-        keeper?.RunAsync(cancellationToken) ?? Task.CompletedTask,
-        feed.Consumers?.RunAsync(node.Host, cancellationToken) ?? Task.CompletedTask,
+        keeper.RunAsync(cancellationToken),
         feed.FenceTasks.RunAsync(node.Host, feed.FencingClient, node.CurrentConfiguration, node.LocalNodeId, cancellationToken),
         new ProbeScheduler(node.Host, feed.StateHistory, feed.ProbeClient, TimeProvider.System).RunAsync(cancellationToken),
     ];
 
-    public Task HandOverAsync(bool isSigTerm) => startupConfiguration.Resources.Count == 0
-        ? Task.CompletedTask
-        : new ShutdownHandover(
+    public Task HandOverAsync(bool isSigTerm)
+    {
+        HasBegunHandover = startupConfiguration.Resources.Count > 0
+            || (feed.HasKeeper && feed.StateHistory.Current?.State is { Resources.Count: > 0 } or { LocalResources.Count: > 0 });
+        if (!HasBegunHandover) return Task.CompletedTask;
+        return new ShutdownHandover(
             node.Identity.Self.Name, node.Host, feed,
             ResourceStopTimeEstimator.GetWorstCase(
                 feed.StateHistory.Current is { State.Resources: { Count: > 0 } activeResources }
                     ? [.. activeResources.Select(static resource => resource.Spec)]
                     : startupConfiguration.Resources),
             node.CurrentConfiguration.Value.Quorum.Witness is not null, node.Logger).HandOverAsync(isSigTerm);
+    }
 }

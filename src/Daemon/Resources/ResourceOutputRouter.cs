@@ -20,7 +20,7 @@ internal sealed class ResourceOutputRouter : IDisposable
     /// </summary>
     private const int CommandQueueCapacity = 4096;
 
-    private readonly LeasePage? _lease;
+    private volatile LeasePage? _lease;
     private long _leaseExpiry;       // the lease expiry; this field and the next are used only on the ring thread
     private bool _isExtendingLease;
     private bool _hasTakenConfirmations;
@@ -47,7 +47,7 @@ internal sealed class ResourceOutputRouter : IDisposable
     /// <summary>
     /// Receives the commands for resources of type consumer. If null, those commands go to the keeper, which rejects them.
     /// </summary>
-    public ConsumerResourceRunner? Consumers { get; }
+    public ConsumerResourceRunner? Consumers { get; private set; }
 
     /// <summary>The most recent resource states.</summary>
     public ResourceHistory StateHistory { get; } = new();
@@ -67,6 +67,9 @@ internal sealed class ResourceOutputRouter : IDisposable
     /// <summary>Tracks the callers that are waiting for an operation to take effect.</summary>
     public PendingChanges PendingOperations { get; } = new();
 
+    /// <summary>Whether the daemon has opened a keeper's directory.</summary>
+    public bool HasKeeper => _lease is not null;
+
     /// <summary>Whether the local keeper is responding, or null if this node has no keeper.</summary>
     public bool? IsKeeperResponding => _lease is null ? null : Volatile.Read(ref _isKeeperResponding);
 
@@ -82,6 +85,14 @@ internal sealed class ResourceOutputRouter : IDisposable
     /// The keeper's latest watchdog status, or null if it has reported none or is disconnected. The value is replaced, never modified.
     /// </summary>
     public KeeperEvent.WatchdogStatus? WatchdogStatus { get; set; }
+
+    /// <summary>Takes the files of a keeper that the daemon did not need at its start. Called on the ring thread.</summary>
+    public void AttachKeeper(KeeperFiles files)
+    {
+        // A node that an earlier daemon recorded as down may have been a member since, while no store was open to record that.
+        _hasTakenConfirmations = true;
+        (Consumers, ConfirmedDownStore, _lease) = (files.Consumers, files.ConfirmedDown, files.Lease);
+    }
 
     /// <summary>Records whether the keeper is responding, and its version.</summary>
     public void SetKeeperStatus(bool isResponding, string? version = null)

@@ -47,6 +47,80 @@ public class FailoverTests(ITestOutputHelper output) : ClusterTest(output)
         AssertOwnersDoNotOverlap(replies, 2);
     }
 
+    [RootFact]
+    [Trait("Depth", "system")]
+    public async Task First_virtual_IP_needs_no_restart_and_falls_silent_under_a_frozen_daemon()
+    {
+        await StartWithoutResourcesAsync();
+        Assert.All(Cluster.Nodes, node => Assert.Equal(0, FindProcessId(node.Id, "membership-keeper")));
+
+        await AddFirstResourceAsync("prefer: [n3]");
+        await Eventually.HoldsAsync("an owner", WaitTimeout, () => FindOwner() != 0);
+        Assert.Equal(3, FindOwner());
+        var replies = await PingDuringAsync(async () =>
+        {
+            Node(3).Daemon.Pause();
+            await Eventually.HoldsAsync("another owner", WaitTimeout, () => !HasVirtualIp(3) && FindOwner() != 0);
+        });
+        Node(3).Daemon.Resume();
+
+        AssertOwnersDoNotOverlap(replies, 2);
+    }
+
+    /// <summary>The cluster has no fencing, so only a clean handover lets the address move.</summary>
+    [RootFact]
+    [Trait("Depth", "system")]
+    public async Task First_exclusive_resource_is_handed_over_at_shutdown()
+    {
+        await StartWithoutResourcesAsync();
+        await AddFirstResourceAsync("exclusive: true, prefer: [n3, n2]");
+        await Eventually.HoldsAsync("the address on n3", WaitTimeout, () => HasVirtualIp(3));
+
+        Node(3).Daemon.Terminate();
+
+        await Eventually.HoldsAsync("the address on n2", WaitTimeout, () => HasVirtualIp(2));
+        Assert.False(Cluster.Network.HasAddress(3, VirtualIp));
+    }
+
+    [RootFact]
+    [Trait("Depth", "system")]
+    public async Task Reload_fails_while_the_keeper_directory_is_unusable_and_succeeds_after_the_repair()
+    {
+        await StartWithoutResourcesAsync();
+        var obstacle = Path.Combine(Node(1).StateDirectory, "keeper");
+        await File.WriteAllTextAsync(obstacle, "");
+        await WriteFirstResourceAsync("prefer: [n1]");
+
+        var refused = ExternalCommand.Execute(ExecutablesUnderTest.CliPath, ReloadArguments);
+        Assert.Equal(78, refused.Code);
+        Assert.Contains($"the keeper directory {obstacle} cannot be used", refused.Output + refused.Error, StringComparison.Ordinal);
+        File.Delete(obstacle);
+        Reload();
+
+        await Eventually.HoldsAsync("the address on n1", WaitTimeout, () => HasVirtualIp(1));
+    }
+
+    private async Task StartWithoutResourcesAsync() =>
+        await StartAsync(new NamespaceClusterOptions { ExternalHostCount = 1, ExtraConfiguration = "resources: []\n" });
+
+    private async Task AddFirstResourceAsync(string settings)
+    {
+        await WriteFirstResourceAsync(settings);
+        Reload();
+    }
+
+    private async Task WriteFirstResourceAsync(string settings)
+    {
+        var text = await File.ReadAllTextAsync(Cluster.ConfigurationPath);
+        var resources = $"resources: [{{ name: web-ip, type: ip, address: {VirtualIp}/24, {settings} }}]";
+        await File.WriteAllTextAsync(Cluster.ConfigurationPath, text.Replace("resources: []", resources, StringComparison.Ordinal));
+    }
+
+    private string[] ReloadArguments => ["--socket", Node(1).SocketPath, "config", "reload"];
+
+    private void Reload() =>
+        Assert.DoesNotContain("restart", ExternalCommand.Run(ExecutablesUnderTest.CliPath, ReloadArguments), StringComparison.Ordinal);
+
     private async Task StartAsync()
     {
         await StartAsync(new NamespaceClusterOptions
