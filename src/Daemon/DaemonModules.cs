@@ -1,4 +1,5 @@
 using Membership.Daemon.Configuration;
+using Membership.Daemon.Distribution;
 using Membership.Daemon.Fencing;
 using Membership.Daemon.Groups;
 using Membership.Daemon.History;
@@ -16,6 +17,7 @@ using Membership.Daemon.Views;
 using Membership.Daemon.Web;
 using Membership.Daemon.WhatIf;
 using Membership.Links;
+using Membership.Settings;
 using Membership.Web;
 using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.Logging;
@@ -47,7 +49,6 @@ internal sealed class DaemonModules
             parts.Access.ApplyReloadedFile(reloaded.LastValidFile);
         })
         { Keeper = keeper };
-        ConfigurationInstaller = CreateConfigurationInstaller(reload);
         var problems = CreateProblemMonitor(reload);
         _membership = CreateMembershipApi(problems, slowClients, leaving);
         _groups = CreateGroupApi(slowClients, fastPath, leaving);
@@ -70,6 +71,7 @@ internal sealed class DaemonModules
             problems,
             whatIf,
             CreateReconfigurationModule(reload),
+            .. CreateDistributionModules(reload),
             new AdminApi(
                 RingHost, CurrentConfiguration, records, node.QuorumFormatter, reload, stopGuards,
                 () => parts.RequestStop("an operator's request"), parts.Access.AccessControl.DescribeCaller, TimeProvider.System),
@@ -87,8 +89,6 @@ internal sealed class DaemonModules
     public IReadOnlyList<IDaemonModule> All { get; }
 
     public ResourceModule Resources { get; }
-
-    public IConfigurationInstaller ConfigurationInstaller { get; }
 
     /// <summary>The source of metrics and health checks.</summary>
     public TelemetrySource TelemetrySource { get; }
@@ -140,6 +140,19 @@ internal sealed class DaemonModules
             _parts.Witness.ApplyConfiguration(committed);
             _parts.HistoryRecorder.RecordActiveConfiguration(committed);
         }
+    }
+
+    private IDaemonModule[] CreateDistributionModules(ConfigurationReloader reload)
+    {
+        var (node, queue) = (_parts.DaemonContext, _parts.RingRecords.Distribution);
+        var (directory, store) = (new ManagedDirectory(StartupConfiguration.FilePath), new BundleStore(node.StateDirectory));
+        var review = new BundleReview(node, directory, reload, store);
+        var applier = new ConfigurationApplier(node, directory, queue, store, review, reload);
+        return
+        [
+            new DistributionWorker(node, directory, queue, store, review, CreateConfigurationInstaller(reload), reload),
+            new ConfigurationApi(node, directory, store, review, applier, reload, _parts.Access.AccessControl),
+        ];
     }
 
     private ProblemMonitor CreateProblemMonitor(ConfigurationReloader reload)

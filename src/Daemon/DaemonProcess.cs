@@ -308,6 +308,7 @@ internal sealed class DaemonProcess
         {
             ConfigurationText = ConfigurationDigest.ToCanonicalText(_startupConfiguration),
             Resources = _startupConfiguration.Resources,
+            FileOrigin = FileOriginReader.Read(_startupConfiguration, out _),   // the install loop reports any objection
             PersistedTables = state.Tables,
             DecisionRecorder = _decisions,
         };

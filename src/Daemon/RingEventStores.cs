@@ -1,3 +1,4 @@
+using Membership.Daemon.Distribution;
 using Membership.Daemon.Groups;
 using Membership.Daemon.Reconfiguration;
 using Membership.Daemon.Streams;
@@ -26,4 +27,7 @@ internal sealed record RingEventStores(
 {
     /// <summary>The history of the cluster's committed configuration and of the configuration files that its members reported.</summary>
     public ConfigurationHistory Configurations { get; } = new();
+
+    /// <summary>The tasks and results of the managed configuration.</summary>
+    public DistributionQueue Distribution { get; } = new();
 }

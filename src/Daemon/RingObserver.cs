@@ -10,6 +10,7 @@ using Membership.Dlm;
 using Membership.Failover;
 using Membership.Links;
 using Membership.Node;
+using Membership.Node.Distribution;
 using Membership.Quorum;
 using Membership.Totem;
 
@@ -98,6 +99,10 @@ internal sealed class RingObserver(
     }
 
     public void ReloadRequested() => configuration?.RequestReload();
+
+    public void RunDistributionTask(DistributionTask task) => records.Distribution.Enqueue(task);
+
+    public void ApplyDone(ApplyResult result) => records.Distribution.Complete(result);
 
     public void QuorumChangeDone(ulong tag, NodeText? error) => records.Changes.Complete(tag, error);
 

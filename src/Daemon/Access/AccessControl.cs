@@ -106,7 +106,7 @@ internal sealed class AccessControl
         if (!_runningCalls.TryGetValue(context, out var call) || !call.Method.Mutates) return;
         call.Arguments = AuditLog.FormatArguments(request);
         call.Request = request;
-        call.IsDryRun = request is ReloadRequest { Apply: false };
+        call.IsDryRun = request is ReloadRequest { Apply: false } or ApplyConfigurationRequest { DryRun: true };
     }
 
     private void OnCallEnded(ServerCallContext context, Status status)

@@ -77,6 +77,8 @@ internal sealed class AuditLog(ILogger logger, TimeProvider time, DaemonCounters
     public static string FormatArguments(object request)
     {
         if (request is not IMessage message) return "";
+        // The content of a configuration includes secrets.
+        if (message is V1.ApplyConfigurationRequest apply) message = new V1.ApplyConfigurationRequest(apply) { Content = null };
         var bytes = message.CalculateSize();
         return bytes > ArgumentBytesMax ? $"{bytes} bytes" : Printable.Escape(JsonFormatter.Default.Format(message), ArgumentCharactersMax);
     }

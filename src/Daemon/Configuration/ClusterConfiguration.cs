@@ -20,6 +20,9 @@ internal sealed record ClusterConfiguration
     /// <summary>The absolute path of the configuration file.</summary>
     public required string FilePath { get; init; }
 
+    /// <summary>The bytes from which the configuration was parsed; empty if it does not come from a file.</summary>
+    public byte[] FileContent { get; init; } = [];
+
     /// <summary>Returns the absolute form of a path that may be relative to the configuration file.</summary>
     public string ResolvePath(string path) => Path.GetFullPath(path, Path.GetDirectoryName(FilePath) ?? "/");
 

@@ -13,10 +13,8 @@ internal static class ConfigurationCheck
     /// </summary>
     public static async Task<int> RunAsync(CommandLine line, TextWriter output, TextWriter errors)
     {
-        var result = await OcfConfigurationReview.ReviewAsync(
-            await ReadWithAgentsAsync(line.ConfigFile, line.NodeName), line.ConfigFile, OcfAgentName.Root);
-        result = VirtualRouterReview.Review(result, line.ConfigFile);
-        result = CheckLinkNetworks(CheckCertificates(CheckSecretFiles(CheckKeyFile(ReplicationReview.Review(result, line.ConfigFile)))));
+        var result = Read(line.ConfigFile, line.NodeName);
+        if (result.Configuration is { } parsed) result = await CheckAsync(line.ConfigFile, parsed.FileContent, line.NodeName);
         if (line.JsonOutput)
             output.WriteLine(
                 EffectiveConfiguration.FormatCheckResultJson(
@@ -36,14 +34,22 @@ internal static class ConfigurationCheck
         return result.Errors.Count == 0 ? ExitCode.Ok : ExitCode.Configuration;
     }
 
-    // A file that uses fence agents is parsed a second time with the agents' metadata, so that parameter errors get a source location.
-    private static async Task<ConfigurationResult> ReadWithAgentsAsync(string file, string? self)
+    /// <summary>Checks the content as if it were the given file, also against this host's agents, keys and certificates.</summary>
+    public static async Task<ConfigurationResult> CheckAsync(string file, byte[] content, string? self)
     {
-        var result = Read(file, self);
+        var result = await OcfConfigurationReview.ReviewAsync(await ReadWithAgentsAsync(file, content, self), file, OcfAgentName.Root);
+        result = VirtualRouterReview.Review(result, file);
+        return CheckLinkNetworks(CheckCertificates(CheckSecretFiles(CheckKeyFile(ReplicationReview.Review(result, file)))));
+    }
+
+    // A file that uses fence agents is parsed a second time with the agents' metadata, so that parameter errors get a source location.
+    private static async Task<ConfigurationResult> ReadWithAgentsAsync(string file, byte[] content, string? self)
+    {
+        var result = ConfigurationReader.Read(file, content, self);
         if (result.Configuration is not { } configuration || configuration.Nodes.All(static node => node.FencingLevels.Count == 0))
             return result;
         var agents = await FenceAgentMetadataQuery.QueryAsync(configuration, FenceAgentMetadataQuery.Timeout);
-        result = Read(file, self, agents);
+        result = ConfigurationReader.Read(file, content, self, agents);
         var isError = FenceConfigurationReview.Review(configuration, agents, FenceConfigurationReview.IsReadableByOthers(file))
             .ToLookup(static finding => finding.Risk == FenceRisk.FalseOff, finding => finding.ToConfigurationError(file));
         return new ConfigurationResult(

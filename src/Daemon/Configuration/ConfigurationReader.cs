@@ -7,7 +7,11 @@ namespace Membership.Daemon.Configuration;
 
 /// <summary>The result of parsing a configuration file: its errors and warnings, and the configuration if there are no errors.</summary>
 internal sealed record ConfigurationResult(
-    ClusterConfiguration? Configuration, IReadOnlyList<ConfigurationError> Errors, IReadOnlyList<ConfigurationError> Warnings);
+    ClusterConfiguration? Configuration, IReadOnlyList<ConfigurationError> Errors, IReadOnlyList<ConfigurationError> Warnings)
+{
+    /// <summary>The origin of a valid file that the running daemon has reloaded; otherwise null.</summary>
+    public Quorum.FileOrigin? Origin { get; init; }
+}
 
 /// <summary>Parses and validates a configuration file into a <see cref="ClusterConfiguration"/>. Reports all errors in one pass.</summary>
 /// <remarks>
@@ -65,7 +69,8 @@ internal sealed partial class ConfigurationReader
         string file, ReadOnlySpan<byte> bytes, string? self, IReadOnlyDictionary<string, FenceAgentQueryResult>? agents = null)
     {
         var errors = new ConfigurationErrorList(file);
-        return Read(file, YamlMapBinder.FromFile(bytes, errors, "cluster: web", TopLevelKeys), errors, self, agents);
+        var result = Read(file, YamlMapBinder.FromFile(bytes, errors, "cluster: web", TopLevelKeys), errors, self, agents);
+        return result.Configuration is { } valid ? result with { Configuration = valid with { FileContent = bytes.ToArray() } } : result;
     }
 
     /// <summary>Validates an already parsed YAML map as if it were the content of the given file.</summary>

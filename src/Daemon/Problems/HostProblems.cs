@@ -124,6 +124,11 @@ internal static class HostProblems
                 $"Fix {error.File} on {self}.")
             { SuggestedCommand = $"mbr config check {error.File}", NodeToRunCommandOn = self };
         }
+        else if (facts is { IsManaged: true, IsReloadNeeded: true })
+            yield return new Problem(
+                ProblemKind.ConfigurationNotApplied, self, $"The configuration file of {self} has a change that was not applied.",
+                "Apply the change to the cluster, or undo it.")
+            { SuggestedCommand = "mbr config apply", NodeToRunCommandOn = self };
         else if (facts.Resources?.State is { IsPrimary: true, ConfigurationDigest: not 0 and var section }
             && facts.Host.ResourcesDigest is { } fileDigest && fileDigest != section)
             yield return KeeperProblems.CreateSectionMismatchProblem(self);

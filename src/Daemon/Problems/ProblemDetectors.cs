@@ -18,6 +18,7 @@ internal static class ProblemDetectors
         FenceSetupProblems.Detect,
         HostProblems.Detect,
         ClusterProblems.Detect,
+        DistributionProblems.Detect,
     ];
 
     /// <summary>Runs all detectors and returns their problems without duplicate ids.</summary>

@@ -39,6 +39,9 @@ internal sealed record ProblemFacts(
     /// <summary>True if the configuration file has changed since the daemon last loaded it.</summary>
     public bool IsReloadNeeded { get; init; }
 
+    /// <summary>True if this node has opted in to <c>mbr config apply</c>.</summary>
+    public bool IsManaged { get; init; }
+
     /// <summary>How far each other member's clock is ahead of the local clock.</summary>
     public IReadOnlyDictionary<NodeId, TimeSpan> ClockOffsets { get; init; } = new Dictionary<NodeId, TimeSpan>();
 

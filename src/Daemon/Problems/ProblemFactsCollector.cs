@@ -54,6 +54,7 @@ internal sealed class ProblemFactsCollector(
             process(), formatter)
         {
             Host = hostFacts,
+            IsManaged = new Settings.ManagedDirectory(reload.LastValidFile.FilePath).IsManaged,
             SettingsAwaitingRestart = reload.SettingsAwaitingRestart,
             IsReloadNeeded = hostFacts.ConfigurationText is { } text && text != EffectiveConfiguration.Format(reload.LastValidFile),
             Keeper = resources.IsKeeperResponding is { } answers

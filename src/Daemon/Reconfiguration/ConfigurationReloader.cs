@@ -118,7 +118,7 @@ internal sealed class ConfigurationReloader(
                     loop.Node.OnPowerPlan(loop.Now, current.Value.CreateFencingPlan(running.FindNode(node)!.Id), loop);
                 }
 
-                loop.Node.OnFileRead(loop.Now, file?.VoterSet, problem, file?.Resources, loop);
+                loop.Node.OnFileRead(loop.Now, file?.VoterSet, problem, file?.Resources, loop, result.Origin);
             },
             cancellationToken);
         return response;
@@ -181,13 +181,26 @@ internal sealed class ConfigurationReloader(
         return (new ConfigurationResult(null, [error], result.Warnings), response);
     }
 
-    private async Task<(ConfigurationResult LastValidFile, Proto.ReloadResponse Response)> ReadAsync(CancellationToken cancellationToken)
+    private Task<(ConfigurationResult File, Proto.ReloadResponse Response)> ReadAsync(CancellationToken cancellationToken) =>
+        CompareAsync(ReadFile, cancellationToken);
+
+    private ConfigurationResult ReadFile()
+    {
+        var result = ConfigurationCheck.Reload(running.FilePath);
+        if (result.Configuration is not { } file) return result;
+        var origin = FileOriginReader.Read(file, out var objection);
+        return objection is null ? result with { Origin = origin } : new ConfigurationResult(null, [objection], result.Warnings);
+    }
+
+    /// <summary>Checks a file against the running cluster and lists its differences. Changes nothing.</summary>
+    public async Task<(ConfigurationResult File, Proto.ReloadResponse Response)> CompareAsync(
+        Func<ConfigurationResult> readFile, CancellationToken cancellationToken)
     {
         var (resources, members, unknownNodes, protocolVersion) = await host.InvokeAsync(
             static loop => (loop.Node.Resources, loop.Node.View?.Members.Select(static member => member.Node).ToList() ?? [],
                 loop.UnconfiguredNodes, loop.Node.Quorum.ProtocolVersion), cancellationToken);
         // Read last, so that the later of two overlapping reloads announces the newer file.
-        var file = ConfigurationCheck.Reload(running.FilePath);
+        var file = readFile();
         if (file.Configuration is { } read && (CheckNodeIdsUnchanged(read, members) ?? CheckWitnessChange(read, members)) is { } error)
             file = new ConfigurationResult(null, [error], file.Warnings);
         var response = new Proto.ReloadResponse();

@@ -32,6 +32,9 @@ internal sealed record RingSnapshot(
     /// <summary>The time since the ring thread last stalled (was not scheduled for a while), or null if it never stalled.</summary>
     public TimeSpan? TimeSinceLastStall { get; init; }
 
+    /// <summary>The state of the managed configuration, or null if no version was ever applied.</summary>
+    public DistributionSnapshot? Distribution { get; init; }
+
     /// <summary>Copies the current ring state. Call only on the ring thread.</summary>
     /// <param name="ring">The ring thread's state.</param>
     /// <param name="states">The membership state of each node.</param>
@@ -54,6 +57,7 @@ internal sealed record RingSnapshot(
         EnumNames.DropReasons.ToDictionary(r => r.Name, r => ring.Node.Links.GetDropCount(r.Reason)))
         {
             ConnectedTripwires = ring.Tripwires & configuration.NodeTable.All,
+            Distribution = DistributionSnapshot.Capture(ring.Node),
             TimeSinceLastStall = metrics.GetTimeSinceLastStall(ring.Now),
         };
 

@@ -16,7 +16,7 @@ internal static class OcfConfigurationReview
     {
         if (result.Configuration is not { } configuration || !configuration.Resources.Any(static each => each.Type == "ocf")) return result;
         var errors = new ConfigurationErrorList(file);
-        var entries = OcfResourceEntry.ReadAll(YamlReader.Read(YamlReader.ReadFile(file), errors));
+        var entries = OcfResourceEntry.ReadAll(YamlReader.Read(configuration.FileContent, errors));
         OcfAgentName[] agents = [.. entries.Select(static entry => entry.Agent).Distinct()];
         var answers = agents
             .Zip(await FenceAgentMetadataQuery.Create(OcfTimes.MetadataTimeout).QueryOcfAgentsAsync(agents, root))

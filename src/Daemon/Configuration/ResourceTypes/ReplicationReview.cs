@@ -22,7 +22,7 @@ internal static class ReplicationReview
             .ToList();
         if (roles.Count == 0) return result;
         var errors = new ConfigurationErrorList(file);
-        var items = (Find(YamlReader.Read(YamlReader.ReadFile(file), errors), "resources") as YamlList)?.Items ?? [];
+        var items = (Find(YamlReader.Read(configuration.FileContent, errors), "resources") as YamlList)?.Items ?? [];
         var dump = new Lazy<(string Output, string Problem)>(Dump);
         foreach (var (index, item) in items.Index())
         {

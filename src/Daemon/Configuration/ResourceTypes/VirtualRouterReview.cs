@@ -10,7 +10,7 @@ internal static class VirtualRouterReview
     {
         if (result.Configuration is not { } configuration || configuration.Resources.All(static spec => spec.Router is null)) return result;
         var errors = new ConfigurationErrorList(file);
-        var items = (Find(YamlReader.Read(YamlReader.ReadFile(file), errors), "resources") as YamlList)?.Items ?? [];
+        var items = (Find(YamlReader.Read(configuration.FileContent, errors), "resources") as YamlList)?.Items ?? [];
         foreach (var (index, item) in items.Index())
         {
             var key = Find(item, "carp") is null ? "vrrp" : "carp";

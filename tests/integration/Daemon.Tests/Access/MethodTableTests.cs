@@ -33,7 +33,9 @@ public sealed class MethodTableTests
                 && !options.GetExtension(AccessExtensions.Mutates)
             select method.Name;
 
-        Assert.Equal(["GetDecisions", "GuardStop", "TestMachine"], unaudited.Order(StringComparer.Ordinal));
+        Assert.Equal(
+            ["GetConfigurationBundle", "GetDecisions", "GetManagedConfiguration", "GuardStop", "TestMachine"],
+            unaudited.Order(StringComparer.Ordinal));
     }
 
     [Fact]

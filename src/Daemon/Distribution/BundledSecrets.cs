@@ -1,0 +1,60 @@
+using Membership.Daemon.Configuration;
+using Membership.Node.Distribution;
+using Membership.Settings;
+
+namespace Membership.Daemon.Distribution;
+
+/// <summary>Finds the secret files that travel with a configuration file: those that it names in its own directory.</summary>
+internal static class BundledSecrets
+{
+    /// <summary>Returns the file with its secrets. A secret that is neither supplied nor on this host is left out.</summary>
+    /// <exception cref="IOException">A secret file cannot be read.</exception>
+    /// <exception cref="UnauthorizedAccessException">Permission to read a secret file was denied.</exception>
+    public static BundleContent Collect(ClusterConfiguration file, IReadOnlyDictionary<string, byte[]>? supplied = null)
+    {
+        Dictionary<string, byte[]> secrets = [];
+        foreach (var name in ListNames(file))
+        {
+            if ((supplied?.GetValueOrDefault(name) ?? Read(file.ResolvePath(name))) is { } secret) secrets[name] = secret;
+        }
+
+        return new BundleContent(file.FileContent, secrets);
+    }
+
+    /// <summary>Returns the names of the secrets. Keys, links and the files that control the installation are never among them.</summary>
+    public static IEnumerable<string> ListNames(ClusterConfiguration file)
+    {
+        var directory = new ManagedDirectory(file.FilePath);
+        string?[] reserved =
+            [file.KeyFile, file.Api.Tls.Key, file.Quorum.Witness?.Tls?.Key, directory.MarkerFile, directory.InstalledVersionFile];
+        return FindReferences(YamlReader.Read(file.FileContent, new ConfigurationErrorList(file.FilePath)))
+            .Where(static path => path.Length > 0 && !path.Any(char.IsControl))
+            .Select(file.ResolvePath)
+            .Where(path => Path.GetDirectoryName(path) == directory.Location && !reserved.Contains(path)
+                && !path.StartsWith(file.FilePath, StringComparison.Ordinal) && new FileInfo(path).LinkTarget is null)
+            .Select(static path => Path.GetFileName(path))
+            .Where(static name => name is [not '.', ..])
+            .Distinct();
+    }
+
+    /// <summary>Reads a secret file. Returns null if it does not exist.</summary>
+    public static byte[]? Read(string path) => new FileInfo(path) switch
+    {
+        { Exists: false } => null,
+        { Length: > Bundle.BytesMax } => throw new IOException($"{path} is too large for a secret file."),
+        _ => File.ReadAllBytes(path),
+    };
+
+    private static IEnumerable<string> FindReferences(YamlNode? node) => node switch
+    {
+        YamlList list => list.Items.SelectMany(FindReferences),
+        YamlMap map => map.Entries.SelectMany(static entry => (entry.Key.Text, entry.Value) switch
+        {
+            ("secret_file", YamlScalar path) => [path.Text],
+            ("secret_files", YamlMap paths) => paths.Entries.Select(static each => (each.Value as YamlScalar)?.Text ?? ""),
+            ("parameters" or "environment" or "attributes", _) => [],   // the operator chooses these keys
+            _ => FindReferences(entry.Value),
+        }),
+        _ => [],
+    };
+}

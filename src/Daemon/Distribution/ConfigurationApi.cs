@@ -1,0 +1,120 @@
+using Google.Protobuf;
+using Grpc.Core;
+using Membership.Daemon.Access;
+using Membership.Daemon.Reconfiguration;
+using Membership.Daemon.Streams;
+using Membership.Daemon.Views;
+using Membership.Grpc.Errors;
+using Membership.Grpc.Server;
+using Membership.Linux;
+using Membership.Node;
+using Membership.Quorum;
+using Membership.Settings;
+using Microsoft.AspNetCore.Routing;
+using Proto = Membership.V1;
+
+namespace Membership.Daemon.Distribution;
+
+/// <summary>Implements ConfigurationService (proto/membership/v1/configuration.proto).</summary>
+internal sealed class ConfigurationApi(
+    DaemonContext node,
+    ManagedDirectory directory,
+    BundleStore store,
+    BundleReview review,
+    ConfigurationApplier applier,
+    ConfigurationReloader reload,
+    AccessControl access) : Proto.ConfigurationService.ConfigurationServiceBase, IDaemonModule
+{
+    void IDaemonModule.MapServices(IEndpointRouteBuilder services) => services.MapGrpcService(this);
+
+    public override Task<Proto.ManagedConfiguration> GetManagedConfiguration(
+        Proto.GetManagedConfigurationRequest request, ServerCallContext context) =>
+        ServeRootAsync(context, _ => DescribeAsync(context.CancellationToken));
+
+    public override Task<Proto.ConfigurationBundleContent> GetConfigurationBundle(
+        Proto.GetConfigurationBundleRequest request, ServerCallContext context) =>
+        ServeRootAsync(context, _ => Task.FromResult(ReadBundle(request)));
+
+    public override Task<Proto.ApplyConfigurationResponse> ApplyConfiguration(
+        Proto.ApplyConfigurationRequest request, ServerCallContext context) =>
+        ServeRootAsync(context, user => applier.ApplyAsync(request, $"{user}@{node.Identity.Self.Name}", context.CancellationToken));
+
+    private static Proto.BundleVersion ToProto(DesiredVersion version, IEnumerable<StoredVersion> stored) => new()
+    {
+        Version = version.Version,
+        Digest = version.Digest,
+        Author = version.Author,
+        StoredUnixMs = stored.FirstOrDefault(each => each.Version.Digest == version.Digest)?.StoredAt.ToUnixTimeMilliseconds() ?? 0,
+    };
+
+    /// <summary>Serves a call by root. The role admin is not enough, because its holder could become root on every node.</summary>
+    private async Task<T> ServeRootAsync<T>(ServerCallContext context, Func<string, Task<T>> serve)
+    {
+        var caller = ApiCaller.From(context);
+        if (caller is not ApiCaller.Process { Peer.UserId: var user } || (user != 0 && user != ProcessCalls.GetEffectiveUserId()))
+            throw RichError.Of(
+                StatusCode.PermissionDenied, AccessControl.DeniedReason,
+                $"only root on a node may read or change the managed configuration; you are {caller.Identity}.").ToException();
+        try
+        {
+            return await serve(access.Roles.Accounts.GetUserName(user)).WithStoppedAsRpcError();
+        }
+        catch (Exception error) when (BundleStore.IsFileError(error))
+        {
+            throw RichError.Of(StatusCode.FailedPrecondition, "CONFIGURATION_REFUSED", error.Message).ToException();
+        }
+    }
+
+    private async Task<Proto.ManagedConfiguration> DescribeAsync(CancellationToken cancellationToken)
+    {
+        var (state, view, isActive) = await node.Host.QueryAsync(
+            ring => (DistributionSnapshot.Capture(ring.Node), ring.Node.View, IsActive(ring.Node)), cancellationToken);
+        var stored = store.ListVersions();
+        return new Proto.ManagedConfiguration
+        {
+            Managed = directory.IsManaged,
+            File = directory.ConfigurationFile,
+            Desired = state is null ? null : ToProto(state.Desired, stored),
+            InstalledVersion = directory.ReadInstalledVersion()?.Version ?? 0,
+            Edited = review.IsFileEdited(),
+            Stored = { stored.Where(static each => each.Version.Version > 0).Select(each => ToProto(each.Version, stored)) },
+            Active = isActive,
+            Nodes =
+            {
+                node.CurrentConfiguration.Value.Nodes.OrderBy(static each => each.Id).Select(each => new Proto.NodeInstallation
+                {
+                    Node = each.Id.Value,
+                    Name = each.Name,
+                    Present = view?.Members.Any(member => member.Node == each.Id) == true,
+                    InstalledVersion = state?.Members.GetValueOrDefault(each.Id)?.IsInstalled == true ? state.Desired.Version : 0,
+                    Error = state?.GetError(each.Id) ?? "",
+                }),
+            },
+        };
+    }
+
+    /// <summary>Returns true if all members have installed the desired version and agreed on its nodes and resources.</summary>
+    private bool IsActive(MembershipNode ring)
+    {
+        var (file, members) = (reload.LastValidFile, ring.Distribution.Members);
+        return members.Count == ring.View?.Members.Count && members.Values.All(static member => member.IsInstalled)
+            && ring.Configuration.Active == file.VoterSet && ring.Configuration.Upcoming.Count == 0
+            && file.Nodes.All(each => node.CurrentConfiguration.Value.FindNode(each.Id)?.Votes == each.Votes)
+            && ring.RingState == Totem.TotemState.Operational
+            && (ring.Resources.ConfigurationDigest == file.ResourcesDigest || file.Resources.Count + ring.Resources.Resources.Count == 0);
+    }
+
+    private Proto.ConfigurationBundleContent ReadBundle(Proto.GetConfigurationBundleRequest request)
+    {
+        var stored = store.ListVersions().FirstOrDefault(each => each.Version.Version == request.Version);
+        var content = store.LoadContent(stored?.Version.Digest)
+            ?? throw RichError.Of(
+                StatusCode.NotFound, "VERSION_NOT_FOUND",
+                $"this node does not have version {request.Version}. A node keeps the last {BundleStore.VersionsMax} versions that it "
+                + "has installed.").ToException();
+        var response = new Proto.ConfigurationBundleContent { File = ByteString.CopyFrom(content.File) };
+        if (!request.IncludeSecrets) return response;
+        foreach (var (name, secret) in content.Secrets) response.Secrets[name] = ByteString.CopyFrom(secret);
+        return response;
+    }
+}

@@ -1,0 +1,112 @@
+using System.Diagnostics;
+using Membership.Daemon.Reconfiguration;
+using Membership.Daemon.Resources;
+using Membership.Daemon.Ring;
+using Membership.Daemon.Views;
+using Membership.Node.Distribution;
+using Membership.Quorum;
+using Membership.Settings;
+
+namespace Membership.Daemon.Distribution;
+
+/// <summary>Performs the node's <see cref="DistributionTask"/>s, one at a time. An unmanaged node writes nothing.</summary>
+internal sealed class DistributionWorker(
+    DaemonContext node,
+    ManagedDirectory directory,
+    DistributionQueue queue,
+    BundleStore store,
+    BundleReview review,
+    IConfigurationInstaller installer,
+    ConfigurationReloader reload) : IDaemonModule
+{
+    /// <summary>The error of every task on a node that has not opted in.</summary>
+    public const string UnmanagedError = "the node is not managed. Run mbr cluster manage on it.";
+
+    private const int ErrorLengthMax = 1000;
+
+    private string? _loggedError;
+
+    public IEnumerable<Task> Start(CancellationToken cancellationToken) => [RunAsync(cancellationToken)];
+
+    private async Task RunAsync(CancellationToken cancellationToken)
+    {
+        try
+        {
+            while (true)
+            {
+                var task = await queue.Tasks.ReadAsync(cancellationToken);
+                var result = await PerformAsync(task, cancellationToken);
+                if (result.Error is { } error) result = new(Printable.Escape(error.ReplaceLineEndings(" "), ErrorLengthMax));
+                if (task is not DistributionTask.Stage) LogError(result.Error);
+                await node.Host.InvokeAsync(loop => loop.Node.OnDistributionTaskDone(loop.Now, task, result, loop), cancellationToken);
+            }
+        }
+        catch (Exception stopped) when (stopped is OperationCanceledException or RingStoppedException)
+        {
+            // The daemon is shutting down.
+        }
+    }
+
+    private async Task<DistributionTaskResult> PerformAsync(DistributionTask task, CancellationToken cancellationToken)
+    {
+        try
+        {
+            return task switch
+            {
+                DistributionTask.Load load => new(Loaded: store.Load(load.Digest)),
+                _ when !directory.IsManaged => new(UnmanagedError),
+                DistributionTask.Stage stage => new(await StageAsync(stage, cancellationToken)),
+                DistributionTask.Install install => new(await InstallAsync(install, cancellationToken)),
+                _ => throw new UnreachableException($"unknown task {task.GetType().Name}"),
+            };
+        }
+        catch (Exception error) when (BundleStore.IsFileError(error))
+        {
+            return new DistributionTaskResult(error.Message);
+        }
+    }
+
+    private async Task<string?> StageAsync(DistributionTask.Stage stage, CancellationToken cancellationToken)
+    {
+        var content = BundleContent.Unpack(stage.Bundle);
+        if (await review.ReviewAsync(content, cancellationToken) is ({ } refusal, _)) return refusal;
+        if (stage.Sender != node.LocalNodeId && !stage.MayOverwrite && review.FindEditedFile(content) is { } edited)
+            return $"{edited} was edited by hand. Run mbr config apply on that node first, or replace the file with --overwrite.";
+        if (await installer.CheckAsync(directory, stage.Bundle.Content.Length, cancellationToken) is { } error) return error;
+        store.Save(stage.Bundle);
+        return null;
+    }
+
+    private async Task<string?> InstallAsync(DistributionTask.Install install, CancellationToken cancellationToken)
+    {
+        var (version, installed) = (install.Version, directory.ReadInstalledVersion());
+        if (installed is null && store.ListVersions().Count == 0) SaveOriginalFiles();
+        store.Save(install.Bundle, version);
+        if (installed?.BundleDigest != version.Digest)
+        {
+            var content = BundleContent.Unpack(install.Bundle);
+            var record = new InstalledVersion(version.Version, version.Digest, InstalledVersion.DigestOf(content.File));
+            if (await installer.InstallAsync(directory, record, content.File, content.Secrets, cancellationToken) is { } error)
+                return error;
+            DistributionLog.Installed(node.Logger, version.Version, Printable.Escape(version.Author), directory.ConfigurationFile);
+        }
+
+        var loaded = await node.Host.QueryAsync(static ring => ring.Node.Distribution.LocalFileOrigin, cancellationToken);
+        if (loaded.BundleDigest == version.Digest) return null;
+        return (await reload.ApplyAsync(null, cancellationToken)).Mistakes.FirstOrDefault()?.Message;
+    }
+
+    /// <summary>Stores the loaded file as version 0, so that the first apply can be rolled back.</summary>
+    private void SaveOriginalFiles()
+    {
+        var original = BundledSecrets.Collect(reload.LastValidFile).Pack();
+        store.Save(original, new DesiredVersion(0, original.Digest, ""));
+    }
+
+    // A failed installation is retried every few seconds, so each error is logged only once.
+    private void LogError(string? error)
+    {
+        if (error is not (null or UnmanagedError) && error != _loggedError) DistributionLog.NotInstalled(node.Logger, error);
+        _loggedError = error;
+    }
+}
