@@ -1,6 +1,5 @@
 using System.Security.Cryptography;
 using Membership.Daemon.Configuration;
-using Membership.Daemon.Resources;
 using Membership.Daemon.Ring;
 using Membership.Failover;
 using Membership.Links;
@@ -40,7 +39,7 @@ internal sealed class ConfigurationReloader(
     private int _reloadCount;
 
     /// <summary>Connects to the keeper before a file that needs one is announced. Null if the node runs nothing.</summary>
-    public KeeperActivation? Keeper { get; init; }
+    public IKeeperActivation? Keeper { get; init; }
 
     /// <summary>The configuration file as of its last read without errors.</summary>
     public ClusterConfiguration LastValidFile => Volatile.Read(ref _file) ?? running;

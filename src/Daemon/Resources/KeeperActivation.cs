@@ -1,4 +1,5 @@
 using Membership.Daemon.Configuration;
+using Membership.Daemon.Reconfiguration;
 using Membership.Daemon.Ring;
 
 namespace Membership.Daemon.Resources;
@@ -9,7 +10,7 @@ namespace Membership.Daemon.Resources;
 /// first resources only after the node has the lease page and the keeper's inventory. Otherwise an exclusive resource could start on the
 /// fastest node beside a copy that already runs on this one.
 /// </remarks>
-internal sealed class KeeperActivation
+internal sealed class KeeperActivation : IKeeperActivation
 {
     /// <summary>Longer than <see cref="KeeperGracePeriod"/>, so only a keeper that keeps dropping its connection reaches it.</summary>
     private static readonly TimeSpan ReportTimeout = TimeSpan.FromSeconds(30);
@@ -34,13 +35,8 @@ internal sealed class KeeperActivation
         if (startup.Resources.Count > 0) _completed.SetResult();   // the cluster itself waits for the keeper of such a node
     }
 
-    /// <summary>True if resources may be announced without a call to <see cref="ActivateAsync"/>.</summary>
     public bool IsComplete => _completed.Task.IsCompleted;
 
-    /// <summary>
-    /// Waits until the keeper has reported or counts as unresponsive. Returns null, or the reason that the file must not be announced.
-    /// Cancellation ends only the wait.
-    /// </summary>
     public async Task<string?> ActivateAsync(ClusterConfiguration file, CancellationToken cancellationToken)
     {
         try

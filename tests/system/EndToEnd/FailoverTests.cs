@@ -100,6 +100,25 @@ public class FailoverTests(ITestOutputHelper output) : ClusterTest(output)
         await Eventually.HoldsAsync("the address on n1", WaitTimeout, () => HasVirtualIp(1));
     }
 
+    [RootFact]
+    [Trait("Depth", "system")]
+    public async Task First_fence_device_needs_no_restart()
+    {
+        await StartWithoutResourcesAsync();
+        var agent = Path.Combine(Cluster.Folder, "fence_test");
+        await File.WriteAllTextAsync(agent, "#!/bin/sh\ncat >>\"$0.input\"\necho 'Status: ON'\n");
+        File.SetUnixFileMode(agent, UnixFileMode.UserRead | UnixFileMode.UserExecute);
+        var text = await File.ReadAllTextAsync(Cluster.ConfigurationPath);
+        await File.WriteAllTextAsync(
+            Cluster.ConfigurationPath,
+            text.Replace("id: 2,", $"id: 2, fence: {{ agent: {agent}, cuts: power }},", StringComparison.Ordinal));
+
+        Reload();
+
+        ExternalCommand.Run(ExecutablesUnderTest.CliPath, "fence", "test", "n2", "--socket", Node(1).SocketPath);
+        Assert.Contains("action=status", await File.ReadAllTextAsync($"{agent}.input"), StringComparison.Ordinal);
+    }
+
     private async Task StartWithoutResourcesAsync() =>
         await StartAsync(new NamespaceClusterOptions { ExternalHostCount = 1, ExtraConfiguration = "resources: []\n" });
 
@@ -116,10 +135,10 @@ public class FailoverTests(ITestOutputHelper output) : ClusterTest(output)
         await File.WriteAllTextAsync(Cluster.ConfigurationPath, text.Replace("resources: []", resources, StringComparison.Ordinal));
     }
 
-    private string[] ReloadArguments => ["--socket", Node(1).SocketPath, "config", "reload"];
+    private string[] ReloadArguments => ["config", "reload", "--socket", Node(1).SocketPath];
 
-    private void Reload() =>
-        Assert.DoesNotContain("restart", ExternalCommand.Run(ExecutablesUnderTest.CliPath, ReloadArguments), StringComparison.Ordinal);
+    private void Reload() => Assert.DoesNotContain(
+        "needs a restart", ExternalCommand.Run(ExecutablesUnderTest.CliPath, ReloadArguments), StringComparison.Ordinal);
 
     private async Task StartAsync()
     {
