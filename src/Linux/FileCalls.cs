@@ -24,6 +24,9 @@ public static unsafe partial class FileCalls
     /// <summary>File mode 0600: only the owner may read and write.</summary>
     public const uint OwnerOnlyFileMode = 0b110_000_000;
 
+    /// <summary>File mode 0440, with which container platforms mount a secret for a process that is not root.</summary>
+    public const UnixFileMode MountedSecretMode = UnixFileMode.UserRead | UnixFileMode.GroupRead;
+
     /// <summary>Directory mode 0700: only the owner has access.</summary>
     public const uint OwnerOnlyDirectoryMode = 0b111_000_000;
 

@@ -6,14 +6,14 @@ using Membership.Linux;
 
 namespace Membership.Daemon.Configuration;
 
-/// <summary>Checks the owner and permissions of secret files, which must be accessible only to their owner.</summary>
+/// <summary>Checks the owner and permissions of secret files, which must be accessible only to their owner or have mode 0440.</summary>
 internal static class SecretFilePermissions
 {
     private const UnixFileMode GroupAndOtherAccess = UnixFileMode.GroupRead | UnixFileMode.GroupWrite | UnixFileMode.GroupExecute
         | UnixFileMode.OtherRead | UnixFileMode.OtherWrite | UnixFileMode.OtherExecute;
 
     /// <summary>
-    /// Checks that root or the current user owns the file and that no other user has access. Returns null if so, or an error message with
+    /// Checks that root or the current user owns the file and that its mode is safe. Returns null if so, or an error message with
     /// the command that fixes it.
     /// </summary>
     /// <param name="path">The path of the file.</param>
@@ -29,7 +29,7 @@ internal static class SecretFilePermissions
                 CultureInfo.InvariantCulture,
                 $"{description} is owned by user {owner}, but must be owned by root or by the daemon's user {UnixPeer.OwnUserId}. "
                 + $"Run: chown {UnixPeer.OwnUserId} {path}");
-        if ((mode & GroupAndOtherAccess) != 0)
+        if ((mode & GroupAndOtherAccess) != 0 && mode != FileCalls.MountedSecretMode)
             return $"{description} has mode {Convert.ToString((int)mode, 8).PadLeft(4, '0')}, which gives other users access to it. "
                 + $"Run: chmod 0600 {path}";
         return null;

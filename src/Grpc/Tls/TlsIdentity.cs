@@ -173,9 +173,10 @@ public sealed class TlsIdentity
     private static void CheckKeyFileMode(string key)
     {
         const UnixFileMode Others = UnixFileMode.GroupRead | UnixFileMode.GroupWrite | UnixFileMode.OtherRead | UnixFileMode.OtherWrite;
+        const UnixFileMode MountedSecret = UnixFileMode.UserRead | UnixFileMode.GroupRead;   // as container platforms provide it
         if (OperatingSystem.IsWindows() || !System.IO.File.Exists(key)) return;
         var mode = System.IO.File.GetUnixFileMode(key);
-        if ((mode & Others) != 0)
+        if ((mode & Others) != 0 && mode != MountedSecret)
             throw new TlsFileException(
                 key,
                 $"{key}: the private key has mode {Convert.ToString((int)mode, 8).PadLeft(4, '0')}, which gives other users access to it. "

@@ -25,7 +25,7 @@ internal static class SecretFile
             throw new ResourceException($"secret file {path} is not a regular file");
         if (owner != RootUserId && owner != ProcessCalls.GetEffectiveUserId())
             throw new ResourceException($"secret file {path} is owned by another user. Run: chown root {path}");
-        if ((mode & ForbiddenModeBits) != 0)
+        if ((mode & ForbiddenModeBits) != 0 && mode != FileCalls.MountedSecretMode)
             throw new ResourceException($"secret file {path} has permissions that are too open. Run: chmod 600 {path}");
 
         var bytes = new byte[BytesMax + 1];

@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using Membership.Keeper.Fencing;
 using Membership.KeeperContract;
 using Membership.Linux;
 using Membership.Namespaces;
@@ -378,6 +379,16 @@ public class FencingTests
         Assert.Contains("printed: password=\"(secret)\"", echoed.Reason, StringComparison.Ordinal);
         Assert.DoesNotContain(Secret, keeper.Log, StringComparison.Ordinal);
         Assert.Equal([file], await FindFilesContainingAsync(keeper, Secret));
+    }
+
+    [Fact]
+    public async Task Secret_file_with_mode_0440_is_read_through_a_symbolic_link()
+    {
+        await using var keeper = await KeeperHarness.StartAsync();
+        var file = await WriteSecretAsync(keeper, "password");
+        File.SetUnixFileMode(file, UnixFileMode.UserRead | UnixFileMode.GroupRead);
+
+        Assert.Equal("password", SecretFile.Read(File.CreateSymbolicLink($"{file}.link", file).FullName));
     }
 
     [Fact]

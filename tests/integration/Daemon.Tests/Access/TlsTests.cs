@@ -342,6 +342,8 @@ public sealed class TlsTests
         File.WriteAllText(files.Certificate, authority.CertificatePem);
         File.WriteAllText(files.Key, authority.KeyPem);
         File.SetUnixFileMode(files.Key, UnixFileMode.UserRead | UnixFileMode.GroupRead);
+        TlsIdentity.Load(files);
+        File.SetUnixFileMode(files.Key, UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.GroupRead);
         Assert.Contains($"Run: chmod 0600 {files.Key}", GetLoadError(), StringComparison.Ordinal);
         File.SetUnixFileMode(files.Key, UnixFileMode.UserRead | UnixFileMode.UserWrite);
         TlsIdentity.Load(files);

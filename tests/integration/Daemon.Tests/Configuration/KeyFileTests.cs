@@ -92,6 +92,8 @@ public sealed class KeyFileTests
     [Theory]
     [InlineData("600", null)]
     [InlineData("400", null)]
+    [InlineData("440", null)]
+    [InlineData("444", "mode 0444")]
     [InlineData("640", "mode 0640, which gives other users access to it. Run: chmod 0600 ")]
     [InlineData("604", "mode 0604")]
     [InlineData("660", "mode 0660")]
