@@ -6,6 +6,7 @@ using Membership.Daemon.Access;
 using Membership.Daemon.Configuration;
 using Membership.Daemon.Groups;
 using Membership.Daemon.History;
+using Membership.Daemon.HostNames;
 using Membership.Daemon.Locks;
 using Membership.Daemon.Metrics;
 using Membership.Daemon.Problems;
@@ -140,8 +141,11 @@ internal sealed class DaemonProcess
         _currentConfiguration.Value = CommittedConfigurationApplier.ResolveStartupConfiguration(
             _startupConfiguration, state.QuorumRecord, out var parseError);
         if (parseError.Length > 0) Log.ConfigurationNotUnderstood(_logger, _self.Name, parseError);
+        var hostNames = new HostNameMonitor(
+            _self, _currentConfiguration, _commandLine.StateDirectory, new SystemHostNetwork(), _logger, TimeProvider.System);
+        await hostNames.PrepareAsync();
         var access = ClientAccessModule.Open(
-            _startupConfiguration, _self, _socketPath, _logger, _counters, TimeProvider.System, _history.RecordCommand);
+            _startupConfiguration, hostNames.ResolvedSelf, _socketPath, _logger, _counters, TimeProvider.System, _history.RecordCommand);
 
         Span<byte> random = stackalloc byte[20];
         RandomNumberGenerator.Fill(random);
@@ -164,7 +168,9 @@ internal sealed class DaemonProcess
             RecordResources = _history.RecordResources,
             Expelled = OnExpelled,
         };
-        await using var host = StartRing(keys, incarnation, seed, state, observer);
+        await using var host = StartRing(keys, incarnation, seed, state, observer, hostNames);
+        var resolving = hostNames.RunAsync(host);   // not a module: the ring needs its peers before the client API has started
+        resolving.StopProcessOnFailure("host name resolution");
         var witness = WitnessSetup.CreateClientSupervisor(_currentConfiguration.Value, _self, incarnation, feed, host, _logger);
         var node = new DaemonContext(
             host, identity, _records.QuorumStates,
@@ -194,6 +200,7 @@ internal sealed class DaemonProcess
             RequestStop = reason => _stopRequested.TrySetResult(reason),
         });
         if (host.Completion.IsCompletedSuccessfully) state.ReleaseUnusedSequences(host.HighestUsedRingSequence);
+        if (host.Completion.IsCompleted) await resolving;
         _ringLog.Complete();
         await logging;
         return code;
@@ -288,11 +295,13 @@ internal sealed class DaemonProcess
     }
 
     private RingHost StartRing(
-        IReadOnlyList<ClusterKey> keys, IncarnationId incarnation, int seed, StateDirectory state, RingObserver observer)
+        IReadOnlyList<ClusterKey> keys, IncarnationId incarnation, int seed, StateDirectory state, RingObserver observer,
+        HostNameMonitor hostNames)
     {
         var options = new RingHostOptions
         {
-            Peers = [.. _currentConfiguration.Value.Nodes.Select(n => new RingPeer(n.Id, n.Links))],
+            Peers = hostNames.CreatePeers(),
+            RouteChanged = hostNames.NotifyRouteChanged,
             Self = _self.Id,
             TripwireRetryInterval = _currentConfiguration.Value.Timing.LinkDownTimeout,
             AllowFaultInjection = _commandLine.AllowFaultInjection,

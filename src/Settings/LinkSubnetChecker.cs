@@ -38,7 +38,7 @@ public static class LinkSubnetChecker
 
     /// <summary>Returns a warning for each link whose addresses this host reaches through different interfaces.</summary>
     public static IEnumerable<string> FindLinksSpanningNetworks(
-        IReadOnlyList<(string Name, IReadOnlyList<IPEndPoint> Links)> nodes, IReadOnlyList<LocalAddress> localAddresses)
+        IReadOnlyList<(string Name, IReadOnlyList<LinkAddress> Links)> nodes, IReadOnlyList<LocalAddress> localAddresses)
     {
         for (var link = 0; nodes.Count > 0 && link < nodes.Min(static node => node.Links.Count); link++)
         {
@@ -57,10 +57,11 @@ public static class LinkSubnetChecker
 
     /// <summary>
     /// Returns the interface that has the address, or else the interfaces with the most specific subnet that contains it. The list is empty
-    /// if the address is behind a router.
+    /// if the address is behind a router, or is null because the link has a host name.
     /// </summary>
-    private static List<string> FindInterfaces(IPAddress address, IReadOnlyList<LocalAddress> localAddresses)
+    private static List<string> FindInterfaces(IPAddress? address, IReadOnlyList<LocalAddress> localAddresses)
     {
+        if (address is null) return [];
         var candidates = localAddresses.Where(each => each.Address.Equals(address)).ToList();
         if (candidates.Count == 0) candidates = [.. localAddresses.Where(each => each.PrefixLength > 0 && each.IsInSameSubnet(address))];
         var length = candidates.Select(static each => each.PrefixLength).DefaultIfEmpty().Max();

@@ -8,7 +8,7 @@
 # shellcheck disable=SC2034  # read by test.sh
 system_parts=(cluster fencing diagnosis migration routers pacemaker corosync browser agents containers databases balancer owners
     upgrade package native network-recipes guests guest-storage guest-nfs guest-drbd guest-drbd-witness guest-gfs2 guest-ocfs2
-    guest-serial-ipvs rpm)
+    guest-serial-ipvs rpm host-names)
 
 # A part selects the tests whose full name contains one of these strings.
 declare -A system_filters=(
@@ -18,6 +18,7 @@ declare -A system_filters=(
     [routers]='EndToEnd.Routers.'
     [pacemaker]='EndToEnd.PacemakerMigrationTests Daemon.Tests.Pacemaker.'
     [corosync]='EndToEnd.Corosync.'
+    [host-names]='EndToEnd.HostNames.'
     [browser]='EndToEnd.Browser.'
     [agents]='EndToEnd.Agents. Cli.Tests.ResourceAgentsTests'
     [network-recipes]='EndToEnd.NetworkRecipes.'
@@ -70,6 +71,9 @@ stage_corosync() {
     tests/system/unpack-packages.sh pacemaker corosync || echo "could not unpack corosync and its clients: their tests are skipped"
     run_system_part corosync '^tests/system/EndToEnd/'
 }
+
+# Host names in links, through DNS outages, wrong answers and changed addresses.
+stage_host-names() { run_system_part host-names '^tests/system/EndToEnd/'; }
 
 # The web page in Chromium.
 stage_browser() { run_system_part browser '^tests/system/EndToEnd/'; }

@@ -27,9 +27,12 @@ internal sealed class Doctor(CommandContext context, DoctorOptions options)
         await using var daemon = await TryConnectAsync(daemonContext, cancellationToken);
         var status = daemon is null ? null : await TryReadStatusAsync(daemonContext, daemon, cancellationToken);
         var isDaemonRunning = status is not null || _unresponsiveDaemon is not null;
+        var lookups = await HostNameChecks.ResolveAsync(
+            configuration?.Nodes.SelectMany(static each => each.Links) ?? [], cancellationToken);
+        _findings.AddRange(lookups.Select(static each => HostNameChecks.Evaluate(each.Key, each.Value)));
         var nodeName = options.Node ?? status?.NodeName ?? configuration?.Self;
         if (configuration?.Nodes.FirstOrDefault(node => node.Name == nodeName) is { } node)
-            _findings.AddRange(HostChecks.CheckPorts(node, isDaemonRunning));
+            _findings.AddRange(HostChecks.CheckPorts(node, lookups, isDaemonRunning));
         else if (nodeName is null && configuration is { Nodes.Count: > 0 })
             _findings.Add(
                 DoctorFinding.Critical(

@@ -2,6 +2,8 @@ using System.Globalization;
 using System.Net;
 using System.Net.Sockets;
 using Membership.Cli.Configuration;
+using Membership.Linux;
+using Membership.Settings;
 
 namespace Membership.Cli.Checks;
 
@@ -22,14 +24,17 @@ internal static class HostChecks
     /// <summary>
     /// Checks for each link of the node that this host has its address, and that its port is free or bound by the running daemon.
     /// </summary>
-    public static IEnumerable<DoctorFinding> CheckPorts(ConfiguredNode node, bool isDaemonRunning)
+    public static IEnumerable<DoctorFinding> CheckPorts(
+        ConfiguredNode node, IReadOnlyDictionary<string, HostLookup> lookups, bool isDaemonRunning)
     {
         for (var index = 0; index < node.Links.Count; index++)
         {
             var name = $"link {(char)('A' + index)} {node.Links[index]}";
-            yield return !IPEndPoint.TryParse(node.Links[index], out var address)
-                ? DoctorFinding.Skipped("port", $"{name} is not a valid address")
-                : CheckPort(name, address, isDaemonRunning);
+            if (!LinkAddress.TryParse(node.Links[index], out var link))
+                yield return DoctorFinding.Skipped("port", $"{name} is not a valid address");
+            else if ((link.Address ?? HostNameChecks.FindLocalAddress(lookups[link.Host])) is { } address)
+                yield return CheckPort(name, new IPEndPoint(address, link.Port), isDaemonRunning);
+            else yield return DoctorFinding.Skipped("port", $"{name} does not resolve to exactly one network address of this host");
         }
     }
 

@@ -1,10 +1,11 @@
 using System.Diagnostics.CodeAnalysis;
 using System.Net;
 using System.Net.Sockets;
+using Membership.Settings;
 
 namespace Membership.Cli.Configuration;
 
-/// <summary>Parses IP address literals entered by a user.</summary>
+/// <summary>Parses addresses entered by a user.</summary>
 internal static class AddressLiteral
 {
     /// <summary>
@@ -14,4 +15,11 @@ internal static class AddressLiteral
     public static bool TryParse(string text, [NotNullWhen(true)] out IPEndPoint? address) =>
         IPEndPoint.TryParse(text, out address)
         && (address.AddressFamily == AddressFamily.InterNetworkV6 || text.Split(':')[0] == address.Address.ToString());
+
+    /// <summary>Parses an IP address or a host name. An omitted port becomes 0. Returns null if the text is neither.</summary>
+    public static LinkAddress? ParseLink(string text)
+    {
+        if (TryParse(text, out var address)) return address;
+        return LinkAddress.TryParse(text.Contains(':', StringComparison.Ordinal) ? text : $"{text}:0", out var link) ? link : null;
+    }
 }

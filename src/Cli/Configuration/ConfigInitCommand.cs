@@ -57,7 +57,7 @@ internal static partial class ConfigInitCommand
             var folder = parse.GetRequiredValue(output);
             var (configuration, key) = WriteFiles(folder, name, RenderConfiguration(name, parsed));
             foreach (var text in LinkSubnetChecker.FindLinksSpanningNetworks(
-                [.. parsed.Select(static node => (node.Name, (IReadOnlyList<IPEndPoint>)[.. node.Links.Select(IPEndPoint.Parse)]))],
+                [.. parsed.Select(static node => (node.Name, (IReadOnlyList<LinkAddress>)[.. node.Links.Select(LinkAddress.Parse)]))],
                 host.InspectLocalHost().Addresses))
                 host.Error.WriteLine($"warning: {Escape.ForTerminal(text)}.");
             host.Out.WriteLine(parse.GetValue(json)
@@ -125,13 +125,7 @@ internal static partial class ConfigInitCommand
             if (nodes.Count > 0 && nodes[0].Links.Count != links.Count)
                 throw CreateInvalidNodeListError(
                     part, $"the node has {Plural.Format(links.Count, "link")}, but {nodes[0].Name} has {nodes[0].Links.Count}");
-            if (nodes.Count > 0
-                && links.Zip(nodes[0].Links).FirstOrDefault(static pair =>
-                    DescribeAddressKind(pair.First) != DescribeAddressKind(pair.Second)) is { First: { } other, Second: { } first })
-                throw CreateInvalidNodeListError(
-                    part,
-                    $"{other} is {DescribeAddressKind(other)}, but {first} of {nodes[0].Name} is {DescribeAddressKind(first)}; "
-                    + $"all addresses of a link must be able to reach each other");
+            foreach (var node in nodes) CheckAddressKinds(part, links, node);
             if (nodes.Count == NodesMax)
                 throw CreateInvalidNodeListError(part, $"a cluster can have at most {NodesMax} nodes");
             nodes.Add(new NodeEntry(name, links));
@@ -141,17 +135,29 @@ internal static partial class ConfigInitCommand
 
     private static string ParseAddress(string part, string text)
     {
-        if (!AddressLiteral.TryParse(text, out var address))
+        if (AddressLiteral.ParseLink(text) is not { } address)
             throw CreateInvalidNodeListError(
-                part, $"\"{text}\" is not an address and port like 10.0.0.1:5405 or [fd00::1]:5405; host names are not resolved");
-        if (NodeAddress.CheckNodeAddress(address.Address) is { } why)
+                part, $"\"{text}\" is not an address and port like 10.0.0.1:5405, [fd00::1]:5405 or n1.example.com:5405");
+        if (address.Address is not null && NodeAddress.CheckNodeAddress(address.Address) is { } why)
             throw CreateInvalidNodeListError(part, $"{address.Address} is {why}");
-        return new IPEndPoint(address.Address, address.Port == 0 ? DefaultPort : address.Port).ToString();
+        return (address.Port == 0 ? address with { Port = DefaultPort } : address).ToString();
     }
 
-    private static string DescribeAddressKind(string link)
+    private static void CheckAddressKinds(string part, List<string> links, NodeEntry earlier)
     {
-        var address = IPEndPoint.Parse(link).Address;
+        foreach (var (link, other) in links.Zip(earlier.Links))
+        {
+            if (DescribeAddressKind(link) is { } kind && DescribeAddressKind(other) is { } otherKind && kind != otherKind)
+                throw CreateInvalidNodeListError(
+                    part,
+                    $"{link} is {kind}, but {other} of {earlier.Name} is {otherKind}; "
+                    + $"all addresses of a link must be able to reach each other");
+        }
+    }
+
+    private static string? DescribeAddressKind(string link)
+    {
+        if (LinkAddress.Parse(link).Address is not { } address) return null;
         return $"an IPv{(address.AddressFamily == AddressFamily.InterNetworkV6 ? 6 : 4)}{(IPAddress.IsLoopback(address) ? " loopback" : "")} address";
     }
 
@@ -183,7 +189,8 @@ internal static partial class ConfigInitCommand
         return text.ToString();
     }
 
-    private static CliException CreateInvalidNodeListError(string part, string problem) =>
+    /// <summary>Creates the error for an invalid part of <c>--nodes</c>.</summary>
+    public static CliException CreateInvalidNodeListError(string part, string problem) =>
         new(ErrorCatalogue.BadNodeList, ("part", part), ("problem", problem));
 
     [GeneratedRegex("^[A-Za-z0-9][A-Za-z0-9._-]{0,62}\\z")]

@@ -1,4 +1,4 @@
-using System.Net;
+using Membership.Settings;
 using Membership.Text;
 
 namespace Membership.Cli.Configuration;
@@ -12,7 +12,7 @@ internal static class NodeAddressParser
     /// <param name="name">The name of the new node, used in error messages.</param>
     /// <param name="arguments">For example <c>10.0.0.4</c>, <c>10.0.0.4:5405</c>, <c>fd00::4</c> or <c>[fd00::4]:5405</c>.</param>
     /// <param name="existingNodes">The nodes already in the configuration.</param>
-    public static IReadOnlyList<IPEndPoint> Read(string name, IReadOnlyList<string> arguments, IReadOnlyList<NodeListEntry> existingNodes)
+    public static IReadOnlyList<LinkAddress> Read(string name, IReadOnlyList<string> arguments, IReadOnlyList<NodeListEntry> existingNodes)
     {
         var links = existingNodes.Count > 0 ? existingNodes[0].Links.Count : arguments.Count;
         if (arguments.Count != links)
@@ -21,20 +21,20 @@ internal static class NodeAddressParser
         return [.. arguments.Select((text, link) => Read(name, text, link, existingNodes))];
     }
 
-    private static IPEndPoint Read(string name, string text, int link, IReadOnlyList<NodeListEntry> existingNodes)
+    private static LinkAddress Read(string name, string text, int link, IReadOnlyList<NodeListEntry> existingNodes)
     {
-        if (!AddressLiteral.TryParse(text, out var address))
+        if (AddressLiteral.ParseLink(text) is not { } address)
             throw CreateInvalidNodeError(
-                name, $"\"{text}\" is not an address like 10.0.0.4, 10.0.0.4:5405 or fd00::4; host names are not resolved");
+                name, $"\"{text}\" is not an address like 10.0.0.4, 10.0.0.4:5405, fd00::4 or n4.example.com");
         if (address.Port != 0)
             return address;
         List<int> ports = [.. existingNodes.Where(node => node.Links.Count > link).Select(node => node.Links[link].Port).Distinct()];
         return ports.Count <= 1
-            ? new IPEndPoint(address.Address, ports.Count == 0 ? ConfigInitCommand.DefaultPort : ports[0])
+            ? address with { Port = ports.Count == 0 ? ConfigInitCommand.DefaultPort : ports[0] }
             : throw CreateInvalidNodeError(
                 name,
                 $"the other nodes use different ports on link {(char)('A' + link)} ({string.Join(", ", ports)}); "
-                + $"specify a port, for example {new IPEndPoint(address.Address, ports[0])}");
+                + $"specify a port, for example {address with { Port = ports[0] }}");
     }
 
     private static CliException CreateInvalidNodeError(string name, string problem) =>

@@ -21,7 +21,7 @@ internal static class NodeChangeInstructions
             var tls = api.Find("tls") as MappingSpan;
             steps.Add($"copy {tls?.GetScalarText("ca") ?? "tls/ca.pem"} to {node.Name}, and issue its own "
                 + $"{tls?.GetScalarText("certificate") ?? "tls/node.pem"} and {tls?.GetScalarText("key") ?? "tls/node.key"}: " +
-                $"mbr ca issue {node.Name} --node --san {node.Links[0].Address} --dir DIR");
+                $"mbr ca issue {node.Name} --node --san {node.Links[0].Host} --dir DIR");
         }
         if ((text.RootMapping.Find("quorum") as MappingSpan)?.Find("witness") is MappingSpan witness)
             steps.Add($"for the witness, copy {witness.GetScalarText("ca_file")} to {node.Name}, "

@@ -1,5 +1,5 @@
 using System.Globalization;
-using System.Net;
+using Membership.Settings;
 
 namespace Membership.Cli.Configuration;
 
@@ -8,7 +8,7 @@ namespace Membership.Cli.Configuration;
 /// <param name="Id">The node id.</param>
 /// <param name="Links">The address and port of each link, starting with link A.</param>
 /// <param name="Votes">The node's votes, or null if the file does not set them (the default is 1).</param>
-internal sealed record NodeListEntry(string Name, uint Id, IReadOnlyList<IPEndPoint> Links, ulong? Votes)
+internal sealed record NodeListEntry(string Name, uint Id, IReadOnlyList<LinkAddress> Links, ulong? Votes)
 {
     /// <summary>Parses an item of the <c>nodes</c> list. Returns null if the item lacks a valid name, id or links.</summary>
     public static NodeListEntry? FromYaml(YamlSpan item)
@@ -16,10 +16,10 @@ internal sealed record NodeListEntry(string Name, uint Id, IReadOnlyList<IPEndPo
         if (item is not MappingSpan map || map.GetScalarText("name") is not { } name || map.Find("links") is not SequenceSpan links
             || !uint.TryParse(map.GetScalarText("id"), NumberStyles.None, CultureInfo.InvariantCulture, out var id))
             return null;
-        List<IPEndPoint> addresses = [];
+        List<LinkAddress> addresses = [];
         foreach (var link in links.Items)
         {
-            if (link is not ScalarSpan scalar || !IPEndPoint.TryParse(scalar.Text, out var address))
+            if (link is not ScalarSpan scalar || AddressLiteral.ParseLink(scalar.Text) is not { } address)
                 return null;
             addresses.Add(address);
         }

@@ -84,7 +84,7 @@ internal static class ConfigImportCommand
             var machine = host.InspectLocalHost();
             var imported = await ImportSourceReader.ReadAsync(parse.GetRequiredValue(sources), notes, cancellationToken);
             var known = ParseAddressOptions(addresses.Name, parse.GetValue(addresses) ?? []);
-            var explicitNodes = parse.GetValue(nodes) is { } list ? ConfigInitCommand.ParseNodeList(list) : [];
+            var explicitNodes = parse.GetValue(nodes) is { } list ? ParseNodesOption(list) : [];
             var found = explicitNodes.Count > 0 ? known : await ResolveHostNamesAsync(host, imported.HostNames, known, cancellationToken);
             var choices = new ImportOptions(parse.GetValue(cluster), explicitNodes, found)
             {
@@ -104,7 +104,8 @@ internal static class ConfigImportCommand
             if (configuration is not null)
                 notes.AddRange(
                     LinkSubnetChecker.FindLinksSpanningNetworks(
-                        [.. configuration.Nodes.Select(static node => (node.Name, node.Links))], machine.Addresses)
+                        [.. configuration.Nodes.Select(static node => (node.Name, (IReadOnlyList<LinkAddress>)[.. node.Links]))],
+                        machine.Addresses)
                         .Select(text =>
                             new ImportNote(
                                 0, imported.HasExplicitAddresses ? ImportNoteSeverity.Decision : ImportNoteSeverity.Mistake, text)));
@@ -223,6 +224,16 @@ internal static class ConfigImportCommand
         return new CliException(ErrorCatalogue.ImportFailed,
             ("file", errors[0].File.Length > 0 ? errors[0].File : file), ("count", Plural.Format(errors.Count, "error")),
             ("place", errors[0].Line > 0 ? $"in line {errors[0].Line}" : "about the whole file"), ("problem", errors[0].Text));
+    }
+
+    // The importers identify nodes by the IP addresses in the imported files.
+    private static List<NodeEntry> ParseNodesOption(string text)
+    {
+        var nodes = ConfigInitCommand.ParseNodeList(text);
+        var named = nodes.SelectMany(static node => node.Links).Select(LinkAddress.Parse)
+            .FirstOrDefault(static link => link.Address is null);
+        return named is null ? nodes : throw ConfigInitCommand.CreateInvalidNodeListError(
+            named.Host, "an import needs IP addresses; you can replace them with host names in the file that it writes");
     }
 
     private static Dictionary<string, IReadOnlyList<IPAddress>> ParseAddressOptions(string option, string[] given)

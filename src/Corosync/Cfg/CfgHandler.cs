@@ -36,7 +36,9 @@ internal sealed class CfgHandler(IpcConnection connection, ClusterMonitor cluste
                 connection.Respond(AnswerResponse, stop.Vote.IsOpen ? CsError.Ok : CsError.Access);
                 stop.Vote.Answer(_voter, consents: request.Field<uint>() != 0);
                 break;
-            case CfgCall.Addresses: connection.Respond(_links.GetAddresses(request.Field<uint>())); break;
+            case CfgCall.Addresses:
+                connection.RespondLater(LinkReports.AddressesResponse, _links.GetAddressesAsync(request.Field<uint>()));
+                break;
             case CfgCall.LocalNode: connection.Respond(new IpcMessage(LocalNodeResponse).Field(cluster.Settings.Node)); break;
             case CfgCall.Reload: connection.RespondLater(ReloadResponse, ReloadAsync()); break;
             case CfgCall.ReopenLogs: connection.Respond(ReopenLogsResponse); break;   // The bridge has no log files.

@@ -19,9 +19,11 @@ internal sealed class LinkReports(ClusterMonitor cluster)
     private IReadOnlyList<string> OwnAddresses => FindAddresses(cluster.Settings.Node);
 
     /// <summary>The response has one address family, so it omits links of another family than the first.</summary>
-    public IpcMessage GetAddresses(uint node)
+    public async Task<IpcMessage> GetAddressesAsync(uint node)
     {
-        var addresses = (node == 0 ? OwnAddresses : FindAddresses(node)).Select(IPAddress.Parse).ToList();
+        await cluster.RefreshAsync();   // A node with a host name may have just joined from a new address.
+        var addresses = (node == 0 ? OwnAddresses : FindAddresses(node)).Where(static each => IPAddress.IsValid(each))
+            .Select(IPAddress.Parse).ToList();
         if (addresses is not [{ AddressFamily: var family }, ..]) return new IpcMessage(AddressesResponse, CsError.NotExist).Zeros(8);
         addresses.RemoveAll(address => address.AddressFamily != family);
         var response = new IpcMessage(AddressesResponse)

@@ -200,7 +200,7 @@ internal sealed class ClientAccessModule : IDaemonModule
     {
         if (configuration.Api.Tcp is not { } tcp)
             return new ClientAccessModule(configuration, socket, null, null, logger, counters, time, onChangeCompleted);
-        var endpoint = TcpListenAddress.Resolve(tcp, self.Links.Select(link => link.Address), TcpListenAddress.GetHostAddresses());
+        var endpoint = TcpListenAddress.Resolve(tcp, ResolvedNames.None.GetAddresses(self), TcpListenAddress.GetHostAddresses());
         try
         {
             return new ClientAccessModule(

@@ -1,5 +1,4 @@
 using System.Collections.ObjectModel;
-using System.Net;
 using Membership.Cpg;
 using Membership.Failover;
 using Membership.Grpc.Tls;
@@ -190,7 +189,7 @@ internal sealed record ClusterConfiguration
 /// <param name="Id">The node id, from 1 to 65535.</param>
 /// <param name="Links">The node's address on each link, starting with link A.</param>
 /// <param name="Votes">The node's number of quorum votes.</param>
-internal sealed record NodeConfiguration(string Name, NodeId Id, IReadOnlyList<IPEndPoint> Links, ulong Votes)
+internal sealed record NodeConfiguration(string Name, NodeId Id, IReadOnlyList<LinkAddress> Links, ulong Votes)
 {
     /// <summary>True if the node takes part in the ring but is not in the cluster configuration. Quorum ignores such a node.</summary>
     public bool IsNonVotingMember { get; init; }

@@ -10,10 +10,13 @@ internal sealed partial class ConfigurationReader
 {
     private const ulong VotesMax = 1_000_000;
 
+    /// <summary>Keeps the replicated configuration within the size that 64 nodes with 8 IPv6 links each can reach.</summary>
+    private const int LinkTextLengthMax = 24 * 1024;
+
     // The line on which each node name, id and address first appears, for reporting duplicates.
     private readonly Dictionary<string, int> _seenNodeNames = new(StringComparer.Ordinal);
     private readonly Dictionary<ushort, int> _seenNodeIds = [];
-    private readonly Dictionary<IPEndPoint, int> _seenLinkAddresses = [];
+    private readonly Dictionary<LinkAddress, int> _seenLinkAddresses = [];
 
     private List<NodeConfiguration> ReadNodes(YamlMapBinder file, string? self)
     {
@@ -57,7 +60,7 @@ internal sealed partial class ConfigurationReader
         };
     }
 
-    private List<IPEndPoint> ReadLinks(YamlMapBinder map)
+    private List<LinkAddress> ReadLinks(YamlMapBinder map)
     {
         const string Remedy = "List one address per link, such as links: [\"10.0.0.1:5405\"].";
         if (map.Require("links", Remedy) is not { } location) return [];
@@ -66,7 +69,7 @@ internal sealed partial class ConfigurationReader
         if (_errors.Errors.Count == errorsBefore && items.Count is 0 or > LinkId.LinksPerNodeMax)
             _errors.Add(
                 location, map.PathOf("links"), $"has {items.Count} addresses, but must have 1 to {LinkId.LinksPerNodeMax}. {Remedy}");
-        List<IPEndPoint> links = [];
+        List<LinkAddress> links = [];
         for (var i = 0; i < items.Count; i++)
         {
             var address = ReadLink(map, items[i], $"{map.PathOf("links")}[{i}]");
@@ -80,16 +83,16 @@ internal sealed partial class ConfigurationReader
         return links;
     }
 
-    private IPEndPoint? ReadLink(YamlMapBinder map, YamlNode item, string path)
+    private LinkAddress? ReadLink(YamlMapBinder map, YamlNode item, string path)
     {
         const string Form = "an address and port";
-        const string Remedy = "Use a quoted IP address such as \"10.0.0.1:5405\" or \"[fd00::1]:5405\"; host names are not resolved.";
+        const string Remedy = "Use a quoted IP address or host name, such as \"10.0.0.1:5405\", \"[fd00::1]:5405\" or \"n1:5405\".";
         if (map.ReadScalar(item, path, Form, Remedy) is not { } text) return null;
-        if (!NodeAddress.TryParseEndPoint(text, out var address))
+        if (!LinkAddress.TryParse(text, out var address))
             _errors.Add(item, path, $"is {Printable.Quote(text)}, but must be {Form}. {Remedy}");
         else if (address.Port == 0)
             _errors.Add(item, path, $"is {text}, but port 0 is not valid. Use a port from 1 to 65535, usually 5405.");
-        else if (NodeAddress.CheckNodeAddress(address.Address) is { } why)
+        else if (address.Address is not null && NodeAddress.CheckNodeAddress(address.Address) is { } why)
             _errors.Add(item, path, $"is {text}, {why}. Use an address of this node that the other nodes can reach.");
         else return address;
         return null;
@@ -104,8 +107,11 @@ internal sealed partial class ConfigurationReader
             var location = items[i] is YamlMap map && map.Entries.FirstOrDefault(e => e.Key.Text == "links") is { } entry
                 ? entry.Value
                 : items[i];
-            CheckLinksMatchFirstNode(nodes[0], nodes[i], location, i);
+            CheckLinksMatchEarlierNodes(nodes, location, i);
         }
+        var links = nodes.SelectMany(static node => node.Links).ToList();
+        if (links.Exists(static link => link.Address is null) && links.Sum(static link => link.ToString().Length) > LinkTextLengthMax)
+            file.AddError("nodes", $"has links of more than {LinkTextLengthMax} characters in total. Use shorter host names.");
         if (nodes.All(n => n.Votes == 0))
             file.AddError(
                 "nodes",
@@ -122,8 +128,9 @@ internal sealed partial class ConfigurationReader
         }
     }
 
-    private void CheckLinksMatchFirstNode(NodeConfiguration first, NodeConfiguration node, YamlNode location, int index)
+    private void CheckLinksMatchEarlierNodes(List<NodeConfiguration> nodes, YamlNode location, int index)
     {
+        var (first, node) = (nodes[0], nodes[index]);
         if (node.Links.Count == 0 || first.Links.Count == 0) return;
         if (node.Links.Count != first.Links.Count)
         {
@@ -135,21 +142,22 @@ internal sealed partial class ConfigurationReader
         }
         for (var link = 0; link < node.Links.Count; link++)
         {
+            first = nodes.Find(each => each.Links.ElementAtOrDefault(link)?.Address is not null) ?? node;
             var (address, firstNodeAddress) = (node.Links[link], first.Links[link]);
-            if (address.Port == 0 || firstNodeAddress.Port == 0) continue;
+            if (address is not { Address: not null, Port: > 0 } || firstNodeAddress is not { Address: not null, Port: > 0 }) continue;
             var at = location is YamlList list ? list.Items[link] : location;
             if (IPAddress.IsLoopback(address.Address) != IPAddress.IsLoopback(firstNodeAddress.Address))
                 _errors.AddWarning(
                     at, $"nodes[{index}].links[{link}]",
                     $"is {address}, but {Printable.Quote(first.Name)} uses {firstNodeAddress} on this link, "
                     + $"and only one of them is a loopback address. On separate hosts, these nodes cannot reach each other.");
-            if (address.AddressFamily == firstNodeAddress.AddressFamily) continue;
+            if (address.Address.AddressFamily == firstNodeAddress.Address.AddressFamily) continue;
             _errors.Add(
                 at, $"nodes[{index}].links[{link}]",
-                $"is {address}, but {Printable.Quote(first.Name)} uses {GetAddressFamilyName(firstNodeAddress)} on this link. "
+                $"is {address}, but {Printable.Quote(first.Name)} uses {GetAddressFamilyName(firstNodeAddress.Address)} on this link. "
                 + $"Use the same IP version for all addresses of a link.");
         }
     }
 
-    private static string GetAddressFamilyName(IPEndPoint address) => address.AddressFamily == AddressFamily.InterNetwork ? "IPv4" : "IPv6";
+    private static string GetAddressFamilyName(IPAddress address) => address.AddressFamily == AddressFamily.InterNetwork ? "IPv4" : "IPv6";
 }

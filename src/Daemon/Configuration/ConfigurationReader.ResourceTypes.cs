@@ -246,7 +246,7 @@ internal sealed partial class ConfigurationReader
                 map.AddError("address", $"is {text}, a link-local address, which is ambiguous across interfaces. Set interface.");
             else if (!address.IsIPv6LinkLocal && NodeAddress.CheckVirtualIp(address, prefix) is { } why)
                 map.AddError("address", $"is {text}, {why}. Use an address that clients can reach and that no host already uses.");
-            else if (nodes.Find(node => node.Links.Any(link => link.Address.Equals(address))) is { } owner)
+            else if (nodes.Find(node => node.Links.Any(link => address.Equals(link.Address))) is { } owner)
                 map.AddError(
                     "address", $"is {text}, which is the link address of node {owner.Name}. Use an address that no host already uses.");
             else if (!_resourceAddresses.TryAdd((address, scope), map.LocationOf("address").Line))

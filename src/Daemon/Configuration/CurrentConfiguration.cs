@@ -30,6 +30,13 @@ internal sealed class CurrentConfiguration
         }
     }
 
+    /// <summary>The addresses behind the host names in links. The instance is replaced only when its content changes.</summary>
+    public ResolvedNames ResolvedNames
+    {
+        get => Volatile.Read(ref field);
+        set => Volatile.Write(ref field, value);
+    } = ResolvedNames.None;
+
     /// <summary>
     /// Returns the name of a current or former node, because older views and quorum states may refer to removed nodes. Returns null if the
     /// node was never configured.

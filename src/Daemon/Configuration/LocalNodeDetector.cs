@@ -11,12 +11,14 @@ internal static class LocalNodeDetector
 
     /// <summary>
     /// Finds the node for a host. Tries the full host name, then the short host name (up to the first dot), then the short forms of both
-    /// names, then the host's addresses. Returns null if there is no unique match.
+    /// names, then the host names in links, then the host's addresses. Performs no lookup. Returns null if there is no unique match.
     /// </summary>
     public static NodeConfiguration? Find(IReadOnlyList<NodeConfiguration> nodes, string host, IReadOnlyCollection<IPAddress> addresses) =>
         FindUnique(nodes, node => NamesEqual(node.Name, host)) ?? FindUnique(nodes, node => NamesEqual(node.Name, ShortName(host)))
         ?? FindUnique(nodes, node => NamesEqual(ShortName(node.Name), ShortName(host)))
-        ?? FindUnique(nodes, node => node.Links.Any(link => addresses.Contains(link.Address) || IPAddress.IsLoopback(link.Address)));
+        ?? FindUnique(nodes, node => node.Links.Any(link => link.Address is null && NamesEqual(ShortName(link.Host), ShortName(host))))
+        ?? FindUnique(
+            nodes, node => node.Links.Any(link => link.Address is { } ip && (addresses.Contains(ip) || IPAddress.IsLoopback(ip))));
 
     private static NodeConfiguration? FindUnique(IReadOnlyList<NodeConfiguration> nodes, Func<NodeConfiguration, bool> matches)
     {

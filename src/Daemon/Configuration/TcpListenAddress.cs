@@ -47,7 +47,8 @@ internal static class TcpListenAddress
                 .Select(each => each.Address),
         ];
 
-    private static readonly Comparer<IPAddress> AddressOrder = Comparer<IPAddress>.Create(
+    /// <summary>Orders the addresses of one IP version numerically.</summary>
+    public static readonly Comparer<IPAddress> AddressOrder = Comparer<IPAddress>.Create(
         static (a, b) => a.GetAddressBytes().AsSpan().SequenceCompareTo(b.GetAddressBytes()));
 
     private static bool TryParse(string text, out IPNetwork network, out int port)

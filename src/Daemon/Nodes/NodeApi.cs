@@ -82,12 +82,12 @@ internal sealed class NodeApi(NodeId self, RingHost host, CurrentConfiguration c
             .ToException();
     }
 
-    private static Proto.ConfiguredNode ToProto(NodeConfiguration node) => new()
+    private Proto.ConfiguredNode ToProto(NodeConfiguration node) => new()
     {
         Node = node.Id.Value,
         Name = node.Name,
         Votes = node.Votes,
-        Addresses = { node.Links.Select(static link => link.Address.ToString()) },
+        Addresses = { node.Links.Select(link => configuration.ResolvedNames.FindAddress(link)?.ToString() ?? link.Host) },
     };
 
     private static Proto.ConfiguredQuorum ToProto(QuorumConfiguration quorum) => new()

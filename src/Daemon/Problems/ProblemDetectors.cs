@@ -9,6 +9,7 @@ internal static class ProblemDetectors
         NodeProblems.Detect,
         ConnectivityProblems.Detect,
         LinkProblems.Detect,
+        HostNameProblems.Detect,
         ResourceProblems.Detect,
         ReadinessProblems.Detect,
         ReplicaProblems.Detect,

@@ -53,6 +53,9 @@ internal sealed record ProblemFacts(
     /// <summary>By node name: how long its fence devices took when they last cut the power after this node's attempt had ended.</summary>
     public IReadOnlyDictionary<string, TimeSpan> LatePowerOffs { get; init; } = new Dictionary<string, TimeSpan>();
 
+    /// <summary>The host names in links that do not lead to their nodes.</summary>
+    public IReadOnlyList<HostNameFault> HostNameFaults { get; init; } = [];
+
     /// <summary>True if this daemon allows fault injection.</summary>
     public bool AllowsFaultInjection { get; init; }
 

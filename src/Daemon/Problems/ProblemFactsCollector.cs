@@ -34,13 +34,13 @@ internal sealed class ProblemFactsCollector(
     /// <summary>Returns a hash of local state, used to detect changes cheaply. Costs two system calls.</summary>
     /// <remarks>
     /// The hash changes when the free space level changes, when the keeper connects, disconnects, freezes or has new findings, and when the
-    /// configuration file is written or reloaded.
+    /// configuration file is written or reloaded, or the state of a host name changes.
     /// </remarks>
     public int GetLocalStateHash() =>
         HashCode.Combine(
             hostInspector.FreeSpaceLevel, resources.IsKeeperResponding,
             resources.IsKeeperFrozen || resources.TimeSinceKeeperMessage > KeeperProblems.FrozenAfter,
-            hostInspector.ConfigurationWriteTime, hostInspector.CompletedAgentQueries, reload.ReloadCount,
+            hostInspector.ConfigurationWriteTime, hostInspector.CompletedAgentQueries, reload.ReloadCount, configuration.ResolvedNames,
             resources.ScanWarnings.Aggregate(0, static (hash, remark) => HashCode.Combine(hash, remark.Name, remark.Kind)));
 
     /// <summary>Collects the current facts. Waits at most <see cref="RingSnapshotSource{T}.QueryTimeout"/> for the ring thread.</summary>
@@ -71,6 +71,7 @@ internal sealed class ProblemFactsCollector(
                 .Where(name => resources.FencingClient.GetLastResult(name)?.UnresponsiveDevices is not null)
                 .ToDictionary(static name => name, name => resources.FencingClient.GetLastResult(name)!.UnresponsiveDevices!),
             LatePowerOffs = resources.FencingClient.LatePowerOffs.DelaysByNode,
+            HostNameFaults = configuration.ResolvedNames.Faults,
             ClockOffsets = registry.ClockOffsets,
             AllowsFaultInjection = allowsFaults,
         };

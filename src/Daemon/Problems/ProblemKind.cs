@@ -71,6 +71,8 @@ internal sealed record ProblemKind(string Name, params ProblemLevel[] Levels)
     public static readonly ProblemKind NftToolMissing = new("packet-filter", Warning);
     public static readonly ProblemKind LinkDown = new("link-down", Warning);
     public static readonly ProblemKind LinkLowMtu = new("link-narrow", Note);
+    public static readonly ProblemKind NameUnresolved = new("name-unresolved", Warning);
+    public static readonly ProblemKind NameMismatch = new("name-mismatch", Note);
     public static readonly ProblemKind Witness = new("witness", Warning);
     public static readonly ProblemKind DiskFull = new("disk-full", Warning);
     public static readonly ProblemKind DiskLow = new("disk-low", Warning);
@@ -111,7 +113,7 @@ internal sealed record ProblemKind(string Name, params ProblemLevel[] Levels)
         FenceSecretExposed, FenceAfter,
         NodeFencedAndOff, WatchdogUnusable,
         NodeLost, NodeFrozen, NodeReceivesNothing, NodePairDisconnected, NodeNotAdmitted, DuplicateNodeId, WrongKey, Standby, KeeperMissing,
-        NodeUnhealthy, Partition, KeeperVersion, NftToolMissing, LinkDown, LinkLowMtu, Witness,
+        NodeUnhealthy, Partition, KeeperVersion, NftToolMissing, LinkDown, LinkLowMtu, NameUnresolved, NameMismatch, Witness,
         DiskFull, DiskLow, DiskFailing, ConfigurationFileError, ConfigurationNotApplied, ConfigurationNotInstalled, RestartNeeded,
         ResourcesSectionMismatch,
         CertificateExpiring, ClockSkew, UpgradeIncomplete, MixedVersions, RingThreadStalls, ClientSlow, FaultInjection, ReportUnreadable,

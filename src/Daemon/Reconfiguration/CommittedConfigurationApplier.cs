@@ -1,6 +1,7 @@
 using Membership.Daemon.Configuration;
 using Membership.Daemon.Ring;
 using Membership.Quorum;
+using Membership.Settings;
 using Microsoft.Extensions.Logging;
 
 namespace Membership.Daemon.Reconfiguration;
@@ -130,8 +131,8 @@ internal sealed class CommittedConfigurationApplier(
         ],
     };
 
-    private static IReadOnlyList<System.Net.IPEndPoint> ResizeLinks(
-        IReadOnlyList<System.Net.IPEndPoint> links, int count, IReadOnlyList<System.Net.IPEndPoint> before) =>
+    private static IReadOnlyList<LinkAddress> ResizeLinks(
+        IReadOnlyList<LinkAddress> links, int count, IReadOnlyList<LinkAddress> before) =>
         links.Count == count ? links : [.. links.Concat(before.Skip(links.Count)).Concat(Enumerable.Repeat(links[^1], count)).Take(count)];
 
     private static IEnumerable<NodeConfiguration> NodesOf(ClusterConfiguration local, VoterSet? voterSet) =>

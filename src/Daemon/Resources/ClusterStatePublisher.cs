@@ -15,6 +15,7 @@ internal sealed class ClusterStatePublisher(
 {
     private readonly Channel<bool> _sendingSlot = Channel.CreateBounded<bool>(1);
     private ClusterConfiguration? _sentConfiguration;
+    private ResolvedNames? _sentNames;
     private (ulong Quorum, ulong Resources) _sentRevisions;
 
     /// <summary>Whether the keeper understands the command. Known once its inventory has arrived.</summary>
@@ -32,13 +33,14 @@ internal sealed class ClusterStatePublisher(
         try
         {
             var (current, revisions) = (configuration.Value, (quorumStates.LastRevision, resourceStates.LastRevision));
-            if (ReferenceEquals(current, _sentConfiguration) && revisions == _sentRevisions) return;
-            (_sentConfiguration, _sentRevisions) = (current, revisions);
+            var names = configuration.ResolvedNames;
+            if (ReferenceEquals(current, _sentConfiguration) && ReferenceEquals(names, _sentNames) && revisions == _sentRevisions) return;
+            (_sentConfiguration, _sentNames, _sentRevisions) = (current, names, revisions);
             var state = resourceStates.Current?.State ?? FailoverState.Unknown;
             var specs = state.Resources.Select(static each => each.Spec).Concat(current.Resources);
             if (specs.Any(static spec => spec.Type == "ocf" || spec.Replication is not null))
                 await link.SendAsync(
-                    KeeperClusterState.CreateCommand(node, current, quorumStates.Current?.State, state), cancellationToken);
+                    KeeperClusterState.CreateCommand(node, current, names, quorumStates.Current?.State, state), cancellationToken);
         }
         finally
         {

@@ -11,12 +11,12 @@ namespace Membership.Daemon.Resources;
 internal static class KeeperClusterState
 {
     public static KeeperCommand.SetClusterState CreateCommand(
-        string self, ClusterConfiguration configuration, QuorumState? quorum, FailoverState state) => new(
+        string self, ClusterConfiguration configuration, ResolvedNames names, QuorumState? quorum, FailoverState state) => new(
         self, quorum?.IsQuorate ?? false,
         [
             .. configuration.Nodes.Select(node => new ClusterNodeState(
                 node.Id.Value, node.Name, quorum?.Members.Any(member => member.Node == node.Id && member.IsPresent) ?? false,
-                GetTransientAttributes(state, node.Id), node.Attributes, [.. node.Links.Select(static link => link.Address.ToString())])),
+                GetTransientAttributes(state, node.Id), node.Attributes, [.. names.GetAddresses(node).Select(static ip => ip.ToString())])),
         ],
         [
             .. state.Resources.Select(resource => new ClusterResourceState(

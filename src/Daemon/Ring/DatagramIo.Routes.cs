@@ -4,7 +4,7 @@ namespace Membership.Daemon.Ring;
 
 /// <content>
 /// Handles nodes whose actual route differs from the configured one, because they or this node were started with a different configuration
-/// file.
+/// file, or because they are configured with a host name.
 /// </content>
 internal sealed partial class DatagramIo
 {
@@ -44,13 +44,17 @@ internal sealed partial class DatagramIo
 
         var book = _addressBooks[header.Link.Index];
         if (book.GetRoute(position) == route) reader.OnDatagram(header.Link, position, datagram);
-        else if (!IsRouteCheckAllowed()) reader.OnDatagram(route.Socket, PeerAddressBook.NoPeer, datagram);
+        else if (!IsRouteCheckAllowed() && !book.GetCandidates(position).Contains(route.Address))
+            reader.OnDatagram(route.Socket, PeerAddressBook.NoPeer, datagram);
         else
         {
             _unverifiedSender = (position, header.Link, route);
             if (reader.TryVerifyNewRoute(
                 header.Link, position, header.IsHandshake && !IsConfiguredAddress(position, route.Address), datagram))
+            {
                 book.UpdateRoute(position, route);
+                _routeChanged?.Invoke();
+            }
             else _failedRouteChecks++;
             _unverifiedSender = default;
         }
@@ -91,7 +95,7 @@ internal sealed partial class DatagramIo
         foreach (var position in targets.Without(_selfPosition))
         {
             var route = book.GetRoute(position);
-            if (route.Socket != link)
+            if (route.Socket != link || !route.Address.IsKnown)
             {
                 _sockets[route.Socket.Index].SendTo(route.Address, datagrams, segmentBytes);
                 remaining = remaining.Without(position);
@@ -100,7 +104,15 @@ internal sealed partial class DatagramIo
             var other = _unverifiedSender.Link == link && _unverifiedSender.Position == position
                 ? _unverifiedSender.Route
                 : book.GetConfiguredRoute(position);
-            if (other != route) SendHandshakes(other, datagrams, segmentBytes);
+            var candidates = book.GetCandidates(position);
+            if (other != route && !(other.Socket == link && candidates.Contains(other.Address)))
+                SendHandshakes(other, datagrams, segmentBytes);
+
+            // Handshakes alone would not do: a peer that is reachable on another link gets only heartbeats on this one.
+            foreach (var candidate in candidates)
+            {
+                if (new PeerRoute(link, candidate) != route) _sockets[link.Index].SendTo(candidate, datagrams, segmentBytes);
+            }
         }
 
         return remaining;

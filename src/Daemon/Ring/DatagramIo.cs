@@ -58,6 +58,7 @@ internal sealed partial class DatagramIo : IDisposable
     private int _selfPosition;
     private readonly TimeSpan _bindRetryInterval;
     private readonly PacketLossInjector? _faults;
+    private readonly Action? _routeChanged;
     private readonly ReceiveBuffers _buffers = new();
     private Instant _nextBindAt = Instant.Never;
     private Instant _now;
@@ -69,6 +70,7 @@ internal sealed partial class DatagramIo : IDisposable
         _selfPosition = nodes.GetPosition(options.Self);
         _bindRetryInterval = options.BindRetryInterval;
         _faults = faults;
+        _routeChanged = options.RouteChanged;
         var links = options.Peers[0].Links.Count;
         _addressBooks = new PeerAddressBook[links];
         _sockets = new LinkSocket[links];
@@ -103,6 +105,7 @@ internal sealed partial class DatagramIo : IDisposable
         _now = now;
         BindUnboundLinks(now, handler);
         if (_sockets.Any(socket => socket.IsOpen) || _bindErrno.Contains(Libc.Eaddrnotavail)) return;
+        if (_addressBooks.Any(book => !book[_selfPosition].IsKnown)) return;   // The host name may resolve later.
         var causes = string.Join(
             "; ", _sockets.Select((_, i) => $"link {new LinkId((byte)i)} {FormatLocalAddress(i)}: {Libc.Describe(_bindErrno[i])}"));
         throw new LinkBindException(
@@ -119,11 +122,26 @@ internal sealed partial class DatagramIo : IDisposable
         foreach (var socket in _sockets) socket.Reconfigure(self);
     }
 
-    /// <summary>Tries to bind the unbound links if a retry is due.</summary>
+    /// <summary>Moves a link's socket to another local address.</summary>
+    public void Rebind(Instant now, LinkId link, in SocketEndpoint address, IDatagramHandler handler)
+    {
+        _sockets[link.Index].Close();
+        _addressBooks[link.Index].SetLocalAddress(_selfPosition, address);
+        BindUnboundLinks(now, handler);
+    }
+
+    /// <summary>Tries to bind the unbound links if a retry is due, and stops seeking the peers whose link is up.</summary>
     public void OnTick(Instant now, IDatagramHandler handler)
     {
         _now = now;
         if (now >= _nextBindAt) BindUnboundLinks(now, handler);
+        for (byte link = 0; link < _addressBooks.Length; link++)
+        {
+            foreach (var position in _addressBooks[link].SoughtPeers)
+            {
+                if (handler.IsLinkUp(new LinkId(link), position)) _addressBooks[link].SetCandidates(position, []);
+            }
+        }
     }
 
     /// <summary>Adds the open sockets to the poll set of the current loop iteration.</summary>
@@ -253,7 +271,7 @@ internal sealed partial class DatagramIo : IDisposable
         _nextBindAt = Instant.Never;
         for (var i = 0; i < _sockets.Length; i++)
         {
-            if (_sockets[i].IsOpen) continue;
+            if (_sockets[i].IsOpen || !_addressBooks[i][_selfPosition].IsKnown) continue;
             var link = new LinkId((byte)i);
             var errno = _sockets[i].Open();
             if (errno == 0)

@@ -1,3 +1,4 @@
+using System.Net;
 using Membership.Links;
 
 namespace Membership.Daemon.Ring;
@@ -64,6 +65,14 @@ internal interface IRingTransport : IDisposable
     /// kept, as are the tripwires to remaining nodes.
     /// </summary>
     void Reconfigure(Instant now, NodeTable nodes, IReadOnlyList<RingPeer> peers);
+
+    /// <summary>Returns the address of the current route to a peer, or null if there is none.</summary>
+    IPAddress? FindPeerAddress(LinkId link, int position) => null;
+
+    /// <summary>Applies the addresses of a host name. Ignores a node that is no longer configured.</summary>
+    void SetCandidates(Instant now, LinkCandidates candidates, IDatagramHandler handler)
+    {
+    }
 
     /// <summary>The local client sockets that the ring thread polls directly, or null if this transport has none.</summary>
     ClientSocketPoller? Clients => null;

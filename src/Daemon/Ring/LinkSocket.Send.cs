@@ -58,7 +58,7 @@ internal sealed unsafe partial class LinkSocket
     /// <summary>Sends datagrams to an explicit address, which need not be in this link's address book.</summary>
     public void SendTo(in SocketEndpoint target, ReadOnlySpan<byte> datagrams, int segmentBytes)
     {
-        if (!IsOpen) return;
+        if (!IsOpen || !target.IsKnown) return;
         var name = stackalloc byte[Libc.AddressBytes];
         target.Write(new Span<byte>(name, Libc.AddressBytes));
         fixed (byte* start = datagrams)

@@ -143,11 +143,17 @@ internal sealed unsafe partial class LinkSocket : IDisposable
         return unreachable;
     }
 
-    public void Dispose()
+    /// <summary>Closes the socket. <see cref="Open"/> may be called again.</summary>
+    public void Close()
     {
         if (_descriptor >= 0) _ = Libc.Close(_descriptor);
         _descriptor = -1;
         Counters.IsBound = false;
+    }
+
+    public void Dispose()
+    {
+        Close();
         NativeMemory.Free(_errorControl);
         NativeMemory.Free(_headers);
         NativeMemory.Free(_vectors);

@@ -9,7 +9,7 @@ namespace Membership.Daemon.Ring;
 /// <remarks>
 /// A running node is contacted at the address from which it was last heard, even if the configuration has changed, because its daemon
 /// applies new addresses only when it restarts. The two ends may even use different link ids for the same path while one of them still runs
-/// with the old link configuration.
+/// with the old link configuration. A node with a host name has no route until it is heard, and is sought at its candidate addresses.
 /// </remarks>
 internal sealed unsafe class PeerAddressBook : IDisposable
 {
@@ -21,6 +21,7 @@ internal sealed unsafe class PeerAddressBook : IDisposable
     private readonly LinkId _link;
     private readonly short[] _addressHashSlots = new short[BitOperations.RoundUpToPowerOf2(NodeTable.NodesMax * SlotsPerPeer)];
     private readonly byte* _nativeAddresses = (byte*)NativeMemory.AllocZeroed(NodeTable.NodesMax * Libc.AddressBytes);
+    private readonly SocketEndpoint[][] _candidates = new SocketEndpoint[NodeTable.NodesMax][];
     private NodeTable _nodes;
     private PeerRoute[] _routes = [];
     private PeerRoute[] _configuredRoutes = [];
@@ -40,17 +41,21 @@ internal sealed unsafe class PeerAddressBook : IDisposable
         (_nodes, _configuredRoutes) = (nodes, new PeerRoute[nodes.Count]);
         foreach (var peer in peers)
             _configuredRoutes[nodes.GetPosition(peer.Node)] = new PeerRoute(_link, SocketEndpoint.From(peer.Links[_link.Index]));
+        SoughtPeers = NodeSet.Empty;
         _routes = [.. _configuredRoutes];
         for (var old = 0; old < oldRoutes.Length; old++)
         {
-            if (nodes.TryGetPosition(oldNodes[old], out var position)) _routes[position] = oldRoutes[old];
+            if (oldRoutes[old].Address.IsKnown && nodes.TryGetPosition(oldNodes[old], out var position)) _routes[position] = oldRoutes[old];
         }
 
         RebuildIndex();
     }
 
-    /// <summary>True if the current route to at least one node differs from its configured route.</summary>
+    /// <summary>True if the current route to at least one node is unknown or differs from its configured route.</summary>
     public bool HasRouteOverrides { get; private set; }
+
+    /// <summary>The nodes that have candidate addresses.</summary>
+    public NodeSet SoughtPeers { get; private set; }
 
     /// <summary>The current address of the node at a node table position.</summary>
     public SocketEndpoint this[int position] => _routes[position].Address;
@@ -113,6 +118,23 @@ internal sealed unsafe class PeerAddressBook : IDisposable
         RebuildIndex();
     }
 
+    /// <summary>Returns the unverified addresses at which a node is sought.</summary>
+    public ReadOnlySpan<SocketEndpoint> GetCandidates(int position) => SoughtPeers.Contains(position) ? _candidates[position] : [];
+
+    /// <summary>Replaces the unverified addresses at which a node is sought. Its route stays unchanged.</summary>
+    public void SetCandidates(int position, SocketEndpoint[] addresses)
+    {
+        _candidates[position] = addresses;
+        SoughtPeers = addresses.Length > 0 ? SoughtPeers.With(position) : SoughtPeers.Without(position);
+    }
+
+    /// <summary>Replaces the address of the local node.</summary>
+    public void SetLocalAddress(int position, in SocketEndpoint address)
+    {
+        _configuredRoutes[position] = new PeerRoute(_link, address);
+        UpdateRoute(position, _configuredRoutes[position]);
+    }
+
     public void Dispose() => NativeMemory.Free(_nativeAddresses);
 
     private void RebuildIndex()
@@ -122,7 +144,8 @@ internal sealed unsafe class PeerAddressBook : IDisposable
         for (var position = 0; position < _routes.Length; position++)
         {
             var address = _routes[position].Address;
-            HasRouteOverrides |= _routes[position] != _configuredRoutes[position];
+            HasRouteOverrides |= _routes[position] != _configuredRoutes[position] || !address.IsKnown;
+            if (!address.IsKnown) continue;
             address.Write(new Span<byte>(GetNativeAddress(position), Libc.AddressBytes));
             var slot = Hash(address);
             while (_addressHashSlots[slot] != NoPeer) slot = slot + 1 & (_addressHashSlots.Length - 1);

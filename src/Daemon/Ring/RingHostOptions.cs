@@ -1,12 +1,22 @@
 using System.Net;
 using Membership.Links;
+using Membership.Settings;
 
 namespace Membership.Daemon.Ring;
 
 /// <summary>The addresses of one configured node, in link order (link A first).</summary>
 /// <param name="Node">The id of the node.</param>
 /// <param name="Links">One address and port per link. The same port number is used for UDP datagrams and TCP tripwires.</param>
-internal sealed record RingPeer(NodeId Node, IReadOnlyList<IPEndPoint> Links);
+internal sealed record RingPeer(NodeId Node, IReadOnlyList<IPEndPoint> Links)
+{
+    /// <summary>Converts configured links. A host name becomes an endpoint with port 0, which stands for an unknown address.</summary>
+    public RingPeer(NodeId node, IReadOnlyList<LinkAddress> links)
+        : this(node, links.Select(ToEndPoint).ToList())
+    {
+    }
+
+    private static IPEndPoint ToEndPoint(LinkAddress link) => link.Address is null ? new(IPAddress.Any, 0) : new(link.Address, link.Port);
+}
 
 /// <summary>The immutable settings of the ring thread.</summary>
 internal sealed record RingHostOptions
@@ -35,6 +45,9 @@ internal sealed record RingHostOptions
 
     /// <summary>The highest protocol version that the node offers for an upgrade at its start, or null if there is no limit.</summary>
     public uint? ProtocolUpgradeLimit { get; init; }
+
+    /// <summary>Called on the ring thread when a peer has authenticated itself at a new address. Must not block or throw.</summary>
+    public Action? RouteChanged { get; init; }
 
     /// <summary>The random seed for injected packet loss.</summary>
     public int FaultSeed { get; init; }

@@ -1,3 +1,4 @@
+using System.Net;
 using Membership.Links;
 using Membership.Linux;
 
@@ -13,7 +14,7 @@ internal sealed class RingSockets : IRingTransport
     private readonly Tripwires _tripwires;
     private readonly ClientSocketPoller _clients = new();
     private readonly PollSet _poll;
-    private readonly RingPeer _self;
+    private RingPeer _self;
     private NodeTable _nodes;
     private int _clientsPollIndex;
     private int _tripwiresPollIndex;
@@ -86,6 +87,25 @@ internal sealed class RingSockets : IRingTransport
         _io.Reconfigure(nodes, [.. peers.Select(peer => peer.Node == _self.Node ? _self : peer)], self);
         _tripwires.Reconfigure(_nodes, nodes);
         _nodes = nodes;
+    }
+
+    public IPAddress? FindPeerAddress(LinkId link, int position) =>
+        _io.AddressBooks[link.Index][position] is { IsKnown: true } address ? address.ToAddress() : null;
+
+    public void SetCandidates(Instant now, LinkCandidates candidates, IDatagramHandler handler)
+    {
+        var (node, link, addresses) = candidates;
+        if (node != _self.Node)
+        {
+            if (_nodes.TryGetPosition(node, out var position) && !handler.IsLinkUp(link, position))
+                _io.AddressBooks[link.Index].SetCandidates(position, [.. addresses.Select(SocketEndpoint.From)]);
+        }
+        else if (addresses is [var local] && !local.Equals(_self.Links[link.Index]))
+        {
+            _self = _self with { Links = [.. _self.Links.Select((address, index) => index == link.Index ? local : address)] };
+            _io.Rebind(now, link, SocketEndpoint.From(local), handler);
+            _tripwires.Rebind(now, link, handler);
+        }
     }
 
     public void OnTick(Instant now, IDatagramHandler handler)

@@ -14,6 +14,9 @@ internal readonly record struct SocketEndpoint(UInt128 Address, ushort Port, boo
 {
     private const ulong V4Prefix = 0xffff_0000_0000;
 
+    /// <summary>False for the placeholder of a host name. Nothing is sent to it or bound to it.</summary>
+    public bool IsKnown => Port != 0;
+
     /// <summary>The socket address family, AF_INET or AF_INET6.</summary>
     public int Family => IsV6 ? Libc.AfInet6 : Libc.AfInet;
 
@@ -72,10 +75,13 @@ internal readonly record struct SocketEndpoint(UInt128 Address, ushort Port, boo
     }
 
     /// <summary>Formats the address and port in the usual text notation.</summary>
-    public override string ToString()
+    public override string ToString() => new IPEndPoint(ToAddress(), Port).ToString();
+
+    /// <summary>Returns the IP address.</summary>
+    public IPAddress ToAddress()
     {
         Span<byte> bytes = stackalloc byte[16];
         BinaryPrimitives.WriteUInt128BigEndian(bytes, Address);
-        return new IPEndPoint(IsV6 ? new IPAddress(bytes, Scope) : new IPAddress(bytes[12..]), Port).ToString();
+        return IsV6 ? new IPAddress(bytes, Scope) : new IPAddress(bytes[12..]);
     }
 }

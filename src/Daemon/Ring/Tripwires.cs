@@ -204,7 +204,7 @@ internal sealed unsafe class Tripwires : IDisposable
         for (var link = 0; link < _listeners.Length; link++)
         {
             ref var listener = ref _listeners[link];
-            if (listener.Descriptor >= 0) continue;
+            if (listener.Descriptor >= 0 || !_addressBooks[link][_selfPosition].IsKnown) continue;
             var errno = TryListen(_addressBooks[link], out listener.Descriptor);
             if (errno != 0) _nextListenAt = now + _bindRetryInterval;
             if (errno != 0 && errno != listener.Errno)
@@ -214,6 +214,13 @@ internal sealed unsafe class Tripwires : IDisposable
         }
 
         WatchListeners(now);
+    }
+
+    /// <summary>Moves a link's listener to the current local address. TCP keepalive ends the connections of the old one.</summary>
+    public void Rebind(Instant now, LinkId link, IDatagramHandler handler)
+    {
+        Close(ref _listeners[link.Index].Descriptor);
+        Listen(now, handler);
     }
 
     private void WatchListeners(Instant now)
@@ -316,6 +323,7 @@ internal sealed unsafe class Tripwires : IDisposable
         connection.NextAttemptAt = now + _reconnectInterval;
         connection.Stage = Stage.Idle;
         var book = _addressBooks[(int)(connection.Attempts++ % _addressBooks.Count)];
+        if (!book[position].IsKnown || !book[_selfPosition].IsKnown) return;
         connection.Descriptor = CreateTcpSocket(book[position].Family);
         if (connection.Descriptor < 0) return;
 

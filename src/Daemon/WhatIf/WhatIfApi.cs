@@ -170,8 +170,8 @@ internal sealed class WhatIfApi(DaemonContext node, ResourceOutputRouter feed) :
         var found =
             from cable in scenario.PulledCables
             let link = cable.Link[0] - 'A'   // GetRemainingLinks has checked the name
-            let linkAddress = configuration.FindNode(cable.Node)?.Links[link].Address
-            let ownAddress = configuration.FindNode(node.LocalNodeId)?.Links[link].Address
+            let linkAddress = node.CurrentConfiguration.ResolvedNames.FindAddress(configuration.FindNode(cable.Node)?.Links[link])
+            let ownAddress = node.CurrentConfiguration.ResolvedNames.FindAddress(configuration.FindNode(node.LocalNodeId)?.Links[link])
             where linkAddress is not null && ownAddress is not null
             from name in CableAddresses.Find(
                 state.Resources.Select(static each => each.Spec).Where(spec => spec.MayRunOn(cable.Node)), linkAddress, ownAddress, local)

@@ -373,6 +373,15 @@ public sealed class CorosyncImportTests : IDisposable
     }
 
     [Fact]
+    public async Task Nodes_option_rejects_host_names()
+    {
+        var run = await Import("totem {\n token: 1000\n}\n", "--nodes", "n1=n1.test", "--cluster", "old");
+
+        Assert.Equal(64, run.ExitCode);
+        Assert.Contains("an import needs IP addresses", run.Error, StringComparison.Ordinal);
+    }
+
+    [Fact]
     public async Task File_without_a_nodelist_requires_the_nodes_option()
     {
         const string MulticastConfig = "quorum {\n expected_votes: 5\n}\ntotem {\n token: 1000\n interface {\n ringnumber: 0\n"

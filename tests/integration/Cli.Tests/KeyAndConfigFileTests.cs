@@ -10,6 +10,15 @@ public sealed class KeyAndConfigFileTests : IDisposable
     private static Task<MbrRun> Run(params string[] arguments) => MbrRun.RunWithDaemonsAsync(new FakeConnector(), arguments);
 
     [Fact]
+    public async Task Config_init_accepts_host_names()
+    {
+        var run = await Run("config", "init", "--cluster", "web", "--out", _scratch.Folder, "--nodes", "n1=a.test,n2=10.0.0.2,n3=c.test:7");
+
+        Assert.Equal(0, run.ExitCode);
+        Assert.Contains("[\"a.test:5405\"]", await File.ReadAllTextAsync(_scratch["membership.yaml"]), StringComparison.Ordinal);
+    }
+
+    [Fact]
     public async Task A_key_file_has_one_active_key_and_mode_0600()
     {
         var run = await Run("key", "generate", "--out", _scratch["web.key"]);
@@ -126,7 +135,7 @@ public sealed class KeyAndConfigFileTests : IDisposable
     [Theory]
     [InlineData("n1", "the = between name and address is missing")]
     [InlineData("n 1=10.0.0.1", "the name must start with a letter or digit")]
-    [InlineData("n1=host:5405", "not an address")]
+    [InlineData("n1=ho/st:5405", "not an address")]
     [InlineData("n1=5", "not an address")]
     [InlineData("n1=10.0.0.1,n1=10.0.0.2", "the name n1 is used twice")]
     [InlineData("n1=10.0.0.1,n2=10.0.0.1", "10.0.0.1:5405 is used twice")]

@@ -30,7 +30,7 @@ public sealed class LinkNetworkTests : IDisposable
     [InlineData("fd00:1::1", "fd00:1::2", false)]
     public void Link_whose_addresses_are_reached_through_different_interfaces_is_detected(string first, string second, bool spansNetworks)
     {
-        static (string, IReadOnlyList<IPEndPoint>) Node(string name, string address) =>
+        static (string, IReadOnlyList<LinkAddress>) Node(string name, string address) =>
             (name, [new IPEndPoint(IPAddress.Parse(address), 5405)]);
 
         Assert.Equal(

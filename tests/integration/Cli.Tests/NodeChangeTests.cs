@@ -43,6 +43,17 @@ public sealed class NodeChangeTests : IDisposable
     }
 
     [Fact]
+    public async Task Node_add_accepts_host_names_in_its_arguments_and_in_the_file()
+    {
+        await WriteConfigAsync(ThreeNodeConfig.Replace("10.0.0.3", "n3.test", StringComparison.Ordinal));
+
+        var run = await RunWithDaemon(await WriteFakeDaemon(), "node add n4 N4.test n4-b.test:7", ConfigPath);
+
+        Assert.Equal(0, run.ExitCode);
+        Assert.Contains("[\"n4.test:5405\", \"n4-b.test:7\"]", await ReadConfigAsync(), StringComparison.Ordinal);
+    }
+
+    [Fact]
     public async Task Node_add_assigns_the_next_id_and_the_shared_ports_and_lists_the_remaining_steps()
     {
         await WriteConfigAsync(ThreeNodeConfig);
@@ -119,7 +130,7 @@ public sealed class NodeChangeTests : IDisposable
 
     [Theory]
     [InlineData("node add n4 10.0.0.4", 64, "MB1017 n4 cannot be added: 1 address given, but the cluster has 2 links")]
-    [InlineData("node add n4 10.0.0.4 host4", 64, "\"host4\" is not an address")]
+    [InlineData("node add n4 10.0.0.4 host/4", 64, "\"host/4\" is not an address")]
     [InlineData("node add n4 10.4 fd00::4", 64, "\"10.4\" is not an address")]
     [InlineData("node add ../n4 10.0.0.4 fd00::4", 64, "MB1009")]
     [InlineData("node add n4 10.0.0.4 fd00::4 --id 0", 64, "MB1004")]

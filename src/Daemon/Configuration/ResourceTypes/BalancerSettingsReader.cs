@@ -112,7 +112,7 @@ internal sealed class BalancerSettingsReader(ConfigurationErrorList errors, Yaml
         server.Require("address", "Example: address: 10.0.0.11.");
         var port = ReadServerPort(server);
         if (ReadAddress(server) is not { } address) return null;
-        if (nodes.Find(node => node.Links.Any(link => link.Address.Equals(address))) is { } owner && !IPAddress.IsLoopback(address))
+        if (nodes.Find(node => node.Links.Any(link => address.Equals(link.Address))) is { } owner && !IPAddress.IsLoopback(address))
             server.AddError("address", $"is {address}, which belongs to node {owner.Name}. Run the servers on hosts outside the cluster.");
         else if (IPAddress.IsLoopback(address) && !mayBeLocal)
             server.AddError("address", $"is {address}, but only the fallback may run on the director. Use the address of another host.");

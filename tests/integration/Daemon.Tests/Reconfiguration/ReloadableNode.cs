@@ -1,11 +1,13 @@
 using System.Security.Cryptography;
 using Membership.Daemon.Configuration;
 using Membership.Daemon.Groups;
+using Membership.Daemon.HostNames;
 using Membership.Daemon.Reconfiguration;
 using Membership.Daemon.Ring;
 using Membership.Daemon.State;
 using Membership.Daemon.Streams;
 using Membership.Daemon.Tests.Access;
+using Membership.Daemon.Tests.HostNames;
 using Membership.Daemon.Views;
 using Membership.Failover;
 using Membership.Links;
@@ -28,10 +30,11 @@ internal sealed class ReloadableNode : IAsyncDisposable
     private readonly ViewHistory _views = new();
     private readonly ConfigurationSignals _signals = new();
     private readonly RingEventStores _records;
+    private readonly Task _resolving;
     private readonly Task[] _loops;
 
     /// <summary>Starts the named node from the given configuration file.</summary>
-    public ReloadableNode(string file, string name)
+    public ReloadableNode(string file, string name, IHostNetwork? network = null)
     {
         var result = ConfigurationReader.ReadFile(file, name);
         var configuration = result.Configuration ?? throw new InvalidOperationException(string.Join('\n', result.Errors));
@@ -52,15 +55,20 @@ internal sealed class ReloadableNode : IAsyncDisposable
             Resources = configuration.Resources,
             PersistedTables = _state.Tables,
         };
+        var hostNames = new HostNameMonitor(
+            self, ActiveConfiguration, $"{file}.state", network ?? new FakeHostNetwork("127.0.0.1"), new RecordingLog(),
+            new FastTimerTimeProvider(10));
         var options = new RingHostOptions
         {
-            Peers = [.. ActiveConfiguration.Value.Nodes.Select(static node => new RingPeer(node.Id, node.Links))],
+            Peers = hostNames.CreatePeers(),
+            RouteChanged = hostNames.NotifyRouteChanged,
             Self = self.Id,
             TripwireRetryInterval = configuration.Timing.LinkDownTimeout,
         };
         Host = RingHost.Start(
             options, start, new AesGcmSuite(), new RingObserver(self.Id, incarnation.ShortId, _records, _ => { }, configuration: _signals),
             _state);
+        _resolving = hostNames.RunAsync(Host);
         Reload = new ConfigurationReloader(Host, configuration, name, Keys, ActiveConfiguration);
         var follower = new CommittedConfigurationApplier(
             Host, configuration, self, ActiveConfiguration, Reload, _signals, _ => { }, new RecordingLog());
@@ -101,6 +109,7 @@ internal sealed class ReloadableNode : IAsyncDisposable
     {
         Host.Leave();
         var exit = await Host.Completion;
+        await _resolving;
         await _shutdown.CancelAsync();
         await Task.WhenAll(_loops);
         await Host.DisposeAsync();
