@@ -72,6 +72,7 @@ internal static class Mbr
             ResourceCommands.CreateRestartCommand(host), ResourceCommands.CreateHoldCommand(host),
             CopyCommands.CreatePromoteCommand(host), CopyCommands.CreateRebuildCommand(host),
             ResourceCommands.CreateReleaseCommand(host), WithAlias(ResourceCommands.CreateClearCommand(host), "cleanup"),
+            ResourceChangeCommands.CreateAddCommand(host), ResourceChangeCommands.CreateRemoveCommand(host),
             ResourceAgentsCommand.Create(host)));
         root.Subcommands.Add(CreateCommandGroup(
             "balancer", "Show, drain and weight the servers of load balancers.", BalancerCommands.Create(host)));
@@ -108,8 +109,10 @@ internal static class Mbr
             BenchCommand.CreateCpgCommand(host)));
         root.Subcommands.Add(CreateCommandGroup("key", "Generate the cluster's encryption keys.", KeyGenerateCommand.Create(host)));
         root.Subcommands.Add(CreateCommandGroup(
-            "config", "Create, import, check, compare and reload the configuration.", ConfigCommands.CreateCheckCommand(host),
+            "config", "Create, import, check, change, compare and reload the configuration.", ConfigCommands.CreateCheckCommand(host),
             ConfigCommands.CreateShowCommand(host), ConfigReloadCommand.Create(host), ConfigDiffCommand.Create(host),
+            ConfigApplyCommands.CreateApplyCommand(host), ConfigEditCommand.Create(host),
+            ConfigApplyCommands.CreateRollbackCommand(host), ConfigVersionsCommand.Create(host),
             ConfigInitCommand.Create(host), ConfigImportCommand.Create(host)));
         root.Subcommands.Add(CreateCommandGroup(
             "check", "Run health checks for a monitoring system such as Nagios or Prometheus.", CheckCommands.CreateProblemsCommand(host),

@@ -58,6 +58,7 @@ public sealed class MembershipClient : IAsyncDisposable
         Locks = new LockClient(locks, lockDaemons ?? new LockDaemonSelector(locks, fastPath), this, options, random);
         Faults = new FaultInjection(new FaultService.FaultServiceClient(calls), this);
         RawAdminService = new AdminService.AdminServiceClient(calls);
+        RawConfigurationService = new ConfigurationService.ConfigurationServiceClient(calls);
     }
 
     /// <summary>Inspects, controls and serves resources: services that the cluster runs on exactly one node.</summary>
@@ -297,6 +298,9 @@ public sealed class MembershipClient : IAsyncDisposable
 
     /// <summary>The raw administration service, which <c>mbr</c> uses with <see cref="CallAsync"/>.</summary>
     internal AdminService.AdminServiceClient RawAdminService { get; }
+
+    /// <summary>The raw configuration service, which <c>mbr</c> uses with <see cref="CallAsync"/>.</summary>
+    internal ConfigurationService.ConfigurationServiceClient RawConfigurationService { get; }
 
     /// <summary>The raw group service, which <c>mbr</c> uses with <see cref="CallAsync"/> and <see cref="StreamAsync"/>.</summary>
     internal GroupService.GroupServiceClient RawGroupService => _groupService;

@@ -48,6 +48,19 @@ internal sealed class AtomicallyEditedFile
         }
     }
 
+    /// <summary>Reads a configuration file, or a pipe, without decoding it.</summary>
+    public static byte[] ReadContent(string name)
+    {
+        try
+        {
+            return ReadBytes(name);
+        }
+        catch (Exception error) when (error is IOException or UnauthorizedAccessException or ArgumentException)
+        {
+            throw new CliException(ErrorCatalogue.CannotReadFile, error, ("file", name), ("detail", error.Message));
+        }
+    }
+
     /// <summary>Encodes the text as it would be written to this file, with a byte order mark if the original has one.</summary>
     public byte[] Encode(string text) => [.. _hasByteOrderMark ? Encoding.UTF8.Preamble : [], .. Utf8.GetBytes(text)];
 

@@ -1,4 +1,5 @@
 using System.Globalization;
+using System.Text.Json;
 
 namespace Membership.Cli.Configuration;
 
@@ -8,12 +9,49 @@ namespace Membership.Cli.Configuration;
 /// <param name="Text">The line's text, without the line terminator.</param>
 internal sealed record LineChange(int Number, bool IsAdded, string Text)
 {
+    /// <summary>Bounds the time and memory of <see cref="DiffMinimal"/>. Larger changes are listed as one block.</summary>
+    private const long LinePairsMax = 25_000_000;
+
     /// <summary>
     /// Returns the lines between the common prefix and the common suffix of two texts: first the removed lines, then the added lines.
     /// </summary>
-    public static IReadOnlyList<LineChange> Diff(string before, string after)
+    public static IReadOnlyList<LineChange> Diff(string before, string after) => DiffLines(SplitLines(before), SplitLines(after));
+
+    /// <summary>Like <see cref="Diff"/>, but omits the unchanged lines between changes (the longest common subsequence).</summary>
+    public static IReadOnlyList<LineChange> DiffMinimal(string before, string after)
     {
-        var (old, @new) = (SplitLines(before), SplitLines(after));
+        var block = DiffLines(before.TrimEnd('\n').Split('\n'), after.TrimEnd('\n').Split('\n'));
+        var (removed, added) = (block.Where(static line => !line.IsAdded).ToList(), block.Where(static line => line.IsAdded).ToList());
+        if ((long)removed.Count * added.Count > LinePairsMax) return block;
+
+        // common[i][j] is the number of lines that removed[i..] and added[j..] have in common.
+        var common = Enumerable.Range(0, removed.Count + 1).Select(_ => new int[added.Count + 1]).ToArray();
+        for (var i = removed.Count - 1; i >= 0; i--)
+            for (var j = added.Count - 1; j >= 0; j--)
+                common[i][j] = removed[i].Text == added[j].Text ? common[i + 1][j + 1] + 1 : Math.Max(common[i + 1][j], common[i][j + 1]);
+
+        List<LineChange> changes = [];
+        var (left, right) = (0, 0);
+        while (left < removed.Count && right < added.Count)
+        {
+            if (removed[left].Text == added[right].Text) (left, right) = (left + 1, right + 1);
+            else changes.Add(common[left + 1][right] >= common[left][right + 1] ? removed[left++] : added[right++]);
+        }
+
+        return [.. changes, .. removed[left..], .. added[right..]];
+    }
+
+    /// <summary>Writes the fields of the line's JSON object.</summary>
+    public void WriteFields(Utf8JsonWriter json)
+    {
+        json.WriteNumber("line", Number);
+        json.WriteString(IsAdded ? "new" : "old", Text);
+    }
+
+    public override string ToString() => string.Create(CultureInfo.InvariantCulture, $"{Number,4} {(IsAdded ? '+' : '-')} {Text}");
+
+    private static List<LineChange> DiffLines(string[] old, string[] @new)
+    {
         var shorter = Math.Min(old.Length, @new.Length);
         var prefixLength = 0;
         while (prefixLength < shorter && old[prefixLength] == @new[prefixLength])
@@ -26,8 +64,6 @@ internal sealed record LineChange(int Number, bool IsAdded, string Text)
         IEnumerable<LineChange> Between(string[] lines, bool isNew) =>
             lines[prefixLength..^suffixLength].Select((line, index) => new LineChange(prefixLength + index + 1, isNew, line));
     }
-
-    public override string ToString() => string.Create(CultureInfo.InvariantCulture, $"{Number,4} {(IsAdded ? '+' : '-')} {Text}");
 
     private static string[] SplitLines(string text) => text.ReplaceLineEndings("\n").TrimEnd('\n').Split('\n');
 }

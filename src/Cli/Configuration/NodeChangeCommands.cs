@@ -2,12 +2,13 @@ using System.CommandLine;
 using System.Globalization;
 using System.Text.Json;
 using Membership.Cli.Status;
+using Membership.Settings;
 
 namespace Membership.Cli.Configuration;
 
 /// <summary>
-/// Implements <c>mbr node add</c> and <c>mbr node remove</c>, which edit the node list in the configuration file and print the remaining
-/// steps. They do not contact a running daemon.
+/// Implements <c>mbr node add</c> and <c>mbr node remove</c>, which edit the node list. A managed node applies the result on all nodes.
+/// Any other node writes its own file and prints the remaining steps, without contacting a daemon.
 /// </summary>
 internal static class NodeChangeCommands
 {
@@ -24,17 +25,12 @@ internal static class NodeChangeCommands
         };
         var id = new Option<uint?>("--id") { Description = "The node id (default: the highest id ever assigned, plus 1).", HelpName = "N" };
         var votes = new Option<ulong?>("--votes") { Description = "The number of votes of the node (default: 1).", HelpName = "N" };
-        var options = new ChangeOptions();
         var command = new Command(
             "add",
-            "Add a node to the configuration file and list the files to copy to each node. The change is validated before it is written. "
-            + "Apply it with mbr config reload.") { name, addresses, id, votes };
-        options.AddTo(command);
-        command.SetAction((parse, cancellationToken) =>
+            "Add a node to the configuration. A managed cluster applies the change on all nodes. "
+            + "Otherwise, copy the files that this command lists, and run mbr config reload.") { name, addresses, id, votes };
+        return WithEdit(command, host, (parse, file, text) =>
         {
-            var file = parse.GetRequiredValue(options.File);
-            var before = AtomicallyEditedFile.Read(file);
-            var text = new NodeListEditor(file, before.Text);
             var requestedName = parse.GetRequiredValue(name);
             if (!ConfigInitCommand.IsValidName(requestedName))
                 throw new CliException(ErrorCatalogue.BadName, ("option", name.Name), ("value", requestedName));
@@ -46,60 +42,86 @@ internal static class NodeChangeCommands
                     ? OptionValues.RequireInRange(votes.Name, count, 0UL, QuorumCommands.VotesPerNodeMax)
                     : null);
             var after = text.WithNode(node);
-            return ValidateAndSaveAsync(
-                host, parse, options, before, after,
-                new NodeListChange("added", node, NodeChangeInstructions.AfterAdding(file, new NodeListEditor(file, after), node)),
-                cancellationToken);
+            return new NodeListChange(
+                "added", node, after, NodeChangeInstructions.AfterAdding(file, new NodeListEditor(file, after), node),
+                [$"to set up {node.Name}, run: mbr cluster invite --node {node.Name}"]);
         });
-        return command;
     }
 
     /// <summary>Builds <c>node remove</c>.</summary>
     public static Command CreateRemoveCommand(CliHost host)
     {
         var name = new Argument<string>("NAME") { Description = "The name or id of the node." };
-        var options = new ChangeOptions();
         var command = new Command(
             "remove",
-            "Remove a node from the configuration file and list the steps to take before stopping its daemon. "
-            + "The change is validated before it is written. Apply it with mbr config reload.") { name };
-        options.AddTo(command);
-        command.SetAction((parse, cancellationToken) =>
+            "Remove a node from the configuration. A managed cluster applies the change on all nodes. "
+            + "Otherwise, follow the steps that this command lists before you stop the node's daemon.") { name };
+        return WithEdit(command, host, (parse, file, text) =>
         {
-            var file = parse.GetRequiredValue(options.File);
-            var before = AtomicallyEditedFile.Read(file);
-            var text = new NodeListEditor(file, before.Text);
             var node = FindNode(text.ListedNodes, parse.GetRequiredValue(name));
             var after = text.WithoutNode(node);
-            return ValidateAndSaveAsync(
-                host, parse, options, before, after,
-                new NodeListChange("removed", node, NodeChangeInstructions.AfterRemoving(file, new NodeListEditor(file, after), node)),
-                cancellationToken);
+            return new NodeListChange(
+                "removed", node, after, NodeChangeInstructions.AfterRemoving(file, new NodeListEditor(file, after), node),
+                [
+                    $"on {node.Name}, run: systemctl disable --now membershipd",
+                    $"rotate the cluster key and the passwords, because {node.Name} still has them",
+                ]);
         });
-        return command;
     }
 
-    private static async Task<int> ValidateAndSaveAsync(
-        CliHost host,
-        ParseResult parse,
-        ChangeOptions options,
+    private static Command WithEdit(Command command, CliHost host, Func<ParseResult, string, NodeListEditor, NodeListChange> edit)
+    {
+        var config = new Option<string>("--config")
+        {
+            Description = "The configuration file.",
+            HelpName = "FILE",
+            DefaultValueFactory = static _ => ConfigCommands.DefaultFile,
+        };
+        command.Options.Add(config);
+        return ApplyOptions.AddTo(command, host, async (context, options, parse, cancellationToken) =>
+        {
+            var file = parse.GetRequiredValue(config);
+            if (context.SocketOption is null && !new ManagedDirectory(Path.GetFullPath(file)).IsManaged)
+            {
+                var before = AtomicallyEditedFile.Read(file);
+                var local = edit(parse, file, new NodeListEditor(file, before.Text));
+                await ValidateAndSaveAsync(context, file, before, local, options.IsDryRun, cancellationToken);
+                return;
+            }
+
+            await using var client = await ManagedConfigurationClient.ConnectAsync(context, cancellationToken);
+            var start = await client.ReadBaseAsync(cancellationToken);
+            if (parse.GetResult(config) is { Implicit: false } && Path.GetFullPath(file) != start.File)
+                throw new CliException(
+                    ErrorCatalogue.InvalidCommandLine, ("problem", $"the daemon at {context.Socket} uses {start.File}, not {file}"),
+                    ("help", $"{context.ClientName} --help"));
+            var edited = edit(parse, start.File, new NodeListEditor(start.File, start.Text));
+            var text = edited.Verb == "added"
+                ? new NodeListEditor(start.File, edited.Text).WithoutHostSettings(edited.Node.Name)
+                : edited.Text;
+            var change = new ConfigurationChange(text, start) { NextSteps = edited.ManagedNextSteps };
+            await new ApplyWorkflow(client, options, change).RunAsync(cancellationToken);
+        });
+    }
+
+    private static async Task ValidateAndSaveAsync(
+        CommandContext context,
+        string file,
         AtomicallyEditedFile before,
-        string after,
         NodeListChange change,
+        bool isDryRun,
         CancellationToken cancellationToken)
     {
-        var file = parse.GetRequiredValue(options.File);
-        await ConfigurationEditValidator.ValidateAsync(host, file, before, after, cancellationToken);
-        var isDryRun = parse.GetValue(options.DryRun);
+        var host = context.Host;
+        await ConfigurationEditValidator.ValidateAsync(host, file, before, change.Text, cancellationToken);
         if (!isDryRun)
-            before.Replace(after);
-        var lines = LineChange.Diff(before.Text, after);
-        if (parse.GetValue(options.Json))
+            before.Replace(change.Text);
+        var lines = LineChange.Diff(before.Text, change.Text);
+        if (context.Json)
             await host.Out.WriteLineAsync(JsonText.FormatObject(json => WriteJson(json, file, !isDryRun, change, lines)));
         else
             foreach (var line in isDryRun ? lines.Select(static line => line.ToString()) : FormatSummary(file, change))
                 await host.Out.WriteLineAsync(Escape.ForTerminal(line));
-        return ExitCode.Ok;
     }
 
     private static IEnumerable<string> FormatSummary(string file, NodeListChange change)
@@ -121,11 +143,7 @@ internal static class NodeChangeCommands
         json.WriteArray("links", change.Node.Links, link => json.WriteStringValue(link.ToString()));
         json.WriteNumber("votes", change.Node.Votes ?? 1);
         json.WriteEndObject();
-        json.WriteObjects("lines", lines, line =>
-        {
-            json.WriteNumber("line", line.Number);
-            json.WriteString(line.IsAdded ? "new" : "old", line.Text);
-        });
+        json.WriteObjects("lines", lines, line => line.WriteFields(json));
         json.WriteArray("next", change.NextSteps, json.WriteStringValue);
     }
 
@@ -135,28 +153,6 @@ internal static class NodeChangeCommands
         ?? throw new CliException(
             ErrorCatalogue.NoSuchNode, ("node", requestedName), ("names", string.Join(", ", nodes.Select(static node => node.Name))));
 
-    private sealed record NodeListChange(string Verb, NodeListEntry Node, IReadOnlyList<string> NextSteps);
-
-    /// <summary>The options shared by <c>node add</c> and <c>node remove</c>.</summary>
-    private sealed class ChangeOptions
-    {
-        public Option<string> File { get; } = new("--config")
-        {
-            Description = "The configuration file.",
-            HelpName = "FILE",
-            DefaultValueFactory = static _ => ConfigCommands.DefaultFile,
-        };
-
-        public Option<bool> DryRun { get; } =
-            new("--dry-run") { Description = "Validate the change and show the changed lines without writing the file." };
-
-        public Option<bool> Json { get; } = new("--json") { Description = "Write JSON instead of text." };
-
-        public void AddTo(Command command)
-        {
-            command.Options.Add(File);
-            command.Options.Add(DryRun);
-            command.Options.Add(Json);
-        }
-    }
+    private sealed record NodeListChange(
+        string Verb, NodeListEntry Node, string Text, IReadOnlyList<string> NextSteps, IReadOnlyList<string> ManagedNextSteps);
 }

@@ -86,6 +86,21 @@ internal sealed partial class NodeListEditor
         return VerifyEdit(_list.IsFlow ? RemoveFromFlowList(index) : ReplaceWithIdComment(index, node), node.Name, null);
     }
 
+    /// <summary>
+    /// Returns the configuration text without a node's fence devices, watchdog and attributes. <see cref="WithNode"/> copies them from
+    /// another node, and a copied fence device would power off the wrong host.
+    /// </summary>
+    public string WithoutHostSettings(string name)
+    {
+        var index = _nodes.FindLastIndex(node => node.Name == name);
+        var item = (MappingSpan)_list.Items[index];
+        var kept = item.Entries.Where(static entry => entry.Key is ScalarSpan { Text: "name" or "id" or "links" or "votes" }).ToList();
+        if (kept.Count == item.Entries.Count)
+            return _text;
+        var plain = ResourceDefinition.Format(item with { Entries = kept }, asJson: _root.IsFlow);
+        return VerifyEdit(_text[..item.Start] + plain + _text[item.End..], name, _nodes[index]);
+    }
+
     private string AppendToBlockList(YamlSpan last, NodeListEntry node)
     {
         var at = NextLineStart(last.End);

@@ -1,4 +1,3 @@
-using System.Text;
 using Membership.V1;
 
 namespace Membership.Cli.Fencing;
@@ -7,8 +6,6 @@ namespace Membership.Cli.Fencing;
 /// <param name="host">Provides the streams for the prompt and the reply.</param>
 internal sealed class PowerOffPrompt(CliHost host)
 {
-    private const int LineBytesMax = 256;
-
     /// <summary>Obtains the operator's confirmation, and throws MB1018 if it is not given.</summary>
     /// <param name="machine">The node to power off.</param>
     /// <param name="typedName">The value of <c>--yes</c>, or null to prompt.</param>
@@ -23,7 +20,7 @@ internal sealed class PowerOffPrompt(CliHost host)
         {
             foreach (var consequence in consequences) await host.Error.WriteLineAsync(Escape.ForTerminal($"{consequence}."));
             await host.Error.WriteAsync(Escape.ForTerminal($"Type {machine.Name} to power it off: "));
-            typedName = await ReadLineAsync(cancellationToken);
+            typedName = await Prompt.ReadLineAsync(host, cancellationToken);
         }
 
         if (typedName != machine.Name)
@@ -33,19 +30,4 @@ internal sealed class PowerOffPrompt(CliHost host)
 
     private static CliException CreateNotConfirmedError(Machine machine, string problem) =>
         new(ErrorCatalogue.PowerOffNotConfirmed, ("node", machine.Name), ("problem", problem));
-
-    private async Task<string> ReadLineAsync(CancellationToken cancellationToken)
-    {
-        var line = new byte[LineBytesMax];
-        var length = 0;
-        while (length < LineBytesMax && !line.AsSpan(0, length).Contains((byte)'\n'))
-        {
-            // A terminal read cannot be cancelled.
-            var read = await host.Input.ReadAsync(line.AsMemory(length), cancellationToken).AsTask().WaitAsync(cancellationToken);
-            if (read == 0) break;
-            length += read;
-        }
-
-        return Encoding.UTF8.GetString(line, 0, length).Split('\n')[0].Trim();
-    }
 }

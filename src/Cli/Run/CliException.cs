@@ -21,6 +21,9 @@ internal sealed class CliException : Exception
         Fix = FillPlaceholders(entry.Fix, values);
     }
 
+    private CliException(CliException original, string message, string fix)
+        : base(message, original.InnerException) => (Entry, Cause, Fix) = (original.Entry, original.Cause, fix);
+
     /// <summary>The catalogue entry of this error.</summary>
     public ErrorEntry Entry { get; }
 
@@ -29,6 +32,9 @@ internal sealed class CliException : Exception
 
     /// <summary>The suggested fix, with its placeholders filled in.</summary>
     public string Fix { get; }
+
+    /// <summary>Returns the same error with other texts, which must already be escaped.</summary>
+    public CliException With(string message, string fix) => new(this, message, fix);
 
     private static string FillPlaceholders(string template, ReadOnlySpan<(string Name, object Value)> values)
     {

@@ -21,6 +21,8 @@ internal static partial class ErrorCatalogue
         ConfigurationEditRejected, FileChangedConcurrently, CaCertificateNotValid,
         DaemonExecutableMissing, DaemonExecutableFailed,
         MessageOrderViolated, BenchmarkMeasuredNothing,
+        NotManaged, LocalRootRequired, ProposedConfigurationInvalid, ConfigurationRefused, ConfigurationConflict, ApplyOutcomeUnknown,
+        ApplyTimedOut, NoSuchVersion, FileEditedByHand, ChangeNotConfirmed, EditorFailed,
         NoFreeDemoPort, InternalError,
     ];
 }

@@ -370,8 +370,8 @@ internal static partial class ErrorCatalogue
 
     public static readonly ErrorEntry CannotEditConfiguration = new("MB1607", ExitCode.Configuration,
         "cannot edit {file}: {problem}",
-        "mbr edits only the node list, and only in a valid configuration file; nothing was written",
-        "run mbr config check {file}, or edit the node list by hand");
+        "mbr edits only the lists of nodes and resources, and only in a valid configuration file; nothing was written",
+        "run mbr config check {file}, or edit the list by hand");
 
     public static readonly ErrorEntry ConfigurationEditRejected = new("MB1608", ExitCode.Configuration,
         "{file} was not changed, because the result would be invalid: {problem}",
@@ -407,6 +407,61 @@ internal static partial class ErrorCatalogue
         "no messages were delivered during the {seconds} s measurement",
         "the ring is not delivering messages, or no sender is running",
         "see mbr status; with --receive-only, start senders elsewhere");
+
+    public static readonly ErrorEntry NotManaged = new("MB1831", ExitCode.BadData,
+        "this node is not managed",
+        "only a cluster that has opted in can be changed from one node",
+        "to opt in, run mbr cluster manage on each node; or edit the file, copy it to all nodes and run mbr config reload");
+
+    public static readonly ErrorEntry LocalRootRequired = new("MB1832", ExitCode.Denied,
+        "permission denied: {detail}",
+        "the configuration can run commands as root on every node, so no role or certificate permits changing it",
+        "run the command as root on one of the nodes");
+
+    public static readonly ErrorEntry ProposedConfigurationInvalid = new("MB1833", ExitCode.Configuration,
+        "the new configuration is invalid: {detail}",
+        "line numbers refer to the new file; nothing was changed",
+        "correct the errors, then try again");
+
+    public static readonly ErrorEntry ConfigurationRefused = new("MB1834", ExitCode.BadData,
+        "nothing was changed: {detail}",
+        "a change needs quorum, and every member must check and store the new file first",
+        "remove the obstacle named above, then try again");
+
+    public static readonly ErrorEntry ConfigurationConflict = new("MB1835", ExitCode.TemporaryFailure,
+        "nothing was changed: {detail}",
+        "another change came first, and this one would have undone it",
+        "see mbr config versions, then repeat your change on the latest version");
+
+    public static readonly ErrorEntry ApplyOutcomeUnknown = new("MB1836", ExitCode.Failed,
+        "the outcome of the change is unknown: {detail}",
+        "the cluster completes a committed change without mbr, so either all nodes get it or none",
+        "run mbr config versions on a node that has quorum before you repeat the change");
+
+    public static readonly ErrorEntry ApplyTimedOut = new("MB1837", ExitCode.TimedOut,
+        "version {version} is committed, but was not active when the wait ended: {detail}",
+        "the nodes keep trying to install a committed version",
+        "remove the obstacle named above; mbr config versions and mbr config diff show the progress");
+
+    public static readonly ErrorEntry NoSuchVersion = new("MB1838", ExitCode.NotFound,
+        "version not found: {detail}",
+        "a node lacks old versions, and those that were replaced while it was absent",
+        "see mbr config versions, here or on another node");
+
+    public static readonly ErrorEntry FileEditedByHand = new("MB1839", ExitCode.BadData,
+        "nothing was changed: {file} was edited by hand",
+        "this command would distribute or replace an edit that was never applied",
+        "to keep the edit, run mbr config apply; to discard it, {discard}");
+
+    public static readonly ErrorEntry ChangeNotConfirmed = new("MB1840", ExitCode.Usage,
+        "nothing was changed: {problem}",
+        "a change of the configuration affects all nodes, so it needs confirmation",
+        "reply y at the prompt, or add --yes");
+
+    public static readonly ErrorEntry EditorFailed = new("MB1841", ExitCode.Failed,
+        "nothing was changed: the editor exited with code {code}",
+        "the edit was aborted, or the editor is not installed",
+        "set VISUAL or EDITOR to the command of your editor");
 
     public static readonly ErrorEntry NoFreeDemoPort = new("MB1901", ExitCode.InputOutput,
         "no port is free on all addresses needed for a demo with {nodes} nodes (127.0.0.11 and up, 127.0.1.11 and up)",

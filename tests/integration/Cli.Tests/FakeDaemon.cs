@@ -13,6 +13,9 @@ namespace Membership.Cli.Tests;
 /// </summary>
 internal sealed class FakeDaemon
 {
+    /// <summary>Serves the managed configuration, or is null if the daemon lacks that service.</summary>
+    public ConfigurationService.ConfigurationServiceBase? ManagedConfiguration { get; init; }
+
     /// <summary>The response to GetStatus. If null, the call never completes.</summary>
     public GetStatusResponse? Status { get; set; }
 
@@ -136,6 +139,7 @@ internal sealed class FakeDaemon
         if (Resources is not null) ResourceService.BindService(binder, new FakeResourceService(this));
         if (Machines is not null) FencingService.BindService(binder, new FakeFencingService(this));
         if (OnGetHistory is not null) HistoryService.BindService(binder, new FakeHistoryService(this));
+        if (ManagedConfiguration is not null) ConfigurationService.BindService(binder, ManagedConfiguration);
         if (OnSimulate is not null) WhatIfService.BindService(binder, new FakeWhatIfService(this));
     });
 

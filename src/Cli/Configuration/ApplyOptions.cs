@@ -1,0 +1,33 @@
+using System.CommandLine;
+
+namespace Membership.Cli.Configuration;
+
+/// <summary>The options of every command that changes the managed configuration.</summary>
+internal sealed record ApplyOptions(bool IsConfirmed, bool IsDryRun, bool MayOverwrite, TimeSpan Wait)
+{
+    /// <summary>Adds these options and those of the daemon connection to a command, and sets its handler.</summary>
+    public static Command AddTo(
+        Command command, CliHost host, Func<CommandContext, ApplyOptions, ParseResult, CancellationToken, Task> action)
+    {
+        var yes = new Option<bool>("--yes") { Description = "Apply the change without asking." };
+        var dryRun = new Option<bool>("--dry-run") { Description = "Validate and show the change without making it." };
+        var overwrite = new Option<bool>("--overwrite")
+        {
+            Description = "Replace configuration files that were edited by hand. Each node keeps a copy of its edited file.",
+        };
+        var wait = new Option<string>("--wait")
+        {
+            Description = "How long to wait for the change to take effect (0: do not wait).",
+            HelpName = "DURATION",
+            DefaultValueFactory = static _ => "2m",
+        };
+        foreach (var option in (Option[])[yes, dryRun, overwrite, wait]) command.Options.Add(option);
+        return command.WithDaemon(host, async (context, parse, cancellationToken) =>
+        {
+            var limit = OptionValues.ParseDuration(parse, wait, TimeSpan.Zero, CommonOptions.TimeoutMax);
+            var options = new ApplyOptions(parse.GetValue(yes), parse.GetValue(dryRun), parse.GetValue(overwrite), limit);
+            await action(context, options, parse, cancellationToken);
+            return ExitCode.Ok;
+        });
+    }
+}

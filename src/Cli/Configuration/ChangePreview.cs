@@ -1,0 +1,73 @@
+using System.Text.Json;
+using Google.Protobuf;
+using Membership.Cli.Resources;
+using Membership.V1;
+
+namespace Membership.Cli.Configuration;
+
+/// <summary>The consequences of a configuration change, as the operator sees them before confirming.</summary>
+internal sealed class ChangePreview(
+    ApplyConfigurationResponse dryRun, IReadOnlyList<LineChange> lines, SimulateResponse simulation, ResourceFormatter names)
+{
+    /// <summary>Compares the file with the previous one, and has the daemon predict the moves of resources.</summary>
+    public static async Task<ChangePreview> CreateAsync(
+        ManagedConfigurationClient client, ByteString file, ApplyConfigurationResponse dryRun, CancellationToken cancellationToken)
+    {
+        var table = await ResourceTableReader.ReadAsync(client.Context, client.Daemon, cancellationToken);
+        Supposition[] scenario = [new() { File = new SupposedFile { Name = "the new file", Yaml = file } }];
+        var simulation = new SimulateResponse();
+        try
+        {
+            if (!dryRun.Unchanged)
+                simulation = await client.Context.WithinTimeoutAsync(
+                    "running the simulation", token => client.Daemon.WhatIf.SimulateAsync(scenario, token), cancellationToken);
+        }
+        catch (CliException error)
+        {
+            // The prediction is only advice, and its failure must not block a repair of the configuration.
+            dryRun.Warnings.Add($"The moves of resources could not be predicted: {error.Message}.");
+        }
+
+        var lines = ConfigurationRedactor.Diff(
+            TextFileDecoder.Decode(dryRun.PreviousFile.ToByteArray()), TextFileDecoder.Decode(file.ToByteArray()));
+        return new ChangePreview(dryRun, lines, simulation, new ResourceFormatter(table));
+    }
+
+    /// <summary>Returns the preview as lines of text.</summary>
+    public IEnumerable<string> Describe() =>
+    [
+        .. lines.Select(static line => line.ToString()).DefaultIfEmpty("no line of the file changes"),
+        .. dryRun.ChangedSecrets.Select(static name => $"secret changed: {name}"),
+        .. simulation.Changes.Select(move => $"predicted: {Describe(move)}"),
+        .. dryRun.AbsentNodes.Select(static name => $"absent: {name} cannot check this change now"),
+        .. dryRun.RestartSettings.Select(static setting => $"restart needed: {setting} takes effect when the daemon restarts"),
+        .. dryRun.Warnings.Select(static warning => $"warning: {warning}"),
+    ];
+
+    /// <summary>Writes the preview as fields of a JSON object.</summary>
+    public void WriteFields(Utf8JsonWriter json)
+    {
+        json.WriteObjects("lines", lines, line => line.WriteFields(json));
+        json.WriteArray("changed_secrets", dryRun.ChangedSecrets, json.WriteStringValue);
+        json.WriteObjects("moves", simulation.Changes, move =>
+        {
+            json.WriteString("name", move.Name);
+            json.WriteString("from", names.GetNodeName(move.From));
+            json.WriteString("to", names.GetNodeName(move.To));
+            json.WriteString("reason", move.Reason);
+            json.WriteBoolean("needs_operator", move.NeedsOperator);
+        });
+        json.WriteArray("absent_nodes", dryRun.AbsentNodes, json.WriteStringValue);
+        json.WriteArray("restart_settings", dryRun.RestartSettings, json.WriteStringValue);
+        json.WriteArray("warnings", dryRun.Warnings, json.WriteStringValue);
+    }
+
+    private string Describe(SupposedChange move) => (names.GetNodeName(move.From), names.GetNodeName(move.To)) switch
+    {
+        (null, null) => $"{move.Name} does not start: {move.Reason}",
+        (null, var to) => $"{move.Name} starts on {to}",
+        (var from, null) => $"{move.Name} stops on {from}: {move.Reason}",
+        (var from, var to) when from == to => $"{move.Name} restarts on {to}",
+        (var from, var to) => $"{move.Name} moves from {from} to {to}: {move.Reason}",
+    };
+}

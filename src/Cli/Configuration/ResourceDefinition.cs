@@ -1,0 +1,75 @@
+using System.Text.RegularExpressions;
+using YamlDotNet.Core;
+
+namespace Membership.Cli.Configuration;
+
+/// <summary>Converts the arguments of <c>resource add</c> into an item of the <c>resources</c> list.</summary>
+/// <remarks>Keys and values are left to the daemon to validate. Errors never quote a value, which may be a secret.</remarks>
+internal static partial class ResourceDefinition
+{
+    /// <summary>Parses settings of the form KEY=VALUE. Dots in a key nest maps. A value in brackets, braces or quotes is YAML.</summary>
+    public static MappingSpan Parse(string name, string type, IEnumerable<string> settings) =>
+        Nest([new(["name"], CreateScalar(name)), new(["type"], CreateScalar(type)), .. settings.Select(ParseSetting)], depth: 0);
+
+    /// <summary>Formats a value on one line, as YAML in flow style or as JSON.</summary>
+    public static string Format(YamlSpan value, bool asJson) => value switch
+    {
+        MappingSpan map =>
+            $"{{ {string.Join(", ", map.Entries.Select(entry => $"{Format(entry.Key, asJson)}: {Format(entry.Value, asJson)}"))} }}",
+        SequenceSpan list => $"[{string.Join(", ", list.Items.Select(item => Format(item, asJson)))}]",
+        ScalarSpan { Text: var text } when (asJson ? JsonLiteralPattern() : PlainPattern()).IsMatch(text) => text,
+        _ => $"\"{string.Concat(((ScalarSpan)value).Text.Select(EscapeCharacter))}\"",
+    };
+
+    private static string EscapeCharacter(char character) =>
+        character is '"' or '\\' ? $"\\{character}"
+        : char.IsControl(character) || (char.IsSeparator(character) && character != ' ') ? $"\\u{(int)character:x4}"
+        : $"{character}";
+
+    private static Setting ParseSetting(string setting, int index)
+    {
+        if (setting.Split('=', 2) is not [var key, var value] || !KeyPattern().IsMatch(key))
+            throw CreateError(
+                setting.StartsWith('-') ? $"unknown option {setting.Split('=')[0]}" : $"setting {index + 1} is not of the form KEY=VALUE");
+        if (value is not (['[', .., ']'] or ['{', .., '}'] or ['"', .., '"'])) return new Setting(key.Split('.'), CreateScalar(value));
+        var problem = $"the value of {key} is not one YAML list, map or quoted string";
+        try
+        {
+            var parsed = YamlSpan.Read(value);
+            return parsed.End == value.Length ? new Setting(key.Split('.'), parsed) : throw CreateError(problem);
+        }
+        catch (YamlException)
+        {
+            throw CreateError(problem);
+        }
+    }
+
+    private static MappingSpan Nest(List<Setting> settings, int depth)
+    {
+        List<MappingSpanEntry> entries = [];
+        foreach (var group in settings.GroupBy(setting => setting.Path[depth]))
+        {
+            var leaf = group.FirstOrDefault(setting => setting.Path.Length == depth + 1);
+            if (leaf is not null && group.Count() > 1) throw CreateError($"{string.Join('.', leaf.Path)} is set twice");
+            entries.Add(new MappingSpanEntry(CreateScalar(group.Key), leaf?.Value ?? Nest([.. group], depth + 1)));
+        }
+
+        return new MappingSpan(entries, IsFlow: true, 0, 0);
+    }
+
+    private static ScalarSpan CreateScalar(string text) => new(text, ScalarStyle.Any, 0, 0);
+
+    private static CliException CreateError(string problem) =>
+        new(ErrorCatalogue.InvalidCommandLine, ("problem", problem), ("help", "mbr resource add --help"));
+
+    private sealed record Setting(string[] Path, YamlSpan Value);
+
+    [GeneratedRegex(@"^\w[\w-]*(\.[\w-]+){0,7}\z")]
+    private static partial Regex KeyPattern();
+
+    [GeneratedRegex(@"^(?!(null|Null|NULL)\z)-{0,2}[A-Za-z0-9/_][A-Za-z0-9/._@=-]*\z")]
+    private static partial Regex PlainPattern();
+
+    [GeneratedRegex(@"^(true|false|0|[1-9][0-9]{0,8})\z")]
+    private static partial Regex JsonLiteralPattern();
+}

@@ -1,0 +1,44 @@
+using Membership.Cli.Configuration;
+
+namespace Membership.Cli.Tests;
+
+/// <summary>The changed lines that an operator sees before an apply.</summary>
+public sealed class ConfigurationRedactorTests
+{
+    [Theory]
+    [InlineData("fence: { ip: 10.0.0.1, community: XYZ }")]
+    [InlineData("environment:\n  PGPASSWORD:\n    'a, b\n    XYZ'")]
+    [InlineData("parameters:\n  db_pass: |\n    one\n    XYZ\nnext: 1")]
+    [InlineData("command:\n- /bin/x\n- --token\n- XYZ")]
+    [InlineData("probes: ['/bin/x --password XYZ']")]
+    [InlineData("command: [curl, -H, 'Authorization: Bearer XYZ']")]
+    [InlineData("options: user=a,pass=XYZ")]
+    [InlineData("url: postgres://a:XYZ@db/")]
+    [InlineData("health: { http: 'http://a/?k=XYZ' }")]
+    [InlineData("a: 1 # old password: XYZ")]
+    [InlineData("{ \"API_KEY\": \"XYZ\" }")]
+    [InlineData("not YAML: [XYZ")]
+    public void Changed_secret_is_listed_but_hidden(string file)
+    {
+        var lines = ConfigurationRedactor.Diff(file, file.Replace("XYZ", "XYZ2", StringComparison.Ordinal));
+
+        Assert.Equal([false, true], lines.Select(static line => line.IsAdded));
+        Assert.All(lines, static line => Assert.Matches(@"^(?!.*XYZ).*\(hidden\)", line.Text));
+    }
+
+    [Theory]
+    [InlineData("timing: { token: 2s } # the token timeout")]
+    [InlineData("fence: { secret_file: a.secret, secret_files: { community: b.secret } }")]
+    [InlineData("key_file: web.key")]
+    public void Settings_that_only_resemble_secrets_are_shown(string line) =>
+        Assert.Equal(line, Assert.Single(ConfigurationRedactor.Diff("a: 1\n", $"a: 1\n{line}\n")).Text);
+
+    [Fact]
+    public void Unchanged_lines_between_changes_are_omitted() => Assert.Equal(
+        ["   1 - a: 1", "   1 + a: 2", "   4 + d: 1"],
+        ConfigurationRedactor.Diff("a: 1\nb: 1\nc: 1\n", "a: 2\nb: 1\nc: 1\nd: 1\n").Select(static line => line.ToString()));
+
+    [Fact]
+    public void Secret_that_a_message_shortens_is_hidden() => Assert.Equal(
+        "is (hidden)...", ConfigurationRedactor.RedactMessage($"is {new string('x', 80)}...", $"password: {new string('x', 99)}"));
+}
