@@ -238,6 +238,13 @@ internal sealed class WhatIfApi(DaemonContext node, ResourceOutputRouter feed) :
                 NeedsOperator = resource.NeedsOperator,
             };
         }
+
+        var remaining = after.Resources.Select(static each => each.Spec.Name);
+        foreach (var gone in before.Resources.ExceptBy(remaining, static each => each.Spec.Name))
+        {
+            if (gone.Owner is { } owner)
+                yield return new Proto.SupposedChange { Name = gone.Spec.Name, From = owner.Value, Reason = "it is not in the new file" };
+        }
     }
 
     /// <summary>
