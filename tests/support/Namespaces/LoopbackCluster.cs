@@ -26,6 +26,7 @@ public sealed class LoopbackCluster : IAsyncDisposable
     private readonly List<DaemonProcess> _runs = [];
     private readonly NodeApiClient?[] _apis;
     private IssuedCertificate? _authority;
+    private bool _hasSeparateDirectories;
 
     /// <summary>Writes the configuration and the cluster key. Does not start any daemon.</summary>
     /// <param name="nodes">The number of nodes, from 1 to 40. They are named n1, n2 and so on.</param>
@@ -106,15 +107,34 @@ public sealed class LoopbackCluster : IAsyncDisposable
     /// <summary>Issues a client certificate with the given name.</summary>
     public TlsFiles IssueClientCertificate(string name) => IssueCertificate(name, CertificateUse.Client, []);
 
-    /// <summary>Starts a node's daemon without waiting for it to become ready.</summary>
-    public void Start(int node)
+    /// <summary>Gives each node a directory with its own copy of the files written so far, as on separate hosts.</summary>
+    public void SeparateConfigurationDirectories()
     {
+        var files = Directory.GetFileSystemEntries(Folder);
+        _hasSeparateDirectories = true;
+        foreach (var directory in Enumerable.Range(1, _nodes).Select(GetConfigurationDirectory))
+        {
+            Directory.CreateDirectory(directory, UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute);
+            ExternalCommand.Run("cp", ["-a", .. files, directory]);
+        }
+    }
+
+    /// <summary>Returns the directory of a node's configuration file.</summary>
+    public string GetConfigurationDirectory(int node) => _hasSeparateDirectories ? Path.Combine(Folder, $"etc{node}") : Folder;
+
+    /// <summary>Starts a node's daemon without waiting for it to become ready.</summary>
+    public void Start(int node) => StartThrough(node, []);
+
+    /// <summary>Starts a node's daemon through a command that replaces itself with the daemon, such as <c>unshare</c>.</summary>
+    public void StartThrough(int node, IReadOnlyList<string> launcher)
+    {
+        string[] command = [.. launcher, DaemonExecutablePath];
         var state = Path.Combine(Folder, $"state{node}");
         Directory.CreateDirectory(state, UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute);
         var daemon = _daemons[node] = DaemonProcess.StartProgram(
-            DaemonExecutablePath, null, Errors,
-            ["--config", Path.Combine(Folder, "membership.yaml"), "--node", $"n{node}", "--state-dir", state,
-                "--socket", GetSocketPath(node), .. ExtraArguments(node)]);
+            command[0], null, Errors,
+            [.. command[1..], "--config", Path.Combine(GetConfigurationDirectory(node), "membership.yaml"), "--node", $"n{node}",
+                "--state-dir", state, "--socket", GetSocketPath(node), .. ExtraArguments(node)]);
         lock (_runs) _runs.Add(daemon);
     }
 

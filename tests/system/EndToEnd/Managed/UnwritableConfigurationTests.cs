@@ -1,0 +1,60 @@
+using Xunit;
+
+namespace Membership.EndToEnd.Managed;
+
+/// <summary>Nodes whose files may not or cannot be written.</summary>
+[Trait("Depth", "system")]
+public sealed class UnwritableConfigurationTests
+{
+    [Fact]
+    public async Task Files_of_an_unmanaged_cluster_never_change()
+    {
+        await using var cluster = new ManagedCluster(isManaged: false);
+        var before = ListFiles();
+        await cluster.Daemons.StartAllAsync();
+
+        string[] commands =
+            [cluster.PrepareApply("# one\n"), "config edit", "config rollback --yes", "resource add a consumer --yes", "resource remove a"];
+        foreach (var command in commands) await cluster.RunAsync(1, command, 65, "mbr cluster manage");
+        await cluster.RunAsync(1, "config reload");
+
+        Assert.Equal(before, ListFiles());
+        Assert.All(ManagedCluster.Nodes, node => Assert.False(Directory.Exists(cluster.GetBundleDirectory(node))));
+
+        List<string> ListFiles() =>
+        [
+            .. ManagedCluster.Nodes.SelectMany(node => Directory.GetFiles(cluster.GetPath(node, "")).Order(StringComparer.Ordinal))
+                .Select(static file => $"{file} {File.GetLastWriteTimeUtc(file).Ticks} {File.ReadAllText(file)}"),
+        ];
+    }
+
+    [RootFact("unshare")]
+    public async Task Full_disk_on_one_node_refuses_the_change_until_there_is_room()
+    {
+        const string MountAndRun = """
+            cd "$1" && mkdir -m 700 "$2" && mount -t tmpfs -o size=256k,mode=700 tmpfs "$1" && cp -a . "$1" &&
+            mount -t tmpfs -o size=256k,mode=700 tmpfs "$2" && shift 2 && exec "$@"
+            """;
+        await using var cluster = new ManagedCluster();
+        string[] disks = [cluster.GetPath(3, ""), cluster.GetBundleDirectory(3)];
+        cluster.Daemons.Start(1);
+        cluster.Daemons.Start(2);
+        cluster.Daemons.StartThrough(3, ["unshare", "--mount", "--propagation", "private", "sh", "-c", MountAndRun, "sh", .. disks]);
+        await cluster.Daemons.WaitForQuorateViewAsync();
+        var root = $"/proc/{cluster.Daemons.Daemon(3).ProcessId}/root";
+        var apply = cluster.PrepareApply("# one\n");
+
+        foreach (var filler in disks.Select(disk => $"{root}{disk}/filler"))
+        {
+            await Assert.ThrowsAsync<IOException>(() => File.AppendAllBytesAsync(filler, new byte[512 * 1024]));
+            await cluster.RunAsync(1, apply, 65, "nothing was changed", "n3");
+            Assert.All(ReadFiles(), file => Assert.Equal(cluster.Original, file));
+            File.Delete(filler);
+        }
+
+        await cluster.RunAsync(1, apply, 0, "n3: installed version 1");
+        Assert.All(ReadFiles(), file => Assert.Equal(cluster.Original + "# one\n", file));
+
+        IEnumerable<string> ReadFiles() => ManagedCluster.Nodes.Select(node => File.ReadAllText(root + cluster.GetPath(node)));
+    }
+}
