@@ -28,6 +28,7 @@ internal sealed class ChangePreview(
             dryRun.Warnings.Add($"The moves of resources could not be predicted: {error.Message}.");
         }
 
+        simulation.Changes.Add(FindRestarts(table, simulation.Resources ?? table));
         var lines = ConfigurationRedactor.Diff(
             TextFileDecoder.Decode(dryRun.PreviousFile.ToByteArray()), TextFileDecoder.Decode(file.ToByteArray()));
         return new ChangePreview(dryRun, lines, simulation, new ResourceFormatter(table));
@@ -61,6 +62,13 @@ internal sealed class ChangePreview(
         json.WriteArray("restart_settings", dryRun.RestartSettings, json.WriteStringValue);
         json.WriteArray("warnings", dryRun.Warnings, json.WriteStringValue);
     }
+
+    // The simulation lists only changes of the owner. A resource that restarts in place gets a new hold.
+    private static IEnumerable<SupposedChange> FindRestarts(ResourceTable before, ResourceTable after) =>
+        from old in before.Resources
+        join next in after.Resources on old.Name equals next.Name
+        where old.State == ResourceState.Running && old.Owner == next.Owner && old.Hold != next.Hold
+        select new SupposedChange { Name = old.Name, From = old.Owner, To = old.Owner, Reason = "the change restarts it" };
 
     private string Describe(SupposedChange move) => (names.GetNodeName(move.From), names.GetNodeName(move.To)) switch
     {

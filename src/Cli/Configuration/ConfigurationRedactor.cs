@@ -1,15 +1,14 @@
 using System.Text;
 using System.Text.RegularExpressions;
-using Membership.Settings.Agents;
-using Membership.Text;
+using Membership.Settings;
 using YamlDotNet.Core;
 
 namespace Membership.Cli.Configuration;
 
-/// <summary>Hides the secrets that stand in a configuration file itself. Recognizes them by the name that precedes them.</summary>
+/// <summary>Hides the secrets that stand in a configuration file itself.</summary>
 internal static partial class ConfigurationRedactor
 {
-    private const string Placeholder = "(hidden)";
+    private const string Placeholder = InlineSecrets.Placeholder;
 
     /// <summary>A shorter value would also match ordinary words of a message.</summary>
     private const int QuotedLengthMin = 4;
@@ -82,28 +81,15 @@ internal static partial class ConfigurationRedactor
         {
             var name = (entry.Key as ScalarSpan)?.Text ?? "";
             // timing.token is a duration, and secret_files maps the names of secrets to paths.
-            var holdsSecret = isSecret || (key is not ("timing" or "secret_files") && IsSecretName(name));
+            var holdsSecret = isSecret || (key is not ("timing" or "secret_files") && InlineSecrets.IsSecretName(name));
             return Classify(entry.Key, key, isSecret).Concat(Classify(entry.Value, name, holdsSecret));
         }),
         SequenceSpan list => list.Items.SelectMany((item, index) =>
-            Classify(item, key, isSecret || (index > 0 && IsSecretOption(list.Items[index - 1])))),
+            Classify(item, key, isSecret || (index > 0 && InlineSecrets.IsSecretOption((list.Items[index - 1] as ScalarSpan)?.Text)))),
         _ => [((ScalarSpan)value, isSecret || ContainsSecret(((ScalarSpan)value).Text))],
     };
 
-    private static bool IsSecretOption(YamlSpan item) => item is ScalarSpan { Text: ['-', ..] option } && IsSecretName(option);
-
-    private static bool IsSecretName(string name) => OcfParameters.IsSecret(name) || OtherSecretNamePattern().IsMatch(name);
-
-    private static bool ContainsSecret(string text) =>
-        OcfParameters.IsSecret("", text) || UrlRedactor.Redact(text) != text
-        || NameBeforeValuePattern().Matches(text).Any(static name => IsSecretName(name.Value));
-
-    [GeneratedRegex(@"(pass|[_-]key|credentials?|authorization)\z", RegexOptions.IgnoreCase | RegexOptions.CultureInvariant)]
-    private static partial Regex OtherSecretNamePattern();
-
-    /// <summary>Matches the name in <c>name=value</c>, <c>name: value</c> and <c>--name value</c>.</summary>
-    [GeneratedRegex("""(?<![\w-])(?:(?>[\w-]+)(?=["']?\s*[:=])|-(?>[\w-]+)(?=["']?[\s,]))""")]
-    private static partial Regex NameBeforeValuePattern();
+    private static bool ContainsSecret(string text) => InlineSecrets.Redact(text) != text;
 
     [GeneratedRegex(@"\S.*")]
     private static partial Regex LineContentPattern();

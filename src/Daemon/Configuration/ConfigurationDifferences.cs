@@ -67,7 +67,8 @@ internal static class ConfigurationDifferences
 
         Dictionary<string, string> Values(IReadOnlyList<ResourceSpec> resources) =>
             resources.ToDictionary(
-                static resource => resource.Name, resource => ResourceSettingsFormatter.Format(configuration, resource),
+                static resource => resource.Name,
+                resource => ResourceSettingsFormatter.Format(configuration, ResourceSecretRedactor.Redact(resource)),
                 StringComparer.Ordinal);
     }
 

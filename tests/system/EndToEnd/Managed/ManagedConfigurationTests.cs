@@ -146,7 +146,7 @@ public sealed class ManagedConfigurationTests : IAsyncLifetime, IAsyncDisposable
         ];
         _cluster.Write(2, "vrrp.secret", $"{Secret}c\n");
         _cluster.Editor = $"sed -i s/{Secret}b/{Secret}d/";
-        outputs.Add(await _cluster.RunAsync(2, "config edit --yes", 0, "secret changed", "PGPASSWORD: (hidden)"));
+        outputs.Add(await _cluster.RunAsync(2, "config edit --yes", 0, "secret changed", "PGPASSWORD: (hidden)", "a restarts on"));
         outputs.Add(await _cluster.RunAsync(3, "config rollback 1 --yes --json"));
         foreach (var command in (string[])["history", "history --json", "config versions", "config diff", "status --json"])
             outputs.Add((await _cluster.ExecuteAsync(2, command)).Text);
