@@ -26,6 +26,7 @@ internal sealed class BundleReview(DaemonContext node, ManagedDirectory director
         var refusal = changes.Mistakes.FirstOrDefault()?.Message
             ?? CheckManualSettings(changes)
             ?? CheckSecretNames(file, content)
+            ?? CheckAbsentNodes(file)
             ?? await CheckQuorumAsync(file, cancellationToken)
             ?? await CheckPrerequisitesAsync(result, content);
         return (refusal, changes);
@@ -58,6 +59,23 @@ internal sealed class BundleReview(DaemonContext node, ManagedDirectory director
         content.Secrets.Keys.Except(BundledSecrets.ListNames(file)).FirstOrDefault() is { } name
             ? $"the secret file {Printable.Quote(name)} cannot be installed, because that name is a symbolic link or reserved here."
             : null;
+
+    /// <summary>
+    /// Refuses new addresses while a voter is absent. A node gets the new file only inside the ring, and joins the ring only if it reaches
+    /// every member, so it could never catch up.
+    /// </summary>
+    private string? CheckAbsentNodes(ClusterConfiguration file)
+    {
+        var active = node.CurrentConfiguration.Value;
+        return (
+            from member in node.QuorumHistory.Current?.State.Members ?? []
+            where !member.IsPresent && file.FindNode(member.Node)?.Votes > 0
+            let absent = node.CurrentConfiguration.GetDisplayName(member.Node)
+            from other in file.Nodes
+            where other.Id != member.Node && active.FindNode(other.Id)?.Links.SequenceEqual(other.Links) != true
+            select $"{absent} is absent, and could not rejoin without knowing the address of {other.Name}. "
+                + $"First start {absent}, or remove it with mbr node remove {absent}.").FirstOrDefault();
+    }
 
     private byte[]? ReadFile() => File.Exists(directory.ConfigurationFile) ? YamlReader.ReadFile(directory.ConfigurationFile) : null;
 
