@@ -15,10 +15,10 @@ public sealed record DesiredVersion(ulong Version, string Digest, string Author)
     public const int DigestLength = 64;
 
     /// <summary>
-    /// Identifies the view that last proposed this version. Successive primary views share a node, which makes the ring sequence number
-    /// increase, or share only the witness, which makes the grant number increase.
+    /// The number of the prepare round that preceded the last proposal of this version; 0 until one has completed. A quorum has persisted
+    /// that number, so every later primary view has a higher ballot.
     /// </summary>
-    public (ulong Grant, ulong RingSequence) Ballot { get; init; }
+    public ulong Ballot { get; init; }
 
     /// <summary>Returns true if the text has the form of a <see cref="Digest"/>. Hosts use digests as file names.</summary>
     public static bool IsDigest(string text) => text is { Length: DigestLength } && text.All(char.IsAsciiHexDigitLower);
@@ -41,18 +41,14 @@ public sealed record DesiredVersion(ulong Version, string Digest, string Author)
         if (desired is null) return;
         writer.WriteString(desired.Digest);
         writer.WriteString(desired.Author);
-        writer.WriteUInt64(desired.Ballot.Grant);
-        writer.WriteUInt64(desired.Ballot.RingSequence);
+        writer.WriteUInt64(desired.Ballot);
     }
 
     internal static DesiredVersion? Read(ref StateReader reader)
     {
         var version = reader.ReadUInt64();
         if (version == 0) return null;
-        var desired = new DesiredVersion(version, reader.ReadString(), reader.ReadString())
-        {
-            Ballot = (reader.ReadUInt64(), reader.ReadUInt64()),
-        };
+        var desired = new DesiredVersion(version, reader.ReadString(), reader.ReadString()) { Ballot = reader.ReadUInt64() };
         if (!IsDigest(desired.Digest)) reader.MarkFailed();
         return desired;
     }

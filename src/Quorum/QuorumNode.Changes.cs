@@ -54,6 +54,9 @@ public sealed partial class QuorumNode
     /// </summary>
     private sealed record ChangeRound(VotingConfiguration Voting, Proposal? Origin)
     {
+        /// <summary>True if the round commits nothing and only reserves its number as a <see cref="DesiredVersion.Ballot"/>.</summary>
+        public bool IsPrepare { get; init; }
+
         public bool IsAcknowledgedLocally { get; set; }
     }
 
@@ -179,6 +182,12 @@ public sealed partial class QuorumNode
         if (_changeRound is not { } round || _acknowledgedNodes.Count < _presentNodes.Count(static node => !node.IsOutdated)
             || (NeedsWitness(round.Voting) && _witnessVotingNumber < round.Voting.Number))
             return;
+        if (round.IsPrepare)
+        {
+            StartAcceptRound(round, effects);
+            return;
+        }
+
         var highest = GetHighestExpectedVotes(round.Voting);
         // An agreed configuration has a voter set; grants from the previous witness no longer count.
         if (round.Voting.VoterSet!.Options.WitnessName != ActiveOptions.WitnessName) (_grantHolders, _witnessVotingNumber) = ([], 0);
@@ -260,27 +269,34 @@ public sealed partial class QuorumNode
         _isPrimary && Record.Voting.ProtocolVersion >= ProtocolFeatures.WitnessCatchUp && _witnessVotingNumber > Record.Voting.Number
         && IsQuorateWithoutWitness(Record);
 
+    /// <summary>Starts a change, which carries the newest desired version. An uncommitted version needs a prepare round first.</summary>
     private void StartChangeRound(VotingConfiguration voting, Proposal? origin, IQuorumEffects effects)
     {
-        voting = WithNewestDesired(voting);
-        _changeRound = new ChangeRound(voting, origin);
+        var desired = voting.Desired?.Version > (NewestDesired?.Version ?? 0) ? voting.Desired : NewestDesired;
+        if (desired is not null) voting = voting with { Number = NextConfigurationNumber, Desired = desired };
+        PersistRound(new ChangeRound(voting, origin) { IsPrepare = desired != Desired }, effects);
+    }
+
+    /// <summary>Proposes the desired version of a completed prepare round, with the number of that round as its ballot.</summary>
+    private void StartAcceptRound(ChangeRound prepared, IQuorumEffects effects)
+    {
+        AbortChangeRound();
+        if (_isInTransitionalView) return;
+        var desired = prepared.Voting.Desired! with { Ballot = prepared.Voting.Number };   // only a desired version is prepared
+        var voting = prepared.Voting with { Number = NextConfigurationNumber, Desired = desired };
+        PersistRound(new ChangeRound(voting, prepared.Origin), effects);
+    }
+
+    private void PersistRound(ChangeRound round, IQuorumEffects effects)
+    {
+        _changeRound = round;
+        var voting = round.Voting;
         var pending = Record.Pending.Any(voting.IsSame) ? Record.Pending : [.. Record.Pending.Where(IsStillNeeded), voting];
         PersistRecord(Record with { Pending = pending }, effects);
 
-        // An earlier ballot with the same votes adds no condition for quorum, and repeated view changes would fill the list with them.
+        // An earlier round with the same votes adds no condition for quorum, and repeated view changes would fill the list with them.
         bool IsStillNeeded(VotingConfiguration earlier) =>
-            earlier.Desired == voting.Desired || !voting.HasSameContentAs(earlier with { Desired = voting.Desired });
-    }
-
-    /// <summary>Carries the newest desired version into a round. A version that is not committed yet gets this view's ballot.</summary>
-    private VotingConfiguration WithNewestDesired(VotingConfiguration voting)
-    {
-        var desired = voting.Desired?.Version > (NewestDesired?.Version ?? 0) ? voting.Desired : NewestDesired;
-        var number = NextConfigurationNumber;
-        // Rounds start only within a view.
-        if (desired is not null && desired != Desired)
-            desired = desired with { Ballot = (number >> VotingConfiguration.GrantNumberShift, _view!.Id.Ring.Sequence) };
-        return desired == voting.Desired ? voting : voting with { Number = number, Desired = desired };
+            voting.Desired is null || !voting.HasSameContentAs(earlier with { Desired = voting.Desired });
     }
 
     /// <summary>
