@@ -53,8 +53,8 @@ public sealed class FailoverNode : IInlineReplicatedTable
         AddConfiguration(_digest, resources);
     }
 
-    /// <summary>Returns false while this node's file is superseded, so that its resources must not become active.</summary>
-    public Func<bool> IsFileCurrent { get; set; } = static () => true;
+    /// <summary>The status of this node's file. If null, the file is always current.</summary>
+    public ILocalFileStatus? FileStatus { get; set; }
 
     /// <summary>All resources, as this node knows them.</summary>
     public FailoverState State { get; private set; } = FailoverState.Unknown;
@@ -92,7 +92,8 @@ public sealed class FailoverNode : IInlineReplicatedTable
 
     private IResourceTable Table => _context.Table;
 
-    private ulong OfferedDigest => IsFileCurrent() || ((IReplicatedTable)this).IsUnused ? _digest : MemberReport.WithheldDigest;
+    private ulong OfferedDigest =>
+        FileStatus is not { IsLocalFileCurrent: false } || ((IReplicatedTable)this).IsUnused ? _digest : MemberReport.WithheldDigest;
 
     private Instant NextTableDeadline => Min(_reminders.Next, Min(_fencing.NextDeadline, _nextRetry));
 

@@ -93,7 +93,7 @@ public sealed partial class MembershipNode : IDisposable
         _groups = new CpgNode(start.Groups with { MessageBytesMax = Math.Min(start.Groups.MessageBytesMax, start.Totem.MessageBytesMax) });
         var tables = new ReplicationOptions { Self = start.Totem.Self, SupportedProtocolVersion = start.Quorum.SupportedProtocolVersion };
         _resources = new ResourceReplica(tables, start.Incarnation.ShortId, start.Resources, start.PersistedTables, start.DecisionRecorder);
-        _resources.Failover.IsFileCurrent = () => _quorum.LocalFileOrigin.IsCurrent(_quorum.NewestDesired);
+        _resources.Failover.FileStatus = _quorum;
         _locks = new LockReplica(
             tables with { SnapshotChunkBytes = start.SnapshotChunkBytes, PendingOperationsMax = start.PendingLockOperationsMax },
             start.Incarnation.ShortId, _resources.Failover, start.Totem.MessageBytesMax);

@@ -14,7 +14,7 @@ namespace Membership.Quorum;
 /// primary view have the same new file and would be quorate under it. Until then nothing is pending.
 /// </para>
 /// </content>
-public sealed partial class QuorumNode
+public sealed partial class QuorumNode : ILocalFileStatus
 {
     private readonly SortedDictionary<NodeId, MemberConfigurationFile> _memberConfigFiles = [];
     private VoterSet _localFileVoterSet;
@@ -40,6 +40,9 @@ public sealed partial class QuorumNode
 
     /// <summary>The origin of this node's file. Set it at startup and before <see cref="OnConfigFileReloaded"/>.</summary>
     public FileOrigin LocalFileOrigin { get; set; } = FileOrigin.Unmanaged;
+
+    /// <inheritdoc/>
+    public bool IsLocalFileCurrent => LocalFileOrigin.IsCurrent(NewestDesired);
 
     private VoterSet ActiveVoterSet => Record.Voting.VoterSet!;   // RestoreRecord and AdoptMergedRecord set the voter set
 

@@ -4,7 +4,7 @@ namespace Membership.Node.Distribution;
 
 /// <summary>Sends and receives bundles in chunks within one view.</summary>
 /// <remarks>A node has one chunk in flight at a time, so a large bundle does not delay quorum, lock or resource messages.</remarks>
-internal sealed class BundleTransfers(NodeId self, Action<DistributionMessage> send)
+internal sealed class BundleTransfers(NodeId self, ConfigurationDistributor distributor)
 {
     private const int ChunkBytes = 16 * 1024;
 
@@ -48,6 +48,6 @@ internal sealed class BundleTransfers(NodeId self, Action<DistributionMessage> s
         var (bundle, purpose) = _outgoing.Peek();
         var end = Math.Min(offset + ChunkBytes, bundle.Content.Length);
         var isLast = end == bundle.Content.Length;
-        send(new DistributionMessage.Chunk(bundle.Digest, purpose, (uint)offset, isLast, bundle.Content[offset..end]));
+        distributor.Send(new DistributionMessage.Chunk(bundle.Digest, purpose, (uint)offset, isLast, bundle.Content[offset..end]));
     }
 }

@@ -22,13 +22,16 @@ public sealed class ConfigurationDistributor
     internal ConfigurationDistributor(NodeId self, QuorumNode quorum, LayerEffectRouter router)
     {
         (_quorum, _router) = (quorum, router);
-        _transfers = new BundleTransfers(self, Send);
+        _transfers = new BundleTransfers(self, this);
         _apply = new ApplyCoordinator(quorum, _transfers, router);
-        _install = new InstallLoop(self, quorum, _transfers, Send, router);
+        _install = new InstallLoop(self, quorum, _transfers, router);
     }
 
     /// <summary>The committed version; null if none was ever applied.</summary>
     public DesiredVersion? Desired => _quorum.Desired;
+
+    /// <inheritdoc cref="QuorumNode.NewestDesired"/>
+    public DesiredVersion? NewestDesired => _quorum.NewestDesired;
 
     /// <summary>The origin of the file that this node has loaded.</summary>
     public FileOrigin LocalFileOrigin => _quorum.LocalFileOrigin;
@@ -92,7 +95,7 @@ public sealed class ConfigurationDistributor
         _install.Settle(now);
     }
 
-    private void Send(DistributionMessage message)
+    internal void Send(DistributionMessage message)
     {
         if (_ring is { } ring) ((IQuorumEffects)_router).Submit(message.ToBytes(ring));
     }

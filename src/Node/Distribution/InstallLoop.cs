@@ -7,8 +7,7 @@ namespace Membership.Node.Distribution;
 /// Brings this node to the desired version: loads its bundle from disk or gets it from another member, and has the host install it. The
 /// same loop serves a normal apply, a node that was absent and a node that crashed during an installation.
 /// </summary>
-internal sealed class InstallLoop(
-    NodeId self, QuorumNode quorum, BundleTransfers transfers, Action<DistributionMessage> send, LayerEffectRouter router)
+internal sealed class InstallLoop(NodeId self, QuorumNode quorum, BundleTransfers transfers, LayerEffectRouter router)
 {
     private static readonly TimeSpan RetryInterval = TimeSpan.FromSeconds(2);
 
@@ -36,7 +35,7 @@ internal sealed class InstallLoop(
 
         // Without quorum, or during a commit, a newer version may be installed already.
         if (quorum.State is not { IsQuorate: true, IsSynchronizing: false } || !ReferenceEquals(desired, quorum.NewestDesired)) return;
-        if (_progress is not null && _progress != _reported) send(_reported = _progress);
+        if (_progress is not null && _progress != _reported) router.Distributor.Send(_reported = _progress);
         if (_isTaskRunning) return;
         if (_progress is null) Run(new DistributionTask.Load(desired.Digest));
         else if (_bundle is not null && !_progress.IsInstalled && NextDeadline == Instant.Never)
