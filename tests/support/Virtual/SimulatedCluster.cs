@@ -157,6 +157,9 @@ public sealed partial class SimulatedCluster
     /// <summary>Starts checking that every resource table reflects the acknowledged operator commands (I43).</summary>
     public void EnableOperatorCommandCheck() => CommandDurabilityChecker = new OperatorCommandChecker(this);
 
+    /// <summary>Null unless the cluster has opted in to the managed configuration.</summary>
+    internal ManagedCluster? Managed { get; set; }
+
     public HistoryChecker History { get; private set; } = new();
 
     /// <summary>
@@ -320,6 +323,7 @@ public sealed partial class SimulatedCluster
         // Small chunks, so that a simulated table snapshot spans several.
         {
             Resources = host.ResourceFile,
+            FileOrigin = host.Installer?.OriginAtStart ?? FileOrigin.Unmanaged,
             SnapshotChunkBytes = 100,
             PendingLockOperationsMax = _options.LockOperationsMax,
             DecisionRecorder = host.StartDecisionLog(),

@@ -1,5 +1,6 @@
 using Membership.Links;
 using Membership.Node;
+using Membership.Node.Distribution;
 using Membership.Quorum;
 
 namespace Membership.Virtual;
@@ -21,6 +22,8 @@ public sealed partial class SimulatedHost
     /// The newest cluster protocol version that the installed software supports. It takes effect at the next daemon start.
     /// </summary>
     public uint SupportedProtocolVersion { get; set; } = ProtocolVersions.Newest;
+
+    internal VirtualInstaller? Installer => _world.Managed?.Installers[NodeIndex];
 
     /// <summary>The nodes that the running daemon knows. The daemon's node sets are indexed by this table.</summary>
     internal NodeTable KnownNodes
@@ -63,6 +66,10 @@ public sealed partial class SimulatedHost
                 + $"{state.WaitReason}");
         ScheduleReconfigure();
     }
+
+    void INodeObserver.RunDistributionTask(DistributionTask task) => Installer?.Enqueue(task);
+
+    void INodeObserver.ApplyDone(ApplyResult result) => _world.Managed?.Checker.OnApplyDone(this, result);
 
     private NodeSet ToClusterNodeSet(NodeSet set) =>
         ReferenceEquals(KnownNodes, _world.Nodes) ? set : _world.Nodes.TranslateSetFrom(set, KnownNodes);

@@ -45,7 +45,7 @@ public sealed partial class SimulatedHost
     internal UnmanagedServices Unmanaged { get; }
 
     /// <summary>The resources in this host's configuration file.</summary>
-    public IReadOnlyList<ResourceSpec> ResourceFile { get; private set; }
+    public IReadOnlyList<ResourceSpec> ResourceFile { get; internal set; }
 
     /// <summary>The resource state that the running daemon reported last, or null if there is none.</summary>
     internal FailoverState? ReportedResources { get; private set; }

@@ -157,6 +157,7 @@ public sealed partial class SimulatedHost : INodeEffects, INodeObserver
         LastCheckedLockPosition = default;
         ResetSessions();
         ResetRecords(hasDisk);
+        Installer?.OnDaemonStarting(hasDisk);
         _recordedLease = null;
         var sequence = Disk.ReadHighestRingSequence();
         Node = _world.CreateNode(this, sequence);
@@ -377,6 +378,7 @@ public sealed partial class SimulatedHost : INodeEffects, INodeObserver
     {
         if (Node is not { } node) return;
         RecordLease(node);
+        _world.Managed?.Checker.Check(this, node);
         LeaveIfRestartConfirmed(node);
         _orderlyStop?.Advance(node);
         CheckLockTable(node);

@@ -12,7 +12,7 @@ internal static class CopySimulator
 {
     private const int FaultCount = 30;
 
-    private static readonly QuorumOptions[] Quorums =
+    public static readonly QuorumOptions[] Quorums =
     [
         Majority(3),
         Majority(3),
@@ -63,6 +63,6 @@ internal static class CopySimulator
         }
     }
 
-    private static QuorumOptions Majority(int nodes) =>
+    public static QuorumOptions Majority(int nodes) =>
         new() { Self = new NodeId(1), Voters = [.. Enumerable.Range(1, nodes).Select(static id => new Voter(new NodeId((ushort)id), 1))] };
 }

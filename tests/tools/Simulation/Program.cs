@@ -18,7 +18,7 @@ internal static class CommandLine
     private static readonly string[] FlagOptions =
     [
         "trace", "table", "speed", "contention", "no-contention", "owners", "no-owners", "fencing", "no-fencing", "services", "no-services",
-        "readiness", "no-readiness", "placement", "copies",
+        "readiness", "no-readiness", "placement", "copies", "applies",
     ];
 
     private const string Help = """
@@ -33,6 +33,7 @@ internal static class CommandLine
         --readiness, --no-readiness                                              in all runs with --owners or in none: wrong readiness reports, restarts by an operator
         --placement                                                              in all runs with --owners: a clone, capacities, unhealthy nodes, a mount that fails
         --copies                                                                 with --seeds or --seed: a replicated database in every quorum mode; its messages are acknowledged writes
+        --applies                                                                with --seeds or --seed: configuration applies under faults
         --soak TIME [--seeds N] [--first S] [--base B] [--jobs J] [--budget MILLIONS]
                                                                                  soak runs of TIME (30m, 6h, 7d) with persistent faults and settings from their whole range;
                                                                                  node count, link count and speed are reduced until a run fits its event budget
@@ -62,7 +63,7 @@ internal static class CommandLine
         var runOptions = new SimulationRunOptions(
             options.GetInt32("nodes", 5, min: 1, NodeTable.NodesMax), ParseToggle(options, "contention"), ParseToggle(options, "owners"),
             ParseToggle(options, "fencing"), ParseToggle(options, "services"), ParseToggle(options, "readiness"),
-            ParseToggle(options, "placement") == true, options.Has("copies"));
+            ParseToggle(options, "placement") == true, options.Has("copies"), options.Has("applies"));
         if (options.Has("shrink")) return Shrink(options.GetUInt64("shrink", 0), runOptions);
         return options.Has("seed") ? RunSingleSeed(options, runOptions) : RunCampaign(options, runOptions);
     }

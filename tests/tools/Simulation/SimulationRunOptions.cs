@@ -13,6 +13,7 @@ namespace Membership.Simulation;
 /// <param name="Readiness">Whether a run with keeper faults also has <see cref="ReadinessFaults"/>. If null, the seed decides.</param>
 /// <param name="Placement">Whether a run with keeper faults also has <see cref="PlacementFaults"/>.</param>
 /// <param name="Copies">Whether the run is one of <see cref="CopySimulator"/>, to which no other setting applies.</param>
+/// <param name="Applies">Whether the run is one of <see cref="ApplySimulator"/>, which also ignores the other settings.</param>
 public sealed record SimulationRunOptions(
     int Nodes = 5,
     bool? LockContention = null,
@@ -21,13 +22,14 @@ public sealed record SimulationRunOptions(
     bool? Services = null,
     bool? Readiness = null,
     bool Placement = false,
-    bool Copies = false)
+    bool Copies = false,
+    bool Applies = false)
 {
     /// <summary>These settings as command-line arguments.</summary>
     public string CommandLineArguments =>
         (Nodes == 5 ? "" : $" --nodes {Nodes}") + FormatToggle(LockContention, "contention") + FormatToggle(KeeperFaults, "owners")
         + FormatToggle(Fencing, "fencing") + FormatToggle(Services, "services") + FormatToggle(Readiness, "readiness")
-        + (Placement ? " --placement" : "") + (Copies ? " --copies" : "");
+        + (Placement ? " --placement" : "") + (Copies ? " --copies" : "") + (Applies ? " --applies" : "");
 
     private static string FormatToggle(bool? isEnabled, string name) =>
         isEnabled switch { true => $" --{name}", false => $" --no-{name}", null => "" };

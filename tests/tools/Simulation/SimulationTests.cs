@@ -13,6 +13,7 @@ public class SimulationTests(ITestOutputHelper output)
     private const int ContentionSeedCount = 12;
     private const int KeeperFaultSeedCount = 24;
     private const int PlacementSeedCount = 6;
+    private const int ApplySeedCount = 20;
 
     [Fact]
     public void Regression_seeds_pass()
@@ -54,6 +55,22 @@ public class SimulationTests(ITestOutputHelper output)
         var runs = Enumerable.Range(0, 40).Select(number => CopySimulator.Run(baseSeed + (ulong)number, trace: null));
 
         Assert.Empty(runs.Where(static run => run.Outcome == RunOutcome.Failed).Select(static run => $"{run.Seed}: {run.Violations[0]}"));
+    }
+
+    [Theory]
+    [InlineData(256)]    // both halves of a two-node cluster complete one commit
+    [InlineData(308)]    // a removed node keeps running
+    [InlineData(394)]    // a node misses the addition of another
+    [InlineData(2025)]   // a node crashes before it stores the activated resources
+    public void Applies_converge_at_the_limits_of_the_distribution(ulong seed) =>
+        Assert.Empty(ApplySimulator.Run(seed, trace: null).Violations);
+
+    [Fact]
+    public void Applies_under_faults_violate_no_invariant()
+    {
+        var runs = Enumerable.Range(1, ApplySeedCount).Select(static seed => ApplySimulator.Run((ulong)seed, trace: null));
+
+        Assert.All(runs, static run => Assert.True(run.Outcome == RunOutcome.Passed, $"{run.Seed}: {string.Join('\n', run.Violations)}"));
     }
 
     [Fact]

@@ -68,6 +68,7 @@ public static class Simulator
         ulong seed, SimulationRunOptions? options = null, IReadOnlyList<int>? keep = null, Action<string>? trace = null)
     {
         if (options is { Copies: true }) return CopySimulator.Run(seed, trace);
+        if (options is { Applies: true }) return ApplySimulator.Run(seed, trace);
         var swarm = RandomizedRunSettings.Generate(seed, options ?? new SimulationRunOptions());
         var plan = SimulationPlan.Generate(swarm, seed);
         return Run(seed, swarm, keep is null ? plan : [.. keep.Select(index => plan[index])], trace);

@@ -56,9 +56,20 @@ internal sealed class QuorumMessageTarget : FuzzTarget, IQuorumEffects
                 writer.WriteUInt16(2);
                 writer.WriteUInt64(3);
                 writer.WriteByte(1);
+                if (kind != ProposalKind.SetDesired) return;
+                DesiredVersion.Write(writer, QuorumRecordExamples.Desired with { Ballot = 0 });
+                writer.WriteNodeIds([new NodeId(2)]);
             });
         }
 
+        yield return CreateSeed("file-with-origin", 1, QuorumMessageKind.File, Ring, static writer =>
+        {
+            writer.WriteString("");
+            writer.WriteBlob(QuorumRecordExamples.Wide.Voting.VoterSet!.SerializedBytes);   // the example has a voter set
+            writer.WriteUInt64(0);
+            writer.WriteBoolean(true);
+            writer.WriteString(QuorumRecordExamples.Desired.Digest);
+        });
         yield return CreateSeed("acknowledge", 3, QuorumMessageKind.Acknowledge, Ring, writer => writer.WriteUInt64(1));
         yield return CreateSeed(
             "other-ring", 3, QuorumMessageKind.Acknowledge, Ring with { Sequence = 8 }, writer => writer.WriteUInt64(1));

@@ -33,6 +33,14 @@ internal static class QuorumRecordExamples
         },
         [new VotingConfiguration(6, [], [], 5, []), new VotingConfiguration(8, [new Voter(new NodeId(2), 1)], [], 0, [new NodeId(2)])], 12);
 
+    public static DesiredVersion Desired { get; } = new(3, new string('a', DesiredVersion.DigestLength), "root@n1") { Ballot = 4 };
+
+    public static QuorumRecord Managed { get; } = Wide with
+    {
+        Voting = Wide.Voting with { ProtocolVersion = ProtocolFeatures.ManagedConfiguration, Desired = Desired },
+        Pending = [Wide.Pending[0] with { Desired = Desired with { Version = 4, Ballot = 0 } }],
+    };
+
     /// <summary>
     /// Checks that a record round-trips. The original input is not compared, because a record from an older version is written with
     /// additional fields.
@@ -127,6 +135,7 @@ internal sealed class QuorumRecordTarget : FuzzTarget
         yield return new SeedInput("empty", QuorumRecord.Empty.Encode());
         yield return new SeedInput("small", QuorumRecordExamples.Small.Encode());
         yield return new SeedInput("wide", QuorumRecordExamples.Wide.Encode());
+        yield return new SeedInput("managed", QuorumRecordExamples.Managed.Encode());
     }
 
     public override int Run(ReadOnlySpan<byte> input)
