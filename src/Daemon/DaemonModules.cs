@@ -182,7 +182,7 @@ internal sealed class DaemonModules
             TimeProvider.System);
 
         static IEnumerable<string> ListKeyFiles(ClusterConfiguration file) =>
-            new[] { file.KeyFile, file.Api.Tls.Key, file.Quorum.Witness?.Tls.Key }.OfType<string>();
+            new[] { file.KeyFile, file.Api.Tls.Key, file.Quorum.Witness?.Tls?.Key }.OfType<string>();
 
         void LaunchKeeper()
         {

@@ -61,7 +61,13 @@ internal static class CanonicalConfigurationParser
         local.Quorum.Witness is { } own
             ? witness is null
                 ? null
-                : witness with { Tls = own.Tls, Heuristics = own.Heuristics, HasClientCertificate = own.HasClientCertificate }
+                : witness with
+                {
+                    Tls = own.Tls,
+                    Enrollment = own.Enrollment,
+                    Heuristics = own.Heuristics,
+                    HasClientCertificate = own.HasClientCertificate,
+                }
             : witness is null ? null : witness with { Tls = local.Api.Tls, HasClientCertificate = false };
 
     private static YamlMap? ToYaml(string text, out string error)

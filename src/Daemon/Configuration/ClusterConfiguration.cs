@@ -337,7 +337,7 @@ internal sealed record QuorumConfiguration(
 /// <param name="Port">The TCP port of the witness.</param>
 /// <param name="Algorithm">The algorithm by which the witness grants its votes.</param>
 /// <param name="Votes">The number of votes that the witness adds.</param>
-/// <param name="Tls">This node's certificate and key, and the CA certificates that sign the witness and node certificates.</param>
+/// <param name="Tls">This node's certificate and key, and the trusted CA certificates. Null with <see cref="Enrollment"/>.</param>
 /// <param name="Timeout">If the witness is silent for this long, it is considered lost and its votes no longer count.</param>
 /// <param name="Heuristics">Health check commands whose results count for or against this node's partition.</param>
 /// <param name="TieBreaker">
@@ -349,7 +349,7 @@ internal sealed record WitnessConfiguration(
     int Port,
     WitnessAlgorithm Algorithm,
     ulong Votes,
-    TlsFiles Tls,
+    TlsFiles? Tls,
     TimeSpan Timeout,
     HeuristicsOptions Heuristics,
     TieBreakerKind TieBreaker,
@@ -360,6 +360,9 @@ internal sealed record WitnessConfiguration(
     /// <see cref="Tls"/> then holds the files from <c>api.tls</c>.
     /// </summary>
     public bool HasClientCertificate { get; init; } = true;
+
+    /// <summary>The settings that replace <see cref="Tls"/> for a witness that joined by invitation; otherwise null.</summary>
+    public WitnessEnrollment? Enrollment { get; init; }
 
     /// <summary>The witness address as host:port, for use in messages.</summary>
     public string Address => Host.Contains(':', StringComparison.Ordinal) ? $"[{Host}]:{Port}" : $"{Host}:{Port}";

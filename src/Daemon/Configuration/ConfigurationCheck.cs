@@ -118,7 +118,9 @@ internal static class ConfigurationCheck
                 ],
             };
         var errors = new ConfigurationErrorList(configuration.KeyFile);
-        KeyFile.Read(configuration.KeyFile, errors);
+        var keys = KeyFile.Read(configuration.KeyFile, errors);
+        if (errors.HasNoErrors && configuration.Quorum.Witness?.Enrollment?.CheckKeys(configuration.KeyFile, keys) is { } missingKey)
+            errors.Add(missingKey);
         return result with { Errors = [.. result.Errors, .. errors.Errors], Configuration = errors.HasNoErrors ? configuration : null };
     }
 
@@ -161,8 +163,8 @@ internal static class ConfigurationCheck
         var errors = new List<ConfigurationError>(result.Errors);
         if (configuration.Api.Tcp is not null)
             CheckTlsFiles(configuration.Api.Tls, "api.tls", "api.tcp is set", "remote clients will be rejected");
-        if (configuration.Quorum.Witness is { } witness)
-            CheckTlsFiles(witness.Tls, "quorum.witness", "a witness is configured", "the witness will reject this node");
+        if (configuration.Quorum.Witness?.Tls is { } witnessFiles)
+            CheckTlsFiles(witnessFiles, "quorum.witness", "a witness is configured", "the witness will reject this node");
         return new ConfigurationResult(errors.Count == 0 ? configuration : null, errors, warnings);
 
         void CheckTlsFiles(TlsFiles files, string path, string reason, string consequence)

@@ -101,7 +101,7 @@ internal sealed partial class ConfigurationReader
             + "ca.pem, certificate_file: node.pem, key_file: node.key }.";
         var map = quorum.ReadMap(
             "witness", Remedy, "address", "algorithm", "votes", "ca_file", "certificate_file", "key_file", "timeout", "heuristics",
-            "heuristics_timeout", "tie_breaker");
+            "heuristics_timeout", "tie_breaker", "fingerprint", "key_id");
         if (map is null) return null;
         map.Require("address", "Set it to the address that the witness listens on, such as \"192.0.2.7:5403\".");
         map.Require("algorithm", "Use ffsplit for an even number of nodes, or lms to let a single surviving node keep quorum.");
@@ -112,12 +112,13 @@ internal sealed partial class ConfigurationReader
         var sum = nodes.Aggregate(0UL, (all, node) => all + node.Votes);
         var votes = algorithm == WitnessAlgorithm.LastManStanding && sum > 1 ? sum - 1 : 1;
         var (tieBreaker, tieBreakerNodes) = ReadTieBreaker(map, nodes);
+        var enrollment = WitnessEnrollment.Read(map);
         return new WitnessConfiguration(
             host,
             port,
             algorithm,
             (ulong)map.ReadNumber("votes", 1, (long)(VotesMax * NodeTable.NodesMax), (long)votes),
-            new TlsFiles
+            enrollment is not null ? null : new TlsFiles
             {
                 Authorities = ReadWitnessFile(map, "ca_file", "the CA certificates that sign the witness and node certificates"),
                 Certificate = ReadWitnessFile(map, "certificate_file", "this node's certificate"),
@@ -128,7 +129,8 @@ internal sealed partial class ConfigurationReader
                 ReadCommandLines(map, "heuristics"),
                 map.ReadDuration("heuristics_timeout", TimeSpan.FromMilliseconds(100), TimeSpan.FromMinutes(2), DefaultHeuristicsTimeout)),
             tieBreaker,
-            tieBreakerNodes);
+            tieBreakerNodes)
+        { Enrollment = enrollment };
     }
 
     private static (string Host, int Port) ReadWitnessAddress(YamlMapBinder map)

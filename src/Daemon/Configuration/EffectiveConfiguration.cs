@@ -87,9 +87,15 @@ internal static class EffectiveConfiguration
         yield return StringSetting("quorum.witness.address", w.Address);
         yield return StringSetting("quorum.witness.algorithm", w.Algorithm == WitnessAlgorithm.LastManStanding ? "lms" : "ffsplit");
         yield return NumberSetting("quorum.witness.votes", (long)w.Votes);
-        yield return StringSetting("quorum.witness.ca_file", w.HasClientCertificate ? w.Tls.Authorities : "none");
-        yield return StringSetting("quorum.witness.certificate_file", w.HasClientCertificate ? w.Tls.Certificate : "none");
-        yield return StringSetting("quorum.witness.key_file", w.HasClientCertificate ? w.Tls.Key : "none");
+        var files = w.HasClientCertificate ? w.Tls : null;
+        yield return StringSetting("quorum.witness.ca_file", files?.Authorities ?? "none");
+        yield return StringSetting("quorum.witness.certificate_file", files?.Certificate ?? "none");
+        yield return StringSetting("quorum.witness.key_file", files?.Key ?? "none");
+        if (w.Enrollment is { } enrollment)
+        {
+            yield return StringSetting("quorum.witness.fingerprint", enrollment.Fingerprint);
+            yield return NumberSetting("quorum.witness.key_id", enrollment.KeyId);
+        }
         yield return DurationSetting("quorum.witness.timeout", w.Timeout);
         yield return StringSetting(
             "quorum.witness.heuristics",

@@ -68,10 +68,10 @@ internal sealed class HostInspector(string file, string stateDirectory, TimeProv
 
     private TimeSpan? GetWitnessCertificateTimeLeft(ClusterConfiguration activeConfiguration)
     {
-        if (activeConfiguration.Quorum.Witness is not { HasClientCertificate: true } witness) return null;
+        if (activeConfiguration.Quorum.Witness is not { HasClientCertificate: true, Tls: { } files }) return null;
         try
         {
-            if (_witnessCredentials?.Files != witness.Tls) _witnessCredentials = (witness.Tls, TlsCredentials.Load(witness.Tls));
+            if (_witnessCredentials?.Files != files) _witnessCredentials = (files, TlsCredentials.Load(files));
             return _witnessCredentials.Value.Read.Refresh().ExpiresAt - time.GetUtcNow().UtcDateTime;
         }
         catch (TlsFileException)

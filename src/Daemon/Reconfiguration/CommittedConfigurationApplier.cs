@@ -103,6 +103,8 @@ internal sealed class CommittedConfigurationApplier(
                     .WithFencingFrom(reload.LastValidFile);
                 next = next with { Resources = current.Value.Resources };
                 if (!IsSame(next, current.Value)) loop.Reconfigure(next, reload.Keys, current);
+                // The credentials and heuristics for the witness are local, and their change needs no new ring.
+                else if (next.Quorum.Witness is not null) current.Value = current.Value with { Quorum = next.Quorum };
             },
             cancellationToken);
         onApplied(active);

@@ -137,12 +137,13 @@ internal sealed class ConfigurationReloader(
     }
 
     /// <summary>
-    /// Returns an error if the new keys omit one that a member still sends with. Without that key, this node would drop the member's
-    /// packets.
+    /// Returns an error if the new keys omit one that a member still sends with, because this node would drop the member's packets,
+    /// or the one that the witness depends on.
     /// </summary>
     private async Task<ConfigurationError?> CheckKeysStillInUseAsync(
         string file, IReadOnlyList<ClusterKey> next, CancellationToken cancellationToken)
     {
+        if (current.Value.Quorum.Witness?.Enrollment?.CheckKeys(file, next) is { } witnessError) return witnessError;
         var used = await host.InvokeAsync(static loop => loop.MemberKeyIds, cancellationToken);
         var lost = used.Where(each => Keys.FirstOrDefault(key => key.Id == each.Key) is { } known && !next.Any(key => IsSame(key, known)))
             .ToList();

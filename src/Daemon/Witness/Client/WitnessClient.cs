@@ -3,7 +3,6 @@ using System.Threading.Channels;
 using Grpc.Core;
 using Membership.Daemon.Configuration;
 using Membership.Daemon.Ring;
-using Membership.Grpc.Tls;
 using Membership.KeeperContract;
 using Membership.Links;
 using Membership.Quorum;
@@ -167,7 +166,9 @@ internal sealed class WitnessClient(
             (_heuristicsDueAt, _heuristicsPassed) = (now, null);
         }
 
-        if (before.Hello.Digest == next.Hello.Digest && before.Witness.Tls == next.Witness.Tls) return;
+        if (before.Hello.Digest == next.Hello.Digest && before.Witness.Tls == next.Witness.Tls
+            && before.Witness.Enrollment == next.Witness.Enrollment)
+            return;
         if (_session is { } session) AbandonSession(session);
         _lease.UpdateSettings(next.Hello, next.Votes);
         (_disconnectReason, _retryAt) = ("the configuration changed; starting a new session", now);
@@ -303,11 +304,9 @@ internal sealed class WitnessClient(
     /// <summary>Sends requests and receives responses until the session ends. Returns the reason that it ended.</summary>
     private async Task<string> ExchangeMessagesAsync(Session session, WitnessSettings settings)
     {
-        var witness = settings.Witness;
         try
         {
-            using var channel = TlsChannel.Open(
-                new UriBuilder(Uri.UriSchemeHttps, witness.Host, witness.Port).Uri, witness.Tls, WitnessCodec.MessageBytesMax);
+            using var channel = WitnessChannel.Open(settings, self.Name);
             using var call = new WitnessService.WitnessServiceClient(channel).Session(cancellationToken: session.End.Token);
             await call.RequestStream.WriteAsync(
                 new WitnessRequest { Hello = WitnessCodec.ToProto(settings.Hello, settings.Cluster, self.Name) });

@@ -14,8 +14,9 @@ namespace Membership.Daemon.Witness.Client;
 /// <param name="Witness">The witness's address and this node's TLS credentials.</param>
 /// <param name="Hello">The first message of each session.</param>
 /// <param name="Votes">The configured votes of each node, keyed by node id.</param>
+/// <param name="KeyFile">The file with the cluster keys.</param>
 internal sealed record WitnessSettings(
-    string Cluster, WitnessConfiguration Witness, WitnessSessionHello Hello, IReadOnlyDictionary<ushort, ulong> Votes);
+    string Cluster, WitnessConfiguration Witness, WitnessSessionHello Hello, IReadOnlyDictionary<ushort, ulong> Votes, string KeyFile);
 
 /// <summary>Builds the witness client's settings from a node's configuration.</summary>
 internal static class WitnessSetup
@@ -24,11 +25,11 @@ internal static class WitnessSetup
     /// <exception cref="DaemonStartException">The certificate is unusable or belongs to another node (exit code 78).</exception>
     public static void ValidateNodeCertificate(ClusterConfiguration configuration, NodeConfiguration self)
     {
-        if (configuration.Quorum.Witness is not { } witness) return;
+        if (configuration.Quorum.Witness?.Tls is not { } files) return;
         try
         {
-            if (NodeCertificate.Validate(TlsIdentity.Load(witness.Tls).Certificate, configuration.ClusterName, self.Name) is { } error)
-                throw new DaemonStartException(ExitCode.Configuration, $"{witness.Tls.Certificate}: {error}");
+            if (NodeCertificate.Validate(TlsIdentity.Load(files).Certificate, configuration.ClusterName, self.Name) is { } error)
+                throw new DaemonStartException(ExitCode.Configuration, $"{files.Certificate}: {error}");
         }
         catch (TlsFileException unusable)
         {
@@ -55,7 +56,7 @@ internal static class WitnessSetup
         configuration.Quorum.Witness is { } witness
             ? new WitnessSettings(
                 configuration.ClusterName, witness, CreateHello(configuration, witness, self, incarnation),
-                configuration.Nodes.ToDictionary(node => node.Id.Value, node => node.Votes))
+                configuration.Nodes.ToDictionary(node => node.Id.Value, node => node.Votes), configuration.KeyFile)
             : null;
 
     /// <summary>

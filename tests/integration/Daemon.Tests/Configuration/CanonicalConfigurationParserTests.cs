@@ -107,7 +107,7 @@ public sealed class CanonicalConfigurationParserTests
 
         Assert.Equal(
             ("2001:db8::7", "/own.pem", 1, true),
-            (witness?.Host, witness?.Tls.Authorities, witness?.Heuristics.Commands.Count, witness?.HasClientCertificate));
+            (witness?.Host, witness?.Tls?.Authorities, witness?.Heuristics.Commands.Count, witness?.HasClientCertificate));
     }
 
     [Theory]

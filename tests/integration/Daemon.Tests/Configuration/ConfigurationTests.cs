@@ -227,7 +227,7 @@ public sealed class ConfigurationTests
         var witness = configuration.Quorum.Witness!;
         Assert.Equal(
             ("2001:db8::7", 5403, TimeSpan.FromSeconds(3), "/etc/membership/ca.pem", "/etc/n1.pem"),
-            (witness.Host, witness.Port, witness.Timeout, witness.Tls.Authorities, witness.Tls.Certificate));
+            (witness.Host, witness.Port, witness.Timeout, witness.Tls?.Authorities, witness.Tls?.Certificate));
         Assert.Equal(["/usr/bin/ping", "-c", "1", "10.0.0.254"], Assert.Single(witness.Heuristics.Commands));
         Assert.Equal([new NodeId(3), new NodeId(1)], witness.TieBreakerNodes);
         var text = EffectiveConfiguration.Format(configuration);

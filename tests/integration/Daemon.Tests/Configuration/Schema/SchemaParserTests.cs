@@ -62,7 +62,8 @@ public sealed class SchemaParserTests
     public void Required_keys_are_those_of_the_parser() => CompareEachKey(static (section, key, _) => (
         section.ErrorsFor(key, null).Contains("is missing", StringComparison.Ordinal),
         section.Parts.Any(part => Strings(part["required"]).Contains(key))),
-        skip: static (_, key) => key is "via" or "started");   // Another key can replace each of these.
+        skip: static (section, key) => key is "via" or "started"   // Another key can replace each of these.
+            || (section.Path == "quorum.witness" && key.EndsWith("_file", StringComparison.Ordinal)));
 
     [Fact]
     public void Default_durations_and_sizes_are_those_of_the_parser() => CompareEachKey(static (section, key, forms) => (
