@@ -15,6 +15,7 @@ using Membership.Cli.Locks;
 using Membership.Cli.Problems;
 using Membership.Cli.Resources;
 using Membership.Cli.Ring;
+using Membership.Cli.Setup;
 using Membership.Cli.Status;
 using Membership.Cli.Web;
 using Membership.Cli.WhatIf;
@@ -57,6 +58,10 @@ internal static class Mbr
         var root = new RootCommand("Manage a high-availability cluster: membership, quorum, distributed locks, failover and fencing.");
         StatusCommand.AddTo(root, host);
         root.Subcommands.Add(StatusCommand.Create(host));
+        root.Subcommands.Add(CreateCommandGroup(
+            "cluster", "Create a cluster, and add nodes or a witness with a one-time token.", ClusterInitCommand.Create(host),
+            InviteCommand.Create(host), JoinCommand.Create(host), ManageCommands.CreateManageCommand(host),
+            ManageCommands.CreateUnmanageCommand(host)));
         root.Subcommands.Add(CreateCommandGroup(
             "problem", "List cluster problems and how to fix them, or hide a known problem.", ProblemCommands.CreateListCommand(host),
             ProblemCommands.CreateHideCommand(host), ProblemCommands.CreateShowCommand(host)));

@@ -19,6 +19,9 @@ public sealed record ManagedDirectory(string ConfigurationFile)
     /// <summary>The absolute path of the file that holds the <see cref="InstalledVersion"/>.</summary>
     public string InstalledVersionFile => Path.Combine(Location, InstalledVersionName);
 
+    /// <summary>The absolute path of the file that exists until <c>mbr cluster init</c> or <c>join</c> has completed.</summary>
+    public string UnfinishedSetupFile => $"{ConfigurationFile}.unfinished";
+
     /// <summary>Whether the marker exists. The keeper also checks the marker's owner before it writes anything.</summary>
     public bool IsManaged => File.Exists(MarkerFile);
 

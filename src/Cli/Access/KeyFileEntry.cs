@@ -19,6 +19,9 @@ internal sealed record KeyFileEntry(int Id, byte[] Secret)
     /// <summary>The maximum size of a key file in bytes. Larger files are rejected.</summary>
     public const int FileBytesMax = 64 * 1024;
 
+    /// <summary>Whether the key file marks this key as the one that encrypts.</summary>
+    public bool IsActive { get; init; }
+
     /// <summary>Reads all keys, active and accepted, from a key file. Error messages never include any part of a secret.</summary>
     public static IReadOnlyList<KeyFileEntry> Read(string file)
     {
@@ -68,6 +71,6 @@ internal sealed record KeyFileEntry(int Id, byte[] Secret)
         };
         if (problem is not null)
             throw new CliException(ErrorCatalogue.BadKeyFile, ("file", file), ("line", line), ("problem", problem));
-        return new KeyFileEntry(int.Parse(fields[0], CultureInfo.InvariantCulture), secret);
+        return new KeyFileEntry(int.Parse(fields[0], CultureInfo.InvariantCulture), secret) { IsActive = fields[1] == "active" };
     }
 }

@@ -161,11 +161,15 @@ internal static partial class ConfigInitCommand
         return $"an IPv{(address.AddressFamily == AddressFamily.InterNetworkV6 ? 6 : 4)}{(IPAddress.IsLoopback(address) ? " loopback" : "")} address";
     }
 
-    private static string RenderConfiguration(string cluster, List<NodeEntry> nodes)
+    /// <summary>Returns the commented configuration file of a new cluster.</summary>
+    public static string RenderConfiguration(string cluster, List<NodeEntry> nodes, bool isManaged = false)
     {
+        var advice = isManaged
+            ? "Change it on all nodes with: mbr config edit"
+            : "Install the same file on every node as /etc/membership/membership.yaml.";
         var text = new StringBuilder();
         text.Append(CultureInfo.InvariantCulture, $"""
-            # Configuration of the cluster "{cluster}". Install the same file on every node as /etc/membership/membership.yaml.
+            # Configuration of the cluster "{cluster}". {advice}
             # Check it with: mbr config check FILE
             cluster: "{cluster}"
 

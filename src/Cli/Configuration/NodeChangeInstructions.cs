@@ -23,7 +23,7 @@ internal static class NodeChangeInstructions
                 + $"{tls?.GetScalarText("certificate") ?? "tls/node.pem"} and {tls?.GetScalarText("key") ?? "tls/node.key"}: " +
                 $"mbr ca issue {node.Name} --node --san {node.Links[0].Host} --dir DIR");
         }
-        if ((text.RootMapping.Find("quorum") as MappingSpan)?.Find("witness") is MappingSpan witness)
+        if ((text.RootMapping.Find("quorum") as MappingSpan)?.Find("witness") is MappingSpan witness && witness.Find("key_id") is null)
             steps.Add($"for the witness, copy {witness.GetScalarText("ca_file")} to {node.Name}, "
                 + $"and issue its own {witness.GetScalarText("certificate_file")} and {witness.GetScalarText("key_file")}: " +
                 $"mbr ca issue {node.Name} --san membership://{text.RootMapping.GetScalarText("cluster")}/node/{node.Name} --dir DIR");

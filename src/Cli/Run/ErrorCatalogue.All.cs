@@ -23,6 +23,8 @@ internal static partial class ErrorCatalogue
         MessageOrderViolated, BenchmarkMeasuredNothing,
         NotManaged, LocalRootRequired, ProposedConfigurationInvalid, ConfigurationRefused, ConfigurationConflict, ApplyOutcomeUnknown,
         ApplyTimedOut, NoSuchVersion, FileEditedByHand, ChangeNotConfirmed, EditorFailed,
+        MalformedToken, InvitationUnreachable, WrongInvitation, TokenRejected, JoinFailed, InvitationExpired, CannotListenForJoin,
+        HostInUse, SetupFailed,
         NoFreeDemoPort, InternalError,
     ];
 }

@@ -2,11 +2,20 @@ using Membership.Daemon.Distribution;
 
 namespace Membership.Daemon.Problems;
 
-/// <summary>Detects members that cannot install the desired version of the managed configuration.</summary>
+/// <summary>Detects members that have not finished joining, or cannot install the desired version of the managed configuration.</summary>
 internal static class DistributionProblems
 {
     public static IEnumerable<Problem> Detect(ProblemFacts facts)
     {
+        if (facts.IsJoinUnfinished)
+        {
+            var self = facts.Self.Name;
+            yield return new Problem(
+                ProblemKind.JoinUnfinished, self, $"{self} has no vote, because its join is not complete.",
+                $"If the join was interrupted, invite {self} again from another node, and repeat mbr cluster join.")
+            { SuggestedCommand = $"mbr cluster invite --node {self}", IsObservedLocally = true };
+        }
+
         if (!facts.IsManaged || facts.Ring?.Distribution is not { } state) yield break;
         if (state.IsBundleMissing)
             yield return new Problem(

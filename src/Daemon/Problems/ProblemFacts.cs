@@ -42,6 +42,9 @@ internal sealed record ProblemFacts(
     /// <summary>True if this node has opted in to <c>mbr config apply</c>.</summary>
     public bool IsManaged { get; init; }
 
+    /// <summary>True if <c>mbr cluster join</c> has not completed on this node, and the node has no votes.</summary>
+    public bool IsJoinUnfinished { get; init; }
+
     /// <summary>How far each other member's clock is ahead of the local clock.</summary>
     public IReadOnlyDictionary<NodeId, TimeSpan> ClockOffsets { get; init; } = new Dictionary<NodeId, TimeSpan>();
 

@@ -55,6 +55,8 @@ internal sealed class ProblemFactsCollector(
         {
             Host = hostFacts,
             IsManaged = new Settings.ManagedDirectory(reload.LastValidFile.FilePath).IsManaged,
+            IsJoinUnfinished = reload.LastValidFile.FindNode(self.Id) is { Votes: 0 }
+                && File.Exists(new Settings.ManagedDirectory(reload.LastValidFile.FilePath).UnfinishedSetupFile),
             SettingsAwaitingRestart = reload.SettingsAwaitingRestart,
             IsReloadNeeded = hostFacts.ConfigurationText is { } text && text != EffectiveConfiguration.Format(reload.LastValidFile),
             Keeper = resources.IsKeeperResponding is { } answers

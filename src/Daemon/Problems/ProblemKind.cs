@@ -80,6 +80,7 @@ internal sealed record ProblemKind(string Name, params ProblemLevel[] Levels)
     public static readonly ProblemKind ConfigurationFileError = new("file-mistake", Warning);
     public static readonly ProblemKind ConfigurationNotApplied = new("configuration", Note);
     public static readonly ProblemKind ConfigurationNotInstalled = new("not-installed", Warning);
+    public static readonly ProblemKind JoinUnfinished = new("join-unfinished", Warning);
     public static readonly ProblemKind RestartNeeded = new("restart-needed", Note);
     public static readonly ProblemKind ResourcesSectionMismatch = new("resources-differ", Note, Critical);
     public static readonly ProblemKind CertificateExpiring = new("certificate", Warning, Note);
@@ -115,7 +116,7 @@ internal sealed record ProblemKind(string Name, params ProblemLevel[] Levels)
         NodeLost, NodeFrozen, NodeReceivesNothing, NodePairDisconnected, NodeNotAdmitted, DuplicateNodeId, WrongKey, Standby, KeeperMissing,
         NodeUnhealthy, Partition, KeeperVersion, NftToolMissing, LinkDown, LinkLowMtu, NameUnresolved, NameMismatch, Witness,
         DiskFull, DiskLow, DiskFailing, ConfigurationFileError, ConfigurationNotApplied, ConfigurationNotInstalled, RestartNeeded,
-        ResourcesSectionMismatch,
+        JoinUnfinished, ResourcesSectionMismatch,
         CertificateExpiring, ClockSkew, UpgradeIncomplete, MixedVersions, RingThreadStalls, ClientSlow, FaultInjection, ReportUnreadable,
     ];
 }

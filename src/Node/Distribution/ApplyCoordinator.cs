@@ -24,7 +24,7 @@ internal sealed class ApplyCoordinator(QuorumNode quorum, BundleTransfers transf
     /// <summary>Returns the result with which an apply of this version would end at once, or null if the apply could begin.</summary>
     public ApplyResult? FindRefusal(DesiredVersion version)
     {
-        if (_proposed is not null) return new(version.Digest, ApplyOutcome.Refused, "another change is being applied on this node");
+        if (_proposed is not null) return new(version.Digest, ApplyOutcome.Conflict, "another change is being applied on this node");
         if (quorum.State.IsSynchronizing) return new(version.Digest, ApplyOutcome.Refused, "the membership is changing; try again");
         return DesiredVersionRule.FindRefusal(quorum.State, quorum.Desired, version.Version, quorum.PermanentlyDown) is { } reason
             ? new ApplyResult(version.Digest, ClassifyRefusal(version), reason)

@@ -11,7 +11,7 @@ public enum ApplyOutcome
     /// <summary>The bundle will never be committed.</summary>
     Refused,
 
-    /// <summary>The bundle will never be committed, because another one has its version.</summary>
+    /// <summary>The bundle will never be committed, because another one has its version or is being applied on this node.</summary>
     Conflict,
 
     /// <summary>The commit was interrupted. The bundle may have been committed, or may be committed later.</summary>

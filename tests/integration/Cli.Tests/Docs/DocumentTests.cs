@@ -9,10 +9,10 @@ public sealed class DocumentTests
 
     // DebianPackageTests runs the sections that need root, a service manager and the Debian package.
     [Fact]
-    public async Task First_cluster_tutorial_works_as_documented()
+    public async Task Manual_setup_works_as_documented()
     {
-        var sections = MarkdownCommands.ReadBySection(ReadPage("first-cluster.md"));
-        string[] packageSections = ["Install", "5. Add a virtual IP", "Upgrade and remove"];
+        var sections = MarkdownCommands.ReadBySection(ReadPage("manual-setup.md"));
+        string[] packageSections = ["5. Add a virtual IP"];
         Assert.All(packageSections, title => Assert.True(sections.Contains(title), title));
         DocumentCommand[] commands =
         [
@@ -41,7 +41,7 @@ public sealed class DocumentTests
                 machine, "/etc/corosync/corosync.conf",
                 await File.ReadAllTextAsync(Path.Combine(SourceTree.Root, "tests/integration/Cli.Tests/corosync/pcs-three.conf")));
 
-        foreach (var command in MarkdownCommands.ReadBySection(ReadPage("first-cluster.md"))[FromSource])
+        foreach (var command in MarkdownCommands.ReadBySection(ReadPage("manual-setup.md"))[FromSource])
             await machines.RunAsync(command with { Machines = names });
         foreach (var command in commands)
             await machines.RunAsync(command);

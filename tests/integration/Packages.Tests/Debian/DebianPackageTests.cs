@@ -10,31 +10,25 @@ namespace Membership.Packages.Tests.Debian;
 /// </summary>
 public sealed class DebianPackageTests(ITestOutputHelper output)
 {
-    private const string Document = "docs/operating/first-cluster.md";
+    private const string PrintVirtualIpOwner = "until ssh -o ConnectTimeout=5 10.0.0.100 hostname; do sleep 0.1; done";
+    private const string FetchPage = @"(exec 3<>/dev/tcp/10.0.0.100/80 && printf 'GET / HTTP/1.0\r\n\r\n' >&3 && grep 'to nginx' <&3)";
     private static readonly TimeSpan ScriptTimeout = TimeSpan.FromMinutes(20);   // Native compilation takes most of this time.
     private static readonly string[] Names = ["n1", "n2", "n3"];
 
     [Trait("Depth", "system")]
     [DebootstrapFact]
-    public async Task Getting_started_guide_installs_a_cluster_that_fails_over_a_virtual_ip_and_upgrades()
+    public async Task Setup_guides_install_clusters_that_fail_over_a_virtual_ip_and_upgrade()
     {
-        var sections = MarkdownCommands.ReadBySection(
-            await File.ReadAllTextAsync(Path.Combine(ExecutablesUnderTest.RepositoryRoot, Document)));
+        var sections = ReadPage("first-cluster.md");
         var folder = Directory.CreateTempSubdirectory("membership-debian-").FullName;
         try
         {
-            var package = Run("packaging/debian/build.sh", Path.Combine(folder, "packages")).Split('\n')[0];
             Run(
-                "tests/integration/Packages.Tests/Debian/tree.sh", Path.Combine(folder, "tree"), package,
+                "tests/integration/Packages.Tests/Debian/tree.sh", Path.Combine(folder, "tree"), BuildPackage(folder),
                 Assert.Single(sections["Install"]).Text);
-            using var hosts = new DebianTestHosts(folder, Names, output.WriteLine);
-            await Task.WhenAll(Names.Select(hosts.BootAsync));
-
-            foreach (var section in sections.TakeWhile(static section => section.Key != "Upgrade and remove").Skip(1))
-                foreach (var command in section) hosts.Run(command);
-
-            await FailOverVirtualIpAsync(hosts);
-            Upgrade(hosts, sections["Upgrade and remove"]);
+            await OnFreshHostsAsync(folder, Names, hosts => FollowTutorialAsync(hosts, sections));
+            await OnFreshHostsAsync(folder, ["n1", "n2", "witness"], hosts => SetUpPairWithWitnessAsync(hosts, sections));
+            await OnFreshHostsAsync(folder, Names, FollowManualSetupAsync);
         }
         finally
         {
@@ -63,11 +57,65 @@ public sealed class DebianPackageTests(ITestOutputHelper output)
         }
     }
 
+    private static ILookup<string, DocumentCommand> ReadPage(string name) =>
+        MarkdownCommands.ReadBySection(File.ReadAllText(Path.Combine(ExecutablesUnderTest.RepositoryRoot, "docs/operating", name)));
+
+    // MEMBERSHIP_DEB names a package that was built earlier.
+    private string BuildPackage(string folder) =>
+        Environment.GetEnvironmentVariable("MEMBERSHIP_DEB")
+        ?? Run("packaging/debian/build.sh", Path.Combine(folder, "packages")).Split('\n')[0];
+
+    private async Task OnFreshHostsAsync(string folder, string[] names, Func<DebianTestHosts, Task> test)
+    {
+        using (var hosts = new DebianTestHosts(folder, names, output.WriteLine))
+        {
+            await Task.WhenAll(names.Select(hosts.BootAsync));
+            await test(hosts);
+        }
+
+        foreach (var name in names) Directory.Delete(Path.Combine(folder, name), recursive: true);
+    }
+
+    private static async Task FollowTutorialAsync(DebianTestHosts hosts, ILookup<string, DocumentCommand> sections)
+    {
+        var steps = sections.Where(static section => char.IsDigit(section.Key[0])).ToList();
+        var setup = steps.Take(3).SelectMany(static section => section).ToList();
+        Assert.Equal(6, setup.Sum(static command => command.Machines.Count));
+        Assert.All(setup, static command => Assert.Matches("^mbr (cluster|resource add) [^;&|]+$", command.Text));
+
+        await hosts.TypeAsync(setup);
+
+        foreach (var name in Names) hosts.Run(name, $"{FetchPage} && mbr quorum status | grep '3 of 3 votes'");
+        await hosts.TypeAsync(steps.Skip(3).SelectMany(static section => section));
+        await FailOverVirtualIpAsync(hosts);
+        var owner = hosts.Run("n1", PrintVirtualIpOwner).Trim();
+        hosts.Run(owner, $"systemctl stop nginx; until {FetchPage} 2>/dev/null; do sleep 0.5; done; systemctl start nginx");
+        Upgrade(hosts, sections["Upgrade and remove"]);
+    }
+
+    private static async Task SetUpPairWithWitnessAsync(DebianTestHosts hosts, ILookup<string, DocumentCommand> tutorial)
+    {
+        await hosts.TypeAsync(
+        [
+            .. tutorial["1. Create the cluster"], .. tutorial["2. Add two nodes"].Take(2), .. ReadPage("joining.md")["Add a witness"],
+            .. tutorial["3. Add a virtual IP"],
+        ]);
+        await FailOverVirtualIpAsync(hosts);
+    }
+
+    private static async Task FollowManualSetupAsync(DebianTestHosts hosts)
+    {
+        var steps = ReadPage("manual-setup.md").Where(static section => char.IsDigit(section.Key[0]));
+        await hosts.TypeAsync(steps.SelectMany(static section => section));
+
+        hosts.Run("n1", $"{PrintVirtualIpOwner}; {FetchPage}");
+        Assert.All(Names, name => Assert.Equal("membership.yaml\nweb.key\n", hosts.Run(name, "ls -A /etc/membership")));
+    }
+
     // Powers off the host that owns the virtual IP and checks that another host takes it over. The old owner must rejoin by itself after a
     // reboot.
     private static async Task FailOverVirtualIpAsync(DebianTestHosts hosts)
     {
-        const string PrintVirtualIpOwner = "until ssh -o ConnectTimeout=5 10.0.0.100 hostname; do sleep 0.1; done";
         var owner = hosts.Run("n1", PrintVirtualIpOwner).Trim();
         var survivor = Names.First(name => name != owner);
 

@@ -65,6 +65,27 @@ internal sealed class DebianTestHosts : IDisposable
         lost.Boot.Dispose();
     }
 
+    /// <summary>Runs documented commands in order. An invitation stays open while the next command uses its token as TOKEN.</summary>
+    public async Task TypeAsync(IEnumerable<DocumentCommand> commands)
+    {
+        var pending = new Queue<DocumentCommand>(commands);
+        while (pending.TryDequeue(out var command))
+        {
+            if (!command.Text.StartsWith("mbr cluster invite", StringComparison.Ordinal))
+            {
+                Run(command);
+                continue;
+            }
+
+            var (invite, join, host) = (command, pending.Dequeue(), command.Machines[0]);
+            Run(host, "mkfifo token");
+            var inviting = Task.Run(() => Run(invite with { Text = $"{invite.Text} >token" }));
+            var token = Run(host, "head -n 1 token && rm token").Trim();
+            if (token.Length > 0) Run(join with { Text = join.Text.Replace("TOKEN", token, StringComparison.Ordinal) });
+            await inviting;
+        }
+    }
+
     /// <summary>Runs a documented command on each of its hosts. Fails the test if an exit code differs from the documented one.</summary>
     public void Run(DocumentCommand command)
     {

@@ -1,0 +1,127 @@
+using System.CommandLine;
+using System.Net;
+using System.Net.Sockets;
+using Membership.Cli.Configuration;
+using Membership.Cli.Status;
+using Membership.Settings;
+
+namespace Membership.Cli.Setup;
+
+/// <summary>Implements <c>mbr cluster invite</c>, which prints a token and admits one node or witness.</summary>
+internal sealed class InviteCommand
+{
+    /// <summary>The daemon's tripwires use TCP port 5405.</summary>
+    private const int DefaultPort = 5406;
+
+    private readonly Option<bool> _witness = new("--witness") { Description = "Invite a witness, which gets no key and no secrets." };
+
+    private readonly Option<string?> _node = new("--node")
+    {
+        Description = "Admit only this node, even if it is already configured: after an interrupted join or a reinstallation.",
+        HelpName = "NAME",
+    };
+
+    private readonly Option<ulong?> _votes = new("--votes")
+    {
+        Description = "The votes for a node that has none yet (default: 1).",
+        HelpName = "N",
+    };
+
+    private readonly Option<string?> _address = new("--address")
+    {
+        Description = "The IP address or DNS name under which the joining host reaches this one (default: that of link A).",
+        HelpName = "HOST",
+    };
+
+    private readonly Option<int> _port = new("--port")
+    {
+        Description = "The TCP port to listen on; 0 chooses a free one.",
+        HelpName = "N",
+        DefaultValueFactory = static _ => DefaultPort,
+    };
+
+    private readonly Option<string> _expires = new("--expires")
+    {
+        Description = "How long the token is valid.",
+        HelpName = "DURATION",
+        DefaultValueFactory = static _ => "15m",
+    };
+
+    /// <summary>Builds the command.</summary>
+    public static Command Create(CliHost host)
+    {
+        var invite = new InviteCommand();
+        return new Command("invite", "Print a one-time token, and wait until a host has joined with it.")
+        {
+            invite._witness, invite._node, invite._votes, invite._address, invite._port, invite._expires,
+        }.WithDaemon(host, invite.RunAsync);
+    }
+
+    private async Task<int> RunAsync(CommandContext context, ParseResult parse, CancellationToken cancellationToken)
+    {
+        var lifetime = OptionValues.ParseDuration(parse, _expires, TimeSpan.FromSeconds(1), TimeSpan.FromHours(24));
+        var port = OptionValues.RequireInRange(parse, _port, 0, IPEndPoint.MaxPort);
+        var votes = OptionValues.RequireInRange(_votes.Name, parse.GetValue(_votes) ?? 1, 0UL, QuorumCommands.VotesPerNodeMax);
+        var name = parse.GetValue(_node) is { } text ? HostOptions.RequireName(_node.Name, text) : null;
+        var isWitness = parse.GetValue(_witness);
+        if (isWitness && (name is not null || parse.GetValue(_votes) is not null))
+            throw CreateUsageError("--witness cannot be combined with --node or --votes");
+        var chosen = parse.GetValue(_address) is not { } host ? null
+            : AddressLiteral.ParseLink(host) is { Port: 0 } link ? link
+            : throw CreateUsageError("--address must be an IP address or a DNS name, without a port");
+
+        await using var client = await ManagedConfigurationClient.ConnectAsync(context, cancellationToken);
+        var cluster = new ClusterEditor(context, client);
+        var present = await cluster.ReadSettledAsync(cancellationToken);
+        JoinHandler handler = isWitness
+            ? WitnessAdmission.Create(context, cluster, present).HandleAsync
+            : NodeAdmission.Create(context, cluster, present, name, votes).HandleAsync;
+        var address = chosen ?? present.Self.Links[0];
+        using var invitation = new Invitation(
+            new IPEndPoint(await FindListenAddressAsync(context, address, cancellationToken), port), context.Host.Time,
+            context.ReportProgress);
+        var lifetimeText = parse.GetRequiredValue(_expires);
+        context.ReportProgress(
+            $"within {lifetimeText}, run mbr cluster join TOKEN on the {(isWitness ? "witness" : "new node")}, with this secret token:");
+        WriteToken(context, invitation.CreateToken(address, isWitness), lifetime);
+
+        var result = await invitation.ServeAsync(handler, lifetime, cancellationToken)
+            ?? throw new CliException(ErrorCatalogue.InvitationExpired, ("lifetime", lifetimeText));
+        // Without --json, standard output has only the token, so that it can be piped to mbr cluster join.
+        if (context.Json) result.Write(context);
+        else result.Report(context);
+        return ExitCode.Ok;
+    }
+
+    private static void WriteToken(CommandContext context, JoinToken token, TimeSpan lifetime)
+    {
+        context.WriteResult(
+            json =>
+            {
+                json.WriteString("token", token.Format());
+                json.WriteString("address", token.Address.ToString());
+                json.WriteNumber("expires_in_ms", (long)lifetime.TotalMilliseconds);
+            },
+            token.Format());
+        context.ReportProgress($"waiting on {token.Address} (TCP); Ctrl-C revokes the token");
+    }
+
+    private static async Task<IPAddress> FindListenAddressAsync(
+        CommandContext context, LinkAddress address, CancellationToken cancellationToken)
+    {
+        if (address.Address is { } literal) return literal;
+        try
+        {
+            var local = context.Host.InspectLocalHost().Addresses.Select(static each => each.Address);
+            return (await Dns.GetHostAddressesAsync(address.Host, cancellationToken)).Intersect(local).FirstOrDefault()
+                ?? throw SetupReports.Fail($"{address.Host} resolves to no network address of this host", "choose one with --address");
+        }
+        catch (SocketException error)
+        {
+            throw SetupReports.Fail($"cannot resolve {address.Host}: {error.Message}", "choose an IP address with --address");
+        }
+    }
+
+    private static CliException CreateUsageError(string problem) =>
+        new(ErrorCatalogue.InvalidCommandLine, ("problem", problem), ("help", "mbr cluster invite --help"));
+}

@@ -1,0 +1,94 @@
+using System.Text.Json.Serialization;
+
+namespace Membership.Cli.Setup;
+
+/// <summary>The two requests of a join. Each has its own connection and can be repeated.</summary>
+internal enum JoinStep
+{
+    /// <summary>The host asks for its files.</summary>
+    Prepare = 1,
+
+    /// <summary>The host has started its service and asks for its vote.</summary>
+    Complete = 2,
+}
+
+/// <summary>A request of the joining host.</summary>
+/// <param name="Secret">The secret of the token.</param>
+/// <param name="Name">The name of the node.</param>
+/// <param name="Version">The version of mbr on the host.</param>
+/// <param name="Addresses">The addresses that the operator has chosen; otherwise empty.</param>
+/// <param name="HostAddresses">All IP addresses of the host, beginning with the source address of the connection.</param>
+/// <param name="IsConfigured">Whether the host already has a configuration, which must then belong to the inviting cluster.</param>
+/// <param name="KeyProof">For a configured node, the HMAC of the secret under its cluster key.</param>
+internal sealed record JoinRequest(
+    JoinStep Step,
+    byte[] Secret,
+    string Name,
+    string Version,
+    IReadOnlyList<string> Addresses,
+    IReadOnlyList<string> HostAddresses,
+    bool IsConfigured = false,
+    byte[]? KeyProof = null);
+
+/// <summary>The reply to a <see cref="JoinRequest"/>. Exactly one field is set.</summary>
+/// <param name="Rejection">The reason why the token is not accepted.</param>
+/// <param name="Failure">The reason why the step failed. The host may repeat the request.</param>
+internal sealed record JoinReply(
+    string? Rejection = null, string? Failure = null, NodeFiles? Node = null, WitnessFiles? Witness = null, JoinedHost? Result = null);
+
+/// <summary>The files of a new node.</summary>
+/// <param name="Version">The desired version, to which the configuration and the secrets belong.</param>
+/// <param name="Digest">The digest of that version's bundle.</param>
+/// <param name="Keys">The content of the cluster's key file.</param>
+/// <param name="IsPrivate">Whether other users cannot read the configuration, which may contain passwords.</param>
+internal sealed record NodeFiles(
+    ulong Version, string Digest, byte[] Configuration, IReadOnlyDictionary<string, byte[]> Secrets, byte[] Keys, bool IsPrivate);
+
+/// <summary>The data from which a witness writes its files. All of it is public.</summary>
+/// <param name="Listen">The address on which the witness must listen.</param>
+/// <param name="Authority">The certificate of the CA that signs the nodes' certificates.</param>
+internal sealed record WitnessFiles(string Cluster, string Listen, string Authority);
+
+/// <summary>A completed join, as both commands print it.</summary>
+/// <param name="Node">The name of the node, or null for a witness.</param>
+internal sealed record JoinedHost(string Cluster, string? Node, IReadOnlyList<string> Addresses, IReadOnlyList<string> Warnings)
+{
+    private string Summary => $"{Node ?? "the witness"} ({string.Join(", ", Addresses)}) has joined the cluster {Cluster}";
+
+    /// <summary>Prints the result to standard output and the warnings to standard error.</summary>
+    public void Write(CommandContext context)
+    {
+        context.WriteResult(
+            json =>
+            {
+                json.WriteString("cluster", Cluster);
+                json.WriteString("node", Node);
+                json.WriteBoolean("witness", Node is null);
+                json.WriteArray("addresses", Addresses, json.WriteStringValue);
+                json.WriteArray("warnings", Warnings, json.WriteStringValue);
+            },
+            Summary);
+        ReportWarnings(context);
+    }
+
+    /// <summary>Prints the result and the warnings to standard error.</summary>
+    public void Report(CommandContext context)
+    {
+        context.ReportProgress(Summary);
+        ReportWarnings(context);
+    }
+
+    private void ReportWarnings(CommandContext context)
+    {
+        foreach (var warning in Warnings) context.ReportProgress($"warning: {warning}");
+    }
+}
+
+/// <summary>The wire format of the messages. Unknown fields are ignored, so that two releases can work together.</summary>
+[JsonSourceGenerationOptions(
+    PropertyNamingPolicy = JsonKnownNamingPolicy.SnakeCaseLower,
+    RespectNullableAnnotations = true,
+    RespectRequiredConstructorParameters = true)]
+[JsonSerializable(typeof(JoinRequest))]
+[JsonSerializable(typeof(JoinReply))]
+internal sealed partial class JoinJson : JsonSerializerContext;

@@ -1,0 +1,146 @@
+using System.Net;
+using System.Security.Cryptography;
+using Membership.Cli.Access;
+using Membership.Cli.Configuration;
+using Membership.Cli.Status;
+using Membership.Settings;
+
+namespace Membership.Cli.Setup;
+
+/// <summary>The inviting side for a node. The node gets its votes only once it is in the view, so a failed join costs no quorum.</summary>
+internal sealed class NodeAdmission
+{
+    private const string AbsenceConsequence = "it could not rejoin without knowing the new node's address";
+
+    private readonly CommandContext _context;
+    private readonly ClusterEditor _cluster;
+    private readonly ulong _votes;
+
+    /// <summary>The only node that this invitation admits: the one that the operator named, or the one that it has added.</summary>
+    private string? _name;
+    private bool _isPrepared;
+
+    private NodeAdmission(CommandContext context, ClusterEditor cluster, string? name, ulong votes) =>
+        (_context, _cluster, _name, _votes) = (context, cluster, name, votes);
+
+    /// <summary>Throws if the cluster cannot admit the node in its present state.</summary>
+    public static NodeAdmission Create(CommandContext context, ClusterEditor cluster, SettledCluster present, string? name, ulong votes)
+    {
+        if (name is not null && present.File.FindNode(name) is { } node)
+        {
+            if (present.IsPresent(name) && node.Votes != 0) throw CreateRunningError(name);
+        }
+        else if (present.File.QuorumMode == "two-node")
+            throw SetupReports.Fail("quorum.mode is two-node, which allows no third node", "first set mode: majority with mbr config edit");
+        else present.RequireAllVoters(AbsenceConsequence);
+        return new NodeAdmission(context, cluster, name, votes);
+    }
+
+    /// <inheritdoc cref="JoinHandler"/>
+    public async Task<JoinReply> HandleAsync(JoinRequest request, string fingerprint, CancellationToken cancellationToken)
+    {
+        HostOptions.RequireName("--name", request.Name);
+        if ((_name ?? request.Name) != request.Name)
+            throw SetupReports.Fail($"the invitation is for {_name}, not for {request.Name}", $"join with --name {_name}");
+        return request.Step switch
+        {
+            JoinStep.Prepare => await PrepareAsync(request, cancellationToken),
+            JoinStep.Complete when _isPrepared => await CompleteAsync(request, cancellationToken),
+            _ => throw SetupReports.Fail("the request is out of order", "repeat mbr cluster join"),
+        };
+    }
+
+    private async Task<JoinReply> PrepareAsync(JoinRequest request, CancellationToken cancellationToken)
+    {
+        var present = await _cluster.ReadSettledAsync(cancellationToken);
+        if (request.IsConfigured && !KeyFileEntry.Read(present.File.KeyFile).Any(key =>
+            CryptographicOperations.FixedTimeEquals(HMACSHA256.HashData(key.Secret, request.Secret), request.KeyProof)))
+            throw SetupReports.Fail(
+                $"{request.Name} has the files of another cluster", "stop its daemon, and delete its configuration and state directory");
+
+        _context.ReportProgress($"adding {request.Name}");
+        present = await _cluster.EditAsync(current => AddNode(current, request), () => _name = request.Name, cancellationToken);
+        _isPrepared = true;
+        // A node in the view receives its files from the ring.
+        if (present.IsPresent(request.Name)) return await CompleteAsync(request, cancellationToken);
+        _context.ReportProgress(
+            $"sending the files to {request.Name}; if the join is interrupted, continue with: mbr cluster invite --node {request.Name}");
+        var bundle = await _cluster.ReadBundleAsync(present, cancellationToken);
+        return new JoinReply(Node: new NodeFiles(
+            present.State.Desired.Version, present.State.Desired.Digest, bundle.File.ToByteArray(),
+            bundle.Secrets.ToDictionary(static secret => secret.Key, static secret => secret.Value.ToByteArray()),
+            DurableFile.Read(present.File.KeyFile), !File.GetUnixFileMode(present.File.Location).HasFlag(UnixFileMode.OtherRead)));
+    }
+
+    private ClusterFile? AddNode(SettledCluster present, JoinRequest request)
+    {
+        var (name, file) = (request.Name, present.File);
+        if (file.FindNode(name) is not { } node)
+        {
+            present.RequireAllVoters(AbsenceConsequence);
+            // Joins take turns: a node that has received its files could not enter a ring with a node that those files lack.
+            if (!file.Nodes.All(other => present.IsPresent(other.Name))) return null;
+            var addresses = request.Addresses.Count > 0 ? request.Addresses : AddressChooser.ChooseForJoiningNode(
+                present.Self.Links, _context.Host.InspectLocalHost().Addresses, request.HostAddresses);
+            var links = NodeAddressParser.Read(name, addresses, file.Nodes);
+            return FindForeignAddress(links, request) is { } foreign
+                ? throw SetupReports.Fail($"{foreign} is not an address of {name}", "correct --address")
+                : file.WithNode(name, links);
+        }
+
+        if (present.IsPresent(name) && !request.IsConfigured) throw CreateRunningError(name);
+        if (_name is null)
+            throw SetupReports.Fail(
+                $"the cluster already has a node {name}", $"join with another --name, or use a token of mbr cluster invite --node {name}");
+        if (FindForeignAddress(node.Links, request) is not null
+            || (request.Addresses.Count > 0 && !NodeAddressParser.Read(name, request.Addresses, [node]).SequenceEqual(node.Links)))
+            throw SetupReports.Fail(
+                $"{name} is configured with other addresses ({string.Join(", ", node.Links)})",
+                $"first change them with mbr config edit, or run mbr node remove {name}");
+        return file;
+    }
+
+    private async Task<JoinReply> CompleteAsync(JoinRequest request, CancellationToken cancellationToken)
+    {
+        var name = request.Name;
+        _context.ReportProgress($"waiting for {name} to enter the view");
+        await _cluster.WaitAsync(
+            async token => (await _cluster.ReadStateAsync(token)).Nodes.Any(node => node.Name == name && node.Present), cancellationToken);
+        var present = await _cluster.EditAsync(current => GrantVotes(current, name), null, cancellationToken);
+        var links = GetNode(present, name).Links.Select(static link => link.ToString());
+        return new JoinReply(Result: new JoinedHost(present.File.Cluster, name, [.. links], [.. ListWarnings(present, request)]));
+    }
+
+    private ClusterFile GrantVotes(SettledCluster present, string name)
+    {
+        var node = GetNode(present, name);
+        if (present.IsPresent(name)) return node.Votes == 0 ? present.File.WithVotes(name, _votes) : present.File;
+        var ports = present.File.Nodes.SelectMany(static each => each.Links).Select(static link => link.Port).Distinct();
+        throw SetupReports.Fail(
+            $"{name} ({string.Join(", ", node.Links)}) has not entered the view",
+            $"check that its daemon runs, and open UDP and TCP port {string.Join(", ", ports)} between all nodes");
+    }
+
+    private static IEnumerable<string> ListWarnings(SettledCluster present, JoinRequest request)
+    {
+        var file = present.File;
+        if (file is { TotalVotes: 2, Witness: null, QuorumMode: "majority" } && file.Quorum?.Find("tie_breaker") is null)
+            yield return "quorum now needs both nodes. Add a third node (mbr cluster invite) or a witness (mbr cluster invite --witness).";
+        if (file.TotalVotes % 2 == 1 && file.Witness?.GetScalarText("algorithm") == "ffsplit")
+            yield return "with an odd number of votes the witness has no tie to break. Delete quorum.witness with mbr config edit.";
+        if (file.Nodes.Any(node => file.HasFencing(node.Name)) && !file.HasFencing(request.Name))
+            yield return $"{request.Name} cannot be fenced. Add its fence device or watchdog with mbr config edit.";
+        if (request.Version != VersionCommand.CurrentVersion)
+            yield return $"{request.Name} has version {request.Version}, but {present.Self.Name} has {VersionCommand.CurrentVersion}.";
+    }
+
+    private static IPAddress? FindForeignAddress(IEnumerable<LinkAddress> links, JoinRequest request) =>
+        links.Select(static link => link.Address).OfType<IPAddress>()
+            .FirstOrDefault(address => !IPAddress.IsLoopback(address) && !request.HostAddresses.Contains(address.ToString()));
+
+    private static NodeListEntry GetNode(SettledCluster present, string name) =>
+        present.File.FindNode(name) ?? throw SetupReports.Fail($"{name} was removed during its join", "repeat mbr cluster join");
+
+    private static CliException CreateRunningError(string name) =>
+        SetupReports.Fail($"{name} is a running node of the cluster", "choose another name, or stop that node first");
+}
