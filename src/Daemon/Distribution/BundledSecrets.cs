@@ -1,4 +1,6 @@
 using Membership.Daemon.Configuration;
+using Membership.Daemon.Configuration.ResourceTypes;
+using Membership.Links;
 using Membership.Node.Distribution;
 using Membership.Settings;
 
@@ -35,6 +37,19 @@ internal static class BundledSecrets
             .Select(static path => Path.GetFileName(path))
             .Where(static name => name is [not '.', ..])
             .Distinct();
+    }
+
+    /// <summary>Returns the paths of the secrets that a node's resources need in the configuration directory or below it.</summary>
+    /// <remarks>Other paths are left out, because the daemon's sandbox may hide a file that the keeper can read.</remarks>
+    public static IEnumerable<string> ListResourcePaths(ClusterConfiguration file, NodeId node)
+    {
+        var names = file.Resources.Where(spec => spec.MayRunOn(node)).Select(static spec => spec.ConfiguredName).ToHashSet();
+        var root = YamlReader.Read(file.FileContent, new ConfigurationErrorList(file.FilePath));
+        return ((YamlLookup.Find(root, "resources") as YamlList)?.Items ?? [])
+            .Where(item => YamlLookup.Find(item, "name") is YamlScalar name && names.Contains(name.Text))
+            .SelectMany(FindReferences)
+            .Select(file.ResolvePath)
+            .Where(path => path.StartsWith($"{Path.GetDirectoryName(file.FilePath)}/", StringComparison.Ordinal));
     }
 
     /// <summary>Reads a secret file. Returns null if it does not exist.</summary>

@@ -20,6 +20,7 @@ internal static class HostPrerequisites
         if (result.Configuration is not { } file || file.FindNode(self) is null) return [];
         var fenceAgents = await FenceAgentMetadataQuery.QueryAsync(file, FenceAgentMetadataQuery.Timeout);
         var files = result.Warnings.Select(static warning => warning.File).Concat(BundledSecrets.ListNames(file).Select(file.ResolvePath))
+            .Concat(BundledSecrets.ListResourcePaths(file, self))
             .Except(arrivingSecrets.Select(file.ResolvePath).Append(file.FilePath));
         return
         [

@@ -43,6 +43,7 @@ public sealed class ManagedConfigurationTests : IAsyncLifetime, IAsyncDisposable
         await _cluster.Daemons.WaitForQuorateViewAsync();
         await _cluster.RunAsync(1, "resource add a consumer --yes", 0, "absent: n3", "n3: absent");
         await _cluster.RunAsync(2, "resource add b consumer --yes");
+        await _cluster.RunAsync(1, $"node add n4 127.0.2.14 --votes 0 --yes --config {_cluster.GetPath(1)}", 65, "could not rejoin");
         Assert.Equal(_cluster.Original, _cluster.Read(3));
 
         _cluster.Daemons.Start(3);
@@ -87,7 +88,7 @@ public sealed class ManagedConfigurationTests : IAsyncLifetime, IAsyncDisposable
         await _cluster.RunAsync(1, "resource add web systemd unti=nginx --yes", 78, "unti");
         await _cluster.RunAsync(1, _cluster.PrepareApply("link_policy: active\n"), 65, "link_policy cannot be changed");
 
-        // A secret outside the configuration directory is not distributed.
+        // A secret in a subdirectory is not distributed.
         var apply = _cluster.PrepareApply(
             "resources: [{ name: gw, type: ip, address: 192.0.2.1/24, interface: none0,\n"
             + "  vrrp: { id: 7, version: 2, secret_file: tls/vrrp.secret } }]\n");
@@ -110,8 +111,9 @@ public sealed class ManagedConfigurationTests : IAsyncLifetime, IAsyncDisposable
         await _cluster.RunAsync(3, "resource add a consumer --yes", 65, "mbr config rollback 1 --overwrite");
         await _cluster.RunAsync(3, "config rollback 1 --overwrite --yes");
         _cluster.AssertFiles("# one\n");
-        var saved = Assert.Single(Directory.GetFiles(_cluster.GetPath(3, ""), "*.edited-*"));
-        Assert.Equal(_cluster.Original + "# by hand\n", await File.ReadAllTextAsync(saved));
+        // The first installation saves the original file too.
+        var saved = Directory.GetFiles(_cluster.GetPath(3, ""), "*.edited-*").Select(File.ReadAllText).Order(StringComparer.Ordinal);
+        Assert.Equal([_cluster.Original, _cluster.Original + "# by hand\n"], saved);
 
         _cluster.Write(2, "membership.yaml", _cluster.Original + "# wanted\n");
         _cluster.Write(3, "membership.yaml", "damaged: [");
