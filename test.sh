@@ -64,6 +64,7 @@ stage_packages() {
     for pair in "${programs[@]}"; do
         command -v "${pair%%:*}" >/dev/null || [[ " ${missing[*]:-} " == *" ${pair##*:} "* ]] || missing+=("${pair##*:}")
     done
+    /usr/bin/python3 -c 'import google.protobuf' 2>/dev/null || missing+=(python3-protobuf)
     /usr/bin/python3 -c 'import grpc' 2>/dev/null || missing+=(python3-grpcio)
     /usr/bin/python3 -c 'import jsonschema' 2>/dev/null || missing+=(python3-jsonschema)
     [[ -e /usr/include/google/protobuf/descriptor.proto ]] || missing+=(libprotobuf-dev)
@@ -175,6 +176,16 @@ stage_tests() { run_test_projects -Ev "$daemons|$keeper|$cores"; }
 stage_daemons() { run_test_projects -E "$daemons"; }
 stage_keeper() { MEMBERSHIP_KEEPER_ASSEMBLY=$PWD/.build/current/membership-keeper/membership-keeper.dll run_test_projects -E "$keeper"; }
 stage_cores() { run_test_projects -E "$cores"; }
+
+# clients/python, with Debian's Python and gRPC.
+stage_python() {
+    if ! /usr/bin/python3 -c 'import grpc, google.protobuf' 2>/dev/null || ! command -v protoc >/dev/null; then
+        echo "skipped: install the Debian packages python3-grpcio, python3-protobuf, protobuf-compiler and libprotobuf-dev"
+        echo "0 passed, 0 failed, 1 skipped"
+        return 0
+    fi
+    DOTNET_ROOT=${DOTNET_ROOT:-$(dirname "$(readlink -f "$(command -v dotnet)")")} DOTNET_TC_CallCounting=0 /usr/bin/python3 clients/python/tests/run.py
+}
 
 # shellcheck, ruff, mypy, eslint and tsc.
 stage_lint() { scripts/lint.sh; }
@@ -345,7 +356,7 @@ count_stage packages
 if ((built != 0)); then
     :     # all that follows would only repeat the same error
 elif ((${#stages[@]})); then
-    [[ $depth != system && ! " ${stages[*]} " =~ \ (tests|daemons|keeper)\  ]] || show_stage launchers
+    [[ $depth != system && ! " ${stages[*]} " =~ \ (tests|daemons|keeper|python)\  ]] || show_stage launchers
     for stage in "${stages[@]}"; do
         [[ $stage =~ ^(packages|restore|build)$ ]] || show_stage "$stage"     # those three have just run
     done
@@ -357,6 +368,7 @@ else
     run_stage keeper quietly &
     show_stage daemons
     show_stage tests
+    show_stage python
     wait
     for stage in keeper "${searches[@]}" "${last_searches[@]}"; do
         cat ".build/stage-$stage.log"

@@ -6,7 +6,7 @@
 # the part "cluster" runs every test with [Trait("Depth", "system")] that no other part selects, so no such test is left out.
 
 # shellcheck disable=SC2034  # read by test.sh
-system_parts=(cluster fencing diagnosis migration routers pacemaker corosync browser agents containers databases balancer owners
+system_parts=(cluster fencing diagnosis migration routers pacemaker corosync browser agents containers databases balancer owners python-faults
     upgrade package native network-recipes guests guest-storage guest-nfs guest-drbd guest-drbd-witness guest-gfs2 guest-ocfs2
     guest-serial-ipvs rpm host-names)
 
@@ -38,6 +38,9 @@ run_system_part() {
     for name in "${names[@]}"; do filter+="|FullyQualifiedName~$name"; done
     run_system_tests "(${filter#|})" "$2"
 }
+
+# The Python client while daemons freeze, crash and restart. Its tests add these cases at this depth.
+stage_python-faults() { stage_python; }
 
 # Partitions, witnesses, packet loss, the manuals and all other system tests.
 stage_cluster() {

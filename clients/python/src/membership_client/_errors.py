@@ -1,0 +1,79 @@
+"""The package's exceptions, and their translation from gRPC errors."""
+
+from collections.abc import Mapping
+
+import grpc
+
+from . import _wire
+
+
+class MembershipError(Exception):
+    """The base of all errors. `code` is the daemon's stable error code, if it sent one, and `metadata` holds its details."""
+
+    def __init__(self, message: str, code: str | None = None, metadata: Mapping[str, str] | None = None) -> None:
+        super().__init__(message)
+        self.code = code
+        self.metadata = dict(metadata or {})
+
+
+class UnavailableError(MembershipError, ConnectionError):
+    """The daemon is unreachable, is stopping or has no quorum. The same call may succeed later."""
+
+
+class DeniedError(MembershipError, PermissionError):
+    """The caller lacks the required role, or the daemon runs as an untrusted user."""
+
+
+class TimedOutError(MembershipError, TimeoutError):
+    """The operation did not finish within its timeout."""
+
+
+class ClosedError(MembershipError):
+    """The client, group or watch has been closed."""
+
+
+class LockLostError(MembershipError):
+    """A lock was lost before its release. Another client may hold it."""
+
+
+class SendError(MembershipError):
+    """A group message has no receipt. If `in_doubt` is false, no member has received it or ever will."""
+
+    def __init__(self, message: str, in_doubt: bool = True) -> None:
+        super().__init__(message)
+        self.in_doubt = in_doubt
+
+
+_BY_STATUS: dict[object, type[MembershipError]] = {
+    grpc.StatusCode.UNAVAILABLE: UnavailableError,
+    grpc.StatusCode.CANCELLED: UnavailableError,
+    grpc.StatusCode.DEADLINE_EXCEEDED: TimedOutError,
+    grpc.StatusCode.PERMISSION_DENIED: DeniedError,
+    grpc.StatusCode.UNAUTHENTICATED: DeniedError,
+}
+_BY_CODE: dict[str, type[MembershipError]] = {
+    "NODE_LEAVING": UnavailableError,
+    "DAEMON_STOPPED": UnavailableError,
+    "NOT_OPENED_IN_TIME": UnavailableError,
+    "SESSION_CUT": UnavailableError,
+    "WATCH_CUT": UnavailableError,
+    "LOCKS_LOST": LockLostError,
+}
+
+
+def from_code(code: str, message: str) -> MembershipError:
+    return _BY_CODE.get(code, MembershipError)(message, code)
+
+
+def from_rpc(error: grpc.RpcError, endpoint: str) -> MembershipError:
+    info = _wire.ErrorInfo()
+    status = dict(error.trailing_metadata() or ()).get("grpc-status-details-bin", b"")
+    for detail in _wire.ErrorStatus.FromString(status).details:
+        if detail.type_url.endswith("/google.rpc.ErrorInfo"):
+            info = _wire.ErrorInfo.FromString(detail.value)
+    kind = _BY_CODE.get(info.reason) or _BY_STATUS.get(error.code(), MembershipError)
+    message = error.details() or error.code().name
+    # grpcio reports some broken connections as UNKNOWN or INTERNAL, which only their text distinguishes from a daemon's error.
+    if not status and any(text in message for text in ("Stream removed", "RST_STREAM", "Socket closed")):
+        kind = UnavailableError
+    return kind(f"{endpoint}: {message}", info.reason or None, info.metadata)

@@ -1,0 +1,41 @@
+"""The holders and waiters of a lock, as any client can observe them."""
+
+from dataclasses import dataclass
+
+from . import _wire
+
+
+@dataclass(frozen=True)
+class LockParty:
+    """A client that holds a lock or waits for it. A `lost` holder's node is gone, and its lease is running out."""
+
+    node: int
+    session: int
+    exclusive: bool
+    fencing_token: int
+    lost: bool
+
+
+@dataclass(frozen=True)
+class LockState:
+    """One daemon's knowledge of a lock. Unless `quorate` is true, this is only the last known state."""
+
+    name: str
+    holders: tuple[LockParty, ...]
+    waiters: tuple[LockParty, ...]
+    value: bytes
+    quorate: bool
+
+    @property
+    def leader(self) -> LockParty | None:
+        """The exclusive holder, or None if there is none or the daemon cannot know."""
+        return next((holder for holder in self.holders if self.quorate and holder.exclusive and not holder.lost), None)
+
+
+def to_lock_state(name: str, response: _wire.ListLocksResponse) -> LockState:
+    status = response.locks[0] if response.locks else _wire.LockStatus()
+    return LockState(name, tuple(map(_to_party, status.holders)), tuple(map(_to_party, status.waiting)), status.value, response.quorate)
+
+
+def _to_party(place: _wire.LockPlace) -> LockParty:
+    return LockParty(place.node, place.session, place.mode == _wire.LOCK_MODE_EXCLUSIVE and place.slots <= 1, place.token, place.lost)

@@ -1,0 +1,111 @@
+"""The lease rules, against a scripted daemon and with a clock that only the test advances."""
+
+import os
+import queue
+import tempfile
+import threading
+import types
+import unittest
+from concurrent.futures import ThreadPoolExecutor
+from unittest import mock
+
+import grpc
+from membership_client import Client, ClosedError, LockLostError, _wire
+from support import LIMIT, background, eventually
+
+
+class ScriptedCall:
+    def __init__(self, requests):
+        self._requests = requests
+        self.responses = queue.Queue()
+
+    def expect(self, kind):
+        """Skips to the next request of a kind."""
+        return background(lambda: next(getattr(each, kind) for each in self._requests if each.HasField(kind))).result(LIMIT)
+
+    def reply(self, **response):
+        self.responses.put(_wire.HoldResponse(**response))
+
+
+class Leases(unittest.TestCase):
+    def setUp(self):
+        self.now = 100.0
+        self.enterContext(mock.patch("membership_client._lease.time", types.SimpleNamespace(monotonic=lambda: self.now)))
+        self.path = f"{self.enterContext(tempfile.TemporaryDirectory())}/api.sock"
+        self.calls = queue.Queue()
+        hold = grpc.stream_stream_rpc_method_handler(self.serve, _wire.HoldRequest.FromString, _wire.HoldResponse.SerializeToString)
+        server = grpc.server(ThreadPoolExecutor(4), [grpc.method_handlers_generic_handler("membership.v1.LockService", {"Hold": hold})])
+        server.add_insecure_port(f"unix:{self.path}")
+        server.start()
+        self.client = self.enterContext(Client(self.path))
+        self.addCleanup(lambda: server.stop(None).wait())
+
+    def serve(self, requests, context):
+        call = ScriptedCall(requests)
+        if context.add_callback(lambda: call.responses.put(None)):
+            call.reply(opened={"session": "name"})
+            self.calls.put(call)
+            yield from iter(call.responses.get, None)
+
+    def acquire(self, delay=0.0):
+        """Grants a lock under a lease of 0.5 s, whose response takes `delay`."""
+        pending = background(lambda: self.client.lock("orders"))
+        self.call = self.calls.get(timeout=LIMIT)
+        sent, self.number = self.call.expect("ask").sent, self.call.expect("acquire").request
+        self.now += delay
+        self.call.reply(granted={"request": self.number, "token": 7})
+        self.call.reply(time={"sent": sent, "run_ms": 500})
+        return pending.result(LIMIT)
+
+    def test_lease_counts_from_the_request_and_is_renewed(self):
+        held = self.acquire(delay=0.125)
+        self.assertEqual(0.375, held.remaining)
+        self.call.reply(time={"sent": self.call.expect("ask").sent, "run_ms": 500})
+        eventually(lambda: held.remaining == 0.5)
+
+    def test_expiry_is_visible_at_once_and_fails_the_block(self):
+        with self.assertRaisesRegex(LockLostError, "lease expired"), self.acquire() as held:
+            self.now += 0.5
+            self.assertTrue(held.lost.is_set())
+
+    def test_callbacks_run_without_the_daemon_even_if_one_blocks(self):
+        held, called = self.acquire(), threading.Event()
+        held.lost.add_callback(called.wait)
+        held.lost.add_callback(called.set)
+        self.now += 0.5
+        self.assertTrue(called.wait(LIMIT))
+
+    def test_late_renewal_does_not_revive_a_lock(self):
+        held, called = self.acquire(delay=0.125), threading.Event()
+        held.lost.add_callback(called.set)
+        sent = self.call.expect("ask").sent
+        self.now += 0.375
+        self.call.reply(time={"sent": sent, "run_ms": 500})
+        self.assertTrue(called.wait(LIMIT))
+
+    def test_loss_does_not_hide_the_exception_of_the_block(self):
+        with self.assertRaises(KeyError), self.acquire():
+            self.now += 0.5
+            raise KeyError
+
+    def test_abandoned_request_is_released(self):
+        self.acquire()
+        self.assertIsNone(self.client.try_lock("other", timeout=0.001))
+        self.assertEqual(self.call.expect("acquire").request, self.call.expect("release").request)
+
+    def test_lock_is_lost_if_the_next_daemon_does_not_confirm_it(self):
+        self.client = self.enterContext(Client(f"{self.path},{self.path}"))
+        held = self.acquire()
+        self.call.reply(leaving={})
+        second = self.calls.get(timeout=LIMIT)
+        self.assertEqual("name", second.expect("resume").session)
+        self.assertFalse(held.lost)
+        second.reply(resumed={})
+        self.assertTrue(held.lost.wait(LIMIT))
+
+    def test_forked_process_does_not_inherit_a_lock(self):
+        held = self.acquire()
+        with mock.patch("os.getpid", return_value=os.getpid() + 1):
+            self.assertRaisesRegex(LockLostError, "parent process", held.check)
+            self.assertRaises(ClosedError, self.client.lock, "other")
+        held.check()
