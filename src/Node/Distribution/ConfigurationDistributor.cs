@@ -81,7 +81,7 @@ public sealed class ConfigurationDistributor
         switch (task)
         {
             case DistributionTask.Stage stage: Send(new DistributionMessage.Answer(stage.Bundle.Digest, result.Error ?? "")); break;
-            case DistributionTask.Load load: _install.OnLoaded(load.Digest, result.Loaded); break;
+            case DistributionTask.Load load: _install.OnLoaded(now, load.Digest, result.Loaded); break;
             case DistributionTask.Install install: _install.OnInstalled(now, install.Version.Digest, result.Error); break;
             default: throw new UnreachableException($"unknown task {task.GetType().Name}");
         }

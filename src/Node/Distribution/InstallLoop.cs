@@ -20,7 +20,7 @@ internal sealed class InstallLoop(NodeId self, QuorumNode quorum, BundleTransfer
     private bool _hasSupplied;
     private bool _isTaskRunning;
 
-    /// <summary>The time at which a failed installation is retried.</summary>
+    /// <summary>The time at which a failed load or installation is retried.</summary>
     public Instant NextDeadline { get; private set; } = Instant.Never;
 
     /// <summary>The progress that the members have reported in this view.</summary>
@@ -36,24 +36,25 @@ internal sealed class InstallLoop(NodeId self, QuorumNode quorum, BundleTransfer
         // Without quorum, or during a commit, a newer version may be installed already.
         if (quorum.State is not { IsQuorate: true, IsSynchronizing: false } || !ReferenceEquals(desired, quorum.NewestDesired)) return;
         if (_progress is not null && _progress != _reported) router.Distributor.Send(_reported = _progress);
-        if (_isTaskRunning) return;
-        if (_progress is null) Run(new DistributionTask.Load(desired.Digest));
-        else if (_bundle is not null && !_progress.IsInstalled && NextDeadline == Instant.Never)
-            Run(new DistributionTask.Install(desired, _bundle));
+        if (_isTaskRunning || NextDeadline != Instant.Never) return;
+        if (_bundle is null) Run(new DistributionTask.Load(desired.Digest));
+        else if (_progress is { IsInstalled: false }) Run(new DistributionTask.Install(desired, _bundle));
     }
 
-    public void OnLoaded(string digest, Bundle? bundle)
+    public void OnLoaded(Instant now, string digest, Bundle? bundle)
     {
         _isTaskRunning = false;
         if (digest != _digest) return;
         _progress ??= new DistributionMessage.Progress(digest, HasBundle: false, IsInstalled: false, "");
         if (bundle is not null) OnBundle(bundle);
+        if (_bundle is null) NextDeadline = now + RetryInterval;   // the read may have failed, and this may be the only copy
     }
 
     public void OnBundle(Bundle bundle)
     {
         FollowDesiredVersion();
         if (_bundle is not null || bundle.Digest != _digest) return;
+        NextDeadline = Instant.Never;
         (_bundle, _progress) = (bundle, new DistributionMessage.Progress(bundle.Digest, HasBundle: true, IsInstalled: false, ""));
     }
 

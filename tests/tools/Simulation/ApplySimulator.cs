@@ -111,8 +111,10 @@ internal sealed class ApplySimulator
         }
 
         Advance(_faultsEndAt);
+        var delayedUntil = _world.Hosts.Max(host => Math.Max(host.BusyUntil, _cluster.Installers[host.NodeIndex].HangsUntil));
         _runner.EndAllFaults();
         foreach (var installer in _cluster.Installers) (installer.IsManaged, installer.RefusesUntil, installer.HangsUntil) = (true, 0, 0);
+        Advance(Math.Max(0, delayedUntil - _world.Now));   // inputs that a pause or a hung disk has delayed keep their times
         Converge();
 
         _cluster.Apply(_world.Hosts[0], _quorum, Resources);
@@ -135,7 +137,11 @@ internal sealed class ApplySimulator
             faults.Add(new PlanStep(at + PickDuration(0.02, 1.5), kind, target, PickHost().NodeIndex, 0, PickDuration(0.3, 20)));
         }
 
-        void HangInstaller() => _cluster.Installers[PickHost().NodeIndex].HangsUntil = _world.Now + PickDuration(1, 15);
+        void HangInstaller()
+        {
+            var installer = _cluster.Installers[PickHost().NodeIndex];
+            installer.HangsUntil = Math.Max(installer.HangsUntil, _world.Now + PickDuration(1, 15));
+        }
     }
 
     private void ApplyRandomEdit() =>

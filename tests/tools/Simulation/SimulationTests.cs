@@ -62,7 +62,9 @@ public class SimulationTests(ITestOutputHelper output)
     [InlineData(308)]    // a removed node keeps running
     [InlineData(394)]    // a node misses the addition of another
     [InlineData(2025)]   // a node crashes before it stores the activated resources
-    public void Applies_converge_at_the_limits_of_the_distribution(ulong seed) =>
+    [InlineData(713)]    // a superseded file must not replace the active resources
+    [InlineData(17254587393995)]   // a failed read of the only copy of a bundle was not retried
+    public void Regression_seeds_with_applies_pass(ulong seed) =>
         Assert.Empty(ApplySimulator.Run(seed, trace: null).Violations);
 
     [Fact]
