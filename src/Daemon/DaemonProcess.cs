@@ -244,6 +244,10 @@ internal sealed class DaemonProcess
             foreach (var module in modules) await module.HandOverAsync(signal == SigTerm);
         }
 
+        // This ends all lock grants on this node, so it follows the resources, which may need locks in order to stop.
+        if (signal == SigTerm && _lockEventRouter.Clients.Count > 0 && await ShutdownHandover.MayRestartAsync())
+            await new LockRestartHandover(_self.Name, node.Host, _lockEventRouter, _logger).HandOverAsync();
+
         // Messages are accepted until now, because a resource may need its process groups in order to stop, as dlm does for an unmount.
         await leaving.CancelAsync();
         // With resources, the departure is the last step of their handover.

@@ -8,13 +8,20 @@ namespace Membership.Dlm;
 /// <param name="Number">The session's number within that daemon.</param>
 public readonly record struct SessionId(NodeId Node, ulong Incarnation, uint Number);
 
+/// <summary>One run of a node's daemon.</summary>
+public readonly record struct DaemonRunId(NodeId Node, ulong Incarnation)
+{
+    /// <summary>Returns the daemon run that opened a session.</summary>
+    public static DaemonRunId Of(SessionId session) => new(session.Node, session.Incarnation);
+}
+
 /// <summary>A session in the lock table, with all the locks that it holds or waits for.</summary>
 internal sealed class LockOwner(SessionId id)
 {
     private readonly Dictionary<ulong, LockEntry> _locks = [];
     private readonly Dictionary<ulong, AdditionalWorkUnitLocks> _additionalLocks = [];   // only for work units with more than one lock
     // The state at the start of the snapshot with this number.
-    private (int Copy, SessionId Id, bool IsRevoked, bool HasEnded) _snapshotState;
+    private (int Copy, SessionId Id, bool IsRevoked, bool HasEnded, SessionId? ReservedFor) _snapshotState;
 
     /// <summary>The session's id. It changes when the client migrates to another node.</summary>
     public SessionId Id { get; set; } = id;
@@ -39,6 +46,11 @@ internal sealed class LockOwner(SessionId id)
     public bool IsClosedCleanly { get; set; }
 
     /// <summary>
+    /// The session's id at the time when its daemon announced a restart. Null unless the client may be relying on that restart lease.
+    /// </summary>
+    public SessionId? ReservedFor { get; set; }
+
+    /// <summary>
     /// Saves the session's state for a snapshot in progress. Call this before a change: the receiver gets the state at the start of the
     /// snapshot and then replays later operations.
     /// </summary>
@@ -48,8 +60,8 @@ internal sealed class LockOwner(SessionId id)
     }
 
     /// <summary>Returns the session's state at the start of the given snapshot, which must be the latest one.</summary>
-    public (int Copy, SessionId Id, bool IsRevoked, bool HasEnded) GetStateAtSnapshotStart(int snapshot) =>
-        _snapshotState.Copy == snapshot ? _snapshotState : (snapshot, Id, IsRevoked, HasEnded);
+    public (int Copy, SessionId Id, bool IsRevoked, bool HasEnded, SessionId? ReservedFor) GetStateAtSnapshotStart(int snapshot) =>
+        _snapshotState.Copy == snapshot ? _snapshotState : (snapshot, Id, IsRevoked, HasEnded, ReservedFor);
 
     public void Add(LockEntry entry)
     {

@@ -35,6 +35,9 @@ public sealed partial class LockNode
         /// </summary>
         public ulong ResumeOperationNumber { get; set; }
 
+        /// <summary>True while the client relies on the restart lease of an earlier daemon, which covers no new lock.</summary>
+        public bool IsReclaiming { get; set; }
+
         public bool HoldsAnyLock => Locks.Values.Any(static local => local.Held is not null);
 
         /// <summary>Records that the client was given a lease until the given time, and adds the clock drift margin.</summary>

@@ -30,12 +30,16 @@ public sealed partial class LockNode
         if (LockOperation.Read(operation) is not { } parsed) return;
         if (parsed is LockOperation.Sweep && sender == _self && _sweepsInFlight > 0) _sweepsInFlight--;
         _table.Apply(position, sender, parsed);
+        if (_restartLeases.IsEmpty && parsed is not LockOperation.AnnounceRestart) return;
+        _restartLeases.OnApplied(position, sender, parsed, _table);
+        if (_haveOrdinaryLeasesExpired && !_table.EarlierLeasesExpired && !_restartLeases.CoversUnknownLocks) OnAllLeasesExpired(position);
     }
 
     void IReplicatedTable.BeginView(LogPosition position, IReadOnlyList<ReplicaMember> members, bool earlierLeasesExpired)
     {
         HashSet<SessionId> sessions = [], interrupted = [];
         HashSet<NodeId> outOfStep = [];
+        var restartLeases = RestartLeaseList.Empty;
         foreach (var member in members)
         {
             var reader = new StateReader(member.Local.Span);
@@ -43,21 +47,36 @@ public sealed partial class LockNode
             if (member.ProtocolVersion >= ProtocolFeatures.LockSessionState) ReadSessions(ref reader, member, sessions);
             if ((member.ProtocolVersion >= ProtocolFeatures.StaleLockTable && reader.ReadBoolean()) || member.HasDivergentState)
                 outOfStep.Add(member.Node);
+            if (member.ProtocolVersion >= ProtocolFeatures.LockRestartLeases && RestartLeaseList.Read(ref reader) is var reported
+                && reported.Position.IsAfter(restartLeases.Position))
+                restartLeases = reported;
             // The bytes come from WriteLocal on another member.
             Invariant.Holds(
                 reader.IsComplete, "DLM-2",
                 $"{member.Local.Length} bytes of node {member.Node}, protocol version {member.ProtocolVersion}");
         }
 
+        _restartLeases.BeginView(position, members, restartLeases, _table);
+        _haveOrdinaryLeasesExpired = earlierLeasesExpired;
+        earlierLeasesExpired &= !_restartLeases.CoversUnknownLocks;
         MarkQueuedReleasesAsReplays();
         _table.BeginView(
             position, members.Select(static member => KeyValuePair.Create(member.Node, member.Incarnation)), sessions, interrupted,
             earlierLeasesExpired, outOfStep);
         (HasCurrentTableInPrimaryView, _isSuspended, _wasInterrupted, _needsReconciliation) = (true, false, false, true);
         (_isSweeper, _sweepsInFlight) = (members[0].Node == _self, 0);
+        if (_restartLeases.CoversUnknownLocks) _table.OnIndefinitePartition(position);   // too long for a try-lock to wait
     }
 
+    void IReplicatedTable.OnQuorumState(QuorumState quorum) => _quorum = quorum;
+
     void IReplicatedTable.OnEarlierLeasesExpired(LogPosition position)
+    {
+        _haveOrdinaryLeasesExpired = true;
+        if (!_restartLeases.CoversUnknownLocks) OnAllLeasesExpired(position);
+    }
+
+    private void OnAllLeasesExpired(LogPosition position)
     {
         _needsReconciliation |= _table.MayBeStale;   // some grants were withheld while the table might have been stale
         _table.OnEarlierLeasesExpired(position);
@@ -117,6 +136,7 @@ public sealed partial class LockNode
         WriteSessions(writer, static session => !session.HasLostLocks);
         WriteSessions(writer, static session => session.HasLostLocks);
         if (writer.ProtocolVersion >= ProtocolFeatures.StaleLockTable) writer.WriteBoolean(_table.MayBeStale);
+        if (writer.ProtocolVersion >= ProtocolFeatures.LockRestartLeases) writer.WriteRawBytes(_restartLeases.Current.ToBytes());
     }
 
     /// <summary>

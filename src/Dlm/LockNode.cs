@@ -40,6 +40,7 @@ public sealed partial class LockNode : ISnapshotReplicatedTable
     private bool _isSuspended;
     private bool _wasInterrupted;
     private bool _needsReconciliation;
+    private bool _haveOrdinaryLeasesExpired;
     private bool _isSweeper;     // this member submits the Sweep operations for the view
     private int _sweepsInFlight;         // Sweep operations in flight
 
@@ -47,7 +48,8 @@ public sealed partial class LockNode : ISnapshotReplicatedTable
     /// <param name="incarnation">The short incarnation id of this daemon run.</param>
     /// <param name="resources">The resource table, which knows the absent nodes that an operator has confirmed as down.</param>
     public LockNode(NodeId self, ulong incarnation, IReplicatedTable resources) =>
-        (_self, _incarnation, _resources) = (self, incarnation, resources);
+        (_self, _incarnation, _resources, _restartLeases) =
+            (self, incarnation, resources, new RestartLeaseTracker(new DaemonRunId(self, incarnation)));
 
     /// <summary>
     /// True if this node's lease has expired. If that happens outside a primary view, other nodes may have reassigned every lock that the
@@ -90,7 +92,7 @@ public sealed partial class LockNode : ISnapshotReplicatedTable
     /// <summary>Returns the state of a lock, or null if it has no holders or waiters.</summary>
     public LockState? Find(string name) => _table.Find(name) is { } queue ? ToLockState(queue) : null;
 
-    bool IReplicatedTable.IsUnused => _sessions.Count == 0 && _table.IsEmpty;
+    bool IReplicatedTable.IsUnused => _sessions.Count == 0 && _table.IsEmpty && _restartLeases.IsEmpty;
 
     IReadOnlyCollection<NodeId> IReplicatedTable.ConfirmedDown => _resources.ConfirmedDown;
 
@@ -170,6 +172,7 @@ public sealed partial class LockNode : ISnapshotReplicatedTable
     public LockSubmitResult Acquire(uint session, IReadOnlyList<LockOperation.Acquire> requested, ILockEffects effects)
     {
         if (Find(session) is not { } found) return LockSubmitResult.Accepted;   // the client is notified that the session has ended
+        if (_isRestarting || found.IsReclaiming) return LockSubmitResult.Accepted;   // the client repeats the request
         // Inherited requests are still queued or already granted.
         if (found.InheritedRequests.Count > 0)
             requested = [.. requested.Where(one => !found.InheritedRequests.Remove(one.Request) || !found.Locks.ContainsKey(one.Request))];
@@ -197,6 +200,7 @@ public sealed partial class LockNode : ISnapshotReplicatedTable
     public LockSubmitResult ConvertLockMode(uint session, LockOperation.Convert requested, ILockEffects effects)
     {
         if (Find(session) is not { } found) return LockSubmitResult.Accepted;   // the client is notified that the session has ended
+        if (_isRestarting || found.IsReclaiming) return LockSubmitResult.Accepted;   // the client repeats the request
         if (!found.Locks.TryGetValue(requested.Request, out var local) || local.Held is null) return LockSubmitResult.NotHeld;
         if (local.PendingRequest is not null
             && (_table.ProtocolVersion < ProtocolFeatures.LockConversionCancel || local.Held != requested.Mode))
@@ -377,6 +381,7 @@ public sealed partial class LockNode : ISnapshotReplicatedTable
     /// <summary>Submits a request and records it as pending. Returns false if too many operations are in flight.</summary>
     private bool SubmitRequest(Session session, ulong request, LocalLock local, LockOperation pendingRequest, ILockEffects effects)
     {
+        if (_isRestarting) return true;   // the announcement has cancelled the request
         var number = Submit(pendingRequest, effects);
         if (number > 0) session.Locks[request] = local with { PendingRequest = pendingRequest, OperationNumber = number };
         return number > 0;

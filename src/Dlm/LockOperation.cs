@@ -1,6 +1,7 @@
 using System.Text;
 using Membership.Links;
 using Membership.Quorum;
+using Membership.Replication;
 
 namespace Membership.Dlm;
 
@@ -103,6 +104,21 @@ public abstract record LockOperation(uint Session)
     /// </summary>
     public sealed record CheckDeadlock(uint Session, ulong Request) : LockOperation(Session);
 
+    /// <summary>Reserves the held locks of the sender's sessions under a restart lease, and cancels their waiting requests.</summary>
+    public sealed record AnnounceRestart(uint Milliseconds, IReadOnlyList<uint> Sessions) : LockOperation(0);
+
+    /// <summary>Reports that the sender's disk has the restart leases as of a log position.</summary>
+    public sealed record RestartLeasesStored(LogPosition Position) : LockOperation(0);
+
+    /// <summary>Moves the locks reserved for a session of an earlier daemon of the same node to this session. They stay reserved.</summary>
+    public sealed record Reclaim(uint Session, SessionId Former) : LockOperation(Session);
+
+    /// <summary>Reports that a session's client no longer relies on a restart lease.</summary>
+    public sealed record EndReservation(uint Session) : LockOperation(Session);
+
+    /// <summary>Reports that a daemon's restart lease has expired, or that the daemon gives it to no client.</summary>
+    public sealed record EndRestartLease(DaemonRunId Daemon) : LockOperation(0);
+
     /// <summary>Serializes the operation for the ring.</summary>
     public byte[] ToBytes()
     {
@@ -131,6 +147,11 @@ public abstract record LockOperation(uint Session)
             11 => new Sweep(),
             12 => new Revoke(session, reader.ReadNodeId(), reader.ReadUInt64()),
             13 => new CheckDeadlock(session, reader.ReadUInt64()),
+            14 => ReadAnnouncement(ref reader),
+            15 => new RestartLeasesStored(reader.ReadPosition()),
+            16 => new Reclaim(session, ReadSession(ref reader)),
+            17 => new EndReservation(session),
+            18 => new EndRestartLease(new DaemonRunId(reader.ReadNodeId(), reader.ReadUInt64())),
             _ => null,
         };
         return reader.IsComplete && operation is not (Convert { Mode: > LockMode.Exclusive } or Write { Value.Length: > ValueBytesMax })
@@ -195,6 +216,26 @@ public abstract record LockOperation(uint Session)
                 WriteHeader(13);
                 writer.WriteUInt64(check.Request);
                 break;
+            case AnnounceRestart restart:
+                WriteHeader(14);
+                writer.WriteUInt32(restart.Milliseconds);
+                writer.WriteUInt16((ushort)restart.Sessions.Count);
+                foreach (var session in restart.Sessions) writer.WriteUInt32(session);
+                break;
+            case RestartLeasesStored stored:
+                WriteHeader(15);
+                writer.WritePosition(stored.Position);
+                break;
+            case Reclaim reclaim:
+                WriteHeader(16);
+                WriteSession(writer, reclaim.Former);
+                break;
+            case EndReservation: WriteHeader(17); break;
+            case EndRestartLease end:
+                WriteHeader(18);
+                writer.WriteNodeId(end.Daemon.Node);
+                writer.WriteUInt64(end.Daemon.Incarnation);
+                break;
             default: throw new System.Diagnostics.UnreachableException($"unknown operation {operation}");
         }
     }
@@ -225,6 +266,13 @@ public abstract record LockOperation(uint Session)
             session, reader.ReadUInt64(), reader.ReadString(), (LockMode)reader.ReadByte(), reader.ReadBoolean(), reader.ReadBoolean(),
             reader.ReadUInt16(), reader.ReadUInt64());
         return IsValidName(acquire.Name) && acquire is { Mode: <= LockMode.Exclusive, Slots: > 0 } ? acquire : null;
+    }
+
+    private static AnnounceRestart ReadAnnouncement(ref StateReader reader)
+    {
+        var (milliseconds, sessions) = (reader.ReadUInt32(), new uint[reader.ReadCount(sizeof(uint))]);
+        for (var index = 0; index < sessions.Length; index++) sessions[index] = reader.ReadUInt32();
+        return new AnnounceRestart(milliseconds, sessions);
     }
 
     private static AcquireBatch? ReadBatch(uint session, ref StateReader reader)

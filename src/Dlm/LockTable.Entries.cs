@@ -27,6 +27,7 @@ internal sealed partial class LockTable
         EntryCount--;
         entry.Owner.Remove(entry);
         if (entry.Owner.Locks.Count > 0) return;
+        EndReservation(entry.Owner);
         if (entry.Owner.HasEnded) _endedSessions.Remove(entry.Owner);
         else _owners.Remove(entry.Owner.Id);
     }

@@ -10,6 +10,9 @@ namespace Membership.Dlm;
 /// </content>
 internal sealed partial class LockTable
 {
+    private const int RevokedFlag = 1;
+    private const int ReservedFlag = 2;
+
     private readonly Queue<byte[]> _unsentEntries = new();                                 // serialized entries that are not sent yet
     // Locks written ahead of their turn, or created after the snapshot began.
     private readonly HashSet<string> _locksWrittenEarly = new(StringComparer.Ordinal);
@@ -104,9 +107,10 @@ internal sealed partial class LockTable
 
     private void WriteEntry(StateWriter writer, LockEntry entry)
     {
-        var (_, session, isRevoked, hasEnded) = entry.Owner.GetStateAtSnapshotStart(_snapshotNumber);
+        var (_, session, isRevoked, hasEnded, reservedFor) = entry.Owner.GetStateAtSnapshotStart(_snapshotNumber);
         LockOperation.WriteSession(writer, session);
-        writer.WriteBoolean(isRevoked);
+        writer.WriteByte((byte)((isRevoked ? RevokedFlag : 0) | (reservedFor is null ? 0 : ReservedFlag)));
+        if (reservedFor is { } former) LockOperation.WriteSession(writer, former);
         writer.WriteUInt64(entry.RequestNumber);
         writer.WriteUInt64(entry.FirstRequestOfWorkUnit);
         writer.WriteUInt64(entry.FencingToken);
@@ -123,7 +127,11 @@ internal sealed partial class LockTable
     private void ReadEntry(ref StateReader reader, LockQueue queue)
     {
         var session = LockOperation.ReadSession(ref reader);
-        var isRevoked = reader.ReadBoolean();
+        var flags = reader.ReadByte();
+        if (flags > (reader.ProtocolVersion >= ProtocolFeatures.LockRestartLeases ? RevokedFlag | ReservedFlag : RevokedFlag))
+            reader.MarkFailed();
+        var isRevoked = (flags & RevokedFlag) != 0;
+        SessionId? reservedFor = (flags & ReservedFlag) != 0 ? LockOperation.ReadSession(ref reader) : null;
         var (request, first, token, held, wanted) =
             (reader.ReadUInt64(), reader.ReadUInt64(), reader.ReadUInt64(), ReadMode(ref reader), ReadMode(ref reader));
         var (slots, isCached, isTryLock) = (reader.ReadUInt16(), reader.ReadBoolean(), reader.ReadBoolean());
@@ -144,6 +152,7 @@ internal sealed partial class LockTable
             IsCached = isCached,
             IsTryLock = isTryLock,
         };
+        if (reservedFor is { } former && !hasEnded) _reservations.TryAdd(former, owner);
         Add(entry);
         if (entry is { HeldMode: not null, WantedMode: not null }) queue.BeginConverting(entry);
         SetNeedsReevaluation(queue, queue.NextWaiter is not null);
@@ -184,6 +193,7 @@ internal sealed partial class LockTable
             sum = MixHash(sum, part);
         foreach (var part in entry.Queue.Value) sum = MixHash(sum, part);
         if (entry.Owner.HasEnded) sum = MixHash(sum, entry.Owner.IsClosedCleanly ? 2UL : 1);   // never true in protocol version 0
+        if (entry.Owner.ReservedFor is { } former) sum = MixHash(MixHash(sum, former.Incarnation), former.Number);
         return sum;
     }
 

@@ -83,6 +83,8 @@ internal sealed partial class LockTable
     /// </summary>
     private void EndLostSessions(List<LockOwner> owners, Func<LockOwner, bool> hasEnded)
     {
+        foreach (var reserved in owners.Where(static owner => owner.ReservedFor is not null)) CancelWaiting(reserved);
+        owners.RemoveAll(static owner => owner.ReservedFor is not null);
         var isBulk = ProtocolVersion >= ProtocolFeatures.BatchedLockRelease
             && owners.Sum(static owner => (long)owner.Locks.Count) > LocksPerStepMax;
         foreach (var lost in owners.Where(hasEnded).GroupBy(static owner => owner.Id.Node)) RecordFreedLocks(lost.Key, lost, isBulk);

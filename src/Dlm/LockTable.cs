@@ -103,6 +103,7 @@ internal sealed partial class LockTable
         (EarlierLeasesExpired, _mayBeHeldOutsideIndefinitely, _lastSweptLockName, _needsAnotherSweep) =
             (earlierLeasesExpired, false, null, false);
         ClearUndoLog();
+        foreach (var owner in _reservations.Owners.Where(owner => interrupted.Contains(owner.Id)).ToList()) DetachReservedLocks(owner);
         if (_endedSessions.Count > 0) BeginSweep();
         _incarnations.Clear();
         foreach (var (node, incarnation) in members) _incarnations[node] = incarnation;
@@ -182,13 +183,28 @@ internal sealed partial class LockTable
                     && (revoke.Incarnation == 0 || revoke.Incarnation == targetIncarnation):
                 RevokeSession(new SessionId(revoke.Node, targetIncarnation, revoke.Session));
                 break;
+            // Reserved locks move only through Reclaim.
+            case LockOperation.Resume resume when _owners.GetValueOrDefault(resume.Former) is { ReservedFor: not null }:
+                PendingEvents.Add(new LockEvent(session, 0, LockEventKind.Resumed));
+                break;
             case LockOperation.Resume resume: MigrateSession(session, resume.Former); break;
-            default: break;   // the operation refers to a lock or session that has ended
+            default:
+                // Any other operation refers to a lock or session that has ended.
+                if (ProtocolVersion >= ProtocolFeatures.LockRestartLeases) ApplyToReservations(session, operation);
+                break;
         }
     }
 
     private void CloseSession(LockOwner owner, bool isClosedCleanly)
     {
+        if (owner.ReservedFor is not null && !isClosedCleanly)
+        {
+            DetachReservedLocks(owner);
+            ServeAllWaiters();
+            return;
+        }
+
+        EndReservation(owner);
         if (ProtocolVersion >= ProtocolFeatures.BatchedLockRelease && owner.Locks.Count > LocksPerStepMax)
         {
             MarkSessionEnded(owner, isClosedCleanly);

@@ -14,7 +14,7 @@ namespace Membership.Node;
 /// </summary>
 internal sealed class LayerEffectRouter(
     NodeId self, LinkLayer links, TotemNode totem, QuorumNode quorum, CpgNode groups, TableReplica[] replicas, NodeTable nodes,
-    DecisionLog? decisions)
+    DecisionLog? decisions, PersistedTableState? tableRecord = null)
     : ILinkEffects, ITotemEffects, IQuorumEffects, ICpgEffects
 {
     /// <summary>
@@ -26,6 +26,7 @@ internal sealed class LayerEffectRouter(
     private readonly Queue<(byte Service, DeliveryLevel Level, LatencyHint LatencyHint, byte[] Payload)> _controlMessages = new();
     private readonly Queue<PeerUpdate> _peerUpdates = new();
     private INodeEffects _host = null!; // set by Begin before any other call
+    private PersistedTableState _tableRecord = tableRecord ?? new(default, []);   // resources and locks share one record
     private Instant _now;
     private bool _isSuspicionPending;
     private bool _hasNewControlMessages;
@@ -170,7 +171,11 @@ internal sealed class LayerEffectRouter(
     public void TablesDiverged(NodeId node, LogPosition position) =>
         _host.Observer.LogEvent(new NodeLogEvent.TablesDiverged(node, position));
 
-    public void PersistTables(PersistedTableState record) => _host.PersistTables(record);
+    public void PersistTables(PersistedTableState record) =>
+        _host.PersistTables(_tableRecord = record with { LockRestartLeases = _tableRecord.LockRestartLeases });
+
+    public void PersistLockRestartLeases(byte[] leases) =>
+        _host.PersistTables(_tableRecord = _tableRecord with { LockRestartLeases = leases });
 
     /// <summary>Moves waiting control messages into the ring's send queue, and lets the ring send them if it holds the token.</summary>
     public void DrainControlMessages()

@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using Membership.Dlm;
 using Membership.Links;
+using Membership.Quorum;
 using Membership.Replication;
 using Membership.Totem;
 
@@ -22,12 +23,20 @@ internal sealed class LockReplica : TableReplica, ILockEffects
     private const int ChunksPerMessage = 4;
 
     /// <param name="messageBytesMax">The ring's message size limit. The ring drops larger messages.</param>
-    public LockReplica(ReplicationOptions options, ulong incarnation, IReplicatedTable resources, int messageBytesMax)
+    /// <param name="restartLeases">The restart leases that an earlier incarnation persisted, or null if there are none.</param>
+    public LockReplica(
+        ReplicationOptions options, ulong incarnation, IReplicatedTable resources, int messageBytesMax, byte[]? restartLeases = null)
     {
         options = options with { SnapshotChunkBytes = Math.Min(options.SnapshotChunkBytes, messageBytesMax / ChunksPerMessage) };
         Locks = new LockNode(options.Self, incarnation, resources) { OperationBytesMax = messageBytesMax - OperationHeaderBytesMax };
+        if (restartLeases is not null) Locks.RestoreRestartLeases(restartLeases);
+
+        // The first state report must use a protocol version that can carry the leases.
+        var record = restartLeases is null
+            ? null
+            : new PersistedTableState(default, []) { ProtocolVersion = ProtocolFeatures.LockRestartLeases };
         Replication = new ReplicationNode(
-            options with { FirstMessageKind = FirstMessageKind, ServesRemoteClients = true }, incarnation, [Locks], null);
+            options with { FirstMessageKind = FirstMessageKind, ServesRemoteClients = true }, incarnation, [Locks], record);
     }
 
     public LockNode Locks { get; }
@@ -38,7 +47,7 @@ internal sealed class LockReplica : TableReplica, ILockEffects
 
     public override DeliveryKinds DeliveryKind => DeliveryKinds.Locks;
 
-    public override Instant NextDeadline => Replication.NextDeadline < Locks.NextDeadline ? Replication.NextDeadline : Locks.NextDeadline;
+    public override Instant NextDeadline => Min(Replication.NextDeadline, Min(Locks.NextDeadline, Locks.NextRestartLeaseExpiry));
 
     /// <summary>
     /// Starts processing an input. If the lease expired, for example during a stall, all local locks are declared lost before the input can
@@ -61,6 +70,7 @@ internal sealed class LockReplica : TableReplica, ILockEffects
         if (Locks.HasPendingWork)
             Locks.ProcessPendingWork(
                 Replication.LastCompletedOperation, now + Replication.LeaseExpiryWait, hasLease: now < Replication.LeaseExpiresAt, this);
+        if (Locks.AdvanceRestartLeases(now, this) is { } leases) Router.PersistLockRestartLeases(leases);
         base.EndInput(now);
     }
 
@@ -78,4 +88,6 @@ internal sealed class LockReplica : TableReplica, ILockEffects
 
     void ILockEffects.LocksFreed(LocksFreedByDaemonFailure freed) =>
         Router.Observer.LogEvent(new NodeLogEvent.LocksFreed(freed, Replication.Position));
+
+    private static Instant Min(Instant left, Instant right) => left < right ? left : right;
 }

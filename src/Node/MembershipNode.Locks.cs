@@ -56,6 +56,40 @@ public sealed partial class MembershipNode
         return isAccepted;
     }
 
+    /// <summary>Requests a restart lease for the given sessions; see <see cref="LockNode.AnnounceRestart"/>.</summary>
+    public bool AnnounceLockRestart(Instant now, IEnumerable<uint> sessions, TimeSpan duration, INodeEffects effects)
+    {
+        BeginInput(now, effects);
+        var isAccepted = _locks.Locks.AnnounceRestart(sessions, duration, _locks);
+        EndInput();
+        return isAccepted;
+    }
+
+    /// <summary>Withdraws a restart lease that no client was given.</summary>
+    public void WithdrawLockRestart(Instant now, INodeEffects effects)
+    {
+        BeginInput(now, effects);
+        _locks.Locks.WithdrawRestart(_locks);
+        EndInput();
+    }
+
+    /// <summary>Gives a new session the locks that were reserved during a restart; see <see cref="LockNode.Reclaim"/>.</summary>
+    public bool ReclaimLocks(Instant now, uint session, SessionId former, INodeEffects effects)
+    {
+        BeginInput(now, effects);
+        var isAccepted = _locks.Locks.Reclaim(session, former, _locks);
+        EndInput();
+        return isAccepted;
+    }
+
+    /// <summary>Reports that a session's client no longer relies on a restart lease.</summary>
+    public void EndLockReservation(Instant now, uint session, INodeEffects effects)
+    {
+        BeginInput(now, effects);
+        _locks.Locks.EndReservation(session, now, LeaseDuration, _locks);
+        EndInput();
+    }
+
     /// <summary>True while this node is receiving a snapshot of the lock table from another member.</summary>
     public bool IsReceivingLockSnapshot => _locks.Replication.IsReceivingSnapshot;
 
@@ -138,5 +172,6 @@ public sealed partial class MembershipNode
         EndInput();
     }
 
-    private TimeSpan LeaseDuration => ReplicationOptions.LeaseDurationFor(_quorum.ShortestLeases.LinkDown);
+    /// <summary>The full duration of an ordinary lease.</summary>
+    public TimeSpan LeaseDuration => ReplicationOptions.LeaseDurationFor(_quorum.ShortestLeases.LinkDown);
 }

@@ -285,6 +285,7 @@ public sealed partial class MembershipNode
     {
         BeginInput(now, effects);
         _resources.Replication.OnPersisted(record, _resources);
+        _locks.Locks.OnRestartLeasesPersisted(record.LockRestartLeases);
         EndInput();
     }
 }

@@ -96,10 +96,11 @@ public sealed partial class MembershipNode : IDisposable
         _resources.Failover.FileStatus = _quorum;
         _locks = new LockReplica(
             tables with { SnapshotChunkBytes = start.SnapshotChunkBytes, PendingOperationsMax = start.PendingLockOperationsMax },
-            start.Incarnation.ShortId, _resources.Failover, start.Totem.MessageBytesMax);
+            start.Incarnation.ShortId, _resources.Failover, start.Totem.MessageBytesMax, start.PersistedTables?.LockRestartLeases);
         _replicas = [_resources, _locks];
         _wiring = new LayerEffectRouter(
-            start.Totem.Self, _links, _totem, _quorum, _groups, _replicas, start.Totem.Nodes, start.DecisionRecorder);
+            start.Totem.Self, _links, _totem, _quorum, _groups, _replicas, start.Totem.Nodes, start.DecisionRecorder,
+            start.PersistedTables);
         SetStallThresholds(start.Totem.LinkDownTimeout);
     }
 

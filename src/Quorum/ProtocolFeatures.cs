@@ -124,4 +124,7 @@ public static class ProtocolFeatures
 
     /// <summary>The resource table is made of grants and doubts, and a node that stops for good announces its clean departure.</summary>
     public const uint ResourceActivity = ProtocolVersions.V4;
+
+    /// <summary>Lock sessions can outlast a restart of their daemon under a restart lease, which every member stores on disk.</summary>
+    public const uint LockRestartLeases = ProtocolVersions.V4;
 }

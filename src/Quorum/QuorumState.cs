@@ -121,6 +121,19 @@ public sealed record QuorumState(
     /// The lowest era (epoch of the replicated state) that this view may use, according to the witness; 0 if the witness has not given one.
     /// </summary>
     public uint MinimumEra { get; init; }
+
+    /// <summary>Returns true if all votes except those of the given nodes make a quorum.</summary>
+    public bool IsQuorumWithout(IReadOnlyCollection<NodeId> nodes)
+    {
+        var excluded = 0UL;
+        foreach (var member in Members)
+        {
+            if (nodes.Contains(member.Node)) excluded += member.Votes;
+        }
+
+        var others = Expected - Math.Min(excluded, Expected);
+        return others >= Needed || (Flags.Contains("tie-breaker") && others * 2 == Expected);
+    }
 }
 
 /// <summary>A change requested by an operator. It takes effect at the same log position on all members.</summary>

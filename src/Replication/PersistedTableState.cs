@@ -13,12 +13,16 @@ public sealed record PersistedTableState(LogPosition Position, IReadOnlyList<byt
     /// </summary>
     public uint ProtocolVersion { get; init; }
 
+    /// <summary>The lock manager's restart leases, which change independently of the tables. Null if there has never been one.</summary>
+    public byte[]? LockRestartLeases { get; init; }
+
     public byte[] Encode()
     {
         var writer = new StateWriter();
         writer.WritePosition(Position);
         writer.WriteBlobs(Tables);
-        if (ProtocolVersion >= ProtocolFeatures.VersionedTables) writer.WriteUInt32(ProtocolVersion);
+        if (ProtocolVersion >= ProtocolFeatures.VersionedTables || LockRestartLeases is not null) writer.WriteUInt32(ProtocolVersion);
+        if (LockRestartLeases is not null) writer.WriteBlob(LockRestartLeases);
         return writer.ToArray();
     }
 
@@ -29,6 +33,8 @@ public sealed record PersistedTableState(LogPosition Position, IReadOnlyList<byt
         var record = new PersistedTableState(reader.ReadPosition(), reader.ReadBlobs());
         if (reader.IsComplete) return record;
         record = record with { ProtocolVersion = reader.ReadUInt32() };
-        return reader.IsComplete && record.ProtocolVersion >= ProtocolFeatures.VersionedTables ? record : null;
+        if (reader.IsComplete) return record.ProtocolVersion >= ProtocolFeatures.VersionedTables ? record : null;
+        record = record with { LockRestartLeases = reader.ReadBlob().ToArray() };
+        return reader.IsComplete ? record : null;
     }
 }

@@ -17,6 +17,12 @@ public abstract class LockClientSession
     /// <summary>True if the client can migrate its session to another node.</summary>
     public bool CanMigrate { get; set; }
 
+    /// <summary>The client's timestamp in its latest renewal. Null unless the client accepts a restart lease.</summary>
+    public ulong? RestartLeaseStart { get; set; }
+
+    /// <summary>True if other processes work under the locks, so that the exit of the client's process does not release them.</summary>
+    public bool HasDependents { get; set; }
+
     /// <summary>The highest number of locks that the session has held or requested at one time.</summary>
     protected int PeakLockCount { get; private set; }
 

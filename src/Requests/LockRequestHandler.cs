@@ -23,6 +23,7 @@ public static class LockRequestHandler
         {
             case Proto.HoldRequest.MessageOneofCase.Ask:
                 client.CanMigrate = request.Ask.Moves;
+                client.RestartLeaseStart = request.Ask.Reclaims ? request.Ask.Sent : null;
                 var left = (node.ExtendLocks(now, session, effects) ?? now) - now;
                 client.Send(new Proto.HoldResponse
                 {
@@ -44,6 +45,7 @@ public static class LockRequestHandler
                 break;
             case Proto.HoldRequest.MessageOneofCase.Use: node.UseLock(now, session, request.Use.Request, effects); break;
             case Proto.HoldRequest.MessageOneofCase.Release: node.ReleaseLock(now, session, request.Release.Request, effects); break;
+            case Proto.HoldRequest.MessageOneofCase.EndRestartLease: node.EndLockReservation(now, session, effects); break;
             default: break;   // an unknown request type from a newer client
         }
     }

@@ -46,6 +46,7 @@ internal sealed class LockedCommand(HeldLock held, CommandGuardConnection guard,
     /// <exception cref="CliException">The command cannot be started, or the lock was lost.</exception>
     public async Task<int> RunAsync(IReadOnlyList<string> command, CancellationToken stop)
     {
+        held.DeclareDependents();
         DescendantProcesses.BecomeSubreaper();   // Adopt the guard's descendants if the guard is killed.
         RenewDeadline();
         guard.SendRequest(new GuardedCommandRequest(held.Name, held.FencingToken, _group?.Path, command), _deadline);

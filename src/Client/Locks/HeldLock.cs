@@ -132,6 +132,9 @@ public sealed class HeldLock : IAsyncDisposable
     /// <summary>Arranges for the source to be canceled when this lock is lost. Returns false if it is already lost.</summary>
     internal bool TryCancelOnLoss(CancellationTokenSource source) => _session.TryCancelOnLoss(_requestNumber, this, source);
 
+    /// <summary>Declares that other processes work under this lock. See <see cref="LockSession.HasDependents"/>.</summary>
+    internal void DeclareDependents() => _session.HasDependents = true;
+
     private MembershipException CreateNotHeldException() =>
         new(MembershipReason.NotPossibleNow, $"Lock {Name}: this client no longer holds it.");
 }

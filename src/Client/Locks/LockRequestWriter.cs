@@ -68,7 +68,8 @@ internal sealed class LockRequestWriter
     }
 
     /// <summary>Creates a request that renews the lease from the given timestamp.</summary>
-    public HoldRequest CreateRenewal(long now) => new() { Ask = new LockAsk { Sent = (ulong)now, Moves = _canMigrate } };
+    public HoldRequest CreateRenewal(long now) =>
+        new() { Ask = new LockAsk { Sent = (ulong)now, Moves = _canMigrate, Reclaims = !_canMigrate } };
 
     /// <summary>Wakes the writer to send queued requests and a renewal if one is due.</summary>
     public void Wake()

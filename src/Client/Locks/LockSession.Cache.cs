@@ -52,8 +52,9 @@ internal sealed partial class LockSession
         if (_hasEnded || !_locks.Remove(request, out var entry)) return;
         if (_cachedLocks.TryGetValue((entry.Spec.Name, entry.Spec.Mode), out var cached) && cached == request)
             _cachedLocks.Remove((entry.Spec.Name, entry.Spec.Mode));
-        if (entry.IsGranted && --_grantedLockCount == 0) _leaseExpiry.CancelAfter(Timeout.InfiniteTimeSpan);
+        if (entry.IsGranted && --_grantedLockCount == 0 && _restart is null) _leaseExpiry.CancelAfter(Timeout.InfiniteTimeSpan);
         if (entry.NeedsValueResend) WriteLockValue(request, entry);
+        if (_restart is not null && entry.HasWrittenValue) _restart.ReleasedWithValue[request] = entry;
         SendRelease(request);
     }
 

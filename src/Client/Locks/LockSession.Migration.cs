@@ -19,6 +19,9 @@ internal sealed partial class LockSession
     /// <summary>Whether the session ended because successive daemons failed with internal errors.</summary>
     public bool HasGivenUp => _internalErrors.IsExhausted;
 
+    /// <summary>Whether other processes work under the locks. They do not keep the connection to a later daemon open.</summary>
+    public bool HasDependents { get; set; }
+
     /// <summary>Handles a daemon's first response, and migrates the session if this is the call that it was waiting for.</summary>
     public void OnOpened(LockSessionCall call)
     {
@@ -59,7 +62,7 @@ internal sealed partial class LockSession
             var next = _nextCall ?? OpenCall();
             // This last renewal must cover the whole migration.
             if (_previousCall is null) _call.RenewLease(_lastRenewalToPreviousAt = _time.GetTimestamp());
-            next.ResumeSession(name);
+            next.ResumeSession(new LockResume { Session = name, HasDependents = HasDependents });
             // These grants have not been used yet.
             foreach (var entry in _locks.Values.Where(static entry => !entry.IsGranted)) entry.ForgetGrant();
             if (_previousCall is null) _previousCall = _call;
@@ -119,20 +122,26 @@ internal sealed partial class LockSession
             (_previousCall, _resumedLocks, _migrationAttempts, _warmUp) = (null, null, 0, BackgroundWork.Start(_daemons.WarmUpNextAsync));
             if (_locks.All(entry => !entry.Value.IsGranted || found.Contains(entry.Key)))
             {
-                foreach (var request in found.Where(request => !_locks.ContainsKey(request))) SendRelease(request);
-                foreach (var (request, entry) in _locks)
-                {
-                    if (!found.Contains(request)) Send(CreateAcquireRequest([(request, entry)]));
-                    else if (entry.IsWantedByOtherClient) SendLockInUse(request);
-                    if (entry.HasWrittenValue) WriteLockValue(request, entry);
-                }
-
-                _call.WakeWriter();
+                RepeatRequests(found);
                 return;
             }
         }
 
         Terminate(null);
+    }
+
+    /// <summary>Sends everything that a new daemon may have missed, given the locks that it has reported as held.</summary>
+    private void RepeatRequests(HashSet<ulong> found)
+    {
+        foreach (var request in found.Where(request => !_locks.ContainsKey(request))) SendRelease(request);
+        foreach (var (request, entry) in _locks)
+        {
+            if (!found.Contains(request)) Send(CreateAcquireRequest([(request, entry)]));
+            else if (entry.IsWantedByOtherClient) SendLockInUse(request);
+            if (entry.HasWrittenValue) WriteLockValue(request, entry);
+        }
+
+        _call.WakeWriter();
     }
 
     private LockSessionCall OpenCall(TimeSpan? pause = null) =>

@@ -8,7 +8,7 @@ namespace Membership.Client;
 /// The lease is renewed while there are locks or pending requests. An expired lease is never revived: the session ends and all its locks
 /// are lost. The daemon ends an unused session. A released lock is cached until another client requests it or it has been idle for a while.
 /// The next local acquire then needs no message and gets a higher token, as long as the grant allows another acquisition. Migration between
-/// daemons is in LockSession.Migration.cs.
+/// daemons is in LockSession.Migration.cs, and the restart of a daemon in LockSession.Restart.cs.
 /// </remarks>
 internal sealed partial class LockSession : IAsyncDisposable
 {
@@ -57,8 +57,8 @@ internal sealed partial class LockSession : IAsyncDisposable
     /// <summary>The index of the daemon on which the session was opened. See <see cref="LockDaemonSelector.CurrentIndex"/>.</summary>
     public int InitialDaemonIndex { get; }
 
-    /// <summary>Whether the daemon has responded on the current call.</summary>
-    public bool WasConnected => _call.WasConnected;
+    /// <summary>Whether the daemon has responded on the current call, or has announced its restart.</summary>
+    public bool WasConnected => _call.WasConnected || HasRestartLease;
 
     /// <summary>The error that ended the call. Null if the call is active or ended without an error.</summary>
     public MembershipException? Failure { get; private set; }
@@ -83,9 +83,11 @@ internal sealed partial class LockSession : IAsyncDisposable
                 var request = _requestNumbers.Next(spec);
                 wanted[i] = (request, _locks[request] = new ClientLockEntry(spec));
             }
+
+            // Sent under the gate, or a migration that completes in between would send the request too.
+            Send(CreateAcquireRequest(wanted));
         }
 
-        Send(CreateAcquireRequest(wanted));
         try
         {
             foreach (var (_, entry) in wanted)
@@ -138,7 +140,12 @@ internal sealed partial class LockSession : IAsyncDisposable
 
     public TimeSpan GetRemainingLease(ulong request, HeldLock held)
     {
-        lock (_gate) return IsHeld(request, held) ? RemainingLease : TimeSpan.Zero;
+        lock (_gate)
+        {
+            var left = IsHeld(request, held) ? RemainingLease : TimeSpan.Zero;
+            // A restart lease ends early when the daemon returns, so the application must not plan with it.
+            return _restart is { } restart && left > restart.OrdinaryDuration ? restart.OrdinaryDuration : left;
+        }
     }
 
     /// <summary>Returns whether the handle lost its lock without having released it.</summary>
@@ -196,6 +203,7 @@ internal sealed partial class LockSession : IAsyncDisposable
     /// <summary>Cancels all work under the locks, releases them, and waits for the daemon to acknowledge.</summary>
     public async ValueTask DisposeAsync()
     {
+        await WaitForRestartAsync().ConfigureAwait(false);
         LockSessionCall last;
         TimeSpan left;
         bool isInUse;
@@ -236,6 +244,9 @@ internal sealed partial class LockSession : IAsyncDisposable
 
         switch (response.MessageCase)
         {
+            case HoldResponse.MessageOneofCase.Restarting: AcceptRestartLease(response.Restarting); break;
+            case HoldResponse.MessageOneofCase.Time when HasRestartLease: ReplaceRestartLease(response.Time); break;
+            case HoldResponse.MessageOneofCase.Resumed when HasRestartLease: OnReclaimed(); break;
             case HoldResponse.MessageOneofCase.Time: OnLeaseRenewed(response.Time); break;
             case HoldResponse.MessageOneofCase.Granted: OnGranted(response.Granted); break;
             case HoldResponse.MessageOneofCase.Refused: OnRejected(response.Refused); break;
@@ -266,7 +277,7 @@ internal sealed partial class LockSession : IAsyncDisposable
                 return;
             }
 
-            if (call != _call) return;
+            if (call != _call || TryReclaim(failure)) return;
         }
 
         if (failure.ErrorCode == DaemonErrorCodes.LocksLost || ShouldGiveUp(failure) || !TryMigrate()) Terminate(failure);
@@ -277,7 +288,8 @@ internal sealed partial class LockSession : IAsyncDisposable
     {
         lock (_gate)
         {
-            if (call != _call || _hasEnded || _locks.Count == 0 || _resumedLocks is not null) return Timeout.InfiniteTimeSpan;
+            var needsLease = _resumedLocks is null ? _locks.Count > 0 : _restart is { IsReclaimed: true };
+            if (call != _call || _hasEnded || !needsLease) return Timeout.InfiniteTimeSpan;
             var left = _renewalInterval - _time.GetElapsedTime(lastRenewalAt);
             if (lastRenewalAt != 0 && left > TimeSpan.Zero) return left;
             EvictIdleLocks();
@@ -359,6 +371,7 @@ internal sealed partial class LockSession : IAsyncDisposable
     private void TryActivateGrant(ulong request, ClientLockEntry entry)
     {
         if (_hasEnded || _leaseExpiry.IsCancellationRequested || entry.IsGranted || entry.FencingToken is null) return;
+        if (_restart is not null) return;   // No new work starts under a restart lease.
         if (RemainingLease <= _renewalInterval || (RemainingLease < _leaseDuration / 2 && _leaseStartedAt < entry.GrantedAt)) return;
         entry.IsGranted = true;
         entry.CreateHandle(this, request);
@@ -413,7 +426,8 @@ internal sealed partial class LockSession : IAsyncDisposable
         lock (_gate)
         {
             if (_hasEnded) return _lostCallbacks;
-            (_hasEnded, Failure) = (true, failure);
+            (_hasEnded, Failure) = (true, failure ?? _restart?.Outage);
+            _restart?.Ended.TrySetResult();
             waiting = [.. _locks.Values.Where(static entry => !entry.IsGranted)];
             lost = [.. _locks.Values.SelectMany(static entry => entry.ActiveHandle?.LossSignals?.Sources ?? [])];
             _lostCallbacks = CallbackThreads.BeginCancel(lost);

@@ -17,6 +17,7 @@ internal sealed class LockSessionCall
     private readonly LockRequestWriter _writer;
     private volatile FastPathSocket? _fastPath;   // The fast-path socket, or null to use the gRPC call.
     private volatile bool _isAborted;
+    private volatile bool _isReclaiming;
 
     /// <param name="service">The daemon's lock service.</param>
     /// <param name="session">The session that owns this call.</param>
@@ -60,7 +61,11 @@ internal sealed class LockSessionCall
     public void RenewLease(long now) => Send(_writer.CreateRenewal(now));
 
     /// <summary>Resumes a session from another daemon on this call.</summary>
-    public void ResumeSession(string session) => Send(new HoldRequest { Resume = new LockResume { Session = session } });
+    public void ResumeSession(LockResume resume)
+    {
+        _isReclaiming = resume.Reclaims;
+        Send(new HoldRequest { Resume = resume });
+    }
 
     /// <summary>Wakes the writer, because a lease renewal may be needed.</summary>
     public void WakeWriter() => _writer.Wake();
@@ -112,7 +117,8 @@ internal sealed class LockSessionCall
             failure = MembershipException.Unexpected(exception, OperationName);
         }
 
-        if (!WasConnected) await Task.Delay(_failureDelay, _options.TimeProvider).ConfigureAwait(false);
+        if (!WasConnected || (_isReclaiming && _session.HasRestartLease))
+            await Task.Delay(_failureDelay, _options.TimeProvider).ConfigureAwait(false);
         BackgroundWork.RunAndReportFailure(() => _session.OnCallEnded(this, failure));
         _writer.Abort();
     }

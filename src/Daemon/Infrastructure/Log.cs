@@ -145,6 +145,14 @@ internal static partial class Log
         + "and other nodes will then start them")]
     public static partial void ResourcesNotReleased(ILogger logger, string node);
 
+    [LoggerMessage(EventId = 6160, Level = LogLevel.Information, Message =
+        "the clients of node {Node} keep their locks for up to {Seconds} s while the daemon restarts")]
+    public static partial void LocksKept(ILogger logger, string node, int seconds);
+
+    [LoggerMessage(EventId = 6161, Level = LogLevel.Information, Message =
+        "the clients of node {Node} cannot keep their locks while the daemon restarts: {Reason}")]
+    public static partial void LocksNotKept(ILogger logger, string node, string reason);
+
     [LoggerMessage(EventId = 6004, Level = LogLevel.Warning, Message =
         "node {Node} could not leave the cluster within {LimitMs} ms and is stopping anyway; "
         + "the other nodes will detect this within the failure detection time of their timing profile")]

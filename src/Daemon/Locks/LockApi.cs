@@ -84,10 +84,11 @@ internal sealed class LockApi : Proto.LockService.LockServiceBase
             _router.RemoveClient(session);
             await ends.CancelAsync();
             await ((Task)reading).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-            if (isClosedCleanly || await WaitForProcessExitAsync(context.GetUnixPeer()?.ProcessId ?? 0, exitTimeout))
+            if (isClosedCleanly
+                || (!client.HasDependents && await WaitForProcessExitAsync(context.GetUnixPeer()?.ProcessId ?? 0, exitTimeout)))
                 // A stopped ring holds no locks.
                 await _host
-                    .InvokeAsync(loop => loop.Node.CloseLocks(loop.Now, session, loop, isLost: !isClosedCleanly), CancellationToken.None)
+                    .InvokeAsync(loop => CloseSession(loop, session, isClosedCleanly), CancellationToken.None)
                     .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
     }
@@ -151,6 +152,12 @@ internal sealed class LockApi : Proto.LockService.LockServiceBase
         return loop.Node.Locks.GetSessionId(session);
     }
 
+    private static void CloseSession(RingLoop loop, uint session, bool isClosedCleanly)
+    {
+        loop.Node.EndLockReservation(loop.Now, session, loop);
+        loop.Node.CloseLocks(loop.Now, session, loop, isLost: !isClosedCleanly);
+    }
+
     private async Task ReadRequestsAsync(
         uint session,
         StreamingLockClient client,
@@ -190,7 +197,12 @@ internal sealed class LockApi : Proto.LockService.LockServiceBase
         bool Resume(RingLoop loop)
         {
             client.UpdatePeakLockCount(loop.Node.Locks.CountSessionLocks(former));
-            return loop.Node.ResumeLocks(loop.Now, session, former, loop);
+            client.HasDependents = resume.HasDependents;
+            if (!resume.Reclaims) return loop.Node.ResumeLocks(loop.Now, session, former, loop);
+
+            // A daemon that has just started cannot count the session's locks yet.
+            if (!loop.Node.Locks.HasCurrentTableInPrimaryView) client.UpdatePeakLockCount(LockNode.LockEntriesMax);
+            return loop.Node.ReclaimLocks(loop.Now, session, former, loop);
         }
     }
 

@@ -10,6 +10,9 @@ internal sealed class LockEventRouter
 {
     private readonly ConcurrentDictionary<uint, LockClientSession> _clients = new();
 
+    /// <summary>The connected clients, by session number.</summary>
+    public IReadOnlyDictionary<uint, LockClientSession> Clients => _clients;
+
     /// <summary>Registers a client to receive the events of its session. Called on the ring thread.</summary>
     public void AddClient(uint session, LockClientSession client) => _clients[session] = client;
 

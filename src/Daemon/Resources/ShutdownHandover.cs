@@ -52,6 +52,14 @@ internal sealed class ShutdownHandover(
         if (!isSignal || await UnitJobQuery.QueryAsync(RunCommandAsync) != UnitJob.Restart) await DepartAsync(node, host, logger);
     }
 
+    /// <summary>Returns true if another daemon may follow this one after SIGTERM.</summary>
+    public static async Task<bool> MayRestartAsync() => await UnitJobQuery.QueryAsync(RunCommandAsync) switch
+    {
+        UnitJob.Restart => true,
+        UnitJob.NoUnit => Environment.ProcessId != 1,
+        _ => false,
+    };
+
     /// <summary>Performs the handover and returns when the node may leave the cluster.</summary>
     /// <param name="isSignal">True for SIGTERM, which may be part of a restart. False for an explicit request to leave the cluster.</param>
     public async Task HandOverAsync(bool isSignal)

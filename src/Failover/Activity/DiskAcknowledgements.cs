@@ -21,7 +21,7 @@ internal sealed class DiskAcknowledgements
     /// <summary>Returns true if absent nodes could be quorate without any member, alone or with the witness's votes.</summary>
     public static bool CanAbsentNodesAct(NodeEvidence nodes, QuorumState? quorum) =>
         quorum is not null
-        && (quorum.NodesQuorateAlone.Any(node => !nodes.IsMember(node)) || IsQuorumWithout([.. nodes.Members.Keys], quorum));
+        && (quorum.NodesQuorateAlone.Any(node => !nodes.IsMember(node)) || quorum.IsQuorumWithout([.. nodes.Members.Keys]));
 
     /// <summary>Asks the members to report when their disks have this position.</summary>
     public void Await(LogPosition position) => LastAwaited = position;
@@ -54,7 +54,7 @@ internal sealed class DiskAcknowledgements
 
         // In two-node mode the other node is quorate alone, but its view never becomes clear without proof that this node is down.
         if (awaited.Count == 0 || quorum is null || quorum.Flags.Contains("two-node")) return [];
-        return IsQuorumWithout([.. nodes.Members.Keys.Except(awaited)], quorum) ? awaited : [];
+        return quorum.IsQuorumWithout([.. nodes.Members.Keys.Except(awaited)]) ? awaited : [];
     }
 
     /// <summary>Returns true if every node that could start this node's instances has its restart lease on disk.</summary>
@@ -71,17 +71,4 @@ internal sealed class DiskAcknowledgements
     }
 
     public bool HasStored(NodeId member, LogPosition position) => _stored.TryGetValue(member, out var stored) && !position.IsAfter(stored);
-
-    /// <summary>Returns true if all votes except those of the given nodes make a quorum.</summary>
-    private static bool IsQuorumWithout(List<NodeId> nodes, QuorumState quorum)
-    {
-        var excluded = 0UL;
-        foreach (var member in quorum.Members)
-        {
-            if (nodes.Contains(member.Node)) excluded += member.Votes;
-        }
-
-        var others = quorum.Expected - Math.Min(excluded, quorum.Expected);
-        return others >= quorum.Needed || (quorum.Flags.Contains("tie-breaker") && others * 2 == quorum.Expected);
-    }
 }

@@ -21,6 +21,6 @@ public sealed class ClusterSuites : ISuiteProvider
         [
             .. FormationSuites.All, .. MessageLossSuites.All, .. CrashSuites.All, .. PartitionSuites.All, .. SplitBrainSuites.All,
             .. ConfigurationChangeSuites.All, .. WitnessSuites.All, .. RestartSuites.All, .. ClientSuites.All,
-            .. ResourceOwnershipSuites.All, .. LockSuites.All, .. ServiceSuites,
+            .. ResourceOwnershipSuites.All, .. LockSuites.All, .. LockRestartSuites.All, .. ServiceSuites,
         ];
 }

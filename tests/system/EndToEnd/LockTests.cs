@@ -77,6 +77,33 @@ public class LockTests(ITestOutputHelper output) : ClusterTest(output)
         Node(2).Daemon.Resume();
     }
 
+    [Trait("Depth", "system")]
+    [RootFact]
+    public async Task Lock_run_continues_while_its_daemon_restarts()
+    {
+        await StartAsync();
+        using var first = StartLockRun(1);
+        await Eventually.HoldsAsync("a holder", WaitTimeout, () => first.Timestamps.Count > 0);
+        using var second = StartLockRun(2);
+
+        Node(1).Daemon.Terminate();
+        await Node(1).Daemon.WaitForExitAsync(WaitTimeout);
+        await WaitForWorkAsync("without a daemon");
+        Node(1).Start();
+        await Cluster.WaitForViewAsync(WaitTimeout);
+        await WaitForWorkAsync("with the next daemon");
+
+        Assert.Empty(second.Timestamps);
+        first.Kill();
+        await AssertHandoverAsync(first, second, "mbr was killed after the restart");
+
+        Task WaitForWorkAsync(string when)
+        {
+            var since = first.Timestamps[^1];
+            return Eventually.HoldsAsync($"work for longer than a lease {when}", WaitTimeout, () => first.Timestamps[^1] > since + 2);
+        }
+    }
+
     private static async Task AssertHandoverAsync(LockRunProcess former, LockRunProcess next, string why)
     {
         await Eventually.HoldsAsync($"the next holder when {why}", WaitTimeout, () => next.Timestamps.Count > 10);

@@ -18,7 +18,7 @@ internal static class CommandLine
     private static readonly string[] FlagOptions =
     [
         "trace", "table", "speed", "contention", "no-contention", "owners", "no-owners", "fencing", "no-fencing", "services", "no-services",
-        "readiness", "no-readiness", "placement", "copies", "applies",
+        "readiness", "no-readiness", "placement", "copies", "applies", "lock-restarts",
     ];
 
     private const string Help = """
@@ -34,6 +34,7 @@ internal static class CommandLine
         --placement                                                              in all runs with --owners: a clone, capacities, unhealthy nodes, a mount that fails
         --copies                                                                 with --seeds or --seed: a replicated database in every quorum mode; its messages are acknowledged writes
         --applies                                                                with --seeds or --seed: configuration applies under faults
+        --lock-restarts                                                          with --seeds or --seed: locks kept during restarts
         --soak TIME [--seeds N] [--first S] [--base B] [--jobs J] [--budget MILLIONS]
                                                                                  soak runs of TIME (30m, 6h, 7d) with persistent faults and settings from their whole range;
                                                                                  node count, link count and speed are reduced until a run fits its event budget
@@ -63,7 +64,7 @@ internal static class CommandLine
         var runOptions = new SimulationRunOptions(
             options.GetInt32("nodes", 5, min: 1, NodeTable.NodesMax), ParseToggle(options, "contention"), ParseToggle(options, "owners"),
             ParseToggle(options, "fencing"), ParseToggle(options, "services"), ParseToggle(options, "readiness"),
-            ParseToggle(options, "placement") == true, options.Has("copies"), options.Has("applies"));
+            ParseToggle(options, "placement") == true, options.Has("copies"), options.Has("applies"), options.Has("lock-restarts"));
         if (options.Has("shrink")) return Shrink(options.GetUInt64("shrink", 0), runOptions);
         return options.Has("seed") ? RunSingleSeed(options, runOptions) : RunCampaign(options, runOptions);
     }

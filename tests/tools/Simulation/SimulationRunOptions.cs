@@ -14,6 +14,7 @@ namespace Membership.Simulation;
 /// <param name="Placement">Whether a run with keeper faults also has <see cref="PlacementFaults"/>.</param>
 /// <param name="Copies">Whether the run is one of <see cref="CopySimulator"/>, to which no other setting applies.</param>
 /// <param name="Applies">Whether the run is one of <see cref="ApplySimulator"/>, which also ignores the other settings.</param>
+/// <param name="LockRestarts">Whether the run has <see cref="LockRestartFaults"/>, in place of contention and keeper faults.</param>
 public sealed record SimulationRunOptions(
     int Nodes = 5,
     bool? LockContention = null,
@@ -23,13 +24,15 @@ public sealed record SimulationRunOptions(
     bool? Readiness = null,
     bool Placement = false,
     bool Copies = false,
-    bool Applies = false)
+    bool Applies = false,
+    bool LockRestarts = false)
 {
     /// <summary>These settings as command-line arguments.</summary>
     public string CommandLineArguments =>
         (Nodes == 5 ? "" : $" --nodes {Nodes}") + FormatToggle(LockContention, "contention") + FormatToggle(KeeperFaults, "owners")
         + FormatToggle(Fencing, "fencing") + FormatToggle(Services, "services") + FormatToggle(Readiness, "readiness")
-        + (Placement ? " --placement" : "") + (Copies ? " --copies" : "") + (Applies ? " --applies" : "");
+        + (Placement ? " --placement" : "") + (Copies ? " --copies" : "") + (Applies ? " --applies" : "")
+        + (LockRestarts ? " --lock-restarts" : "");
 
     private static string FormatToggle(bool? isEnabled, string name) =>
         isEnabled switch { true => $" --{name}", false => $" --no-{name}", null => "" };

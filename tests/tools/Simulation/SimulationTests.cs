@@ -75,6 +75,13 @@ public class SimulationTests(ITestOutputHelper output)
         Assert.All(runs, static run => Assert.True(run.Outcome == RunOutcome.Passed, $"{run.Seed}: {string.Join('\n', run.Violations)}"));
     }
 
+    [Theory]
+    [InlineData(1)]
+    [InlineData(2)]
+    [InlineData(3)]
+    public void Lock_restarts_under_faults_violate_no_invariant(ulong seed) =>
+        Assert.Empty(Simulator.Run(seed, options: new SimulationRunOptions(Nodes: 3, LockRestarts: true)).Violations);
+
     [Fact]
     public void Random_seeds_violate_no_invariant()
     {

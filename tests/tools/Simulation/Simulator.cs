@@ -69,6 +69,7 @@ public static class Simulator
     {
         if (options is { Copies: true }) return CopySimulator.Run(seed, trace);
         if (options is { Applies: true }) return ApplySimulator.Run(seed, trace);
+        if (options is { LockRestarts: true }) options = options with { LockContention = false, KeeperFaults = false, Fencing = false };
         var swarm = RandomizedRunSettings.Generate(seed, options ?? new SimulationRunOptions());
         var plan = SimulationPlan.Generate(swarm, seed);
         return Run(seed, swarm, keep is null ? plan : [.. keep.Select(index => plan[index])], trace);
@@ -107,6 +108,7 @@ public static class Simulator
             swarm.PlacementFaults?.Schedule(world, seed);
             if (swarm.Contention is { } contention) world.StartLockContention(contention);
             else foreach (var host in world.Hosts) host.StartLockClients(swarm.LockClientsPerNode, swarm.LockClientsMigrate);
+            if (swarm.HasLockRestarts) LockRestartFaults.Schedule(world, seed);
             swarm.ScheduleConfigurationChanges(world, seed);
             if (world.RunTo((long)RandomizedRunSettings.FaultPhaseDuration.TotalNanoseconds))
                 convergence = EndFaultsAndConverge(world, swarm, runner, seed);

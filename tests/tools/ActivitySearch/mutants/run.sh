@@ -58,6 +58,8 @@ search "${patches[@]}" || broken "the search fails without a mutant: $(cat searc
 passed=0 failed=0
 for patch in "${patches[@]}"; do
     patch -p1 -s -F0 < "$patch"
+    build src/Quorum --no-restore --no-dependencies
+    cp "src/Quorum/$output"/Membership.Quorum.{dll,pdb} "$project/$output/"
     build src/Failover --no-restore --no-dependencies
     cp "src/Failover/$output"/Membership.Failover.{dll,pdb} "$project/$output/"
     search "$patch" || true
