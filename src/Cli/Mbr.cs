@@ -93,7 +93,8 @@ internal static class Mbr
         root.Subcommands.Add(CreateCommandGroup(
             "lock", "Acquire, inspect and release cluster-wide locks.",
             LockRunCommand.Create(host), LockInspectionCommands.CreateListCommand(host), LockInspectionCommands.CreateShowCommand(host),
-            LockInspectionCommands.CreateWaitGraphCommand(host), LockReleaseCommand.Create(host), LockBenchCommand.Create(host)));
+            LockInspectionCommands.CreateWaitGraphCommand(host), LockWatchCommand.Create(host), LockReleaseCommand.Create(host),
+            LockBenchCommand.Create(host)));
         root.Subcommands.Add(CreateCommandGroup(
             "link", "Show the network links between the nodes.", LinkListCommand.Create(host), LinkMatrixCommand.Create(host)));
         root.Subcommands.Add(CreateCommandGroup(

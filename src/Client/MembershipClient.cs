@@ -20,7 +20,7 @@ namespace Membership.Client;
 /// }
 /// </code>
 /// </example>
-public sealed class MembershipClient : IAsyncDisposable
+public sealed class MembershipClient : IMembershipClient, IAsyncDisposable
 {
     private readonly MembershipClientOptions _options;
     private readonly GrpcChannel? _channel;
@@ -97,6 +97,22 @@ public sealed class MembershipClient : IAsyncDisposable
     /// Creates a client that connects on first use. Throws <see cref="ArgumentException"/> if the endpoint or another option is invalid.
     /// </summary>
     public static MembershipClient Create(MembershipClientOptions options) => Create(options, static () => new Random());
+
+    /// <inheritdoc/>
+    public async Task<ClusterSnapshot> GetClusterAsync(CancellationToken cancellationToken = default) =>
+        ClusterSnapshot.FromProto(await GetQuorumAsync(cancellationToken).ConfigureAwait(false));
+
+    /// <inheritdoc/>
+    public IAsyncEnumerable<ClusterSnapshot> WatchClusterAsync(CancellationToken cancellationToken = default) =>
+        WatchStateAsync(
+            "Watching quorum", cancel => _quorum.WatchQuorum(new WatchQuorumRequest(), cancellationToken: cancel),
+            static response => response.Quorum is { } quorum ? ClusterSnapshot.FromProto(quorum) : null,
+            static last => last with { IsQuorate = false, IsCurrent = false, Reason = "the daemon is unreachable" }, cancellationToken);
+
+    /// <inheritdoc/>
+    public async Task<IReadOnlyDictionary<string, IReadOnlyList<Member>>> GetGroupsAsync(CancellationToken cancellationToken = default) =>
+        (await ListGroupsAsync(cancellationToken).ConfigureAwait(false))
+        .ToDictionary(static group => group.Name, static IReadOnlyList<Member> (group) => Member.From(group.Members));
 
     /// <summary>Gets the cluster status as the daemon currently sees it, with everything that a status screen needs.</summary>
     public Task<GetStatusResponse> GetStatusAsync(CancellationToken cancellationToken = default) =>
@@ -296,6 +312,15 @@ public sealed class MembershipClient : IAsyncDisposable
         _channel?.Dispose();
     }
 
+    ILockClient IMembershipClient.Locks => Locks;
+
+    IResourceClient IMembershipClient.Resources => Resources;
+
+    IProblemClient IMembershipClient.Problems => Problems;
+
+    async Task<IProcessGroup> IMembershipClient.JoinAsync(string group, GroupOptions? options, CancellationToken cancellationToken) =>
+        await JoinAsync(group, options, cancellationToken).ConfigureAwait(false);
+
     /// <summary>The raw administration service, which <c>mbr</c> uses with <see cref="CallAsync"/>.</summary>
     internal AdminService.AdminServiceClient RawAdminService { get; }
 
@@ -358,6 +383,31 @@ public sealed class MembershipClient : IAsyncDisposable
     {
         using var reader = CreateResumingReader(operation, open);
         while (true) yield return await reader.ReadAsync(cancellationToken).ConfigureAwait(false);
+    }
+
+    /// <summary>Streams states. When the connection is lost, yields the last state once more, marked as stale.</summary>
+    internal async IAsyncEnumerable<TState> WatchStateAsync<TResponse, TState>(
+        string operation,
+        Func<CancellationToken, AsyncServerStreamingCall<TResponse>> open,
+        Func<TResponse, TState?> convert,
+        Func<TState, TState> markStale,
+        [EnumeratorCancellation] CancellationToken cancellationToken)
+        where TState : class
+    {
+        using var reader = CreateResumingReader(operation, open);
+        TState? current = null;
+        while (true)
+        {
+            if (await reader.TryReadAsync(cancellationToken).ConfigureAwait(false) is { } response)
+            {
+                if (convert(response) is { } state) yield return current = state;
+            }
+            else if (current is not null)
+            {
+                yield return markStale(current);
+                current = null;
+            }
+        }
     }
 
     internal async Task ServeAsync(

@@ -111,6 +111,12 @@ public sealed record MembershipClientOptions
     /// </summary>
     public Action<ConnectionState>? ConnectionChanged { get; set; }
 
+    /// <summary>
+    /// Called on the thread pool with a warning about the application's use of the cluster, such as two slot counts for one semaphore.
+    /// If null, warnings go to the host's log with <c>AddMembership</c>, and otherwise to <see cref="System.Diagnostics.Trace"/>.
+    /// </summary>
+    public Action<string>? Warning { get; set; }
+
     /// <summary>The clock for timeouts and delays. Tests can supply their own.</summary>
     /// <remarks>
     /// With the default provider, lease timers run on a dedicated SDK thread, independent of the thread pool. With any other provider,

@@ -21,25 +21,32 @@ internal sealed class ReconnectingStreamReader<TResponse>(
     {
         while (true)
         {
-            cancellationToken.ThrowIfCancellationRequested();
-            MembershipException failure;
-            try
-            {
-                _call ??= open(cancellationToken);
-                if (await _call.ResponseStream.MoveNext(CancellationToken.None).ConfigureAwait(false))
-                {
-                    MarkConnected();
-                    return _call.ResponseStream.Current;
-                }
-                failure = new MembershipException(MembershipReason.Unavailable, $"{operation}: the daemon ended the stream.");
-            }
-            catch (RpcException broken)
-            {
-                cancellationToken.ThrowIfCancellationRequested();
-                failure = MembershipException.From(broken, operation);
-            }
-            await WaitBeforeRetryAsync(failure, cancellationToken).ConfigureAwait(false);
+            if (await TryReadAsync(cancellationToken).ConfigureAwait(false) is { } response) return response;
         }
+    }
+
+    /// <summary>Returns the next response, or null after the backoff for a failed connection. The next call then reconnects.</summary>
+    public async ValueTask<TResponse?> TryReadAsync(CancellationToken cancellationToken)
+    {
+        cancellationToken.ThrowIfCancellationRequested();
+        MembershipException failure;
+        try
+        {
+            _call ??= open(cancellationToken);
+            if (await _call.ResponseStream.MoveNext(CancellationToken.None).ConfigureAwait(false))
+            {
+                MarkConnected();
+                return _call.ResponseStream.Current;
+            }
+            failure = new MembershipException(MembershipReason.Unavailable, $"{operation}: the daemon ended the stream.");
+        }
+        catch (RpcException broken)
+        {
+            cancellationToken.ThrowIfCancellationRequested();
+            failure = MembershipException.From(broken, operation);
+        }
+        await WaitBeforeRetryAsync(failure, cancellationToken).ConfigureAwait(false);
+        return default;
     }
 
     public void Dispose() => _call?.Dispose();

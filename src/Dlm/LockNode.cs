@@ -92,6 +92,9 @@ public sealed partial class LockNode : ISnapshotReplicatedTable
     /// <summary>Returns the state of a lock, or null if it has no holders or waiters.</summary>
     public LockState? Find(string name) => _table.Find(name) is { } queue ? ToLockState(queue) : null;
 
+    /// <inheritdoc cref="LockQueue.FindOtherSlotCount"/>
+    public int? FindOtherSlotCount(string name, int slots) => _table.Find(name)?.FindOtherSlotCount(slots);
+
     bool IReplicatedTable.IsUnused => _sessions.Count == 0 && _table.IsEmpty && _restartLeases.IsEmpty;
 
     IReadOnlyCollection<NodeId> IReplicatedTable.ConfirmedDown => _resources.ConfirmedDown;

@@ -69,6 +69,17 @@ internal sealed class LockQueue(string name)
         if (_converting?.First is null) _converting = null;
     }
 
+    /// <summary>Returns a different semaphore size that a holder or the first waiter has requested, or null if there is none.</summary>
+    public int? FindOtherSlotCount(int slots)
+    {
+        for (var holder = _holders.First; holder is not null; holder = holder.Next)
+        {
+            if (holder.SemaphoreSlots > 1 && holder.SemaphoreSlots != slots) return holder.SemaphoreSlots;
+        }
+
+        return _waiting.First is { SemaphoreSlots: > 1 } waiter && waiter.SemaphoreSlots != slots ? waiter.SemaphoreSlots : null;
+    }
+
     /// <summary>Returns true if no other holder conflicts with granting the mode to the entry.</summary>
     /// <param name="entry">The requesting entry.</param>
     /// <param name="mode">The requested mode.</param>

@@ -13,6 +13,9 @@ public static class LockProtoConverter
     private const ulong ElectionRequestPrefix = 0xE1EC70;
     private const int ElectionRequestPrefixShift = 40;
 
+    /// <summary>Returns whether a request number marks a candidacy in a leader election.</summary>
+    public static bool IsElection(ulong request) => request >> ElectionRequestPrefixShift == ElectionRequestPrefix;
+
     public static Proto.LockMode ToProto(LockMode mode) => (Proto.LockMode)((int)mode + 1);
 
     public static Proto.LockMode ToProto(LockMode? mode) => mode is { } known ? ToProto(known) : Proto.LockMode.Unspecified;
@@ -41,7 +44,7 @@ public static class LockProtoConverter
                 Slots = (uint)entry.Slots,
                 Keeps = entry.IsCached,
             };
-            protoEntry.Election = entry.Request >> ElectionRequestPrefixShift == ElectionRequestPrefix;
+            protoEntry.Election = IsElection(entry.Request);
             if (entry.Held is not null) protoEntry.Wants = ToProto(entry.Wanted);
             (entry.Held is null ? status.Waiting : status.Holders).Add(protoEntry);
         }

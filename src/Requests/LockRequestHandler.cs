@@ -84,10 +84,24 @@ public static class LockRequestHandler
             return;
         }
 
+        for (var i = 0; i < requests.Count; i++)
+        {
+            if (requests[i].ChecksSlots) WarnOfSlotConflict(node, client, requests[i]);
+        }
+
         LockOperation.Acquire[] operations = [.. requests.Select(one => LockRequests.ToOperation(session, one))];
         client.UpdatePeakLockCount(node.Locks.CountSessionLocks(node.Locks.GetSessionId(session)) + operations.Length);
         var answer = node.AcquireLocks(now, session, operations, effects);
         foreach (var one in requests) RefuseIfRejected(client, one.Request, answer);
+    }
+
+    private static void WarnOfSlotConflict(MembershipNode node, LockClientSession client, Proto.LockAcquire request)
+    {
+        if (node.Locks.FindOtherSlotCount(request.Name, (int)request.Slots) is not { } other) return;
+        client.Send(new Proto.HoldResponse
+        {
+            SlotConflict = new Proto.LockSlotConflict { Name = request.Name, Slots = Math.Max(request.Slots, 1), OtherSlots = (uint)other },
+        });
     }
 
     private static void RefuseIfRejected(LockClientSession client, ulong request, LockSubmitResult answer)

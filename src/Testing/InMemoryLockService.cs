@@ -5,12 +5,12 @@ using Membership.V1;
 namespace Membership.Testing;
 
 /// <summary>The in-memory lock service of one test node, equivalent to the daemon's.</summary>
-internal sealed class InMemoryLockService(TestNode node) : LockService.LockServiceBase
+internal sealed class InMemoryLockService(TestNode node, TestApplication? application) : LockService.LockServiceBase
 {
     public override async Task Hold(
         IAsyncStreamReader<HoldRequest> requestStream, IServerStreamWriter<HoldResponse> responseStream, ServerCallContext context)
     {
-        var session = new TestLockSession(node);
+        var session = new TestLockSession(node, application);
         // The client disposes the call once it has received the final status, which is after this method returns.
         context.CancellationToken.Register(session.ClientNotifiedOfLockLoss.SetResult);
         lock (node.World.Gate) node.OpenLockSession(session);
@@ -30,6 +30,25 @@ internal sealed class InMemoryLockService(TestNode node) : LockService.LockServi
     public override Task<ListLocksResponse> ListLocks(ListLocksRequest request, ServerCallContext context)
     {
         lock (node.World.Gate) return Task.FromResult(LockRequestHandler.ListLocks(node.ProtocolStack, request));
+    }
+
+    public override async Task WatchLock(
+        WatchLockRequest request, IServerStreamWriter<ListLocksResponse> responseStream, ServerCallContext context)
+    {
+        ListLocksResponse? sent = null;
+        while (true)
+        {
+            ListLocksResponse state;
+            Task changed;
+            lock (node.World.Gate)
+            {
+                state = LockRequestHandler.ListLocks(node.ProtocolStack, new ListLocksRequest { Name = request.Name });
+                changed = node.LockChanges.WaitForChange(node.ProtocolStack);
+            }
+
+            if (!state.Equals(sent)) await responseStream.WriteAsync(sent = state).ConfigureAwait(false);
+            await changed.WaitAsync(context.CancellationToken).ConfigureAwait(false);
+        }
     }
 
     private async Task ReadRequestsAsync(

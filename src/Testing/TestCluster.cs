@@ -1,4 +1,6 @@
+using System.Diagnostics;
 using Membership.Client;
+using Membership.Failover;
 using Membership.Links;
 
 namespace Membership.Testing;
@@ -25,13 +27,24 @@ public sealed class TestCluster : IAsyncDisposable
     /// <summary>The maximum virtual time for which <see cref="SettleAsync"/> waits.</summary>
     public static readonly TimeSpan SettleLimit = TimeSpan.FromSeconds(30);
 
-    private readonly TestClusterEnvironment _world = new();
+    /// <summary>The maximum real time to wait for application code.</summary>
+    private static readonly TimeSpan ApplicationLimit = TimeSpan.FromSeconds(30);
+
+    /// <summary>The real time between two checks of application code.</summary>
+    private static readonly TimeSpan ApplicationPollInterval = TimeSpan.FromMilliseconds(1);
+
+    /// <summary>The virtual time between two checks of application code, well below the margin that it has to stop.</summary>
+    private static readonly TimeSpan ApplicationStep = TimeSpan.FromMilliseconds(10);
+
+    private readonly TestClusterEnvironment _world;
+    private readonly List<TestApplication> _applications = [];
     private readonly List<MembershipClient> _clients = [];
     private readonly Dictionary<int, MembershipClient> _sharedClients = [];
     private readonly int _seed;
 
-    private TestCluster(int nodes, int seed)
+    private TestCluster(int nodes, int seed, IEnumerable<string> consumers)
     {
+        _world = new TestClusterEnvironment { Resources = [.. consumers.Select(static name => new ResourceSpec(name, "consumer", "{}"))] };
         _seed = seed;
         var table = new NodeTable(Enumerable.Range(1, nodes).Select(number => new NodeId((ushort)number)));
         for (int position = 0; position < nodes; position++) _world.Nodes.Add(new TestNode(_world, table, position, seed));
@@ -55,15 +68,26 @@ public sealed class TestCluster : IAsyncDisposable
     /// The seed for the nodes' random numbers and incarnation ids. The same seed and calls produce the same sequence of events.
     /// </param>
     /// <param name="cancellationToken">Checked once, before the cluster is created.</param>
-    public static async Task<TestCluster> StartAsync(int nodes = 3, int seed = 1, CancellationToken cancellationToken = default)
+    public static Task<TestCluster> StartAsync(int nodes = 3, int seed = 1, CancellationToken cancellationToken = default) =>
+        StartWithConsumersAsync([], nodes, seed, cancellationToken);
+
+    /// <summary>Creates a cluster with resources of type <c>consumer</c>, for <c>AddFailoverConsumer</c> and <c>ServeAsync</c>.</summary>
+    /// <param name="consumers">The distinct names of the resources. All their settings have the default values.</param>
+    /// <inheritdoc cref="StartAsync"/>
+    public static async Task<TestCluster> StartWithConsumersAsync(
+        IReadOnlyCollection<string> consumers, int nodes = 3, int seed = 1, CancellationToken cancellationToken = default)
     {
+        ArgumentNullException.ThrowIfNull(consumers);
+        if (consumers.Any(string.IsNullOrEmpty) || consumers.Distinct().Count() < consumers.Count)
+            throw new ArgumentException("resource names must be distinct and not empty", nameof(consumers));
         cancellationToken.ThrowIfCancellationRequested();
-        var cluster = new TestCluster(nodes, seed);
+        var cluster = new TestCluster(nodes, seed, consumers);
         lock (cluster._world.Gate)
         {
             foreach (var node in cluster._world.Nodes) node.Start();
         }
         await cluster.SettleAsync().ConfigureAwait(false);
+        if (consumers.Count > 0) await cluster.AdvanceUntilAsync(cluster.CanPlaceResources, SettleLimit).ConfigureAwait(false);
         return cluster;
     }
 
@@ -81,22 +105,7 @@ public sealed class TestCluster : IAsyncDisposable
     }
 
     /// <summary>Creates an additional client on a node, like a second process. The cluster disposes it if you do not.</summary>
-    public MembershipClient NewClient(int node)
-    {
-        var options = new MembershipClientOptions
-        {
-            // Lost connections are reported immediately. Reconnect delays use real time, so keep them short.
-            ReconnectDelayMin = TimeSpan.FromMilliseconds(1),
-            ReconnectDelayMax = TimeSpan.FromMilliseconds(20),
-            CallTimeout = TimeSpan.FromSeconds(30),
-        };
-        lock (_world.Gate)
-        {
-            var client = MembershipClient.Create(options, () => new Random(_seed), CreateCallInvoker(node));
-            _clients.Add(client);
-            return client;
-        }
-    }
+    public MembershipClient NewClient(int node) => CreateClient(node, null, new MembershipClientOptions());
 
     /// <summary>Gets the members of a node's current view. Empty before its first view and while the node is not running.</summary>
     public IReadOnlyList<int> Members(int node)
@@ -162,19 +171,41 @@ public sealed class TestCluster : IAsyncDisposable
     }
 
     /// <summary>Advances virtual time. Clients that lose their locks in that time have been notified when the task completes.</summary>
+    /// <remarks>Singletons and consumers of hosts that called <c>UseTestCluster</c> start and stop at their virtual times.</remarks>
+    /// <exception cref="TimeoutException">Such a service did not start or stop within 30 s of real time.</exception>
     public Task AdvanceAsync(TimeSpan by)
     {
         ArgumentOutOfRangeException.ThrowIfLessThan(by, TimeSpan.Zero);
-        return AdvanceTimeAsync(() => _world.RunFor(by));
+        return HasApplications ? AdvanceWithApplicationsAsync(static () => false, by) : AdvanceTimeAsync(() => _world.RunFor(by));
     }
 
     /// <summary>Advances virtual time until a condition is true.</summary>
     /// <exception cref="TimeoutException">The condition is still false after the given virtual time.</exception>
-    public Task AdvanceUntilAsync(Func<bool> condition, TimeSpan within) => AdvanceTimeAsync(() =>
+    public async Task AdvanceUntilAsync(Func<bool> condition, TimeSpan within)
     {
-        if (!_world.RunUntil(condition, within))
+        var holds = false;
+        if (HasApplications) holds = await AdvanceWithApplicationsAsync(condition, within).ConfigureAwait(false);
+        else await AdvanceTimeAsync(() => holds = _world.RunUntil(condition, within)).ConfigureAwait(false);
+        if (holds) return;
+        lock (_world.Gate)
             throw new TimeoutException($"The condition does not hold after {within} of virtual time. {DescribeNodeStates()}");
-    });
+    }
+
+    /// <summary>
+    /// Lets both virtual and real time pass until a condition is true. Use this for application code that the cluster cannot follow, such
+    /// as your own <c>BackgroundService</c> or the work of a singleton after its first <c>await</c>.
+    /// </summary>
+    /// <exception cref="TimeoutException">The condition is still false after 30 s of real time.</exception>
+    public async Task WaitUntilAsync(Func<bool> condition, CancellationToken cancellationToken = default)
+    {
+        ArgumentNullException.ThrowIfNull(condition);
+        for (var waited = Stopwatch.StartNew(); !condition();)
+        {
+            ThrowIfOverdue(waited, "the condition does not hold");
+            await AdvanceAsync(ApplicationStep).ConfigureAwait(false);
+            await Task.Delay(ApplicationPollInterval, cancellationToken).ConfigureAwait(false);
+        }
+    }
 
     /// <summary>
     /// Advances virtual time until every running node is in a view with exactly the nodes that it can reach, and quorum is decided.
@@ -196,8 +227,35 @@ public sealed class TestCluster : IAsyncDisposable
         }
     }
 
+    internal TestApplication AddApplication(int node)
+    {
+        var application = new TestApplication(GetNode(node));
+        lock (_world.Gate) _applications.Add(application);
+        return application;
+    }
+
+    internal MembershipClient CreateClient(int node, TestApplication? application, MembershipClientOptions configured)
+    {
+        var options = new MembershipClientOptions
+        {
+            // Lost connections are reported immediately. Reconnect delays use real time, so keep them short.
+            ReconnectDelayMin = TimeSpan.FromMilliseconds(1),
+            ReconnectDelayMax = TimeSpan.FromMilliseconds(20),
+            CallTimeout = TimeSpan.FromSeconds(30),
+            KeepsLocks = configured.KeepsLocks,
+            ConnectionChanged = configured.ConnectionChanged,
+            Warning = configured.Warning,
+        };
+        lock (_world.Gate)
+        {
+            var client = MembershipClient.Create(options, () => new Random(_seed), CreateCallInvoker(node, application));
+            _clients.Add(client);
+            return client;
+        }
+    }
+
     /// <summary>Returns a call invoker for a node's services, which also allows calls that the SDK does not make.</summary>
-    internal InMemoryCallInvoker CreateCallInvoker(int node)
+    internal InMemoryCallInvoker CreateCallInvoker(int node, TestApplication? application = null)
     {
         var target = GetNode(node);
         return new InMemoryCallInvoker(() => target.IsUp ? target.StoppedToken : new CancellationToken(true), binder =>
@@ -205,8 +263,48 @@ public sealed class TestCluster : IAsyncDisposable
             V1.GroupService.BindService(binder, new InMemoryGroupService(target));
             V1.QuorumService.BindService(binder, new InMemoryQuorumService(target));
             V1.MembershipService.BindService(binder, new InMemoryMembershipService(target));
-            V1.LockService.BindService(binder, new InMemoryLockService(target));
+            V1.LockService.BindService(binder, new InMemoryLockService(target, application));
+            V1.ResourceService.BindService(binder, new InMemoryResourceService(target, application));
         });
+    }
+
+    private bool HasApplications
+    {
+        get
+        {
+            lock (_world.Gate) return _applications.Count > 0;
+        }
+    }
+
+    /// <summary>Advances in short steps, and only while no hosted service lags behind. Returns whether the condition became true.</summary>
+    private async Task<bool> AdvanceWithApplicationsAsync(Func<bool> condition, TimeSpan within)
+    {
+        var (start, waited, holds) = (Now, Stopwatch.StartNew(), false);
+        while (true)
+        {
+            string? lag = null;
+            await AdvanceTimeAsync(() =>
+            {
+                while ((lag = DescribeLaggingService()) is null && !(holds = condition()) && Now - start < within)
+                {
+                    var left = within - (Now - start);
+                    _world.RunFor(left < ApplicationStep ? left : ApplicationStep);
+                    waited.Restart();
+                }
+            }).ConfigureAwait(false);
+            if (lag is null) return holds;
+            ThrowIfOverdue(waited, lag);
+            await Task.Delay(ApplicationPollInterval).ConfigureAwait(false);
+        }
+    }
+
+    private string? DescribeLaggingService() =>
+        _applications.Select(static application => application.DescribeLaggingService()).FirstOrDefault(static lag => lag is not null);
+
+    private void ThrowIfOverdue(Stopwatch waited, string problem)
+    {
+        if (waited.Elapsed < ApplicationLimit || Debugger.IsAttached) return;
+        lock (_world.Gate) throw new TimeoutException($"After {ApplicationLimit} of real time, {problem}. {DescribeNodeStates()}");
     }
 
     private async Task AdvanceTimeAsync(Action advance)
@@ -223,6 +321,9 @@ public sealed class TestCluster : IAsyncDisposable
         }).ConfigureAwait(false);
         await Task.WhenAll(lossNotifications).ConfigureAwait(false);
     }
+
+    private bool CanPlaceResources() => _world.Nodes.All(static node =>
+        node.ProtocolStack is { Resources.IsClear: true, Quorum.ProtocolVersion: >= Quorum.ProtocolFeatures.ResourceActivity });
 
     private bool IsSettled() =>
         _world.Nodes.Where(node => node.IsUp).All(node => node.IsSettledWith([.. Nodes.Where(other => CanReach(node, other))]));

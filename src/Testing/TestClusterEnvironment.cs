@@ -1,3 +1,4 @@
+using Membership.Failover;
 using Membership.Links;
 
 namespace Membership.Testing;
@@ -14,6 +15,9 @@ internal sealed class TestClusterEnvironment : DiscreteEventScheduler<TestNode, 
     private readonly HashSet<(int From, int To)> _blockedRoutes = [];
 
     public Lock Gate { get; } = new();
+
+    /// <summary>The resources in every node's configuration.</summary>
+    public IReadOnlyList<ResourceSpec> Resources { get; init; } = [];
 
     /// <summary>One task for each client that lost its locks. It completes when the client has been notified.</summary>
     public List<Task> PendingLockLossNotifications { get; } = [];

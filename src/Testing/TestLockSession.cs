@@ -10,7 +10,7 @@ namespace Membership.Testing;
 /// The client is assumed to be healthy, so the node renews its lease whenever virtual time advances. On the client's real clock the lease
 /// never expires; locks are lost only when they are lost in virtual time.
 /// </remarks>
-internal sealed class TestLockSession(TestNode node)
+internal sealed class TestLockSession(TestNode node, TestApplication? application)
 {
     /// <summary>The maximum virtual time to wait for a free lock to be granted.</summary>
     private static readonly TimeSpan GrantTimeout = TimeSpan.FromSeconds(30);
@@ -22,6 +22,10 @@ internal sealed class TestLockSession(TestNode node)
 
     private readonly TestLockResponseQueue _responses = new();
     private readonly HashSet<ulong> _completedRequests = [];
+    private readonly Dictionary<ulong, (string Name, ulong? Token)> _candidacies = [];
+
+    /// <summary>The host that owns the client, or null if the test created the client itself.</summary>
+    public TestApplication? Application => application;
 
     /// <summary>The session number, assigned by the node.</summary>
     public uint Number { get; set; }
@@ -34,10 +38,16 @@ internal sealed class TestLockSession(TestNode node)
     /// <inheritdoc cref="LockClientSession.EndReason"/>
     public string? EndReason => _responses.EndReason;
 
+    /// <summary>Returns the fencing token of each of the session's requests in an election, or null for one that is waiting.</summary>
+    public IEnumerable<ulong?> GetCandidacies(string name) =>
+        _candidacies.Values.Where(each => EndReason is null && each.Name == name).Select(static each => each.Token);
+
     public void SendLockEvent(in LockEvent lockEvent)
     {
         if (lockEvent.Kind != LockEventKind.Wanted) _completedRequests.Add(lockEvent.Request);
         if (lockEvent.Kind == LockEventKind.Lost) node.World.PendingLockLossNotifications.Add(ClientNotifiedOfLockLoss.Task);
+        if (lockEvent.Kind == LockEventKind.Granted && _candidacies.TryGetValue(lockEvent.Request, out var candidacy))
+            _candidacies[lockEvent.Request] = (candidacy.Name, lockEvent.Token);
         _responses.Send(lockEvent);
     }
 
@@ -56,7 +66,14 @@ internal sealed class TestLockSession(TestNode node)
             return;
         }
 
+        if (request.Acquire is { } acquire && LockProtoConverter.IsElection(acquire.Request))
+            _candidacies.TryAdd(acquire.Request, (acquire.Name, null));
+        if (request.Release is { } release) _candidacies.Remove(release.Request);
         LockRequestHandler.HandleRequest(node.ProtocolStack, node.World.Now, node, Number, _responses, request);
+        node.LockChanges.RaiseIfChanged(node.ProtocolStack);
+
+        // A hosted singleton must not advance time on its own, or it could be elected before the previous leader has stopped.
+        if (request.Acquire is { } own && _candidacies.ContainsKey(own.Request) && application?.HasSingleton(own.Name) is true) return;
         LockAcquire[] requested = request.AcquireAll is { } all ? [.. all.Locks] : request.Acquire is { } one ? [one] : [];
         if (requested.Length > 0) node.World.RunUntil(() => requested.All(IsDecided), GrantTimeout);
         else node.World.RunFor(PropagationDelay);
@@ -65,8 +82,9 @@ internal sealed class TestLockSession(TestNode node)
     /// <summary>Returns whether a request has a response or is waiting for a live holder, so that time need not advance further.</summary>
     private bool IsDecided(LockAcquire requested) =>
         _completedRequests.Contains(requested.Request) || !node.IsUp || !node.ProtocolStack.Quorum.IsQuorate
-        || (node.ProtocolStack.Locks.Find(requested.Name) is { } state && state.Entries.Any(IsOwnLockEntry)
-            && state.Entries.Any(line => line is { Held: not null, IsLost: false } && !IsOwnLockEntry(line)));
+        || (node.ProtocolStack.Locks.Find(requested.Name) is { } state && state.Entries.Any(line => IsEntryOf(requested, line))
+            && state.Entries.Any(line => line is { Held: not null, IsLost: false } && !IsEntryOf(requested, line)));
 
-    private bool IsOwnLockEntry(LockEntryState line) => line.Session.Node == node.Id && line.Session.Number == Number;
+    private bool IsEntryOf(LockAcquire requested, LockEntryState line) =>
+        line.Session.Node == node.Id && line.Session.Number == Number && line.Request == requested.Request;
 }

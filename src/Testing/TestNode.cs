@@ -1,9 +1,11 @@
 using Membership.Cpg;
 using Membership.Dlm;
+using Membership.Failover;
 using Membership.Links;
 using Membership.Node;
 using Membership.Quorum;
 using Membership.Replication;
+using Membership.Requests;
 using Membership.Totem;
 using Proto = Membership.V1;
 
@@ -43,6 +45,15 @@ internal sealed class TestNode(TestClusterEnvironment world, NodeTable table, in
 
     public RevisionLog<Proto.Quorum> QuorumStates { get; private set; } = new();
 
+    public LockChangeSignal LockChanges { get; } = new();
+
+    public BatchSignal ResourceChanges { get; } = new();
+
+    public IEnumerable<TestLockSession> LockSessions => _lockSessions.Values;
+
+    /// <summary>The consumers of this incarnation, or null if the node is down or the cluster has no resources.</summary>
+    public TestConsumerHost? Consumers { get; private set; }
+
     public Instant NextDeadline => _core?.NextDeadline ?? Instant.Never;
 
     public MembershipNode ProtocolStack => _core ?? throw new InvalidOperationException($"node {Id} is not running");
@@ -79,9 +90,10 @@ internal sealed class TestNode(TestClusterEnvironment world, NodeTable table, in
             new NodeStartOptions(
                 links, totem, quorum, _persistedQuorumRecord, new CpgOptions { Self = Id }, boot, from, _reservedRingSequence,
                 seed + position + (int)_incarnation)
-            { PersistedTables = _persistedTables }, new AesGcmSuite());
+            { PersistedTables = _persistedTables, Resources = world.Resources }, new AesGcmSuite());
         _incarnation = boot.ShortId;
         GroupEventPosition = 0;
+        if (world.Resources.Count > 0) Consumers = new TestConsumerHost(this, ReplicationOptions.LeaseDurationFor(links.LinkDownTimeout));
         _core.Start(world.Now, this);
     }
 
@@ -120,12 +132,14 @@ internal sealed class TestNode(TestClusterEnvironment world, NodeTable table, in
         if (_core is not { } core) return;
         core.OnDatagram(world.Now, link, table[from], datagram, this);
         core.OnBatchEnd(world.Now, this);
+        LockChanges.RaiseIfChanged(core);
     }
 
     public void OnTick()
     {
         foreach (var session in _lockSessions.Keys) _core?.ExtendLocks(world.Now, session, this);
         _core?.OnTick(world.Now, this);
+        if (_core is { } core) LockChanges.RaiseIfChanged(core);
     }
 
     public void OpenGroupSession(TestNodeGroupSession session) => _groupSessions.Add(session.Number = ++_lastSessionNumber, session);
@@ -146,6 +160,7 @@ internal sealed class TestNode(TestClusterEnvironment world, NodeTable table, in
     {
         if (!_lockSessions.Remove(locks.Number) || _core is not { } core) return;
         core.CloseLocks(world.Now, locks.Number, this);
+        LockChanges.RaiseIfChanged(core);
         world.RunFor(TimeSpan.FromMilliseconds(20));   // Long enough for the change to reach all nodes of a healthy ring.
     }
 
@@ -153,6 +168,18 @@ internal sealed class TestNode(TestClusterEnvironment world, NodeTable table, in
     public ulong GroupEventPosition { get; private set; }
 
     public void ExpectReceipt(ulong counter, PendingReceipt receipt) => _receipts.Add(counter, receipt);
+
+    /// <summary>Schedules an input for this incarnation. The input is dropped if the node stops first.</summary>
+    public void Schedule(TimeSpan delay, Action<MembershipNode> input)
+    {
+        var core = ProtocolStack;
+        world.Schedule(delay, () =>
+        {
+            if (_core != core) return;
+            input(core);
+            LockChanges.RaiseIfChanged(core);
+        });
+    }
 
     /// <summary>Stops the node if it is still running, without notifying the other nodes.</summary>
     public void Dispose()
@@ -165,6 +192,8 @@ internal sealed class TestNode(TestClusterEnvironment world, NodeTable table, in
 
     private void Shutdown(string why)
     {
+        Consumers?.ExpireLeases();
+        Consumers = null;
         _core?.Dispose();
         _core = null;
         _groupSessions.Clear();
@@ -177,14 +206,7 @@ internal sealed class TestNode(TestClusterEnvironment world, NodeTable table, in
     /// <summary>
     /// Simulates a disk write that takes no time. The completion is delivered only to the incarnation that started the write.
     /// </summary>
-    private void ScheduleDiskWriteCompletion(Action<MembershipNode> onWritten)
-    {
-        var core = ProtocolStack;
-        world.Schedule(TimeSpan.Zero, () =>
-        {
-            if (_core == core) onWritten(core);
-        });
-    }
+    private void ScheduleDiskWriteCompletion(Action<MembershipNode> onWritten) => Schedule(TimeSpan.Zero, onWritten);
 
     INodeObserver INodeEffects.Observer => this;
 
@@ -240,6 +262,14 @@ internal sealed class TestNode(TestClusterEnvironment world, NodeTable table, in
     {
         if (_lockSessions.TryGetValue(lockEvent.Session.Number, out var locks)) locks.SendLockEvent(lockEvent);
     }
+
+    void INodeObserver.ResourcesChanged(FailoverState state) => ResourceChanges.Raise();
+
+    void INodeObserver.StartResource(ResourceSpec spec, ulong startNumber) => Consumers?.Start(spec, startNumber);
+
+    void INodeObserver.StopResource(string name, ulong startNumber, TimeSpan? within) => Consumers?.Stop(name, startNumber, within);
+
+    void INodeObserver.LeaseRenewed(Instant until) => Consumers?.LeaseExpiry = until;
 
     void INodeObserver.GroupMessageDropped(ulong counter)
     {

@@ -124,7 +124,7 @@ internal static class LockInspectionCommands
     private static bool IsConverting(LockPlace holder) => holder.Wants != LockMode.Unspecified;
 
     /// <summary>Formats the lock's value as text if it is printable UTF-8, otherwise in hexadecimal.</summary>
-    private static string FormatValue(LockStatus status)
+    public static string FormatValue(LockStatus status)
     {
         var text = status.Value.ToStringUtf8();
         var isText = !text.Any(static letter => char.IsControl(letter) || letter == '\uFFFD');
@@ -142,6 +142,12 @@ internal static class LockInspectionCommands
                 TextStyle.Warning));
         foreach (var cycle in Client.WaitForGraph.FindCycles(list.Locks))
             screen.AddLine(new StyledSpan($" {bar} {LockFormatter.DescribeDeadlock(cycle, names)}", TextStyle.Warning));
+        foreach (var status in list.Locks)
+        {
+            if (Client.SlotConflicts.Describe(Client.LockSnapshot.FromProto(status, list.Quorate)) is { } conflict)
+                screen.AddLine(new StyledSpan($" {bar} {conflict}", TextStyle.Warning));
+        }
+
         if (list.Quorate && !list.Clear)
             screen.AddLine(new StyledSpan(
                 $" {bar} a lost node may still hold locks: its locks, and locks that appear free, are blocked until its lease expires.",
@@ -151,14 +157,7 @@ internal static class LockInspectionCommands
 
     private static void Write(Utf8JsonWriter json, ListLocksResponse list, IReadOnlyList<LockStatus> locks, Dictionary<uint, string> names)
     {
-        json.WriteObjects("locks", locks, each =>
-        {
-            json.WriteString("name", each.Name);
-            json.WriteObjects("holders", each.Holders, entry => Write(json, entry, names));
-            json.WriteObjects("waiting", each.Waiting, entry => Write(json, entry, names));
-            json.WriteBase64String("value", each.Value.Span);
-            json.WriteBoolean("in_doubt", each.InDoubt);
-        });
+        json.WriteObjects("locks", locks, each => Write(json, each, names));
         json.WriteObjects("circles", Client.WaitForGraph.FindCycles(list.Locks), cycle => json.WriteObjects("waits", cycle, wait =>
         {
             json.WriteString("node", names.GetValueOrDefault(wait.Waiter.Node, $"#{wait.Waiter.Node}"));
@@ -169,7 +168,19 @@ internal static class LockInspectionCommands
         json.WriteBoolean("clear", list.Clear);
     }
 
-    private static void Write(Utf8JsonWriter json, LockPlace entry, Dictionary<uint, string> names)
+    /// <summary>Writes the JSON fields of a lock.</summary>
+    public static void Write(Utf8JsonWriter json, LockStatus status, Dictionary<uint, string> names)
+    {
+        json.WriteString("name", status.Name);
+        json.WriteObjects("holders", status.Holders, entry => Write(json, entry, names));
+        json.WriteObjects("waiting", status.Waiting, entry => Write(json, entry, names));
+        json.WriteBase64String("value", status.Value.Span);
+        json.WriteBoolean("in_doubt", status.InDoubt);
+        json.WriteBoolean("slot_conflict", Client.LockSnapshot.FromProto(status, isCurrent: true).HasSlotConflict);
+    }
+
+    /// <summary>Writes the JSON fields of a holder or a waiter.</summary>
+    public static void Write(Utf8JsonWriter json, LockPlace entry, Dictionary<uint, string> names)
     {
         json.WriteString("node", names.GetValueOrDefault(entry.Node, $"#{entry.Node}"));
         json.WriteNumber("session", entry.Session);

@@ -1,5 +1,4 @@
 using Microsoft.Extensions.DependencyInjection;
-using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Options;
 
@@ -7,10 +6,14 @@ namespace Membership.Client;
 
 /// <summary>A hosted service that runs an <see cref="IClusterSingleton"/> whenever this client holds its lock.</summary>
 internal sealed partial class ClusterSingletonService<T>(
-    string name, MembershipClient client, IServiceScopeFactory scopes, IOptions<MembershipClientOptions> options, ILogger<T> logger)
-    : BackgroundService
+    string name, MembershipClient client, IServiceScopeFactory scopes, IOptions<MembershipClientOptions> options, ILogger<T> logger,
+    IHostedWorkScheduler? scheduler = null)
+    : ClusterWorkService(name, options.Value, scheduler)
     where T : class, IClusterSingleton
 {
+    /// <inheritdoc/>
+    public override bool IsConsumer => false;
+
     /// <inheritdoc/>
     protected override async Task ExecuteAsync(CancellationToken stoppingToken)
     {
@@ -19,7 +22,7 @@ internal sealed partial class ClusterSingletonService<T>(
         {
             try
             {
-                var held = await client.Locks.AcquireLeadershipAsync(name, stoppingToken).ConfigureAwait(false);
+                var held = await client.Locks.AcquireLeadershipAsync(Name, stoppingToken).ConfigureAwait(false);
                 await using (held.ConfigureAwait(false)) await RunAsync(held, stoppingToken).ConfigureAwait(false);
                 if (held.InternalError is { } failure) LogAcquireFailed(logger, failure.Message);
                 lastError = "";
@@ -35,31 +38,31 @@ internal sealed partial class ClusterSingletonService<T>(
                 return;
             }
 
-            await Task.Delay(Delays.ClampDelay(options.Value.ReconnectDelayMax), options.Value.TimeProvider, stoppingToken)
-                .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);   // The delay gives other clients a chance to acquire the lock.
+            await PauseAsync(stoppingToken).ConfigureAwait(false);   // The delay gives other clients a chance to acquire the lock.
         }
     }
 
     private async Task RunAsync(HeldLock held, CancellationToken stoppingToken)
     {
-        LogStarted(logger, name, held.FencingToken);
+        LogStarted(logger, Name, held.FencingToken);
         using var linked = CancellationTokenSource.CreateLinkedTokenSource(held.CreateIndependentLostToken(), stoppingToken);
         try
         {
             var scope = scopes.CreateAsyncScope();
             await using (scope.ConfigureAwait(false))
-                await scope.ServiceProvider.GetRequiredService<T>().RunAsync(held, linked.Token).ConfigureAwait(false);
+                await TrackAsync(scope.ServiceProvider.GetRequiredService<T>().RunAsync(held, linked.Token), held.FencingToken)
+                    .ConfigureAwait(false);
         }
         catch (Exception failure) when (!linked.IsCancellationRequested)
         {
-            LogFailed(logger, failure, name, held.FencingToken);
+            LogFailed(logger, failure, Name, held.FencingToken);
         }
         catch (Exception)
         {
             // The work was canceled, and may report that with any exception type.
         }
 
-        LogStopped(logger, name, held.FencingToken);
+        LogStopped(logger, Name, held.FencingToken);
     }
 
     [LoggerMessage(EventId = 5111, Level = LogLevel.Information, Message = "{Lock} started in this process (fencing token {Token}).")]

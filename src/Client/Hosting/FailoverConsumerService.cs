@@ -1,5 +1,4 @@
 using Microsoft.Extensions.DependencyInjection;
-using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Options;
 
@@ -7,10 +6,14 @@ namespace Membership.Client;
 
 /// <summary>A hosted service that serves one consumer resource for the lifetime of the host.</summary>
 internal sealed partial class FailoverConsumerService<T>(
-    string name, MembershipClient client, IServiceScopeFactory scopes, IOptions<MembershipClientOptions> options, ILogger<T> logger)
-    : BackgroundService
+    string name, MembershipClient client, IServiceScopeFactory scopes, IOptions<MembershipClientOptions> options, ILogger<T> logger,
+    IHostedWorkScheduler? scheduler = null)
+    : ClusterWorkService(name, options.Value, scheduler)
     where T : class, IFailoverConsumer
 {
+    /// <inheritdoc/>
+    public override bool IsConsumer => true;
+
     /// <inheritdoc/>
     protected override async Task ExecuteAsync(CancellationToken stoppingToken)
     {
@@ -19,15 +22,14 @@ internal sealed partial class FailoverConsumerService<T>(
         {
             try
             {
-                await client.Resources.ServeAsync(name, RunAsync, stoppingToken).ConfigureAwait(false);
+                await client.Resources.ServeAsync(Name, RunAsync, stoppingToken).ConfigureAwait(false);
             }
             catch (MembershipException failure)
             {
                 // Do not stop the host: the daemon may start later, or the resource may be configured later.
                 if (failure.Message != lastError) LogServeFailed(logger, failure.Message);
                 lastError = failure.Message;
-                await Task.Delay(Delays.ClampDelay(options.Value.ReconnectDelayMax), options.Value.TimeProvider, stoppingToken)
-                    .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+                await PauseAsync(stoppingToken).ConfigureAwait(false);
             }
         }
     }
@@ -39,7 +41,8 @@ internal sealed partial class FailoverConsumerService<T>(
         {
             var scope = scopes.CreateAsyncScope();
             await using (scope.ConfigureAwait(false))
-                await scope.ServiceProvider.GetRequiredService<T>().RunAsync(hold, cancellationToken).ConfigureAwait(false);
+                await TrackAsync(scope.ServiceProvider.GetRequiredService<T>().RunAsync(hold, cancellationToken), hold.Number)
+                    .ConfigureAwait(false);
         }
         catch (Exception failure) when (!cancellationToken.IsCancellationRequested)
         {

@@ -3,6 +3,7 @@ using Membership.Client;
 using Microsoft.Extensions.DependencyInjection.Extensions;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Options;
 
 namespace Microsoft.Extensions.DependencyInjection;
@@ -29,7 +30,10 @@ public static class MembershipServiceCollectionExtensions
     /// Registers a singleton <see cref="MembershipClient"/> that is disposed with the host, its options (validated at startup), and two
     /// health checks: <see cref="ConnectedCheck"/>, and <see cref="QuorateCheck"/> with the tag <see cref="ReadyTag"/>.
     /// </summary>
-    /// <remarks>Further calls only add to the options.</remarks>
+    /// <remarks>
+    /// The client is also registered as <see cref="IMembershipClient"/>, <see cref="ILockClient"/>, <see cref="IResourceClient"/> and
+    /// <see cref="IProblemClient"/>, unless they are already registered. Further calls only add to the options.
+    /// </remarks>
     /// <param name="services">The service collection to add to.</param>
     /// <param name="configure">Configures the options. If null, the client connects to the local daemon.</param>
     public static IServiceCollection AddMembership(this IServiceCollection services, Action<MembershipClientOptions>? configure = null)
@@ -37,9 +41,15 @@ public static class MembershipServiceCollectionExtensions
         ArgumentNullException.ThrowIfNull(services);
         var options = services.AddOptions<MembershipClientOptions>();
         if (configure is not null) options.Configure(configure);
-        if (services.Any(static service => service.ServiceType == typeof(MembershipClient))) return services;
+        var registered = services.LastOrDefault(static service => service.ServiceType == typeof(MembershipClient));
+        AddInterfaces(services, registered is { IsKeyedService: false } ? registered.ImplementationInstance as MembershipClient : null);
+        if (registered is not null) return services;
 
         options.ValidateOnStart();
+        options.PostConfigure<IServiceProvider>(static (configured, provider) =>
+        {
+            if (provider.GetService<ILogger<MembershipClient>>() is { } logger) configured.Warning ??= logger.LogUsageWarning;
+        });
         services.AddSingleton<IValidateOptions<MembershipClientOptions>, OptionsValidator>();
         services.TryAddSingleton<MembershipHealthProbe>();
         services.AddSingleton(
@@ -100,6 +110,21 @@ public static class MembershipServiceCollectionExtensions
         services.AddMembership().TryAddScoped<T>();
         return services.AddSingleton<IHostedService>(
             provider => ActivatorUtilities.CreateInstance<ClusterSingletonService<T>>(provider, name));
+    }
+
+    private static void AddInterfaces(IServiceCollection services, MembershipClient? ownedByCaller)
+    {
+        // The container disposes the result of a factory, but not an instance.
+        if (ownedByCaller is not null)
+        {
+            services.TryAddSingleton<IMembershipClient>(ownedByCaller);
+            services.TryAddSingleton<ILockClient>(ownedByCaller.Locks);
+        }
+
+        services.TryAddSingleton<IMembershipClient>(static provider => provider.GetRequiredService<MembershipClient>());
+        services.TryAddSingleton(static provider => provider.GetRequiredService<IMembershipClient>().Locks);
+        services.TryAddSingleton(static provider => provider.GetRequiredService<IMembershipClient>().Resources);
+        services.TryAddSingleton(static provider => provider.GetRequiredService<IMembershipClient>().Problems);
     }
 
     private sealed class OptionsValidator : IValidateOptions<MembershipClientOptions>

@@ -11,6 +11,9 @@ internal sealed record LockRequestSpec(string Name, LockMode Mode)
     /// <summary>The number of clients that may hold the lock exclusively at once (the semaphore size).</summary>
     public int SemaphoreSlots { get; init; } = 1;
 
+    /// <summary>Whether the caller asked for a slot, even of a semaphore with only one. The daemon then checks the slot count.</summary>
+    public bool IsSemaphore { get; init; }
+
     /// <summary>For deadlock detection: the request number of the first lock of the same unit of work, or 0 if there is none.</summary>
     public ulong ParentRequest { get; init; }
 
@@ -27,6 +30,7 @@ internal sealed record LockRequestSpec(string Name, LockMode Mode)
             NoWait = NoWait,
             Keeps = allowCaching,
             Slots = (uint)SemaphoreSlots,
+            ChecksSlots = IsSemaphore,
             Besides = ParentRequest,
         };
 }

@@ -9,7 +9,7 @@ namespace Membership.Client;
 /// await store.WriteAsync(order, held.FencingToken, held.Lost);
 /// </code>
 /// </example>
-public sealed class HeldLock : IAsyncDisposable
+public sealed class HeldLock : IHeldLock
 {
     /// <summary>The maximum size of <see cref="Value"/> in bytes.</summary>
     public const int ValueBytesMax = 256;
@@ -98,19 +98,15 @@ public sealed class HeldLock : IAsyncDisposable
     /// <param name="name">The lock name, 1 to 255 bytes of UTF-8.</param>
     /// <param name="cancellationToken">Cancels the wait for the lock.</param>
     /// <exception cref="MembershipException">Waiting would deadlock (error code <c>LOCK_DEADLOCK</c>), or this lock was lost.</exception>
-    public async Task<HeldLock> AcquireAlsoAsync(string name, CancellationToken cancellationToken = default)
-    {
-        LockClient.ValidateName(name);
-        if (!IsHeld) throw CreateNotHeldException();
-        var spec = new LockRequestSpec(name, V1.LockMode.Exclusive)
-        {
-            ParentRequest = Entry.Spec.ParentRequest > 0 ? Entry.Spec.ParentRequest : _requestNumber,
-        };
-        var outcome = await _session.AcquireAsync([spec], cancellationToken).ConfigureAwait(false);
-        return outcome.Refused is { } refused ? throw LockClient.CreateRejectionException(name, refused)
-            : outcome.Held is [var held] ? held
-            : throw CreateNotHeldException();
-    }
+    public Task<HeldLock> AcquireAlsoAsync(string name, CancellationToken cancellationToken = default) =>
+        TryAcquireAlsoAsync(name, noWait: false, cancellationToken)!;   // Only a no-wait request returns null.
+
+    /// <summary>Acquires an additional lock with deadlock detection, or throws when the timeout has passed.</summary>
+    /// <inheritdoc cref="LockClient.AcquireAsync(string, TimeSpan, CancellationToken)"/>
+    public async Task<HeldLock> AcquireAlsoAsync(string name, TimeSpan timeout, CancellationToken cancellationToken = default) =>
+        await LockTimeout.TryAcquireAsync((noWait, token) => TryAcquireAlsoAsync(name, noWait, token), timeout, _session.Clock,
+            cancellationToken).ConfigureAwait(false)
+        ?? throw LockTimeout.CreateException(name, timeout);
 
     /// <summary>
     /// Releases the lock and returns immediately. By default the client caches the lock until another client requests it, so that
@@ -121,6 +117,14 @@ public sealed class HeldLock : IAsyncDisposable
         _session.Release(_requestNumber, this);
         return ValueTask.CompletedTask;
     }
+
+    void IHeldLock.Write(ReadOnlyMemory<byte> value) => Write(value.Span);
+
+    async Task<IHeldLock> IHeldLock.AcquireAlsoAsync(string name, CancellationToken cancellationToken) =>
+        await AcquireAlsoAsync(name, cancellationToken).ConfigureAwait(false);
+
+    async Task<IHeldLock> IHeldLock.AcquireAlsoAsync(string name, TimeSpan timeout, CancellationToken cancellationToken) =>
+        await AcquireAlsoAsync(name, timeout, cancellationToken).ConfigureAwait(false);
 
     /// <summary>Creates a token like <see cref="Lost"/> that callbacks registered on <see cref="Lost"/> cannot delay.</summary>
     internal CancellationToken CreateIndependentLostToken()
@@ -134,6 +138,22 @@ public sealed class HeldLock : IAsyncDisposable
 
     /// <summary>Declares that other processes work under this lock. See <see cref="LockSession.HasDependents"/>.</summary>
     internal void DeclareDependents() => _session.HasDependents = true;
+
+    private async Task<HeldLock?> TryAcquireAlsoAsync(string name, bool noWait, CancellationToken cancellationToken)
+    {
+        LockClient.ValidateName(name);
+        if (!IsHeld) throw CreateNotHeldException();
+        var spec = new LockRequestSpec(name, V1.LockMode.Exclusive)
+        {
+            NoWait = noWait,
+            ParentRequest = Entry.Spec.ParentRequest > 0 ? Entry.Spec.ParentRequest : _requestNumber,
+        };
+        var outcome = await _session.AcquireAsync([spec], cancellationToken).ConfigureAwait(false);
+        if (noWait && outcome.Refused is { Reason: V1.LockRefusal.Busy }) return null;
+        return outcome.Refused is { } refused ? throw LockClient.CreateRejectionException(name, refused)
+            : outcome.Held is [var held] ? held
+            : throw CreateNotHeldException();
+    }
 
     private MembershipException CreateNotHeldException() =>
         new(MembershipReason.NotPossibleNow, $"Lock {Name}: this client no longer holds it.");

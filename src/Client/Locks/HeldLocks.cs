@@ -5,7 +5,7 @@ namespace Membership.Client;
 /// <summary>
 /// A handle to several locks acquired together, in request order. They are held until the handle is disposed or all are lost.
 /// </summary>
-public sealed class HeldLocks : IReadOnlyList<HeldLock>, IAsyncDisposable
+public sealed class HeldLocks : IReadOnlyList<HeldLock>, IHeldLocks
 {
     private readonly IReadOnlyList<HeldLock> _locks;
     private readonly Lazy<CancellationToken> _lost;
@@ -32,6 +32,10 @@ public sealed class HeldLocks : IReadOnlyList<HeldLock>, IAsyncDisposable
     /// <summary>Gets the lock with the given name.</summary>
     public HeldLock this[string name] =>
         _locks.FirstOrDefault(held => held.Name == name) ?? throw new KeyNotFoundException($"{name} is not one of these locks");
+
+    IReadOnlyList<IHeldLock> IHeldLocks.Locks => _locks;
+
+    IHeldLock IHeldLocks.this[string name] => this[name];
 
     /// <inheritdoc/>
     public IEnumerator<HeldLock> GetEnumerator() => _locks.GetEnumerator();

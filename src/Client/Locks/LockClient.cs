@@ -1,4 +1,6 @@
+using System.Runtime.CompilerServices;
 using System.Text;
+using Grpc.Core;
 using Membership.V1;
 
 namespace Membership.Client;
@@ -14,7 +16,7 @@ namespace Membership.Client;
 /// <para>
 /// Locks are not reentrant and have no thread affinity. A second acquire of the same name blocks until the first is released. Two clients
 /// that acquire the same locks one by one in different orders deadlock. To avoid that, acquire all locks in one call, or acquire additional
-/// ones with <see cref="HeldLock.AcquireAlsoAsync"/>. <see cref="WhyAsync"/> diagnoses such a deadlock.
+/// ones with <see cref="HeldLock.AcquireAlsoAsync(string, CancellationToken)"/>. <see cref="WhyAsync"/> diagnoses such a deadlock.
 /// </para>
 /// </remarks>
 /// <example>
@@ -23,7 +25,7 @@ namespace Membership.Client;
 /// Console.WriteLine($"acquired with fencing token {held.FencingToken}");
 /// </code>
 /// </example>
-public sealed class LockClient : IAsyncDisposable
+public sealed class LockClient : ILockClient, IAsyncDisposable
 {
     /// <summary>The maximum length of a lock name in bytes of UTF-8.</summary>
     public const int NameBytesMax = 255;
@@ -124,7 +126,7 @@ public sealed class LockClient : IAsyncDisposable
         TryAcquireOneAsync(new LockRequestSpec(name, LockMode.ProtectedRead), cancellationToken);
 
     /// <summary>
-    /// Acquires one slot of a cluster-wide semaphore, or returns null if all slots are taken. See <see cref="AcquireSlotAsync"/>.
+    /// Acquires one slot of a cluster-wide semaphore, or returns null if all slots are taken.
     /// </summary>
     /// <param name="name">The semaphore name, 1 to 255 bytes of UTF-8.</param>
     /// <param name="slots">The maximum number of concurrent holders. All clients must use the same value.</param>
@@ -135,13 +137,68 @@ public sealed class LockClient : IAsyncDisposable
     public Task<HeldLock?> TryAcquireSlotAsync(string name, int slots, CancellationToken cancellationToken = default) =>
         TryAcquireOneAsync(CreateSlotSpec(name, slots), cancellationToken);
 
+    /// <summary>Acquires an exclusive lock, or throws when the timeout has passed.</summary>
+    /// <param name="name">The lock name, 1 to 255 bytes of UTF-8.</param>
+    /// <param name="timeout">
+    /// The longest wait, including the time to connect and any time without quorum, or <see cref="Timeout.InfiniteTimeSpan"/>. Zero makes
+    /// one attempt, as <see cref="TryAcquireAsync(string, CancellationToken)"/> does. A request that times out leaves the queue.
+    /// </param>
+    /// <param name="cancellationToken">Cancels the wait.</param>
+    /// <exception cref="TimeoutException">The request was not granted in time.</exception>
+    /// <exception cref="MembershipException">The daemon is unreachable, rejects the request or fails repeatedly.</exception>
+    public async Task<HeldLock> AcquireAsync(string name, TimeSpan timeout, CancellationToken cancellationToken = default) =>
+        (await AcquireWithinAsync([new LockRequestSpec(name, LockMode.Exclusive)], timeout, cancellationToken).ConfigureAwait(false))[0];
+
+    /// <summary>Acquires several exclusive locks, either all or none, or throws when the timeout has passed.</summary>
+    /// <inheritdoc cref="AcquireAsync(string, TimeSpan, CancellationToken)"/>
+    public async Task<HeldLocks> AcquireAsync(
+        IReadOnlyCollection<string> names, TimeSpan timeout, CancellationToken cancellationToken = default) =>
+        new(await AcquireWithinAsync(CreateSpecs(names, noWait: false), timeout, cancellationToken).ConfigureAwait(false));
+
+    /// <summary>Acquires a shared (reader) lock, or throws when the timeout has passed.</summary>
+    /// <inheritdoc cref="AcquireAsync(string, TimeSpan, CancellationToken)"/>
+    public async Task<HeldLock> AcquireReaderAsync(string name, TimeSpan timeout, CancellationToken cancellationToken = default) =>
+        (await AcquireWithinAsync([new LockRequestSpec(name, LockMode.ProtectedRead)], timeout, cancellationToken)
+            .ConfigureAwait(false))[0];
+
+    /// <summary>Acquires one slot of a semaphore, or throws when the timeout has passed.</summary>
+    /// <inheritdoc cref="AcquireAsync(string, TimeSpan, CancellationToken)"/>
+    public async Task<HeldLock> AcquireSlotAsync(string name, int slots, TimeSpan timeout, CancellationToken cancellationToken = default) =>
+        (await AcquireWithinAsync([CreateSlotSpec(name, slots)], timeout, cancellationToken).ConfigureAwait(false))[0];
+
+    /// <summary>Acquires an exclusive lock, or returns null when the timeout has passed.</summary>
+    /// <inheritdoc cref="AcquireAsync(string, TimeSpan, CancellationToken)" path="/param"/>
+    public async Task<HeldLock?> TryAcquireAsync(string name, TimeSpan timeout, CancellationToken cancellationToken = default) =>
+        (await TryAcquireWithinAsync([new LockRequestSpec(name, LockMode.Exclusive)], timeout, cancellationToken)
+            .ConfigureAwait(false))?[0];
+
+    /// <summary>Acquires several exclusive locks, either all or none, or returns null when the timeout has passed.</summary>
+    /// <inheritdoc cref="AcquireAsync(string, TimeSpan, CancellationToken)" path="/param"/>
+    public async Task<HeldLocks?> TryAcquireAsync(
+        IReadOnlyCollection<string> names, TimeSpan timeout, CancellationToken cancellationToken = default) =>
+        await TryAcquireWithinAsync(CreateSpecs(names, noWait: false), timeout, cancellationToken).ConfigureAwait(false) is { } held
+            ? new HeldLocks(held)
+            : null;
+
+    /// <summary>Acquires a shared (reader) lock, or returns null when the timeout has passed.</summary>
+    /// <inheritdoc cref="AcquireAsync(string, TimeSpan, CancellationToken)" path="/param"/>
+    public async Task<HeldLock?> TryAcquireReaderAsync(string name, TimeSpan timeout, CancellationToken cancellationToken = default) =>
+        (await TryAcquireWithinAsync([new LockRequestSpec(name, LockMode.ProtectedRead)], timeout, cancellationToken)
+            .ConfigureAwait(false))?[0];
+
+    /// <summary>Acquires one slot of a semaphore, or returns null when the timeout has passed.</summary>
+    /// <inheritdoc cref="AcquireAsync(string, TimeSpan, CancellationToken)" path="/param"/>
+    public async Task<HeldLock?> TryAcquireSlotAsync(
+        string name, int slots, TimeSpan timeout, CancellationToken cancellationToken = default) =>
+        (await TryAcquireWithinAsync([CreateSlotSpec(name, slots)], timeout, cancellationToken).ConfigureAwait(false))?[0];
+
     /// <summary>
     /// Joins the leader election for a name and runs <paramref name="lead"/> whenever this client is the leader, until that work completes.
     /// </summary>
     /// <remarks>
     /// If the lock is lost, the work is canceled and the client waits to be elected again, whether the work then returns or throws. The
     /// leader can publish a value such as its address with <see cref="HeldLock.Write"/>, and other clients can read it with
-    /// <see cref="ListAsync"/>.
+    /// <see cref="GetAsync"/> or <see cref="WatchAsync"/>.
     /// </remarks>
     /// <example>
     /// <code>
@@ -185,6 +242,31 @@ public sealed class LockClient : IAsyncDisposable
         }
     }
 
+    /// <inheritdoc/>
+    public async Task<LockSnapshot> GetAsync(string name, CancellationToken cancellationToken = default)
+    {
+        ValidateName(name);
+        return LockSnapshot.FromProto(name, await ListAsync(name, cancellationToken).ConfigureAwait(false));
+    }
+
+    /// <inheritdoc/>
+    public async Task<IReadOnlyList<LockSnapshot>> GetAllAsync(CancellationToken cancellationToken = default)
+    {
+        var all = await ListAsync(null, cancellationToken).ConfigureAwait(false);
+        return [.. all.Locks.Select(status => LockSnapshot.FromProto(status, all.Quorate))];
+    }
+
+    /// <inheritdoc/>
+    public async IAsyncEnumerable<LockSnapshot> WatchAsync(
+        string name, [EnumeratorCancellation] CancellationToken cancellationToken = default)
+    {
+        ValidateName(name);
+        var snapshots = _client.WatchStateAsync(
+            "Watching a lock", cancel => OpenWatch(name, cancel), response => LockSnapshot.FromProto(name, response),
+            static last => last with { IsCurrent = false }, cancellationToken);
+        await foreach (var snapshot in snapshots.ConfigureAwait(false)) yield return snapshot;
+    }
+
     /// <summary>Lists the holders and waiters of each lock as currently known to the daemon, sorted by name.</summary>
     /// <param name="name">The name of the only lock to list, or null to list all.</param>
     /// <param name="cancellationToken">Cancels the wait for the response.</param>
@@ -212,12 +294,11 @@ public sealed class LockClient : IAsyncDisposable
     /// </summary>
     /// <example>
     /// <code>
-    /// using var limit = new CancellationTokenSource(TimeSpan.FromSeconds(30));
     /// try
     /// {
-    ///     await using var held = await client.Locks.AcquireAsync("stock", limit.Token);
+    ///     await using var held = await client.Locks.AcquireAsync("stock", TimeSpan.FromSeconds(30));
     /// }
-    /// catch (OperationCanceledException)
+    /// catch (TimeoutException)
     /// {
     ///     logger.LogWarning("{Why}", await client.Locks.WhyAsync("stock"));
     /// }
@@ -234,7 +315,8 @@ public sealed class LockClient : IAsyncDisposable
         var all = await ListAsync(null, cancellationToken).ConfigureAwait(false);
         LockSession? session;
         lock (_gate) session = _session;
-        return WaitForGraph.ExplainUnavailableLock(name, all, session?.FindOwnEntry(all.Locks), session?.GetElectionNames() ?? []);
+        var reason = WaitForGraph.ExplainUnavailableLock(name, all, session?.FindOwnEntry(all.Locks), session?.GetElectionNames() ?? []);
+        return SlotConflicts.Describe(LockSnapshot.FromProto(name, all)) is { } conflict ? $"{reason} {conflict}" : reason;
     }
 
     /// <summary>Releases all locks and prevents further acquires. Disposing the <see cref="MembershipClient"/> calls this method.</summary>
@@ -245,6 +327,62 @@ public sealed class LockClient : IAsyncDisposable
         if (last is not null) await last.DisposeAsync().ConfigureAwait(false);
         _daemons.Dispose();
     }
+
+    async Task<IHeldLock> ILockClient.AcquireAsync(string name, CancellationToken cancellationToken) =>
+        await AcquireAsync(name, cancellationToken).ConfigureAwait(false);
+
+    async Task<IHeldLock> ILockClient.AcquireAsync(string name, TimeSpan timeout, CancellationToken cancellationToken) =>
+        await AcquireAsync(name, timeout, cancellationToken).ConfigureAwait(false);
+
+    async Task<IHeldLocks> ILockClient.AcquireAsync(IReadOnlyCollection<string> names, CancellationToken cancellationToken) =>
+        await AcquireAsync(names, cancellationToken).ConfigureAwait(false);
+
+    async Task<IHeldLocks> ILockClient.AcquireAsync(
+        IReadOnlyCollection<string> names, TimeSpan timeout, CancellationToken cancellationToken) =>
+        await AcquireAsync(names, timeout, cancellationToken).ConfigureAwait(false);
+
+    async Task<IHeldLock> ILockClient.AcquireReaderAsync(string name, CancellationToken cancellationToken) =>
+        await AcquireReaderAsync(name, cancellationToken).ConfigureAwait(false);
+
+    async Task<IHeldLock> ILockClient.AcquireReaderAsync(string name, TimeSpan timeout, CancellationToken cancellationToken) =>
+        await AcquireReaderAsync(name, timeout, cancellationToken).ConfigureAwait(false);
+
+    async Task<IHeldLock> ILockClient.AcquireSlotAsync(string name, int slots, CancellationToken cancellationToken) =>
+        await AcquireSlotAsync(name, slots, cancellationToken).ConfigureAwait(false);
+
+    async Task<IHeldLock> ILockClient.AcquireSlotAsync(string name, int slots, TimeSpan timeout, CancellationToken cancellationToken) =>
+        await AcquireSlotAsync(name, slots, timeout, cancellationToken).ConfigureAwait(false);
+
+    async Task<IHeldLock?> ILockClient.TryAcquireAsync(string name, CancellationToken cancellationToken) =>
+        await TryAcquireAsync(name, cancellationToken).ConfigureAwait(false);
+
+    async Task<IHeldLock?> ILockClient.TryAcquireAsync(string name, TimeSpan timeout, CancellationToken cancellationToken) =>
+        await TryAcquireAsync(name, timeout, cancellationToken).ConfigureAwait(false);
+
+    async Task<IHeldLocks?> ILockClient.TryAcquireAsync(IReadOnlyCollection<string> names, CancellationToken cancellationToken) =>
+        await TryAcquireAsync(names, cancellationToken).ConfigureAwait(false);
+
+    async Task<IHeldLocks?> ILockClient.TryAcquireAsync(
+        IReadOnlyCollection<string> names, TimeSpan timeout, CancellationToken cancellationToken) =>
+        await TryAcquireAsync(names, timeout, cancellationToken).ConfigureAwait(false);
+
+    async Task<IHeldLock?> ILockClient.TryAcquireReaderAsync(string name, CancellationToken cancellationToken) =>
+        await TryAcquireReaderAsync(name, cancellationToken).ConfigureAwait(false);
+
+    async Task<IHeldLock?> ILockClient.TryAcquireReaderAsync(string name, TimeSpan timeout, CancellationToken cancellationToken) =>
+        await TryAcquireReaderAsync(name, timeout, cancellationToken).ConfigureAwait(false);
+
+    async Task<IHeldLock?> ILockClient.TryAcquireSlotAsync(string name, int slots, CancellationToken cancellationToken) =>
+        await TryAcquireSlotAsync(name, slots, cancellationToken).ConfigureAwait(false);
+
+    async Task<IHeldLock?> ILockClient.TryAcquireSlotAsync(string name, int slots, TimeSpan timeout, CancellationToken cancellationToken) =>
+        await TryAcquireSlotAsync(name, slots, timeout, cancellationToken).ConfigureAwait(false);
+
+    Task ILockClient.ElectAsync(string name, Func<IHeldLock, CancellationToken, Task> lead, CancellationToken cancellationToken) =>
+        ElectAsync(name, lead, cancellationToken);
+
+    internal AsyncServerStreamingCall<ListLocksResponse> OpenWatch(string name, CancellationToken cancellationToken) =>
+        _service.WatchLock(new WatchLockRequest { Name = name }, cancellationToken: cancellationToken);
 
     /// <summary>Waits until this client is elected leader. Deadlock detection ignores this wait.</summary>
     internal async Task<HeldLock> AcquireLeadershipAsync(string name, CancellationToken cancellationToken) =>
@@ -276,7 +414,7 @@ public sealed class LockClient : IAsyncDisposable
     {
         ArgumentOutOfRangeException.ThrowIfLessThan(slots, 1);
         ArgumentOutOfRangeException.ThrowIfGreaterThan(slots, ushort.MaxValue);
-        return new LockRequestSpec(name, LockMode.Exclusive) { SemaphoreSlots = slots };
+        return new LockRequestSpec(name, LockMode.Exclusive) { SemaphoreSlots = slots, IsSemaphore = true };
     }
 
     private static LockRequestSpec[] CreateSpecs(IReadOnlyCollection<string> names, bool noWait)
@@ -289,6 +427,17 @@ public sealed class LockClient : IAsyncDisposable
 
     private async Task<HeldLock?> TryAcquireOneAsync(LockRequestSpec spec, CancellationToken cancellationToken) =>
         (await AcquireCoreAsync([spec with { NoWait = true }], cancellationToken).ConfigureAwait(false))?[0];
+
+    private async Task<IReadOnlyList<HeldLock>> AcquireWithinAsync(
+        LockRequestSpec[] specs, TimeSpan timeout, CancellationToken cancellationToken) =>
+        await TryAcquireWithinAsync(specs, timeout, cancellationToken).ConfigureAwait(false)
+        ?? throw LockTimeout.CreateException(FormatNames(specs), timeout);
+
+    private Task<IReadOnlyList<HeldLock>?> TryAcquireWithinAsync(
+        LockRequestSpec[] specs, TimeSpan timeout, CancellationToken cancellationToken) =>
+        LockTimeout.TryAcquireAsync(
+            (noWait, token) => AcquireCoreAsync(Array.ConvertAll(specs, spec => spec with { NoWait = noWait }), token), timeout,
+            _options.TimeProvider, cancellationToken);
 
     // Only a no-wait request returns null.
     private Task<IReadOnlyList<HeldLock>> AcquireOrWaitAsync(IReadOnlyList<LockRequestSpec> specs, CancellationToken cancellationToken) =>

@@ -7,9 +7,10 @@ internal sealed partial class LockSession
 {
     /// <summary>
     /// Returns whether a lock may be cached. A semaphore slot is not, because a waiter could not know which holder to ask. Additional locks
-    /// of a unit of work are not, because they are rarely reacquired alone.
+    /// of a unit of work are not, because they are rarely reacquired alone. Nor is leadership, because watchers must see it end.
     /// </summary>
-    private bool IsCacheable(LockRequestSpec spec) => _options.KeepsLocks && spec is { SemaphoreSlots: 1, ParentRequest: 0 };
+    private bool IsCacheable(LockRequestSpec spec) =>
+        _options.KeepsLocks && spec is { SemaphoreSlots: 1, ParentRequest: 0, IsElection: false };
 
     /// <summary>
     /// Reports a cacheable lock as in use before its holder waits for another lock, so that the daemon knows that others wait for the work

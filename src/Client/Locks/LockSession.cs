@@ -25,6 +25,7 @@ internal sealed partial class LockSession : IAsyncDisposable
     private readonly Dictionary<(string Name, LockMode Mode), ulong> _cachedLocks = [];
     private readonly List<ClientLockEntry> _grantsToResume = [];   // Newly granted requests whose callers must be resumed.
     private readonly LockRequestNumberGenerator _requestNumbers = new();
+    private readonly SlotConflicts _slotConflicts = new();
     private readonly CancellationTokenSource _leaseExpiry;   // Fires when the lease expires.
     private LockSessionCall _call;
     private long _leaseStartedAt;        // The send timestamp of the latest renewal that got a response.
@@ -53,6 +54,9 @@ internal sealed partial class LockSession : IAsyncDisposable
             lock (_gate) return _hasEnded;
         }
     }
+
+    /// <summary>The client's clock.</summary>
+    public TimeProvider Clock => _time;
 
     /// <summary>The index of the daemon on which the session was opened. See <see cref="LockDaemonSelector.CurrentIndex"/>.</summary>
     public int InitialDaemonIndex { get; }
@@ -250,6 +254,7 @@ internal sealed partial class LockSession : IAsyncDisposable
             case HoldResponse.MessageOneofCase.Time: OnLeaseRenewed(response.Time); break;
             case HoldResponse.MessageOneofCase.Granted: OnGranted(response.Granted); break;
             case HoldResponse.MessageOneofCase.Refused: OnRejected(response.Refused); break;
+            case HoldResponse.MessageOneofCase.SlotConflict: _slotConflicts.Warn(response.SlotConflict, _options); break;
             case HoldResponse.MessageOneofCase.Wanted: OnWantedByOtherClient(response.Wanted.Request); break;
             case HoldResponse.MessageOneofCase.Resumed: CompleteMigration(); break;
             case HoldResponse.MessageOneofCase.Leaving: PrepareMigration(); break;

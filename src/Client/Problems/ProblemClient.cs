@@ -13,7 +13,7 @@ namespace Membership.Client;
 /// }
 /// </code>
 /// </example>
-public sealed class ProblemClient
+public sealed class ProblemClient : IProblemClient
 {
     private readonly ProblemService.ProblemServiceClient _service;
     private readonly MembershipClient _client;

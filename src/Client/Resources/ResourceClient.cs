@@ -19,7 +19,7 @@ namespace Membership.Client;
 /// Console.WriteLine($"{status.Name} is {status.State} on node {status.Owner}: {status.Reason}");
 /// </code>
 /// </example>
-public sealed class ResourceClient
+public sealed class ResourceClient : IResourceClient
 {
     private readonly ResourceService.ResourceServiceClient _service;
     private readonly MembershipClient _client;
@@ -29,6 +29,26 @@ public sealed class ResourceClient
         _service = service;
         _client = client;
     }
+
+    /// <inheritdoc/>
+    public async Task<ClusterResource> GetAsync(string name, CancellationToken cancellationToken = default)
+    {
+        ArgumentException.ThrowIfNullOrEmpty(name);
+        return (await GetAllAsync(cancellationToken).ConfigureAwait(false)).FirstOrDefault(resource => resource.Name == name)
+            ?? throw new MembershipException(MembershipReason.NotFound, $"Reading {name}: no resource or copy has this name.");
+    }
+
+    /// <inheritdoc/>
+    public async Task<IReadOnlyList<ClusterResource>> GetAllAsync(CancellationToken cancellationToken = default) =>
+        ClusterResource.FromProto(await ListAsync(cancellationToken).ConfigureAwait(false));
+
+    /// <inheritdoc/>
+    public IAsyncEnumerable<IReadOnlyList<ClusterResource>> WatchAllAsync(CancellationToken cancellationToken = default) =>
+        _client.WatchStateAsync(
+            "Watching resources", cancel => _service.WatchResources(new WatchResourcesRequest(), cancellationToken: cancel),
+            static response => response.Table is { } table ? ClusterResource.FromProto(table) : null,
+            static last => [.. last.Select(each => each with { Phase = ResourcePhase.Unknown, Reason = "the daemon is unreachable" })],
+            cancellationToken);
 
     /// <summary>Gets all resources as currently known to the daemon, and the nodes on which they may run.</summary>
     /// <remarks>
@@ -241,6 +261,14 @@ public sealed class ResourceClient
         ArgumentNullException.ThrowIfNull(run);
         return _client.ServeAsync(_service, name, run, cancellationToken);
     }
+
+    Task IResourceClient.MoveAsync(string name, uint node, CancellationToken cancellationToken) => MoveAsync(name, node, cancellationToken);
+
+    Task IResourceClient.StartAsync(string name, CancellationToken cancellationToken) => StartAsync(name, cancellationToken);
+
+    Task IResourceClient.StopAsync(string name, CancellationToken cancellationToken) => StopAsync(name, cancellationToken);
+
+    Task IResourceClient.RestartAsync(string name, CancellationToken cancellationToken) => RestartAsync(name, cancellationToken);
 
     private Task<ActOnResourceResponse> ActAsync(
         string operation, string name, ResourceAction action, uint node, CancellationToken cancellationToken)

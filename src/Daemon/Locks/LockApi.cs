@@ -33,6 +33,7 @@ internal sealed class LockApi : Proto.LockService.LockServiceBase
     private readonly LockSessionNameSigner _sessionNames;
     private readonly TimeProvider _time;
     private readonly UnaryLockService _unary;
+    private readonly LockWatchService _watches;
     private readonly IFastPathProvider? _fastPaths;
 
     /// <param name="host">The ring thread, which owns the lock manager.</param>
@@ -45,6 +46,7 @@ internal sealed class LockApi : Proto.LockService.LockServiceBase
     {
         (_host, _router, _sessionNames, _time, _fastPaths) = (host, router, names, time, fastPaths);
         _unary = new UnaryLockService(host, router, names, _clientLimiter, time);
+        _watches = new LockWatchService(host, time);
     }
 
     public override async Task Hold(
@@ -113,6 +115,10 @@ internal sealed class LockApi : Proto.LockService.LockServiceBase
 
     public override Task<Proto.ListLocksResponse> ListLocks(Proto.ListLocksRequest request, ServerCallContext context) =>
         _host.QueryAsync(ring => LockRequestHandler.ListLocks(ring.Node, request), context.CancellationToken).WithStoppedAsRpcError();
+
+    public override Task WatchLock(
+        Proto.WatchLockRequest request, IServerStreamWriter<Proto.ListLocksResponse> responseStream, ServerCallContext context) =>
+        _watches.WatchAsync(request.Name, responseStream, context.CancellationToken);
 
     public override async Task<Proto.RevokeLocksResponse> RevokeLocks(Proto.RevokeLocksRequest request, ServerCallContext context)
     {

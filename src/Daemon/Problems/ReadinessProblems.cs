@@ -1,6 +1,6 @@
-using Membership.Daemon.Resources;
 using Membership.Failover;
 using Membership.Links;
+using Membership.Requests;
 using Membership.V1;
 using NotReadyNode = Membership.Failover.NotReadyNode;
 using ResourceStatus = Membership.Failover.ResourceStatus;

@@ -9,6 +9,7 @@ using Membership.Grpc.Errors;
 using Membership.KeeperContract;
 using Membership.Links;
 using Membership.Quorum;
+using Membership.Requests;
 using Proto = Membership.V1;
 
 namespace Membership.Daemon.Resources;

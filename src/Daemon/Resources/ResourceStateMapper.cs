@@ -5,6 +5,7 @@ using Membership.Daemon.Configuration;
 using Membership.Daemon.Views;
 using Membership.Failover;
 using Membership.Links;
+using Membership.Requests;
 using Proto = Membership.V1;
 
 namespace Membership.Daemon.Resources;

@@ -9,6 +9,7 @@ using Membership.Grpc.Errors;
 using Membership.Grpc.Server;
 using Membership.Links;
 using Membership.Quorum;
+using Membership.Requests;
 using Membership.Settings;
 using Microsoft.AspNetCore.Routing;
 using Proto = Membership.V1;

@@ -16,6 +16,9 @@ internal sealed class FakeDaemon
     /// <summary>Serves the managed configuration, or is null if the daemon lacks that service.</summary>
     public ConfigurationService.ConfigurationServiceBase? ManagedConfiguration { get; init; }
 
+    /// <summary>Serves locks, or is null if the daemon lacks that service.</summary>
+    public LockService.LockServiceBase? Locks { get; init; }
+
     /// <summary>The response to GetStatus. If null, the call never completes.</summary>
     public GetStatusResponse? Status { get; set; }
 
@@ -140,6 +143,7 @@ internal sealed class FakeDaemon
         if (Machines is not null) FencingService.BindService(binder, new FakeFencingService(this));
         if (OnGetHistory is not null) HistoryService.BindService(binder, new FakeHistoryService(this));
         if (ManagedConfiguration is not null) ConfigurationService.BindService(binder, ManagedConfiguration);
+        if (Locks is not null) LockService.BindService(binder, Locks);
         if (OnSimulate is not null) WhatIfService.BindService(binder, new FakeWhatIfService(this));
     });
 

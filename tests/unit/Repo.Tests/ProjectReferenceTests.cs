@@ -27,7 +27,7 @@ public class ProjectReferenceTests
         ["Grpc.Server"] = ["Grpc"],
         ["Proto"] = ["Grpc"],
         ["Web"] = ["Proto"],
-        ["Requests"] = ["Node", "Proto"],
+        ["Requests"] = ["Node", "Proto", "KeeperContract", "Text"],
         ["Daemon"] = ["Node", "Witness", "KeeperContract", "Grpc.Server", "Linux", "Settings", "Web", "Requests"],
         ["Corosync"] = ["Proto", "KeeperContract", "Linux"],
         ["Client"] = ["Grpc", "Proto"],

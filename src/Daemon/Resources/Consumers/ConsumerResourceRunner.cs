@@ -4,6 +4,7 @@ using Membership.Daemon.Configuration;
 using Membership.Daemon.Ring;
 using Membership.Failover;
 using Membership.KeeperContract;
+using Membership.Requests;
 using Microsoft.Extensions.Logging;
 
 namespace Membership.Daemon.Resources.Consumers;
@@ -45,8 +46,8 @@ internal sealed class ConsumerResourceRunner : IConsumerEffects
         NodeConfiguration self, string directory, LeasePage lease, Func<TimeSpan> leaseLength, ILogger logger, TimeProvider time)
     {
         (_self, _lease, _leaseLength, _logger, _time) = (self, lease, leaseLength, logger, time);
-        _recordsFilePath = Path.Combine(directory, ConsumerRecord.FileName);
-        var earlier = ConsumerRecord.Read(_recordsFilePath);
+        _recordsFilePath = Path.Combine(directory, ConsumerRecordFile.FileName);
+        var earlier = ConsumerRecordFile.Read(_recordsFilePath);
         _heldResources = earlier.ToDictionary(record => record.Hold, record => new HeldResource(self.Id, record.Name, record.Hold, true));
         _table = new ConsumerResourceTable(this, earlier, ReadTime().LeaseExpiry);
     }
@@ -115,7 +116,7 @@ internal sealed class ConsumerResourceRunner : IConsumerEffects
     {
         try
         {
-            ConsumerRecord.Write(_recordsFilePath, holds);
+            ConsumerRecordFile.Write(_recordsFilePath, holds);
             return null;
         }
         catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)

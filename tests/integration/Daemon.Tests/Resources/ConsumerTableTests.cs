@@ -1,5 +1,5 @@
-using Membership.Daemon.Resources.Consumers;
 using Membership.KeeperContract;
+using Membership.Requests;
 using Membership.V1;
 
 namespace Membership.Daemon.Tests.Resources;

@@ -1,8 +1,8 @@
 using Grpc.Core;
-using Membership.Daemon.Resources;
 using Membership.Failover;
 using Membership.Grpc.Errors;
 using Membership.Links;
+using Membership.Requests;
 
 namespace Membership.Daemon.Tests.Resources;
 

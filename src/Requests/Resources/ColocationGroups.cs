@@ -1,9 +1,9 @@
 using Membership.Failover;
 
-namespace Membership.Daemon.Resources;
+namespace Membership.Requests;
 
 /// <summary>Follows the <c>with</c> relations between resources. A group has one head, whose node all other members follow.</summary>
-internal sealed class ColocationGroups(IReadOnlyList<ResourceStatus> resources)
+public sealed class ColocationGroups(IReadOnlyList<ResourceStatus> resources)
 {
     private readonly Dictionary<string, ResourceStatus> _byName = resources.ToDictionary(static resource => resource.Spec.Name);
     private readonly ILookup<string?, ResourceStatus> _followers = resources.ToLookup(static resource => resource.Spec.With);

@@ -1,8 +1,9 @@
 using Membership.KeeperContract;
 using Membership.Quorum;
+using Membership.Text;
 using Membership.V1;
 
-namespace Membership.Daemon.Resources.Consumers;
+namespace Membership.Requests;
 
 /// <summary>
 /// Tracks this node's resources of type consumer: which clients offer to serve them, what each was asked to run, and until when. Its output
@@ -13,7 +14,7 @@ namespace Membership.Daemon.Resources.Consumers;
 /// reports that, or when its granted time plus a fifth of a lease has passed. That margin covers clock drift and the time that the client
 /// needs to stop.
 /// </remarks>
-internal sealed class ConsumerResourceTable
+public sealed class ConsumerResourceTable
 {
     /// <summary>The divisor for the share of a lease (one tenth) that a client reserves for stopping if it gets no renewal.</summary>
     private const int StopReserveDivisor = 10;

@@ -2,10 +2,10 @@ using Grpc.Core;
 using Membership.Failover;
 using Membership.Grpc.Errors;
 
-namespace Membership.Daemon.Resources;
+namespace Membership.Requests;
 
 /// <summary>Resolves the resource name in a request.</summary>
-internal static class ResourceLookup
+public static class ResourceLookup
 {
     /// <summary>
     /// Returns the resource or the copy of that name, or all copies of the clone, after their primary role if they have one. Copies whose

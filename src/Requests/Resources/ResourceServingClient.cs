@@ -1,11 +1,11 @@
 using System.Threading.Channels;
 using Membership.V1;
 
-namespace Membership.Daemon.Resources.Consumers;
+namespace Membership.Requests;
 
 /// <summary>A client that offers to serve a resource. Each instance represents one call of <c>ResourceService.Serve</c>.</summary>
 /// <param name="name">The name of the resource.</param>
-internal sealed class ResourceServingClient(string name)
+public sealed class ResourceServingClient(string name)
 {
     /// <summary>
     /// The capacity of the response queue. On overflow the client's call ends, and its resource expires with its granted time unless the

@@ -1,9 +1,9 @@
 using Membership.KeeperContract;
 
-namespace Membership.Daemon.Resources.Consumers;
+namespace Membership.Requests;
 
 /// <summary>The side effects that <see cref="ConsumerResourceTable"/> requests from its host.</summary>
-internal interface IConsumerEffects
+public interface IConsumerEffects
 {
     /// <summary>
     /// Saves the resources that clients may be running, for the next daemon run. Returns null on success, otherwise an error message.

@@ -4,12 +4,12 @@ using Membership.Grpc.Errors;
 using Membership.Links;
 using Membership.Quorum;
 
-namespace Membership.Daemon.Resources;
+namespace Membership.Requests;
 
 /// <summary>Turns a request to move or restart a resource into commands for the resource table, or refuses it with the reason.</summary>
 /// <param name="resources">The current state of all resources.</param>
 /// <param name="replaceNodeIds">Replaces the node ids in a sentence with node names.</param>
-internal sealed class ResourceCommandPlanner(IReadOnlyList<ResourceStatus> resources, Func<string, string> replaceNodeIds)
+public sealed class ResourceCommandPlanner(IReadOnlyList<ResourceStatus> resources, Func<string, string> replaceNodeIds)
 {
     private readonly ColocationGroups _groups = new(resources);
 

@@ -1,4 +1,4 @@
-namespace Membership.Daemon.Resources.Consumers;
+namespace Membership.Requests;
 
 /// <summary>The times that accompany each input to <see cref="ConsumerResourceTable"/>, in CLOCK_MONOTONIC nanoseconds.</summary>
 /// <param name="LeaseExpiry">
@@ -7,7 +7,7 @@ namespace Membership.Daemon.Resources.Consumers;
 /// </param>
 /// <param name="Now">The current time.</param>
 /// <param name="LeaseDuration">The full duration of a freshly renewed lease.</param>
-internal readonly record struct LeaseClockReading(long LeaseExpiry, long Now, long LeaseDuration)
+public readonly record struct LeaseClockReading(long LeaseExpiry, long Now, long LeaseDuration)
 {
     /// <summary>True if this node's lease has expired, so that it may hold no resources.</summary>
     public bool IsLeaseExpired => Now >= LeaseExpiry;

@@ -3,10 +3,10 @@ using System.Globalization;
 using Membership.Failover;
 using Proto = Membership.V1;
 
-namespace Membership.Daemon.Resources;
+namespace Membership.Requests;
 
 /// <summary>Converts the state of one copy of a resource with roles to its API message.</summary>
-internal static class CopyStatusMapper
+public static class CopyStatusMapper
 {
     /// <summary>Returns null for any other resource.</summary>
     public static Proto.CopyStatus? ToProto(ResourceStatus resource, Func<string, string> replaceNodeIds)

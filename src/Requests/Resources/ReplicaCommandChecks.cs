@@ -4,11 +4,11 @@ using Membership.Failover;
 using Membership.Grpc.Errors;
 using Membership.Links;
 
-namespace Membership.Daemon.Resources;
+namespace Membership.Requests;
 
 /// <summary>Refuses the operator commands that would lose writes of a resource with roles, or leave it without a primary.</summary>
 /// <param name="getNodeName">Returns the name of a node.</param>
-internal sealed class ReplicaCommandChecks(Func<NodeId, string> getNodeName)
+public sealed class ReplicaCommandChecks(Func<NodeId, string> getNodeName)
 {
     /// <exception cref="RpcException">The resource has no roles.</exception>
     public static ReplicaSet RequireRoles(ResourceStatus resource) =>

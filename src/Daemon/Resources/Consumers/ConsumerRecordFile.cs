@@ -1,13 +1,11 @@
 using System.Text.Json;
 using System.Text.Json.Serialization;
+using Membership.Requests;
 
 namespace Membership.Daemon.Resources.Consumers;
 
-/// <summary>A persisted record of a resource that a client was asked to start, which the next daemon run needs for recovery.</summary>
-/// <param name="Name">The name of the resource.</param>
-/// <param name="Hold">The number that identifies this start of the resource.</param>
-/// <param name="StopTimeoutMs">The resource's stop timeout, in milliseconds.</param>
-internal sealed record ConsumerRecord(string Name, ulong Hold, long StopTimeoutMs)
+/// <summary>The file that passes each <see cref="ConsumerRecord"/> to the next daemon run.</summary>
+internal static class ConsumerRecordFile
 {
     /// <summary>
     /// The name of the file, which is next to the lease page. Either both date from the host's current boot, or the lease has expired.

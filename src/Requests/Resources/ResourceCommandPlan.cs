@@ -1,10 +1,10 @@
 using Membership.Failover;
 
-namespace Membership.Daemon.Resources;
+namespace Membership.Requests;
 
 /// <summary>The commands that implement one operator request about a resource, and the resources that they affect.</summary>
 /// <param name="Commands">The commands to submit, in order. There is at least one.</param>
-internal sealed record ResourceCommandPlan(IReadOnlyList<Operation.ResourceCommand> Commands)
+public sealed record ResourceCommandPlan(IReadOnlyList<Operation.ResourceCommand> Commands)
 {
     /// <summary>The other running resources that move or restart together with the named one, in start order.</summary>
     public IReadOnlyList<ResourceStatus> Companions { get; init; } = [];
