@@ -124,6 +124,52 @@ public sealed partial class SampleTests(SampleCluster cluster) : IClassFixture<S
         }
     }
 
+    [Fact]
+    public async Task Schedule_fires_only_in_the_leader_and_repeats_no_time_after_a_failover()
+    {
+        await using var first = SampleProcess.Start("Schedule", cluster.Socket(1), "--cron", "* * * * * ?");
+        await first.WaitForLineAsync("that it leads", static line => line.Contains("schedule started", StringComparison.Ordinal));
+        await using var second = SampleProcess.Start("Schedule", cluster.Socket(2), "--cron", "* * * * * ?");
+        await cluster.WaitForLockWaiterAsync("schedule");
+        await first.WaitForLineAsync("a firing", IsFiring);
+        Assert.DoesNotContain(second.Lines, IsFiring);
+
+        first.Kill();
+        await second.WaitForLineAsync("a firing", IsFiring);
+        await second.StopAsync();
+
+        string[] times = [.. first.Lines.Concat(second.Lines).Where(IsFiring).Select(static line => line.Split(' ')[1])];
+        Assert.Equal(times.Distinct().Order(StringComparer.Ordinal), times);
+
+        static bool IsFiring(string line) => line.StartsWith("fired ", StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task Cache_is_invalidated_by_a_write_and_by_a_writer_that_dies_before_its_message()
+    {
+        string store = Directory.CreateDirectory(Path.Combine(cluster.Folder, "store")).FullName;
+        await File.WriteAllTextAsync(Path.Combine(store, "price"), "1");
+        await using var reader = SampleProcess.Start("CacheInvalidation", cluster.Socket(1), store);
+        await using var writer = SampleProcess.Start("CacheInvalidation", cluster.Socket(2), store);
+        await ReadTwiceAfterAsync("cleared, members: 2", "1");
+
+        await writer.WriteLineAsync("price=2");
+        await ReadTwiceAfterAsync("evicted price", "2");
+
+        await File.WriteAllTextAsync(Path.Combine(store, "price"), "3");
+        writer.Kill();
+        await ReadTwiceAfterAsync("cleared, members: 1", "3");
+        await reader.StopAsync();
+
+        async Task ReadTwiceAfterAsync(string line, string expected)
+        {
+            await reader.WaitForLastLineAsync(line);
+            await reader.WriteLineAsync("price\nprice");
+            await reader.WaitForLastLineAsync($"price={expected} from the cache");
+            Assert.Equal($"price={expected} from the store", reader.Lines[^2]);
+        }
+    }
+
     private static List<string> GetChatLines(SampleProcess chat) =>
         [.. chat.Lines.Where(line => line.Contains(": line ", StringComparison.Ordinal))];
 
