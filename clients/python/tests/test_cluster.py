@@ -75,6 +75,12 @@ class Locks(ClusterCase):
                 self.assertIsNone(self.c.try_lock(self.name, **excluded))
                 self.assertIsNone(self.c.lock_state(self.name).leader)
 
+    def test_different_slot_counts_are_logged(self):
+        with self.a.lock(self.name, slots=2, timeout=LIMIT), self.assertLogs("membership_client", "WARNING") as logs:
+            eventually(lambda: self.b.lock_state(self.name).holders)
+            with self.b.lock(self.name, slots=3, timeout=LIMIT):
+                eventually(lambda: any("3 slots here, but 2" in line for line in logs.output))
+
     def test_threads_on_several_nodes_never_overlap(self):
         history = []
 
@@ -103,6 +109,14 @@ class Locks(ClusterCase):
         self.assertGreater(leaders.get(timeout=LIMIT).fencing_token, token)
         self.b.close()
         standby.result(LIMIT)
+
+    def test_watch_follows_the_leader_and_its_value(self):
+        states = self.c.watch_lock(self.name)
+        self.assertIsNone(first(states).leader)
+        with self.a.lock(self.name, timeout=LIMIT) as held:
+            held.write(b"address")
+            self.assertEqual(held.fencing_token, first(states, lambda state: state.value == b"address").leader.fencing_token)
+        self.assertEqual((), first(states, lambda state: not state.leader).holders)
 
     def test_close_ends_a_wait(self):
         with self.a.lock(self.name, timeout=LIMIT):
@@ -225,6 +239,18 @@ class Faults(ClusterCase):
             self.assertFalse(held.lost.wait(2 * held.remaining))
             leader = self.c.lock_state(self.name).leader
             self.assertEqual((2, held.fencing_token), (leader.node, leader.fencing_token))
+
+    def test_lock_survives_a_restart_of_the_local_daemon(self):
+        with self.a.lock(self.name, timeout=LIMIT) as held:
+            waiter = background(lambda: self.b.lock(self.name))
+            self.wait_for_waiter()
+            cluster.stop(1, signal.SIGTERM)
+            self.assertFalse(held.lost.wait(2 * held.remaining))
+            cluster.start()
+            self.a.lock("needs an ordinary lease", timeout=LIMIT).release()
+            self.assertFalse(waiter.done())
+        with waiter.result(LIMIT) as successor:
+            self.assertGreater(successor.fencing_token, held.fencing_token)
 
     def test_groups_watches_and_waiters_continue_after_a_crash(self):
         group, views = self.a.join(self.name, timeout=LIMIT), self.a.watch_views()

@@ -103,6 +103,44 @@ class Leases(unittest.TestCase):
         second.reply(resumed={})
         self.assertTrue(held.lost.wait(LIMIT))
 
+    def restart(self):
+        """Issues a restart lease of 15 s, ends the call, and continues on the client's next one."""
+        self.call.reply(restarting={"sent": 100_000_000, "run_ms": 15_000, "ordinary_run_ms": 500})
+        self.call.reply(time={"sent": 100_000_000, "run_ms": 0})
+        self.call.responses.put(None)
+        self.call = self.calls.get(timeout=LIMIT)
+        self.assertEqual(_wire.LockResume(session="name", reclaims=True), self.call.expect("resume"))
+
+    def reclaim(self):
+        self.call.reply(granted={"request": self.number, "token": 7})
+        self.call.reply(resumed={})
+        self.call.reply(time={"sent": self.call.expect("ask").sent, "run_ms": 500})
+        self.call.expect("end_restart_lease")
+
+    def test_restart_lease_ends_if_the_daemon_does_not_return(self):
+        held = self.acquire()
+        self.restart()
+        self.now += 14
+        self.assertEqual(0.5, held.remaining)
+        self.now += 1
+        self.assertTrue(held.lost)
+
+    def test_ordinary_lease_replaces_the_restart_lease(self):
+        held = self.acquire()
+        self.restart()
+        self.now += 5
+        self.reclaim()
+        self.assertFalse(held.lost)
+        self.now += 0.5
+        self.assertTrue(held.lost)
+
+    def test_write_and_release_during_a_restart_reach_the_next_daemon(self):
+        with self.acquire() as held:
+            self.restart()
+            held.write(b"last")
+        self.reclaim()
+        self.assertEqual((b"last", self.number), (self.call.expect("write").value, self.call.expect("release").request))
+
     def test_forked_process_does_not_inherit_a_lock(self):
         held = self.acquire()
         with mock.patch("os.getpid", return_value=os.getpid() + 1):

@@ -93,6 +93,10 @@ class Client:
         request = _wire.ListLocksRequest(name=_check_name(name))
         return _lock_state.to_lock_state(name, self._transport.call("LockService/ListLocks", request, _wire.ListLocksResponse))
 
+    def watch_lock(self, name: str) -> Watch[LockState]:
+        """Yields the state of a lock now and after changes. Changes in quick succession may be combined."""
+        return self._own(lambda: _lock_state.watch_lock(self._transport, _check_name(name)))
+
     def join(self, name: str, *, own_messages: bool = True, updates: bool = True, timeout: float | None = None) -> Group:
         """Joins a process group. A member must read its updates; one that only sends passes `updates=False`."""
         group = self._own(lambda: Group(self._transport, _check_name(name), own_messages=own_messages, updates=updates))
@@ -173,7 +177,7 @@ def _create_request(name: str, shared: bool = False, slots: int = 1) -> _wire.Lo
     if not 1 <= slots <= (1 if shared else _SLOTS_MAX):
         raise ValueError(f"slots must be 1 to {_SLOTS_MAX}, and 1 for a shared lock")
     mode = _wire.LOCK_MODE_PROTECTED_READ if shared else _wire.LOCK_MODE_EXCLUSIVE
-    return _wire.LockAcquire(name=_check_name(name), mode=mode, slots=slots)
+    return _wire.LockAcquire(name=_check_name(name), mode=mode, slots=slots, checks_slots=slots > 1)
 
 
 def _check_name(name: str) -> str:

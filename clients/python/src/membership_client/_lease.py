@@ -16,17 +16,18 @@ class Lease:
 
     def __init__(self) -> None:
         self._started_at = 0.0
-        self._duration = 0.0
+        self.duration = 0.0
+        self._expires_at = 0.0
         self._asked_at = -math.inf
         self._unanswered = 0
 
     @property
     def remaining(self) -> float:
-        return max(self._started_at + self._duration - time.monotonic(), 0)
+        return max(self._expires_at - time.monotonic(), 0)
 
     @property
     def is_half_over(self) -> bool:
-        return self.remaining < self._duration / 2
+        return self.remaining < self.duration / 2
 
     @property
     def until_renewal(self) -> float:
@@ -41,7 +42,21 @@ class Lease:
         return int(self._asked_at * _MICROSECONDS)
 
     def renew(self, response: _wire.LockTime) -> None:
-        self._started_at, self._duration, self._unanswered = response.sent / _MICROSECONDS, response.run_ms / 1000, 0
+        self._started_at, self.duration, self._unanswered = response.sent / _MICROSECONDS, response.run_ms / 1000, 0
+        self._expires_at = self._started_at + self.duration
+
+    def extend_for_restart(self, response: _wire.LockTime) -> None:
+        """Accepts a restart lease. `duration` and the renewal interval stay those of an ordinary lease."""
+        self.duration = response.ordinary_run_ms / 1000
+        self._expires_at = response.sent / _MICROSECONDS + response.run_ms / 1000
+
+    def renew_if_fresh(self, response: _wire.LockTime) -> bool:
+        """Replaces a restart lease, provided that the new lease leaves enough time for its own renewal."""
+        self._unanswered = 0
+        is_fresh = time.monotonic() - response.sent / _MICROSECONDS < response.run_ms / 1000 / 2
+        if is_fresh:
+            self.renew(response)
+        return is_fresh
 
     def covers(self, granted_at: float) -> bool:
         """Returns whether a new grant is usable. On the remainder of an old lease, the lock would be lost at once."""
@@ -49,4 +64,4 @@ class Lease:
 
     @property
     def _interval(self) -> float:
-        return min(max(self._duration / _RENEWALS_PER_LEASE, _INTERVAL_MIN), _INTERVAL_MAX)
+        return min(max(self.duration / _RENEWALS_PER_LEASE, _INTERVAL_MIN), _INTERVAL_MAX)

@@ -6,6 +6,7 @@ Every decision therefore reads the clock first, and an expired session is never 
 
 import copy
 import itertools
+import logging
 import threading
 import time
 from collections.abc import Callable
@@ -19,8 +20,10 @@ from ._transport import Stream, Transport
 
 _ELECTION_PREFIX = 0xE1EC70 << 40  # See LockAcquire.request in locks.proto.
 _RECONNECT_SECONDS = 0.02
+_RECLAIM_SECONDS = 0.1
 
 _Call = Stream[_wire.HoldResponse]
+_log = logging.getLogger("membership_client")
 
 
 @dataclass(eq=False)
@@ -38,6 +41,14 @@ class LockEntry:
     callbacks: list[Callable[[], object]] = field(default_factory=list)
 
 
+@dataclass
+class _Restart:
+    """A restart of the daemon, from its restart lease until the next daemon's first ordinary lease."""
+
+    covered: list[LockEntry]
+    is_reclaimed: bool = False  # The daemon of the current call has reported all locks.
+
+
 class LockSession:
     """One thread renews and times the lease, and one per call reads the responses. Neither runs application code."""
 
@@ -51,11 +62,13 @@ class LockSession:
         self._waiting: dict[int, LockEntry] = {}
         self._held: dict[int, LockEntry] = {}
         self._rejected_writes: set[int] = set()
+        self._warned: set[str] = set()
         self._name = ""  # The name under which another call can resume the session.
         self._calls: set[_Call] = set()  # During a move, the previous call stays open so that its daemon waits.
         self._current: _Call | None = None
         self._is_connecting = False
         self._resumed: set[int] | None = None  # During a move: the locks that the new daemon has confirmed.
+        self._restart: _Restart | None = None
         self._connect()
         self._start(self._keep_lease)
 
@@ -113,6 +126,8 @@ class LockSession:
         with self._changed:
             remaining = self._lease.remaining
             self._check_lease()
+            if self._restart:  # A restart lease ends early when the daemon returns, so the application must not plan with it.
+                remaining = min(remaining, self._lease.duration)
             return remaining if entry.request.request in self._held else 0
 
     def add_callback(self, entry: LockEntry, callback: Callable[[], object]) -> None:
@@ -125,6 +140,9 @@ class LockSession:
     def close(self) -> None:
         closed = ClosedError("the client is closed")
         with self._changed:
+            if self._restart and self._restart.covered and not self._held:
+                # Unless the next daemon learns of the releases, the locks stay reserved for the whole restart lease.
+                self._changed.wait_for(lambda: self.failure or not self._restart, self._transport.call_timeout)
             # A graceful end frees all locks at once, which is safe only if no thread can still be working under one.
             if self._current and not self._held and not self.failure:
                 self.failure = closed
@@ -148,7 +166,7 @@ class LockSession:
                 _start_callback(callback)
 
     def _check_lease(self) -> None:
-        if self._held and self._lease.remaining == 0:
+        if (self._held or self._restart) and self._lease.remaining == 0:
             self._end(LockLostError("the lease expired without a renewal"))
 
     def _start(self, work: Callable[[], None]) -> None:
@@ -165,7 +183,7 @@ class LockSession:
     def _keep_lease(self) -> None:
         with self._changed:
             while not self.failure:
-                if not self._held and not self._waiting:
+                if not (self._held or self._waiting or self._restart):
                     self._changed.wait()
                     continue
                 if self._lease.until_renewal == 0:
@@ -177,7 +195,9 @@ class LockSession:
                 self._check_lease()
 
     def _renew(self) -> None:
-        self._send(_wire.HoldRequest(ask=_wire.LockAsk(sent=self._lease.ask(), moves=self._moves)))
+        ask = _wire.LockAsk(sent=self._lease.ask(), moves=self._moves, reclaims=not self._moves)
+        if self._current and (self._resumed is None or (self._restart and self._restart.is_reclaimed)):
+            self._current.send(_wire.HoldRequest(ask=ask))
 
     def _send(self, request: _wire.HoldRequest) -> None:
         """Drops the request while no daemon serves the session. `_synchronize` makes up for that."""
@@ -235,7 +255,7 @@ class LockSession:
         self._resumed = set()
         for entry in self._waiting.values():
             entry.grant = None
-        call.send(_wire.HoldRequest(resume=_wire.LockResume(session=self._name)))
+        call.send(_wire.HoldRequest(resume=_wire.LockResume(session=self._name, reclaims=self._restart is not None)))
 
     def _on_call_ended(self, call: _Call | None, error: MembershipError, *, was_opened: bool) -> None:
         if call:
@@ -249,7 +269,10 @@ class LockSession:
             return
         if self.failure:
             return
-        if not self._current and not (self._held and self._moves and isinstance(error, UnavailableError)):
+        if self._restart:
+            self._restart.is_reclaimed = False
+            self._connect(_RECLAIM_SECONDS)
+        elif not self._current and not (self._held and self._moves and isinstance(error, UnavailableError)):
             self._end(error)
         elif not self._is_connecting:
             self._connect(_RECONNECT_SECONDS)
@@ -260,6 +283,12 @@ class LockSession:
             self._end(LockLostError("the daemon did not find the session's locks after a reconnection"))
             return
         self._name, self._resumed = name, None
+        if restart := self._restart:
+            self._restart = None
+            self._send(_wire.HoldRequest(end_restart_lease=_wire.LockEndRestartLease()))
+            for entry in restart.covered:
+                if entry.is_released and entry.request.request in confirmed:
+                    self._send_value(entry)
         self._renew()
         for number in confirmed - self._held.keys() - self._waiting.keys():
             self._send_release(number)
@@ -273,6 +302,17 @@ class LockSession:
 
     def _handle(self, response: _wire.HoldResponse, name: str) -> None:
         match response.WhichOneof("message"):
+            case "restarting" if not self._restart:
+                self._restart = _Restart(list(self._held.values()))
+                self._lease.extend_for_restart(response.restarting)
+                self._changed.notify_all()
+            case "resumed" if self._restart:
+                self._restart.is_reclaimed = True
+                self._renew()
+            case "time" if self._restart:
+                if self._restart.is_reclaimed and self._resumed is not None and self._lease.renew_if_fresh(response.time):
+                    self._synchronize(name, self._resumed)
+                self._changed.notify_all()
             case "time":
                 self._lease.renew(response.time)
                 self._check_lease()
@@ -298,14 +338,19 @@ class LockSession:
                     self._rejected_writes.add(response.refused.request)
             case "resumed" if self._resumed is not None:
                 self._synchronize(name, self._resumed)
+            case "slot_conflict" if response.slot_conflict.name not in self._warned:
+                conflict = response.slot_conflict
+                self._warned.add(conflict.name)
+                warning = f"Semaphore {conflict.name!r} has {conflict.slots} slots here, but {conflict.other_slots} in another request."
+                _start_callback(lambda: _log.warning(warning))  # A log handler may block.
             case "leaving":
                 self._move()
 
     def _activate(self, entry: LockEntry) -> None:
-        if entry.grant is not None and self._resumed is None and self._lease.covers(entry.granted_at):
+        if entry.grant is not None and self._resumed is None and not self._restart and self._lease.covers(entry.granted_at):
             self._held[entry.request.request] = self._waiting.pop(entry.request.request)
             entry.answered.set()
 
 
 def _start_callback(callback: Callable[[], object]) -> None:
-    threading.Thread(target=callback, name="membership lock lost", daemon=True).start()
+    threading.Thread(target=callback, name="membership callback", daemon=True).start()

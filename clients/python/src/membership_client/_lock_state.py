@@ -3,6 +3,8 @@
 from dataclasses import dataclass
 
 from . import _wire
+from ._transport import Transport
+from ._watch import Watch
 
 
 @dataclass(frozen=True)
@@ -35,6 +37,17 @@ class LockState:
 def to_lock_state(name: str, response: _wire.ListLocksResponse) -> LockState:
     status = response.locks[0] if response.locks else _wire.LockStatus()
     return LockState(name, tuple(map(_to_party, status.holders)), tuple(map(_to_party, status.waiting)), status.value, response.quorate)
+
+
+def watch_lock(transport: Transport, name: str) -> Watch[LockState]:
+    last: LockState | None = None
+
+    def extract(response: _wire.ListLocksResponse) -> list[LockState]:
+        nonlocal last
+        previous, last = last, to_lock_state(name, response)
+        return [] if last == previous else [last]
+
+    return Watch(transport, "LockService/WatchLock", _wire.ListLocksResponse, lambda: _wire.WatchLockRequest(name=name), extract)
 
 
 def _to_party(place: _wire.LockPlace) -> LockParty:
