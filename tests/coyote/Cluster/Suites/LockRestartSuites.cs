@@ -66,10 +66,10 @@ internal static class LockRestartSuites
             run.AdvanceTime(2 * Second, () => run.Hosts.All(other => other.LastRegularView?.Members.Count == run.Hosts.Count));
         }
 
-        run.AdvanceTime(Second);
-        run.Assert(
+        Action checkHolder = () => run.Assert(
             holder is { GrantCount: 1, ReclaimCount: 1 } && holder.GetHeldMode(LockName) is not null,
             "I74: the holder lost its lock in a rolling restart");
+        run.OnConverged = checkHolder + run.OnConverged;
         run.HealAndAwaitConvergence();
     }
 
