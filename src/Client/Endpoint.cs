@@ -1,4 +1,5 @@
 using System.Diagnostics.CodeAnalysis;
+using System.Net.Security;
 using System.Net.Sockets;
 using Grpc.Net.Client;
 using Membership.Grpc;
@@ -65,23 +66,26 @@ internal abstract record Endpoint
     public sealed record Tls(Uri Address) : Endpoint
     {
         public override GrpcChannel OpenChannel(MembershipClientOptions options) =>
-            TlsChannel.Open(Address, GetTlsFiles(options), MaxReceiveBytes);
+            TlsChannel.OpenWithOptions(Address, () => CreateTlsOptions(options), MaxReceiveBytes);
 
         public override bool RequiresTls => true;
 
         private protected override async Task<Stream> ConnectAsync(MembershipClientOptions options, CancellationToken cancellationToken) =>
-            await TlsChannel.ConnectAsync(Address, GetTlsFiles(options), cancellationToken).ConfigureAwait(false);
+            await TlsChannel.ConnectAsync(Address, CreateTlsOptions(options), cancellationToken).ConfigureAwait(false);
 
-        private TlsFiles GetTlsFiles(MembershipClientOptions options) =>
-            options.Tls
-            ?? throw new ArgumentException($"The endpoint {Address} needs certificates: set {nameof(MembershipClientOptions.Tls)}.");
+        private SslClientAuthenticationOptions CreateTlsOptions(MembershipClientOptions options) => options switch
+        {
+            { CertificateProvider: { } provide } => TlsChannel.CreateOptions(Address, provide()),
+            { Tls: { } files } => TlsChannel.LoadOptions(Address, files),
+            _ => throw new ArgumentException($"The endpoint {Address} needs certificates: set {nameof(MembershipClientOptions.Tls)}."),
+        };
     }
 
     /// <summary>HTTP/2 without TLS.</summary>
     public sealed record Tcp(Uri Address) : Endpoint
     {
         public override GrpcChannel OpenChannel(MembershipClientOptions options) =>
-            GrpcChannel.ForAddress(Address, new GrpcChannelOptions { MaxReceiveMessageSize = MaxReceiveBytes });
+            ClientChannel.Open(Address.ToString(), token => ConnectAsync(options, token), MaxReceiveBytes);
 
         private protected override async Task<Stream> ConnectAsync(MembershipClientOptions options, CancellationToken cancellationToken)
         {
@@ -89,6 +93,7 @@ internal abstract record Endpoint
             try
             {
                 await socket.ConnectAsync(Address.DnsSafeHost, Address.Port, cancellationToken).ConfigureAwait(false);
+                HalfOpenConnections.Cut(socket);
                 return new NetworkStream(socket, ownsSocket: true);
             }
             catch

@@ -1,4 +1,5 @@
 using Membership.Grpc.Tls;
+using Membership.Grpc.Unix;
 
 namespace Membership.Client;
 
@@ -24,15 +25,16 @@ public sealed record MembershipClientOptions
 
     /// <summary>
     /// The daemon's address. Defaults to the <c>MBR_SOCKET</c> environment variable, or else <see cref="DefaultEndpoint"/>.
+    /// On a host that is not a cluster node, the current user's <c>membershipd --dev</c> replaces the latter if it is already running.
     /// </summary>
     /// <remarks>
     /// Use <c>unix:///path</c>, <c>/path</c> or <c>./path</c> for a Unix socket, <c>https://host:port</c> with <see cref="Tls"/> for a
-    /// remote daemon, or <c>http://host:port</c> (HTTP/2 without TLS) for local tests. With a comma-separated list, the client uses the
+    /// remote daemon, or <c>http://host:port</c> (no TLS) for a development daemon. With a comma-separated list, the client uses the
     /// first daemon that responds, and its locks migrate to another daemon if that one is lost or stops.
     /// </remarks>
     public string Endpoint { get; set; } = Environment.GetEnvironmentVariable(EndpointVariable) is { Length: > 0 } named
         ? named
-        : DefaultEndpoint;
+        : DevelopmentSocket.Find(Environment.GetEnvironmentVariable) ?? DefaultEndpoint;
 
     /// <summary>
     /// The certificate, key and CA files for <c>https://</c> endpoints. They are read for each connection, so they can be rotated without a
@@ -40,6 +42,12 @@ public sealed record MembershipClientOptions
     /// <see cref="TlsFiles.CertificateVariable"/> and <see cref="TlsFiles.KeyVariable"/>, if all three are set.
     /// </summary>
     public TlsFiles? Tls { get; set; } = TlsFiles.FromEnvironment(Environment.GetEnvironmentVariable);
+
+    /// <summary>
+    /// Supplies the certificates for <c>https://</c> endpoints as objects, and takes precedence over <see cref="Tls"/>. The function is
+    /// called for each connection, possibly concurrently, so it can return renewed certificates. An exception fails that connection.
+    /// </summary>
+    public Func<TlsCertificates>? CertificateProvider { get; set; }
 
     /// <summary>The client name shown to operators, at most 64 bytes. Defaults to the process name.</summary>
     public string ProgramName { get; set; } = AppDomain.CurrentDomain.FriendlyName;
@@ -129,7 +137,7 @@ public sealed record MembershipClientOptions
     {
         var errors = new List<string>();
         if (!Client.Endpoint.TryParse(Endpoint, out var endpoint, out string? error)) errors.Add($"{nameof(Endpoint)}: {error}");
-        if (endpoint is { RequiresTls: true } && Tls is null)
+        if (endpoint is { RequiresTls: true } && Tls is null && CertificateProvider is null)
             errors.Add($"{nameof(Tls)} is not set; {Endpoint} needs certificates. Set it, or all of {TlsFiles.AuthoritiesVariable}, "
                 + $"{TlsFiles.CertificateVariable} and {TlsFiles.KeyVariable}.");
         CheckPositive(errors, nameof(CallTimeout), CallTimeout);

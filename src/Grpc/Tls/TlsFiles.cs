@@ -23,7 +23,10 @@ public sealed record TlsFiles
     /// <summary>The file with the local certificate, followed by any intermediate CA certificates.</summary>
     public required string Certificate { get; init; }
 
-    /// <summary>The file with the private key of the local certificate. Only its owner may have access to it.</summary>
+    /// <summary>
+    /// The file with the private key of the local certificate, with mode 0600, 0400 or 0440. A client also accepts any read-only file, such
+    /// as a Kubernetes Secret.
+    /// </summary>
     public required string Key { get; init; }
 
     /// <summary>

@@ -9,8 +9,8 @@ namespace Membership.Grpc.Tls;
 /// The loaded credentials for one side of mutual TLS: the local certificate with its key, and the trusted CA certificates.
 /// </summary>
 /// <remarks>
-/// Only TLS 1.3 is allowed. Session resumption is disabled, so every handshake validates the certificate, and validation makes no network
-/// requests. Thread-safe.
+/// On Linux, the options allow only TLS 1.3. Session resumption is disabled, so every handshake validates the certificate, and validation
+/// makes no network requests. Thread-safe.
 /// </remarks>
 public sealed class TlsIdentity
 {
@@ -36,21 +36,35 @@ public sealed class TlsIdentity
 
     /// <summary>Loads the CA, certificate and key files.</summary>
     /// <exception cref="TlsFileException">One of the files cannot be used.</exception>
-    public static TlsIdentity Load(TlsFiles files)
+    public static TlsIdentity Load(TlsFiles files) => Load(files, isClient: false);
+
+    /// <summary>Wraps a client's certificate objects.</summary>
+    /// <exception cref="AuthenticationException">The certificates cannot be used.</exception>
+    internal static TlsIdentity FromCertificates(TlsCertificates certificates)
+    {
+        if (!certificates.Certificate.HasPrivateKey)
+            throw new AuthenticationException($"the client certificate {certificates.Certificate.Subject} has no private key");
+        if (!certificates.Authorities.Any(IsSelfIssued))
+            throw new AuthenticationException($"{nameof(TlsCertificates.Authorities)} contains no self-signed root CA certificate");
+        return new TlsIdentity(certificates.Certificate, certificates.Intermediates, certificates.Authorities);
+    }
+
+    internal static TlsIdentity Load(TlsFiles files, bool isClient)
     {
         ArgumentNullException.ThrowIfNull(files);
         var authorities = ReadCertificates(files.Authorities);
-        if (!authorities.Any(static each => each.SubjectName.RawData.AsSpan().SequenceEqual(each.IssuerName.RawData)))
+        if (!authorities.Any(IsSelfIssued))
             throw new TlsFileException(
                 files.Authorities,
                 $"{files.Authorities}: contains only intermediate CA certificates, so no certificate can be verified. "
                 + $"Add the self-signed root CA certificate.");
         var chain = ReadCertificates(files.Certificate);
-        CheckKeyFileMode(files.Key);
         var key = ReadPemFile(files.Key);
+        PrivateKeyPermissions.Check(files.Key, acceptsReadOnly: isClient);
         try
         {
             var certificate = X509Certificate2.CreateFromPem(ReadPemFile(files.Certificate), key);
+            if (OperatingSystem.IsWindows()) certificate = ReimportWithStoredKey(certificate);
             chain.RemoveAt(0);   // the first certificate in the file is the local one; the rest are intermediates
             return new TlsIdentity(certificate, chain, authorities);
         }
@@ -89,7 +103,8 @@ public sealed class TlsIdentity
     {
         TargetHost = host,
         ClientCertificateContext = _context,
-        EnabledSslProtocols = SslProtocols.Tls13,
+        // Windows 10 and macOS lack TLS 1.3. Other systems therefore offer their default versions, and the server sets the minimum.
+        EnabledSslProtocols = OperatingSystem.IsLinux() ? SslProtocols.Tls13 : SslProtocols.None,
         CertificateRevocationCheckMode = X509RevocationMode.NoCheck,
         CertificateChainPolicy = CreateChainPolicy(),
         AllowTlsResume = false,
@@ -170,16 +185,26 @@ public sealed class TlsIdentity
         }
     }
 
-    private static void CheckKeyFileMode(string key)
+    private static bool IsSelfIssued(X509Certificate2 certificate) =>
+        certificate.SubjectName.RawData.AsSpan().SequenceEqual(certificate.IssuerName.RawData);
+
+    // Windows performs the handshake in another process, which cannot use the in-memory key of a PEM file. A PKCS #12 import stores the
+    // key for the lifetime of the certificate object.
+    private static X509Certificate2 ReimportWithStoredKey(X509Certificate2 certificate)
     {
-        const UnixFileMode Others = UnixFileMode.GroupRead | UnixFileMode.GroupWrite | UnixFileMode.OtherRead | UnixFileMode.OtherWrite;
-        const UnixFileMode MountedSecret = UnixFileMode.UserRead | UnixFileMode.GroupRead;   // as container platforms provide it
-        if (OperatingSystem.IsWindows() || !System.IO.File.Exists(key)) return;
-        var mode = System.IO.File.GetUnixFileMode(key);
-        if ((mode & Others) != 0 && mode != MountedSecret)
-            throw new TlsFileException(
-                key,
-                $"{key}: the private key has mode {Convert.ToString((int)mode, 8).PadLeft(4, '0')}, which gives other users access to it. "
-                + $"Run: chmod 0600 {key}");
+        var archive = certificate.Export(X509ContentType.Pkcs12);
+        try
+        {
+#if NET9_0_OR_GREATER
+            return X509CertificateLoader.LoadPkcs12(archive, password: null);
+#else
+            return new X509Certificate2(archive);
+#endif
+        }
+        finally
+        {
+            CryptographicOperations.ZeroMemory(archive);
+            certificate.Dispose();
+        }
     }
 }

@@ -1,5 +1,6 @@
 using System.Net.Sockets;
 using System.Runtime.InteropServices;
+using System.Runtime.Versioning;
 
 namespace Membership.Grpc.Unix;
 
@@ -7,6 +8,8 @@ namespace Membership.Grpc.Unix;
 /// <param name="ProcessId">The id of the process that connected or listened. That process may have exited since.</param>
 /// <param name="UserId">The effective user id of the process when it connected or listened.</param>
 /// <param name="GroupId">The effective group id at the same moment. <see cref="GroupsOf"/> returns the supplementary groups.</param>
+[UnsupportedOSPlatform("windows")]
+[UnsupportedOSPlatform("macos")]
 public readonly partial record struct UnixPeer(int ProcessId, uint UserId, uint GroupId)
 {
     // asm-generic/socket.h

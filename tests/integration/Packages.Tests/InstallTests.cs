@@ -67,8 +67,10 @@ public sealed class InstallTests(NuGetPackageFixture packages) : IClassFixture<N
         Assert.Equal("False True\n", packages.RunDotnet(program, "run", "--no-restore"));
     }
 
-    [Fact]
-    public void Client_package_ships_xml_docs_and_symbols_with_embedded_sources_for_each_assembly()
+    [Theory]
+    [InlineData("net8.0")]
+    [InlineData("net10.0")]
+    public void Client_package_ships_xml_docs_and_symbols_with_embedded_sources_for_each_assembly(string framework)
     {
         using var package = ZipFile.OpenRead(packages.GetPackagePath("Membership.Client"));
 
@@ -77,12 +79,12 @@ public sealed class InstallTests(NuGetPackageFixture packages) : IClassFixture<N
             ("Client", "Client.MembershipClient"), ("Grpc", "Grpc.Tls.TlsFiles"), ("Proto", "V1.Role"),
         })
         {
-            Assert.NotNull(package.GetEntry($"lib/net10.0/Membership.{assembly}.dll"));
-            using var comments = package.GetEntry($"lib/net10.0/Membership.{assembly}.xml")!.Open();
+            Assert.NotNull(package.GetEntry($"lib/{framework}/Membership.{assembly}.dll"));
+            using var comments = package.GetEntry($"lib/{framework}/Membership.{assembly}.xml")!.Open();
             Assert.Contains(XDocument.Load(comments).Descendants("member"), member =>
                 member.Attribute("name")!.Value.StartsWith($"T:Membership.{type}", StringComparison.Ordinal));
             using var symbols = new MemoryStream();
-            using (var file = package.GetEntry($"lib/net10.0/Membership.{assembly}.pdb")!.Open()) file.CopyTo(symbols);
+            using (var file = package.GetEntry($"lib/{framework}/Membership.{assembly}.pdb")!.Open()) file.CopyTo(symbols);
             symbols.Position = 0;
             using var provider = MetadataReaderProvider.FromPortablePdbStream(symbols);
             var reader = provider.GetMetadataReader();

@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using System.Net;
 using System.Net.Security;
+using System.Security.Authentication;
 using System.Security.Cryptography.X509Certificates;
 using Membership.Grpc.Server.Connections;
 using Membership.Grpc.Tls;
@@ -25,6 +26,14 @@ public sealed class TlsListener(IPEndPoint address, TlsCredentials credentials)
     /// <summary>The timeout for a TLS handshake.</summary>
     public static readonly TimeSpan HandshakeMax = TimeSpan.FromSeconds(5);
 
+    /// <summary>The suites of TLS 1.3, and those of TLS 1.2 that also have forward secrecy and authenticated encryption.</summary>
+    private static readonly TlsCipherSuite[] CipherSuites =
+    [
+        TlsCipherSuite.TLS_AES_256_GCM_SHA384, TlsCipherSuite.TLS_AES_128_GCM_SHA256, TlsCipherSuite.TLS_CHACHA20_POLY1305_SHA256,
+        TlsCipherSuite.TLS_ECDHE_ECDSA_WITH_AES_256_GCM_SHA384, TlsCipherSuite.TLS_ECDHE_ECDSA_WITH_AES_128_GCM_SHA256,
+        TlsCipherSuite.TLS_ECDHE_RSA_WITH_AES_256_GCM_SHA384, TlsCipherSuite.TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256,
+    ];
+
     private static readonly object IntermediatesKey = new();
 
     private readonly ConcurrentDictionary<ConnectionContext, X509Certificate2> _connections = new();
@@ -34,6 +43,9 @@ public sealed class TlsListener(IPEndPoint address, TlsCredentials credentials)
 
     /// <summary>If set, only connections to a local address in this network are accepted.</summary>
     public IPNetwork? Within { get; init; }
+
+    /// <summary>Whether clients may use TLS 1.2 as well as TLS 1.3.</summary>
+    public bool AllowsTls12 { get; init; }
 
     /// <summary>The connection limits. Connections that are still in their handshake count towards them.</summary>
     public ConnectionLimits Limits { get; init; } = new();
@@ -86,11 +98,20 @@ public sealed class TlsListener(IPEndPoint address, TlsCredentials credentials)
             listen.UseHttps(new TlsHandshakeCallbackOptions
             {
                 HandshakeTimeout = HandshakeMax,
-                OnConnection = context => ValueTask.FromResult(credentials.Refresh().ServerOptions(
-                    (_, certificate, chain, errors) => ValidateClientCertificate(context.Connection, certificate, chain, errors))),
+                OnConnection = context => ValueTask.FromResult(CreateHandshakeOptions(context.Connection)),
             });
             listen.Use(next => connection => ServeAsync(connection, next));
         });
+    }
+
+    private SslServerAuthenticationOptions CreateHandshakeOptions(ConnectionContext connection)
+    {
+        var options = credentials.Refresh().ServerOptions(
+            (_, certificate, chain, errors) => ValidateClientCertificate(connection, certificate, chain, errors));
+        if (!AllowsTls12) return options;
+        options.EnabledSslProtocols |= SslProtocols.Tls12;
+        options.CipherSuitesPolicy = new CipherSuitesPolicy(CipherSuites);
+        return options;
     }
 
     private async Task ServeAsync(ConnectionContext connection, ConnectionDelegate next)
