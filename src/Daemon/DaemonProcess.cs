@@ -146,6 +146,7 @@ internal sealed class DaemonProcess
         await hostNames.PrepareAsync();
         var access = ClientAccessModule.Open(
             _startupConfiguration, hostNames.ResolvedSelf, _socketPath, _logger, _counters, TimeProvider.System, _history.RecordCommand);
+        if (_commandLine.PlaintextEndpoint is { } plaintext) access.AddPlaintextListener(plaintext);
 
         Span<byte> random = stackalloc byte[20];
         RandomNumberGenerator.Fill(random);
@@ -225,6 +226,7 @@ internal sealed class DaemonProcess
             services.MapGrpcReflection([.. MethodAccessTable.GetDeclaredServices(), global::Grpc.Health.V1.Health.Descriptor]);
         });
         access.LogStarted();
+        if (_commandLine.IsDevelopment) AccessLog.DevelopmentMode(_logger, DevelopmentProcess.DescribeConnecting(_socketPath));
         Log.Ready(_logger, (long)Stopwatch.GetElapsedTime(_startedAt).TotalMilliseconds, _self.Name, _socketPath);
         if (telemetry.HttpEndpointUrl is { } page) Log.HttpListening(_logger, page);
         _serviceManager.NotifyReady($"node {_self.Name} of {_startupConfiguration.ClusterName}: looking for other nodes");
@@ -307,6 +309,7 @@ internal sealed class DaemonProcess
             Peers = hostNames.CreatePeers(),
             RouteChanged = hostNames.NotifyRouteChanged,
             Self = _self.Id,
+            AcceptsTripwires = !_commandLine.IsDevelopment,
             TripwireRetryInterval = _currentConfiguration.Value.Timing.LinkDownTimeout,
             AllowFaultInjection = _commandLine.AllowFaultInjection,
             FaultSeed = seed,
@@ -359,7 +362,8 @@ internal sealed class DaemonProcess
             throw new DaemonStartException(
                 ExitCode.InputOutput,
                 $"cannot listen for clients at {_socketPath}{(_startupConfiguration.Api.Tcp is { } tcp ? $" and {tcp}" : "")}: "
-                + $"{error.Message} Choose another socket with --socket PATH, or correct api.tcp.");
+                + $"{error.Message} Choose another socket with --socket PATH, "
+                + $"or correct {(_commandLine.IsDevelopment ? "--listen" : "api.tcp")}.");
         }
     }
 

@@ -18,6 +18,7 @@ try
         return ExitCode.Ok;
     }
     if (line.ReplayFile is { } file) return DecisionReplayProgram.Run(file, Console.Out);
+    if (line.IsDevelopment) return await DevelopmentProcess.RunAsync(line);
     if (line.RunAsWitness)
         return line.CheckConfig ? WitnessProcess.ValidateConfiguration(line, Console.Out) : await WitnessProcess.RunAsync(line);
     return line.CheckConfig ? await ConfigurationCheck.RunAsync(line, Console.Out, Console.Error) : await DaemonProcess.RunAsync(line);

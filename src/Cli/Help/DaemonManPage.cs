@@ -23,6 +23,10 @@ internal static class DaemonManPage
         ("--log-level", "LEVEL", "error, warning, information, debug or trace (default information)."),
         ("--accept-new-identity", "", "Start as a new node if both copies of a state file are unreadable."),
         ("--allow-fault-injection", "", "Enable fault injection: clients may drop packets and freeze this daemon. Not for production."),
+        ("--dev", "",
+            "Run a single node for development, without a configuration or root. All its files are in the state directory "
+            + "(default ~/.local/state/membership/dev-UID), where the SDK and mbr find it unless the host is a cluster node."),
+        ("--listen", "HOST:PORT", "With --dev: also accept clients over TCP with the role app, without encryption or authentication."),
         ("--witness", "", "Run as a witness (quorum arbitrator) on a third site instead of as a node. Requires a witness configuration."),
         ("--check-config", "[FILE]", "Validate the configuration, print all errors and exit: 0 if valid, 78 if not."),
         ("--effective", "", "With --check-config: print every effective value, including derived ones."),
@@ -38,6 +42,7 @@ internal static class DaemonManPage
         var page = ManPages.StartPage("membershipd", "daemon of a Membership cluster", section: 8);
         page.AddSection("SYNOPSIS")
             .AddSynopsis("membershipd", ["--config FILE", "--node NAME", "[OPTIONS]"])
+            .AddSynopsis("membershipd", ["--dev", "[--listen HOST:PORT]", "[--state-dir DIR]"])
             .AddSynopsis("membershipd", ["--check-config [FILE]", "[--node NAME]", "[--effective]", "[--json]"]);
         page.AddSection("DESCRIPTION")
             .AddText(

@@ -1,5 +1,6 @@
 using System.CommandLine;
 using Membership.Client;
+using Membership.Grpc.Unix;
 
 namespace Membership.Cli.Run;
 
@@ -20,7 +21,16 @@ internal static class CommonOptions
     /// prints them.
     /// </summary>
     public static Command WithDaemon(
-        this Command command, CliHost host, Func<CommandContext, ParseResult, CancellationToken, Task<int>> action)
+        this Command command, CliHost host, Func<CommandContext, ParseResult, CancellationToken, Task<int>> action) =>
+        Configure(command, host, action, () => DevelopmentSocket.Find(host.GetEnvironmentVariable) ?? DefaultSocket);
+
+    /// <summary>Like <see cref="WithDaemon"/>, but never finds a development daemon. For commands that set up a cluster node.</summary>
+    public static Command WithSystemDaemon(
+        this Command command, CliHost host, Func<CommandContext, ParseResult, CancellationToken, Task<int>> action) =>
+        Configure(command, host, action, static () => DefaultSocket);
+
+    private static Command Configure(
+        Command command, CliHost host, Func<CommandContext, ParseResult, CancellationToken, Task<int>> action, Func<string> findSocket)
     {
         var json = new Option<bool>("--json") { Description = "Write one JSON object instead of text. Numeric values are JSON numbers." };
         var socket = new Option<string?>(SocketOptionName)
@@ -45,7 +55,7 @@ internal static class CommonOptions
             var address = socketOptionValue ?? host.GetEnvironmentVariable("MBR_SOCKET");
             var responseTimeout = OptionValues.ParseDuration(parse, timeout, TimeSpan.FromMilliseconds(1), TimeoutMax);
             var context = new CommandContext(
-                host, address is { Length: > 0 } ? address : DefaultSocket, responseTimeout, parse.GetValue(json))
+                host, address is { Length: > 0 } ? address : findSocket(), responseTimeout, parse.GetValue(json))
             {
                 ClientName = UsageErrors.GetCommandPath(parse.CommandResult),
                 SocketOption = socketOptionValue,

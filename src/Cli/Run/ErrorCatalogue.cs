@@ -122,7 +122,7 @@ internal static partial class ErrorCatalogue
         "the daemon is not running on this host or listens on another socket; "
         + "a witness host has no such socket (systemctl status membership-witness)",
         "start the daemon (systemctl start membershipd; if that fails, run mbr doctor), or specify its socket with --socket PATH or "
-        + "MBR_SOCKET");
+        + "MBR_SOCKET; for development, run membershipd --dev");
 
     public static readonly ErrorEntry ConnectionRefused = new("MB1202", ExitCode.Unreachable,
         "cannot reach the daemon at {socket}: connection refused",

@@ -15,7 +15,7 @@ internal static class ClusterInitCommand
         var clusterName = new Argument<string>("CLUSTER") { Description = "The name of the new cluster." };
         var command = new Command("init", "Create a cluster with this host as its first node, and start the node.") { clusterName };
         var options = new HostOptions(command);
-        return command.WithDaemon(host, async (context, parse, cancellationToken) =>
+        return command.WithSystemDaemon(host, async (context, parse, cancellationToken) =>
         {
             var facts = host.InspectLocalHost();
             var cluster = HostOptions.RequireName(clusterName.Name, parse.GetRequiredValue(clusterName));

@@ -54,7 +54,7 @@ internal sealed class InviteCommand
         return new Command("invite", "Print a one-time token, and wait until a host has joined with it.")
         {
             invite._witness, invite._node, invite._votes, invite._address, invite._port, invite._expires,
-        }.WithDaemon(host, invite.RunAsync);
+        }.WithSystemDaemon(host, invite.RunAsync);
     }
 
     private async Task<int> RunAsync(CommandContext context, ParseResult parse, CancellationToken cancellationToken)

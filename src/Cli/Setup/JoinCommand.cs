@@ -32,7 +32,7 @@ internal static class JoinCommand
         };
         var command = new Command("join", "Make this host a node or the witness of the cluster that issued the token.") { tokenText };
         var options = new HostOptions(command);
-        return command.WithDaemon(host, async (context, parse, cancellationToken) =>
+        return command.WithSystemDaemon(host, async (context, parse, cancellationToken) =>
         {
             var text = parse.GetRequiredValue(tokenText);
             var token = JoinToken.Parse(text == "-" ? await ReadLineAsync(host.Input, cancellationToken) : text);

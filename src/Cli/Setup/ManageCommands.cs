@@ -14,7 +14,7 @@ internal static class ManageCommands
     /// <summary>Builds <c>cluster manage</c>.</summary>
     public static Command CreateManageCommand(CliHost host) =>
         new Command("manage", "Allow mbr config apply on any node to replace this node's configuration. Run it on each node.")
-            .WithDaemon(host, static async (context, _, cancellationToken) =>
+            .WithSystemDaemon(host, static async (context, _, cancellationToken) =>
             {
                 await using var client = await ManagedConfigurationClient.ConnectAsync(context, cancellationToken);
                 var state = await client.GetStateAsync(cancellationToken);
@@ -40,7 +40,7 @@ internal static class ManageCommands
             HelpName = "FILE",
         };
         return new Command("unmanage", "Stop the cluster from writing this node's configuration. Run it on each node.") { file }
-            .WithDaemon(host, async (context, parse, cancellationToken) =>
+            .WithSystemDaemon(host, async (context, parse, cancellationToken) =>
             {
                 var path = parse.GetValue(file) ?? await FindFileAsync(context, cancellationToken);
                 if (!File.Exists(path)) throw SetupReports.Fail($"{path} does not exist", "name the configuration file with --config");

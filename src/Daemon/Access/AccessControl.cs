@@ -136,6 +136,7 @@ internal sealed class AccessControl
 
     private string DescribeRemedy(ApiCaller caller, Role needed)
     {
+        if (_roles.AdmitsAnonymous && caller is ApiCaller.Anonymous) return "Use the daemon's Unix socket for this call.";
         var entry = caller switch
         {
             ApiCaller.Process process => $"user:{_roles.Accounts.GetUserName(process.Peer.UserId)}",

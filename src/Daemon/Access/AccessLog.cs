@@ -70,4 +70,13 @@ internal static partial class AccessLog
         "api.tcp specifies the network {Network}, but this host has no address in it yet; remote clients can connect once it has one. "
         + "Assign an address, or correct api.tcp")]
     public static partial void ListenAddressNotAssigned(ILogger logger, string network);
+
+    [LoggerMessage(EventId = 6058, Level = LogLevel.Warning, Message =
+        "listening on http://{Address} without encryption or authentication: {Audience} can read the status, take locks, "
+        + "read and send group messages and serve resources (role app)")]
+    public static partial void PlaintextListening(ILogger logger, string address, string audience);
+
+    [LoggerMessage(EventId = 6059, Level = LogLevel.Warning, Message =
+        "development mode: a single node without redundancy, not for production. {Connecting}")]
+    public static partial void DevelopmentMode(ILogger logger, string connecting);
 }

@@ -33,6 +33,7 @@ internal sealed class ClientAccessModule : IDaemonModule
     private readonly AuditLog _audit;
     private readonly TlsCredentials? _credentials;
     private readonly TlsListener? _tls;
+    private IPEndPoint? _plaintextEndpoint;
     private long? _lastExpiryWarning;
 
     private ClientAccessModule(
@@ -51,7 +52,12 @@ internal sealed class ClientAccessModule : IDaemonModule
         AccessControl = new AccessControl(
             MethodAccessTable.CreateDefault(), ReadRoles(configuration.Api), _audit, configuration.FilePath, onChangeCompleted);
         if (tcp is not { } endpoint || credentials is null) return;
-        _tls = new TlsListener(endpoint.At, credentials) { Refused = _audit.LogRejectedConnection, Within = endpoint.Awaited };
+        _tls = new TlsListener(endpoint.At, credentials)
+        {
+            Refused = _audit.LogRejectedConnection,
+            Within = endpoint.Awaited,
+            AllowsTls12 = configuration.Api.AllowsTls12,
+        };
         credentials.Changed +=
             identity => AccessLog.CertificateReloaded(_logger, identity.Certificate.Subject, FormatDate(identity.ExpiresAt));
         credentials.Refused += refused => AccessLog.CertificateNotReloaded(_logger, refused.Message);
@@ -93,6 +99,13 @@ internal sealed class ClientAccessModule : IDaemonModule
         return access;
     }
 
+    /// <summary>Adds the development daemon's listener, whose callers have the role app. Call before the server starts.</summary>
+    public void AddPlaintextListener(IPEndPoint endpoint)
+    {
+        _plaintextEndpoint = endpoint;
+        AccessControl.ReplaceRoles(ReadRoles(_configuration.Api));
+    }
+
     /// <summary>
     /// Returns the gRPC server's settings and listeners. Every call is authorized by <see cref="AccessControl"/> and counted in the
     /// metrics.
@@ -103,6 +116,7 @@ internal sealed class ClientAccessModule : IDaemonModule
         SocketMode = ApiSocket.GetSocketMode(AccessControl.Roles.AllowsOtherUsers),
         SocketRefused = _audit.LogRejectedConnection,
         Tls = _tls,
+        Tcp = _plaintextEndpoint,
         Options = calls.Instrument(AccessControl.WithAuthorization(options)),
         LoggerFactory = loggers,
     };
@@ -133,6 +147,10 @@ internal sealed class ClientAccessModule : IDaemonModule
     /// <summary>Logs the address for remote clients. Called once the server is listening.</summary>
     public void LogStarted()
     {
+        if (_plaintextEndpoint is { } plaintext)
+            AccessLog.PlaintextListening(
+                _logger, plaintext.ToString(),
+                IPAddress.IsLoopback(plaintext.Address) ? "every user of this host" : "anyone who can reach this address");
         if (_tls is null || _credentials is null) return;
         var identity = _credentials.Current;
         if (_tls.Within is { } awaited) AccessLog.ListenAddressNotAssigned(_logger, awaited.ToString());
@@ -214,7 +232,10 @@ internal sealed class ClientAccessModule : IDaemonModule
 
     private RoleAssignments ReadRoles(ApiConfiguration api)
     {
-        var roles = new RoleAssignments(api.Roles, LocalAccounts.Read(), UnixPeer.OwnUserId);
+        var roles = new RoleAssignments(api.Roles, LocalAccounts.Read(), UnixPeer.OwnUserId)
+        {
+            AdmitsAnonymous = _plaintextEndpoint is not null,
+        };
         foreach (var unknown in roles.UnresolvedGrants) AccessLog.UnknownGrantee(_logger, unknown.Path, Printable.Escape(unknown.Text));
         return roles;
     }

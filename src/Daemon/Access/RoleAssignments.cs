@@ -40,12 +40,16 @@ internal sealed class RoleAssignments
     /// <summary>The grants whose user or group does not exist on this host. They match no caller.</summary>
     public List<RoleGrant> UnresolvedGrants { get; } = [];
 
+    /// <summary>True if callers without credentials have the role app. Only a development daemon sets this.</summary>
+    public bool AdmitsAnonymous { get; init; }
+
     /// <summary>True if local users other than root and the daemon's user may use the Unix socket.</summary>
     public bool AllowsOtherUsers => _grants.Exists(each => each.Grant.Kind != GranteeKind.Certificate);
 
     /// <summary>Returns the role of a caller and the rule that grants it.</summary>
     public RoleDecision ResolveRole(ApiCaller caller)
     {
+        if (AdmitsAnonymous && caller is ApiCaller.Anonymous) return new RoleDecision(Role.App, "the daemon runs with --dev --listen");
         if (caller is ApiCaller.Process { Peer.UserId: var user })
         {
             if (user == 0) return new RoleDecision(Role.Admin, "root is admin");

@@ -18,6 +18,9 @@ internal sealed record ApiConfiguration(string? Socket, string? Tcp, IPEndPoint?
     /// <summary>The certificate, key and CA files of the TCP listener.</summary>
     public required TlsFiles Tls { get; init; }
 
+    /// <summary>Whether the TCP listener accepts TLS 1.2 as well as TLS 1.3.</summary>
+    public bool AllowsTls12 { get; init; }
+
     /// <summary>The entries of <c>api.roles</c>, in file order.</summary>
     public required IReadOnlyList<RoleGrant> Roles { get; init; }
 }

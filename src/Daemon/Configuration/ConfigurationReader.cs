@@ -227,7 +227,7 @@ internal sealed partial class ConfigurationReader
     private ApiConfiguration ReadApi(YamlMapBinder file)
     {
         const string Remedy = "Use a value such as api: { socket: /run/membership/api.sock }, or delete the line.";
-        if (file.ReadMap("api", Remedy, "socket", "tcp", "tls", "roles", "page", "page_shows", "page_hosts") is not { } map)
+        if (file.ReadMap("api", Remedy, "socket", "tcp", "tls", "allow_tls12", "roles", "page", "page_shows", "page_hosts") is not { } map)
             return new ApiConfiguration(null, null, null) { Tls = ReadTls(null), Roles = [] };
         var (socket, tcp) = (ReadSocket(map), ReadTcp(map));
         var page = map.ReadString("page", "an address and port", "Example: 127.0.0.1:7800.");
@@ -247,6 +247,7 @@ internal sealed partial class ConfigurationReader
             PageDetailLevel = shows,
             PageHostNames = ReadPageHosts(map),
             Tls = ReadTls(map),
+            AllowsTls12 = map.ReadBool("allow_tls12", false),
             Roles = ReadRoles(map, tcp is not null),
         };
     }

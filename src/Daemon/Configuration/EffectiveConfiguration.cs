@@ -49,6 +49,7 @@ internal static class EffectiveConfiguration
         yield return StringSetting("api.tls.ca", c.Api.Tls.Authorities);
         yield return StringSetting("api.tls.certificate", c.Api.Tls.Certificate);
         yield return StringSetting("api.tls.key", c.Api.Tls.Key);
+        yield return BoolSetting("api.allow_tls12", c.Api.AllowsTls12);
         foreach (var role in RoleText.Grantable)
         {
             string[] grantees = [.. c.Api.Roles.Where(grant => grant.Role == role).Select(grant => Printable.Escape(grant.Text))];

@@ -30,6 +30,7 @@ internal sealed record CommandLine
     /// <summary>The text that --help prints.</summary>
     public const string HelpText = $"""
         usage: membershipd --config FILE --node NAME [options]
+               membershipd --dev [--listen HOST:PORT] [--state-dir DIR]
                membershipd --check-config [FILE] [--node NAME] [--effective] [--json]
                membershipd --witness [--config FILE] [--state-dir DIR] [--check-config [FILE]]
                membershipd --replay FILE
@@ -45,6 +46,8 @@ internal sealed record CommandLine
           --log-level LEVEL        error, warning, information, debug or trace (default information)
           --accept-new-identity    start as a new node if both copies of a state file are unreadable
           --allow-fault-injection  for tests only: allow clients to drop UDP packets and freeze this daemon
+          --dev                    run a single node for development, without a configuration or root; the SDK and mbr find it
+          --listen HOST:PORT       with --dev: also accept clients over TCP, without encryption or authentication
           --witness                run as a quorum witness on a third site instead of as a node; uses
                                    {DefaultWitnessConfig} and {DefaultWitnessStateDirectory}
           --check-config [FILE]    validate the configuration, print all errors and exit: 0 = valid, 78 = invalid
@@ -93,6 +96,15 @@ internal sealed record CommandLine
     /// <summary>True to run as a witness instead of a node. A witness has its own configuration file and gRPC service.</summary>
     public bool RunAsWitness { get; private init; }
 
+    /// <summary>True to run a single node for development, with a generated configuration.</summary>
+    public bool IsDevelopment { get; private init; }
+
+    /// <summary>The directory for all files of a development daemon, or null for the user's default.</summary>
+    public string? DevelopmentDirectory { get; private init; }
+
+    /// <summary>The address on which a development daemon accepts unauthenticated clients, or null for none.</summary>
+    public IPEndPoint? PlaintextEndpoint { get; private init; }
+
     public bool ShowEffectiveConfiguration { get; private init; }
 
     public bool JsonOutput { get; private init; }
@@ -103,7 +115,7 @@ internal sealed record CommandLine
     private static readonly string[] KnownOptions =
     [
         "--config", "--node", "--state-dir", "--keeper-dir", "--socket", "--page", "--allow-fault-injection", "--log-format", "--log-level",
-        "--accept-new-identity",
+        "--accept-new-identity", "--dev", "--listen",
         "--version", "--help", "--check-config", "--effective", "--json", "--witness", "--replay",
     ];
 
@@ -113,6 +125,9 @@ internal sealed record CommandLine
         "--node", "--keeper-dir", "--socket", "--page", "--allow-fault-injection", "--accept-new-identity", "--effective", "--json",
         "--replay",
     ];
+
+    /// <summary>The options that cannot be combined with --dev.</summary>
+    private static readonly string[] ClusterOnlyOptions = ["--config", "--node", "--keeper-dir", "--witness", "--check-config", "--replay"];
 
     /// <summary>Parses the arguments. <c>--option VALUE</c> and <c>--option=VALUE</c> are equivalent.</summary>
     /// <exception cref="DaemonStartException">Exit code 64. The message names the invalid argument and the expected form.</exception>
@@ -142,7 +157,9 @@ internal sealed record CommandLine
                 case "--state-dir": line = line with { StateDirectory = ReadValue() }; break;
                 case "--keeper-dir": line = line with { KeeperDirectory = ReadValue() }; break;
                 case "--socket": line = line with { SocketPath = ReadValue() }; break;
-                case "--page": line = line with { PageEndpoint = ParsePageEndpoint(ReadValue()) }; break;
+                case "--page": line = line with { PageEndpoint = ParseEndpoint(name, ReadValue()) }; break;
+                case "--listen": line = line with { PlaintextEndpoint = ParseEndpoint(name, ReadValue()) }; break;
+                case "--dev": line = line with { IsDevelopment = true }; break;
                 case "--log-format": line = line with { LogFormat = ParseLogFormat(ReadValue()) }; break;
                 case "--log-level": line = line with { LogLevel = ParseLogLevel(ReadValue()) }; break;
                 case "--allow-fault-injection": line = line with { AllowFaultInjection = true }; break;
@@ -162,7 +179,25 @@ internal sealed record CommandLine
         }
         if (!line.CheckConfig && (line.ShowEffectiveConfiguration || line.JsonOutput))
             throw UsageError($"{(line.ShowEffectiveConfiguration ? "--effective" : "--json")} requires --check-config");
+        if (line.IsDevelopment) return ApplyDevelopmentOptions(line, seen);
+        if (line.PlaintextEndpoint is not null) throw UsageError("--listen requires --dev; a cluster node uses api.tcp with mutual TLS");
         return line.RunAsWitness ? ApplyWitnessDefaults(line, seen) : line;
+    }
+
+    /// <summary>Returns this command line with the files of a development daemon filled in.</summary>
+    public CommandLine WithDevelopmentFiles(string configFile, string nodeName, string stateDirectory, string defaultSocket) => this with
+    {
+        ConfigFile = configFile,
+        NodeName = nodeName,
+        StateDirectory = stateDirectory,
+        KeeperDirectory = Path.Combine(stateDirectory, "keeper"),
+        SocketPath = SocketPath ?? defaultSocket,
+    };
+
+    private static CommandLine ApplyDevelopmentOptions(CommandLine line, HashSet<string> seen)
+    {
+        if (ClusterOnlyOptions.FirstOrDefault(seen.Contains) is { } wrong) throw UsageError($"{wrong} cannot be used with --dev");
+        return seen.Contains("--state-dir") ? line with { DevelopmentDirectory = line.StateDirectory } : line;
     }
 
     private static CommandLine ApplyWitnessDefaults(CommandLine line, HashSet<string> seen)
@@ -173,12 +208,13 @@ internal sealed record CommandLine
     }
 
     private static bool IsFlag(string name) =>
-        name is "--allow-fault-injection" or "--accept-new-identity" or "--version" or "--help" or "--effective" or "--json" or "--witness";
+        name is "--allow-fault-injection" or "--accept-new-identity" or "--version" or "--help" or "--effective" or "--json" or "--witness"
+            or "--dev";
 
-    private static IPEndPoint ParsePageEndpoint(string text) =>
+    private static IPEndPoint ParseEndpoint(string option, string text) =>
         NodeAddress.TryParseEndPoint(text, out var at) && at.Port != 0
             ? at
-            : throw UsageError($"--page {Printable.Quote(text)} is invalid; expected an address and port such as 127.0.0.1:7800");
+            : throw UsageError($"{option} {Printable.Quote(text)} is invalid; expected an address and port such as 127.0.0.1:7800");
 
     private static LogFormat ParseLogFormat(string text) => text switch
     {

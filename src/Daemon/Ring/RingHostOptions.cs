@@ -29,6 +29,9 @@ internal sealed record RingHostOptions
     /// <summary>The id of the local node.</summary>
     public required NodeId Self { get; init; }
 
+    /// <summary>Whether to listen on TCP for the tripwires of peers. A development daemon has no peers.</summary>
+    public bool AcceptsTripwires { get; init; } = true;
+
     /// <summary>The interval between attempts to reconnect a tripwire. The daemon uses link_down from the timing profile.</summary>
     public TimeSpan TripwireRetryInterval { get; init; } = TimeSpan.FromMilliseconds(600);
 

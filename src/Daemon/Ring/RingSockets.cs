@@ -14,6 +14,7 @@ internal sealed class RingSockets : IRingTransport
     private readonly Tripwires _tripwires;
     private readonly ClientSocketPoller _clients = new();
     private readonly PollSet _poll;
+    private readonly bool _acceptsTripwires;
     private RingPeer _self;
     private NodeTable _nodes;
     private int _clientsPollIndex;
@@ -22,6 +23,7 @@ internal sealed class RingSockets : IRingTransport
     public RingSockets(NodeTable nodes, RingHostOptions options, PacketLossInjector? faults)
     {
         _nodes = nodes;
+        _acceptsTripwires = options.AcceptsTripwires;
         _self = options.Peers.First(peer => peer.Node == options.Self);
         _io = new DatagramIo(nodes, options, faults);
         _tripwires = new Tripwires(
@@ -38,7 +40,7 @@ internal sealed class RingSockets : IRingTransport
     public void Open(Instant now, IDatagramHandler handler)
     {
         _io.Open(now, handler);
-        _tripwires.Listen(now, handler);
+        if (_acceptsTripwires) _tripwires.Listen(now, handler);
     }
 
     public bool Wait(int wakeDescriptor, long? nanoseconds)
