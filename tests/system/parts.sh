@@ -7,7 +7,7 @@
 
 # shellcheck disable=SC2034  # read by test.sh
 system_parts=(cluster fencing diagnosis migration routers pacemaker corosync browser agents containers databases balancer owners python-faults
-    upgrade package native network-recipes guests guest-storage guest-nfs guest-drbd guest-drbd-witness guest-gfs2 guest-ocfs2
+    install upgrade package native network-recipes guests guest-storage guest-nfs guest-drbd guest-drbd-witness guest-gfs2 guest-ocfs2
     guest-serial-ipvs rpm host-names)
 
 # A part selects the tests whose full name contains one of these strings.
@@ -19,6 +19,7 @@ declare -A system_filters=(
     [pacemaker]='EndToEnd.PacemakerMigrationTests Daemon.Tests.Pacemaker.'
     [corosync]='EndToEnd.Corosync.'
     [host-names]='EndToEnd.HostNames.'
+    [install]='Samples.Tests.Installation.'
     [browser]='EndToEnd.Browser.'
     [agents]='EndToEnd.Agents. Cli.Tests.ResourceAgentsTests'
     [network-recipes]='EndToEnd.NetworkRecipes.'
@@ -130,6 +131,9 @@ stage_guest-ocfs2() { tests/system/Guests/run.sh ocfs2; }
 
 # Builds the Debian package, and installs, upgrades and removes it on three Debian systems without .NET.
 stage_package() { run_system_part package '^tests/integration/Packages.Tests/'; }
+
+# The development daemon, client credentials, and the README's lock examples with installed packages, also on .NET 8.
+stage_install() { run_system_part install '^tests/integration/Samples.Tests/'; }
 
 # The rpm packages have the files of the Debian packages, and their scriptlets act alike.
 stage_rpm() { packaging/debian/build.sh && tests/system/Packages/rpm.sh .build/debian; }

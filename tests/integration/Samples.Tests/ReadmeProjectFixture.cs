@@ -1,3 +1,4 @@
+using System.IO.Compression;
 using System.Text.RegularExpressions;
 using Membership.Namespaces;
 using Xunit;
@@ -14,9 +15,15 @@ public sealed partial class ReadmeProjectFixture : IDisposable
 
     public ReadmeProjectFixture() => _projectFolder = new(Prepare);
 
-    /// <summary>Returns the first C# code block under a heading of a document.</summary>
-    public static string ReadProgram(string document, string heading) =>
-        ReadCodeBlocks(document, heading).First(static block => block.Language == "csharp").Text.TrimEnd();
+    /// <summary>The checkout in which the README's commands run.</summary>
+    public string Checkout { get; init; } = ExecutablesUnderTest.RepositoryRoot;
+
+    /// <summary>The project folder. The first use packs the client.</summary>
+    public string Folder => _projectFolder.Value;
+
+    /// <summary>Returns the first code block in a language under a heading of a document.</summary>
+    public static string ReadProgram(string document, string heading, string language = "csharp") =>
+        ReadCodeBlocks(document, heading).First(block => block.Language == language).Text.TrimEnd();
 
     /// <summary>Returns the shell commands under a heading of a document, which are the code blocks without a language tag.</summary>
     public static string[] ReadCommands(string document, string heading) =>
@@ -26,12 +33,11 @@ public sealed partial class ReadmeProjectFixture : IDisposable
     /// <param name="file">The file name within the folder.</param>
     /// <param name="program">The program's source code.</param>
     /// <param name="command">The command that runs the program, as written in the README.</param>
-    /// <param name="socket">The socket of the test's daemon, which replaces the demo socket in the command.</param>
+    /// <param name="socket">The socket of the test's daemon.</param>
     internal SampleProcess Start(string file, string program, string command, string socket)
     {
-        Assert.Matches(DemoSocketRegex(), command);
         File.WriteAllText(Path.Combine(_projectFolder.Value, file), program);
-        return SampleProcess.StartCommand(DemoSocketRegex().Replace(command, socket), _projectFolder.Value);
+        return SampleProcess.StartCommand($"MBR_SOCKET={socket} {command}", _projectFolder.Value);
     }
 
     public void Dispose() => Directory.Delete(_parentFolder, recursive: true);
@@ -53,15 +59,14 @@ public sealed partial class ReadmeProjectFixture : IDisposable
         var commands = ReadCommands("README.md", ReadmeTests.GroupExampleHeading)[0]
             .Replace("/tmp/hello", folder, StringComparison.Ordinal);
         var (code, output, error) = ExternalCommand.Execute(
-            "env", BuildTimeout, "-C", ExecutablesUnderTest.RepositoryRoot, "MSBUILDDISABLENODEREUSE=1", "bash", "-euc", commands);
+            "env", BuildTimeout, "-C", Checkout, "MSBUILDDISABLENODEREUSE=1", "bash", "-euc", commands);
         Assert.True(code == 0, output + error);
         return folder;
     }
 
     // Writes a nuget.config into the parent of the project folder, so that no registry is contacted. The SDK package's dependencies come
     // from the test build's package cache.
-    // The SDK package itself comes from the freshly built source (under the name that the README's command gives it), never from a copy
-    // unpacked earlier on this host.
+    // A second source offers an empty client package with a higher version, which the README's source mapping must keep out.
     private void WriteOfflineNuGetConfig()
     {
         var packageCache = Environment.GetEnvironmentVariable("NUGET_PACKAGES") is { Length: > 0 } configuredPath
@@ -71,19 +76,25 @@ public sealed partial class ReadmeProjectFixture : IDisposable
             <configuration>
               <config><add key="globalPackagesFolder" value="{Path.Combine(_parentFolder, "unpacked")}" /></config>
               <fallbackPackageFolders><clear /></fallbackPackageFolders>
-              <packageSources><clear /><add key="built" value="{packageCache}" /></packageSources>
-              <packageSourceMapping>
+              <packageSources>
                 <clear />
-                <packageSource key="built"><package pattern="*" /></packageSource>
-                <packageSource key="Package source 1"><package pattern="Membership.*" /></packageSource>
-              </packageSourceMapping>
+                <add key="built" value="{packageCache}" />
+                <add key="foreign feed" value="{CreateForeignSource()}" />
+              </packageSources>
+              <packageSourceMapping><clear /></packageSourceMapping>
             </configuration>
             """);
     }
 
+    private string CreateForeignSource()
+    {
+        var source = Directory.CreateDirectory(Path.Combine(_parentFolder, "foreign")).FullName;
+        using var package = ZipFile.Open(Path.Combine(source, $"Membership.Client.0.1.{int.MaxValue}.nupkg"), ZipArchiveMode.Create);
+        using var nuspec = new StreamWriter(package.CreateEntry("Membership.Client.nuspec").Open());
+        nuspec.Write($"<package><metadata><id>Membership.Client</id><version>0.1.{int.MaxValue}</version></metadata></package>");
+        return source;
+    }
+
     [GeneratedRegex("(?ms)^```(?<language>[a-z]*)\n(?<text>.*?)^```$")]
     private static partial Regex CodeFenceRegex();
-
-    [GeneratedRegex(@"/tmp/membership-demo\.\S+/n1\.sock")]
-    private static partial Regex DemoSocketRegex();
 }

@@ -11,7 +11,8 @@ public sealed class ReadmeTests(SampleCluster cluster, ReadmeProjectFixture fold
     /// <summary>The README heading above the example that joins a group.</summary>
     public const string GroupExampleHeading = "## From C#";
 
-    private const string LockExampleHeading = "## A lock for the whole cluster";
+    /// <summary>The README heading above the lock examples.</summary>
+    public const string LockExampleHeading = "## A lock for the whole cluster";
 
     [Fact]
     public async Task Readme_group_example_has_at_most_ten_lines_joins_a_group_and_prints_messages()
@@ -50,7 +51,7 @@ public sealed class ReadmeTests(SampleCluster cluster, ReadmeProjectFixture fold
     {
         var withoutDirectives = string.Join(
             '\n',
-            ReadmeProjectFixture.ReadProgram("README.md", GroupExampleHeading)
+            ReadmeProjectFixture.ReadProgram("README.md", LockExampleHeading)
                 .Split('\n')
                 .Where(static line => !line.StartsWith("#:", StringComparison.Ordinal)));
 
@@ -59,6 +60,6 @@ public sealed class ReadmeTests(SampleCluster cluster, ReadmeProjectFixture fold
 
     private static Regex HelloFromNode(int node) => new($"^n{node}/[0-9]+\\.[0-9]+: hello$");
 
-    private static ulong ParseFencingToken(string line) =>
+    internal static ulong ParseFencingToken(string line) =>
         line.StartsWith("mine, with token ", StringComparison.Ordinal) ? ulong.Parse(line.Split(' ')[^1], CultureInfo.InvariantCulture) : 0;
 }
