@@ -13,6 +13,9 @@ internal interface IResumableWaiter
 /// <param name="Second">The continuation to resume next. It runs concurrently if the first one blocks the thread.</param>
 internal readonly record struct DispatchResult(MembershipException? End, IResumableWaiter? First, IResumableWaiter? Second = null);
 
+/// <summary>Dispatches one response. The bytes are valid only during the call.</summary>
+internal delegate DispatchResult FastPathDispatch(ReadOnlySpan<byte> response);
+
 /// <summary>
 /// Reads the fast-path socket on a dedicated thread and resumes the application inline after small responses, which saves a thread switch
 /// per message.
@@ -39,7 +42,7 @@ internal sealed class FastPathReader : IDisposable
 
     private readonly TaskCompletionSource<MembershipException?> _ended = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly FastPathSocket _socket;
-    private readonly Func<ReadOnlySpan<byte>, DispatchResult> _dispatch;
+    private readonly FastPathDispatch _dispatch;
     private readonly TimeProvider _time;
     private readonly ITimer _monitorTimer;
     private long _occupiedSince;       // The timestamp since which application code has occupied the reader thread.
@@ -54,7 +57,7 @@ internal sealed class FastPathReader : IDisposable
     /// <param name="socket">The socket to read. No one else may read it.</param>
     /// <param name="dispatch">Dispatches a response. It must not retain the bytes.</param>
     /// <param name="time">The clock that measures how long application code runs.</param>
-    public FastPathReader(FastPathSocket socket, Func<ReadOnlySpan<byte>, DispatchResult> dispatch, TimeProvider time)
+    public FastPathReader(FastPathSocket socket, FastPathDispatch dispatch, TimeProvider time)
     {
         (_socket, _dispatch, _time) = (socket, dispatch, time);
         _monitorTimer = time.CreateTimer(

@@ -15,14 +15,14 @@ namespace Membership.Client;
 internal sealed class InlineMessageHandler(ChannelReader<QueuedUpdate> updates, ReadSignal signal)
 {
     private readonly Lock _dispatchGate = new();
-    private volatile Action<MessageInPlace>? _handler;
+    private volatile MessageInPlaceHandler? _handler;
     private ExceptionDispatchInfo? _handlerException;
 
     /// <summary>Whether the read loop is waiting. The value may be momentarily stale.</summary>
     public bool IsAvailable => _handler is not null;
 
     /// <summary>Waits for an update and makes the handler available in the meantime. Rethrows any exception from the handler.</summary>
-    public async ValueTask WaitAsync(Action<MessageInPlace> handler)
+    public async ValueTask WaitAsync(MessageInPlaceHandler handler)
     {
         _handler = handler;
         await signal.WaitAsync().ConfigureAwait(false);

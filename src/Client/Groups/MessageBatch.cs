@@ -24,7 +24,7 @@ internal ref struct MessageBatch(uint handle, GroupMessageHeader head, ReadOnlyS
     public readonly int UndispatchedCount => count - (int)_offset;
 
     /// <summary>Passes the next message to the handler. The message counts as read even if the handler throws.</summary>
-    public void DispatchNext(Action<MessageInPlace> handler)
+    public void DispatchNext(MessageInPlaceHandler handler)
     {
         var next = new MessageInPlace(in _header, _offset++, _payload);
         if (UndispatchedCount > 0) _payload = TakeNextPayload(ref _followingPayloads);

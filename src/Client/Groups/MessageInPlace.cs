@@ -3,7 +3,7 @@ using Membership.V1;
 namespace Membership.Client;
 
 /// <summary>
-/// A zero-copy view of a group message, valid only until the handler passed to <see cref="ProcessGroup.ReadInPlaceAsync"/> returns. Its
+/// A zero-copy view of a group message, valid only until the handler passed to <c>ProcessGroup.ReadInPlaceAsync</c> returns. Its
 /// properties match those of <see cref="GroupUpdate.Message"/>.
 /// </summary>
 /// <example>
@@ -67,3 +67,6 @@ internal readonly record struct GroupMessageHeader(
             message.Sender, message.Position, message.Level, message.Counter, message.ViewNumber, message.DeliveredAtNs,
             message.StreamPosition);
 }
+
+/// <summary>Handles a message that is valid only during the call.</summary>
+public delegate void MessageInPlaceHandler(MessageInPlace message);
