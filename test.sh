@@ -66,6 +66,9 @@ stage_packages() {
     done
     /usr/bin/python3 -c 'import google.protobuf' 2>/dev/null || missing+=(python3-protobuf)
     /usr/bin/python3 -c 'import grpc' 2>/dev/null || missing+=(python3-grpcio)
+    if [[ " ${stages[*]} " == *" install "* ]]; then
+        /usr/bin/python3 -c 'import ensurepip, pip, wheel' 2>/dev/null || missing+=(python3-venv python3-pip python3-wheel)
+    fi
     /usr/bin/python3 -c 'import jsonschema' 2>/dev/null || missing+=(python3-jsonschema)
     [[ -e /usr/include/google/protobuf/descriptor.proto ]] || missing+=(libprotobuf-dev)
     if ((${#missing[@]})); then

@@ -51,7 +51,7 @@ public sealed class DevelopmentDaemonTests : IDisposable
 
     [Theory]
     [InlineData("mkdir /run/membership")]
-    [InlineData("mount -t tmpfs none /etc; mkdir /etc/membership; touch /etc/membership/membership.yaml")]
+    [InlineData("mount -t tmpfs none /etc; mkdir /etc/membership; touch /etc/passwd /etc/membership/membership.yaml")]
     public async Task Cluster_node_whose_daemon_is_down_does_not_fall_back(string makeClusterNode)
     {
         using var daemon = await _host.StartDaemonAsync();

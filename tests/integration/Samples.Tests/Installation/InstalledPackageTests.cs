@@ -25,9 +25,17 @@ public sealed class InstalledPackageTests : IDisposable
     [Fact]
     public async Task Lock_examples_work_with_packages_from_a_git_url()
     {
-        _host.Run($"git clone --quiet --depth 1 'file://{Root}' clone");
+        // The checkout may be shallow, and git 2.39 fetches without end when pip makes a partial clone of a shallow repository.
+        var url = $"file://{_host.Folder}/origin";
+        _host.Run($"""
+            git -C '{Root}' archive --prefix origin/ HEAD | tar -x
+            git -C origin init --quiet
+            git -C origin add --all
+            git -C origin -c user.name=test -c user.email=test@localhost commit --quiet --message snapshot
+            git clone --quiet '{url}' clone
+            """);
 
-        await RunLockExamplesAsync(Path.Combine(_host.Folder, "clone"), $"git+file://{Root}#subdirectory=clients/python");
+        await RunLockExamplesAsync(Path.Combine(_host.Folder, "clone"), $"git+{url}#subdirectory=clients/python");
     }
 
     [Fact]
