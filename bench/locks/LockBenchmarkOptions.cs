@@ -7,7 +7,8 @@ namespace Membership.Bench.Locks;
 /// <param name="Rounds">The number of repetitions, or null for the mode's default.</param>
 internal sealed record LockBenchmarkOptions(LockBenchmarkMode Mode, int? Seconds = null, int? Rounds = null)
 {
-    public const string Usage = "usage: locks [--handover | --held N | --contention | --before DIR] [--seconds N] [--rounds N]";
+    public const string Usage =
+        "usage: locks [--handover | --held N | --contention | --providers | --before DIR] [--seconds N] [--rounds N]";
 
     /// <summary>The number of locks to hold in mode <see cref="LockBenchmarkMode.Held"/>.</summary>
     public int HeldLockCount { get; private init; }
@@ -28,6 +29,7 @@ internal sealed record LockBenchmarkOptions(LockBenchmarkMode Mode, int? Seconds
             {
                 case "--handover" when isModeUnset: options = options with { Mode = LockBenchmarkMode.Handover }; continue;
                 case "--contention" when isModeUnset: options = options with { Mode = LockBenchmarkMode.Contention }; continue;
+                case "--providers" when isModeUnset: options = options with { Mode = LockBenchmarkMode.Providers }; continue;
                 case "--held" when isModeUnset && number > 0:
                     options = options with { Mode = LockBenchmarkMode.Held, HeldLockCount = number };
                     break;
@@ -53,5 +55,6 @@ internal enum LockBenchmarkMode
     Handover,
     Held,
     Contention,
+    Providers,
     CompareBuilds,
 }

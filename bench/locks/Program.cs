@@ -7,13 +7,15 @@
 // dotnet run -c Release --project bench/locks -- --contention [--seconds 60] side effects of 5 clients contending for 1000 locks; needs
 // root
 //   dotnet run -c Release --project bench/locks -- --before DIR [--seconds 3] [--rounds 11]     comparison with the build in another clone
+//   dotnet run -c Release --project bench/locks -- --providers [--seconds 1] [--rounds 3]       DistributedLock's providers and ours
 //
-// Only the first form needs the other systems. It runs three daemons, three etcd members (Debian: etcd-server) and three ZooKeeper servers
+// The first form runs three daemons, three etcd members (Debian: etcd-server) and three ZooKeeper servers
 // (Debian: zookeeper) on the loopback interface, the latter two with their data in memory, and one Redis server (Debian: redis-server)
 // without persistence. It does not need root.
 // The systems are measured in turn. The first round is discarded as warm-up, and the median of the others is reported.
 using Membership.Bench.Builds;
 using Membership.Bench.Locks;
+using Membership.Bench.Locks.Providers;
 using Membership.Namespaces;
 
 const int Nodes = 3;
@@ -22,6 +24,9 @@ switch (args)
 {
     case [LockHandoverBenchmark.HolderFlag, var socket, var isCached]:
         await LockHandoverBenchmark.RunLockHolderAsync(socket, bool.Parse(isCached));
+        return 0;
+    case [ProviderHolderProcess.CommandFlag, var kind, var socket, var name]:
+        await ProviderHolderProcess.RunAsync(Enum.Parse<ProviderKind>(kind), socket, name);
         return 0;
     case [LockContenderProcess.CommandFlag, var socket]:
         await LockContenderProcess.RunAsync(socket);
@@ -58,6 +63,9 @@ switch (options.Mode)
     case LockBenchmarkMode.CompareSystems when LockThroughputBenchmark.MissingSystemError is { } absent:
         Console.Error.WriteLine(absent);
         return SystemNotInstalled;
+    case LockBenchmarkMode.Providers when DatabaseServer.MissingError is { } absent:
+        Console.Error.WriteLine(absent);
+        return SystemNotInstalled;
 }
 
 await using var cluster = new LoopbackCluster(Nodes);
@@ -65,5 +73,7 @@ await cluster.StartAllAsync();
 var rounds = options.Rounds ?? 3;
 if (options.Mode == LockBenchmarkMode.Handover) await new LockHandoverBenchmark(cluster, rounds).RunAsync();
 else if (options.Mode == LockBenchmarkMode.Held) await new HeldLocksBenchmark(cluster, Nodes, options.HeldLockCount).RunAsync();
+else if (options.Mode == LockBenchmarkMode.Providers)
+    await new ProviderBenchmark(cluster, Nodes, rounds, TimeSpan.FromSeconds(options.Seconds ?? 1)).RunAsync();
 else await new LockThroughputBenchmark(cluster, Nodes, rounds, TimeSpan.FromSeconds(options.Seconds ?? 5)).RunAsync();
 return 0;

@@ -8,7 +8,7 @@
 # shellcheck disable=SC2034  # read by test.sh
 system_parts=(cluster fencing diagnosis migration routers pacemaker corosync browser agents containers databases balancer owners python-faults
     install upgrade package native network-recipes guests guest-storage guest-nfs guest-drbd guest-drbd-witness guest-gfs2 guest-ocfs2
-    guest-serial-ipvs rpm host-names)
+    guest-serial-ipvs rpm distributed-lock host-names)
 
 # A part selects the tests whose full name contains one of these strings.
 declare -A system_filters=(
@@ -25,6 +25,7 @@ declare -A system_filters=(
     [network-recipes]='EndToEnd.NetworkRecipes.'
     [containers]='EndToEnd.Containers.'
     [databases]='EndToEnd.Databases.'
+    [distributed-lock]='DistributedLock.Tests.'
     [upgrade]='EndToEnd.RollingUpgradeTests'
     [package]='Packages.Tests.Debian.'
 )
@@ -104,6 +105,17 @@ stage_containers() {
 stage_databases() {
     tests/system/unpack-packages.sh agents databases || echo "could not unpack PostgreSQL and Redis: their tests are skipped"
     run_system_part databases '^tests/system/EndToEnd/'
+}
+
+# DistributedLock's documented behaviour on real daemons and, as a control, on its own provider with Debian's Redis.
+stage_distributed-lock() {
+    local project='^tests/integration/DistributedLock.Tests/'
+    if tests/system/unpack-packages.sh databases; then
+        run_system_part distributed-lock "$project"
+    else
+        echo "could not unpack Redis: the control is skipped"
+        run_system_tests 'FullyQualifiedName!~RedisBehaviourTests' "$project"
+    fi
 }
 
 # Load balancing in network namespaces, through drains, failed servers, a frozen director and a power loss.

@@ -33,6 +33,7 @@ public class ProjectReferenceTests
         ["Client"] = ["Grpc", "Proto"],
         ["Testing"] = ["Requests", "Client"],
         ["Cli"] = ["Client", "Linux", "Settings", "Web"],
+        ["DistributedLock"] = ["Client"],
     };
 
     private static readonly string[] ProtocolCores =
