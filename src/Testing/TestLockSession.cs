@@ -16,7 +16,7 @@ internal sealed class TestLockSession(TestNode node, TestApplication? applicatio
     private static readonly TimeSpan GrantTimeout = TimeSpan.FromSeconds(30);
 
     /// <summary>
-    /// The virtual time to advance after a request other than an acquire, enough for it to reach all nodes of a healthy ring.
+    /// The virtual time to advance after a request that has no response yet, enough for it to reach all nodes of a healthy ring.
     /// </summary>
     private static readonly TimeSpan PropagationDelay = TimeSpan.FromMilliseconds(20);
 
@@ -76,7 +76,9 @@ internal sealed class TestLockSession(TestNode node, TestApplication? applicatio
         if (request.Acquire is { } own && _candidacies.ContainsKey(own.Request) && application?.HasSingleton(own.Name) is true) return;
         LockAcquire[] requested = request.AcquireAll is { } all ? [.. all.Locks] : request.Acquire is { } one ? [one] : [];
         if (requested.Length > 0) node.World.RunUntil(() => requested.All(IsDecided), GrantTimeout);
-        else node.World.RunFor(PropagationDelay);
+
+        // A request can be in the table while its shared grant, or the notification of a caching holder, is still on its way.
+        if (requested.Length == 0 || !requested.All(each => _completedRequests.Contains(each.Request))) node.World.RunFor(PropagationDelay);
     }
 
     /// <summary>Returns whether a request has a response or is waiting for a live holder, so that time need not advance further.</summary>
