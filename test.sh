@@ -122,7 +122,7 @@ stage_restore() {
 
 stage_build() {
     dotnet build Membership.sln -c Release --no-restore -nodeReuse:false -clp:NoSummary -v quiet || return 1
-    dotnet build src/Client -c Release -p:ClientFramework=net8.0 -nodeReuse:false -clp:NoSummary -v quiet || return 1
+    dotnet build src/DistributedLock -c Release -p:ClientFramework=net8.0 -nodeReuse:false -clp:NoSummary -v quiet || return 1
     echo "0 passed, 0 failed, 0 skipped"
 }
 

@@ -50,21 +50,25 @@ public sealed class InstallTests(NuGetPackageFixture packages) : IClassFixture<N
     }
 
     [Fact]
-    public void Membership_Testing_package_runs_a_test_cluster_in_a_new_project()
+    public void Testing_and_DistributedLock_packages_work_in_a_new_project()
     {
         var program = packages.CreateProject("Tested", """
             using Membership.Client;
+            using Membership.DistributedLock;
             using Membership.Testing;
 
             await using var cluster = await TestCluster.StartAsync(3);
             cluster.Partition([1], [2, 3]);
             await cluster.SettleAsync();
             Console.WriteLine($"{(await cluster.Client(1).GetQuorumAsync()).Quorate} {(await cluster.Client(2).GetQuorumAsync()).Quorate}");
+            using var handle = new MembershipDistributedSynchronizationProvider(cluster.Client(2)).CreateLock("orders").Acquire();
+            Console.WriteLine(handle.GetFencingToken() > 0);
             """);
 
         packages.RunDotnet(program, "package", "add", "Membership.Testing");
+        packages.RunDotnet(program, "package", "add", "Membership.DistributedLock");
 
-        Assert.Equal("False True\n", packages.RunDotnet(program, "run", "--no-restore"));
+        Assert.Equal("False True\nTrue\n", packages.RunDotnet(program, "run", "--no-restore"));
     }
 
     [Theory]

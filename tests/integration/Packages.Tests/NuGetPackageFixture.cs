@@ -18,7 +18,7 @@ public sealed class NuGetPackageFixture : IDisposable
 
     private readonly string _packages;
 
-    /// <summary>Packs Membership.Client and Membership.Testing, and a second client package with an older version number.</summary>
+    /// <summary>Packs the three packages, and a second client package with an older version number.</summary>
     public NuGetPackageFixture()
     {
         Path = Directory.CreateTempSubdirectory("membership-packages-").FullName;
@@ -27,6 +27,7 @@ public sealed class NuGetPackageFixture : IDisposable
         Pack("Client", "-p:PackageVersion=" + OldVersion);
         Pack("Client");
         Pack("Testing");
+        Pack("DistributedLock");
         Version = System.IO.Path.GetFileNameWithoutExtension(
             Directory.GetFiles(_packages, "Membership.Testing.*").Single())["Membership.Testing.".Length..];
     }
@@ -37,7 +38,7 @@ public sealed class NuGetPackageFixture : IDisposable
     /// <summary>The folder that contains <c>nuget.config</c> and one subfolder for each test project.</summary>
     public string Path { get; }
 
-    /// <summary>The current version of both packages.</summary>
+    /// <summary>The current version of the packages.</summary>
     public string Version { get; }
 
     /// <summary>Returns the path of the current .nupkg file for the given package name.</summary>
