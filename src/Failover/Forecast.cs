@@ -2,6 +2,7 @@ using Membership.Failover.Lifecycle;
 using Membership.Failover.Table;
 using Membership.Links;
 using Membership.Quorum;
+using Membership.Replication;
 
 namespace Membership.Failover;
 
@@ -32,6 +33,21 @@ public sealed class Forecast
 
     /// <summary>For a forecast returned by <see cref="After"/>, the fencing that leads to it; otherwise empty.</summary>
     public IReadOnlyList<FencingForecast> Fenced { get; }
+
+    /// <summary>Creates the forecast for a cluster without resources. Assumes that each keeper answers once it is needed.</summary>
+    /// <param name="members">At least one node.</param>
+    /// <param name="standby">The nodes in standby.</param>
+    /// <param name="quorum">The quorum state of the view, which must be quorate.</param>
+    public static Forecast CreateEmpty(IEnumerable<NodeId> members, IEnumerable<NodeId> standby, QuorumState quorum)
+    {
+        var table = new ResourceTable { Quorum = quorum };
+        foreach (var node in standby) table.State.Standby.Add(node);
+        var report = new MemberReport(KeeperState.Answering, false, table.State.Digest, []);
+        table.AddConfiguration(report.Digest, []);
+        table.BeginView(
+            new LogPosition(1, 0), [.. members.Order().Select(node => new ReportingMember(node, 1, report))], earlierLeasesExpired: false);
+        return new Forecast(table);
+    }
 
     /// <summary>Returns the services that run now and would not run once the cluster had come to rest without these nodes.</summary>
     /// <param name="nodes">Some of the members, but not all.</param>

@@ -138,6 +138,8 @@ internal sealed class WhatIfApi(DaemonContext node, ResourceOutputRouter feed) :
         var withoutCarrier = FindAddressesWithoutCarrier(known.State, scenario);
         response.Notes.Add(withoutCarrier.Select(names =>
             $"{NameListFormatter.Join([.. names])} cannot run on {NameOf(names.Key)} without that cable."));
+        if (file is not null && known.State.Resources.Count + node.CurrentConfiguration.Value.Resources.Count == 0)
+            forecast ??= Forecast.CreateEmpty(members, known.State.Standby, state);
         var prediction = forecast?.After(members, state, scenario.Operations, file?.Configuration.Resources, withoutCarrier);
         response.NextFailure = NextFailureForecaster.ComputeForecastText(
             state, simulatedInput, prediction?.Next, nodeId => file?.Configuration.FindNode(nodeId)?.Name ?? NameOf(nodeId),

@@ -13,7 +13,7 @@ public sealed class ManagedResourceTests
 
         await cluster.RunAsync(
             1, "resource add job process command=[/usr/bin/sleep,infinity] prefer=n2 --yes", 0,
-            "+   - { name: job", "n3: installed version 1", "job is running on n2");
+            "+   - { name: job", "predicted: job starts on n2", "n3: installed version 1", "job is running on n2");
         cluster.AssertFiles("resources:\n  - { name: job, type: process, command: [/usr/bin/sleep, infinity], prefer: n2 }\n");
 
         await cluster.RunAsync(3, "resource remove job --yes", 0, "predicted: job stops on n2", "job is removed");
