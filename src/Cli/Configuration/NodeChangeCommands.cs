@@ -41,7 +41,7 @@ internal static class NodeChangeCommands
                 parse.GetValue(votes) is { } count
                     ? OptionValues.RequireInRange(votes.Name, count, 0UL, QuorumCommands.VotesPerNodeMax)
                     : null);
-            var after = text.WithNode(node);
+            var after = new NodeListEditor(file, text.WithNode(node)).WithoutHostSettings(node.Name);
             return new NodeListChange(
                 "added", node, after, NodeChangeInstructions.AfterAdding(file, new NodeListEditor(file, after), node),
                 [$"to set up {node.Name}, run: mbr cluster invite --node {node.Name}"]);
@@ -96,10 +96,7 @@ internal static class NodeChangeCommands
                     ErrorCatalogue.InvalidCommandLine, ("problem", $"the daemon at {context.Socket} uses {start.File}, not {file}"),
                     ("help", $"{context.ClientName} --help"));
             var edited = edit(parse, start.File, new NodeListEditor(start.File, start.Text));
-            var text = edited.Verb == "added"
-                ? new NodeListEditor(start.File, edited.Text).WithoutHostSettings(edited.Node.Name)
-                : edited.Text;
-            var change = new ConfigurationChange(text, start) { NextSteps = edited.ManagedNextSteps };
+            var change = new ConfigurationChange(edited.Text, start) { NextSteps = edited.ManagedNextSteps };
             await new ApplyWorkflow(client, options, change).RunAsync(cancellationToken);
         });
     }

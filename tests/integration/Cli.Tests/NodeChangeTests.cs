@@ -54,6 +54,17 @@ public sealed class NodeChangeTests : IDisposable
     }
 
     [Fact]
+    public async Task Node_add_does_not_copy_the_fence_device_of_another_node()
+    {
+        await WriteConfigAsync(ThreeNodeConfig.Replace("id: 3,", "id: 3, fence: { agent: fence_x, ip: bmc3 },", StringComparison.Ordinal));
+
+        var run = await RunWithDaemon(await WriteFakeDaemon(), "node add n4 10.0.0.4 fd00::4", ConfigPath);
+
+        Assert.Equal(0, run.ExitCode);
+        Assert.Single((await ReadConfigAsync()).Split('\n'), static line => line.Contains("bmc3", StringComparison.Ordinal));
+    }
+
+    [Fact]
     public async Task Node_add_assigns_the_next_id_and_the_shared_ports_and_lists_the_remaining_steps()
     {
         await WriteConfigAsync(ThreeNodeConfig);
