@@ -76,9 +76,9 @@ internal sealed class AuditLog(ILogger logger, TimeProvider time, DaemonCounters
     /// <summary>Formats the arguments of a request as one line.</summary>
     public static string FormatArguments(object request)
     {
-        if (request is not IMessage message) return "";
         // The content of a configuration includes secrets.
-        if (message is V1.ApplyConfigurationRequest apply) message = new V1.ApplyConfigurationRequest(apply) { Content = null };
+        if (request is V1.ApplyConfigurationRequest apply) request = new V1.ApplyConfigurationRequest(apply) { Content = null };
+        if (request is not IMessage message) return "";
         var bytes = message.CalculateSize();
         return bytes > ArgumentBytesMax ? $"{bytes} bytes" : Printable.Escape(JsonFormatter.Default.Format(message), ArgumentCharactersMax);
     }

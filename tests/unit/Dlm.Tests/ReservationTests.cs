@@ -1,7 +1,6 @@
 using Membership.Links;
 using Membership.Quorum;
 using Membership.Replication;
-using Xunit;
 
 namespace Membership.Dlm.Tests;
 
