@@ -42,7 +42,11 @@ internal sealed class ReferenceLayout
         foreach (var path in _paths)
         {
             object? value = instance;
-            foreach (var field in path) value = field.GetValue(value);
+            foreach (var field in path)
+            {
+                // Boxing has already unwrapped a Nullable<T>, to its value or to null.
+                if (value is not null && !IsFieldOfNullable(field)) value = field.GetValue(value);
+            }
             yield return value;
         }
     }
@@ -65,6 +69,9 @@ internal sealed class ReferenceLayout
         _redirectElement ??= CompileForElement();
         ElementLoops.ForType(_type)(copy, _redirectElement, copies, slots, start, ReferenceCount);
     }
+
+    private static bool IsFieldOfNullable(FieldInfo field) =>
+        field.DeclaringType is { } owner && Nullable.GetUnderlyingType(owner) is not null;
 
     private static void Collect(Type type, FieldInfo[] prefix, List<FieldInfo[]> paths)
     {
