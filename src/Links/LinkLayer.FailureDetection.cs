@@ -34,6 +34,9 @@ public sealed partial class LinkLayer
     /// <summary>The last time a suspicion from the upper layer was broadcast to the peers.</summary>
     private Instant? _lastSuspicionBroadcast;
 
+    /// <summary>A suspicion makes every node probe all its quiet peers, so in a large cluster one suspicion suppresses the next.</summary>
+    private Instant _suspicionsSuppressedUntil;
+
     /// <summary>
     /// Returns how long a link may be silent before probing starts. For a non-neighbour, the threshold tolerates one lost heartbeat.
     /// </summary>
@@ -118,10 +121,17 @@ public sealed partial class LinkLayer
             link.UnansweredProbes++;
             link.LastProbeAt = now;
             if (link.BurstProbesLeft > 0) link.BurstProbesLeft--;
-            link.NextProbeAt = now
-                + (link.BurstProbesLeft > 0 || _heartbeatInterval / 2 < ProbeBurstInterval ? ProbeBurstInterval : _heartbeatInterval / 2);
+            link.NextProbeAt = now + GetProbeInterval(peer, link);
         }
         ScheduleTick(link.NextProbeAt);
+    }
+
+    /// <summary>Probes are paced unless they follow direct evidence, because all nodes may be probing each other.</summary>
+    private TimeSpan GetProbeInterval(Peer peer, PeerLink link)
+    {
+        var isBurst = link.BurstProbesLeft > 0 || _heartbeatInterval / 2 < ProbeBurstInterval;
+        var hasEvidence = peer.CrashHintAt is not null || (link.PeerIsNeighbour && _neighbours.Contains(peer.Position));
+        return _pacing.Stretch(isBurst ? ProbeBurstInterval : _heartbeatInterval / 2, rounds: hasEvidence ? 0 : 1);
     }
 
     private static Instant GetCrashHintDeadline(Peer peer, Instant hintAt)
@@ -142,7 +152,7 @@ public sealed partial class LinkLayer
     /// <summary>Notifies the reachable peers of a suspected node, so that they all probe it at the same time.</summary>
     private void BroadcastSuspicion(Instant now, Peer suspect, ILinkEffects effects)
     {
-        if (suspect.IsSuspicionSent || now < suspect.SuspicionSentAt + CrashHintTimeout) return;
+        if (suspect.IsSuspicionSent || now < suspect.SuspicionSentAt + CrashHintTimeout || now < _suspicionsSuppressedUntil) return;
         suspect.IsSuspicionSent = true;
         suspect.SuspicionSentAt = now;
         var silence = TimeSpan.MaxValue;
@@ -155,11 +165,12 @@ public sealed partial class LinkLayer
         SendSuspicion(now, suspect.SingletonSet, _reachable.Without(_selfPosition) - suspect.SingletonSet, silence, effects);
 
         // This node may be the isolated one. Then no peer receives the suspicion, so it must also probe the silent peers itself.
-        if (silence != TimeSpan.MaxValue) ProbeQuietPeers(now, Later(now + -silence, _lastStallEnd));
+        if (silence != TimeSpan.MaxValue) ProbeQuietPeers(now);
     }
 
     private void SendSuspicion(Instant now, NodeSet suspects, NodeSet listeners, TimeSpan silence, ILinkEffects effects)
     {
+        SuppressSuspicions(now);
         var suspicion = new SuspicionBody(suspects, silence);
         Span<byte> bits = stackalloc byte[SuspicionBody.Bytes];
         suspicion.Write(bits);
@@ -179,6 +190,8 @@ public sealed partial class LinkLayer
         _hasQueuedControl = true;
     }
 
+    private void SuppressSuspicions(Instant now) => _suspicionsSuppressedUntil = now + (_pacing.Spacing * RoundsPerRepeat);
+
     private NodeSet PeersUsingNodeIds()
     {
         var set = NodeSet.Empty;
@@ -194,10 +207,13 @@ public sealed partial class LinkLayer
         RecordReceive(now, peer, link, isReplyAfterHint: false, effects);
         var silentSince = Later(now + -body.SilenceDuration, _lastStallEnd);
         foreach (var position in body.Suspects & _options.Nodes.All.Without(_selfPosition).Without(peer.Position))
-            if (_peersByPosition[position] is { IsReceivingOnAnyLink: true } suspect)
-                foreach (var each in suspect.Links)
-                    BeginProbes(now, suspect, each, GetLinkDownTimerStart(each, silentSince), isBurst: true);
-        ProbeQuietPeers(now, silentSince);
+        {
+            if (_peersByPosition[position] is not { IsReceivingOnAnyLink: true } suspect) continue;
+            suspect.IsSuspicionSent |= _pacing.IsActive;
+            foreach (var each in suspect.Links) BeginProbes(now, suspect, each, GetLinkDownTimerStart(each, silentSince), isBurst: true);
+        }
+        SuppressSuspicions(now);
+        ProbeQuietPeers(now);
     }
 
     private bool TryReadSuspicion(Peer peer, DatagramBodyKind kind, ReadOnlySpan<byte> rest, out SuspicionBody suspicion)
@@ -211,12 +227,17 @@ public sealed partial class LinkLayer
         return true;
     }
 
-    private void ProbeQuietPeers(Instant now, Instant silentSince)
+    /// <summary>
+    /// Probes the peers that may have failed together with a suspect. Their timeout starts now and not when the suspect fell silent,
+    /// because a peer that is not a ring neighbour had no reason to send anything meanwhile (I75).
+    /// </summary>
+    private void ProbeQuietPeers(Instant now)
     {
+        var quietTime = _pacing.Stretch(_heartbeatInterval, RoundsPerRepeat);
         foreach (var peer in _peers)
             foreach (var link in peer.Links)
-                if (link.IsReceiving && now - LastReceiveOrStall(link) > _heartbeatInterval)
-                    BeginProbes(now, peer, link, GetLinkDownTimerStart(link, silentSince), isBurst: false);
+                if (link.IsReceiving && now - LastReceiveOrStall(link) > quietTime)
+                    BeginProbes(now, peer, link, GetLinkDownTimerStart(link, now), isBurst: false);
     }
 
     /// <summary>

@@ -29,6 +29,10 @@ public sealed partial class LinkLayer
     /// <summary>A timestamp that was held longer than this before being echoed is not used to measure round-trip time.</summary>
     private const uint EchoDelayMicrosecondsMax = 60_000_000;
 
+    /// <summary>The number of pacing rounds before this node repeats a hello, an update or a suspicion to all peers.</summary>
+    private const int RoundsPerRepeat = 4;
+
+    private BroadcastPacing _pacing;
     private TimeSpan _heartbeatInterval;
     private TimeSpan _mtuVerifyInterval;
     private TimeSpan _updateInterval;
@@ -169,11 +173,11 @@ public sealed partial class LinkLayer
     /// <summary>
     /// Schedules an immediate heartbeat on every link to report a change, delayed only if the previous heartbeat was very recent.
     /// </summary>
-    private void ScheduleUpdateHeartbeats(Instant now, Peer peer)
+    private void ScheduleUpdateHeartbeats(Instant now, Peer peer, int pacingRounds = 0)
     {
         foreach (var link in peer.Links)
         {
-            link.ForceHeartbeatBy(Later(now, link.LastHeartbeatAt + _updateInterval));
+            link.ForceHeartbeatBy(Later(now, link.LastHeartbeatAt + _pacing.Stretch(_updateInterval, pacingRounds)));
             ScheduleTick(link.NextHeartbeatAt);
         }
     }
@@ -229,7 +233,7 @@ public sealed partial class LinkLayer
         if (reachable == _reachable) return;
         _reachable = reachable;
         foreach (var each in _peers)
-            if (each.State == PeerState.Reachable) ScheduleUpdateHeartbeats(now, each);
+            if (each.State == PeerState.Reachable) ScheduleUpdateHeartbeats(now, each, RoundsPerRepeat);
     }
 
     /// <summary>

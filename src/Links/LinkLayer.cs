@@ -50,9 +50,10 @@ public sealed partial class LinkLayer : IDisposable
         _keys = new KeyRing(options.Keys, options.ClusterName, ciphers);
         _keys.DeriveChallengeSecret(options.Self, incarnation, _challengeSecret);
         _handshakeNonceCounter = GenerateChallenge().Low;
-        _neighbours = options.Nodes.All.Without(_selfPosition);
         _reachable = NodeSet.FromPosition(_selfPosition);
         ComputeIntervals();
+        // Before the first ring, the Join messages of a large cluster make frequent heartbeats unnecessary.
+        _neighbours = _pacing.IsActive ? NodeSet.Empty : options.Nodes.All.Without(_selfPosition);
         _linkOrder = OrderLinks(options);
         _sendCiphers = new ICipher[options.LinkCount];
         _sendCounters = new ulong[options.LinkCount];
@@ -142,7 +143,8 @@ public sealed partial class LinkLayer : IDisposable
     public void OnSuspicion(Instant now, ILinkEffects effects)
     {
         if (_hasLeft) return;
-        ProbeQuietPeers(now, now);
+        ProbeQuietPeers(now);
+        if (now < _suspicionsSuppressedUntil) return;
         if (_lastSuspicionBroadcast is { } lastBroadcast && now < lastBroadcast + _heartbeatInterval) return;
         _lastSuspicionBroadcast = now;
         SendSuspicion(now, NodeSet.Empty, _reachable.Without(_selfPosition), TimeSpan.Zero, effects);
@@ -162,7 +164,7 @@ public sealed partial class LinkLayer : IDisposable
             foreach (var link in peer.Links)
             {
                 EndProbes(link);
-                link.ForceHeartbeatBy(now);
+                link.ForceHeartbeatBy(Later(now, link.LastHeartbeatAt + (_pacing.Spacing * RoundsPerRepeat)));
             }
         }
         ScheduleTick(now);
@@ -263,12 +265,14 @@ public sealed partial class LinkLayer : IDisposable
 
     private void ComputeIntervals()
     {
+        _pacing = BroadcastPacing.For(_options.Nodes, _options.LinkDownTimeout);
         _heartbeatInterval = _options.LinkDownTimeout / 4;
         // Detect a reduced MTU before the ring evicts a node that fails to receive.
         _mtuVerifyInterval = _options.LinkDownTimeout * 2 < MtuVerifyIntervalMax ? _options.LinkDownTimeout * 2 : MtuVerifyIntervalMax;
         _updateInterval = TimeSpan.FromTicks(Math.Min((_heartbeatInterval / 4).Ticks, UpdateHeartbeatDelayMax.Ticks));
         _retryInterval = TimeSpan.FromTicks(
             Math.Clamp((_options.LinkDownTimeout * RetryIntervalFraction).Ticks, RetryIntervalMin.Ticks, RetryIntervalMax.Ticks));
+        _retryInterval = _pacing.Stretch(_retryInterval, RoundsPerRepeat);
     }
 
     private void CountDrop(DropReason reason) => _dropCountsByReason[(int)reason]++;

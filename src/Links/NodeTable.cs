@@ -10,7 +10,7 @@ public sealed class NodeTable
     public const int NodesMax = 64;
 
     private readonly NodeId[] _nodes;
-    private readonly short[] _positions = new short[ushort.MaxValue + 1];
+    private readonly sbyte[] _positions;   // indexed by node id
 
     /// <summary>Creates a table from <paramref name="nodes"/>, which may be in any order.</summary>
     /// <exception cref="ArgumentException">There are no nodes or more than 64, or an id is 0 or duplicated.</exception>
@@ -19,12 +19,13 @@ public sealed class NodeTable
         _nodes = [.. nodes.Order()];
         if (_nodes.Length is 0 or > NodesMax)
             throw new ArgumentException($"expected 1 to {NodesMax} nodes, got {_nodes.Length}", nameof(nodes));
-        Array.Fill(_positions, (short)-1);
+        _positions = new sbyte[_nodes[^1].Value + 1];
+        Array.Fill(_positions, (sbyte)-1);
         for (var i = 0; i < _nodes.Length; i++)
         {
             if (_nodes[i].Value == 0 || _positions[_nodes[i].Value] >= 0)
                 throw new ArgumentException($"node id {_nodes[i]} is zero or a duplicate", nameof(nodes));
-            _positions[_nodes[i].Value] = (short)i;
+            _positions[_nodes[i].Value] = (sbyte)i;
         }
         All = new NodeSet(_nodes.Length == 64 ? ulong.MaxValue : (1UL << _nodes.Length) - 1);
     }
@@ -41,7 +42,7 @@ public sealed class NodeTable
     /// <summary>Gets the position of a node. Returns false if the node is not configured.</summary>
     public bool TryGetPosition(NodeId node, out int position)
     {
-        position = _positions[node.Value];
+        position = node.Value < _positions.Length ? _positions[node.Value] : -1;
         return position >= 0;
     }
 

@@ -119,7 +119,17 @@ internal readonly struct NodeTableTranslator
     private readonly sbyte[] _positions;
     private readonly NodeId[] _ids;
 
-    private NodeTableTranslator(sbyte[] positions, NodeId[] ids) => (_positions, _ids) = (positions, ids);
+    /// <summary>The nodes that have the same position in both tables, which are usually all.</summary>
+    private readonly NodeSet _unmoved;
+
+    private NodeTableTranslator(sbyte[] positions, NodeId[] ids)
+    {
+        (_positions, _ids) = (positions, ids);
+        for (var index = 0; index < positions.Length; index++)
+        {
+            if (positions[index] == index) _unmoved = _unmoved.With(index);
+        }
+    }
 
     public int Count => _positions.Length;
 
@@ -134,8 +144,8 @@ internal readonly struct NodeTableTranslator
 
     public NodeSet Translate(ulong bits)
     {
-        var set = NodeSet.Empty;
-        foreach (var index in new NodeSet(bits))
+        var set = new NodeSet(bits) & _unmoved;
+        foreach (var index in new NodeSet(bits) - _unmoved)
         {
             if (index < _positions.Length && _positions[index] >= 0) set = set.With(_positions[index]);
         }

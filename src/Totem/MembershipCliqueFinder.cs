@@ -15,7 +15,16 @@ internal sealed class ConnectivityMatrix
         _rows[right] |= 1UL << left;
     }
 
-    public void Clear() => Array.Clear(_rows);
+    /// <summary>Rebuilds the matrix from the pairs of nodes that list each other. Only missing contacts cost a step each.</summary>
+    public void ConnectMutualContacts(NodeSet nodes, ReadOnlySpan<NodeSet> contacts)
+    {
+        Array.Clear(_rows);
+        foreach (var node in nodes) _rows[node] = (contacts[node] & nodes).Without(node).Bits;
+        foreach (var node in nodes)
+        {
+            foreach (var unreachable in nodes - contacts[node]) _rows[unreachable] &= ~(1UL << node);
+        }
+    }
 }
 
 /// <summary>Partitions nodes into fully connected memberships by repeatedly removing the best maximal clique.</summary>
@@ -30,6 +39,9 @@ internal sealed class MembershipCliqueFinder
     /// </summary>
     private const int SearchStepsMax = 20_000;
 
+    /// <summary>No matrix of up to eight nodes needs more steps than this.</summary>
+    private const int CheapSearchStepsMax = 256;
+
     private readonly ulong[] _votes;
     private NodeSet _bestClique;
     private ulong _bestVotes;
@@ -41,13 +53,19 @@ internal sealed class MembershipCliqueFinder
         for (var i = 0; i < nodes; i++) _votes[i] = i < votes.Count ? votes[i] : 1;
     }
 
+    /// <summary>True if the last search took too long to be repeated for every packet.</summary>
+    public bool WasLastSearchCostly { get; private set; }
+
     /// <summary>Partitions <paramref name="nodes"/> and returns the membership that contains <paramref name="self"/>.</summary>
     public NodeSet FindMembershipOf(int self, NodeSet nodes, ConnectivityMatrix matrix)
     {
         var rest = nodes.With(self);
+        var steps = 0;
         while (true)
         {
             var best = FindBestClique(rest, matrix);
+            steps += _steps;
+            WasLastSearchCostly = steps > CheapSearchStepsMax;
             if (best.Contains(self)) return best;
             rest -= best;
         }
@@ -75,7 +93,15 @@ internal sealed class MembershipCliqueFinder
         _bestClique = NodeSet.Empty;
         _bestVotes = 0;
         _steps = 0;
-        ExtendClique(NodeSet.Empty, nodes, NodeSet.Empty, matrix);
+
+        // A node that is connected to all others belongs to every maximal clique.
+        var fullyConnected = NodeSet.Empty;
+        foreach (var node in nodes)
+        {
+            if (matrix.Neighbours(node).With(node).Contains(nodes)) fullyConnected = fullyConnected.With(node);
+        }
+
+        ExtendClique(fullyConnected, nodes - fullyConnected, NodeSet.Empty, matrix);
         return _bestClique;
     }
 
@@ -94,6 +120,7 @@ internal sealed class MembershipCliqueFinder
             return;
         }
 
+        if (SumVotes(clique | candidates) < _bestVotes) return;
         var pivot = ChoosePivot(candidates | excluded, candidates, matrix);
         foreach (var node in candidates - matrix.Neighbours(pivot).Without(pivot))
         {

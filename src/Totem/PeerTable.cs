@@ -73,8 +73,8 @@ internal sealed class RingPeerState
 }
 
 /// <summary>
-/// Flap damping for a node whose memberships keep ending early. The first two failures are free; after that the node is excluded for 1 s,
-/// doubling up to 60 s.
+/// Flap damping for a node whose memberships keep ending early. The first two failures are free; after that its links must work
+/// without interruption for a hold-down of 1 s or more, doubling up to 60 s.
 /// </summary>
 internal sealed class FlapDamper
 {
@@ -92,15 +92,30 @@ internal sealed class FlapDamper
     private Instant _lastFlapAt;
     private TimeSpan _holdDownDuration;
     private int _flapCount;
+    private bool _awaitsStableLinks;
 
     /// <summary>Records a flap and returns how long to exclude the node, counted from <paramref name="now"/>.</summary>
-    public TimeSpan RecordFlap(Instant now)
+    /// <param name="membershipDuration">The hold-down is at least twice as long, so it outlasts the cable's next working period.</param>
+    public TimeSpan RecordFlap(Instant now, TimeSpan membershipDuration = default)
     {
         if (_flapCount > 0 && now - _lastFlapAt > FlapHistoryWindow + _holdDownDuration) Reset();
         _flapCount++;
         _lastFlapAt = now;
-        return _flapCount <= ToleratedFlaps ? TimeSpan.Zero : IncreaseHoldDown();
+        if (_flapCount <= ToleratedFlaps) return TimeSpan.Zero;
+        _awaitsStableLinks = true;
+        if (IncreaseHoldDown() < membershipDuration * 2) _holdDownDuration = membershipDuration * 2;
+        return _holdDownDuration;
     }
+
+    /// <summary>Records that the node is reachable again, and returns how long to exclude it from now on.</summary>
+    public TimeSpan RestartHoldDown(Instant now)
+    {
+        if (!_awaitsStableLinks || now - _lastFlapAt > FlapHistoryWindow) return TimeSpan.Zero;
+        _lastFlapAt = now;
+        return _holdDownDuration;
+    }
+
+    public void OnAdmitted() => _awaitsStableLinks = false;
 
     /// <summary>
     /// Records that the node fails to receive although its links are up, and returns how long to exclude it. Even the first such failure
@@ -117,6 +132,7 @@ internal sealed class FlapDamper
     public void Reset()
     {
         _flapCount = 0;
+        _awaitsStableLinks = false;
         _holdDownDuration = TimeSpan.Zero;
     }
 

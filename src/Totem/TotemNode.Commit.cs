@@ -15,6 +15,7 @@ public sealed partial class TotemNode
     /// </summary>
     private NodeTableTranslator _predecessorTable;
     private bool _hasOriginatedToken;
+    private Instant _committedAt;
 
     /// <summary>Creates and sends the commit token. Called on the representative once consensus is reached.</summary>
     private void SendFirstCommitToken(Instant now, RingId ring, ITotemEffects effects)
@@ -38,6 +39,7 @@ public sealed partial class TotemNode
     {
         _newRingWindow.Clear();
         _hasOriginatedToken = false;
+        _committedAt = now;
         _tokenSeq = 0;
         _passedAt = null;
         _previousAru = _previousSeq = Seq.None;
@@ -54,7 +56,7 @@ public sealed partial class TotemNode
         _tokenPacketLength = _commitToken.Write(_tokenPacket);
         _tokenTarget = Successor(_commitToken.Members);
         _tokenRetransmitDelay = InitialTokenRetransmitDelay;
-        _timers.Arm(TotemTimer.TokenLoss, now + _options.TokenTimeout);
+        _timers.Arm(TotemTimer.TokenLoss, now + TokenLossTimeout);
         SendStoredToken(now + _tokenRetransmitDelay, effects);
     }
 
@@ -108,17 +110,14 @@ public sealed partial class TotemNode
     private bool IsCommitTokenAcceptable(CommitToken token)
     {
         if (token.Members != _proposedMembers) return false;
-        _connectivityMatrix.Clear();
-        foreach (var left in token.Members)
+        Span<NodeSet> contacts = stackalloc NodeSet[NodeTable.NodesMax];
+        foreach (var member in token.Members)
         {
-            if (left != _self && token.GetIncarnation(left) != _peers[left].Incarnation) return false;
-            foreach (var right in token.Members)
-            {
-                if (left < right && token.GetConnectivityRow(left).Contains(right) && token.GetConnectivityRow(right).Contains(left))
-                    _connectivityMatrix.Connect(left, right);
-            }
+            if (member != _self && token.GetIncarnation(member) != _peers[member].Incarnation) return false;
+            contacts[member] = token.GetConnectivityRow(member);
         }
 
+        _connectivityMatrix.ConnectMutualContacts(token.Members, contacts);
         return _cliqueFinder.FindMembershipOf(_self, token.Members, _connectivityMatrix) == token.Members;
     }
 
@@ -156,7 +155,7 @@ public sealed partial class TotemNode
         _hasOriginatedToken = true;
         CreateFirstToken();
         _timers.Cancel(TotemTimer.TokenRetransmit);
-        _timers.Arm(TotemTimer.TokenLoss, now + _options.TokenTimeout);
+        _timers.Arm(TotemTimer.TokenLoss, now + TokenLossTimeout);
         ProcessTokenVisit(now, effects);
     }
 

@@ -37,7 +37,7 @@ public sealed partial class TotemNode
             if (RejectIfSequencedWithoutToken(peer, frame.Seq, effects)) return;
             if (!_members.Contains(peer) || !_members.Contains(sender) || !StoreFrame(_window, frame)) return;
             if (State != TotemState.Operational) return;
-            OnTokenProgress(frame.Seq);
+            OnTokenProgress(now, frame.Seq);
             DeliverReadyFrames(effects);
             return;
         }
@@ -49,7 +49,7 @@ public sealed partial class TotemNode
         {
             if (RejectIfSequencedWithoutToken(peer, frame.Seq, effects)) return;
             if (!StoreFrame(_newRingWindow, frame)) return;
-            OnTokenProgress(frame.Seq);
+            OnTokenProgress(now, frame.Seq);
             if (frame.IsEncapsulated) StoreRecoveredFrame(frame);
             return;
         }
@@ -82,12 +82,14 @@ public sealed partial class TotemNode
     }
 
     /// <summary>
-    /// Cancels token retransmission if a frame was sequenced after this node forwarded the token, which proves that the successor received
-    /// it.
+    /// A frame that was sequenced after this node forwarded the token proves that the token is still moving. It cancels the retransmission
+    /// and restarts the token timeout, so that a slow state exchange does not end the ring and cause another exchange.
     /// </summary>
-    private void OnTokenProgress(Seq seq)
+    private void OnTokenProgress(Instant now, Seq seq)
     {
-        if (seq > _previousSeq && !_isHoldingToken) _timers.Cancel(TotemTimer.TokenRetransmit);
+        if (seq <= _previousSeq || _isHoldingToken) return;
+        _timers.Cancel(TotemTimer.TokenRetransmit);
+        _timers.Arm(TotemTimer.TokenLoss, now + TokenLossTimeout);
     }
 
     /// <summary>

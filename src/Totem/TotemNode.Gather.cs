@@ -18,6 +18,9 @@ public sealed partial class TotemNode
     private Instant _proposedSince;
     private Instant _joinSentAt;
     private int _consensusTimeoutCount;
+    private int _failedAttempts;
+
+    private FormationTiming Timing => new(_options, _failedAttempts);
 
     /// <summary>The latest Join received from a peer in the current Gather state.</summary>
     private struct JoinState
@@ -48,6 +51,7 @@ public sealed partial class TotemNode
         Counters.GatherCount++;
         _isMerging = reason == GatherReason.Merge;
         effects.LogEvent(new TotemLogEvent.Gathering(reason, cause is { } position ? _nodes[position] : null, _ring, now - _lastTokenAt));
+        if (State is TotemState.Commit or TotemState.Recovery && now - _committedAt >= Timing.TokenTimeout / 2) RecordFailedAttempt();
         ExcludeMemberFailingToReceive(now, effects);
         StopHoldingToken();
         foreach (var timer in TokenTimers) _timers.Cancel(timer);
@@ -60,7 +64,7 @@ public sealed partial class TotemNode
         Array.Clear(_joins);
         _localJoin.ClearConnectivityRows();
         _proposedMembers = NodeSet.Empty;
-        _timers.Arm(TotemTimer.Consensus, now + _options.ConsensusTimeout);
+        _timers.Arm(TotemTimer.Consensus, now + Timing.ConsensusTimeout);
         if (reason is GatherReason.TokenLost or GatherReason.MemberLost or GatherReason.CommitLost or GatherReason.RecoveryLost)
             effects.Suspect();
     }
@@ -80,8 +84,7 @@ public sealed partial class TotemNode
     private static readonly TotemTimer[] TokenTimers =
         [TotemTimer.TokenLoss, TotemTimer.TokenRetransmit, TotemTimer.HoldCancel, TotemTimer.Settle, TotemTimer.Announce];
 
-    /// <summary>How long a starting node waits for all configured nodes before it forms a smaller first ring (deviation D17).</summary>
-    private TimeSpan StartupGracePeriod => _options.LinkDownTimeout;
+    private void RecordFailedAttempt() => _failedAttempts = Math.Min(_failedAttempts + 1, FormationTiming.FailedAttemptsMax);
 
     private void OnJoin(Instant now, int peer, ReadOnlySpan<byte> packet, ITotemEffects effects)
     {
@@ -116,8 +119,9 @@ public sealed partial class TotemNode
         }
 
         _peers[peer].IsGathering = true;
-        if (_peers[peer].IgnoreJoinsUntil > now || !IsMergeWanted(now, out _)) return;
-        EnterGatherWithJoin(now, GatherReason.Merge, peer, effects);
+        if (_peers[peer].IgnoreJoinsUntil > now) return;
+        if (_cliqueFinder.WasLastSearchCostly) ReconsiderMerge(now);
+        else if (IsMergeWanted(now, out _)) EnterGatherWithJoin(now, GatherReason.Merge, peer, effects);
     }
 
     private void OnJoinWhileForming(Instant now, int peer, ITotemEffects effects)
@@ -196,17 +200,25 @@ public sealed partial class TotemNode
         }
 
         _localJoin.SetConnectivityRow(_self, new ConnectivityRow(_incarnation, _rowVersion, _localConnectivityRow));
-        FillConnectivityMatrix();
-        var proposal = _cliqueFinder.FindMembershipOf(_self, GetMembershipCandidates(), _connectivityMatrix);
-        if (proposal != _proposedMembers)
-        {
-            _proposedMembers = proposal;
-            _proposedSince = now;
-            hasChanged = true;
-        }
 
+        // A costly search runs once for each Join sent, instead of once for each Join received.
+        var isDeferred = _cliqueFinder.WasLastSearchCostly && !_proposedMembers.IsEmpty;
+        if (!isDeferred) hasChanged |= UpdateProposal(now);
         if (hasChanged) SendJoinSoon(now, effects);
-        CheckConsensus(now, effects);
+        if (!isDeferred) CheckConsensus(now, effects);
+    }
+
+    /// <summary>Applies the clique rule to the known rows, and returns true if the proposal has changed.</summary>
+    private bool UpdateProposal(Instant now)
+    {
+        var candidates = GetMembershipCandidates();
+        Span<NodeSet> contacts = stackalloc NodeSet[NodeTable.NodesMax];
+        foreach (var candidate in candidates) contacts[candidate] = GetContacts(candidate);
+        _connectivityMatrix.ConnectMutualContacts(candidates, contacts);
+        var proposal = _cliqueFinder.FindMembershipOf(_self, candidates, _connectivityMatrix);
+        if (proposal == _proposedMembers) return false;
+        (_proposedMembers, _proposedSince) = (proposal, now);
+        return true;
     }
 
     /// <summary>
@@ -215,12 +227,10 @@ public sealed partial class TotemNode
     /// </summary>
     private void SendJoinSoon(Instant now, ITotemEffects effects)
     {
-        var earliest = _joinSentAt + MinJoinInterval;
+        var earliest = _joinSentAt + Timing.JoinSpacing;
         if (now >= earliest) SendJoin(now, effects);
         else if (_timers.GetDeadline(TotemTimer.Join) > earliest) _timers.Arm(TotemTimer.Join, earliest);
     }
-
-    private static readonly TimeSpan MinJoinInterval = TimeSpan.FromMilliseconds(1);
 
     /// <summary>Returns this node's connectivity row: the nodes with which it is willing to form a ring.</summary>
     private NodeSet GetLocalConnectivityRow(Instant now)
@@ -255,34 +265,19 @@ public sealed partial class TotemNode
         return candidates;
     }
 
-    private void FillConnectivityMatrix()
-    {
-        _connectivityMatrix.Clear();
-        var candidates = GetMembershipCandidates();
-        foreach (var left in candidates)
-        {
-            foreach (var right in candidates)
-            {
-                if (left < right && HasContact(left, right) && HasContact(right, left)) _connectivityMatrix.Connect(left, right);
-            }
-        }
-    }
-
     /// <summary>
-    /// Returns true if one node has contact with another, according to its Join or else its heartbeats. Without either, it is assumed to
-    /// have contact with the members of its ring.
+    /// Returns the nodes with which a node has contact, according to its Join or else its heartbeats. Without either, it is assumed to have
+    /// contact with the members of its ring.
     /// </summary>
-    private bool HasContact(int from, int to)
+    private NodeSet GetContacts(int node)
     {
-        if (_localJoin.NodesWithConnectivityRow.Contains(from)) return _localJoin.GetConnectivityRow(from).ReachableNodes.Contains(to);
-        if (to == _self) return true;
-        return _peers[from].IsReachable && _peers[from].ReachableNodes is { } hears
-            ? hears.Contains(to)
-            : GetRingMembersOf(from).Contains(to);
+        if (_localJoin.NodesWithConnectivityRow.Contains(node)) return _localJoin.GetConnectivityRow(node).ReachableNodes;
+        return (_peers[node] is { IsReachable: true, ReachableNodes: { } reported } ? reported : GetRingMembersOf(node)).With(_self);
     }
 
     private void SendJoin(Instant now, ITotemEffects effects)
     {
+        if (_cliqueFinder.WasLastSearchCostly) UpdateProposal(now);
         _localJoin.GatherEpoch = _gatherEpoch;
         _localJoin.LastInstalledRing = _ring;
         _localJoin.HighestRingSequence = _ringSequenceMax;
@@ -291,7 +286,7 @@ public sealed partial class TotemNode
         effects.Send(ReachablePeers(), _packet.AsSpan(0, length));
         effects.Flush();
         _joinSentAt = now;
-        _timers.Arm(TotemTimer.Join, now + _options.JoinRetransmitInterval);
+        _timers.Arm(TotemTimer.Join, now + Timing.JoinRetransmitInterval);
     }
 
     private NodeSet ReachablePeers()
@@ -347,8 +342,8 @@ public sealed partial class TotemNode
     {
         // Delay the exclusion of a node with two-way contact until the proposal has been stable for a while: its Join or new rows may be in
         // flight.
-        if (!(PeersWithMutualContact() - _proposedMembers).IsEmpty && now < _proposedSince + ExclusionDelay) return false;
-        if (_ring != RingId.None || _proposedMembers == _nodes.All || now - _startedAt >= StartupGracePeriod) return true;
+        if (!(PeersWithMutualContact() - _proposedMembers).IsEmpty && now < _proposedSince + Timing.ExclusionDelay) return false;
+        if (_ring != RingId.None || _proposedMembers == _nodes.All || now - _startedAt >= Timing.StartupGracePeriod) return true;
         foreach (var member in _proposedMembers)
         {
             if (member != _self && _peers[member].AnnouncedRing != RingId.None && AgreesWithProposal(member)) return true;
@@ -362,13 +357,11 @@ public sealed partial class TotemNode
         var set = NodeSet.Empty;
         foreach (var position in _localConnectivityRow)
         {
-            if (position != _self && HasContact(position, _self)) set = set.With(position);
+            if (position != _self && GetContacts(position).Contains(_self)) set = set.With(position);
         }
 
         return set;
     }
-
-    private TimeSpan ExclusionDelay => _options.JoinRetransmitInterval * 3;
 
     /// <summary>Discards a peer's Join and row, because the peer has announced an installed ring and is no longer gathering.</summary>
     private void DiscardJoin(Instant now, int peer, ITotemEffects effects)
@@ -378,15 +371,24 @@ public sealed partial class TotemNode
         ProposeMembership(now, false, effects);
     }
 
-    /// <summary>
-    /// Handles the consensus timeout. A node that sent no Join is excluded at the first timeout, and a node that keeps disagreeing at the
-    /// third.
-    /// </summary>
     private void OnConsensusTimer(Instant now, ITotemEffects effects)
     {
         if (State != TotemState.Gather) return;
         _consensusTimeoutCount++;
         effects.Suspect();
+
+        // Paced Joins need time to answer a new proposal. The limit ensures progress if the proposal never stops changing.
+        var isProposalNew = Timing.Pacing.IsActive && now < _proposedSince + Timing.ExclusionDelay;
+        if (!isProposalNew || _consensusTimeoutCount >= 2 * ConsensusTimeoutsMax) ExcludeNodesThatBlockConsensus();
+        if (Timing.Pacing.IsActive) RecordFailedAttempt();
+        _timers.Arm(TotemTimer.Consensus, now + Timing.ConsensusTimeout);
+        effects.LogEvent(new TotemLogEvent.Gathering(GatherReason.ConsensusTimeout, null, _ring, now - _lastTokenAt));
+        ProposeMembership(now, true, effects);
+    }
+
+    /// <summary>A node that sent no Join is excluded at the first timeout, and a node that keeps disagreeing at the third.</summary>
+    private void ExcludeNodesThatBlockConsensus()
+    {
         var allAgree = true;
         foreach (var member in _proposedMembers)
         {
@@ -400,9 +402,6 @@ public sealed partial class TotemNode
         // If all members agree but no commit token has arrived by the second timeout, the representative has failed.
         if (allAgree && _proposedMembers.FirstPosition != _self && _consensusTimeoutCount >= 2)
             _peers[_proposedMembers.FirstPosition].IsFailed = true;
-        _timers.Arm(TotemTimer.Consensus, now + _options.ConsensusTimeout);
-        effects.LogEvent(new TotemLogEvent.Gathering(GatherReason.ConsensusTimeout, null, _ring, now - _lastTokenAt));
-        ProposeMembership(now, true, effects);
     }
 
     private const int ConsensusTimeoutsMax = 3;

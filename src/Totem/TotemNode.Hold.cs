@@ -173,7 +173,7 @@ public sealed partial class TotemNode
 
     /// <summary>
     /// Sends HoldCancel to the presumed token holder. Retries go to all members, because the token may have been lost on its way to the
-    /// holder.
+    /// holder. In a large cluster, the last sender omits its first request: the token returns to it before another node can hold it.
     /// </summary>
     private void RequestToken(Instant now, ITotemEffects effects)
     {
@@ -184,11 +184,11 @@ public sealed partial class TotemNode
         writer.WriteRingId(_ring);
         var isHolderKnown = _nodes.TryGetPosition(_token.LastSender, out var holder) && _members.Contains(holder) && holder != _self;
         if (isHolderKnown && !_hasRequestedToken) effects.SendTo(holder, packet[..writer.Length]);
-        else effects.Send(_members, packet[..writer.Length]);
+        else if (_hasRequestedToken || !Timing.Pacing.IsActive) effects.Send(_members, packet[..writer.Length]);
         if (_hasRequestedToken) ExpediteTokenRetransmit(now);
         effects.Flush();
         _hasRequestedToken = true;
-        _timers.Arm(TotemTimer.HoldCancel, now + TokenRequestRetry);
+        _timers.Arm(TotemTimer.HoldCancel, now + Timing.Pacing.Stretch(TokenRequestRetry, rounds: 8));
     }
 
     /// <summary>

@@ -42,6 +42,7 @@ public sealed partial class TotemNode
 
     private void OnPeerReachable(Instant now, int position, ITotemEffects effects)
     {
+        ExcludeNodeTemporarily(now, position, _peers[position].FlapDamping.RestartHoldDown(now), effects);
         switch (State)
         {
             case TotemState.Gather:
@@ -49,7 +50,7 @@ public sealed partial class TotemNode
                 ProposeMembership(now, true, effects);
                 break;
             case TotemState.Operational:
-                if (!_members.Contains(position)) SendRingAnnouncement(now, effects);
+                if (!_members.Contains(position)) AnnounceRingSoon(now, effects);
                 ReconsiderMerge(now);
                 break;
             default:
@@ -182,13 +183,14 @@ public sealed partial class TotemNode
             var peer = _peers[i];
             if (i == _self) continue;
             var isMember = _commitToken.Members.Contains(i);
+            if (isMember) peer.FlapDamping.OnAdmitted();
             if (isMember && peer.MemberSince == Instant.Never) peer.MemberSince = now;
             if (isMember || peer.MemberSince == Instant.Never) continue;
             var lasted = now - peer.MemberSince;
             peer.MemberSince = Instant.Never;
             if (lasted >= FlapDamper.StableMembershipDuration) peer.FlapDamping.Reset();
             else if (lasted < FlapDamper.FlapThreshold && isMajority && !peer.IsReachable && !peer.HasLeft)
-                ExcludeNodeTemporarily(now, i, peer.FlapDamping.RecordFlap(now), effects);
+                ExcludeNodeTemporarily(now, i, peer.FlapDamping.RecordFlap(now, lasted), effects);
         }
     }
 
@@ -207,10 +209,12 @@ public sealed partial class TotemNode
 
         var peer = _peers[position];
         if (peer.AnnouncedRing.Sequence > ring.Sequence) return;
+        var wasExcluded = peer.ExcludesLocalNode;
         (peer.AnnouncedRing, peer.RingMembers, peer.IsGathering, peer.ExcludesLocalNode) = (ring, members, false, heldOut.Contains(_self));
         ObserveRingSequence(ring.Sequence, effects);
         if (State == TotemState.Gather) DiscardJoin(now, position, effects);
         if (State != TotemState.Operational) return;
+        if (peer.ExcludesLocalNode != wasExcluded) effects.Neighbours(GetNeighbours());
 
         // A member that announces a later ring has left this ring, and its Joins did not reach this node.
         if (_members.Contains(position) && _memberIncarnations[position] == peer.Incarnation && ring.Sequence > _ring.Sequence)
@@ -221,6 +225,13 @@ public sealed partial class TotemNode
     private void OnAnnounceTimer(Instant now, ITotemEffects effects)
     {
         if (State == TotemState.Operational) SendRingAnnouncement(now, effects);
+    }
+
+    private void AnnounceRingSoon(Instant now, ITotemEffects effects)
+    {
+        var due = now + Timing.Pacing.Spacing;
+        if (due == now) SendRingAnnouncement(now, effects);
+        else if (due < _timers.GetDeadline(TotemTimer.Announce)) _timers.Arm(TotemTimer.Announce, due);
     }
 
     /// <summary>Announces this ring to the reachable nodes outside it. Announcements stop while there are no such nodes.</summary>
@@ -238,7 +249,7 @@ public sealed partial class TotemNode
         writer.WriteRingId(_ring);
         JoinMessage.WriteNodeTable(ref writer, _nodes);
         writer.WriteUInt64(_members.Bits);
-        writer.WriteUInt64(_excludedNodes.Bits);
+        writer.WriteUInt64((_excludedNodes | GetLocallyExcludedNodes(now)).Bits);
         effects.Send(outside, _packet.AsSpan(0, writer.Length));
         effects.Flush();
         _timers.Arm(TotemTimer.Announce, now + AnnounceInterval);
@@ -251,7 +262,10 @@ public sealed partial class TotemNode
     private void ReconsiderMerge(Instant now)
     {
         if (State != TotemState.Operational || _isLeaving) return;
-        if (!IsMergeWanted(now, out var predicted))
+
+        // A costly prediction is left to the timer.
+        var predicted = NodeSet.Empty;
+        if (!_cliqueFinder.WasLastSearchCostly && !IsMergeWanted(now, out predicted))
         {
             _timers.Cancel(TotemTimer.Settle);
             _mergeSettleDeadline = default;
@@ -310,15 +324,7 @@ public sealed partial class TotemNode
         if (outside.IsEmpty) return false;
         var candidates = _members | outside;
         foreach (var position in outside) candidates |= _peers[position].RingMembers;
-        _connectivityMatrix.Clear();
-        foreach (var left in candidates)
-        {
-            foreach (var right in candidates)
-            {
-                if (left < right && HaveMutualContact(now, left, right)) _connectivityMatrix.Connect(left, right);
-            }
-        }
-
+        PredictConnectivity(now, candidates);
         predicted = _cliqueFinder.FindMembershipOf(_self, candidates, _connectivityMatrix);
         if (predicted == _members) return false;
         foreach (var member in predicted)
@@ -342,12 +348,26 @@ public sealed partial class TotemNode
         return peer.IsGathering || peer.RingMembers.IsEmpty ? NodeSet.FromPosition(position) : peer.RingMembers;
     }
 
-    private bool HaveMutualContact(Instant now, int left, int right)
+    /// <summary>Fills the matrix from the heartbeats. Two nodes without a known row are connected only if they share a ring.</summary>
+    private void PredictConnectivity(Instant now, NodeSet candidates)
     {
-        var (first, second) = (FindConnectivityRow(now, left), FindConnectivityRow(now, right));
-        if (first is { } leftRow && !leftRow.Contains(right)) return false;
-        if (second is { } rightRow && !rightRow.Contains(left)) return false;
-        return first is not null || second is not null || GetRingMembersOf(left).Contains(right);
+        Span<NodeSet> contacts = stackalloc NodeSet[NodeTable.NodesMax];
+        var withoutRow = NodeSet.Empty;
+        foreach (var node in candidates)
+        {
+            if (FindConnectivityRow(now, node) is { } row) contacts[node] = row;
+            else withoutRow = withoutRow.With(node);
+        }
+
+        foreach (var node in withoutRow) contacts[node] = candidates - withoutRow;
+        _connectivityMatrix.ConnectMutualContacts(candidates, contacts);
+        foreach (var left in withoutRow)
+        {
+            foreach (var right in withoutRow & GetRingMembersOf(left))
+            {
+                if (left < right) _connectivityMatrix.Connect(left, right);
+            }
+        }
     }
 
     /// <summary>Returns the best known connectivity row of a node, or null if none is known.</summary>

@@ -20,7 +20,7 @@ public sealed partial class TotemNode
     private void EnterRecovery(Instant now, ITotemEffects effects)
     {
         ChangeState(TotemState.Recovery, effects);
-        _timers.Arm(TotemTimer.TokenLoss, now + _options.TokenTimeout);
+        _timers.Arm(TotemTimer.TokenLoss, now + TokenLossTimeout);
         _quietVisits = 0;
         _stuckSince = default;
         _installSeq = Seq.None;
@@ -195,7 +195,7 @@ public sealed partial class TotemNode
         _view = CreateRegularView(old);
         Counters.ViewsInstalled++;
         effects.InstallView(_view);
-        effects.Neighbours(GetRingNeighbours());
+        effects.Neighbours(GetNeighbours());
         SendRingAnnouncement(now, effects);
         ReconsiderMerge(now);
     }
@@ -255,6 +255,7 @@ public sealed partial class TotemNode
         _lastOwnSeq = Seq.None;
         _stuckSince = default;
         _isInstalledByAll = false;
+        _failedAttempts = 0;
         foreach (var peer in _peers) peer.MissedJoinTimeout = peer.IsFailed = false;
         foreach (var timer in GatherTimers) _timers.Cancel(timer);
         ChangeState(TotemState.Operational, effects);
@@ -290,6 +291,18 @@ public sealed partial class TotemNode
         return members;
     }
 
-    private NodeSet GetRingNeighbours() =>
-        (NodeSet.FromPosition(Successor(_members)) | NodeSet.FromPosition(Predecessor(_members))).Without(_self);
+    /// <summary>
+    /// Returns the peers that get frequent heartbeats: the ring neighbours, and the nodes that hold this node down. Those must notice
+    /// every interruption in order to tell when the links have become stable.
+    /// </summary>
+    private NodeSet GetNeighbours()
+    {
+        var neighbours = NodeSet.FromPosition(Successor(_members)).With(Predecessor(_members));
+        foreach (var outsider in _nodes.All - _members)
+        {
+            if (_peers[outsider].ExcludesLocalNode) neighbours = neighbours.With(outsider);
+        }
+
+        return neighbours.Without(_self);
+    }
 }

@@ -34,6 +34,8 @@ public sealed partial class TotemNode
 
     private NodeSet TokenMembers => State == TotemState.Recovery ? _commitToken.Members : _members;
 
+    private TimeSpan TokenLossTimeout => State == TotemState.Operational ? _options.TokenTimeout : Timing.TokenTimeout;
+
     private void OnToken(Instant now, int peer, ReadOnlySpan<byte> packet, ITotemEffects effects)
     {
         if (!_incoming.TryRead(packet))
@@ -79,7 +81,7 @@ public sealed partial class TotemNode
         _timers.Cancel(TotemTimer.TokenRetransmit);
         _timers.Cancel(TotemTimer.HoldCancel);
         _hasRequestedToken = false;
-        _timers.Arm(TotemTimer.TokenLoss, now + _options.TokenTimeout);
+        _timers.Arm(TotemTimer.TokenLoss, now + TokenLossTimeout);
         MeasureRotationTime(now);
         _isInstalledByAll = State == TotemState.Operational;
         if (_passedAt is { } passed) effects.RingConfirmed(_token.Ring, passed);
@@ -341,6 +343,7 @@ public sealed partial class TotemNode
         get
         {
             var floor = TokenRetransmitDelayMin > _options.TokenTimeout / 100 ? TokenRetransmitDelayMin : _options.TokenTimeout / 100;
+            floor += Timing.Pacing.Spacing / 2;   // every member retransmits until the token returns
             var start = _rotationTimeEstimate * 4;
             return start < floor ? floor : start > TokenRetransmitDelayMax ? TokenRetransmitDelayMax : start;
         }

@@ -27,6 +27,7 @@ public sealed partial class SimulatedHost : INodeEffects, INodeObserver
     private bool _isWakeScheduled;
     private bool _isWithoutPower;
     private bool _isLeaving;
+    private long _unpaidProcessorTime;
     private Instant? _pausedSince;
     private View? _oversleptView;
     private long? _deliveredAfterSleep;
@@ -71,6 +72,11 @@ public sealed partial class SimulatedHost : INodeEffects, INodeObserver
 
     /// <summary>The time in nanoseconds that the daemon needs for each batch of inputs.</summary>
     public long BatchDelay { get; set; }
+
+    /// <summary>
+    /// The daemon's processor budget: the time in nanoseconds that it needs to send or to receive one datagram. Input waits meanwhile.
+    /// </summary>
+    public long DatagramCost { get; set; }
 
     /// <summary>The time at which the host last started after a power loss, or 0 if it has never lost power.</summary>
     internal long PoweredOnAt { get; private set; }
@@ -329,13 +335,15 @@ public sealed partial class SimulatedHost : INodeEffects, INodeObserver
             {
                 var source = datagram.SenderIndex >= 0 ? _world.Nodes[datagram.SenderIndex] : (NodeId?)null;
                 Node.OnDatagram(now, new LinkId(datagram.Link), source, datagram.Bytes, this);
+                _unpaidProcessorTime += DatagramCost;
                 datagram.Release();
             }
             Node?.OnBatchEnd(now, this);
             if (Node is { } node && node.NextDeadline <= now) node.OnTick(now, this);
         }
         while (Node is not null && _socketQueue.Count > 0);
-        if (BatchDelay > 0) BusyUntil = _world.Now + BatchDelay;
+        if (BatchDelay + _unpaidProcessorTime > 0) BusyUntil = _world.Now + BatchDelay + _unpaidProcessorTime;
+        _unpaidProcessorTime = 0;
         AfterInput();
     }
 
@@ -436,8 +444,11 @@ public sealed partial class SimulatedHost : INodeEffects, INodeObserver
 
     INodeObserver INodeEffects.Observer => this;
 
-    void INodeEffects.Transmit(LinkId link, NodeSet targets, ReadOnlySpan<byte> datagrams, int segmentBytes) =>
+    void INodeEffects.Transmit(LinkId link, NodeSet targets, ReadOnlySpan<byte> datagrams, int segmentBytes)
+    {
+        _unpaidProcessorTime += DatagramCost * targets.Count * ((datagrams.Length + segmentBytes - 1) / segmentBytes);
         _world.Network.Send(_world, NodeIndex, link, ToClusterNodeSet(targets), datagrams, segmentBytes);
+    }
 
     void INodeObserver.Deliver(in Delivery delivery, ReadOnlySpan<byte> payload)
     {

@@ -1,0 +1,141 @@
+using Membership.Links;
+using Membership.Node;
+using Membership.Totem;
+using Membership.Virtual;
+using Xunit;
+
+namespace Membership.Simulation;
+
+/// <summary>Tests that view changes stay cheap and exact when the nodes are slow (I75, deviations D11 and D21).</summary>
+public sealed class OverloadTests
+{
+    private const long Microsecond = 1000, Millisecond = 1000 * Microsecond, Second = 1000 * Millisecond;
+
+    [Theory]
+    [InlineData(32, 2000)]
+    [InlineData(64, 700)]
+    public void Slow_nodes_that_start_together_form_one_ring_and_keep_it(int nodes, int microsecondsPerDatagram)
+    {
+        var world = FormRing(nodes, microsecondsPerDatagram * Microsecond);
+
+        var views = RecordViews(world, world.Hosts);
+        world.RunTo(world.Now + (5 * Second));
+
+        Assert.Empty(views);
+    }
+
+    [Theory]
+    [InlineData(16, false)]
+    [InlineData(32, true)]
+    [InlineData(32, false)]
+    [InlineData(64, false)]
+    public void Failure_among_slow_nodes_costs_one_view_and_a_fixed_number_of_datagrams_per_pair(int nodes, bool isKilled)
+    {
+        var world = FormRing(nodes, 32 * Millisecond / nodes);
+        var victim = world.Hosts[nodes / 3];
+        var views = RecordViews(world, world.Hosts.Except([victim]));
+        var sent = world.Network.SentDatagramCount;
+
+        if (isKilled) victim.Crash();
+        else victim.PauseDaemon(60 * Second);
+        world.RunTo(world.Now + (3 * Second));
+
+        Assert.Equal(Enumerable.Repeat(nodes - 1, nodes - 1), views.Select(view => view.Members.Count));
+        Assert.InRange((world.Network.SentDatagramCount - sent) / nodes / nodes, 1, 20);
+    }
+
+    [Theory]
+    [InlineData(6)]
+    [InlineData(12)]
+    public void Node_that_is_slow_while_another_one_fails_stays_a_member(int nodes)
+    {
+        for (var delay = 0L; delay <= 700 * Millisecond; delay += 35 * Millisecond)
+        {
+            var world = FormRing(nodes, datagramCost: 0);
+            var views = RecordViews(world, world.Hosts.Skip(1));
+            var declaredDead = new HashSet<NodeId>();
+            world.LogEventReported = (_, logEvent) =>
+            {
+                if (logEvent is NodeLogEvent.Peer { State: PeerState.Dead } peer) declaredDead.Add(peer.Node);
+            };
+
+            world.Hosts[0].PauseDaemon(60 * Second);
+            world.RunTo(world.Now + delay);
+            world.Hosts[nodes / 2].PauseDaemon(420 * Millisecond);   // with one heartbeat interval, still less than link_down
+            world.RunTo(world.Now + (4 * Second));
+
+            Assert.Equal([world.Hosts[0].Id], declaredDead);
+            Assert.Equal(Enumerable.Repeat(nodes - 1, nodes - 1), views.Select(view => view.Members.Count));
+        }
+    }
+
+    [Fact]
+    public void Ring_forms_although_the_commit_token_needs_longer_than_the_token_timeout()
+    {
+        var world = new SimulatedCluster(new SimulatedClusterOptions { NodeCount = 3 }, 1, new KeyedHashCipherSuite());
+        var firstSentAt = new Dictionary<(int Sender, long Attempt), long>();
+        world.Network.DropFilter = (datagram, _) =>
+        {
+            if (DatagramInspector.GetKind(datagram.Bytes) != DatagramKind.CommitToken) return false;
+            var hop = (datagram.SenderIndex, world.Hosts[datagram.SenderIndex].Node!.RingCounters.GatherCount);
+            firstSentAt.TryAdd(hop, world.Now);
+            return world.Now - firstSentAt[hop] < 400 * Millisecond;
+        };
+
+        foreach (var host in world.Hosts) host.Start(hasDisk: true);
+
+        Assert.True(world.RunTo(20 * Second, () => IsOneRing(world)));
+    }
+
+    [Theory]
+    [InlineData(1, 1)]
+    [InlineData(2, 2)]
+    [InlineData(4, 1)]
+    [InlineData(1, 10)]
+    public void Flapping_cable_causes_five_views_and_its_node_returns_when_it_is_stable(int secondsUp, int secondsDown)
+    {
+        var world = FormRing(3, datagramCost: 0);
+        var views = RecordViews(world, world.Hosts.Take(1));
+
+        for (var flap = 0; flap < 20; flap++)
+        {
+            foreach (var (from, to) in new[] { (0, 2), (1, 2), (2, 0), (2, 1) }) world.Network.ChangeLinkBlockCount(from, to, 0, 1);
+            world.RunTo(world.Now + (secondsDown * Second));
+            world.Network.HealAll();
+            world.RunTo(world.Now + (secondsUp * Second));
+        }
+
+        Assert.Equal([2, 3, 2, 3, 2], views.Select(view => view.Members.Count));
+        Assert.True(world.RunTo(world.Now + (10 * Second), () => IsOneRing(world)));
+    }
+
+    private static SimulatedCluster FormRing(int nodes, long datagramCost)
+    {
+        var world = new SimulatedCluster(new SimulatedClusterOptions { NodeCount = nodes }, 1, new KeyedHashCipherSuite());
+        world.Network.Options = new NetworkOptions { Latency = 100 * Microsecond, Jitter = 50 * Microsecond };
+        foreach (var host in world.Hosts)
+        {
+            host.DatagramCost = datagramCost;
+            host.Start(hasDisk: true);
+            world.RunTo(world.Now + (30 * Millisecond));
+        }
+
+        Assert.True(world.RunTo(10 * Second, () => IsOneRing(world)), $"{nodes} nodes formed no ring");
+        world.RunTo(world.Now + (3 * Second));
+        Assert.Empty(world.History.Violations);
+        return world;
+    }
+
+    private static bool IsOneRing(SimulatedCluster world) =>
+        world.Hosts.All(host => host.LastRegularView?.Members.Count == world.Hosts.Count);
+
+    private static List<View> RecordViews(SimulatedCluster world, IEnumerable<SimulatedHost> hosts)
+    {
+        var (views, watched) = (new List<View>(), hosts.ToHashSet());
+        world.ViewInstalled = (host, view) =>
+        {
+            if (!view.IsTransitional && watched.Contains(host)) views.Add(view);
+        };
+        return views;
+    }
+}
