@@ -127,4 +127,7 @@ public static class ProtocolFeatures
 
     /// <summary>Lock sessions can outlast a restart of their daemon under a restart lease, which every member stores on disk.</summary>
     public const uint LockRestartLeases = ProtocolVersions.V4;
+
+    /// <summary>A state report may contain the digest of a state that another member reports in full.</summary>
+    public const uint StateDigests = ProtocolVersions.V4;
 }

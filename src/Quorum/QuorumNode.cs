@@ -118,7 +118,7 @@ public sealed partial class QuorumNode
             _ => false,
         };
         if (!isWellFormed) MalformedCount++;
-        PublishConfiguration(effects);
+        if (!_isSynchronizing) PublishConfiguration(effects);   // once per state exchange, not once per member
         CheckInvariants();
     }
 

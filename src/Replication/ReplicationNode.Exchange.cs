@@ -20,6 +20,7 @@ public sealed partial class ReplicationNode
     private bool _isProvisional;       // whether the local large table is provisional; see ReplicationReport
     private bool _startsProvisional;   // whether the state adopted at the start of the view was provisional
     private ReplicationReport? _adoptedReport;
+    private ReplicationReport? _unsentFullReport;   // set while only the abridged form has been sent
 
     /// <summary>
     /// The primary view that directly preceded the current view on this node, or the default value if the previous view was not primary.
@@ -33,7 +34,7 @@ public sealed partial class ReplicationNode
             : default;
         EndPrimaryView();
         _reports.Clear();
-        (_isExchanging, _hasReported) = (true, false);
+        (_isExchanging, _hasReported, _unsentFullReport) = (true, false, null);
         _exchangeRound = gainedQuorum ? _exchangeRound + 1 : 0;
         _view = view;
         var isUsed = Position != default || _pendingOperations.Count > 0 || _tables.Any(table => !table.IsUnused);
@@ -45,15 +46,24 @@ public sealed partial class ReplicationNode
     {
         if (!_isExchanging || _hasReported || _isInTransitionalView) return;
         _hasReported = true;
-        var writer = BeginMessage(MessageKind.Report);
         // Not null: set by OnView.
         var mustConfirmExpiry = _previousView == default
             ? _protocolVersion >= ProtocolFeatures.AbsentNodeTracking && _quorum!.NodesQuorateAlone.Contains(_options.Self)
             : _previousView.MustConfirmExpiry;
-        new ReplicationReport(
+        var report = new ReplicationReport(
             _highestEra, Position, _isRestoredFromDisk, _previousView.Ring, _previousView.Count, _previousView.EarlierLeasesExpired,
             mustConfirmExpiry, _lastWitnessGrant, WriteState(), SerializeLocalTableState(), _announcedPosition, _isProvisional,
-            _protocolVersion).Write(writer);
+            _protocolVersion);
+        var sharesState = _previousView != default && _view!.Members.Except(_view.Joined).Any(member => member.Node < _options.Self);
+        var abridged = sharesState ? report.Abridge() : null;
+        if (abridged is not null) _unsentFullReport = report;
+        SubmitStateReport(abridged ?? report, effects);
+    }
+
+    private void SubmitStateReport(ReplicationReport report, IReplicationEffects effects)
+    {
+        var writer = BeginMessage(MessageKind.Report, report.ProtocolVersion);
+        report.Write(writer);
         effects.SubmitSafe(writer.ToArray());
     }
 
@@ -62,6 +72,7 @@ public sealed partial class ReplicationNode
         if (ReplicationReport.Read(ref reader, _tables.Count) is not { } report) return false;
         if (!_isExchanging || _isInTransitionalView) return true;
         SendStateReportOnce(effects);
+        if (_reports.TryGetValue(sender, out var earlier) && earlier.Report.OmittedStateDigest is not null) _reports.Remove(sender);
         if (_reports.TryAdd(sender, (incarnation, report))) TryCompleteExchange(now, effects);
         return true;
     }
@@ -70,10 +81,24 @@ public sealed partial class ReplicationNode
     private void TryCompleteExchange(Instant now, IReplicationEffects effects)
     {
         if (!_isExchanging || MissingReporters.Any() || _quorum is { IsQuorate: true, IsProtocolUpgradePending: true }) return;
-        _isExchanging = false;
+        if (!TryRestoreOmittedStates(effects)) return;
+        (_isExchanging, _unsentFullReport) = (false, null);
         foreach (var node in _quorum!.OutdatedMembers) _reports.Remove(node);   // not null: set by OnView
         foreach (var (_, other) in _reports.Values) _highestEra = Math.Max(_highestEra, Math.Max(other.HighestEra, other.Position.Era));
         if (_quorum.IsQuorate) BeginPrimaryView(now, effects);
+    }
+
+    /// <summary>Returns true if all states are known. If no other member has sent this node's state, sends the full report.</summary>
+    private bool TryRestoreOmittedStates(IReplicationEffects effects)
+    {
+        var unknown = OmittedStates.Restore(_reports);
+        if (unknown.Contains(_options.Self) && _unsentFullReport is { } report)
+        {
+            _unsentFullReport = null;
+            SubmitStateReport(report, effects);
+        }
+
+        return unknown.TrueForAll(_quorum!.OutdatedMembers.Contains);   // not null: set by OnView
     }
 
     // Both not null during an exchange.

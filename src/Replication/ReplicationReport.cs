@@ -1,3 +1,4 @@
+using System.Security.Cryptography;
 using Membership.Quorum;
 using Membership.Totem;
 
@@ -43,6 +44,19 @@ internal sealed record ReplicationReport(
     bool IsProvisional,
     uint ProtocolVersion)
 {
+    /// <summary>A smaller state is always sent in full.</summary>
+    private const int AbridgedStateBytesMin = 256;
+
+    /// <summary>The SHA-256 digest of a state that was omitted, or null if <see cref="State"/> is present.</summary>
+    public byte[]? OmittedStateDigest { get; private init; }
+
+    /// <summary>Returns the report with a digest in place of its state, or null if that is not supported or not worthwhile.</summary>
+    public ReplicationReport? Abridge() => ProtocolVersion >= ProtocolFeatures.StateDigests && State.Length >= AbridgedStateBytesMin
+        ? this with { State = [], OmittedStateDigest = SHA256.HashData(State) }
+        : null;
+
+    public ReplicationReport WithState(byte[] state) => this with { State = state, OmittedStateDigest = null };
+
     /// <summary>
     /// Returns true if this report's state is newer. An established state beats a provisional one; then the later log position wins; then a
     /// live state beats one restored from disk.
@@ -70,6 +84,7 @@ internal sealed record ReplicationReport(
         if (ProtocolVersion < ProtocolFeatures.VersionedTables) return;
         writer.WritePosition(AnnouncedPosition);
         writer.WriteBoolean(IsProvisional);
+        if (OmittedStateDigest is not null) writer.WriteBlob(OmittedStateDigest);
     }
 
     public static ReplicationReport? Read(ref StateReader reader, int tables)
@@ -85,10 +100,12 @@ internal sealed record ReplicationReport(
         var (announced, isProvisional) = reader.ProtocolVersion >= ProtocolFeatures.VersionedTables
             ? (reader.ReadPosition(), reader.ReadBoolean())
             : default;
+        var digest = state.Length == 0 && reader.ProtocolVersion >= ProtocolFeatures.StateDigests ? reader.ReadBlob().ToArray() : null;
         return reader.IsComplete && local.Length == tables
             ? new ReplicationReport(
                 highest, position, isFromRecord, from, count, earlierLeasesExpired, mustConfirmExpiry, grant, state, local, announced,
                 isProvisional || position == default, reader.ProtocolVersion)
+            { OmittedStateDigest = digest }
             : null;
     }
 }

@@ -45,6 +45,8 @@ internal sealed class TestNode : IReplicationEffects, IFailoverEffects
     /// <summary>The last message that this node sent to the ring.</summary>
     public byte[] LastSentMessage { get; private set; } = [];
 
+    public long SentBytes { get; private set; }
+
     /// <summary>If true, the disk stores each write but never acknowledges it.</summary>
     public bool HasHungDisk { get; set; }
 
@@ -298,8 +300,11 @@ internal sealed class TestNode : IReplicationEffects, IFailoverEffects
     /// <summary>Delivers a message late that other nodes have already received.</summary>
     public void DeliverLate(TestNode sender, byte[] message) => Deliver(sender, message);
 
-    public void SubmitSafe(ReadOnlySpan<byte> payload, LatencyHint latencyHint = LatencyHint.AnyMemberWaits) =>
+    public void SubmitSafe(ReadOnlySpan<byte> payload, LatencyHint latencyHint = LatencyHint.AnyMemberWaits)
+    {
+        SentBytes += payload.Length;
         _sendQueue.Enqueue(payload.ToArray());
+    }
 
     public void Persist(PersistedTableState record)
     {
