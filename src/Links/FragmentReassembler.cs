@@ -1,9 +1,11 @@
+using System.Numerics;
+
 namespace Membership.Links;
 
 /// <summary>Reassembles the fragmented frames from one peer. A frame is returned complete or not at all.</summary>
 /// <remarks>
-/// At most <see cref="IncompleteFramesMax"/> frames are in progress; a newer frame evicts the oldest. Buffers are allocated when the first
-/// authentic fragment needs them and are then reused.
+/// At most <see cref="IncompleteFramesMax"/> frames are in progress; a newer frame evicts the oldest. Buffers grow when an authentic
+/// fragment needs more space, and are then reused.
 /// </remarks>
 internal sealed class FragmentReassembler
 {
@@ -79,6 +81,7 @@ internal sealed class FragmentReassembler
             _newestFrameNumber = header.FrameNumber;
             _hasNewest = true;
         }
+        if (slot.Bytes.Length < header.FrameBytes) slot.Bytes = new byte[BitOperations.RoundUpToPowerOf2((uint)header.FrameBytes)];
         slot.IsUsed = true;
         slot.Header = header;
         slot.MissingFragmentsMask = header.FragmentCount == 64 ? ulong.MaxValue : (1UL << header.FragmentCount) - 1;
@@ -87,7 +90,7 @@ internal sealed class FragmentReassembler
 
     private sealed class PartialFrame
     {
-        public readonly byte[] Bytes = new byte[LinkLayer.FragmentedFrameBytesMax];
+        public byte[] Bytes { get; set; } = [];
 
         public bool IsUsed { get; set; }
 

@@ -14,8 +14,9 @@ internal readonly struct FormationTiming(TotemOptions options, int failedAttempt
 
     public BroadcastPacing Pacing { get; } = BroadcastPacing.For(options.Nodes, options.LinkDownTimeout);
 
-    /// <summary>The minimum time between two Joins of one node.</summary>
-    public TimeSpan JoinSpacing => Pacing.Stretch(JoinSpacingMin, rounds: 1) * Backoff;
+    /// <summary>Returns the minimum time between two Joins. It grows while the connectivity keeps changing within one gather.</summary>
+    public TimeSpan GetJoinSpacing(TimeSpan gatheringFor) =>
+        Pacing.Stretch(JoinSpacingMin, rounds: gatheringFor > Pacing.Spacing * 4 ? 3 : 1) * Backoff;
 
     public TimeSpan JoinRetransmitInterval => Pacing.Stretch(options.JoinRetransmitInterval, rounds: 3 * Backoff);
 

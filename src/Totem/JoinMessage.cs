@@ -55,7 +55,9 @@ internal sealed class JoinMessage(NodeTable nodes)
 
     public void RemoveConnectivityRow(int position) => NodesWithConnectivityRow = NodesWithConnectivityRow.Without(position);
 
-    public int Write(Span<byte> buffer)
+    public int Write(Span<byte> buffer) => Write(buffer, NodeSet.Empty);
+
+    public int Write(Span<byte> buffer, NodeSet omittedRows)
     {
         var writer = new PacketWriter(buffer);
         writer.WriteByte((byte)PacketKind.Join);
@@ -64,8 +66,9 @@ internal sealed class JoinMessage(NodeTable nodes)
         writer.WriteUInt64(HighestRingSequence);
         WriteNodeTable(ref writer, nodes);
         writer.WriteUInt64(ProposedMembers.Bits);
-        writer.WriteByte((byte)NodesWithConnectivityRow.Count);
-        foreach (var position in NodesWithConnectivityRow)
+        var rows = NodesWithConnectivityRow - omittedRows;
+        writer.WriteByte((byte)rows.Count);
+        foreach (var position in rows)
         {
             writer.WriteByte((byte)position);
             writer.WriteUInt64(_rows[position].Incarnation);
@@ -110,75 +113,5 @@ internal sealed class JoinMessage(NodeTable nodes)
         writer.WriteByte((byte)(nodes.Count + unknownNodes.Length));
         for (var i = 0; i < nodes.Count; i++) writer.WriteUInt16(nodes[i].Value);
         foreach (var unknownNode in unknownNodes) writer.WriteUInt16(unknownNode.Value);
-    }
-}
-
-/// <summary>Translates node sets from another node's table positions to this node's.</summary>
-internal readonly struct NodeTableTranslator
-{
-    private readonly sbyte[] _positions;
-    private readonly NodeId[] _ids;
-
-    /// <summary>The nodes that have the same position in both tables, which are usually all.</summary>
-    private readonly NodeSet _unmoved;
-
-    private NodeTableTranslator(sbyte[] positions, NodeId[] ids)
-    {
-        (_positions, _ids) = (positions, ids);
-        for (var index = 0; index < positions.Length; index++)
-        {
-            if (positions[index] == index) _unmoved = _unmoved.With(index);
-        }
-    }
-
-    public int Count => _positions.Length;
-
-    /// <summary>The nodes that are in both tables.</summary>
-    public NodeSet SharedNodes => Translate(ulong.MaxValue);
-
-    public bool TryGetPosition(int index, out int position)
-    {
-        position = _positions[index];
-        return position >= 0;
-    }
-
-    public NodeSet Translate(ulong bits)
-    {
-        var set = new NodeSet(bits) & _unmoved;
-        foreach (var index in new NodeSet(bits) - _unmoved)
-        {
-            if (index < _positions.Length && _positions[index] >= 0) set = set.With(_positions[index]);
-        }
-
-        return set;
-    }
-
-    /// <summary>Returns the nodes of a set that are missing from this node's table.</summary>
-    public NodeId[] UnknownNodes(ulong bits)
-    {
-        var unknownNodes = new List<NodeId>();
-        foreach (var index in new NodeSet(bits))
-        {
-            if (index < _positions.Length && _positions[index] < 0) unknownNodes.Add(_ids[index]);
-        }
-
-        return [.. unknownNodes];
-    }
-
-    public static bool TryRead(ref PacketReader reader, NodeTable nodes, out NodeTableTranslator map)
-    {
-        var count = reader.ReadByte();
-        map = default;
-        if (count is 0 or > NodeTable.NodesMax) return false;
-        var positions = new sbyte[count];
-        var ids = new NodeId[count];
-        for (var i = 0; i < count; i++)
-        {
-            ids[i] = new NodeId(reader.ReadUInt16());
-            positions[i] = nodes.TryGetPosition(ids[i], out var position) ? (sbyte)position : (sbyte)-1;
-        }
-
-        map = new NodeTableTranslator(positions, ids);
-        return !reader.HasFailed;
     }
 }

@@ -37,7 +37,7 @@ internal sealed class MembershipCliqueFinder
     /// <summary>
     /// The number of search steps after which the search falls back to a greedy result. Realistic 64-node matrices need far fewer.
     /// </summary>
-    private const int SearchStepsMax = 20_000;
+    private const int SearchStepsMax = 2_000;
 
     /// <summary>No matrix of up to eight nodes needs more steps than this.</summary>
     private const int CheapSearchStepsMax = 256;

@@ -15,7 +15,6 @@ public sealed partial class TotemNode
     /// </summary>
     private NodeTableTranslator _predecessorTable;
     private bool _hasOriginatedToken;
-    private Instant _committedAt;
 
     /// <summary>Creates and sends the commit token. Called on the representative once consensus is reached.</summary>
     private void SendFirstCommitToken(Instant now, RingId ring, ITotemEffects effects)
@@ -39,7 +38,7 @@ public sealed partial class TotemNode
     {
         _newRingWindow.Clear();
         _hasOriginatedToken = false;
-        _committedAt = now;
+        _phaseBeganAt = now;
         _tokenSeq = 0;
         _passedAt = null;
         _previousAru = _previousSeq = Seq.None;

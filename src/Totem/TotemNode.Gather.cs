@@ -19,6 +19,7 @@ public sealed partial class TotemNode
     private Instant _joinSentAt;
     private int _consensusTimeoutCount;
     private int _failedAttempts;
+    private Instant _phaseBeganAt;   // the start of Gather, or of Commit and Recovery
 
     private FormationTiming Timing => new(_options, _failedAttempts);
 
@@ -51,7 +52,8 @@ public sealed partial class TotemNode
         Counters.GatherCount++;
         _isMerging = reason == GatherReason.Merge;
         effects.LogEvent(new TotemLogEvent.Gathering(reason, cause is { } position ? _nodes[position] : null, _ring, now - _lastTokenAt));
-        if (State is TotemState.Commit or TotemState.Recovery && now - _committedAt >= Timing.TokenTimeout / 2) RecordFailedAttempt();
+        if (State is TotemState.Commit or TotemState.Recovery && now - _phaseBeganAt >= Timing.TokenTimeout / 2) RecordFailedAttempt();
+        if (State != TotemState.Gather || reason == GatherReason.Started) _phaseBeganAt = now;
         ExcludeMemberFailingToReceive(now, effects);
         StopHoldingToken();
         foreach (var timer in TokenTimers) _timers.Cancel(timer);
@@ -119,6 +121,10 @@ public sealed partial class TotemNode
         }
 
         _peers[peer].IsGathering = true;
+
+        // The peer's row shows the end of a hold-down sooner than its next announcement.
+        if (_receivedJoin.NodesWithConnectivityRow.Contains(peer) && _receivedJoin.GetConnectivityRow(peer).ReachableNodes.Contains(_self))
+            _peers[peer].ExcludesLocalNode = false;
         if (_peers[peer].IgnoreJoinsUntil > now) return;
         if (_cliqueFinder.WasLastSearchCostly) ReconsiderMerge(now);
         else if (IsMergeWanted(now, out _)) EnterGatherWithJoin(now, GatherReason.Merge, peer, effects);
@@ -227,7 +233,7 @@ public sealed partial class TotemNode
     /// </summary>
     private void SendJoinSoon(Instant now, ITotemEffects effects)
     {
-        var earliest = _joinSentAt + Timing.JoinSpacing;
+        var earliest = _joinSentAt + Timing.GetJoinSpacing(now - _phaseBeganAt);
         if (now >= earliest) SendJoin(now, effects);
         else if (_timers.GetDeadline(TotemTimer.Join) > earliest) _timers.Arm(TotemTimer.Join, earliest);
     }
@@ -282,8 +288,12 @@ public sealed partial class TotemNode
         _localJoin.LastInstalledRing = _ring;
         _localJoin.HighestRingSequence = _ringSequenceMax;
         _localJoin.ProposedMembers = _proposedMembers;
-        var length = _localJoin.Write(_packet);
-        effects.Send(ReachablePeers(), _packet.AsSpan(0, length));
+
+        // Proposed members receive each other's rows directly. In a large cluster, the copies would not fit in one datagram.
+        var proposed = Timing.Pacing.IsActive ? _proposedMembers.Without(_self) : NodeSet.Empty;
+        var peers = ReachablePeers();
+        if (!proposed.IsEmpty) effects.Send(peers & proposed, _packet.AsSpan(0, _localJoin.Write(_packet, omittedRows: proposed)));
+        effects.Send(peers - proposed, _packet.AsSpan(0, _localJoin.Write(_packet)));
         effects.Flush();
         _joinSentAt = now;
         _timers.Arm(TotemTimer.Join, now + Timing.JoinRetransmitInterval);

@@ -105,6 +105,9 @@ public sealed partial class TotemNode
 
         _token.NodesExcludedThisRotation |= GetLocallyExcludedNodes(now);
         if (_token.ExcludedNodes == _excludedNodes) return;
+
+        // The token must reach all members before the merge. One that still excluded the node would block it until the consensus timeout.
+        if (!_token.ExcludedNodes.Contains(_excludedNodes) && _mergeBackoff == TimeSpan.Zero) _mergeBackoff = _options.LinkDownTimeout / 2;
         _excludedNodes = _token.ExcludedNodes;
         ReconsiderMerge(now);
     }

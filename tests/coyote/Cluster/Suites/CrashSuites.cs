@@ -1,3 +1,5 @@
+using Membership.Links;
+using Membership.Node;
 using Membership.Totem;
 using Membership.Virtual;
 
@@ -14,6 +16,9 @@ internal static class CrashSuites
     /// The longest pause that the lan timing profile tolerates without a view change, in nanoseconds. See the documentation on timing.
     /// </summary>
     private const long ToleratedPause = 300_000_000;
+
+    /// <summary>A pause that, with one heartbeat interval and some reordering, is still shorter than link_down.</summary>
+    private const long SlowAnswerPause = 400_000_000;
 
     public static IEnumerable<ClusterSuite> All =>
     [
@@ -101,6 +106,9 @@ internal static class CrashSuites
                 run.HealAndAwaitConvergence();
             }),
         new ClusterSuite(
+            "slow-during-failure", "I75: a node that is slow to answer while another node fails is not declared dead",
+            "all four nodes are in one view", new ClusterTemplate { Options = ClusterTemplate.CreateOptions(4) }, DelayAnswerToProbes),
+        new ClusterSuite(
             "leave-and-crash",
             VirtualSynchrony + "; a clean shutdown that races with a crash loses no message that the remaining nodes accepted",
             "all three nodes are in one view after they restart", new ClusterTemplate { Options = ClusterTemplate.ThreeNodeOptions },
@@ -127,6 +135,22 @@ internal static class CrashSuites
                 run.HealAndAwaitConvergence();
             }),
     ];
+
+    private static void DelayAnswerToProbes(ClusterIteration run)
+    {
+        var (failed, slow) = (run.Hosts[0], run.Hosts[1 + run.Choose(3)]);
+        var isDeclaredDead = false;
+        run.World.LogEventReported = (host, logEvent) =>
+            isDeclaredDead |= host != failed && logEvent is NodeLogEvent.Peer { State: PeerState.Dead } peer && peer.Node == slow.Id;
+        run.AdvanceTime(2 * ToleratedPause);
+        run.RunNow(() => run.Isolate(failed));
+        run.AdvanceTime(run.Choose(8) * 40_000_000L);
+        run.RunNow(() => slow.PauseDaemon(SlowAnswerPause));
+        run.Explore(60);
+        run.AdvanceTime(4 * ToleratedPause);
+        run.Assert(!isDeclaredDead, $"I75: node {slow.Id} was declared dead after a pause of {SlowAnswerPause / 1_000_000} ms");
+        run.HealAndAwaitConvergence();
+    }
 
     private static bool IsAnyNodeFormingRing(ClusterIteration run) => IsAnyNodeFormingRing(run.Hosts);
 
