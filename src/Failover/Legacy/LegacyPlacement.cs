@@ -23,6 +23,7 @@ internal sealed class LegacyPlacementRule(LegacyResourceTable table)
     private readonly Dictionary<string, LegacyPlacement> _placed = [];
     private readonly Dictionary<NodeId, int> _load = [];
     private readonly bool _isAnyKeeperThere = table.Members.Values.Any(member => member.Keeper == KeeperState.Answering);
+    private List<NodeId>? _allMembers;   // set once a group without constraints has found every member eligible
 
     /// <summary>Returns the placements by resource name.</summary>
     public static IReadOnlyDictionary<string, LegacyPlacement> Decide(LegacyResourceTable table)
@@ -114,9 +115,11 @@ internal sealed class LegacyPlacementRule(LegacyResourceTable table)
     /// <summary>Returns the members that can run the whole group, and the obstacles of the others, both in ascending order.</summary>
     private (List<NodeId> Free, List<LegacyObstacle> Obstacles) FindEligible(List<LegacyResourceEntry> group)
     {
-        List<NodeId> eligible = [];
-        List<LegacyObstacle> obstacles = [];
         var occupied = group.ConvertAll(FindOccupied);
+        var isUnconstrained = group is [{ Failures.Count: 0, Spec.Only.Count: 0 }] && occupied[0] is null;
+        if (isUnconstrained && _allMembers is not null) return ([.. _allMembers], []);
+        List<NodeId> eligible = new(table.Members.Count);
+        List<LegacyObstacle> obstacles = [];
         foreach (var (node, facts) in table.Members)
         {
             LegacyObstacle? obstacle = null;
@@ -125,7 +128,7 @@ internal sealed class LegacyPlacementRule(LegacyResourceTable table)
             else eligible.Add(node);
         }
 
-
+        if (isUnconstrained && obstacles.Count == 0) _allMembers = [.. eligible];
         return (eligible, obstacles);
     }
 

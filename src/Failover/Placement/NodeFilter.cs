@@ -11,9 +11,16 @@ internal sealed class NodeFilter(
     Func<Instance, Wish> placeCopy)
 {
     private readonly bool _isAnyUnhealthy = Array.Exists(members, static member => member.Unhealthy.Count > 0);
+    private readonly bool _areAllAvailable = Array.TrueForAll(members, static member => member is { Obstacle: null, NotReady: null });
 
     /// <summary>The work done so far. See <see cref="PlacementPlanner.StepsMax"/>.</summary>
     public long Steps { get; private set; }
+
+    /// <summary>Returns true if no filter can reject any member for the instance. This usual case needs no step per member.</summary>
+    public bool AcceptsEveryMember(Instance instance) =>
+        members.Length > 0 && _areAllAvailable && !_isAnyUnhealthy
+        && instance is { RequiredClones.Count: 0, ApartFrom.Count: 0, Spec: { Only.Count: 0, Needs.Count: 0, Probes.Count: 0 } }
+        && facts[instance.Index] is { Failures: null, Replicas: null };
 
     /// <summary>Returns what keeps a copy off its own node, or null.</summary>
     public Obstacle? FindObstacleForCopy(Instance copy, in Candidate member) =>

@@ -15,6 +15,7 @@ internal sealed class PlacementPlanner(IReadOnlyList<PlacementFacts> facts, Cand
 
     private readonly NodeId[] _nodes = Array.ConvertAll(members, static member => member.Node);
     private readonly Wish?[] _wishes = new Wish?[facts.Count];
+    private readonly List<int> _allMembers = [.. Enumerable.Range(0, members.Length)];
     private readonly bool[] _isBlocked = new bool[facts.Count];   // by instance, including through its leader
     private readonly int[] _load = new int[members.Length];       // by member
     private readonly CapacityLedger _capacity = new();
@@ -93,6 +94,9 @@ internal sealed class PlacementPlanner(IReadOnlyList<PlacementFacts> facts, Cand
         var own = facts[head.Index];
         if (FindFixedWish(own) is { } wish) return wish;
         if (own.RestartingOn is { } restarting) return new Wish(restarting, PlacementCause.DaemonRestarting, []);
+        if (group.TrueForAll(Filter.AcceptsEveryMember))
+            return CreateWish(head, group, _allMembers, [], couldStay: own.Holder is { } present && IndexOf(present) >= 0);
+
         var (eligible, obstacles) = Filter.FindEligiblePreferringReady(group);
         if (eligible.Count == 0 && group.Count > 1) (eligible, obstacles) = Filter.FindEligiblePreferringReady([head]);
         if (eligible.Count == 0)
@@ -102,6 +106,12 @@ internal sealed class PlacementPlanner(IReadOnlyList<PlacementFacts> facts, Cand
         if (couldStay) Filter.DropWithoutRunningCopies(group, own.Holder, eligible, obstacles);
         if (eligible.Count > 1) Filter.DropWorseConnected(group, eligible, obstacles);
         if (eligible.Count > 1) Filter.DropLowerScores(head, eligible, obstacles);
+        return CreateWish(head, group, eligible, obstacles, couldStay);
+    }
+
+    private Wish CreateWish(Instance head, List<Instance> group, List<int> eligible, IReadOnlyList<Obstacle> obstacles, bool couldStay)
+    {
+        var own = facts[head.Index];
         var (target, cause) = Choose(head, group, eligible);
         if (!couldStay || target == own.Holder || group.TrueForAll(instance => CanMove(facts[instance.Index], target)))
             return new Wish(target, cause, obstacles);
@@ -124,6 +134,7 @@ internal sealed class PlacementPlanner(IReadOnlyList<PlacementFacts> facts, Cand
 
         // Not null: a follower has a leader, which is placed before it.
         if (_wishes[follower.Leader!.Index]!.Target is not { } target) return new Wish(null, PlacementCause.LeaderNotPlaced, []);
+        if (Filter.AcceptsEveryMember(follower)) return new Wish(target, PlacementCause.Colocated, []);
         var (_, obstacles) = Filter.FindEligible([follower], mustBeReady: false);
         var index = obstacles.FindIndex(obstacle => obstacle.Node == target);
         if (index < 0) return new Wish(target, PlacementCause.Colocated, obstacles);
