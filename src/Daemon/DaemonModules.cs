@@ -82,6 +82,7 @@ internal sealed class DaemonModules
             parts.Access,
             parts.Witness,
             slowClients,
+            new IdleMemoryTrimmer(RingHost, TimeProvider.System),
         ];
     }
 

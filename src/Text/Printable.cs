@@ -15,6 +15,7 @@ public static class Printable
     /// </summary>
     public static string Escape(string text, int max = 80)
     {
+        if (text.Length <= max && !text.AsSpan().ContainsAnyExceptInRange(' ', '~')) return text;
         var safe = new StringBuilder(Math.Min(text.Length, max) + 3);
         foreach (var rune in text.EnumerateRunes())
         {

@@ -187,7 +187,7 @@ internal sealed class ClientAccessModule : IDaemonModule
     /// </summary>
     public async Task RunAsync(CancellationToken cancellationToken)
     {
-        using var timer = new PeriodicTimer(AuditFlushInterval, _time);
+        var timer = new HousekeepingTimer(AuditFlushInterval, _time);
         var lastCheck = _time.GetTimestamp();
         try
         {

@@ -125,6 +125,7 @@ internal sealed class CloneExpander
             map.AddError("apart_from", $"names {other}, which has copies on several nodes. List the other nodes under only instead.");
         foreach (var other in spec.WithCopy.Where(name => !_nodesByClone.ContainsKey(name)))
             map.AddError("with_copy", $"names {other}, which has no copies. Use with: {other} instead.");
+        if (spec is { WithCopy.Count: 0, Only.Count: 0 }) return;
         var allowed = _nodes.Select(static node => node.Id).Where(spec.MayRunOn);
         if (_nodes.Count > 0 && map.Find("copies") is not YamlList && KeepNodesWithRequiredCopies(spec, allowed).Count == 0)
             map.AddError("with_copy", "needs copies that are on none of the nodes on which this resource may run. Add a common node.");

@@ -25,7 +25,8 @@ internal sealed class LockWaitMonitor(RingHost host, NodeId self, CurrentConfigu
         try
         {
             var waits = new LongLockWaitDetector(self);
-            for (var lastReported = false; ; await Task.Delay(ScanInterval, time, cancellationToken))
+            var timer = new HousekeepingTimer(ScanInterval, time);
+            for (var lastReported = false; ; await timer.WaitForNextTickAsync(cancellationToken))
             {
                 if (!lastReported && !configuration.Value.Fencing.FencesForBlockedLocks) continue;
                 var hasLongWait = configuration.Value.Fencing.FencesForBlockedLocks && await ScanAsync(waits, cancellationToken);

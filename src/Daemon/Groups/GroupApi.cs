@@ -210,7 +210,7 @@ internal sealed class GroupApi(GroupClientDependencies services, CancellationTok
 
     private async Task ExpireRetainedGroupsAsync(CancellationToken cancellationToken)
     {
-        using var timer = new PeriodicTimer(RetainedGroups.ExpiryCheckInterval, services.Time);
+        var timer = new HousekeepingTimer(RetainedGroups.ExpiryCheckInterval, services.Time);
         try
         {
             while (await timer.WaitForNextTickAsync(cancellationToken))

@@ -31,7 +31,7 @@ internal sealed class GroupClientRegistry
     /// <summary>Periodically disconnects clients that have stopped reading. Runs until cancelled.</summary>
     public async Task MonitorStallsAsync(TimeProvider time, CancellationToken cancellationToken)
     {
-        using var timer = new PeriodicTimer(StallCheckInterval, time);
+        var timer = new HousekeepingTimer(StallCheckInterval, time);
         try
         {
             while (await timer.WaitForNextTickAsync(cancellationToken))

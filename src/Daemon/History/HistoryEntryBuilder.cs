@@ -118,7 +118,7 @@ internal sealed class HistoryEntryBuilder
     {
         var before = _activeConfiguration;
         _activeConfiguration = activeConfiguration;
-        if (before is not null
+        if (before is not null && !ReferenceEquals(before, activeConfiguration)
             && ConfigurationChangeEntry.Create(
                 ConfigurationDifferences.Compare(before, activeConfiguration), at, $"files {activeConfiguration.Digest:x16}")
                     is { } configurationEntry)

@@ -70,7 +70,7 @@ internal sealed class HistoryRecorder(NodeId self, CurrentConfiguration current,
         var earlierEntries = file.Read();
         var backlog = new ReportBacklog(new HistoryEntryBuilder(self, current, earlierEntries));
         file.Append([CreateDaemonStartEntry(earlierEntries is [.., var last] ? last : null)]);
-        using var timer = new PeriodicTimer(FlushInterval, time);
+        var timer = new HousekeepingTimer(FlushInterval, time);
         try
         {
             while (await timer.WaitForNextTickAsync(cancellationToken)) Flush(backlog, backlog.TakeSettled);

@@ -69,12 +69,13 @@ internal sealed class HostNameMonitor
     {
         try
         {
+            var timer = new HousekeepingTimer(PollInterval, _time);
             while (!host.Completion.IsCompleted)
             {
                 var routeChanged = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
                 Volatile.Write(ref _routeChanged, routeChanged);
                 if (GetNamedLinks(_configuration.Value).Any() || !_lookups.IsEmpty) await UpdateRingAsync(host);
-                await Task.WhenAny([host.Completion, routeChanged.Task, Task.Delay(PollInterval, _time), .. _lookups.Pending]);
+                await Task.WhenAny([host.Completion, routeChanged.Task, timer.WaitForNextTickAsync(), .. _lookups.Pending]);
             }
         }
         catch (RingStoppedException)

@@ -100,7 +100,7 @@ internal static partial class Log
 
     [LoggerMessage(EventId = 1028, Level = LogLevel.Warning, Message =
         "node {Self}: the ring thread runs with nice value {Nice} because its priority cannot be raised (errno {Errno}); "
-        + "under high load this node may be declared failed. Give the daemon CAP_SYS_NICE or LimitNICE=-15")]
+        + "under high load this node may be declared failed. Give the daemon CAP_SYS_NICE or LimitNICE=-5")]
     public static partial void RingThreadPriorityNotSet(ILogger logger, string self, int nice, int errno);
 
     [LoggerMessage(EventId = 1029, Level = LogLevel.Warning, Message =

@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using Membership.Daemon.Ring;
 using Membership.Failover;
+using Membership.KeeperContract;
 using Membership.Links;
 using Membership.Quorum;
 
@@ -8,8 +9,8 @@ namespace Membership.Daemon.Problems;
 
 /// <summary>Describes in one sentence what the next node failure would cost.</summary>
 /// <remarks>
-/// After each change, it simulates the loss of every member with the real quorum and placement logic, on a copy of the state. The ring
-/// thread only makes the copy.
+/// It simulates the loss of every member with the real quorum and placement logic, on a copy of the state. The ring thread only makes the
+/// copy. A large cluster is simulated only when a client asks, because that costs more than the view change itself.
 /// </remarks>
 /// <param name="host">Runs work on the ring thread.</param>
 /// <param name="time">The clock used to throttle recomputation.</param>
@@ -27,8 +28,11 @@ internal sealed class NextFailureForecaster(RingHost host, TimeProvider time)
     /// </summary>
     private const int UnthrottledSizeMax = 128;
 
-    /// <summary>The longest computation that a status request is expected to wait for.</summary>
-    private static readonly TimeSpan InlineTimeLimit = TimeSpan.FromMilliseconds(50);
+    /// <summary>A computation that takes longer than this is followed by a cooldown.</summary>
+    private static readonly TimeSpan SlowComputation = TimeSpan.FromMilliseconds(50);
+
+    /// <summary>The longest time that a request waits. The computation then continues for the next request.</summary>
+    private static readonly TimeSpan RequestWaitMax = TimeSpan.FromSeconds(1);
 
     private int _isBusy;
     private volatile CachedForecast? _cachedForecast;
@@ -41,15 +45,15 @@ internal sealed class NextFailureForecaster(RingHost host, TimeProvider time)
 
     /// <summary>Returns the forecast for the given facts.</summary>
     /// <remarks>
-    /// In a large cluster, if the computation would be slow or is already running, returns the previous forecast, or an empty string if the
-    /// quorum state or the readiness of the nodes has changed since then.
+    /// In a large cluster, returns an empty string until the computation has finished. During a cooldown, returns the previous forecast
+    /// unless the quorum state or the readiness of the nodes has changed.
     /// </remarks>
     /// <param name="facts">The current state of the node and the cluster.</param>
     /// <param name="diskFullNodes">The names of the nodes that will stop at the next cluster change because their disks are full.</param>
-    /// <param name="mayTakeLong">True if no client is waiting for the result.</param>
+    /// <param name="isRequested">True if a client is waiting for the result.</param>
     /// <param name="cancellationToken">Cancels the wait for the ring thread.</param>
     public async Task<string> GetForecastAsync(
-        ProblemFacts facts, IReadOnlyCollection<string> diskFullNodes, bool mayTakeLong, CancellationToken cancellationToken)
+        ProblemFacts facts, IReadOnlyCollection<string> diskFullNodes, bool isRequested, CancellationToken cancellationToken)
     {
         var last = _cachedForecast;
         if (facts.Quorum is not { View: not null } quorum || !facts.IsFresh) return last?.Text ?? "";
@@ -63,23 +67,35 @@ internal sealed class NextFailureForecaster(RingHost host, TimeProvider time)
             quorum, facts.Resources?.Revision ?? 0, notReadyCount, string.Join(' ', failingNodes),
             string.Join(' ', facts.Ring?.Quorum.WitnessGrantHolders ?? []), fallback);
         if (now == last) return fallback;
-        if (quorum.View.Members.Count * Math.Max(1, resources.Count) <= UnthrottledSizeMax) return await RecomputeAsync();
-        if (Interlocked.Exchange(ref _isBusy, 1) == 1) return fallback;
-        try
+        if (quorum.View.Members.Count * Math.Max(1, resources.Count) <= UnthrottledSizeMax) return await RecomputeAsync(cancellationToken);
+        var isCoolingDown = _lastDuration > SlowComputation && time.GetElapsedTime(_finishedAt) < _lastDuration * CooldownFactor;
+        if (!isRequested || isCoolingDown) return fallback;
+        if (Interlocked.Exchange(ref _isBusy, 1) == 1) return "";
+        var computation = RecomputeInBackgroundAsync();
+        computation.StopProcessOnFailure("the forecast of the next failure");
+        return await Task.WhenAny(computation, Task.Delay(RequestWaitMax, time, cancellationToken)) == computation ? await computation : "";
+
+        async Task<string> RecomputeInBackgroundAsync()
         {
-            var isCoolingDown = _lastDuration > InlineTimeLimit
-                && (!mayTakeLong || time.GetElapsedTime(_finishedAt) < _lastDuration * CooldownFactor);
-            return isCoolingDown ? fallback : await RecomputeAsync();
-        }
-        finally
-        {
-            Volatile.Write(ref _isBusy, 0);
+            try
+            {
+                await Task.Yield();
+                return await RecomputeAsync(CancellationToken.None);
+            }
+            catch (RingStoppedException)
+            {
+                return "";   // the daemon is stopping
+            }
+            finally
+            {
+                Volatile.Write(ref _isBusy, 0);
+            }
         }
 
-        async Task<string> RecomputeAsync()
+        async Task<string> RecomputeAsync(CancellationToken cancellation)
         {
             var (quorumInput, forecast) = await host.QueryAsync(
-                static ring => (ring.Node.LastQuorumDecisionInput, ring.Node.FailoverForecast), cancellationToken);
+                static ring => (ring.Node.LastQuorumDecisionInput, ring.Node.FailoverForecast), cancellation);
             var startedAt = Stopwatch.GetTimestamp();
             var sentence = ComputeForecastText(
                 quorum, quorumInput, forecast, facts.NameOf, facts.Configuration.Quorum.Witness is not null, failingNodes);

@@ -31,6 +31,8 @@ internal sealed class ProblemFactsCollector(
     ConfigurationReloader reload,
     bool allowsFaults)
 {
+    private readonly ConfigurationComparisonCache<bool> _isFileChanged = new();
+
     /// <summary>Returns a hash of local state, used to detect changes cheaply. Costs two system calls.</summary>
     /// <remarks>
     /// The hash changes when the free space level changes, when the keeper connects, disconnects, freezes or has new findings, and when the
@@ -58,7 +60,8 @@ internal sealed class ProblemFactsCollector(
             IsJoinUnfinished = reload.LastValidFile.FindNode(self.Id) is { Votes: 0 }
                 && File.Exists(new Settings.ManagedDirectory(reload.LastValidFile.FilePath).UnfinishedSetupFile),
             SettingsAwaitingRestart = reload.SettingsAwaitingRestart,
-            IsReloadNeeded = hostFacts.ConfigurationText is { } text && text != EffectiveConfiguration.Format(reload.LastValidFile),
+            IsReloadNeeded = hostFacts.ConfigurationText is { } text
+                && _isFileChanged.Get(text, reload.LastValidFile, loaded => text != EffectiveConfiguration.Format(loaded)),
             Keeper = resources.IsKeeperResponding is { } answers
                 ? new KeeperFacts(answers, resources.KeeperVersion)
                 {

@@ -43,7 +43,7 @@ internal sealed class ProblemMonitor(
         var problems = registry.RebuildProblemList(ProblemDetectors.DetectAll(facts));
         return new StatusInputs(
             facts.Ring, facts.IsFresh, NoteMerger.Merge(problems),
-            await _forecaster.GetForecastAsync(facts, GetDiskFullNodes(problems), mayTakeLong: false, cancellationToken));
+            await _forecaster.GetForecastAsync(facts, GetDiskFullNodes(problems), isRequested: true, cancellationToken));
     }
 
     /// <summary>Returns the current problems with a separate note for each node, as metrics and health checks need them.</summary>
@@ -58,7 +58,7 @@ internal sealed class ProblemMonitor(
     /// <summary>Runs until cancelled, or until the ring thread has ended.</summary>
     public async Task RunAsync(CancellationToken cancellationToken)
     {
-        using var timer = new PeriodicTimer(TickInterval, time);
+        var timer = new HousekeepingTimer(TickInterval, time);
         try
         {
             var lastHash = 0;
@@ -89,7 +89,7 @@ internal sealed class ProblemMonitor(
             && !await host.InvokeAsync(loop => loop.Node.Report(loop.Now, report, loop), cancellationToken))
             registry.ScheduleReportRetry(retrySoon: facts.Quorum is { ProtocolVersion: >= ProtocolFeatures.ProblemReports });
         file?.SaveIfChanged(registry.HiddenEntries);
-        await _forecaster.GetForecastAsync(facts, GetDiskFullNodes(problems), mayTakeLong: true, cancellationToken);
+        await _forecaster.GetForecastAsync(facts, GetDiskFullNodes(problems), isRequested: false, cancellationToken);
     }
 
     private static HashSet<string> GetDiskFullNodes(IEnumerable<V1.Problem> problems) =>

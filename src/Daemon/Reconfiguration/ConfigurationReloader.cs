@@ -36,6 +36,7 @@ internal sealed class ConfigurationReloader(
 
     private IReadOnlyList<ClusterKey> _keys = keys;
     private ClusterConfiguration? _file;   // null until the first successful reload
+    private readonly ConfigurationComparisonCache<IReadOnlyList<string>> _awaitingRestart = new();
     private int _reloadCount;
 
     /// <summary>Connects to the keeper before a file that needs one is announced. Null if the node runs nothing.</summary>
@@ -48,12 +49,12 @@ internal sealed class ConfigurationReloader(
     public int ReloadCount => Volatile.Read(ref _reloadCount);
 
     /// <summary>The names of the changed settings that take effect only after this daemon restarts.</summary>
-    public IReadOnlyList<string> SettingsAwaitingRestart =>
+    public IReadOnlyList<string> SettingsAwaitingRestart => _awaitingRestart.Get(current.Value, LastValidFile, file =>
     [
-        .. ListDifferences(LastValidFile)
+        .. ListDifferences(file)
             .Where(difference => difference.NeedsRestart && (difference.RestartOf.Length == 0 || difference.RestartOf == node))
             .Select(static difference => difference.What),
-    ];
+    ]);
 
     /// <summary>The path of the key file.</summary>
     public string KeyFilePath => running.KeyFile;

@@ -20,7 +20,7 @@ internal sealed class KeeperMonitor(
     /// <summary>Runs until the connection ends. The keeper must report <see cref="KeeperEvent.Inventory.ReportsReadiness"/>.</summary>
     public async Task RunAsync(CancellationToken cancellationToken)
     {
-        using var timer = new PeriodicTimer(KeeperHeartbeat.TickInterval, time);
+        var timer = new HousekeepingTimer(KeeperHeartbeat.TickInterval, time);
         ulong? watchedDigest = null;
         var sending = Task.CompletedTask;
         try

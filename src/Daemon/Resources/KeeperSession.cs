@@ -208,11 +208,9 @@ internal sealed class KeeperSession(
     {
         try
         {
-            while (true)
-            {
-                await Task.Delay(KeeperScanClient.TickInterval, time, cancellationToken);
+            var timer = new HousekeepingTimer(KeeperScanClient.TickInterval, time);
+            while (await timer.WaitForNextTickAsync(cancellationToken))
                 await host.InvokeAsync(loop => ReportProbeResult(loop, feed.ScanClient?.OnTick()), cancellationToken);
-            }
         }
         catch (Exception exception) when (exception is OperationCanceledException or RingStoppedException)
         {

@@ -63,8 +63,9 @@ internal sealed class KeeperWatchdogClient(
 
         try
         {
+            var timer = new HousekeepingTimer(PollInterval, time);
             for (var applied = await ApplyConfigurationAsync(null, cancellationToken); ;
-                await Task.Delay(PollInterval, time, cancellationToken))
+                await timer.WaitForNextTickAsync(cancellationToken))
             {
                 if (getConfiguredWatchdog() != applied) applied = await ApplyConfigurationAsync(applied, cancellationToken);
             }

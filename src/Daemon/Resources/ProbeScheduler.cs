@@ -25,6 +25,7 @@ internal sealed class ProbeScheduler(RingHost host, ResourceHistory states, Keep
         try
         {
             await keeper.FirstConnection.WaitAsync(cancellationToken);   // no resource can start on this node before a keeper connects
+            var timer = new HousekeepingTimer(Interval, time);
             while (true)
             {
                 var probes = (states.Current?.State.Resources ?? [])
@@ -33,7 +34,7 @@ internal sealed class ProbeScheduler(RingHost host, ResourceHistory states, Keep
                     .Order(StringComparer.Ordinal)
                     .ToList();
                 if (probes.Count > 0 || _tracker.FailedProbes.Count > 0) await RunProbeRoundAsync(probes, cancellationToken);
-                await Task.Delay(Interval, time, cancellationToken);
+                await timer.WaitForNextTickAsync(cancellationToken);
             }
         }
         catch (Exception exception) when (exception is OperationCanceledException or RingStoppedException)

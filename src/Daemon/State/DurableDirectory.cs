@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.Text;
 using Membership.Linux;
+using Microsoft.Win32.SafeHandles;
 
 namespace Membership.Daemon.State;
 
@@ -54,11 +55,10 @@ internal sealed class DurableDirectory : IDisposable
     {
         var file = FileCalls.OpenAt(_directoryDescriptor, name, FileCalls.ReadOnly | FileCalls.NoFollow | FileCalls.CloseOnExec, 0);
         if (file < 0) return Libc.Errno == Libc.Enoent ? null : throw CreateError("open", $"{Path}/{name}");
-        var bytes = new byte[bytesMax];
+        using var handle = new SafeFileHandle(file, ownsHandle: true);
+        var bytes = new byte[Math.Min(bytesMax, RandomAccess.GetLength(handle))];
         var length = FileCalls.Read(file, bytes);
-        var errno = Libc.Errno;
-        _ = Libc.Close(file);
-        return length < 0 ? throw CreateError("read", $"{Path}/{name}", errno) : bytes[..length];
+        return length < 0 ? throw CreateError("read", $"{Path}/{name}") : bytes[..length];
     }
 
     /// <summary>Replaces a file atomically, and returns once the new content is durable.</summary>

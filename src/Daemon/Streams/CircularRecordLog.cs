@@ -67,7 +67,7 @@ internal abstract class CircularRecordLog
     {
         ArgumentOutOfRangeException.ThrowIfLessThan(bytes, 256 * 1024);
         if (!BitOperations.IsPow2(bytes)) throw new ArgumentException("the buffer size must be a power of two", nameof(bytes));
-        _buffer = GC.AllocateUninitializedArray<byte>(bytes);
+        _buffer = GC.AllocateUninitializedArray<byte>(bytes, pinned: true);   // compaction would make its unused pages resident
         _mask = bytes - 1;
         _headerBytes = headerBytes;
         _index = new IndexEntry[bytes / headerBytes / IndexStride + 2];

@@ -70,7 +70,7 @@ internal sealed class SlowClientLog(ILogger logger, TimeProvider time) : IDaemon
     /// <summary>Periodically logs the summaries of collapsed lines, and flushes the remaining ones when cancelled.</summary>
     public async Task RunAsync(CancellationToken cancellationToken)
     {
-        using var timer = new PeriodicTimer(FlushInterval, time);
+        var timer = new HousekeepingTimer(FlushInterval, time);
         try
         {
             while (await timer.WaitForNextTickAsync(cancellationToken)) LogCollapsedLines(static folding => folding.TakeDueSummaries());

@@ -47,8 +47,8 @@ internal sealed class RingEventLogger(ILogger logger, string self, CurrentConfig
     /// <summary>Logs queued events until <see cref="Complete"/> is called.</summary>
     public async Task RunAsync()
     {
-        using var timer = new PeriodicTimer(FlushInterval, time);
-        var tick = timer.WaitForNextTickAsync().AsTask();
+        var timer = new HousekeepingTimer(FlushInterval, time);
+        var tick = timer.WaitForNextTickAsync();
         var more = _events.Reader.WaitToReadAsync().AsTask();
         while (true)
         {
@@ -62,7 +62,7 @@ internal sealed class RingEventLogger(ILogger logger, string self, CurrentConfig
             if (!tick.IsCompleted) continue;
             WritePersistentOneWayLinks();
             WriteCollapsedLines(_rateLimiter.TakeDueSummaries());
-            tick = timer.WaitForNextTickAsync().AsTask();
+            tick = timer.WaitForNextTickAsync();
         }
         WriteCollapsedLines(_rateLimiter.TakeAllSummaries());
     }

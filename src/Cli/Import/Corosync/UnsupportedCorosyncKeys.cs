@@ -43,8 +43,8 @@ internal static class UnsupportedCorosyncKeys
         ["totem.interface.ttl"] = UnicastReason,
         ["quorum.provider"] = "quorum is always enabled",
         ["quorum.device.sync_timeout"] = "the witness has a single timeout setting",
-        ["system.sched_rr"] = "the ring thread requests nice value -15, which performed equally well on the hosts measured",
-        ["system.priority"] = "the ring thread requests nice value -15",
+        ["system.sched_rr"] = "the ring thread requests nice value -5 instead",
+        ["system.priority"] = "the ring thread requests nice value -5",
         ["system.qb_ipc_type"] = SocketsReason,
         ["system.state_dir"] = "use membershipd --state-dir DIR (default: /var/lib/membership)",
     };

@@ -27,7 +27,7 @@ internal static class HeartbeatDirectives
         ("logfile debugfile logfacility use_logd conn_logd_time debug log_badpack syslogmsgfmt",
             "membershipd logs to the journal; see its --log-format and --log-level options"),
         ("coredumps coreroot", "core dumps are controlled by the service manager (LimitCORE=)"),
-        ("realtime rtprio", "the ring thread requests nice value -15"),
+        ("realtime rtprio", "the ring thread requests nice value -5"),
         ("compression compression_threshold traditional_compression", "messages are not compressed"),
         ("env", "set a program's variables in the environment: setting of its resource"),
         ("quorum_server", "use a witness instead: docs/operating/two-node.md"),

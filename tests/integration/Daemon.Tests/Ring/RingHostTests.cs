@@ -316,8 +316,8 @@ public sealed class RingHostTests(ITestOutputHelper output)
         var priorityEvent = Assert.Single(cluster.Nodes[0].Observer.HostEvents.OfType<RingHostEvent.Priority>());
         output.WriteLine(priorityEvent.ToString());
         Assert.Equal(priorityEvent.Nice, nice);
-        Assert.Equal(priorityEvent.Errno == 0, nice == -15);
-        Assert.True(Libc.GetNice() > -15, "the priority of another thread was raised too");
+        Assert.Equal(priorityEvent.Errno == 0, nice == -5);
+        Assert.True(Libc.GetNice() > -5, "the priority of another thread was raised too");
     }
 
     [Fact]

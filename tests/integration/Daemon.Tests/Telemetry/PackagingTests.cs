@@ -66,7 +66,7 @@ public sealed partial class PackagingTests
 
         Assert.Contains("Type=notify", unit);
         Assert.Contains(unit, line => line.StartsWith("WatchdogSec=", StringComparison.Ordinal));
-        Assert.Contains("LimitNICE=-15", unit);
+        Assert.Contains("LimitNICE=-5", unit);
         Assert.Contains(unit, line =>
             line.StartsWith("ExecStart=", StringComparison.Ordinal) && line.Contains(CommandLine.DefaultConfig, StringComparison.Ordinal));
         Assert.Equal("/run/membership/api.sock", CommandLine.DefaultSocket);
