@@ -43,7 +43,7 @@ public enum CopyAction
     Notify,
 }
 
-/// <summary>What a copy of replicated data is doing.</summary>
+/// <summary>The current activity of a copy of replicated data.</summary>
 [JsonConverter(typeof(JsonStringEnumConverter<CopyActivity>))]
 public enum CopyActivity
 {

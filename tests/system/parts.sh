@@ -8,7 +8,7 @@
 # shellcheck disable=SC2034  # read by test.sh
 system_parts=(cluster fencing diagnosis migration routers pacemaker corosync browser agents containers databases balancer owners python-faults
     install upgrade package native network-recipes guests guest-storage guest-nfs guest-drbd guest-drbd-witness guest-gfs2 guest-ocfs2
-    guest-serial-ipvs rpm distributed-lock host-names)
+    guest-serial-ipvs rpm distributed-lock host-names scale)
 
 # A part selects the tests whose full name contains one of these strings.
 declare -A system_filters=(
@@ -154,6 +154,17 @@ stage_rpm() { packaging/debian/build.sh && tests/system/Packages/rpm.sh .build/d
 stage_native() {
     packaging/debian/build.sh --programs || return 1
     MBR=$PWD/.build/native/mbr/mbr MEMBERSHIPD=$PWD/.build/native/membershipd/membershipd run_test_projects -E '^tests/(system/EndToEnd|integration/Grpc.Tests)/'
+}
+
+# 32 native daemons form a ring, and each kill or freeze removes exactly that node. Counts as one test.
+stage_scale() {
+    packaging/debian/build.sh --programs || return 1
+    bench/scale/run.sh membership 32
+    case $? in
+        0) echo "1 passed, 0 failed, 0 skipped" ;;
+        77) echo "0 passed, 0 failed, 1 skipped" ;;
+        *) echo "0 passed, 1 failed, 0 skipped" && return 1 ;;
+    esac
 }
 
 # Histories in which an exclusive resource could get a second owner. Each script counts as one test.

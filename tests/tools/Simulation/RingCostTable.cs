@@ -12,24 +12,29 @@ internal static class RingCostTable
     private static readonly byte[] Payload = new byte[64];
 
     /// <summary>
-    /// Measures token rotation, formation, crash recovery and traffic for each ring size, as a Markdown table. Uses 0.1 ms per hop, no
-    /// faults and the lan timing profile.
+    /// Measures token rotation, formation, crash recovery and traffic for several ring sizes and network latencies, as a Markdown table.
+    /// Uses the lan timing profile, no packet loss and no processor limit.
     /// </summary>
     public static string Measure()
     {
         var table = new StringBuilder("""
-            | nodes | rotation (busy) | formation | crash to new view | bytes/s per node idle | bytes per message and node |
-            |---|---|---|---|---|---|
+            | nodes | hop | rotation (busy) | formation | crash to new view | bytes/s per node idle | bytes per message and node |
+            |---|---|---|---|---|---|---|
 
             """);
-        foreach (var nodes in (int[])[2, 3, 5, 8, 16, 32]) table.AppendLine(MeasureRow(nodes));
+        foreach (var nodes in (int[])[2, 3, 5, 8, 16, 32, 64]) table.AppendLine(MeasureRow(nodes, latency: 100_000));
+        foreach (var nodes in (int[])[16, 64])
+        {
+            foreach (var latency in (long[])[500_000, 2_000_000]) table.AppendLine(MeasureRow(nodes, latency));
+        }
+
         return table.ToString();
     }
 
-    private static string MeasureRow(int nodes)
+    private static string MeasureRow(int nodes, long latency)
     {
         var world = new SimulatedCluster(new SimulatedClusterOptions { NodeCount = nodes }, 1, new KeyedHashCipherSuite());
-        world.Network.Options = new NetworkOptions { Latency = 100_000 };
+        world.Network.Options = new NetworkOptions { Latency = latency };
         foreach (var host in world.Hosts) host.Start(hasDisk: true);
         var formed = world.RunTo(60 * Second, () => world.Hosts.All(host => host.LastRegularView?.Members.Count == nodes))
             ? world.Now
@@ -56,6 +61,7 @@ internal static class RingCostTable
             crashed + (60 * Second), () => world.Hosts.All(host => !host.IsRunning || host.LastRegularView?.Members.Count == nodes - 1));
         return string.Create(
             CultureInfo.InvariantCulture,
-            $"| {nodes} | {rotation:F2} ms | {formed / 1e6:F0} ms | {(world.Now - crashed) / 1e6:F0} ms | {idle:F0} | {perMessage:F0} |");
+            $"| {nodes} | {latency / 1e6} ms | {rotation:F2} ms | {formed / 1e6:F0} ms | {(world.Now - crashed) / 1e6:F0} ms | "
+            + $"{idle:F0} | {perMessage:F0} |");
     }
 }
