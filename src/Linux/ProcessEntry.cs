@@ -1,4 +1,5 @@
 using System.Globalization;
+using System.Text;
 
 namespace Membership.Linux;
 
@@ -25,34 +26,41 @@ public readonly record struct ProcessEntry(ProcessKey Key, int Parent, int Sessi
     private const int EnvironmentStartField = 47;
     private const int EnvironmentEndField = 48;
 
+    private const int StatBytesMax = 2048;   // 52 fields of at most 20 digits, and the command name
+
     private const uint ExitingFlag = 0x4;            // PF_EXITING
     private const uint KernelThreadFlag = 0x0020_0000;  // PF_KTHREAD
 
     /// <summary>Reads the entry for a PID. Returns null if there is no such process.</summary>
     public static ProcessEntry? Read(int process)
     {
-        string text;
+        // A scan reads this file for every process on the host, so the buffers are on the stack.
+        Span<byte> bytes = stackalloc byte[StatBytesMax];
         try
         {
-            text = File.ReadAllText($"/proc/{process}/stat");
+            using var file = File.OpenHandle($"/proc/{process}/stat");
+            bytes = bytes[..RandomAccess.Read(file, bytes, 0)];
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
             return null;
         }
 
-        var fields = text[(text.LastIndexOf(')') + 1)..].Split(' ', StringSplitOptions.RemoveEmptyEntries);
+        var text = Encoding.ASCII.GetString(bytes[(bytes.LastIndexOf((byte)')') + 1)..]).AsSpan();
+        Span<Range> fields = stackalloc Range[EnvironmentEndField + 2];
+        fields = fields[..text.Split(fields, ' ', StringSplitOptions.RemoveEmptyEntries)];
         if (fields.Length <= StartTimeField) return null;
-        var hasExited = fields[StateField] is "Z" or "X" or "x";
+        var hasExited = text[fields[StateField]] is "Z" or "X" or "x";
         return new ProcessEntry(
-            new ProcessKey(process, ulong.Parse(fields[StartTimeField], CultureInfo.InvariantCulture)),
-            int.Parse(fields[ParentField], CultureInfo.InvariantCulture),
-            int.Parse(fields[SessionField], CultureInfo.InvariantCulture),
-            hasExited && int.Parse(fields[ThreadsField], CultureInfo.InvariantCulture) <= 1,
-            !hasExited && (uint.Parse(fields[FlagsField], CultureInfo.InvariantCulture) & (ExitingFlag | KernelThreadFlag)) == 0
+            new ProcessKey(process, ulong.Parse(text[fields[StartTimeField]], CultureInfo.InvariantCulture)),
+            int.Parse(text[fields[ParentField]], CultureInfo.InvariantCulture),
+            int.Parse(text[fields[SessionField]], CultureInfo.InvariantCulture),
+            hasExited && int.Parse(text[fields[ThreadsField]], CultureInfo.InvariantCulture) <= 1,
+            !hasExited && (uint.Parse(text[fields[FlagsField]], CultureInfo.InvariantCulture) & (ExitingFlag | KernelThreadFlag)) == 0
                 && fields.Length > EnvironmentEndField
                 // During execve, the code address and the end of the environment are not set yet.
-                && (fields[CodeStartField] == "0" || fields[EnvironmentEndField] != fields[EnvironmentStartField]));
+                && (text[fields[CodeStartField]] is "0"
+                    || !text[fields[EnvironmentEndField]].SequenceEqual(text[fields[EnvironmentStartField]])));
     }
 
     /// <summary>Enumerates all processes on the host.</summary>

@@ -150,7 +150,7 @@ public sealed partial class QuorumNode : ILocalFileStatus
     private bool OnConfigFileMessage(Instant now, NodeId sender, RingId ring, ref StateReader reader, IQuorumEffects effects)
     {
         var problem = reader.ReadString();
-        var file = VoterSet.Read(reader.ReadBlob());
+        var file = VoterSet.Read(reader.ReadBlob(), FirstReportedFile);
         var request = reader.ReadUInt64();
         var origin = reader.IsComplete ? null : new FileOrigin(reader.ReadBoolean(), reader.ReadString());
         if (!reader.IsComplete || file is null) return false;

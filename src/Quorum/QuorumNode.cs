@@ -104,7 +104,8 @@ public sealed partial class QuorumNode
         var isWellFormed = kind switch
         {
             QuorumMessageKind.Report => OnReport(now, delivery.Sender, ring, QuorumReport.Read(ref reader, isFull: false), effects),
-            QuorumMessageKind.FullReport => OnReport(now, delivery.Sender, ring, QuorumReport.Read(ref reader, isFull: true), effects),
+            QuorumMessageKind.FullReport =>
+                OnReport(now, delivery.Sender, ring, QuorumReport.Read(ref reader, isFull: true, FirstReportedFile), effects),
             QuorumMessageKind.ReadFiles => OnReloadRequestMessage(ring, ref reader, effects),
             QuorumMessageKind.File => OnConfigFileMessage(now, delivery.Sender, ring, ref reader, effects),
             QuorumMessageKind.Propose => OnChangeProposed(now, delivery, ring, ref reader, effects),
@@ -140,6 +141,8 @@ public sealed partial class QuorumNode
     }
 
     private static Instant Min(Instant left, Instant right) => left < right ? left : right;
+
+    private VoterSet? FirstReportedFile => _reports.Values.FirstOrDefault()?.FileVoterSet;
 
     private bool IsCurrentRing(RingId ring) => _view is not null && ring == _view.Id.Ring;
 

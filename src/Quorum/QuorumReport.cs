@@ -29,7 +29,7 @@ internal sealed record QuorumReport(bool WaitsForAll, bool WasQuorate, bool IsFr
     }
 
     /// <summary>Reads a report from the rest of a message. Returns null if it is malformed.</summary>
-    public static QuorumReport? Read(ref StateReader reader, bool isFull)
+    public static QuorumReport? Read(ref StateReader reader, bool isFull, VoterSet? known = null)
     {
         var flags = reader.ReadByte();
         var record = reader.ReadQuorumRecord();
@@ -37,7 +37,7 @@ internal sealed record QuorumReport(bool WaitsForAll, bool WasQuorate, bool IsFr
         VoterSet? file = null;
         if (isFull)
         {
-            record = reader.ReadVoterSets(record, out file);
+            record = reader.ReadVoterSets(record, out file, known);
             if (file is null) return null;
         }
 

@@ -47,8 +47,10 @@ public sealed class VoterSet : IEquatable<VoterSet>, IComparable<VoterSet>
     public int CompareTo(VoterSet? other) => other is null ? 1 : _bytes.AsSpan().SequenceCompareTo(other._bytes);
 
     /// <summary>Parses the format of <see cref="SerializedBytes"/>. Returns null if the input is malformed.</summary>
-    internal static VoterSet? Read(ReadOnlySpan<byte> bytes)
+    /// <param name="known">An earlier result, which is reused if the bytes are the same. All members usually send the same.</param>
+    internal static VoterSet? Read(ReadOnlySpan<byte> bytes, VoterSet? known = null)
     {
+        if (known is not null && bytes.SequenceEqual(known._bytes)) return known;
         var reader = new StateReader(bytes);
         var options = reader.ReadQuorumOptions();
         var text = reader.ReadString();

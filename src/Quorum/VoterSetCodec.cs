@@ -57,13 +57,13 @@ internal static class VoterSetCodec
     /// Reads the fields written by <see cref="WriteVoterSets(StateWriter, QuorumRecord, VoterSet?)"/> and returns the record with them
     /// added.
     /// </summary>
-    public static QuorumRecord ReadVoterSets(this ref StateReader reader, QuorumRecord record, out VoterSet? file)
+    public static QuorumRecord ReadVoterSets(this ref StateReader reader, QuorumRecord record, out VoterSet? file, VoterSet? known = null)
     {
         var list = new VoterSet?[reader.ValidateCount(reader.ReadByte(), sizeof(uint))];
         if (list.Length > VoterSetsMax) reader.MarkFailed();
         for (var i = 0; i < list.Length && !reader.HasFailed; i++)
         {
-            list[i] = VoterSet.Read(reader.ReadBlob());
+            list[i] = VoterSet.Read(reader.ReadBlob(), known);
             if (list[i] is null) reader.MarkFailed();
         }
 

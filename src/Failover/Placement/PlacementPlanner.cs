@@ -77,7 +77,8 @@ internal sealed class PlacementPlanner(IReadOnlyList<PlacementFacts> facts, Cand
             if (!facts[instance.Index].IsHeld) _capacity.Charge(instance, null);
         }
 
-        Record(head, PlaceHead(head, group.FindAll(instance => facts[instance.Index].IsWanted)));
+        // An unwanted head has a fixed wish, so a group of one needs no filtering.
+        Record(head, PlaceHead(head, group.Count == 1 ? group : group.FindAll(instance => facts[instance.Index].IsWanted)));
         for (var i = 1; i < group.Count; i++) Record(group[i], Follow(group[i]));
     }
 
@@ -94,7 +95,7 @@ internal sealed class PlacementPlanner(IReadOnlyList<PlacementFacts> facts, Cand
         var own = facts[head.Index];
         if (FindFixedWish(own) is { } wish) return wish;
         if (own.RestartingOn is { } restarting) return new Wish(restarting, PlacementCause.DaemonRestarting, []);
-        if (group.TrueForAll(Filter.AcceptsEveryMember))
+        if (group.Count == 1 ? Filter.AcceptsEveryMember(head) : group.TrueForAll(Filter.AcceptsEveryMember))
             return CreateWish(head, group, _allMembers, [], couldStay: own.Holder is { } present && IndexOf(present) >= 0);
 
         var (eligible, obstacles) = Filter.FindEligiblePreferringReady(group);

@@ -39,7 +39,7 @@ internal static class CommandLine
                                                                                  soak runs of TIME (30m, 6h, 7d) with persistent faults and settings from their whole range;
                                                                                  node count, link count and speed are reduced until a run fits its event budget
         --soak TIME --seed S [--budget MILLIONS] [--trace-from TIME]             run one soak seed
-        --table                                                                  print token rotation and view change times for rings of 2 to 32 nodes
+        --table                                                                  print token rotation and view change times for rings of 2 to 64 nodes
         """;
 
     public static int Main(string[] args) => CommandOptions.Run(args, ValueOptions, FlagOptions, Help, Run);
