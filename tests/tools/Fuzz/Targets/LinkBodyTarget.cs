@@ -103,10 +103,12 @@ internal sealed class LinkBodyTarget : FuzzTarget, IDisposable
         _forger = new DatagramForger(_cluster);
         _links = _cluster.Nodes[0].Core.Links;
 
-        // Reassembly allocates a peer's four 64 KiB buffers when its first authenticated fragments arrive, and keeps them. Trigger that
-        // here, outside the measurement.
+        // Reassembly grows a peer's four buffers to at most 64 KiB each, and keeps them. Trigger that here, outside the measurement.
         for (uint frame = 0; frame < FragmentReassembler.IncompleteFramesMax; frame++)
-            _links.OnDatagram(_cluster.Now, FuzzCluster.FirstLink, new NodeId(2), _forger.Seal(EncodeFragment(frame, 0, 2, 80, 40)), _sink);
+        {
+            var largest = EncodeFragment(frame, 0, 64, LinkLayer.FragmentedFrameBytesMax, LinkLayer.FragmentedFrameBytesMax / 64);
+            _links.OnDatagram(_cluster.Now, FuzzCluster.FirstLink, new NodeId(2), _forger.Seal(largest), _sink);
+        }
     }
 
     public void Dispose()
