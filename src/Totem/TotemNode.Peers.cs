@@ -74,6 +74,9 @@ public sealed partial class TotemNode
                 EnterGather(now, gatherReason, position, effects);
                 break;
             case TotemState.Gather:
+                // The loss of a single member is not paced, because the leases of all others are running out meanwhile.
+                if (Timing.Pacing.IsActive && (_members - ReachablePeers()).Without(_self) == NodeSet.FromPosition(position))
+                    _joinSentAt = default;
                 ProposeMembership(now, false, effects);
                 break;
             default:

@@ -44,6 +44,24 @@ public sealed class OverloadTests
         Assert.InRange((world.Network.SentDatagramCount - sent) / nodes / nodes, 1, 20);
     }
 
+    /// <summary>The survivors' leases last 1.5 x link_down from a token that may have been held for a while.</summary>
+    [Theory]
+    [InlineData(0)]
+    [InlineData(40)]
+    [InlineData(63)]
+    public void Pacing_does_not_delay_the_exclusion_of_a_single_node(int victim)
+    {
+        var world = FormRing(64, 5 * Microsecond);
+        var survivors = world.Hosts.Where(host => host.NodeIndex != victim).ToList();
+        world.Hosts[victim].PauseDaemon(60 * Second);
+        Assert.True(world.RunTo(world.Now + Second, () => survivors.Exists(host => host.Node!.RingState == TotemState.Gather)));
+        var detectedAt = world.Now;
+
+        world.RunTo(world.Now + Second, () => survivors.TrueForAll(host => host.LastRegularView?.Members.Count == 63));
+
+        Assert.InRange((world.Now - detectedAt) / Millisecond, 0, 80);   // virtual time; the token's rotations take half of it
+    }
+
     [Theory]
     [InlineData(6)]
     [InlineData(12)]
