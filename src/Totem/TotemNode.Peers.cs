@@ -294,6 +294,9 @@ public sealed partial class TotemNode
     /// <summary>Increases the merge backoff if a merge left the membership unchanged. A connectivity change resets the backoff.</summary>
     private void UpdateMergeBackoff(Instant now)
     {
+        // Another member has lost a node that still seems reachable. A merge would look possible until that member's next heartbeat.
+        if (_mergeBackoff == TimeSpan.Zero && !((_members - _commitToken.Members) & ReachablePeers()).IsEmpty)
+            _mergeBackoff = _options.LinkDownTimeout / 2;
         if (!_isMerging) return;
         _isMerging = false;
         if (_commitToken.Members != _members)

@@ -44,6 +44,23 @@ public sealed class OverloadTests
         Assert.InRange((world.Network.SentDatagramCount - sent) / nodes / nodes, 1, 20);
     }
 
+    [Fact]
+    public void Survivor_that_has_not_detected_the_failure_itself_attempts_no_merge_with_the_failed_node()
+    {
+        for (var trial = 0; trial < 90; trial++)
+        {
+            var world = FormRing(3, datagramCost: 0);
+            var victim = world.Hosts[trial % 3];
+            var views = RecordViews(world, world.Hosts.Except([victim]));
+            world.RunTo(world.Now + (trial * 7 * Millisecond));
+
+            victim.PauseDaemon(60 * Second);
+            world.RunTo(world.Now + (2 * Second));
+
+            Assert.Equal([2, 2], views.Select(view => view.Members.Count));
+        }
+    }
+
     /// <summary>The survivors' leases last 1.5 x link_down from a token that may have been held for a while.</summary>
     [Theory]
     [InlineData(0)]
