@@ -290,10 +290,13 @@ stage_model() {
 
 # Runs stage $1, whose output goes through a pipe into its log and, unless $2 is "quietly", to the screen.
 run_stage() {
-    local stage_started=$SECONDS code
-    "stage_$1" > >(if [[ ${2:-} == quietly ]]; then cat >".build/stage-$1.log"; else tee ".build/stage-$1.log"; fi) 2>&1
+    local stage_started=$SECONDS code pipe reader
+    exec {pipe}> >(if [[ ${2:-} == quietly ]]; then cat >".build/stage-$1.log"; else tee ".build/stage-$1.log"; fi)
+    reader=$!
+    "stage_$1" >&"$pipe" 2>&1 {pipe}>&-     # a process that outlives its test must not inherit the pipe and keep it open
     code=$?
-    wait $!     # for the pipe: the summary line must be in the file
+    exec {pipe}>&-
+    wait "$reader"     # the summary line must be in the file
     echo "$code $((SECONDS - stage_started))" >".build/stage-$1.end"
 }
 
