@@ -6,6 +6,7 @@ using Membership.V1;
 namespace Membership.Daemon.Tests.Locks;
 
 /// <summary>Tests lock clients that use the local fast-path socket.</summary>
+[Collection(NonParallelCollection.Name)]   // sessions must renew their leases in real time
 public sealed class LockFastPathTests
 {
     /// <summary>

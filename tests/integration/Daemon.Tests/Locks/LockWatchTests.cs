@@ -4,6 +4,7 @@ using Membership.V1;
 namespace Membership.Daemon.Tests.Locks;
 
 /// <summary>Tests WatchLock with real ring threads.</summary>
+[Collection(NonParallelCollection.Name)]   // sessions must renew their leases in real time
 public sealed class LockWatchTests
 {
     [Fact]
