@@ -13,6 +13,7 @@ public sealed partial class TotemNode
     private Instant _lingerEnd;
     private int _lingerBytes;
     private bool _hasRequestedToken;
+    private bool _sentWithoutHolding;   // on its last visit, this node sent new frames and passed the token on at once
     private bool _isTokenRequested;   // another node has requested the token since its last visit
     private bool _blocksSafeDelivery;   // other members need the token to deliver a safe message and everything after it
     private ulong _lastAwaitedCounter;    // counters of the last local message that any node (here) or another node (below) waits for
@@ -25,6 +26,18 @@ public sealed partial class TotemNode
     private bool MayKeepTokenBriefly() =>
         State == TotemState.Operational && _sendQueue.IsEmpty && _token.LastSender == _options.Self && _token.IdleRotations == 1
         && _token.Seq != Seq.None && _lastOwnSeq == _token.Seq && (!HasUndeliveredSafeMessage() || IsUndeliveredAwaitedOnlyLocally());
+
+    /// <summary>
+    /// Returns true if only this node sent in the last rotation and it has another small message. Such a sender never sees a quiet
+    /// rotation, so it lingers without one.
+    /// </summary>
+    /// <remarks>
+    /// One rotation without a hold separates two linger periods. It keeps the other members' rotation time estimates, and with them the
+    /// delay of their token requests, from growing to the length of a linger period.
+    /// </remarks>
+    private bool IsSteadySoleSender() =>
+        _sentWithoutHolding && _token.Seq != Seq.None && _lastOwnSeq == _token.Seq && !_isTokenRequested && _token.BacklogBytes == 0
+        && !_sendQueue.IsEmpty && _sendQueue.QueuedBytes <= _frameBytes && !HasUndeliveredSafeMessage();
 
     /// <summary>
     /// Returns true if all undelivered messages are stable, were sent by this node, and are not awaited by any other node.
@@ -50,6 +63,7 @@ public sealed partial class TotemNode
     private void HoldToken(Instant now, Instant until)
     {
         _isHoldingToken = true;
+        _sentWithoutHolding = false;
         _blocksSafeDelivery = HasUndeliveredSafeMessage();
         _lingerEnd = default;
         _lingerBytes = 0;

@@ -126,6 +126,14 @@ public sealed partial class TotemNode
     private void ProcessOperationalTokenVisit(Instant now, int sent, ITotemEffects effects)
     {
         var isQuiet = sent == 0 && _token.RetransmitRequestCount == 0 && _window.Aru == _token.Seq && _token.Aru == _token.Seq;
+        ShareExclusionsViaToken(now);
+        if (isQuiet && IsSteadySoleSender())
+        {
+            HoldToken(now, now + IdleTokenHoldTime);
+            SendWithHeldToken(now, mayLinger: true, effects);
+            return;
+        }
+
         var newBytes = 0;
         var tail = Seq.None;
         if (MaySendNewFrames())
@@ -134,7 +142,7 @@ public sealed partial class TotemNode
             newBytes = SendNewFrames(allowance, ref tail, effects);
         }
 
-        ShareExclusionsViaToken(now);
+        _sentWithoutHolding = newBytes > 0;
         if (newBytes > 0)
         {
             _token.LastSender = _options.Self;
