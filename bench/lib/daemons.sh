@@ -36,9 +36,11 @@ membership_start() {
         netns_own $!
     done
     deadline=$((SECONDS + CLUSTER_WAIT_S))
-    until [ "$("$MBR" status --json --socket "$work/n1.sock" 2> /dev/null | jq '.view.members | length' 2> /dev/null)" = $NODES ]; do
-        ((SECONDS < deadline)) || { echo "no view of $NODES members after $CLUSTER_WAIT_S s; logs are in $work" >&2; exit 1; }
-        sleep 0.1
+    for ((node = 1; node <= NODES; node++)); do     # a daemon can be in the ring before its socket exists
+        until [ "$("$MBR" status --json --socket "$work/n$node.sock" 2> /dev/null | jq '.view.members | length' 2> /dev/null)" = $NODES ]; do
+            ((SECONDS < deadline)) || { echo "no view of $NODES members after $CLUSTER_WAIT_S s; logs are in $work" >&2; exit 1; }
+            sleep 0.1
+        done
     done
 }
 

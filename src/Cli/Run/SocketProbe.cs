@@ -110,7 +110,9 @@ internal static class SocketProbe
     {
         SocketError.ConnectionRefused => new CliException(ErrorCatalogue.ConnectionRefused, error, ("socket", path)),
         SocketError.AccessDenied => new CliException(ErrorCatalogue.SocketPermissionDenied, error, ("socket", path), ("user", user)),
-        _ when !File.Exists(path) => new CliException(ErrorCatalogue.SocketMissing, error, ("socket", path)),
+        // .NET reports ENOENT as AddressNotAvailable. A starting daemon may have created the socket since then.
+        var code when code == SocketError.AddressNotAvailable || !File.Exists(path) =>
+            new CliException(ErrorCatalogue.SocketMissing, error, ("socket", path)),
         _ => new CliException(ErrorCatalogue.ConnectFailed, error, ("socket", path), ("detail", error.Message)),
     };
 }

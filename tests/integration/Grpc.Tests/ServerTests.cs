@@ -292,6 +292,16 @@ public sealed class ServerTests
     }
 
     [Fact]
+    public void Socket_that_appears_after_the_failed_attempt_is_reported_as_missing()
+    {
+        var existingFile = typeof(UnixChannel).Assembly.Location;
+
+        var status = UnixChannel.DescribeConnectFailure(new SocketException((int)SocketError.AddressNotAvailable), existingFile);
+
+        Assert.StartsWith("There is no socket at", status.Detail, StringComparison.Ordinal);
+    }
+
+    [Fact]
     public void Inaccessible_socket_returns_permission_denied_rather_than_a_transient_error()
     {
         var status = UnixChannel.DescribeConnectFailure(new SocketException((int)SocketError.AccessDenied), "/run/membership/api.sock");
