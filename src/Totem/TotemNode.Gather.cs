@@ -293,7 +293,7 @@ public sealed partial class TotemNode
         var proposed = Timing.Pacing.IsActive ? _proposedMembers.Without(_self) : NodeSet.Empty;
         var peers = ReachablePeers();
         if (!proposed.IsEmpty) effects.Send(peers & proposed, _packet.AsSpan(0, _localJoin.Write(_packet, omittedRows: proposed)));
-        effects.Send(peers - proposed, _packet.AsSpan(0, _localJoin.Write(_packet)));
+        if (!proposed.Contains(peers)) effects.Send(peers - proposed, _packet.AsSpan(0, _localJoin.Write(_packet)));
         effects.Flush();
         _joinSentAt = now;
         _timers.Arm(TotemTimer.Join, now + Timing.JoinRetransmitInterval);

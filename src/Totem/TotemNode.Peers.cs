@@ -110,7 +110,7 @@ public sealed partial class TotemNode
         if (_token.ExcludedNodes == _excludedNodes) return;
 
         // The token must reach all members before the merge. One that still excluded the node would block it until the consensus timeout.
-        if (!_token.ExcludedNodes.Contains(_excludedNodes) && _mergeBackoff == TimeSpan.Zero) _mergeBackoff = _options.LinkDownTimeout / 2;
+        if (!_token.ExcludedNodes.Contains(_excludedNodes)) DelayNextMerge();
         _excludedNodes = _token.ExcludedNodes;
         ReconsiderMerge(now);
     }
@@ -295,8 +295,7 @@ public sealed partial class TotemNode
     private void UpdateMergeBackoff(Instant now)
     {
         // Another member has lost a node that still seems reachable. A merge would look possible until that member's next heartbeat.
-        if (_mergeBackoff == TimeSpan.Zero && !((_members - _commitToken.Members) & ReachablePeers()).IsEmpty)
-            _mergeBackoff = _options.LinkDownTimeout / 2;
+        if (!((_members - _commitToken.Members) & ReachablePeers()).IsEmpty) DelayNextMerge();
         if (!_isMerging) return;
         _isMerging = false;
         if (_commitToken.Members != _members)
@@ -310,6 +309,12 @@ public sealed partial class TotemNode
         {
             if (peer.IsGathering) peer.IgnoreJoinsUntil = now + MergeBackoff.MinDelay;
         }
+    }
+
+    /// <summary>Gives the members time to learn of a change before the next merge, unless a backoff already delays it.</summary>
+    private void DelayNextMerge()
+    {
+        if (_mergeBackoff == TimeSpan.Zero) _mergeBackoff = _options.LinkDownTimeout / 2;
     }
 
     private TimeSpan _mergeBackoff;
