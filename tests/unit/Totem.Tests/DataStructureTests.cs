@@ -29,6 +29,44 @@ public sealed class DataStructureTests
         }
     }
 
+    /// <summary>Releases with different step limits agree as long as the search is exact.</summary>
+    [Theory]
+    [InlineData(10)]
+    [InlineData(20)]
+    [InlineData(64)]
+    public void Clique_selection_among_64_nodes_is_exact_with_ten_disconnected_pairs(int affectedNodesMax)
+    {
+        const int Nodes = NodeTable.NodesMax, Pairs = 10;
+        var all = new NodeSet(ulong.MaxValue);
+        var random = new Random(affectedNodesMax);
+        for (var run = 0; run < 100; run++)
+        {
+            var contacts = Enumerable.Repeat(all, Nodes).ToArray();
+            NodeSet[] choices = [all];   // every way to drop one node of each pair
+            for (var pair = 0; pair < Pairs; pair++)
+            {
+                var left = random.Next(affectedNodesMax);
+                var right = (left + random.Next(1, affectedNodesMax)) % affectedNodesMax;
+                contacts[left] = contacts[left].Without(right);
+                choices = [.. choices.SelectMany(choice => new[] { choice.Without(left), choice.Without(right) })];
+            }
+
+            var matrix = new ConnectivityMatrix();
+            matrix.ConnectMutualContacts(all, contacts);
+            var cliques = new MembershipCliqueFinder(Nodes, [.. Enumerable.Range(0, Nodes).Select(_ => (ulong)random.Next(1, 3))]);
+            var best = choices.MaxBy(choice => (cliques.SumVotes(choice), choice.Count, RankByLowestIds(choice)));
+
+            Assert.Equal(best, cliques.FindMembershipOf(best.FirstPosition, all, matrix));
+        }
+
+        static ulong RankByLowestIds(NodeSet nodes)
+        {
+            var rank = 0UL;
+            foreach (var position in nodes) rank |= 1UL << (Nodes - 1 - position);
+            return rank;
+        }
+    }
+
     [Fact]
     public void Every_node_computes_the_same_partition_of_the_same_matrix()
     {
