@@ -12,6 +12,12 @@ internal sealed record UnmanagedCopy(string Name, long StartedAt, int DaemonGene
     /// <summary>A probe has reported this copy. Otherwise a table that knows of a copy on the host knows of an earlier one.</summary>
     public bool WasFound { get; set; }
 
+    /// <summary>The last result before the one that found this copy was "inactive".</summary>
+    public bool FollowsInactiveResult { get; set; }
+
+    /// <summary>The daemon runs whose table has listed a copy on this host without interruption since before this one was found.</summary>
+    public HashSet<(int NodeIndex, int DaemonGeneration)> ObserversOfEarlierCopy { get; } = [];
+
     /// <summary>
     /// The daemon runs whose resource table must account for this copy, each with the last start number that it had issued until then.
     /// </summary>

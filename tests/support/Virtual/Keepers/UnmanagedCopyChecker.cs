@@ -77,8 +77,14 @@ internal sealed class UnmanagedCopyChecker(SimulatedCluster world)
             }
 
             var key = (observer.NodeIndex, observer.DaemonGeneration);
-            if (!copy.RequiredBy.ContainsKey(key) && FindCause(host, copy, state, resource) is { } cause)
-                copy.RequiredBy[key] = (resource.StartNumber, cause);
+            var isListed = resource.UnmanagedOn.Contains(host.Id);
+            if (!isListed) copy.ObserversOfEarlierCopy.Remove(key);
+            else if (!copy.WasFound) copy.ObserversOfEarlierCopy.Add(key);
+
+            // A lagging table has yet to apply the "inactive" result between two copies, and that result permits a grant.
+            var isLagging = copy.FollowsInactiveResult && copy.ObserversOfEarlierCopy.Contains(key);
+            var cause = copy.WasFound && isListed && !isLagging ? "and a probe had found it" : FindCause(host, copy, state, resource);
+            if (cause is not null) copy.RequiredBy.TryAdd(key, (resource.StartNumber, cause));
         }
     }
 
@@ -94,7 +100,6 @@ internal sealed class UnmanagedCopyChecker(SimulatedCluster world)
 
     private string? FindCause(SimulatedHost host, UnmanagedCopy copy, FailoverState state, ResourceStatus resource)
     {
-        if (copy.WasFound && resource.UnmanagedOn.Contains(host.Id)) return "and a probe had found it";
         if (copy.PrecedesResource && _exclusiveSince.GetValueOrDefault(copy.Name) >= ProtocolFeatures.ResourceActivity)
             return "before the resource was added";
         if (copy.DaemonGeneration < host.DaemonGeneration && host.ReportedResources is { IsPrimary: true } own

@@ -12,6 +12,7 @@ internal sealed class VirtualProber(SimulatedCluster world, SimulatedHost host, 
     private const long MinDelay = 1_000_000;
     private const long MaxDelay = 30_000_000;
 
+    private readonly HashSet<string> _lastReportedInactive = [];
     private (long Delay, long Until) _slowdown;
 
     /// <summary>Makes probes that begin within the duration take at least the given delay. Both are in nanoseconds.</summary>
@@ -31,11 +32,17 @@ internal sealed class VirtualProber(SimulatedCluster world, SimulatedHost host, 
         keeper.RunWhenAwake(Math.Min(delay, ProbeTimeout), () =>
         {
             observations.RemoveAll(each => each.Starts != keeper.CountStartCommands(each.Name));
-            foreach (var observation in observations) observation.Copy?.WasFound = true;
+            foreach (var observation in observations) RecordResult(observation.Name, observation.Copy);
             var covered = observations.ToLookup(static each => each.Copy is not null, static each => each.Name);
             world.WriteTraceLine(
                 host, $"probed: inactive [{string.Join(' ', covered[false])}], active [{string.Join(' ', covered[true])}]");
             onResult(new ActivityProbeResult(probe.Number, [.. covered[false]], [.. covered[true]]));
         });
+    }
+
+    private void RecordResult(string name, UnmanagedCopy? copy)
+    {
+        if (copy is null) _lastReportedInactive.Add(name);
+        else if (!copy.WasFound) (copy.WasFound, copy.FollowsInactiveResult) = (true, _lastReportedInactive.Remove(name));
     }
 }
