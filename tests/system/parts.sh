@@ -44,12 +44,21 @@ run_system_part() {
 # The Python client while daemons freeze, crash and restart. Its tests add these cases at this depth.
 stage_python-faults() { stage_python; }
 
+# Prints "KIND/PROJECT NAMESPACE.FILE" for each source file with system tests.
+list_system_test_files() {
+    local file
+    grep -rl --include='*.cs' 'Trait("Depth", "system")' tests | while read -r file; do
+        echo "$(cut -d/ -f2,3 <<<"$file") $(sed -n 's/^namespace \(.*\);$/\1/p' "$file").$(basename "$file" .cs)"
+    done
+}
+
 # Partitions, witnesses, packet loss, the manuals and all other system tests.
 stage_cluster() {
     local name names projects filter=''
     read -ra names <<<"${system_filters[*]}"
     for name in "${names[@]}"; do filter+="&FullyQualifiedName!~$name"; done
-    projects=$(grep -rl --include='*.cs' 'Trait("Depth", "system")' tests | grep -v '^tests/integration/Packages.Tests/Debian/' | cut -d/ -f2,3 | sort -u | paste -sd '|')
+    # A project in which no test runs counts as failed, so omit those whose system tests all belong to other parts.
+    projects=$(list_system_test_files | grep -vFf <(printf '%s\n' "${names[@]}") | cut -d ' ' -f1 | sort -u | paste -sd '|')
     run_system_tests "${filter#&}" "^tests/($projects)/"
 }
 
