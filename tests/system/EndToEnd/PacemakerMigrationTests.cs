@@ -139,7 +139,7 @@ public sealed class PacemakerMigrationTests(ITestOutputHelper output)
                 mv /usr/local/sbin/systemctl /usr/local/sbin/membership-systemctl
                 echo hacluster:x:797:797::/var/lib/pacemaker:/bin/false >>/etc/passwd
                 echo haclient:x:797: >>/etc/group
-                mkdir -p /var/lib/pacemaker/{cib,pengine,cores} /var/log/crmsh /run/resource-agents /run/crm
+                mkdir -p /var/lib/pacemaker/{cib,pengine,cores} /var/log/pacemaker /var/log/crmsh /run/resource-agents /run/crm
                 chown -R hacluster:haclient /var/lib/pacemaker /var/log/pacemaker /run/crm
                 chmod 755 /var/lib /var/log
                 """);

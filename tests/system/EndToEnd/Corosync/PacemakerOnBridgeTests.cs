@@ -50,7 +50,7 @@ public sealed class PacemakerOnBridgeTests(ITestOutputHelper output) : IDisposab
             await _cluster.RunAsync(host, $$"""
                 echo hacluster:x:797:797::/var/lib/pacemaker:/bin/false >>/etc/passwd
                 echo haclient:x:797: >>/etc/group
-                mkdir -p /var/lib/pacemaker/{cib,pengine,cores} /var/log/crmsh
+                mkdir -p /var/lib/pacemaker/{cib,pengine,cores} /var/log/pacemaker /var/log/crmsh
                 chown -R hacluster:haclient /var/lib/pacemaker /var/log/pacemaker
                 cd {{Device}}
                 printf '#!/bin/sh\ntouch $0.asked\nwhile test -e $0.asked; do sleep 0.1; done\n' >on-off.{{host}}
