@@ -427,9 +427,14 @@ public sealed class WitnessClusterState
         var detectionTime = Longer(_quietPeriod.FailureDetectionTime, hello.FailureDetectionTime);
         // The settings may have changed, or an older witness recorded too small a margin.
         _quietPeriod = (Longer(_quietPeriod.Hold, GetVoteWithholdTime(hello with { FailureDetectionTime = detectionTime })), detectionTime);
-        _outstandingGrants.RemoveAll(response => response.Node == default);
+        _outstandingGrants.Clear();   // this run has granted nothing yet
         if (_currentGrant is { } holder)
-            _outstandingGrants.Add(new OutstandingGrant(default, holder.Ring, holder.Members, _startedAt + _quietPeriod.Hold));
+        {
+            // Any member may have received the grant. As without a restart, it ends early only when all of them have left its ring.
+            foreach (var member in holder.Members)
+                _outstandingGrants.Add(new OutstandingGrant(member.Node, holder.Ring, holder.Members, _startedAt + _quietPeriod.Hold));
+        }
+
         _outstandingGrants.Add(new OutstandingGrant(
             default, RingId.None, [], _startedAt + (_currentGrant is null ? _quietPeriod.Hold : ClockDrift.AddMargin(detectionTime))));
     }

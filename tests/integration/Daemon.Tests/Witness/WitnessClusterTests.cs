@@ -49,6 +49,27 @@ public class WitnessClusterTests
         Assert.Equal(8UL, cluster.HighestGrantNumber);
     }
 
+    /// <summary>A rolling upgrade restarts the witness and then each daemon, possibly within one lease.</summary>
+    [Theory]
+    [InlineData(true, VoteDecision.Granted)]
+    [InlineData(false, VoteDecision.Wait)]
+    public void Restored_grant_ends_early_only_after_all_its_members_have_left_its_ring(bool secondNodeReports, VoteDecision expected)
+    {
+        var record = new PersistedWitnessGrant(7, CreateRingId(4, 11, 21), CreateViewMembers(11, 21), TimeSpan.FromSeconds(HoldSeconds));
+        var cluster = new WitnessClusterState(InstantAtSeconds(0), record);
+        Join(cluster, 0.1, session: 1, 11);
+        Join(cluster, 0.1, session: 2, 21);
+        Assert.Equal(VoteDecision.Granted, RequestVotes(cluster, 2.5, 1, 1, 4, 11, 21).Verdict);
+
+        cluster.ReleaseGrants(InstantAtSeconds(3), 1);
+        if (secondNodeReports) Assert.Equal(VoteDecision.Granted, RequestVotes(cluster, 3, 2, 1, 8, 21).Verdict);
+        Join(cluster, 4, session: 3, 12);
+        if (secondNodeReports) cluster.ReleaseGrants(InstantAtSeconds(4), 2);
+
+        Assert.Equal(VoteDecision.Wait, RequestVotes(cluster, 4.5, 3, 1, 16, 12).Verdict);
+        Assert.Equal(expected, RequestVotes(cluster, 6, 3, 2, 16, 12).Verdict);
+    }
+
     [Fact]
     public void New_grant_has_a_higher_era_than_the_previous_grant()
     {
