@@ -1,4 +1,5 @@
 using Membership.Dlm;
+using Membership.Quorum;
 
 namespace Membership.Virtual;
 
@@ -182,6 +183,8 @@ internal sealed partial class ContendingLockClient
         Trace($"writes {System.Convert.ToHexString(value)} to {clientLock}");
         SendToDaemon((node, session, daemon) =>
         {
+            // The oldest protocol version can lose a write in a partition without marking the value as in doubt.
+            if (node.Quorum.ProtocolVersion < ProtocolFeatures.LockValueInDoubt) _checker.OnValueWritten(clientLock.Name, null);
             if (node.WriteLock(daemon.LocalTime, session, clientLock.RequestId, value, daemon)) return;
             Trace($"cannot write {System.Convert.ToHexString(value)} to {clientLock}: too many operations are pending");
             _checker.OnValueWritten(clientLock.Name, null);
