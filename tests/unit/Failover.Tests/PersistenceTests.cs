@@ -24,6 +24,23 @@ public sealed class PersistenceTests
         Assert.Equal([new NodeId(1)], cluster[2].Failover.State.Standby);
     }
 
+    [Theory]
+    [InlineData(3, "web@3 running")]
+    [InlineData(2, "web@1 running")]
+    public void Move_survives_a_full_restart_only_if_its_target_is_in_the_first_quorate_view(int secondToStart, string expected)
+    {
+        var cluster = FailoverTestCluster.CreateFormed(3, "web prefer=1");
+        cluster.ActOnResource("web", ResourceAction.Move, 3);
+
+        foreach (var node in cluster.Nodes) node.Start();
+        cluster.FormViews([1, secondToStart]);
+        cluster.RunForSeconds(2);
+        cluster.FormViews([1, 2, 3]);
+        cluster.RunForSeconds(2);
+
+        Assert.Equal(expected, cluster.ResourceStatesText);
+    }
+
     [Fact]
     public void Newest_command_wins_after_a_full_restart_although_one_node_missed_it()
     {

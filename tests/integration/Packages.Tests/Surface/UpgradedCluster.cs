@@ -11,7 +11,6 @@ namespace Membership.Packages.Tests.Surface;
 internal sealed class UpgradedCluster : IAsyncDisposable
 {
     private const string MetricsEndpoint = "127.41.0.1:15406";
-    private static readonly string[] Nodes = ["n1", "n2", "n3"];
 
     private readonly List<DaemonProcess> _daemons = [];
     private readonly Socket _reservation = new(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified);
@@ -44,14 +43,12 @@ internal sealed class UpgradedCluster : IAsyncDisposable
     {
         await Eventually.HoldsAsync("the recorded addresses become free", ProgramsUnderTest.HangTimeout, TryReserveAddresses);
         ProgramsUnderTest.RunAndGetOutput(Folder, "mbr key generate --out cluster.key");
-        foreach (var node in Nodes)
-        {
-            _daemons.Add(DaemonProcess.Start(null, [
-                "--config", $"{Folder}/membership.yaml", "--node", node, "--state-dir", $"{Folder}/{node}",
-                "--socket", $"{Folder}/{node}.sock",
-                .. node == "n1" ? ["--page", MetricsEndpoint] : Array.Empty<string>()]));
-        }
 
+        // The recorded state has a move to n2, which would end if n1 and n3 reached quorum without that node.
+        StartDaemon("n1", "--page", MetricsEndpoint);
+        StartDaemon("n2");
+        await Eventually.HoldsAsync("two members", ProgramsUnderTest.HangTimeout, () => FindStatus(members: 2) is not null, () => Log);
+        StartDaemon("n3");
         await Eventually.HoldsAsync("three members that run their resources", ProgramsUnderTest.HangTimeout, IsSettled, () => Log);
     }
 
@@ -101,14 +98,21 @@ internal sealed class UpgradedCluster : IAsyncDisposable
         }
     }
 
-    private bool IsSettled()
+    private void StartDaemon(string node, params string[] options) => _daemons.Add(DaemonProcess.Start(null, [
+        "--config", $"{Folder}/membership.yaml", "--node", node, "--state-dir", $"{Folder}/{node}", "--socket", $"{Folder}/{node}.sock",
+        .. options]));
+
+    private bool IsSettled() => FindStatus(members: 3)?.GetProperty("resources").EnumerateArray()
+        .Count(resource => resource.GetProperty("state").ValueEquals("running")) == 3;
+
+    /// <summary>Returns the status of n1 if its view has this number of members.</summary>
+    private JsonElement? FindStatus(int members)
     {
         if (!_daemons.TrueForAll(daemon => daemon.IsRunning)) throw new InvalidOperationException($"A daemon has exited:\n{Log}");
-        if (ProgramsUnderTest.Run(Folder, "mbr status --json").Output is not ['{', ..] output) return false;
+        if (ProgramsUnderTest.Run(Folder, "mbr status --json").Output is not ['{', ..] output) return null;
         var status = JsonElement.Parse(output);
-        return status.GetProperty("view") is { ValueKind: JsonValueKind.Object } view && view.GetProperty("members").GetArrayLength() == 3
-            && status.GetProperty("resources").EnumerateArray()
-                .Count(resource => resource.GetProperty("state").ValueEquals("running")) == 3;
+        var view = status.GetProperty("view");
+        return view.ValueKind == JsonValueKind.Object && view.GetProperty("members").GetArrayLength() == members ? status : null;
     }
 
     // The addresses are part of the recorded state, so test runs on one host must take turns. An abstract Unix socket serves as the mutex,
