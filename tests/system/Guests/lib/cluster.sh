@@ -4,7 +4,7 @@
 nodes='n1 n2'
 configuration=/etc/membership/membership.yaml
 
-# configure_cluster [QUORUM]: installs the key and a configuration without resources, and enables the daemons. The pages start them.
+# configure_cluster [QUORUM]: installs the key and a configuration without resources, and enables the daemons without starting them.
 configure_cluster() {
     local node quorum=${1:-'{ mode: two-node }'}
     for node in $nodes; do
@@ -40,6 +40,13 @@ configure_cluster_with_witness() {
     "$MEMBERSHIPD" --witness --config "$LAB/witness.yaml" --state-dir "$LAB/witness-state" </dev/null >>"$LAB/witness.journal" 2>&1 &
     configure_cluster '{ witness: { address: "10.0.0.254:5403", algorithm: ffsplit,
   ca_file: ca.pem, certificate_file: node.pem, key_file: node.key } }'
+}
+
+# Most pages add resources to a running cluster.
+start_cluster() {
+    local node
+    on_each "$nodes" 'systemctl start membershipd'
+    for node in $nodes; do await "$node is in a healthy cluster" is_healthy "$node"; done
 }
 
 # mbr_at NODE ARGUMENT...: runs mbr on the host against the daemon of a guest. In an emulated guest, mbr takes seconds to start.

@@ -19,6 +19,7 @@ tests=(
 set_up() {
     create_guests n1 n2
     configure_cluster
+    start_cluster
 }
 
 after_each_test() {

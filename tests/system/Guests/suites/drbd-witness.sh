@@ -17,6 +17,7 @@ tests=(
 set_up() {
     create_guests n1 n2
     configure_cluster_with_witness
+    start_cluster
 }
 
 after_each_test() {

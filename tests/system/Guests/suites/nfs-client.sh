@@ -13,6 +13,7 @@ tests=(
 set_up() {
     create_guests n1 n2 n3
     configure_cluster
+    start_cluster
     printf '[nfsd]\nlease-time = 10\ngrace-time = 10\n' | put n3 /etc/nfs.conf.d/short.conf
     echo '/srv 10.0.0.0/24(fsid=0,rw,sync,no_root_squash,no_subtree_check)' | put n3 /etc/exports
     on n3 'mkfs.ext4 -q /dev/disk/by-id/virtio-private; mount /dev/disk/by-id/virtio-private /srv; mkdir /srv/files

@@ -14,6 +14,7 @@ tests=(
 set_up() {
     create_guests n1 n2 n3
     configure_cluster
+    start_cluster
     install_writer n3 /mnt/files/records
     start_client 10.0.0.3
 }

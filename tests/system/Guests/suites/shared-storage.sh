@@ -20,6 +20,7 @@ tests=(
 set_up() {
     create_guests n1 n2
     configure_cluster
+    start_cluster
     install_writer 'n1 n2' /srv/data/records
     start_client 10.0.0.100
 }

@@ -13,6 +13,7 @@ tests=(
 set_up() {
     create_guests n1 n2
     configure_cluster
+    start_cluster
     as -o "$LAB/domain.o" "$GUESTS/tiny-domain.s"
     ld --oformat binary -Ttext 0x7c00 -o "$LAB/domain.img" "$LAB/domain.o"
     put n1 /var/lib/libvirt/images/vm1.img <"$LAB/domain.img"
