@@ -3,8 +3,8 @@ using System.Globalization;
 namespace Membership.Tests;
 
 /// <summary>
-/// Provides the first seed of a randomized test. ./test.sh sets one seed per commit, so that the result of a commit is reproducible. A
-/// manual run uses a random seed.
+/// Provides the first seed of a randomized test. ./test.sh sets a fixed seed, or a fresh one in its deep tier. A manual run uses a random
+/// seed.
 /// </summary>
 internal static class TestSeedSource
 {

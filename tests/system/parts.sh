@@ -1,14 +1,14 @@
 # shellcheck shell=bash
+# shellcheck disable=SC2034  # tests/tiers reads "system_parts" and "hang_limit"
 # The parts of "./test.sh system": slow tests with real daemons, network namespaces, systemd, a browser and the Debian package.
-# test.sh sources this file. Each part is a stage that takes at most 20 minutes on two cores.
+# tests/tiers/slow.sh runs them. Each part is a stage that takes at most 20 minutes on two cores.
 #
-# To add a part, write a function stage_NAME and append NAME to system_parts. If it runs xunit tests, add their filter to system_filters:
+# To add a part, write a function system_NAME and append NAME to system_parts. If it runs xunit tests, add their filter to system_filters:
 # the part "cluster" runs every test with [Trait("Depth", "system")] that no other part selects, so no such test is left out.
 
-# shellcheck disable=SC2034  # read by test.sh
-system_parts=(cluster fencing diagnosis migration routers pacemaker corosync browser agents containers databases balancer owners python-faults
-    install upgrade package native network-recipes guests guest-storage guest-nfs guest-drbd guest-drbd-witness guest-gfs2 guest-ocfs2
-    guest-serial-ipvs rpm distributed-lock host-names scale)
+system_parts=(owners python-faults cluster fencing diagnosis migration routers pacemaker corosync browser agents containers databases
+    balancer install upgrade package native network-recipes guests guest-storage guest-nfs guest-drbd guest-drbd-witness guest-gfs2
+    guest-ocfs2 guest-serial-ipvs rpm distributed-lock host-names scale)
 
 # A part selects the tests whose full name contains one of these strings.
 declare -A system_filters=(
@@ -30,8 +30,18 @@ declare -A system_filters=(
     [package]='Packages.Tests.Debian.'
 )
 
+# The parts that run the native programs build those themselves, and need nothing else.
+prepare_system() {
+    hang_limit=20min    # the package test compiles native programs
+    [[ $* =~ ^((guests|guest-[a-z0-9-]+|rpm|scale)\ ?)+$ ]] || prepare_daemon_tests
+}
+
 # run_system_tests FILTER PROJECT_PATTERN
-run_system_tests() { test_filter="Depth=system&$1" run_test_projects -E "$2"; }
+run_system_tests() {
+    local projects
+    mapfile -t projects < <(list_projects "$2")
+    run_projects "Depth=system&$1" "${projects[@]}"
+}
 
 # run_system_part PART PROJECT_PATTERN
 run_system_part() {
@@ -42,7 +52,7 @@ run_system_part() {
 }
 
 # The Python client while daemons freeze, crash and restart. Its tests add these cases at this depth.
-stage_python-faults() { stage_python; }
+system_python-faults() { daemons_python; }
 
 # Prints "KIND/PROJECT NAMESPACE.FILE" for each source file with system tests.
 list_system_test_files() {
@@ -53,7 +63,7 @@ list_system_test_files() {
 }
 
 # Partitions, witnesses, packet loss, the manuals and all other system tests.
-stage_cluster() {
+system_cluster() {
     local name names projects filter=''
     read -ra names <<<"${system_filters[*]}"
     for name in "${names[@]}"; do filter+="&FullyQualifiedName!~$name"; done
@@ -63,61 +73,61 @@ stage_cluster() {
 }
 
 # Fence devices that fail, are slow or report a false result, watchdogs, and maintenance that must fence nobody.
-stage_fencing() { run_system_part fencing '^tests/system/EndToEnd/'; }
+system_fencing() { run_system_part fencing '^tests/system/EndToEnd/'; }
 
 # Breaks a running cluster in many ways, and checks that mbr status names the fault and that its advice repairs it.
-stage_diagnosis() { run_system_part diagnosis '^tests/system/EndToEnd/'; }
+system_diagnosis() { run_system_part diagnosis '^tests/system/EndToEnd/'; }
 
 # Takes over from Debian's heartbeat, keepalived and ucarp while they serve.
-stage_migration() { run_system_part migration '^tests/system/EndToEnd/'; }
+system_migration() { run_system_part migration '^tests/system/EndToEnd/'; }
 
 # VRRP and CARP against Debian's keepalived and ucarp, virtual MAC addresses and routes.
-stage_routers() { run_system_part routers '^tests/system/EndToEnd/'; }
+system_routers() { run_system_part routers '^tests/system/EndToEnd/'; }
 
 # Compares imported configurations with Debian's Pacemaker, and takes over from it while it serves.
-stage_pacemaker() {
+system_pacemaker() {
     tests/system/unpack-packages.sh pacemaker || echo "could not unpack Pacemaker: the tests that need it are skipped"
     run_system_part pacemaker '^tests/(system/EndToEnd|integration/Daemon.Tests)/'
 }
 
 # corosync's libraries, its tools and Pacemaker on membership-corosync, compared with Debian's corosync.
-stage_corosync() {
+system_corosync() {
     tests/system/unpack-packages.sh pacemaker corosync || echo "could not unpack corosync and its clients: their tests are skipped"
     run_system_part corosync '^tests/system/EndToEnd/'
 }
 
 # Host names in links, through DNS outages, wrong answers and changed addresses.
-stage_host-names() { run_system_part host-names '^tests/system/EndToEnd/'; }
+system_host-names() { run_system_part host-names '^tests/system/EndToEnd/'; }
 
 # The web page in Chromium.
-stage_browser() { run_system_part browser '^tests/system/EndToEnd/'; }
+system_browser() { run_system_part browser '^tests/system/EndToEnd/'; }
 
 # Debian's OCF agents with their real programs.
-stage_agents() {
+system_agents() {
     tests/system/unpack-packages.sh agents services || echo "could not unpack the agents and their programs: their tests are skipped"
     run_system_part agents '^tests/(system/EndToEnd|integration/Cli.Tests)/'
 }
 
 # The firewall pair with Debian's conntrackd, and a link that is as slow as a serial line.
-stage_network-recipes() {
+system_network-recipes() {
     tests/system/unpack-packages.sh firewall || echo "could not unpack conntrackd: its test is skipped"
     run_system_part network-recipes '^tests/system/EndToEnd/'
 }
 
 # Containers under podman and systemd-nspawn.
-stage_containers() {
+system_containers() {
     tests/system/unpack-packages.sh containers || echo "could not unpack podman and systemd-nspawn: their tests are skipped"
     run_system_part containers '^tests/system/EndToEnd/'
 }
 
 # Debian's PostgreSQL under random faults, and Redis through its OCF agent. MEMBERSHIP_FAULT_ROUNDS sets the number of faults.
-stage_databases() {
+system_databases() {
     tests/system/unpack-packages.sh agents databases || echo "could not unpack PostgreSQL and Redis: their tests are skipped"
     run_system_part databases '^tests/system/EndToEnd/'
 }
 
 # DistributedLock's documented behaviour on real daemons and, as a control, on its own provider with Debian's Redis.
-stage_distributed-lock() {
+system_distributed-lock() {
     local project='^tests/integration/DistributedLock.Tests/'
     if tests/system/unpack-packages.sh databases; then
         run_system_part distributed-lock "$project"
@@ -128,45 +138,46 @@ stage_distributed-lock() {
 }
 
 # Load balancing in network namespaces, through drains, failed servers, a frozen director and a power loss.
-stage_balancer() { tests/system/Balancer/run.sh; }
+system_balancer() { tests/system/Balancer/run.sh; }
 
 # Debian guests under QEMU, and a virtual machine that fails over between them. Builds the guests' image and the native programs.
-stage_guests() { tests/system/Guests/run.sh machines virtual-machines; }
+system_guests() { tests/system/Guests/run.sh machines virtual-machines; }
 
 # PPP over a null-modem cable between the guests, and IPVS under keepalived.
-stage_guest-serial-ipvs() { tests/system/Guests/run.sh serial-ipvs; }
+system_guest-serial-ipvs() { tests/system/Guests/run.sh serial-ipvs; }
 
 # LVM and a file system on the guests' shared disk, through power loss, partitions, a freeze and failed stops.
-stage_guest-storage() { tests/system/Guests/run.sh shared-storage; }
+system_guest-storage() { tests/system/Guests/run.sh shared-storage; }
 
 # The guests as NFS servers and NFS clients.
-stage_guest-nfs() { tests/system/Guests/run.sh nfs-server nfs-client; }
+system_guest-nfs() { tests/system/Guests/run.sh nfs-server nfs-client; }
 
 # DRBD's kernel module on a pair with fence devices, and on a pair with a witness.
-stage_guest-drbd() { tests/system/Guests/run.sh drbd-pair; }
-stage_guest-drbd-witness() { tests/system/Guests/run.sh drbd-witness; }
+system_guest-drbd() { tests/system/Guests/run.sh drbd-pair; }
+system_guest-drbd-witness() { tests/system/Guests/run.sh drbd-witness; }
 
 # Cluster file systems on the kernel's lock manager.
-stage_guest-gfs2() { tests/system/Guests/run.sh gfs2; }
-stage_guest-ocfs2() { tests/system/Guests/run.sh ocfs2; }
+system_guest-gfs2() { tests/system/Guests/run.sh gfs2; }
+system_guest-ocfs2() { tests/system/Guests/run.sh ocfs2; }
 
 # Builds the Debian package, and installs, upgrades and removes it on three Debian systems without .NET.
-stage_package() { run_system_part package '^tests/integration/Packages.Tests/'; }
+system_package() { run_system_part package '^tests/integration/Packages.Tests/'; }
 
 # The development daemon, client credentials, and the README's lock examples with installed packages, also on .NET 8.
-stage_install() { run_system_part install '^tests/integration/Samples.Tests/'; }
+system_install() { run_system_part install '^tests/integration/Samples.Tests/'; }
 
 # The rpm packages have the files of the Debian packages, and their scriptlets act alike.
-stage_rpm() { packaging/debian/build.sh && tests/system/Packages/rpm.sh .build/debian; }
+system_rpm() { packaging/debian/build.sh && tests/system/Packages/rpm.sh .build/debian; }
 
-# The default tests with real daemons and with foreign gRPC clients, against the native programs of the package.
-stage_native() {
+# The quick tests with real daemons and with third-party gRPC clients, against the native programs of the package.
+system_native() {
     packaging/debian/build.sh --programs || return 1
-    MBR=$PWD/.build/native/mbr/mbr MEMBERSHIPD=$PWD/.build/native/membershipd/membershipd run_test_projects -E '^tests/(system/EndToEnd|integration/Grpc.Tests)/'
+    MBR=$PWD/.build/native/mbr/mbr MEMBERSHIPD=$PWD/.build/native/membershipd/membershipd run_projects 'Depth!=system' \
+        tests/system/EndToEnd/*.csproj tests/integration/Grpc.Tests/*.csproj
 }
 
 # 32 native daemons form a ring, and each kill or freeze removes exactly that node. Counts as one test.
-stage_scale() {
+system_scale() {
     packaging/debian/build.sh --programs || return 1
     bench/scale/run.sh membership 32
     case $? in
@@ -177,7 +188,7 @@ stage_scale() {
 }
 
 # Histories in which an exclusive resource could get a second owner. Each script counts as one test.
-stage_owners() {
+system_owners() {
     local script scripts=(tests/system/SplitBrain/*.sh) failures=0
     if ((EUID != 0)); then
         echo "skipped: these scripts create namespaces, which needs root"
@@ -194,7 +205,7 @@ stage_owners() {
 }
 
 # Rolling upgrades from the last release and from the one before it.
-stage_upgrade() {
+system_upgrade() {
     local release code=0 logs=()
     for release in cafea3b a2ae137; do
         logs+=(".build/upgrade-$release.log")

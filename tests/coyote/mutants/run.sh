@@ -1,9 +1,10 @@
 #!/usr/bin/env bash
 # Plants each bug of this folder into a copy of the tree and lets those look for it who should find it.
-#   tests/coyote/mutants/run.sh [--cpu SECONDS] [--base SEED] [--check] [NAME...]
+#   tests/coyote/mutants/run.sh [--cpu SECONDS] [--base SEED] [--shard K/N] [--check] [NAME...]
 #
 #   --cpu SECONDS   processor time a finder may spend on one bug (default 60)
 #   --base SEED     fresh seeds are drawn from this one (default: drawn from the system, printed)
+#   --shard K/N     only the K-th of N equal shares of the mutants
 #   --check         only whether each bug still applies and names a finder; nobody looks for it
 #   NAME            only bugs whose file name begins so (01, 07-safe, ...)
 #
@@ -24,14 +25,18 @@ root=$(readlink -f "$here/../../..")
 cpu=60
 base=$(od -An -N5 -tu8 /dev/urandom | tr -d ' ')
 check=no
+shard=1 shards=1
 only=()
 
-usage() { sed -n '2,20s/^# \{0,1\}//p' "$0" >&2; exit 64; }
+usage() { sed -n '2,21s/^# \{0,1\}//p' "$0" >&2; exit 64; }
 
 while (($#)); do
     case "$1" in
         --cpu) [[ ${2:-} =~ ^[0-9]+$ ]] || usage; cpu=$2; shift 2 ;;
         --base) [[ ${2:-} =~ ^[0-9]+$ ]] || usage; base=$2; shift 2 ;;
+        --shard)
+            [[ ${2:-} =~ ^([1-9][0-9]*)/([1-9][0-9]*)$ ]] && ((BASH_REMATCH[1] <= BASH_REMATCH[2])) || usage
+            shard=${BASH_REMATCH[1]} shards=${BASH_REMATCH[2]}; shift 2 ;;
         --check) check=yes; shift ;;
         -*) usage ;;
         *) only+=("$1"); shift ;;
@@ -57,7 +62,7 @@ broken() {
 
 # Builds a project and what it needs.
 build() {
-    nice dotnet build "$1" -c Release -clp:ErrorsOnly -nodeReuse:false -p:RunAnalyzers=false -p:TreatWarningsAsErrors=false -p:UseSharedCompilation=false > build.log 2>&1
+    nice dotnet build "$1" -c Release -clp:ErrorsOnly -nodeReuse:false -p:RunAnalyzers=false -p:TreatWarningsAsErrors=false > build.log 2>&1
 }
 
 # Builds what a bug is in, alone, and puts it beside the finder: a bug changes the inside of one assembly.
@@ -65,7 +70,7 @@ plant() {
     local source=$1 finder=$2/bin/Release/net10.0 project assembly
     project=$(ls "$source"/*.csproj)
     assembly=$(sed -n 's#.*<AssemblyName>\(.*\)</AssemblyName>.*#\1#p' "$project")
-    nice dotnet build "$source" -c Release --no-restore --no-dependencies -clp:ErrorsOnly -nodeReuse:false -p:RunAnalyzers=false -p:TreatWarningsAsErrors=false -p:UseSharedCompilation=false > build.log 2>&1 || return 1
+    nice dotnet build "$source" -c Release --no-restore --no-dependencies -clp:ErrorsOnly -nodeReuse:false -p:RunAnalyzers=false -p:TreatWarningsAsErrors=false > build.log 2>&1 || return 1
     cp "$source/bin/Release/net10.0/${assembly:-$(basename "$project" .csproj)}".{dll,pdb} "$finder/"
 }
 
@@ -159,6 +164,11 @@ for patch in "$here"/*.patch; do
     if wanted "$(basename "$patch" .patch)"; then bugs+=("$patch"); fi
 done
 
+# Mutants with the same finder go into the same share, where they have one control and one build.
+mapfile -t bugs < <(for patch in "${bugs[@]}"; do printf '%s\t%s\n' "$(finders_of "$patch")" "$patch"; done | LC_ALL=C sort |
+    awk -F '\t' -v count=${#bugs[@]} -v shard="$shard" -v shards="$shards" 'int((NR - 1) * shards / count) + 1 == shard { print $2 }')
+((${#bugs[@]})) || broken "no mutant matches"
+
 for patch in "${bugs[@]}"; do
     [[ $(finders_of "$patch") ]] || broken "$(basename "$patch") names nobody who should find it: its first line must be \"# finder: ...\""
 done
@@ -185,8 +195,10 @@ for finder in $controls; do
     project=$(project_of "$finder") || broken "unknown finder $finder"
     cpu=$cpu_each
     [[ $finder == unit:* ]] || cpu=$(((cpu + 3) / 4))   # tests run to their end
-    build "$project" || broken "$project does not build"
-    mkdir -p "control/$project" && cp -r "$project/bin" "control/$project/"
+    if [[ ! -d control/$project ]]; then
+        build "$project" || broken "$project does not build"
+        mkdir -p "control/$project" && cp -r "$project/bin" "control/$project/"
+    fi
     if ask "$finder" "control/$project"; then found=yes; else found=no; fi
     if [[ $found == yes ]]; then
         row "none (control)" "$finder" "$what" "$spent"

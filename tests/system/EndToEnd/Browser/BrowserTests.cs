@@ -160,7 +160,7 @@ public sealed class BrowserFactAttribute : FactAttribute
     {
         if (ExternalCommand.FindExecutable("chromium") is null || ExternalCommand.FindExecutable("node") is null
             || !Directory.Exists(Path.Combine(Modules, "playwright-core")))
-            Skip = "No browser found. ./test.sh system installs playwright-core and Debian's chromium and nodejs.";
+            Skip = "No browser found. Run ./test.sh setup, and then ./test.sh system browser.";
     }
 
     /// <summary>The directory into which test.sh restores the Node.js packages.</summary>

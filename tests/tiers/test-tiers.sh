@@ -1,0 +1,72 @@
+#!/usr/bin/env bash
+# Tests the scripts of this folder on a made-up slow tier, in a temporary git repository.
+set -uo pipefail
+here=$(dirname "$(readlink -f "${BASH_SOURCE[0]}")")
+scratch=$(mktemp -d)
+trap 'rm -rf "$scratch"' EXIT
+
+# Runs the tier, whose parts print the files of their names, and leaves its output in the file "output".
+run() (
+    source "$here/stages.sh"
+    source "$here/record.sh"
+    source "$here/slow.sh"
+    # shellcheck disable=SC2034  # read by run_slow_tier
+    sample_parts=(first second share-1)
+    # shellcheck disable=SC2329,SC2317  # called by name
+    {
+        prepare_sample() { :; }
+        describe_gaps() { :; }
+        sample_first() { cat first; }
+        sample_second() { cat second && [[ ! -e crash ]]; }
+        sample_share() { cat "share-$1"; }
+    }
+    run_slow_tier sample "$@" >output
+)
+
+recorded() { awk '/^sample/ { print $2 }' tests/last-passed.txt | paste -sd ' '; }
+field_of() { awk -v part="$1" -v field="$2" '$2 == part { print $field }' tests/last-passed.txt; }
+commit() { git add . && git -c user.name=test -c user.email=test@example.invalid -c commit.gpgsign=false commit -qm test; }
+
+next_runs_each_part_that_never_passed() {
+    run next && [[ $(recorded) == first ]] && run next && [[ $(recorded) == 'first second' ]] && run next &&
+        [[ $(recorded) == 'first second share-1' ]]
+}
+
+next_runs_the_oldest_part_and_replaces_only_its_line() {
+    printf '%s\n' 'sample first 2020-03-01T00:00:00Z a' 'sample second 2020-01-01T00:00:00Z b' 'sample share-1 2020-02-01T00:00:00Z c' \
+        'other third 2010-01-01T00:00:00Z d' >>tests/last-passed.txt
+    run next && [[ $(cut -c 1 tests/last-passed.txt | paste -sd '') == '#osss' && $(field_of first 4)$(field_of share-1 4) == ac ]] &&
+        [[ $(field_of second 4) == "$(git rev-parse --short=8 HEAD)" ]]
+}
+
+uncommitted_changes_are_marked() { echo >>changed && run first && [[ $(field_of first 4) == *+ ]]; }
+
+failed_part_is_not_recorded_and_the_others_still_run() {
+    echo '3 passed, 1 failed, 0 skipped' >first
+    ! run && [[ $(recorded) == 'second share-1' && $(tail -n 1 output) == '7 passed, 1 failed, 0 skipped' ]]
+}
+
+part_that_exits_with_an_error_has_failed() { touch crash && ! run second && [[ -z $(recorded) ]]; }
+
+part_without_a_summary_has_failed() { echo 'no totals' >first && ! run first && [[ -z $(recorded) ]]; }
+
+part_that_skips_everything_has_failed() { echo '0 passed, 0 failed, 4 skipped' >first && ! run first && [[ -z $(recorded) ]]; }
+
+passed=0 failed=0
+for test in next_runs_each_part_that_never_passed next_runs_the_oldest_part_and_replaces_only_its_line uncommitted_changes_are_marked \
+    failed_part_is_not_recorded_and_the_others_still_run part_that_exits_with_an_error_has_failed part_without_a_summary_has_failed \
+    part_that_skips_everything_has_failed; do
+    mkdir -p "$scratch/$test/tests" && cd "$scratch/$test" || exit 73
+    echo '# header' >tests/last-passed.txt
+    printf '%s\n' .build output >.gitignore
+    echo '2 passed, 0 failed, 0 skipped' | tee first second >share-1
+    if git init -q && commit && "$test"; then
+        passed=$((passed + 1))
+    else
+        failed=$((failed + 1))
+        echo "FAILED $test"
+        cat output tests/last-passed.txt
+    fi
+done
+echo "$passed passed, $failed failed, 0 skipped"
+((failed == 0))
