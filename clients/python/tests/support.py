@@ -67,7 +67,8 @@ class Cluster:
         self._network = f"127.78.{random.randrange(256)}"
         nodes = "".join(f'  - {{ name: n{node}, id: {node}, links: ["{self._network}.{node}:17800"] }}\n' for node in self.NODES)
         api = f'api:\n  tcp: "{self._network}.0/24:17801"\n  roles: {{ app: ["cert:app"], read: ["cert:reader"] }}\n'
-        self._write("membership.yaml", f"cluster: python\nkey_file: cluster.key\ntiming: lan\nnodes:\n{nodes}{api}")
+        timing = "lan" if os.environ.get("MEMBERSHIP_TEST_DEPTH") == "system" else "wan"  # only the fault tests wait for leases
+        self._write("membership.yaml", f"cluster: python\nkey_file: cluster.key\ntiming: {timing}\nnodes:\n{nodes}{api}")
         self._write("cluster.key", f"1 active {base64.b64encode(os.urandom(32)).decode()}\n")
         names = [word for node in self.NODES for word in ("--san", f"{self._network}.{node}")]
         for arguments in ["init"], ["issue", "node", "--node", *names], ["issue", "app"], ["issue", "reader"]:

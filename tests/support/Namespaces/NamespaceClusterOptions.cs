@@ -5,6 +5,11 @@ namespace Membership.Namespaces;
 /// <summary>The options for building a <see cref="NamespaceCluster"/>.</summary>
 public sealed record NamespaceClusterOptions
 {
+    /// <summary>
+    /// The options for a test that waits for no failure detection and no lease. With <c>wan</c>, a stalled host is not a failed node.
+    /// </summary>
+    public static NamespaceClusterOptions Wan => new() { Timing = "wan" };
+
     /// <summary>The number of nodes. Each is named <see cref="NodeNamePrefix"/> followed by its id.</summary>
     public int NodeCount { get; init; } = 3;
 

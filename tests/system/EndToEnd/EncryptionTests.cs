@@ -17,7 +17,7 @@ public class EncryptionTests(ITestOutputHelper output) : ClusterTest(output)
     [RootFact("tcpdump")]
     public async Task Captured_traffic_from_handshake_to_shutdown_reveals_no_name_payload_or_key()
     {
-        var plan = new NamespaceClusterOptions { ClusterName = ClusterMarker, NodeNamePrefix = NodeMarker, ExternalHostCount = 1 };
+        var plan = NamespaceClusterOptions.Wan with { ClusterName = ClusterMarker, NodeNamePrefix = NodeMarker, ExternalHostCount = 1 };
         Prepare(plan);
         await using var capture = await PacketCapture.StartAsync(Cluster.Network, link: 0, Path.Combine(Cluster.Folder, "capture"));
         foreach (var node in Cluster.Nodes) node.Start();

@@ -19,7 +19,7 @@ public class FailoverFaultTests(ITestOutputHelper output) : ClusterTest(output)
     {
         // This address belongs to a host outside the cluster.
         var conflictingAddress = VirtualNetwork.Address(VirtualNetwork.FirstExternalHost);
-        await StartAsync(new NamespaceClusterOptions
+        await StartAsync(NamespaceClusterOptions.Wan with
         {
             ExternalHostCount = 1,
             ExtraConfiguration = $$"""

@@ -17,7 +17,7 @@ public class FormationTests(ITestOutputHelper output) : ClusterTest(output)
     [RootFact]
     public async Task Three_daemons_form_one_quorate_view_over_two_links()
     {
-        var view = await StartAsync(new NamespaceClusterOptions { LinkCount = 2 });
+        var view = await StartAsync(NamespaceClusterOptions.Wan with { LinkCount = 2 });
 
         Assert.Equal([1u, 2u, 3u], view.Members.Select(member => member.Node));
         Assert.False(view.Transitional);
@@ -32,7 +32,7 @@ public class FormationTests(ITestOutputHelper output) : ClusterTest(output)
     [RootFact]
     public async Task Ten_thousand_messages_are_delivered_exactly_once_and_in_the_same_order_on_all_nodes()
     {
-        await StartAsync();
+        await StartAsync(NamespaceClusterOptions.Wan);
         var recorders = await Cluster.StartRecordingAsync([.. Cluster.Nodes]);
 
         var receipts = await Task.WhenAll(Cluster.Nodes.Select(node =>
@@ -56,7 +56,7 @@ public class FormationTests(ITestOutputHelper output) : ClusterTest(output)
     [RootFact]
     public async Task Oversized_message_is_rejected_and_a_message_of_maximum_size_is_delivered()
     {
-        await StartAsync();
+        await StartAsync(NamespaceClusterOptions.Wan);
         var recorders = await Cluster.StartRecordingAsync([.. Cluster.Nodes]);
 
         var largest = await Node(1).Api.SendAsync([new byte[MessageBytesMax]]);

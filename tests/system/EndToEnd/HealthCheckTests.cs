@@ -28,7 +28,7 @@ public class HealthCheckTests(ITestOutputHelper output) : ClusterTest(output)
     [RootFact("perl")]
     public async Task Hung_web_server_is_restarted_then_moved_and_each_time_reported_without_the_credentials()
     {
-        Prepare(new NamespaceClusterOptions
+        Prepare(NamespaceClusterOptions.Wan with
         {
             ExtraConfiguration = $$"""
                 resources:

@@ -24,7 +24,7 @@ public sealed class NodeListChangeTests
     public async Task Partly_deployed_node_list_leaves_one_quorate_partition_and_a_reload_completes_the_change(
         int before, int after, int restarted, int firstNodeVotes)
     {
-        await using var cluster = new LoopbackCluster(nodes: Math.Max(before, after), timing: "fast");
+        await using var cluster = new LoopbackCluster(nodes: Math.Max(before, after), timing: "wan");
         cluster.RewriteConfiguration([.. Enumerable.Range(1, before)]);
         foreach (var node in Enumerable.Range(1, before)) cluster.Start(node);
         await cluster.WaitForQuorateViewAsync();
@@ -46,7 +46,7 @@ public sealed class NodeListChangeTests
     [Fact]
     public async Task Rolling_restart_adds_a_fourth_node_without_losing_messages()
     {
-        await using var cluster = new LoopbackCluster(nodes: 4, timing: "fast");
+        await using var cluster = new LoopbackCluster(nodes: 4, timing: "wan");
         cluster.RewriteConfiguration(1, 2, 3);
         foreach (var node in new[] { 1, 2, 3 }) cluster.Start(node);
         await cluster.WaitForQuorateViewAsync();

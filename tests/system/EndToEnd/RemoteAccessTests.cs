@@ -28,7 +28,7 @@ public partial class RemoteAccessTests(ITestOutputHelper output) : ClusterTest(o
     [RootFact("setpriv")]
     public async Task Local_user_gets_the_role_granted_to_the_user_or_group_and_is_otherwise_denied()
     {
-        await StartAsync(new NamespaceClusterOptions
+        await StartAsync(NamespaceClusterOptions.Wan with
         {
             NodeCount = 1,
             ExtraConfiguration = $"api: {{ roles: {{ read: [\"user:{NobodyUserId}\"], operate: [\"group:4712\"] }} }}\n",
@@ -56,7 +56,7 @@ public partial class RemoteAccessTests(ITestOutputHelper output) : ClusterTest(o
     [RootFact("setpriv")]
     public async Task Without_configured_roles_other_users_get_permission_denied_on_the_socket()
     {
-        await StartAsync(new NamespaceClusterOptions { NodeCount = 1 });
+        await StartAsync(NamespaceClusterOptions.Wan with { NodeCount = 1 });
         GrantAccessToOtherUsers(Cluster.Folder);
 
         var closed = WhoAmI(NobodyUserId, NobodyUserId);
@@ -71,7 +71,7 @@ public partial class RemoteAccessTests(ITestOutputHelper output) : ClusterTest(o
     [RootFact("openssl ss")]
     public async Task Connection_to_an_unreachable_client_closes_within_five_seconds_but_an_idle_one_stays_open()
     {
-        Prepare(new NamespaceClusterOptions
+        Prepare(NamespaceClusterOptions.Wan with
         {
             NodeCount = 1,
             ExternalHostCount = 1,
@@ -132,7 +132,7 @@ public partial class RemoteAccessTests(ITestOutputHelper output) : ClusterTest(o
     [RootFact]
     public async Task Commands_in_the_security_manual_work_as_written()
     {
-        Prepare(new NamespaceClusterOptions
+        Prepare(NamespaceClusterOptions.Wan with
         {
             NodeCount = 1,
             ExtraConfiguration = "api:\n  tcp: \"10.98.0.0/24:7801\"\n  roles:\n    read: [\"cert:alice\"]\n",
@@ -169,7 +169,7 @@ public partial class RemoteAccessTests(ITestOutputHelper output) : ClusterTest(o
     [RootFact]
     public async Task Stopping_a_node_remotely_requires_the_operate_role()
     {
-        Prepare(new NamespaceClusterOptions
+        Prepare(NamespaceClusterOptions.Wan with
         {
             NodeCount = 3,
             ExtraConfiguration = "api: { tcp: \"10.98.0.0/24:7801\", roles: { read: [\"cert:reader\"], operate: [\"cert:operator\"] } }\n",
@@ -204,7 +204,7 @@ public partial class RemoteAccessTests(ITestOutputHelper output) : ClusterTest(o
     // Joins a local and a remote client to a group, then cuts the remote client's network while its stream is idle or busy.
     private async Task AssertUnreachableClientLeavesGroupAsync(bool isBusy, Action cut)
     {
-        Prepare(new NamespaceClusterOptions
+        Prepare(NamespaceClusterOptions.Wan with
         {
             NodeCount = 1,
             ExternalHostCount = 1,

@@ -14,7 +14,7 @@ public sealed class RestartTests(ITestOutputHelper output) : ClusterTest(output)
     [RootFact]
     public async Task Restarted_daemon_adopts_the_running_process_and_no_other_node_starts_it()
     {
-        await StartAsync(new NamespaceClusterOptions
+        await StartAsync(NamespaceClusterOptions.Wan with
         {
             ExtraConfiguration = $"resources:\n  - {{ name: db, type: process, command: [/bin/sh, -c, \"echo $$ >>{_startLogPath}; "
                 + $"exec sleep 1000\"], prefer: n1 }}\n"

@@ -17,7 +17,7 @@ public class StartupTests(ITestOutputHelper output) : ClusterTest(output)
     [RootFact]
     public async Task World_readable_key_file_is_rejected_with_the_chmod_command_to_fix_it()
     {
-        Prepare(new NamespaceClusterOptions { NodeCount = 1 });
+        Prepare(NamespaceClusterOptions.Wan with { NodeCount = 1 });
         File.SetUnixFileMode(
             Cluster.KeyPath, UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.GroupRead | UnixFileMode.OtherRead);
 
@@ -31,7 +31,7 @@ public class StartupTests(ITestOutputHelper output) : ClusterTest(output)
     [RootFact]
     public async Task Daemon_reports_every_configuration_error_with_its_line_and_exits()
     {
-        Prepare(new NamespaceClusterOptions
+        Prepare(NamespaceClusterOptions.Wan with
         {
             NodeCount = 1,
             ExtraConfiguration = "quorun: { mode: majority }\napi: { socket: 7 seconds, colour: red }\n",
@@ -49,7 +49,7 @@ public class StartupTests(ITestOutputHelper output) : ClusterTest(output)
     [RootFact]
     public async Task An_unknown_option_is_a_usage_error()
     {
-        Prepare(new NamespaceClusterOptions { NodeCount = 1 });
+        Prepare(NamespaceClusterOptions.Wan with { NodeCount = 1 });
 
         Node(1).Start("--colour", "red");
 
@@ -60,7 +60,7 @@ public class StartupTests(ITestOutputHelper output) : ClusterTest(output)
     [RootFact]
     public async Task Daemon_survives_one_corrupt_state_file_and_view_numbers_still_increase()
     {
-        var before = await StartAsync(new NamespaceClusterOptions { NodeCount = 1 });
+        var before = await StartAsync(NamespaceClusterOptions.Wan with { NodeCount = 1 });
         await StopAsync();
         Corrupt(GetNewestStateFile());
 
@@ -73,7 +73,7 @@ public class StartupTests(ITestOutputHelper output) : ClusterTest(output)
     [RootFact]
     public async Task Daemon_refuses_to_start_when_both_state_files_are_corrupt()
     {
-        await StartAsync(new NamespaceClusterOptions { NodeCount = 1 });
+        await StartAsync(NamespaceClusterOptions.Wan with { NodeCount = 1 });
         await StopAsync();
         foreach (var file in GetStateFiles()) Corrupt(file);
 
@@ -86,7 +86,7 @@ public class StartupTests(ITestOutputHelper output) : ClusterTest(output)
     [RootFact]
     public async Task Second_daemon_on_the_same_state_directory_exits_and_the_first_keeps_running()
     {
-        var before = await StartAsync(new NamespaceClusterOptions { NodeCount = 1 });
+        var before = await StartAsync(NamespaceClusterOptions.Wan with { NodeCount = 1 });
 
         using var second = DaemonProcess.Start(
             Cluster.Network.GetNamespaceName(1), "--config", Cluster.ConfigurationPath, "--node", Node(1).Name,
@@ -99,7 +99,7 @@ public class StartupTests(ITestOutputHelper output) : ClusterTest(output)
     [RootFact]
     public async Task Full_disk_at_startup_makes_the_daemon_exit_with_path_and_cause()
     {
-        Prepare(new NamespaceClusterOptions { NodeCount = 1, StateDirectorySize = "64k" });
+        Prepare(NamespaceClusterOptions.Wan with { NodeCount = 1, StateDirectorySize = "64k" });
         FillDisk();
 
         Node(1).Start();
@@ -112,7 +112,7 @@ public class StartupTests(ITestOutputHelper output) : ClusterTest(output)
     [RootFact]
     public async Task Node_with_a_full_disk_exits_at_its_next_write_and_the_other_nodes_continue()
     {
-        await StartAsync(new NamespaceClusterOptions { StateDirectorySize = "64k" });
+        await StartAsync(NamespaceClusterOptions.Wan with { StateDirectorySize = "64k" });
         FillDisk();
 
         // Every restart moves on to a new block of ring sequence numbers. The next ring is beyond node 1's reservation, so node 1 must
