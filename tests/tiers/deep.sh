@@ -4,7 +4,7 @@
 # A search that never ends by itself runs for a fixed time, so a faster machine searches more. Repeat a part to search further.
 
 mutant_shards=12
-deep_parts=(fuzz activity simulator simulator-resources simulator-data explore coyote exhaustive suite-checks soak model activity-mutants)
+deep_parts=(fuzz activity simulator simulator-resources simulator-data explore coyote exhaustive unit-seeds soak model activity-mutants)
 for ((shard = 1; shard <= mutant_shards; shard++)); do deep_parts+=("mutants-$shard"); done
 
 # The model checker needs no build, and the mutants are built in a copy of the tree.
@@ -41,11 +41,11 @@ deep_coyote() { explore coyote --seconds 4; }
 # Runs every exhaustive suite to completion.
 deep_exhaustive() { explore membership --iterations 1; }
 
-# The tests with [Trait("Depth", "deep")].
-deep_suite-checks() {
+# The unit tests and the tests of the tools. Those that draw seeds use the fresh one, and some draw more of them in this tier.
+deep_unit-seeds() {
     local projects
-    mapfile -t projects < <(list_projects . deep)
-    run_projects Depth=deep "${projects[@]}"
+    mapfile -t projects < <(list_projects '^tests/(unit|tools)/')
+    run_projects 'Depth!=daemons&Depth!=system' "${projects[@]}"
 }
 
 deep_fuzz() { fuzz --executions 50000000; }

@@ -45,14 +45,14 @@ gate_tests() {
     for project in $(list_projects '^tests/(tools|coyote)/') $(list_projects '^tests/(integration|system|unit)/'); do
         project_contains "$project" 'assembly: AssemblyTrait("Depth"' || projects+=("$project")
     done
-    run_projects 'Depth!=daemons&Depth!=system&Depth!=deep' "${projects[@]}"
+    run_projects 'Depth!=daemons&Depth!=system' "${projects[@]}"
 }
 
 # The linters for shell, Python and JavaScript. The build runs the analyzers for C#.
 gate_lint() { scripts/lint.sh; }
 
 # Every regression trace and every suite of tests/coyote. Exhaustive searches of more than 200,000 schedules are only sampled.
-gate_explore() { explore membership --iterations 30 --exhaust 200000; }
+gate_explore() { explore membership --iterations 60 --exhaust 200000; }
 
 gate_fuzz() { fuzz --executions 1000000; }
 

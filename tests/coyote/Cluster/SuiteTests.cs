@@ -6,13 +6,11 @@ using Xunit;
 namespace Membership.Exploration.Cluster;
 
 /// <summary>
-/// Checks that every cluster suite passes on the real code and fails when a violation is injected. Long explorations are left to the
-/// runner.
+/// Checks that every cluster suite runs all its actions, and fails when a violation is injected. The runner explores the suites on the
+/// real code.
 /// </summary>
 public class SuiteTests
 {
-    private const int Iterations = 60;
-    private const int ServiceIterations = 10;
     private const int IterationsToDetect = 40;
     private const int IterationsToRunAllActions = 400;
 
@@ -32,15 +30,6 @@ public class SuiteTests
         .. ClusterSuites.Suites.Select(suite => suite.Name)
             .Where(name => name.StartsWith("split-", StringComparison.Ordinal) && name != "split-two-node"),
     ];
-
-    [Theory]
-    [MemberData(nameof(SuiteNames))]
-    public void Suite_finds_no_violation_in_a_short_exploration(string name)
-    {
-        var suite = FindSuite(name);
-
-        suite.AsSuite.ExploreAndThrowOnFailure(ClusterSuites.ServiceSuites.Contains(suite) ? ServiceIterations : Iterations);
-    }
 
     [Theory]
     [MemberData(nameof(OptionalActionSuiteNames))]

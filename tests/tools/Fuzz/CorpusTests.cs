@@ -1,5 +1,4 @@
 using Membership.Fuzz.Engine;
-using Membership.Tests;
 using Xunit;
 
 namespace Membership.Fuzz;
@@ -34,21 +33,6 @@ public sealed class CorpusTests
 
         // After an intended format change, run: dotnet run -c Release --project tests/tools/Fuzz -- --write-corpus tests/tools/Fuzz/corpus
         if (target.StoresSeedsInCorpus) Assert.All(target.CreateSeedInputs(), seed => Assert.Equal(seed.Bytes, corpus[seed.Name]));
-    }
-
-    [Theory]
-    [MemberData(nameof(Targets))]
-    public void Short_fuzzing_campaign_finds_no_failure(string name)
-    {
-        var createTarget = FuzzTargetCatalog.Find(name)!; // not null: the name comes from FuzzTargetCatalog
-        var seed = (ulong)TestSeedSource.Next();
-
-        var result = new FuzzCampaign(createTarget, seed, 1, FuzzCorpus.ReadInputs(name)).Run(createTarget().CampaignWeight * 250, null);
-
-        Assert.Empty(
-            result.Failures.Select(failure =>
-                $"{failure.Kind}: {failure.Text}: {Convert.ToHexStringLower(failure.Input)}; replay: "
-                + $"--target {name} --seed {seed} --block {failure.Block}"));
     }
 
     [Fact]

@@ -85,7 +85,7 @@ public class SimulationTests(ITestOutputHelper output)
     [Fact]
     public void Random_seeds_violate_no_invariant()
     {
-        // The campaign in test.sh runs thousands of seeds. This is the small share that every `dotnet test` runs.
+        // The deep tier runs thousands of seeds. This is the small share that every `dotnet test` runs.
         var baseSeed = (ulong)TestSeedSource.Next() << 10;
         output.WriteLine($"base seed {baseSeed}: seeds {baseSeed} to {baseSeed + RandomSeedCount - 1}");
         var campaign = new SimulationCampaign(new SimulationRunOptions());
