@@ -9,6 +9,7 @@ namespace Membership.Packages.Tests;
 /// Tests that a compiled program, a script and a state directory from commit 6c4d0cd still work unchanged. Data/README.md describes how
 /// each was created.
 /// </summary>
+[Trait("Depth", "daemons")]
 public sealed class EarlierReleaseTests(OldStateDirectoryFixture daemon) : IClassFixture<OldStateDirectoryFixture>
 {
     // This timeout only catches hangs. It is long because the script starts mbr more than twenty times.

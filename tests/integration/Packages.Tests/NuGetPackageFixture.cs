@@ -1,5 +1,5 @@
-using System.Reflection;
 using Membership.Namespaces;
+using Membership.Packages.Tests.Surface;
 
 namespace Membership.Packages.Tests;
 
@@ -10,11 +10,6 @@ namespace Membership.Packages.Tests;
 public sealed class NuGetPackageFixture : IDisposable
 {
     private static readonly TimeSpan CommandTimeout = TimeSpan.FromMinutes(3);
-    private static readonly string Configuration =
-        // Set in the project file.
-        typeof(NuGetPackageFixture).Assembly
-            .GetCustomAttributes<AssemblyMetadataAttribute>()
-            .Single(attribute => attribute.Key == nameof(Configuration)).Value!;
 
     private readonly string _packages;
 
@@ -83,8 +78,8 @@ public sealed class NuGetPackageFixture : IDisposable
         RunDotnet(
             Path,
             [
-                "pack", System.IO.Path.Combine(ExecutablesUnderTest.RepositoryRoot, "src", project), "-c", Configuration, "--no-build",
-                "-o", _packages, .. more,
+                "pack", System.IO.Path.Combine(ExecutablesUnderTest.RepositoryRoot, "src", project), "--no-build",
+                "-c", ProgramsUnderTest.Configuration, "-o", _packages, .. more,
             ]);
 
     // Restores Membership packages from the folder just packed, and their dependencies from this build's package cache. No registry is

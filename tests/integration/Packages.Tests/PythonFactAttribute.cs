@@ -3,7 +3,7 @@ using Xunit;
 
 namespace Membership.Packages.Tests;
 
-/// <summary>Marks a test whose script parses JSON with Python. The test is skipped if Python is not installed.</summary>
+/// <summary>Marks a test that runs Python. The test is skipped if Python is not installed.</summary>
 [AttributeUsage(AttributeTargets.Method)]
 public sealed class PythonFactAttribute : FactAttribute
 {

@@ -6,8 +6,8 @@ using Xunit;
 namespace Membership.Packages.Tests;
 
 /// <summary>
-/// Tests binary compatibility. Every public type and member of the assemblies of commits 6c4d0cd and cafea3b must still exist with the same
-/// name and signature.
+/// Tests binary compatibility. Every public type and member of the assemblies of each recorded release must still exist with the same name
+/// and signature.
 /// </summary>
 public sealed class SurfaceTests
 {
@@ -25,18 +25,21 @@ public sealed class SurfaceTests
         "Grpc.Core.ContextPropagationToken Grpc.Core.ServerCallContext::CreatePropagationTokenCore(Grpc.Core.ContextPropagationOptions)",
     ];
 
-    private static readonly string[] PackagedAssemblies =
-        ["Membership.Client", "Membership.Grpc", "Membership.Proto", "Membership.Testing"];
+    public static IEnumerable<object[]> Releases => ReleaseBaseline.Releases.Select(release => new object[] { release });
 
     public static IEnumerable<object[]> Released =>
-        from folder in new[] { "assemblies", "cafea3b/assemblies" } from name in PackagedAssemblies select new object[] { folder, name };
+        from folder in ReleaseBaseline.Releases.Select(release => $"{release}/assemblies").Prepend("assemblies")
+        from name in ListAssemblies(folder)
+        select new object[] { folder, name };
 
-    [Fact]
-    public void ApiCompat_finds_no_breaking_change_since_the_last_release()
+    [Trait("Depth", "daemons")]
+    [Theory]
+    [MemberData(nameof(Releases))]
+    public void ApiCompat_finds_no_breaking_change_since_a_release(string release)
     {
         var (code, output, error) = ExternalCommand.Execute(
             "dotnet", ProgramsUnderTest.HangTimeout, "msbuild", ProgramsUnderTest.GetDataPath("ApiCompat.proj"), "-t:Compare", "-nologo",
-            "-nodeReuse:false",
+            "-nodeReuse:false", $"-p:Baseline={ProgramsUnderTest.GetDataPath($"{release}/assemblies")}",
             $"-p:Current={Path.TrimEndingDirectorySeparator(AppContext.BaseDirectory)}",
             $"-p:Runtime={Path.GetDirectoryName(typeof(object).Assembly.Location)}");
 
@@ -44,13 +47,15 @@ public sealed class SurfaceTests
     }
 
     // ApiCompat does not compare default values, so this test does.
-    [Fact]
-    public void Optional_parameters_keep_their_defaults()
+    [Theory]
+    [MemberData(nameof(Releases))]
+    public void Optional_parameters_keep_their_defaults(string release)
     {
-        var released = ListDefaults(ProgramsUnderTest.GetDataPath("cafea3b/assemblies"));
+        var names = ListAssemblies($"{release}/assemblies");
+        var released = ListDefaults(ProgramsUnderTest.GetDataPath($"{release}/assemblies"), names);
 
         Assert.NotEmpty(released);
-        Assert.Empty(released.Except(ListDefaults(AppContext.BaseDirectory)));
+        Assert.Empty(released.Except(ListDefaults(AppContext.BaseDirectory, names)));
     }
 
     [Theory]
@@ -69,8 +74,11 @@ public sealed class SurfaceTests
         Assert.Empty(types.SelectMany(type => FindBreakingChanges(type, Find(now, type.FullName))).Except(AcceptedBreakingChanges));
     }
 
+    private static List<string> ListAssemblies(string folder) =>
+        [.. Directory.GetFiles(ProgramsUnderTest.GetDataPath(folder), "*.dll").Select(file => Path.GetFileNameWithoutExtension(file))];
+
     // Each default is listed with the parameters that precede it, so that a longer overload may take over the defaults of a shorter one.
-    private static List<string> ListDefaults(string folder) => [.. PackagedAssemblies.SelectMany(name =>
+    private static List<string> ListDefaults(string folder, List<string> assemblies) => [.. assemblies.SelectMany(name =>
     {
         using var module = ModuleDefinition.ReadModule(Path.Combine(folder, $"{name}.dll"));
         return (

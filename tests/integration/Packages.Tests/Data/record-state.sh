@@ -47,7 +47,7 @@ esac
 END
 chmod +x agent
 {
-    printf 'cluster: earlier\nkey_file: cluster.key\ntiming: lan\nnodes:\n'
+    printf 'cluster: earlier\nkey_file: cluster.key\ntiming: wan\nnodes:\n'
     for id in 1 2 3; do
         fence=''
         if offers fence; then fence=", fence: { agent: @FOLDER@/agent, cuts: power, plug: n$id }"; fi

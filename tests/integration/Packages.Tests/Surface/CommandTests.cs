@@ -6,7 +6,7 @@ using Xunit;
 namespace Membership.Packages.Tests.Surface;
 
 /// <summary>
-/// Tests that mbr, membershipd and membership-keeper keep the commands, flags, defaults and error codes of the last release.
+/// Tests that mbr, membershipd and membership-keeper keep the commands, flags, defaults and error codes of earlier releases.
 /// </summary>
 public sealed class CommandTests
 {

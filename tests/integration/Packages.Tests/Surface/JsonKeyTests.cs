@@ -3,7 +3,7 @@ using Xunit;
 namespace Membership.Packages.Tests.Surface;
 
 /// <summary>
-/// Tests that every JSON document that <c>mbr</c> could print in the last release keeps its keys, their nesting and their types.
+/// Tests that every JSON document that <c>mbr</c> could print in an earlier release keeps its keys, their nesting and their types.
 /// </summary>
 public sealed class JsonKeyTests
 {

@@ -9,9 +9,13 @@ internal static class JsonPaths
     /// Runs a command line and returns its exit code and every path in the JSON lines that it prints. Each entry starts with the command
     /// line.
     /// </summary>
-    public static IEnumerable<string> FromCommand(string folder, string commandLine)
+    public static IEnumerable<string> FromCommand(string folder, string commandLine) =>
+        FromResult(commandLine, ProgramsUnderTest.Run(folder, commandLine));
+
+    /// <summary>Like <see cref="FromCommand"/>, for a command line that has already run.</summary>
+    public static IEnumerable<string> FromResult(string commandLine, (int Code, string Output, string Error) result)
     {
-        var (code, output, error) = ProgramsUnderTest.Run(folder, commandLine);
+        var (code, output, error) = result;
         return $"{output}\n{error}".Split('\n').Where(line => line.StartsWith('{'))
             .SelectMany(line => ListPaths(JsonElement.Parse(line), "")).Append($"exits {code}").Select(fact => $"{commandLine} -> {fact}");
     }

@@ -4,15 +4,18 @@ using Xunit;
 namespace Membership.Packages.Tests.Surface;
 
 /// <summary>
-/// Tests that the configuration files of the last release still load, and that commands that need no daemon keep their output format.
+/// Tests that the configuration files of earlier releases still load, and that commands that need no daemon keep their output format.
 /// </summary>
 public sealed class OfflineCommandTests : IDisposable
 {
-    /// <summary>Configuration files that together use every key and every keyword value.</summary>
+    /// <summary>Configuration files that together use every key and every keyword value of release cafea3b.</summary>
     private static readonly string[] Files = ["every-key", "expected-votes", "ffsplit", "last-man-standing", "two-node"];
 
+    /// <summary>Configuration files with the keys, keyword values and resource types that release f49aff1 added.</summary>
+    private static readonly string[] AddedFiles = ["network", "serial-link", "services", "storage"];
+
     /// <summary>
-    /// The commands under test. The order matters: the first ones create the key and the certificates that the files refer to.
+    /// The commands under test. The order matters: the first three create the key and the certificates that the files refer to.
     /// </summary>
     private static readonly string[] Commands =
     [
@@ -36,16 +39,32 @@ public sealed class OfflineCommandTests : IDisposable
     [Fact]
     public void Configuration_keys_digests_and_JSON_output_stay_the_same()
     {
-        foreach (var file in Directory.GetFiles(ProgramsUnderTest.GetDataPath("configuration")))
-            File.Copy(file, Path.Combine(_folder, Path.GetFileName(file)));
-        File.WriteAllText(Path.Combine(_folder, "secret"), "password\n");
-        File.SetUnixFileMode(Path.Combine(_folder, "secret"), UnixFileMode.UserRead);
+        CopyFiles("configuration");
 
         ReleaseBaseline.AssertNothingRemoved("offline-outputs",
             Commands.SelectMany(line => JsonPaths.FromCommand(_folder, line)).Concat(Files.Select(Digests)));
     }
 
+    [Fact]
+    public void Keys_and_resource_types_that_release_f49aff1_added_keep_their_digests_and_JSON_output()
+    {
+        CopyFiles("f49aff1/configuration");
+        foreach (var command in Commands.Take(3)) ProgramsUnderTest.RunAndGetOutput(_folder, command);
+
+        ProgramsUnderTest.RunAndGetOutput(_folder, "membershipd --witness --check-config any-cluster.yaml");
+        ReleaseBaseline.AssertNothingRemoved("configuration-outputs", AddedFiles.SelectMany(name =>
+            JsonPaths.FromCommand(_folder, $"membershipd --check-config {name}.yaml --effective --json").Append(Digests(name))));
+    }
+
     public void Dispose() => Directory.Delete(_folder, recursive: true);
+
+    private void CopyFiles(string source)
+    {
+        foreach (var file in Directory.GetFiles(ProgramsUnderTest.GetDataPath(source)))
+            File.Copy(file, Path.Combine(_folder, Path.GetFileName(file)));
+        File.WriteAllText(Path.Combine(_folder, "secret"), "password\n");
+        File.SetUnixFileMode(Path.Combine(_folder, "secret"), UnixFileMode.UserRead);
+    }
 
     // Nodes of different versions compare these digests, so the digests must not change.
     private string Digests(string name)

@@ -6,10 +6,17 @@ using Mono.Cecil;
 namespace Membership.Packages.Tests.Surface;
 
 /// <summary>Gives access to mbr, membershipd and membership-keeper, both as processes and as compiled assemblies.</summary>
+/// <remarks>
+/// These are the programs in the projects' output folders, so the launchers' build is not needed. MBR and MEMBERSHIPD override them.
+/// </remarks>
 internal static class ProgramsUnderTest
 {
     /// <summary>A program that takes longer than this is considered hung.</summary>
     public static readonly TimeSpan HangTimeout = TimeSpan.FromMinutes(2);
+
+    /// <summary>The build configuration of the tests, such as Release.</summary>
+    public static readonly string Configuration = typeof(ProgramsUnderTest).Assembly.GetCustomAttributes<AssemblyMetadataAttribute>()
+        .Single(attribute => attribute.Key == nameof(Configuration)).Value!;   // Set in the project file.
 
     /// <summary>Returns the full path of a file or folder in the test data.</summary>
     public static string GetDataPath(string path) => Path.Combine(AppContext.BaseDirectory, "Data", path);
@@ -22,7 +29,7 @@ internal static class ProgramsUnderTest
         var arguments = commandLine.Split(' ');
         return ExternalCommand.Execute(
             "env", HangTimeout, ["-C", folder, $"DOTNET_ROOT={ExecutablesUnderTest.DotnetRoot}", $"MBR_SOCKET={folder}/n1.sock",
-            $"MBR_DAEMON={ExecutablesUnderTest.DaemonPath}", PathOf(arguments[0]), .. arguments[1..]]);
+            $"MBR_DAEMON={PathOf("membershipd")}", PathOf(arguments[0]), .. arguments[1..]]);
     }
 
     /// <summary>Runs a command line that must succeed and returns its output.</summary>
@@ -51,10 +58,15 @@ internal static class ProgramsUnderTest
 
     private static string PathOf(string program) => program switch
     {
-        "mbr" => ExecutablesUnderTest.CliPath,
-        "membershipd" => ExecutablesUnderTest.DaemonPath,
-        _ => Path.GetFullPath(Path.Combine(ExecutablesUnderTest.DaemonPath, "..", "..", program, program)),
+        "mbr" => Environment.GetEnvironmentVariable("MBR") ?? GetOutputPath("Cli", program),
+        "membershipd" => Environment.GetEnvironmentVariable("MEMBERSHIPD") ?? GetOutputPath("Daemon", program),
+        _ => Environment.GetEnvironmentVariable("MEMBERSHIPD") is { } daemon
+            ? Path.GetFullPath(Path.Combine(daemon, "..", "..", program, program))
+            : GetOutputPath("Keeper", program),
     };
+
+    private static string GetOutputPath(string project, string program) =>
+        Path.Combine(ExecutablesUnderTest.RepositoryRoot, "src", project, "bin", Configuration, "net10.0", program);
 
     private sealed class ProgramLoadContext(string folder) : AssemblyLoadContext
     {

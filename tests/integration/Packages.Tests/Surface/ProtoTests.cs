@@ -7,7 +7,7 @@ namespace Membership.Packages.Tests.Surface;
 public sealed class ProtoTests
 {
     [Fact]
-    public void Protobuf_descriptors_keep_every_definition_of_the_last_release()
+    public void Protobuf_descriptors_keep_every_definition_of_earlier_releases()
     {
         var files = ProgramsUnderTest.LoadAssembly("membershipd", "Membership.Proto").GetExportedTypes()
             .Select(type => type.GetProperty("Descriptor")?.GetValue(null)).OfType<FileDescriptor>();

@@ -3,8 +3,8 @@ using Xunit;
 namespace Membership.Packages.Tests.Surface;
 
 /// <summary>
-/// Compares the current product with a recorded list of facts about release cafea3b, one per line. The product may add facts but must not
-/// lose any.
+/// Compares the current product with the recorded lists of facts about earlier releases, one fact per line. The product may add facts but
+/// must not lose any.
 /// </summary>
 internal static class ReleaseBaseline
 {
@@ -13,25 +13,42 @@ internal static class ReleaseBaseline
     /// </summary>
     private const string RecordVariable = "MEMBERSHIP_RECORD_SURFACE";
 
-    /// <summary>Fails the test and lists every line of the baseline that is missing from <paramref name="current"/>.</summary>
+    /// <summary>The releases that have a folder of baselines, oldest first. Older ones may lack some of the lists.</summary>
+    public static IReadOnlyList<string> Releases { get; } = ["cafea3b", "f49aff1"];
+
+    /// <summary>Fails the test and lists every line of a baseline that is missing from <paramref name="current"/>.</summary>
     public static void AssertNothingRemoved(string name, IEnumerable<string> current) =>
         AssertNothingRemoved(name, current, Enumerable.Except);
 
     /// <summary>Fails the test if <paramref name="findMissing"/>, given the released and the current lines, returns any line.</summary>
     public static void AssertNothingRemoved(
-        string name, IEnumerable<string> current, Func<string[], string[], IEnumerable<string>> findMissing)
+        string name, IEnumerable<string> current, Func<string[], string[], IEnumerable<string>> findMissing) =>
+        CompareOrRecord([.. Releases.SkipWhile(release => !File.Exists(GetPath(release, name)))], name, [.. current], findMissing);
+
+    /// <summary>Compares with one release only, for facts that depend on the state that this release recorded.</summary>
+    public static void AssertNothingRemovedFrom(string release, string name, IEnumerable<string> current) =>
+        CompareOrRecord([release], name, [.. current], Enumerable.Except);
+
+    private static void CompareOrRecord(
+        string[] releases, string name, string[] current, Func<string[], string[], IEnumerable<string>> findMissing)
     {
-        string[] lines = [.. current];
         if (Environment.GetEnvironmentVariable(RecordVariable) is { Length: > 0 } folder)
         {
-            File.WriteAllLines(Path.Combine(folder, $"{name}.txt"), lines.Distinct().Order(StringComparer.Ordinal));
+            if (releases is [] || releases.Contains(Releases[^1]))
+                File.WriteAllLines(Path.Combine(folder, $"{name}.txt"), current.Distinct().Order(StringComparer.Ordinal));
             return;
         }
 
-        var released = File.ReadAllLines(ProgramsUnderTest.GetDataPath($"cafea3b/{name}.txt"));
-        string[] missing = [.. findMissing(released, lines)];
+        Assert.NotEmpty(releases);
+        foreach (var release in releases)
+        {
+            var released = File.ReadAllLines(GetPath(release, name));
+            var missing = string.Join('\n', findMissing(released, current));
 
-        Assert.NotEmpty(released);
-        Assert.True(missing.Length == 0, $"Release cafea3b had these {name}, and users depend on them:\n{string.Join('\n', missing)}");
+            Assert.NotEmpty(released);
+            Assert.True(missing.Length == 0, $"Release {release} had these {name}, and users depend on them:\n{missing}");
+        }
     }
+
+    private static string GetPath(string release, string name) => ProgramsUnderTest.GetDataPath($"{release}/{name}.txt");
 }

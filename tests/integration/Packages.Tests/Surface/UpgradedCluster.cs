@@ -1,71 +1,120 @@
 using System.Diagnostics;
 using System.Formats.Tar;
+using System.Globalization;
 using System.IO.Compression;
 using System.Net.Sockets;
 using System.Text.Json;
 using Membership.Namespaces;
+using Xunit;
 
 namespace Membership.Packages.Tests.Surface;
 
-/// <summary>Runs three current daemons on the state directories that an earlier release wrote (see Data/record-state.sh).</summary>
+/// <summary>Runs current daemons on an archive of the files that a cluster of an earlier release left (see Data/README.md).</summary>
 internal sealed class UpgradedCluster : IAsyncDisposable
 {
-    private const string MetricsEndpoint = "127.41.0.1:15406";
+    private const int SignalInterrupt = 2;
 
+    private readonly string _archive;
     private readonly List<DaemonProcess> _daemons = [];
     private readonly Socket _reservation = new(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified);
 
-    /// <summary>Unpacks the state archive of a release without starting any daemon.</summary>
-    public UpgradedCluster(string release)
+    /// <summary>Unpacks an archive of a release without starting any daemon.</summary>
+    /// <param name="archive">The file name without its extensions. Archives of the same name use the same addresses.</param>
+    public UpgradedCluster(string release, string archive)
     {
-        using var archive =
-            new GZipStream(File.OpenRead(ProgramsUnderTest.GetDataPath($"{release}/cluster.tar.gz")), CompressionMode.Decompress);
-        TarFile.ExtractToDirectory(archive, Folder, overwriteFiles: false);
+        _archive = archive;
+        using var stream =
+            new GZipStream(File.OpenRead(ProgramsUnderTest.GetDataPath($"{release}/{archive}.tar.gz")), CompressionMode.Decompress);
+        TarFile.ExtractToDirectory(stream, Folder, overwriteFiles: false);
         foreach (var directory in Directory.GetDirectories(Folder, "*", SearchOption.AllDirectories))
             File.SetUnixFileMode(directory, UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute);
-        File.WriteAllText(Path.Combine(Folder, "membership.yaml"),
-            ReadArchivedFile("template.yaml").Replace("@FOLDER@", Folder, StringComparison.Ordinal));
     }
 
     public string Folder { get; } = Directory.CreateTempSubdirectory("membership-earlier-").FullName;
 
-    public string Log => string.Join('\n', _daemons.Select(daemon => daemon.Log));
+    private string Log => string.Join('\n', _daemons.Select(daemon => daemon.Log));
 
     /// <summary>Reads a text file from the unpacked archive.</summary>
     public string ReadArchivedFile(string path) => File.ReadAllText(Path.Combine(Folder, path));
 
-    /// <summary>Runs <c>mbr</c> against n1 and parses its JSON output.</summary>
-    public JsonElement QueryMbrJson(string command) =>
-        JsonElement.Parse(ProgramsUnderTest.RunAndGetOutput(Folder, $"mbr {command} --json --timeout 30s"));
+    /// <summary>Reads a file of the unpacked archive that has one JSON document per line.</summary>
+    public List<JsonElement> ReadArchivedJsonLines(string path) =>
+        [.. ReadArchivedFile(path).Split('\n', StringSplitOptions.RemoveEmptyEntries).Select(line => JsonElement.Parse(line))];
 
-    /// <summary>Starts the daemons and waits until all are members and all enabled resources are running.</summary>
-    public async Task StartAsync()
+    /// <summary>Waits until no other test uses the recorded addresses, and creates the cluster key.</summary>
+    public async Task PrepareAsync()
     {
         await Eventually.HoldsAsync("the recorded addresses become free", ProgramsUnderTest.HangTimeout, TryReserveAddresses);
-        ProgramsUnderTest.RunAndGetOutput(Folder, "mbr key generate --out cluster.key");
-
-        // The recorded state has a move to n2, which would end if n1 and n3 reached quorum without that node.
-        StartDaemon("n1", "--page", MetricsEndpoint);
-        StartDaemon("n2");
-        await Eventually.HoldsAsync("two members", ProgramsUnderTest.HangTimeout, () => FindStatus(members: 2) is not null, () => Log);
-        StartDaemon("n3");
-        await Eventually.HoldsAsync("three members that run their resources", ProgramsUnderTest.HangTimeout, IsSettled, () => Log);
+        RunMbrOrFail("key generate --out cluster.key");
     }
 
-    /// <summary>Fetches the Prometheus metrics of n1.</summary>
-    public async Task<string> ReadMetricsAsync()
+    /// <summary>Starts the daemon of a node. Programs in the folder <c>drbd-NODE</c> take precedence over those of the host.</summary>
+    public void StartNode(string node, string configuration, params string[] options) =>
+        Start(node, configuration, ["--node", node, "--socket", $"{Folder}/{node}.sock", .. options]);
+
+    /// <summary>Starts the witness on the state directory <c>witness</c>.</summary>
+    public DaemonProcess StartWitness(string configuration) => Start("witness", configuration, "--witness");
+
+    /// <summary>Runs <c>mbr</c> against a node. No argument may contain a space.</summary>
+    public (int Code, string Output, string Error) RunMbr(string command, string node = "n1") => ExternalCommand.Execute(
+        "env", ProgramsUnderTest.HangTimeout,
+        [
+            "-C", Folder, $"DOTNET_ROOT={ExecutablesUnderTest.DotnetRoot}", $"MBR_SOCKET={Folder}/{node}.sock",
+            $"MBR_DAEMON={ExecutablesUnderTest.DaemonPath}", ExecutablesUnderTest.CliPath, .. command.Split(' '),
+        ]);
+
+    /// <summary>Runs an <c>mbr</c> command that must succeed, and returns its output.</summary>
+    public string RunMbrOrFail(string command, string node = "n1")
     {
-        using var client = new HttpClient(new SocketsHttpHandler { UseProxy = false });
-        return await client.GetStringAsync(new Uri($"http://{MetricsEndpoint}/metrics"));
+        var (code, output, error) = RunMbr(command, node);
+        return code == 0 ? output : throw new CommandFailedException($"mbr {command}: exit {code}\n{output}{error}");
+    }
+
+    /// <summary>Runs <c>mbr</c> against a node and parses its JSON output.</summary>
+    public JsonElement QueryMbrJson(string command, string node = "n1") =>
+        JsonElement.Parse(RunMbrOrFail($"{command} --json --timeout 30s", node));
+
+    /// <summary>Repeats an <c>mbr</c> command until its JSON output meets the condition, and returns that output.</summary>
+    public async Task<JsonElement> WaitForJsonAsync(string description, string command, Func<JsonElement, bool> holds, string node = "n1")
+    {
+        var output = "";
+        await Eventually.HoldsAsync(description, ProgramsUnderTest.HangTimeout, () =>
+        {
+            if (!_daemons.TrueForAll(daemon => daemon.IsRunning)) throw new InvalidOperationException($"A daemon has exited:\n{Log}");
+            output = RunMbr($"{command} --json", node).Output;
+            return output.StartsWith('{') && holds(JsonElement.Parse(output));
+        }, () => $"{output}\n{Log}");
+        return JsonElement.Parse(output);
+    }
+
+    /// <summary>Asserts that the lock <c>report</c> gets a higher fencing token than the one in the archived file <c>token</c>.</summary>
+    public void AssertFencingTokenIncreases()
+    {
+        var token = RunMbrOrFail("lock run report --wait 60s --timeout 30s -- printenv MBR_LOCK_TOKEN");
+
+        Assert.True(
+            ulong.Parse(token, CultureInfo.InvariantCulture) > ulong.Parse(ReadArchivedFile("token"), CultureInfo.InvariantCulture));
+    }
+
+    /// <summary>Asserts that the output of a command lists each recorded event, with its time and the given keys.</summary>
+    public void AssertListed(List<JsonElement> recorded, string command, params string[] keys)
+    {
+        Assert.NotEmpty(recorded);
+        Assert.Empty(recorded.Select(Identity).Except(QueryMbrJson(command).GetProperty("events").EnumerateArray().Select(Identity)));
+
+        string Identity(JsonElement historyEvent) =>
+            $"{historyEvent.GetProperty("at").GetDateTimeOffset().ToUnixTimeMilliseconds()} "
+            + string.Join(' ', keys.Select(historyEvent.GetProperty));
     }
 
     public async ValueTask DisposeAsync()
     {
         try
         {
-            // A graceful shutdown stops the resources. The keepers of these daemons would then idle for 20 s, so they are killed.
-            foreach (var daemon in _daemons.Where(daemon => daemon.IsRunning)) daemon.Terminate();
-            await Task.WhenAll(_daemons.Select(daemon => daemon.WaitForExitAsync(ProgramsUnderTest.HangTimeout)));
+            // SIGINT stops the resources at once. The keepers of these daemons would then idle for 20 s, so they are killed.
+            foreach (var daemon in _daemons.Where(daemon => daemon.IsRunning)) LinuxSystemCalls.Signal(daemon.ProcessId, SignalInterrupt);
+            await Eventually.HoldsAsync(
+                "all daemons exit", ProgramsUnderTest.HangTimeout, () => !_daemons.Exists(daemon => daemon.IsRunning), () => Log);
             await Eventually.HoldsAsync("all keepers exit", ProgramsUnderTest.HangTimeout, () => KillKeepers() == 0);
         }
         finally
@@ -74,6 +123,17 @@ internal sealed class UpgradedCluster : IAsyncDisposable
             _reservation.Dispose();
             Directory.Delete(Folder, recursive: true);
         }
+    }
+
+    // A test run in the background of a shell ignores SIGINT, and the daemon would inherit that.
+    private DaemonProcess Start(string name, string configuration, params string[] options)
+    {
+        _daemons.Add(DaemonProcess.StartProgram("env", networkNamespace: null, errors: null,
+        [
+            "--default-signal=INT", $"PATH={Folder}/drbd-{name}:{Environment.GetEnvironmentVariable("PATH")}",
+            ExecutablesUnderTest.DaemonPath, .. options, "--config", $"{Folder}/{configuration}", "--state-dir", $"{Folder}/{name}",
+        ]));
+        return _daemons[^1];
     }
 
     // Only processes that this cluster started have its temporary folder on their command line.
@@ -98,30 +158,13 @@ internal sealed class UpgradedCluster : IAsyncDisposable
         }
     }
 
-    private void StartDaemon(string node, params string[] options) => _daemons.Add(DaemonProcess.Start(null, [
-        "--config", $"{Folder}/membership.yaml", "--node", node, "--state-dir", $"{Folder}/{node}", "--socket", $"{Folder}/{node}.sock",
-        .. options]));
-
-    private bool IsSettled() => FindStatus(members: 3)?.GetProperty("resources").EnumerateArray()
-        .Count(resource => resource.GetProperty("state").ValueEquals("running")) == 3;
-
-    /// <summary>Returns the status of n1 if its view has this number of members.</summary>
-    private JsonElement? FindStatus(int members)
-    {
-        if (!_daemons.TrueForAll(daemon => daemon.IsRunning)) throw new InvalidOperationException($"A daemon has exited:\n{Log}");
-        if (ProgramsUnderTest.Run(Folder, "mbr status --json").Output is not ['{', ..] output) return null;
-        var status = JsonElement.Parse(output);
-        var view = status.GetProperty("view");
-        return view.ValueKind == JsonValueKind.Object && view.GetProperty("members").GetArrayLength() == members ? status : null;
-    }
-
     // The addresses are part of the recorded state, so test runs on one host must take turns. An abstract Unix socket serves as the mutex,
     // because a crash releases it too.
     private bool TryReserveAddresses()
     {
         try
         {
-            _reservation.Bind(new UnixDomainSocketEndPoint("\0membership-earlier-cluster"));
+            _reservation.Bind(new UnixDomainSocketEndPoint($"\0membership-earlier-{_archive}"));
             return true;
         }
         catch (SocketException taken) when (taken.SocketErrorCode == SocketError.AddressAlreadyInUse)
