@@ -204,14 +204,11 @@ system_owners() {
     ((failures == 0))
 }
 
-# Rolling upgrades from the last release and from the one before it.
+# The rolling upgrade from the previous release, the upgrade of stopped nodes from older ones, and the refusal of older daemons.
 system_upgrade() {
-    local release code=0 logs=()
-    for release in cafea3b a2ae137; do
-        logs+=(".build/upgrade-$release.log")
-        tests/system/Upgrade/run.sh "$release" | tee "${logs[-1]}" || code=1
-    done
-    # These tests use the build of cafea3b that run.sh has just made.
+    local code=0 logs=(.build/upgrade.log)
+    tests/system/Upgrade/run.sh | tee "${logs[-1]}" || code=1
+    # These tests use the build of f49aff1 that run.sh has just made.
     logs+=(.build/upgrade-systemd.log)
     run_system_part upgrade '^tests/system/EndToEnd/' | tee "${logs[-1]}" || code=1
     add_up "${logs[@]}"

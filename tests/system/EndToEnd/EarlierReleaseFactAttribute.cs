@@ -3,7 +3,7 @@ using Xunit;
 
 namespace Membership.EndToEnd;
 
-/// <summary>Marks a test that needs a build of the last release. If that is missing, the test is skipped with a reason.</summary>
+/// <summary>Marks a test that needs a build of the previous release. If that is missing, the test is skipped with a reason.</summary>
 public sealed class EarlierReleaseFactAttribute : FactAttribute
 {
     private const int TestTimeoutMilliseconds = 600_000;
@@ -16,6 +16,10 @@ public sealed class EarlierReleaseFactAttribute : FactAttribute
         Timeout = TestTimeoutMilliseconds;
     }
 
-    /// <summary>The programs of commit cafea3b, as <c>tests/system/Upgrade/run.sh</c> builds them.</summary>
-    internal static string BuildDirectory => Path.Combine(ExecutablesUnderTest.RepositoryRoot, ".build/earlier/cafea3b/.build/current");
+    /// <summary>The programs of commit f49aff1, as <c>tests/system/Upgrade/run.sh</c> builds or finds them.</summary>
+    internal static string BuildDirectory => Path.Combine(
+        ExecutablesUnderTest.RepositoryRoot,
+        Environment.GetEnvironmentVariable("MEMBERSHIP_BUILD_f49aff1") is { Length: > 0 } existing
+            ? existing
+            : ".build/earlier/f49aff1/.build/current");
 }

@@ -1,3 +1,4 @@
+using System.Globalization;
 using Membership.EndToEnd.Diagnosis;
 using Membership.Namespaces;
 using Xunit;
@@ -5,12 +6,11 @@ using Xunit.Abstractions;
 
 namespace Membership.EndToEnd;
 
-/// <summary>Upgrades the daemons and keepers of commit cafea3b under systemd, one host at a time, while their resources run.</summary>
+/// <summary>Upgrades the daemons and keepers of commit f49aff1 under systemd, one host at a time, while their resources run.</summary>
 [Trait("Depth", "system")]
 public sealed class RollingUpgradeTests(ITestOutputHelper output)
 {
-    private const int EarlierProtocolVersion = 3;
-    private const int CurrentProtocolVersion = 4;
+    private const int ProtocolVersion = 4;
     private const string AddressLog = "/run/address-changes";
 
     private static readonly ClusterTopology ThreeNodes = FencedCluster.ThreeNodes with
@@ -40,45 +40,48 @@ public sealed class RollingUpgradeTests(ITestOutputHelper output)
             "n1",
             "set -e; mbr resource move db n1; mbr resource move disk n2; mbr resource move moved n1; mbr resource stop stopped; "
             + $"mbr resource hold disk; mbr node standby {last} --wait 0");
-        await WaitUntilSettledAsync(cluster, nodes, "n1", EarlierProtocolVersion);
+        await WaitUntilSettledAsync(cluster, nodes, "n1");
         var startCounts = Array.ConvertAll(Services, cluster.CountStarts);
+        var token = AcquireFencingToken(hosts, "n1");
         foreach (var node in nodes) hosts.RunOrFail(node, $"setsid ip -oneline monitor address </dev/null >{AddressLog} 2>&1 &");
 
         foreach (var host in hosts.Names) hosts.InstallCurrentBuild(host);
         foreach (var witness in hosts.Names.Except(nodes)) hosts.RunOrFail(witness, "systemctl restart membership-witness");
-        foreach (var node in nodes.SkipLast(1))
+        foreach (var node in nodes)
         {
-            await WaitUntilSettledAsync(cluster, nodes, node, EarlierProtocolVersion);
-            // The order of the package's postinst script.
-            hosts.RunOrFail(node, "systemctl restart membershipd && systemctl restart membership-keeper");
-            await WaitUntilSettledAsync(cluster, nodes, node, EarlierProtocolVersion);
+            await WaitUntilSettledAsync(cluster, nodes, node);
+            // The order of the package's postinst script. In between, the new daemon works with the old keeper.
+            hosts.RunOrFail(node, "systemctl restart membershipd");
+            if (node == last) await WaitUntilSettledAsync(cluster, nodes, node);
+            hosts.RunOrFail(node, "systemctl restart membership-keeper");
+            await WaitUntilSettledAsync(cluster, nodes, node);
+            var earlierToken = token;
+            token = AcquireFencingToken(hosts, node);
+            Assert.True(token > earlierToken, $"{node} got the fencing token {token} after {earlierToken}");
         }
 
-        // Only the keeper of the last node still holds back the new protocol version.
-        hosts.RunOrFail(last, "systemctl restart membershipd");
-        await Eventually.HoldsAsync($"{last} reports its old keeper", FencedCluster.WaitTimeout, () =>
-            hosts.Execute(last, "grep 'keeper is too old' /var/console").Code == 0);
-        foreach (var node in nodes) await WaitUntilSettledAsync(cluster, nodes, node, EarlierProtocolVersion);
-        hosts.RunOrFail(last, "systemctl restart membership-keeper");
-        foreach (var node in nodes) await WaitUntilSettledAsync(cluster, nodes, node, CurrentProtocolVersion);
+        foreach (var node in nodes) await WaitUntilSettledAsync(cluster, nodes, node);
 
         // The current daemon waits for a keeper that is just restarting, so the other order is safe too.
         hosts.RunOrFail("n1", "systemctl restart membership-keeper && systemctl restart membershipd");
-        await WaitUntilSettledAsync(cluster, nodes, "n1", CurrentProtocolVersion);
+        await WaitUntilSettledAsync(cluster, nodes, "n1");
 
         Assert.Equal(startCounts, Array.ConvertAll(Services, cluster.CountStarts));
         Assert.Equal("", hosts.Execute("n1", $"grep 'Deleted.* 10.98.0.100/' {AddressLog}").Output);
         Assert.All(nodes.Skip(1), node => Assert.Equal("", hosts.Execute(node, $"grep ' 10.98.0.100/' {AddressLog}").Output));
 
-        // The converted table can stop what the old one started, and grant it again.
+        // The new programs can stop what the old ones started, and grant it again.
         hosts.RunOrFail("n1", $"set -e; mbr node online {last}; mbr resource release disk; mbr resource move disk n1");
         await cluster.WaitForFieldsAsync("n2", "disk", "state:running", "owner:n1");
         cluster.AssertNoSecondOwner();
         cluster.AssertNobodyFenced();
     }
 
+    private static ulong AcquireFencingToken(SystemdHosts hosts, string node) =>
+        ulong.Parse(hosts.RunOrFail(node, "mbr lock run upgrade --wait 30s -- printenv MBR_LOCK_TOKEN"), CultureInfo.InvariantCulture);
+
     /// <summary>Waits until a node sees all nodes, the protocol version, the operator's settings and each resource on its node.</summary>
-    private static async Task WaitUntilSettledAsync(FencedCluster cluster, List<string> nodes, string observer, int protocolVersion)
+    private static async Task WaitUntilSettledAsync(FencedCluster cluster, List<string> nodes, string observer)
     {
         foreach (var node in nodes)
             await cluster.WaitForFieldsAsync(
@@ -89,8 +92,8 @@ public sealed class RollingUpgradeTests(ITestOutputHelper output)
         await cluster.WaitForFieldsAsync(observer, "moved", "state:running", "owner:n1", "moved_to:n1");
         await cluster.WaitForFieldsAsync(observer, "stopped", "state:stopped", "stopped:true");
         await cluster.WaitForJsonAsync(
-            observer, "mbr quorum status", $"all votes under protocol version {protocolVersion}",
-            quorum => quorum.GetProperty("rules").GetInt32() == protocolVersion
+            observer, "mbr quorum status", $"all votes under protocol version {ProtocolVersion}",
+            quorum => quorum.GetProperty("rules").GetInt32() == ProtocolVersion
                 && quorum.GetProperty("votes").GetInt32() == cluster.Hosts.Names.Count);
     }
 }

@@ -1,0 +1,142 @@
+# shellcheck shell=bash
+# A cluster on loopback addresses, for the scenarios of run.sh. A scenario gets the folders of the old and the new programs as its first
+# arguments. It is the first process of its own process namespace, so everything that it has started ends with it.
+set -uo pipefail
+((BASHPID == 1)) || { echo "start this scenario through run.sh" >&2 && exit 64; }
+export MEMBERSHIP_NO_WATCHDOG=1
+old=$1 new=$2 lab=$(mktemp -d)
+declare -A pids=() builds=() keepers=()
+trap 'kill -KILL "${pids[@]}" 2>/dev/null; wait 2>/dev/null; rm -rf "$lab"' EXIT
+ip link set lo up
+
+fail() {
+    echo "FAILED: $1"
+    tail -n 30 "$lab"/*.log
+    exit 1
+}
+
+# assert DESCRIPTION COMMAND...: the command succeeds now.
+assert() {
+    "${@:2}" >"$lab/command.log" 2>&1 || fail "$1"
+    echo "ok: $1"
+}
+
+# await DESCRIPTION COMMAND...: the command succeeds within 60 s.
+await() {
+    local deadline=$((SECONDS + 60))
+    until "${@:2}" >"$lab/command.log" 2>&1; do
+        ((SECONDS < deadline)) || fail "$1"
+        sleep 0.2
+    done
+    echo "ok: $1"
+}
+
+not() { ! "$@"; }
+
+# configure NODES TIMING QUORUM RESOURCE_KEYS: writes the configuration. Its resource "once" proves by flock that it never runs twice.
+configure() {
+    local node
+    "$new/mbr/mbr" key generate --out "$lab/cluster.key" >/dev/null || fail "a cluster key"
+    cat >"$lab/once" <<END
+#!/bin/sh
+echo started >>$lab/starts
+exec 9>$lab/owner
+flock -n 9 || touch $lab/ran-twice
+exec sleep 100000
+END
+    chmod +x "$lab/once"
+    {
+        printf 'cluster: upgrade\nkey_file: cluster.key\ntiming: %s\nquorum: %s\nnodes:\n' "$2" "$3"
+        for node in $(seq "$1"); do echo "  - { name: n$node, id: $node, links: [\"127.0.0.4$node:5405\"] }"; done
+        printf 'resources:\n  - { name: once, type: process, command: [%s/once], %s }\n' "$lab" "$4"
+    } >"$lab/membership.yaml"
+}
+
+# start BUILD NODE...: each node has its own configuration directory, for its certificate. Its log covers one run of the daemon.
+start() {
+    local node
+    for node in "${@:2}"; do
+        install -D -m 600 -t "$lab/etc$node" "$lab/membership.yaml" "$lab/cluster.key"
+        [[ ! -e $lab/n$node.log ]] || mv "$lab/n$node.log" "$lab/n$node-before.log"
+        "$1/membershipd/membershipd" --config "$lab/etc$node/membership.yaml" --node "n$node" --state-dir "$lab/state$node" \
+            --socket "$lab/n$node.sock" >"$lab/n$node.log" 2>&1 </dev/null &
+        pids[$node]=$! builds[$node]=$1
+    done
+}
+
+# stop_daemons NODE...: stops the daemons together. Without systemd, each keeper is a child of its daemon and outlives it.
+stop_daemons() {
+    local node
+    for node; do keepers[$node]=$(pgrep -P "${pids[$node]}"); done
+    for node; do kill -TERM "${pids[$node]}"; done
+    for node; do
+        wait "${pids[$node]}" || fail "n$node stops with exit code 0"
+        unset "pids[$node]"
+    done
+}
+
+# stop_keepers NODE...: stops the keepers that stop_daemons has left. A running daemon then starts the keeper of its own release.
+stop_keepers() {
+    local node keeper
+    for node; do
+        for keeper in ${keepers[$node]}; do
+            kill -TERM "$keeper" 2>/dev/null    # An idle keeper may have exited by itself.
+            await "the keeper of n$node has exited" test ! -e "/proc/$keeper/exe"
+        done
+    done
+}
+
+stop() {
+    stop_daemons "$@"
+    stop_keepers "$@"
+}
+
+# mbr NODE ARGUMENT...: runs the mbr of the node's own release.
+mbr() { MBR_SOCKET=$lab/n$1.sock "${builds[$1]}/mbr/mbr" "${@:2}"; }
+
+# reports NODE PATTERN ARGUMENT...: the JSON output of the command matches, whatever its exit code is.
+reports() {
+    local output
+    output=$(mbr "$1" "${@:3}" --json)
+    echo "$output"
+    [[ $output =~ $2 ]]
+}
+
+is_healthy() { reports "$1" '"state":"healthy"' status; }
+is_quorate() { reports "$1" '"quorate":true' quorum status; }
+has_members() { reports "$1" "\"members\":\\[$2\\]" status; }
+runs_on() { reports "$1" "\"state\":\"running\",\"owner\":\"$2\"" resource show once; }
+print_token() { mbr "$1" lock run report --wait 30s -- printenv MBR_LOCK_TOKEN; }
+
+# Competes for one lock on a node until the file "done" exists. Each holder proves by flock that it is alone, and appends its token.
+contend() {
+    until [[ -e $lab/done ]]; do
+        MBR_SOCKET=$lab/n$1.sock "$old/mbr/mbr" lock run contended --wait 2s -- sh -c "exec 9>$lab/holder
+            flock -n 9 || touch $lab/held-twice
+            printenv MBR_LOCK_TOKEN >>$lab/tokens
+            exec sleep 0.3" >/dev/null 2>&1
+        sleep 1
+    done
+}
+
+# start_contenders NODE...
+start_contenders() {
+    local node
+    for node; do
+        contend "$node" &
+        pids[client$node]=$!
+    done
+}
+
+# Ends the lock clients and checks the whole run.
+assert_mutual_exclusion() {
+    local name
+    touch "$lab/done"
+    for name in "${!pids[@]}"; do
+        if [[ $name == client* ]]; then wait "${pids[$name]}"; unset "pids[$name]"; fi
+    done
+    assert "the resource never ran twice" test ! -e "$lab/ran-twice"
+    assert "the lock was granted" test -s "$lab/tokens"
+    assert "the lock never had two holders" test ! -e "$lab/held-twice"
+    assert "the fencing tokens increased" sort --check --numeric-sort --unique "$lab/tokens"
+}
