@@ -6,7 +6,6 @@ namespace Membership.Packages.Tests.Surface;
 public sealed class ReplayFileTests
 {
     [Theory]
-    [InlineData("cafea3b", "cluster")]
     [InlineData("f49aff1", "cluster")]
     [InlineData("f49aff1", "pair")]
     public async Task Replay_file_of_a_release_reproduces_the_same_decisions(string release, string archive)
@@ -18,5 +17,16 @@ public sealed class ReplayFileTests
         ProgramsUnderTest.RunAndGetOutput(cluster.Folder, "mbr replay decisions.jsonl");
         // Proves that the replay compares the decisions.
         Assert.Equal(1, ProgramsUnderTest.Run(cluster.Folder, "mbr replay changed.jsonl").Code);
+    }
+
+    // The current programs cannot recompute resource decisions of protocol versions below 4.
+    [Fact]
+    public async Task Replay_file_of_release_cafea3b_opens_and_its_skipped_views_are_reported()
+    {
+        await using var cluster = new UpgradedCluster("cafea3b", "cluster");
+
+        var output = ProgramsUnderTest.RunAndGetOutput(cluster.Folder, "mbr replay decisions.jsonl");
+
+        Assert.Contains("Skipped the resource decisions of 3 views", output, StringComparison.Ordinal);
     }
 }
