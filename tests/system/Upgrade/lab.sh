@@ -6,7 +6,7 @@ set -uo pipefail
 export MEMBERSHIP_NO_WATCHDOG=1
 old=$1 new=$2 lab=$(mktemp -d)
 declare -A pids=() builds=() keepers=()
-trap 'kill -KILL "${pids[@]}" 2>/dev/null; wait 2>/dev/null; rm -rf "$lab"' EXIT
+trap 'exec 2>/dev/null; kill -KILL "${pids[@]}"; wait; rm -rf "$lab"' EXIT
 ip link set lo up
 
 fail() {

@@ -90,7 +90,6 @@ await "the old and the new nodes are in contact" has_members 2 "$(join "${nodes[
 await "the new node reports the old one" reports 2 '"id":"upgrade:[^}]*n1' status
 if [[ ${refused[*]} == *2* ]]; then
     await "the new node says why it has no quorum" reports 2 '"quorate":false.*"reason":"[^"]*an older release' quorum status
-    await "the new node logs the reason" grep -F 'an older release' "$lab/n2.log"
     await "the old node shows the problem" reports 1 '"id":"upgrade:[^}]*cannot work with' status
 else
     await "the old node says why it has no quorum" reports 1 '"quorate":false.*"reason":"[^"]*upgrade this one' quorum status
@@ -104,10 +103,12 @@ await "the old nodes have a view of their own" has_settled_alone "${old_nodes[@]
 await "the new nodes have a view of their own" has_settled_alone "${new_nodes[@]}"
 if [[ ${refused[*]} == 2 ]]; then
     await "the old nodes have quorum" is_quorate 1
-    assert "clients of the old nodes can acquire locks" print_token 1
+    # In two-node mode, a lock waits until the other node is proven to be off.
+    [[ $topology == two-node ]] || assert "clients of the old nodes can acquire locks" print_token 1
 elif [[ ${refused[*]} == 1 ]]; then
     await "the new nodes have quorum" is_quorate 2
     assert "clients of the new nodes can acquire locks" print_token 2
 fi
 assert_mutual_exclusion
 assert "the refused nodes (${refused[*]}) never had quorum" never_had_quorum "${refused[@]}"
+if [[ ${refused[*]} == *2* ]]; then assert "the new node has logged the refusal" grep -F 'an older release' "$lab/n2.log"; fi
