@@ -5,7 +5,11 @@ namespace Membership.Namespaces;
 /// <summary>Polls for a condition until a deadline, so that tests need not sleep for a guessed time.</summary>
 public static class Eventually
 {
-    private static readonly TimeSpan MinPollInterval = TimeSpan.FromMilliseconds(15);
+    /// <summary>The deadline for something that must happen. Only a failing test waits that long, even on an overloaded host.</summary>
+    private static readonly TimeSpan DefaultDeadline = TimeSpan.FromSeconds(60);
+
+    private static readonly TimeSpan FirstPollInterval = TimeSpan.FromMilliseconds(1);
+    private static readonly TimeSpan SteadyPollInterval = TimeSpan.FromMilliseconds(15);
     private static readonly TimeSpan MaxPollInterval = TimeSpan.FromMilliseconds(400);
 
     /// <summary>Polls until the condition holds and returns the elapsed time.</summary>
@@ -17,6 +21,7 @@ public static class Eventually
         string description, TimeSpan deadline, Func<Task<bool>> condition, Func<string>? describeState = null)
     {
         var started = Stopwatch.GetTimestamp();
+        var interval = FirstPollInterval.Ticks;
         for (var polled = started; !await condition(); polled = Stopwatch.GetTimestamp())
         {
             if (Stopwatch.GetElapsedTime(started) > deadline)
@@ -26,7 +31,8 @@ public static class Eventually
 
             // A condition that starts a program must not take a whole core from the daemons that it waits for.
             var cost = Stopwatch.GetElapsedTime(polled);
-            await Task.Delay(TimeSpan.FromTicks(Math.Clamp(cost.Ticks, MinPollInterval.Ticks, MaxPollInterval.Ticks)));
+            await Task.Delay(TimeSpan.FromTicks(Math.Clamp(cost.Ticks, interval, MaxPollInterval.Ticks)));
+            interval = Math.Min(2 * interval, SteadyPollInterval.Ticks);
         }
 
         return Stopwatch.GetElapsedTime(started);
@@ -36,4 +42,13 @@ public static class Eventually
     public static Task<TimeSpan> HoldsAsync(
         string description, TimeSpan deadline, Func<bool> condition, Func<string>? describeState = null) =>
         HoldsAsync(description, deadline, () => Task.FromResult(condition()), describeState);
+
+    /// <summary>Polls for up to a minute until the condition holds, and returns the elapsed time.</summary>
+    /// <inheritdoc cref="HoldsAsync(string, TimeSpan, Func{Task{bool}}, Func{string}?)"/>
+    public static Task<TimeSpan> HoldsAsync(string description, Func<Task<bool>> condition, Func<string>? describeState = null) =>
+        HoldsAsync(description, DefaultDeadline, condition, describeState);
+
+    /// <inheritdoc cref="HoldsAsync(string, Func{Task{bool}}, Func{string}?)"/>
+    public static Task<TimeSpan> HoldsAsync(string description, Func<bool> condition, Func<string>? describeState = null) =>
+        HoldsAsync(description, DefaultDeadline, condition, describeState);
 }

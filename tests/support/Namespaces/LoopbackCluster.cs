@@ -16,7 +16,7 @@ public sealed class LoopbackCluster : IAsyncDisposable
     // These ports are below the kernel's ephemeral range, so that no outgoing connection can take one later.
     private const int PortMin = 20_000;
     private const int PortMax = 32_000;
-    private static readonly TimeSpan FormationTimeout = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan FormationTimeout = TimeSpan.FromSeconds(90);
 
     private readonly int _nodes;
     private readonly int _port;
@@ -33,7 +33,10 @@ public sealed class LoopbackCluster : IAsyncDisposable
     /// <param name="extraConfiguration">
     /// Additional top-level YAML lines. <c>{api}</c> is replaced with the network and port for <c>api.tcp</c>.
     /// </param>
-    /// <param name="timing">The value of <c>timing</c> in the configuration file.</param>
+    /// <param name="timing">
+    /// The value of <c>timing</c> in the configuration file. The default is the daemon's; tests pass <c>wan</c> unless timing is
+    /// their subject.
+    /// </param>
     public LoopbackCluster(int nodes = 3, string extraConfiguration = "", string timing = "lan")
     {
         (_nodes, _port) = (nodes, FindPort(nodes));
