@@ -8,6 +8,7 @@ namespace Membership.Cli.Tests;
 /// <summary>The prompts, drafts and errors of the commands that change a managed configuration, against a scripted daemon.</summary>
 public sealed class ApplyWorkflowTests : IDisposable
 {
+    private const string AppendingEditor = "echo 'a: 1' >>";
     private const string Installed = "nodes:\n  - { name: n1, id: 1, links: [\"10.0.0.1:5405\"], fence: { agent: fence_apc, plug: 1 } }\n";
 
     private readonly ScratchDirectory _scratch = new();
@@ -83,7 +84,8 @@ public sealed class ApplyWorkflowTests : IDisposable
     {
         _service.InstallationError = "read-only file system";
 
-        var run = await RunAsync("resource add a consumer --yes --json --wait 1ms");
+        var run = await MbrRun.RunUntilTimeoutAsync(
+            CreateSetup(), TimeSpan.FromMilliseconds(100), "resource add a consumer --yes --json --wait 100ms".Split(' '));
 
         Assert.Equal((6, true), (run.ExitCode, run.Json.GetProperty("committed").GetBoolean()));
         Assert.Contains("n1: cannot install version 8: read-only file system", run.Error, StringComparison.Ordinal);
@@ -98,15 +100,17 @@ public sealed class ApplyWorkflowTests : IDisposable
         Assert.Equal(Installed, await File.ReadAllTextAsync(_scratch["cluster.yaml"]));
     }
 
-    private Task<MbrRun> RunAsync(string command, string typed = "", string editor = "echo 'a: 1' >>")
+    private Task<MbrRun> RunAsync(string command, string typed = "", string editor = AppendingEditor) =>
+        MbrRun.RunWithSetupAsync(CreateSetup(typed, editor), command.Split(' '));
+
+    private MbrSetup CreateSetup(string typed = "", string editor = AppendingEditor)
     {
         var daemon = new FakeDaemon { ManagedConfiguration = _service, Resources = new(), OnSimulate = static _ => new() };
-        var setup = new MbrSetup(FakeConnector.ForDaemon(daemon))
+        return new MbrSetup(FakeConnector.ForDaemon(daemon))
         {
             TerminalInput = typed,
             Environment = { ["EDITOR"] = editor, ["TMPDIR"] = _scratch.Folder },
         };
-        return MbrRun.RunWithSetupAsync(setup, command.Split(' '));
     }
 
     private sealed class ScriptedConfigurationService(string file) : ConfigurationService.ConfigurationServiceBase

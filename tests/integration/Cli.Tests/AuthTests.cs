@@ -1,6 +1,7 @@
 using System.Security.Cryptography.X509Certificates;
 using Membership.Grpc.Tls;
 using Membership.V1;
+using Microsoft.Extensions.Time.Testing;
 
 namespace Membership.Cli.Tests;
 
@@ -105,17 +106,12 @@ public sealed class AuthTests : IDisposable
         await Run("ca", "init", "--dir", _scratch["pki"]);
 
         var run = await MbrRun.RunWithSetupAsync(
-            new MbrSetup(new FakeConnector()) { Time = new OffsetClock(TimeSpan.FromDays(days)) }, "ca", "issue", "x", "--dir",
-            _scratch["pki"]);
+            new MbrSetup(new FakeConnector()) { Time = new FakeTimeProvider(DateTimeOffset.UtcNow.AddDays(days)) }, "ca", "issue", "x",
+            "--dir", _scratch["pki"]);
 
         Assert.Equal(exitCode, run.ExitCode);
         if (exitCode != 0)
             Assert.Matches("^MB1610 the CA certificate in .* is valid from .* UTC to .* UTC, but this host's clock shows ", run.Error);
-    }
-
-    private sealed class OffsetClock(TimeSpan offset) : TimeProvider
-    {
-        public override DateTimeOffset GetUtcNow() => base.GetUtcNow() + offset;
     }
 
     [Theory]

@@ -11,6 +11,7 @@ public sealed class BalancerImportTests : IDisposable
     public void Dispose() => _harness.Dispose();
 
     [Fact]
+    [Trait("Depth", "daemons")]
     public async Task Virtual_server_becomes_a_valid_balancer_on_the_address_of_its_instance()
     {
         var text = await _harness.ImportAndCheckAsync(Keepalived(
@@ -76,6 +77,7 @@ public sealed class BalancerImportTests : IDisposable
     }
 
     [Fact]
+    [Trait("Depth", "daemons")]
     public async Task Ldirectord_service_becomes_a_valid_address_and_balancer() =>
         Assert.Contains(
             "type: balancer, with: '10.0.0.100', ports: [80], protocol: tcp, method: direct, scheduler: round-robin, "

@@ -83,6 +83,7 @@ public sealed class BenchTests
     }
 
     [Fact]
+    [Trait("Depth", "daemons")]
     public async Task Benchmark_with_two_daemons_reports_local_and_remote_latency()
     {
         var ring = new LoopbackRing(2);
@@ -123,6 +124,7 @@ public sealed class BenchTests
     }
 
     [Fact]
+    [Trait("Depth", "daemons")]
     public async Task Missing_message_fails_the_benchmark()
     {
         var ring = new LoopbackRing(1) { ShouldDrop = static number => number == 5 };
@@ -153,6 +155,7 @@ public sealed class BenchTests
     }
 
     [Fact]
+    [Trait("Depth", "daemons")]
     public async Task Sender_stays_within_one_window_of_its_own_reader()
     {
         var ring = new LoopbackRing(1) { ShouldWithhold = static number => number > 10 };

@@ -4,6 +4,7 @@ using Membership.Cli.Problems;
 using Membership.Cli.Run;
 using Membership.Client;
 using Membership.V1;
+using Microsoft.Extensions.Time.Testing;
 
 namespace Membership.Cli.Tests;
 
@@ -96,10 +97,13 @@ public sealed class CheckTests : IDisposable
         Assert.Equal(CheckState.Ok, CheckAfter(499).State);
         Assert.Equal(CheckState.Critical, CheckAfter(500).State);
 
-        CheckResult CheckAfter(long milliseconds) =>
-            ClusterChecks.CheckQuorumAndLeaseExpiry(
-                ExclusiveTime.FromQuorum(
-                    quorum, new StoppedClock(), requestedAt: -milliseconds * Stopwatch.Frequency / 1000, isLocal: true));
+        CheckResult CheckAfter(long milliseconds)
+        {
+            var clock = new FakeTimeProvider();
+            var requestedAt = clock.GetTimestamp();
+            clock.Advance(TimeSpan.FromMilliseconds(milliseconds));
+            return ClusterChecks.CheckQuorumAndLeaseExpiry(ExclusiveTime.FromQuorum(quorum, clock, requestedAt, isLocal: true));
+        }
     }
 
     [Fact]
@@ -306,6 +310,7 @@ public sealed class CheckTests : IDisposable
         """;
 
     [Fact]
+    [Trait("Depth", "daemons")]
     public async Task Doctor_works_without_a_daemon_and_suggests_starting_it()
     {
         await MbrRun.RunWithDaemonsAsync(new FakeConnector(), "key", "generate", "--out", _scratch["web.key"]);
@@ -326,6 +331,7 @@ public sealed class CheckTests : IDisposable
     }
 
     [Fact]
+    [Trait("Depth", "daemons")]
     public async Task Doctor_reports_errors_in_configuration_key_ports_and_state_directory()
     {
         await MbrRun.RunWithDaemonsAsync(new FakeConnector(), "key", "generate", "--out", _scratch["web.key"]);
@@ -425,6 +431,7 @@ public sealed class CheckTests : IDisposable
     }
 
     [Fact]
+    [Trait("Depth", "daemons")]
     public async Task Doctor_reports_a_suspended_daemon_instead_of_a_port_conflict()
     {
         await MbrRun.RunWithDaemonsAsync(new FakeConnector(), "key", "generate", "--out", _scratch["web.key"]);
@@ -557,6 +564,7 @@ public sealed class CheckTests : IDisposable
     }
 
     [Fact]
+    [Trait("Depth", "daemons")]
     public async Task Doctor_skips_a_check_whose_request_times_out()
     {
         var daemon = CreateDaemon(SampleClusterStatuses.Healthy());

@@ -191,6 +191,7 @@ public class ClusterConfigurationTests
     }
 
     [Fact]
+    [Trait("Depth", "daemons")]
     public async Task Pending_restart_is_reported_by_both_diff_and_reload()
     {
         var daemon = CreateDaemon(new ReloadResponse { Applied = true, Cluster = SettledConfiguration }, SettledConfiguration);

@@ -1,6 +1,7 @@
 using System.Globalization;
 using Membership.Cli.Locks;
 using Membership.Linux;
+using Membership.Namespaces;
 
 namespace Membership.Cli.Tests;
 
@@ -34,7 +35,7 @@ public sealed class CommandGuardTests : IDisposable
 
         _guard.Dispose();
 
-        Assert.True(SpinWait.SpinUntil(() => HasExited(orphan), WaitTimeout));
+        await Eventually.HoldsAsync("the end of the orphan process", () => HasExited(orphan));
     }
 
     [Fact]
@@ -57,10 +58,10 @@ public sealed class CommandGuardTests : IDisposable
         Assert.True(HasExited(orphan));
     }
 
-    [Fact]
+    [RootFact("starts a command as another user")]
+    [Trait("Depth", "daemons")]
     public async Task Guard_waits_for_a_command_of_another_user_that_it_cannot_signal()
     {
-        if (!Environment.IsPrivilegedProcess) return;   // Only root can start a command as another user.
         var (program, startedMarker) = (Path.Combine(_folder, "mbr"), Path.Combine(_folder, "begun"));
         await File.WriteAllTextAsync(
             program, $"#!/bin/sh\nexec setpriv --bounding-set -kill '{Path.Combine(AppContext.BaseDirectory, "mbr")}' \"$@\"\n");
@@ -76,7 +77,7 @@ public sealed class CommandGuardTests : IDisposable
                     $"mkdir {startedMarker}; sleep 1; exit 5",
                 ]),
             _deadline);
-        Assert.True(SpinWait.SpinUntil(() => Directory.Exists(startedMarker), WaitTimeout));
+        await Eventually.HoldsAsync("the start of the command", () => Directory.Exists(startedMarker));
 
         guard.RequestTermination();
 
@@ -100,8 +101,7 @@ public sealed class CommandGuardTests : IDisposable
             + $"do sleep 0.01; done";
         _deadline.Write(CommandDeadline.TimestampAfter(WaitTimeout));
         _guard.SendRequest(new GuardedCommandRequest("orders", 7, null, ["/bin/sh", "-c", $"{before}{startOrphan}; {script}"]), _deadline);
-        for (var until = CommandDeadline.TimestampAfter(WaitTimeout); !File.Exists(file); await Task.Delay(5))
-            Assert.True(CommandDeadline.TimeUntil(until) > TimeSpan.Zero, "the command did not start its orphan process");
+        await Eventually.HoldsAsync("the start of the orphan process", () => File.Exists(file));
         var orphan = ProcessEntry.Read(int.Parse(await File.ReadAllTextAsync(file), CultureInfo.InvariantCulture))!.Value.Key;
         await File.WriteAllTextAsync($"{file}.known", "");
         return orphan;

@@ -57,6 +57,7 @@ public sealed class CorosyncImportTests : IDisposable
     }
 
     [Theory]
+    [Trait("Depth", "daemons")]
     [MemberData(nameof(Samples))]
     public async Task Every_sample_imports_to_a_configuration_that_the_daemon_accepts(string sample)
     {
@@ -431,6 +432,7 @@ public sealed class CorosyncImportTests : IDisposable
     }
 
     [Fact]
+    [Trait("Depth", "daemons")]
     public async Task Fuzzed_input_never_throws_and_the_daemon_accepts_the_imported_configurations()
     {
         const int Seed = 20261121;

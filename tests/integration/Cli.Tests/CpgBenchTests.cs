@@ -90,6 +90,7 @@ public sealed class CpgBenchTests
     }
 
     [Fact]
+    [Trait("Depth", "daemons")]
     public async Task Benchmark_sends_nothing_until_the_expected_members_have_joined()
     {
         var group = new LoopbackGroup();

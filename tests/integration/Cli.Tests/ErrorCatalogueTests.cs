@@ -50,6 +50,7 @@ public sealed class ErrorCatalogueTests : IDisposable
     }
 
     [RootFact("creates a socket owned by another user")]
+    [Trait("Depth", "daemons")]
     public async Task Server_of_another_user_fails_with_MB1209_unless_that_user_is_trusted()
     {
         using var listener = ListenAs(65534);
@@ -95,7 +96,7 @@ public sealed class ErrorCatalogueTests : IDisposable
         var host = new CliHost(Stream.Null, new FullDiskStream(), error)
         {
             Connector = FakeConnector.ForDaemon(new FakeDaemon { Status = SampleClusterStatuses.Healthy() }),
-            Time = new StoppedClock(),
+            Time = MbrSetup.CreateStoppedClock(),
         };
 
         var exit = await Mbr.RunAsync(["status"], host, CancellationToken.None);

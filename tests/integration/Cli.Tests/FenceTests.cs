@@ -228,7 +228,9 @@ public sealed class FenceTests
         daemon.OnPowerRequest = static (_, table) => (table.Machines[1].WantedOff, table.Machines[1].State, table.Machines[1].Outcome) =
             (true, MachineState.GoingOff, "fence_apc 10.0.9.1 says ok, and the machine is on.");
 
-        var run = await Run(daemon, "fence", "off", "n2", "--yes", "n2", "--wait", "50ms");
+        var run = await MbrRun.RunUntilTimeoutAsync(
+            new MbrSetup(FakeConnector.ForDaemon(daemon)), TimeSpan.FromMilliseconds(50),
+            "fence", "off", "n2", "--yes", "n2", "--wait", "50ms");
 
         Assert.Equal(6, run.ExitCode);
         Assert.StartsWith(

@@ -54,6 +54,7 @@ public sealed class GatewayImportTests : IDisposable
     }
 
     [Fact]
+    [Trait("Depth", "daemons")]
     public async Task Coexisting_gateway_advertises_the_same_addresses_with_the_same_password()
     {
         var text = await _harness.ImportAndCheckAsync(
@@ -87,6 +88,7 @@ public sealed class GatewayImportTests : IDisposable
         _harness.AssertRefusedAsync(Instance(lines), expected, "--coexist");
 
     [Fact]
+    [Trait("Depth", "daemons")]
     public async Task Coexisting_CARP_router_advertises_faster_than_ucarp()
     {
         var text = await _harness.ImportAndCheckAsync(Ucarp + "-p geheim -k 100", "--coexist");

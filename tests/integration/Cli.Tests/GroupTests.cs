@@ -263,6 +263,16 @@ public sealed class GroupTests
                     new GroupEvent { Receipts = new SendReceipts { Receipts = { request.Send.Payloads.Select(_ => receipt(++counter)) } } },
                 },
             },
+            GroupRequest.RequestOneofCase.Leave => new GroupResponse
+            {
+                Events =
+                {
+                    new GroupEvent
+                    {
+                        Membership = new GroupMembership { Handle = request.Leave.Handle, Group = "chat", Left = { Member(2, 11) } },
+                    },
+                },
+            },
             _ => null,
         };
         return daemon;

@@ -57,6 +57,7 @@ public sealed class HeartbeatImportTests : IDisposable
         ["config", "import", _scratch["ha.d"], .. extra]);
 
     [Fact]
+    [Trait("Depth", "daemons")]
     public async Task Tutorial_files_are_imported_as_a_valid_two_node_configuration()
     {
         WriteHeartbeatFiles();

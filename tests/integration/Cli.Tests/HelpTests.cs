@@ -205,6 +205,7 @@ public sealed partial class HelpTests : IDisposable
     }
 
     [Fact]
+    [Trait("Depth", "daemons")]
     public async Task Manual_pages_render_without_a_warning()
     {
         var run = await Run("man", "--out", _scratch["man"]);

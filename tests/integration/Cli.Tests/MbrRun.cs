@@ -2,6 +2,8 @@ using System.Text;
 using System.Text.Json;
 using Membership.Cli.Run;
 using Membership.Cli.Text;
+using Membership.Tests;
+using Microsoft.Extensions.Time.Testing;
 
 namespace Membership.Cli.Tests;
 
@@ -18,6 +20,15 @@ internal sealed record MbrRun(int ExitCode, string Output, string Error)
     /// <summary>Runs an <c>mbr</c> command line against the given daemons with the default setup, and captures its output.</summary>
     public static Task<MbrRun> RunWithDaemonsAsync(Run.IDaemonConnector daemons, params string[] arguments) =>
         RunWithSetupAsync(new MbrSetup(daemons), arguments);
+
+    /// <summary>Runs an <c>mbr</c> command line, and lets the time pass once the command has started the given timeout.</summary>
+    public static async Task<MbrRun> RunUntilTimeoutAsync(MbrSetup setup, TimeSpan timeout, params string[] arguments)
+    {
+        var clock = new ControlledClock();
+        var running = RunWithSetupAsync(setup with { Time = clock }, arguments);
+        await clock.WaitForTimersAsync(timeout);
+        return await clock.AdvanceUntilCompletedAsync(running, timeout);
+    }
 
     /// <summary>Runs an <c>mbr</c> command line with the given setup, and captures its output.</summary>
     public static async Task<MbrRun> RunWithSetupAsync(MbrSetup setup, params string[] arguments)
@@ -68,7 +79,8 @@ internal sealed record MbrSetup(Run.IDaemonConnector Daemons)
     /// <summary>The local host's name, addresses and files, as <c>mbr config import</c> sees them.</summary>
     public LocalHostFacts Host { get; init; } = LocalHostFacts.Unknown;
 
-    public TimeProvider Time { get; init; } = new StoppedClock();
+    /// <summary>By default a clock that stands still, so that ages on screens are deterministic and no timeout expires.</summary>
+    public TimeProvider Time { get; init; } = CreateStoppedClock();
 
     public CancellationToken Cancellation { get; init; }
 
@@ -77,6 +89,9 @@ internal sealed record MbrSetup(Run.IDaemonConnector Daemons)
 
     /// <summary>What happens after those lines instead of Ctrl+C.</summary>
     public Action? Interrupt { get; init; }
+
+    /// <summary>Creates a clock that stands at the time that the expected screens show.</summary>
+    public static FakeTimeProvider CreateStoppedClock() => new(new DateTimeOffset(2026, 1, 2, 12, 3, 7, TimeSpan.Zero));
 }
 
 /// <summary>An output stream that interrupts the command once the given number of lines has been written.</summary>
@@ -90,14 +105,4 @@ internal sealed class InterruptingStream(int lines, Action interrupt) : MemorySt
         _linesWritten += buffer.AsSpan(offset, count).Count((byte)'\n');
         if (lines > 0 && _linesWritten >= lines) interrupt();
     }
-}
-
-/// <summary>A clock that never advances, so that the ages shown on screens are deterministic. Timers still run in real time.</summary>
-internal sealed class StoppedClock : TimeProvider
-{
-    public override long GetTimestamp() => 0;
-
-    public override DateTimeOffset GetUtcNow() => new(2026, 1, 2, 12, 3, 7, TimeSpan.Zero);
-
-    public override TimeZoneInfo LocalTimeZone => TimeZoneInfo.Utc;
 }

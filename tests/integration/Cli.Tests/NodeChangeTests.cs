@@ -65,6 +65,7 @@ public sealed class NodeChangeTests : IDisposable
     }
 
     [Fact]
+    [Trait("Depth", "daemons")]
     public async Task Node_add_assigns_the_next_id_and_the_shared_ports_and_lists_the_remaining_steps()
     {
         await WriteConfigAsync(ThreeNodeConfig);
@@ -106,6 +107,7 @@ public sealed class NodeChangeTests : IDisposable
     }
 
     [Theory]
+    [Trait("Depth", "daemons")]
     [InlineData("node add n1 10.0.0.3 fd00::4 --id 2",
         "nodes[3].name is n1, which the node on line 4 already uses. Give each node a unique name. "
         + "nodes[3].id is 2, which the node on line 5 already uses. Give each node a unique id. " +
@@ -207,6 +209,7 @@ public sealed class NodeChangeTests : IDisposable
     }
 
     [RootFact("changes the owner of the file")]
+    [Trait("Depth", "daemons")]
     public async Task Edit_preserves_the_file_owner()
     {
         await WriteConfigAsync(ThreeNodeConfig);

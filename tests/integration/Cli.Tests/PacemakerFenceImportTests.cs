@@ -177,6 +177,7 @@ public sealed class PacemakerFenceImportTests : IDisposable
     }
 
     [Fact]
+    [Trait("Depth", "daemons")]
     public async Task Secrets_are_written_to_separate_files_and_the_daemon_accepts_the_configuration()
     {
         const string Snmp = "primitive pdu stonith:fence_apc_snmp params ip=10.0.9.8 community=geheim snmp_priv_passwd=geheim2 "

@@ -150,13 +150,14 @@ public sealed class PacemakerResourceImportTests : IDisposable
     }
 
     [Fact]
+    [Trait("Depth", "daemons")]
     public async Task Secret_parameters_go_into_private_files_and_the_daemon_accepts_the_result()
     {
         const string Pacemaker = "primitive db mysql params test_passwd=geheim\n"
             + "primitive fs Filesystem params device=//nas/x directory=/srv fstype=cifs options=\"user=a,password=geheim\"";
 
         var run = await ImportAsync(Pacemaker, "--out", _scratch.Folder);
-        var daemon = Environment.GetEnvironmentVariable("MEMBERSHIPD") ?? SourceTree.DaemonLauncher;
+        var daemon = SourceTree.DaemonLauncher;
         var check = await MbrRun.RunWithSetupAsync(
             new MbrSetup(new FakeConnector()) { Environment = { ["MBR_DAEMON"] = daemon }, Time = TimeProvider.System },
             "config", "check", _scratch["membership.yaml"]);

@@ -55,6 +55,7 @@ public sealed class PageListenerTests : IAsyncLifetime, IDisposable
         StringComparison.Ordinal);
 
     [Fact]
+    [Trait("Depth", "daemons")]
     public async Task Idle_connections_are_closed_without_stopping_the_server()
     {
         var idle = await Task.WhenAll(Enumerable.Range(0, HttpRequestLimits.ConnectionsMax + 1).Select(_ => ExchangeAsync("")));

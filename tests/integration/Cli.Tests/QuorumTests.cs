@@ -246,7 +246,8 @@ public sealed class QuorumTests
 
         var missing = await MbrRun.RunWithDaemonsAsync(new FakeConnector(), arguments);
         var refused = await Run(refusing, arguments);
-        var silent = await MbrRun.RunWithDaemonsAsync(new UnresponsiveConnector(), [.. arguments, "--timeout", "50ms"]);
+        var silent = await MbrRun.RunUntilTimeoutAsync(
+            new MbrSetup(new UnresponsiveConnector()), TimeSpan.FromMilliseconds(50), [.. arguments, "--timeout", "50ms"]);
 
         Assert.Equal((3, 5, 6), (missing.ExitCode, refused.ExitCode, silent.ExitCode));
         Assert.Contains("MB1206", silent.Error, StringComparison.Ordinal);
@@ -323,8 +324,8 @@ public sealed class QuorumTests
         var restarts = CreateDaemon();
         restarts.OnLeave = () => restarts.Status = new GetStatusResponse(restarts.Status) { Boot = "another" };
 
-        var timedOut = await MbrRun.RunWithSetupAsync(
-            new MbrSetup(FakeConnector.ForDaemon(keepsRunning)) { Time = TimeProvider.System }, "node", "stop", "--wait", "50ms");
+        var timedOut = await MbrRun.RunUntilTimeoutAsync(
+            new MbrSetup(FakeConnector.ForDaemon(keepsRunning)), TimeSpan.FromMilliseconds(50), "node", "stop", "--wait", "50ms");
 
         Assert.Equal(6, timedOut.ExitCode);
         Assert.Contains(

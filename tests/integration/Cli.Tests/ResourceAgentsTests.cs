@@ -90,7 +90,7 @@ public sealed class ResourceAgentsTests : IDisposable
     {
         // The overlay gives the agents their usual paths and their shared libraries.
         const string Script = """mount -t overlay overlay -o "lowerdir=$1/usr:/usr" /usr && exec "$2" resource agents --json""";
-        var mbr = Environment.GetEnvironmentVariable("MBR") ?? Path.Combine(SourceTree.Root, "mbr");
+        var mbr = SourceTree.MbrLauncher;
         using var process = Process.Start(
             new ProcessStartInfo("unshare", ["--mount", "sh", "-c", Script, "sh", DebianAgents, mbr]) { RedirectStandardOutput = true });
         Assert.NotNull(process);

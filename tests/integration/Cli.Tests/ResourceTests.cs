@@ -420,7 +420,9 @@ public sealed class ResourceTests
         daemon.OnResourceChange = static (_, table) => (table.Resources[0].State, table.Resources[0].Wanted, table.Resources[0].Reason) =
             (ResourceState.Stopping, 2, "it is told to end");
 
-        var run = await Run(daemon, "resource", "move", "web-ip", "n2", "--wait", "50ms");
+        var run = await MbrRun.RunUntilTimeoutAsync(
+            new MbrSetup(FakeConnector.ForDaemon(daemon)), TimeSpan.FromMilliseconds(50),
+            "resource", "move", "web-ip", "n2", "--wait", "50ms");
 
         Assert.Equal(6, run.ExitCode);
         Assert.StartsWith(
@@ -440,13 +442,13 @@ public sealed class ResourceTests
             // The second line of progress shows that the command has read past the partitioned table.
             daemon.ResourceUpdates.AddRange([partitioned, NextTable(partitioned, ResourceState.Starting, 2)]);
         };
-        var clock = new ManualTimeoutClock(TimeSpan.FromMilliseconds(50));
+        var clock = MbrSetup.CreateStoppedClock();
         var setup = new MbrSetup(FakeConnector.ForDaemon(daemon))
         {
             Terminal = Terminal.Plain with { SupportsRedraw = true },
             Time = clock,
             InterruptAfterLines = 2,
-            Interrupt = clock.Expire,
+            Interrupt = () => clock.Advance(TimeSpan.FromMilliseconds(50)),
         };
 
         var run = await MbrRun.RunWithSetupAsync(setup, "resource", "move", "web-ip", "n2", "--wait", "50ms");

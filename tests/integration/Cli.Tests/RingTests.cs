@@ -1,5 +1,7 @@
 using System.Security.Cryptography;
 using Google.Protobuf;
+using Membership.Namespaces;
+using Membership.Tests;
 using Membership.V1;
 
 namespace Membership.Cli.Tests;
@@ -203,8 +205,12 @@ public sealed class RingTests
     public async Task Send_times_out_if_no_receipt_arrives()
     {
         var daemon = new FakeDaemon { ReceiptFactory = null };
+        var clock = new ControlledClock();
+        var running = MbrRun.RunWithSetupAsync(
+            new MbrSetup(FakeConnector.ForDaemon(daemon)) { Time = clock }, "ring", "send", "--count", "3", "--timeout", "50ms");
+        await Eventually.HoldsAsync("a message at the daemon", () => !daemon.ReceivedMulticasts.IsEmpty);
 
-        var run = await MbrRun.RunWithDaemonsAsync(FakeConnector.ForDaemon(daemon), "ring", "send", "--count", "3", "--timeout", "50ms");
+        var run = await clock.AdvanceUntilCompletedAsync(running, TimeSpan.FromMilliseconds(50));
 
         Assert.Equal(6, run.ExitCode);
         Assert.Contains("MB1206", run.Error, StringComparison.Ordinal);

@@ -72,6 +72,7 @@ public sealed class RouterImportTests : IDisposable
     }
 
     [Fact]
+    [Trait("Depth", "daemons")]
     public async Task Keepalived_instance_imports_as_valid_virtual_IPs_with_a_health_check_and_a_hook()
     {
         await Import(await WriteFile("keepalived.conf", KeepalivedConf), "--out", _scratch.Folder);

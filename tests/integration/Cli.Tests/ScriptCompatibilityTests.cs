@@ -32,6 +32,7 @@ public sealed class ScriptCompatibilityTests
     }
 
     [Fact]
+    [Trait("Depth", "daemons")]
     public async Task Doctor_reports_an_exclusive_resource_without_fencing_but_does_not_count_it_as_a_warning()
     {
         using var scratch = new ScratchDirectory();
@@ -46,7 +47,7 @@ public sealed class ScriptCompatibilityTests
               - { name: n3, id: 3, links: ["127.0.0.3:5999"] }
             resources: [{ name: db, type: process, command: [/bin/sleep, "1000"], exclusive: true }]
             """);
-        var daemon = Environment.GetEnvironmentVariable("MEMBERSHIPD") ?? SourceTree.DaemonLauncher;
+        var daemon = SourceTree.DaemonLauncher;
         var setup = new MbrSetup(new FakeConnector()) { Environment = { ["MBR_DAEMON"] = daemon }, Time = TimeProvider.System };
 
         var run = await MbrRun.RunWithSetupAsync(

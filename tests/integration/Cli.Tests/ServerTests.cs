@@ -112,7 +112,9 @@ public sealed class ServerTests : IDisposable
     {
         using var listener = Listen();
 
-        var run = await Run("status", "--timeout", "200ms");
+        var run = await MbrRun.RunUntilTimeoutAsync(
+            new MbrSetup(new DaemonConnector(static _ => null)), TimeSpan.FromMilliseconds(200),
+            "status", "--socket", Socket, "--timeout", "200ms");
 
         Assert.Equal(6, run.ExitCode);
         Assert.Contains("MB1206", run.Error, StringComparison.Ordinal);

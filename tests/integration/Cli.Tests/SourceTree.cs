@@ -8,11 +8,15 @@ internal static class SourceTree
 
     /// <summary>
     /// The launcher of the ahead-of-time compiled daemon, the form that users run. It rebuilds the daemon first if the sources are newer.
+    /// The environment variable MEMBERSHIPD overrides it.
     /// </summary>
-    public static string DaemonLauncher { get; } = Path.Combine(Root, "membershipd");
+    public static string DaemonLauncher { get; } = Environment.GetEnvironmentVariable("MEMBERSHIPD") ?? Path.Combine(Root, "membershipd");
 
-    /// <summary>The launcher of the ahead-of-time compiled <c>mbr</c>. It rebuilds <c>mbr</c> first if the sources are newer.</summary>
-    public static string MbrLauncher { get; } = Path.Combine(Root, "mbr");
+    /// <summary>
+    /// The launcher of the ahead-of-time compiled <c>mbr</c>. It rebuilds <c>mbr</c> first if the sources are newer. The environment
+    /// variable MBR overrides it.
+    /// </summary>
+    public static string MbrLauncher { get; } = Environment.GetEnvironmentVariable("MBR") ?? Path.Combine(Root, "mbr");
 
     private static string FindRoot()
     {

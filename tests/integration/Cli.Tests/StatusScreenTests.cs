@@ -1,6 +1,8 @@
 using System.Text.RegularExpressions;
 using Membership.Cli.Run;
 using Membership.Cli.Text;
+using Membership.Namespaces;
+using Membership.Tests;
 using Membership.V1;
 
 namespace Membership.Cli.Tests;
@@ -290,13 +292,16 @@ public sealed class StatusScreenTests
     public async Task Status_times_out_if_the_daemon_connects_but_never_responds()
     {
         var silent = new FakeDaemon(); // Accepts the connection immediately and never responds.
-        var started = System.Diagnostics.Stopwatch.StartNew();
+        var (clock, timeout) = (new ControlledClock(), TimeSpan.FromMilliseconds(200));
+        var running = MbrRun.RunWithSetupAsync(
+            new MbrSetup(FakeConnector.ForDaemon(silent)) { Time = clock }, "status", "--timeout", "200ms");
 
-        var run = await MbrRun.RunWithSetupAsync(
-            new MbrSetup(FakeConnector.ForDaemon(silent)) { Time = TimeProvider.System }, "status", "--timeout", "200ms");
+        await clock.WaitForTimersAsync(timeout);
+        clock.Advance(timeout - TimeSpan.FromTicks(1));
+        Assert.False(running.IsCompleted);
+        var run = await clock.AdvanceUntilCompletedAsync(running, timeout);
 
         Assert.Equal(6, run.ExitCode);
-        Assert.True(started.ElapsedMilliseconds >= 150);   // The command waited for its timeout and then returned.
     }
 
     [Fact]
@@ -309,13 +314,18 @@ public sealed class StatusScreenTests
         daemon.QuorumStates.Add(
             new Quorum { Quorate = true, Votes = 5, VotesNeeded = 3, VotesExpected = 5, Reason = "all\e[2J", Revision = 1 });
         using var output = new LockedStream();
-        var host = new CliHost(Stream.Null, output, Stream.Null) { Connector = FakeConnector.ForDaemon(daemon), Time = new StoppedClock() };
+        var host = new CliHost(Stream.Null, output, Stream.Null)
+        {
+            Connector = FakeConnector.ForDaemon(daemon),
+            Time = MbrSetup.CreateStoppedClock(),
+        };
         var run = Mbr.RunAsync(["status", "--watch"], host, interrupt.Token);
-        await output.WaitForTextAsync("view 53 ", "quorum QUORATE 5/5");
+        foreach (var text in new[] { "view 53 ", "quorum QUORATE 5/5" })
+            await Eventually.HoldsAsync($"\"{text}\" on the screen", () => output.Text.Contains(text, StringComparison.Ordinal));
         await interrupt.CancelAsync();
 
         Assert.Equal(0, await run);
-        var screens = System.Text.Encoding.UTF8.GetString(output.ToArray()).Split(" web  ");
+        var screens = output.Text.Split(" web  ");
         Assert.True(screens.Length > 13, "expected the screen to be redrawn for each event");
         Assert.All(screens, static screen =>
             Assert.InRange(screen.Split('\n').Count(static line => line.StartsWith(" 12:03:07  ", StringComparison.Ordinal)), 0, 10));
@@ -339,28 +349,17 @@ public sealed class StatusScreenTests
         Assert.Contains("MB1503", run.Error, StringComparison.Ordinal);
     }
 
-    /// <summary>A memory stream that a test can read and wait on while another thread writes to it.</summary>
+    /// <summary>A memory stream that a test can read while another thread writes to it.</summary>
     private sealed class LockedStream : MemoryStream
     {
         private readonly Lock _lock = new();
-        private TaskCompletionSource _written = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
-        /// <summary>Waits until the stream contains all the given strings.</summary>
-        public async Task WaitForTextAsync(params string[] pieces)
-        {
-            while (true)
-            {
-                var nextWrite = Volatile.Read(ref _written).Task;
-                if (pieces.All(piece => System.Text.Encoding.UTF8.GetString(ToArray()).Contains(piece, StringComparison.Ordinal))) return;
-                await nextWrite.WaitAsync(TimeSpan.FromSeconds(30));
-            }
-        }
+        public string Text => System.Text.Encoding.UTF8.GetString(ToArray());
 
         public override void Write(byte[] buffer, int offset, int count)
         {
             lock (_lock)
                 base.Write(buffer, offset, count);
-            Interlocked.Exchange(ref _written, new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously)).TrySetResult();
         }
 
         public override byte[] ToArray()

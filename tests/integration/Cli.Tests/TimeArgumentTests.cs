@@ -2,6 +2,7 @@ using System.Globalization;
 using Membership.Cli.History;
 using Membership.Cli.Run;
 using Membership.V1;
+using Microsoft.Extensions.Time.Testing;
 
 namespace Membership.Cli.Tests;
 
@@ -100,7 +101,7 @@ public sealed class TimeArgumentTests
     {
         List<GetHistoryRequest> requests = [];
         var daemon = new FakeDaemon { Status = SampleClusterStatuses.Healthy(), OnGetHistory = RecordRequest };
-        var setup = new MbrSetup(FakeConnector.ForDaemon(daemon)) { Time = new BerlinClock(Noon) };
+        var setup = new MbrSetup(FakeConnector.ForDaemon(daemon)) { Time = CreateBerlinClock(Noon) };
 
         var open = await MbrRun.RunWithSetupAsync(setup, "history", "--since", "11:00", "--until", "13:00");
         var reversed = await MbrRun.RunWithSetupAsync(setup, "history", "--since", "1h", "--until", "2h");
@@ -117,23 +118,21 @@ public sealed class TimeArgumentTests
     }
 
     private static long Parse(string text, string now = Noon) => TimeArgument.Parse(
-        new CliHost(Stream.Null, Stream.Null, Stream.Null) { Connector = new FakeConnector(), Time = new BerlinClock(now) }, "--at", text);
+        new CliHost(Stream.Null, Stream.Null, Stream.Null) { Connector = new FakeConnector(), Time = CreateBerlinClock(now) }, "--at",
+        text);
 
     private static long ToUnixMs(string text) => DateTimeOffset.Parse(text, CultureInfo.InvariantCulture).ToUnixTimeMilliseconds();
 
-    private sealed class BerlinClock(string now) : TimeProvider
+    private static FakeTimeProvider CreateBerlinClock(string now)
     {
-        public override TimeZoneInfo LocalTimeZone { get; } = TimeZoneInfo.CreateCustomTimeZone(
-            "Berlin", TimeSpan.FromHours(1), "Berlin", "CET", "CEST",
-            [
-                TimeZoneInfo.AdjustmentRule.CreateAdjustmentRule(
-                    DateTime.MinValue.Date, DateTime.MaxValue.Date, TimeSpan.FromHours(1),
-                    LastSunday(month: 3, hour: 2), LastSunday(month: 10, hour: 3)),
-            ]);
-
-        public override DateTimeOffset GetUtcNow() => DateTimeOffset.FromUnixTimeMilliseconds(ToUnixMs(now));
-
-        private static TimeZoneInfo.TransitionTime LastSunday(int month, int hour) =>
-            TimeZoneInfo.TransitionTime.CreateFloatingDateRule(DateTime.MinValue.AddHours(hour), month, 5, DayOfWeek.Sunday);
+        var summerTime = TimeZoneInfo.AdjustmentRule.CreateAdjustmentRule(
+            DateTime.MinValue.Date, DateTime.MaxValue.Date, TimeSpan.FromHours(1), LastSunday(month: 3, hour: 2),
+            LastSunday(month: 10, hour: 3));
+        var clock = new FakeTimeProvider(DateTimeOffset.FromUnixTimeMilliseconds(ToUnixMs(now)));
+        clock.SetLocalTimeZone(TimeZoneInfo.CreateCustomTimeZone("Berlin", TimeSpan.FromHours(1), "Berlin", "CET", "CEST", [summerTime]));
+        return clock;
     }
+
+    private static TimeZoneInfo.TransitionTime LastSunday(int month, int hour) =>
+        TimeZoneInfo.TransitionTime.CreateFloatingDateRule(DateTime.MinValue.AddHours(hour), month, 5, DayOfWeek.Sunday);
 }

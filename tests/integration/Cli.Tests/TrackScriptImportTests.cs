@@ -22,6 +22,7 @@ public sealed class TrackScriptImportTests : IDisposable
     public void Dispose() => _scratch.Dispose();
 
     [Theory]
+    [Trait("Depth", "daemons")]
     [InlineData("killall -0 haproxy", """command: ["/usr/bin/killall", "-0", "haproxy"]""")]
     [InlineData("/etc/redis.sh", """command: ["/etc/redis.sh"]""")]
     [InlineData("redis-cli ping", """command: ["/usr/bin/redis-cli", "ping"]""")]
@@ -42,6 +43,7 @@ public sealed class TrackScriptImportTests : IDisposable
     }
 
     [Theory]
+    [Trait("Depth", "daemons")]
     [InlineData(
         "/etc/a", "interval 2\ntimeout 3\nfall 2\nrise 4", "every: 2s, timeout: 3s, fall: 2, rise: 4 }, restarts: 0, start_timeout: 11s")]
     [InlineData("/etc/a", "interval 0.5\nweight 0\ninit_fail", "every: 500ms, timeout: 500ms, fall: 1")]
@@ -56,6 +58,7 @@ public sealed class TrackScriptImportTests : IDisposable
     }
 
     [Theory]
+    [Trait("Depth", "daemons")]
     [InlineData("killall -0 haproxy", "weight 2", "chk", "its weight only ranks the nodes")]
     [InlineData("killall -0 haproxy", "", "chk weight -20", "its weight only ranks the nodes")]
     [InlineData("/bin/ping -c 1 gateway", "", "chk", "it tests connectivity")]
@@ -74,6 +77,7 @@ public sealed class TrackScriptImportTests : IDisposable
     }
 
     [Fact]
+    [Trait("Depth", "daemons")]
     public async Task Each_address_of_a_sync_group_gets_one_health_check()
     {
         var text = await ImportAsync(
@@ -87,6 +91,7 @@ public sealed class TrackScriptImportTests : IDisposable
     }
 
     [Fact]
+    [Trait("Depth", "daemons")]
     public async Task Notes_do_not_show_the_credentials_in_a_URL()
     {
         var text = await ImportAsync(

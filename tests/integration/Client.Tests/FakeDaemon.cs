@@ -38,7 +38,12 @@ internal sealed class FakeDaemon : IAsyncDisposable
 
     public MembershipClient CreateClient(Func<MembershipClientOptions, MembershipClientOptions>? configure = null)
     {
-        var options = new MembershipClientOptions { Endpoint = "unix://" + SocketPath, ReconnectDelayMin = TimeSpan.FromMilliseconds(5) };
+        var options = new MembershipClientOptions
+        {
+            Endpoint = "unix://" + SocketPath,
+            CallTimeout = TimeSpan.FromSeconds(30),
+            ReconnectDelayMin = TimeSpan.FromMilliseconds(5),
+        };
         return MembershipClient.Create(configure?.Invoke(options) ?? options);
     }
 

@@ -5,6 +5,7 @@ using Xunit;
 namespace Membership.Client.Tests;
 
 /// <summary>Tests groups against a real local daemon, where sessions use the fast-path socket next to the API socket.</summary>
+[Trait("Depth", "daemons")]
 public sealed class FastPathTests
 {
     private static readonly TimeSpan TestTimeout = TimeSpan.FromSeconds(30);
@@ -12,7 +13,7 @@ public sealed class FastPathTests
     [Fact]
     public async Task Read_loop_that_blocks_the_reader_thread_on_a_receipt_does_not_deadlock()
     {
-        await using var cluster = new LoopbackCluster(1);
+        await using var cluster = new LoopbackCluster(1, timing: "wan");
         await cluster.StartAllAsync();
         await using var client = CreateClient(cluster);
         await using var first = await client.JoinAsync("first");
@@ -34,7 +35,7 @@ public sealed class FastPathTests
     [Fact]
     public async Task Messages_of_any_size_are_not_corrupted_when_the_receive_buffer_is_reused()
     {
-        await using var cluster = new LoopbackCluster(1);
+        await using var cluster = new LoopbackCluster(1, timing: "wan");
         await cluster.StartAllAsync();
         await using var client = CreateClient(cluster);
         await using var group = await client.JoinAsync("g");
@@ -55,7 +56,7 @@ public sealed class FastPathTests
     public async Task Messages_sent_from_an_in_place_handler_are_delivered_intact()
     {
         const int Count = 3000, InFlight = 100;
-        await using var cluster = new LoopbackCluster(1);
+        await using var cluster = new LoopbackCluster(1, timing: "wan");
         await cluster.StartAllAsync();
         await using var client = CreateClient(cluster);
         await using var group = await client.JoinAsync("g");
@@ -82,7 +83,7 @@ public sealed class FastPathTests
     [Fact]
     public async Task Session_falls_back_to_the_api_socket_when_the_fast_path_socket_is_missing()
     {
-        await using var cluster = new LoopbackCluster(1);
+        await using var cluster = new LoopbackCluster(1, timing: "wan");
         await cluster.StartAllAsync();
         File.Delete($"{cluster.GetSocketPath(1)}.lane");
         await using var client = CreateClient(cluster);
@@ -96,7 +97,7 @@ public sealed class FastPathTests
     [Fact]
     public async Task Member_is_interrupted_when_its_daemon_is_killed_and_rejoins_after_the_restart()
     {
-        await using var cluster = new LoopbackCluster(1);
+        await using var cluster = new LoopbackCluster(1, timing: "wan");
         await cluster.StartAllAsync();
         await using var client = CreateClient(cluster);
         await using var group = await client.JoinAsync("g");

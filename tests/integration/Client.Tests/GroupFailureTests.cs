@@ -2,6 +2,8 @@ using System.Globalization;
 using System.Text;
 using Grpc.Core;
 using Membership.Grpc.Server;
+using Membership.Namespaces;
+using Membership.Tests;
 using Membership.V1;
 using Xunit;
 
@@ -65,7 +67,7 @@ public sealed class GroupFailureTests
         await using var client = daemon.CreateClient(options => options with { GroupOutstandingMax = 1 });
         await using var group = await client.JoinAsync("orders");
         var written = group.SendAsync(Bytes("written"));
-        await EventuallyAsync(() => written.IsCompleted || client.OutstandingGroupMessages == 1);
+        await Eventually.HoldsAsync("a message in flight", () => written.IsCompleted || client.OutstandingGroupMessages == 1);
         var waiting = group.SendAsync(Bytes("waiting"));
 
         await daemon.StopAsync();
@@ -86,11 +88,11 @@ public sealed class GroupFailureTests
             options => options with { ConnectionChanged = state => Interlocked.Add(ref lost, state.IsConnected ? 0 : 1) });
         await using var group = await client.JoinAsync("orders");
         await daemon.StopAsync();
-        await EventuallyAsync(() => Volatile.Read(ref lost) > 0);
+        await Eventually.HoldsAsync("the loss of the connection", () => Volatile.Read(ref lost) > 0);
 
         var waiting = group.SendAsync(Bytes("a"));
         int before = Volatile.Read(ref lost);
-        await EventuallyAsync(() => Volatile.Read(ref lost) > before + 1);
+        await Eventually.HoldsAsync("two failed reconnects", () => Volatile.Read(ref lost) > before + 1);
         await daemon.ListenAsync();
 
         await waiting.WaitAsync(TestTimeout);
@@ -132,11 +134,14 @@ public sealed class GroupFailureTests
     {
         await using var daemon = await FakeDaemon.StartAsync();
         daemon.Groups.SendGate = new TaskCompletionSource();
+        var time = new ControlledClock();
         await using var client = daemon.CreateClient(
-            options => options with { SendTimeout = TimeSpan.FromMilliseconds(300), CallTimeout = TimeSpan.FromMilliseconds(500) });
+            options => options with { SendTimeout = TimeSpan.FromMilliseconds(300), TimeProvider = time });
         await using var group = await client.JoinAsync("orders");
 
-        var slow = await Assert.ThrowsAsync<GroupSendException>(() => group.SendAsync(Bytes("a")).WaitAsync(TestTimeout));
+        var slow = await Assert.ThrowsAsync<GroupSendException>(
+            () => time.AdvanceUntilCompletedAsync(group.SendAsync(Bytes("a")), TimeSpan.FromMilliseconds(100)));
+        daemon.Groups.SendGate.SetResult();   // Lets the client leave the group.
 
         Assert.Equal((MembershipReason.TimedOut, true), (slow.Reason, slow.IsIndeterminate));
     }
@@ -227,7 +232,7 @@ public sealed class GroupFailureTests
         Assert.Equal(
             Enumerable.Range(0, 200),
             seen.OfType<GroupUpdate.Message>().Select(message => int.Parse(message.Text, CultureInfo.InvariantCulture)));
-        await EventuallyAsync(() => daemon.Groups.InFlightBytes == 0);
+        await Eventually.HoldsAsync("the return of all credit", () => daemon.Groups.InFlightBytes == 0);
         Assert.Equal(0, slow.GroupBytesUnread);
     }
 
@@ -245,7 +250,7 @@ public sealed class GroupFailureTests
                 await sending.SendAsync(CreateNumberedPayload(number, 1000)).WaitAsync(TestTimeout);
         }
         await sender.DisposeAsync();
-        await EventuallyAsync(() => slow.GroupBytesUnread > window * 9 / 10);
+        await Eventually.HoldsAsync("a nearly full window", () => slow.GroupBytesUnread > window * 9 / 10);
 
         daemon.Groups.DisconnectAll();
         var seen = new List<GroupUpdate>();
@@ -271,13 +276,13 @@ public sealed class GroupFailureTests
         await daemon.StopAsync();
         daemon.Groups.JoinGate = new TaskCompletionSource();
         await daemon.ListenAsync();
-        await EventuallyAsync(() => daemon.Groups.WaitingJoinCount == 1);
+        await Eventually.HoldsAsync("a waiting join", () => daemon.Groups.WaitingJoinCount == 1);
 
         var leaving = group.DisposeAsync().AsTask();
         daemon.Groups.JoinGate.SetResult();
         await leaving.WaitAsync(TestTimeout);
 
-        await EventuallyAsync(() => daemon.Groups.CountMembers("orders") == 0);
+        await Eventually.HoldsAsync("an empty group", () => daemon.Groups.CountMembers("orders") == 0);
     }
 
     [Theory]
@@ -311,10 +316,10 @@ public sealed class GroupFailureTests
         await updates.MoveNextAsync();
         long before = daemon.Groups.InFlightBytes;
 
-        await Task.Delay(TimeSpan.FromSeconds(0.6));   // Simulates slow processing of the update.
+        await Task.Delay(TimeSpan.FromSeconds(0.6));   // Simulates slow processing, which the reader measures in real time.
         await updates.MoveNextAsync();
 
-        await EventuallyAsync(() => daemon.Groups.InFlightBytes < before);
+        await Eventually.HoldsAsync("returned credit", () => daemon.Groups.InFlightBytes < before);
     }
 
     private static Task<MembershipException> ReadUntilFailureAsync(ProcessGroup group) =>
@@ -326,10 +331,4 @@ public sealed class GroupFailureTests
     private static byte[] Bytes(string text) => Encoding.UTF8.GetBytes(text);
 
     private static byte[] CreateNumberedPayload(int number, int size) => Bytes(number.ToString(CultureInfo.InvariantCulture).PadLeft(size));
-
-    private static async Task EventuallyAsync(Func<bool> condition)
-    {
-        using var limit = new CancellationTokenSource(TestTimeout);
-        while (!condition()) await Task.Delay(5, limit.Token);
-    }
 }

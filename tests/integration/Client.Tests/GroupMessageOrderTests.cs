@@ -13,10 +13,11 @@ public sealed class GroupMessageOrderTests
     private static readonly Member FirstMember = new(1, 10, 1), SecondMember = new(2, 20, 1);
 
     [Fact]
+    [Trait("Depth", "daemons")]
     public async Task Clients_joining_and_leaving_at_three_daemons_all_see_the_same_order()
     {
         const int Nodes = 3;
-        await using var cluster = new LoopbackCluster(Nodes);
+        await using var cluster = new LoopbackCluster(Nodes, timing: "wan");
         await cluster.StartAllAsync();
         var options = new ChurnOptions(Groups: 20, Clients: 12, TimeSpan.FromSeconds(3), Seed: 7) { GroupsPerClientMax = 6 };
 
@@ -50,8 +51,9 @@ public sealed class GroupMessageOrderTests
 
         var running = new GroupChurnWorkload(_ => daemon.CreateClient(client => client with { ReconnectFor = TimeSpan.Zero }), 1, options)
             .RunAsync();
-        // One session for the observer and one for each client.
-        while (!stopsBeforeStart && !running.IsCompleted && daemon.Groups.OpenedSessionCount < 1 + options.Clients) await Task.Delay(5);
+        await Eventually.HoldsAsync(
+            "a session for the observer and one for each client",
+            () => stopsBeforeStart || running.IsCompleted || daemon.Groups.OpenedSessionCount >= 1 + options.Clients);
         await daemon.StopAsync();
         var result = await running.WaitAsync(TimeSpan.FromSeconds(60));
 

@@ -2,6 +2,7 @@ using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Options;
+using Microsoft.Extensions.Time.Testing;
 using Xunit;
 
 namespace Membership.Client.Tests;
@@ -66,7 +67,7 @@ public sealed class HostingTests
     [Fact]
     public async Task Quorum_loss_makes_readiness_degraded_and_unhealthy_only_after_the_grace_period()
     {
-        var time = new SteppedClock();
+        var time = new FakeTimeProvider();
         await using var daemon = await FakeDaemon.StartAsync();
         daemon.Quorum.PublishQuorumState(true, 3);
         await using var provider = CreateServices(daemon, time).BuildServiceProvider();
@@ -85,7 +86,7 @@ public sealed class HostingTests
     [Fact]
     public async Task Unreachable_daemon_makes_health_checks_degraded_and_unhealthy_only_after_the_grace_period()
     {
-        var time = new SteppedClock();
+        var time = new FakeTimeProvider();
         await using var daemon = await FakeDaemon.StartAsync();
         await using var provider = CreateServices(daemon, time).BuildServiceProvider();
 
@@ -156,17 +157,5 @@ public sealed class HostingTests
         var report = await provider.GetRequiredService<HealthCheckService>().CheckHealthAsync();
         return (report.Entries[MembershipServiceCollectionExtensions.ConnectedCheck].Status,
             report.Entries[MembershipServiceCollectionExtensions.QuorateCheck].Status);
-    }
-
-    /// <summary>A clock that advances only when the test advances it. Its timers still use real time.</summary>
-    private sealed class SteppedClock : TimeProvider
-    {
-        private long _timestamp;
-
-        public override long TimestampFrequency => TimeSpan.TicksPerSecond;
-
-        public override long GetTimestamp() => Interlocked.Read(ref _timestamp);
-
-        public void Advance(TimeSpan by) => Interlocked.Add(ref _timestamp, by.Ticks);
     }
 }

@@ -1,5 +1,6 @@
-using Membership.Daemon.Tests;
+using Membership.Namespaces;
 using Membership.V1;
+using Microsoft.Extensions.Time.Testing;
 using Xunit;
 
 namespace Membership.Client.Tests;
@@ -9,7 +10,7 @@ public sealed class LockLeaseTests
 {
     private static readonly TimeSpan TestTimeout = TimeSpan.FromSeconds(20);
     private static readonly TimeSpan Lease = TimeSpan.FromSeconds(1);
-    private readonly ManualTimeProvider _time = new();
+    private readonly FakeTimeProvider _time = new();
 
     [Fact]
     public async Task Client_renews_its_lease_before_migrating_and_has_the_full_lease_for_the_migration()
@@ -29,13 +30,13 @@ public sealed class LockLeaseTests
         await call.WriteAsync(new HoldResponse { Leaving = new LockLeaving() });
         var next = await NextCallAsync(other);
         Assert.NotNull((await next.NextRequestAsync()).Resume);
-        await WaitUntilAsync(() => held.RemainingLease > Lease * 0.95);
+        await Eventually.HoldsAsync("a renewed lease", () => held.RemainingLease > Lease * 0.95);
         _time.Advance(Lease * 0.95);
         Assert.True(held.IsHeld);
 
         await next.GrantAsync(request, 7);
         await next.WriteAsync(new HoldResponse { Resumed = new LockResumed() });
-        await WaitUntilAsync(() => held.RemainingLease == Lease);
+        await Eventually.HoldsAsync("a full lease from the new daemon", () => held.RemainingLease == Lease);
         Assert.False(held.Lost.IsCancellationRequested);
     }
 
@@ -58,7 +59,7 @@ public sealed class LockLeaseTests
         _time.Advance(Lease / 2);
         await call.GrantLeaseAsync((ulong)_time.GetTimestamp(), Lease);
         await call.GrantLeaseAsync(before, Lease * 1.1);   // Its effect shows that the first response was processed.
-        await WaitUntilAsync(() => held.RemainingLease == Lease * 0.6);
+        await Eventually.HoldsAsync("the lease from the second response", () => held.RemainingLease == Lease * 0.6);
     }
 
     [Theory]
@@ -87,10 +88,4 @@ public sealed class LockLeaseTests
 
     private static async Task<FakeLockSession> NextCallAsync(FakeDaemon daemon) =>
         await daemon.Locks.Calls.Reader.ReadAsync().AsTask().WaitAsync(TestTimeout);
-
-    private static async Task WaitUntilAsync(Func<bool> condition)
-    {
-        using var limit = new CancellationTokenSource(TestTimeout);
-        while (!condition()) await Task.Delay(1, limit.Token);
-    }
 }

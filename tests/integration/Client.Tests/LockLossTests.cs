@@ -1,6 +1,6 @@
 using System.Diagnostics;
-using Membership.Daemon.Tests;
 using Membership.V1;
+using Microsoft.Extensions.Time.Testing;
 using Xunit;
 
 namespace Membership.Client.Tests;
@@ -48,7 +48,7 @@ public sealed class LockLossTests
     [Fact]
     public async Task With_a_custom_clock_every_Lost_token_is_cancelled_as_soon_as_the_lease_expires()
     {
-        var time = new ManualTimeProvider();
+        var time = new FakeTimeProvider();
         await using var daemon = await FakeDaemon.StartAsync();
         await using var client = daemon.CreateClient(options => options with { TimeProvider = time });
         var call = await OpenSessionAsync(daemon, client);
@@ -104,10 +104,11 @@ public sealed class LockLossTests
     }
 
     [Fact]
+    [Trait("Depth", "daemons")]
     public async Task Expired_lease_aborts_the_session_instead_of_closing_it_gracefully()
     {
         await using var daemon = await FakeDaemon.StartAsync();
-        daemon.Locks.LeaseDuration = TimeSpan.FromMilliseconds(200);
+        daemon.Locks.LeaseDuration = TimeSpan.FromSeconds(1);
         await using var client = daemon.CreateClient();
         var call = await OpenSessionAsync(daemon, client);
         var held = await AcquireAsync(client, call, "orders", 7);
@@ -203,6 +204,7 @@ public sealed class LockLossTests
     }
 
     [Fact]
+    [Trait("Depth", "daemons")]
     public async Task Disposing_a_client_does_not_release_its_locks_while_a_Lost_callback_is_still_running()
     {
         await using var daemon = await FakeDaemon.StartAsync();

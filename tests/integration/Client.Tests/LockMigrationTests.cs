@@ -7,6 +7,7 @@ using Xunit;
 namespace Membership.Client.Tests;
 
 /// <summary>Tests lock sessions that migrate between the daemons of a real cluster, over streams and over unary calls.</summary>
+[Trait("Depth", "daemons")]
 public sealed class LockMigrationTests(LockMigrationTests.SharedClusterFixture fixture)
     : IClassFixture<LockMigrationTests.SharedClusterFixture>
 {
@@ -149,11 +150,13 @@ public sealed class LockMigrationTests(LockMigrationTests.SharedClusterFixture f
             await service.UnlockAsync(new UnlockRequest { Session = session, Request = request });
         }
 
-        using var limit = new CancellationTokenSource(TestTimeout);
-        while ((await service.ListLocksAsync(new ListLocksRequest { After = "given" }, cancellationToken: limit.Token)).Locks
-            .Any(static one => one.Name.StartsWith("given up", StringComparison.Ordinal)))
+        await Eventually.HoldsAsync("the release of all abandoned locks", TestTimeout, async () =>
+        {
             // Keeps the session alive, so a leaked lock would stay held.
-            await service.ExtendLocksAsync(new ExtendLocksRequest { Session = session }, cancellationToken: limit.Token);
+            await service.ExtendLocksAsync(new ExtendLocksRequest { Session = session });
+            return !(await service.ListLocksAsync(new ListLocksRequest { After = "given" })).Locks
+                .Any(static one => one.Name.StartsWith("given up", StringComparison.Ordinal));
+        });
         await service.UnlockAsync(new UnlockRequest { Session = session });
     }
 

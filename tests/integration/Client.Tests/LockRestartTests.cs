@@ -6,6 +6,7 @@ using Xunit.Abstractions;
 namespace Membership.Client.Tests;
 
 /// <summary>Tests clients that know only their local socket while real daemons restart.</summary>
+[Trait("Depth", "daemons")]
 public sealed class LockRestartTests(ITestOutputHelper output)
 {
     private static readonly TimeSpan TestTimeout = TimeSpan.FromSeconds(60);

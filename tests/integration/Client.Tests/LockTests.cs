@@ -11,10 +11,11 @@ public sealed class LockTests
     private static readonly TimeSpan TestTimeout = TimeSpan.FromSeconds(20);
 
     [Fact]
+    [Trait("Depth", "daemons")]
     public async Task Lock_is_lost_permanently_when_its_lease_expires_on_the_client_clock()
     {
         await using var daemon = await FakeDaemon.StartAsync();
-        daemon.Locks.LeaseDuration = TimeSpan.FromMilliseconds(200);
+        daemon.Locks.LeaseDuration = TimeSpan.FromSeconds(1);
         await using var client = daemon.CreateClient();
         var (call, _, held) = await AcquireAsync(daemon, client);
         Assert.Equal(("orders", 7UL, true), (held.Name, held.FencingToken, held.IsHeld));
@@ -153,6 +154,7 @@ public sealed class LockTests
     }
 
     [Theory]
+    [Trait("Depth", "daemons")]
     [InlineData("daemon stops")]
     [InlineData("connection is lost")]
     [InlineData("daemon is unresponsive")]

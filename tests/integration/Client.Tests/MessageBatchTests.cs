@@ -1,4 +1,5 @@
 using Google.Protobuf;
+using Membership.Namespaces;
 using Membership.V1;
 using Xunit;
 
@@ -60,8 +61,7 @@ public sealed class MessageBatchTests
         await using var group = await client.JoinAsync("orders");
         daemon.Groups.DiscardsMessages = true;
         var sent = Task.WhenAll(Enumerable.Range(0, 3).Select(_ => group.SendAsync(new byte[1])));
-        using var limit = new CancellationTokenSource(TestTimeout);
-        while (daemon.Groups.MessageCount < 3) await Task.Delay(5, limit.Token);
+        await Eventually.HoldsAsync("three messages at the daemon", () => daemon.Groups.MessageCount >= 3);
         Assert.IsType<GroupUpdate.MembersChanged>(await ReadOneAsync(group));
 
         daemon.Groups.SendEvent(new GroupEvent

@@ -25,6 +25,7 @@ public sealed class OverflowTests
         Assert.Equal(Timeout.InfiniteTimeSpan, Delays.AddTimeouts(TimeSpan.FromSeconds(5), Timeout.InfiniteTimeSpan));
 
     [Fact]
+    [Trait("Depth", "daemons")]
     public async Task Locks_groups_and_calls_work_with_the_largest_timeouts()
     {
         await using var cluster = new LoopbackCluster(1, timing: "wan");
@@ -53,9 +54,10 @@ public sealed class OverflowTests
     }
 
     [Fact]
+    [Trait("Depth", "daemons")]
     public async Task Group_handles_wrap_around_and_skip_those_in_use()
     {
-        await using var cluster = new LoopbackCluster(1);
+        await using var cluster = new LoopbackCluster(1, timing: "wan");
         await cluster.StartAllAsync();
         await using var client = MembershipClient.Create(cluster.GetSocketPath(1));
         await using var old = await client.JoinAsync("old");

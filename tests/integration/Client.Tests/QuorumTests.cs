@@ -1,3 +1,4 @@
+using Microsoft.Extensions.Time.Testing;
 using Xunit;
 
 namespace Membership.Client.Tests;
@@ -42,45 +43,33 @@ public sealed class QuorumTests
     [Fact]
     public void Exclusive_time_expires_on_the_client_clock_counted_from_the_request()
     {
-        var clock = new SettableClock();
+        var clock = new FakeTimeProvider();
         var response = new V1.Quorum { Quorate = true, QuorateUntilNs = 2, ExclusiveFromNs = 1, QuorateForMs = 2000, ExclusiveInMs = 0 };
         var requestedAt = clock.GetTimestamp();
-        clock.Now += TimeSpan.FromMilliseconds(300); // The response took this long to arrive.
+        clock.Advance(TimeSpan.FromMilliseconds(300)); // The response took this long to arrive.
 
         var time = ExclusiveTime.FromQuorum(response, clock, requestedAt, isLocal: true);
 
         Assert.Equal((true, TimeSpan.FromMilliseconds(1700)), (time.IsNow, time.Left));
-        clock.Now += TimeSpan.FromMilliseconds(1699);
+        clock.Advance(TimeSpan.FromMilliseconds(1699));
         Assert.True(time.IsNow);
-        clock.Now += TimeSpan.FromMilliseconds(1);
+        clock.Advance(TimeSpan.FromMilliseconds(1));
         Assert.Equal((false, TimeSpan.Zero), (time.IsNow, time.Left));
     }
 
     [Fact]
     public void Exclusive_time_from_a_remote_daemon_allows_for_20_percent_clock_drift()
     {
-        var clock = new SettableClock();
+        var clock = new FakeTimeProvider();
         var response = new V1.Quorum { Quorate = true, QuorateUntilNs = 2, ExclusiveFromNs = 1, QuorateForMs = 8000, ExclusiveInMs = 800 };
 
         var time = ExclusiveTime.FromQuorum(response, clock, clock.GetTimestamp(), isLocal: false);
 
         Assert.Equal((TimeSpan.FromMilliseconds(6400), TimeSpan.FromMilliseconds(960)), (time.Left, time.BeginsIn));
-        clock.Now += TimeSpan.FromMilliseconds(959);
+        clock.Advance(TimeSpan.FromMilliseconds(959));
         Assert.False(time.IsNow);
-        clock.Now += TimeSpan.FromMilliseconds(1);
+        clock.Advance(TimeSpan.FromMilliseconds(1));
         Assert.True(time.IsNow);
-    }
-
-    /// <summary>A monotonic clock that the test advances manually.</summary>
-    private sealed class SettableClock : TimeProvider
-    {
-        public TimeSpan Now { get; set; }
-
-        public override long TimestampFrequency => TimeSpan.TicksPerSecond;
-
-        public override long GetTimestamp() => Now.Ticks;
-
-        public override DateTimeOffset GetUtcNow() => DateTimeOffset.UnixEpoch + Now;
     }
 
     [Fact]
@@ -88,7 +77,7 @@ public sealed class QuorumTests
     {
         await using var daemon = await FakeDaemon.StartAsync();
         daemon.Quorum.PublishQuorumState(true, 3);
-        await using var stopped = daemon.CreateClient(options => options with { TimeProvider = new SettableClock() });
+        await using var stopped = daemon.CreateClient(options => options with { TimeProvider = new FakeTimeProvider() });
         await using var endless = daemon.CreateClient(options => options with { CallTimeout = Timeout.InfiniteTimeSpan });
 
         Assert.True((await stopped.GetQuorumAsync().WaitAsync(TestTimeout)).Quorate);

@@ -5,12 +5,13 @@ using Xunit;
 namespace Membership.Client.Tests;
 
 /// <summary>Tests the SDK against real daemons as a remote client, with TCP and mutual TLS instead of a Unix socket.</summary>
+[Trait("Depth", "daemons")]
 public sealed class RemoteTests : IAsyncLifetime, IAsyncDisposable
 {
     private const int NodeCount = 2;
     private static readonly TimeSpan TestTimeout = TimeSpan.FromSeconds(30);
     private readonly LoopbackCluster _cluster =
-        new(NodeCount, "api: { tcp: \"{api}\", roles: { app: [\"cert:program\"], read: [\"cert:reader\"] } }\n");
+        new(NodeCount, "api: { tcp: \"{api}\", roles: { app: [\"cert:program\"], read: [\"cert:reader\"] } }\n", timing: "wan");
 
     public Task InitializeAsync()
     {

@@ -35,6 +35,7 @@ public sealed class ServeTests
     }
 
     [Fact]
+    [Trait("Depth", "daemons")]
     public async Task Consumer_is_cancelled_when_its_lease_expires_on_the_client_clock()
     {
         await using var daemon = await FakeDaemon.StartAsync();
@@ -44,7 +45,7 @@ public sealed class ServeTests
         var serving = client.Resources.ServeAsync("report", (_, token) => RunUntilCancelledAsync(cancelled, token), stop.Token);
         var call = await NextCallAsync(daemon);
 
-        call.LeaseDuration = TimeSpan.FromMilliseconds(200);
+        call.LeaseDuration = TimeSpan.FromSeconds(1);
         await call.StartAsync(7);
         Assert.Equal(7UL, (await call.NextRequestAsync()).Started.Hold);
         call.LeaseDuration = null;

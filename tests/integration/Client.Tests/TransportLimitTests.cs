@@ -1,8 +1,10 @@
+using Membership.Namespaces;
 using Xunit;
 
 namespace Membership.Client.Tests;
 
 /// <summary>Tests locks and groups at their documented limits, with real daemons, over both transports.</summary>
+[Trait("Depth", "daemons")]
 public sealed class TransportLimitTests(DualTransportCluster cluster) : IClassFixture<DualTransportCluster>, IDisposable
 {
     private const int TaskCount = 300;

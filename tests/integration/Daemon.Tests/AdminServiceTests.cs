@@ -1,7 +1,7 @@
 using Grpc.Core;
 using Membership.Daemon.Reconfiguration;
-using Membership.Daemon.Tests.Streams;
 using Membership.Grpc.Errors;
+using Membership.Namespaces;
 using Proto = Membership.V1;
 
 namespace Membership.Daemon.Tests;
@@ -139,7 +139,7 @@ public sealed class AdminServiceTests
         var admin = new Proto.AdminService.AdminServiceClient(channel);
         await File.WriteAllTextAsync(
             daemons[0].ConfigurationPath,
-            (await File.ReadAllTextAsync(daemons[0].ConfigurationPath)).Replace("timing: lan", "timing: fast", StringComparison.Ordinal));
+            (await File.ReadAllTextAsync(daemons[0].ConfigurationPath)).Replace("timing: wan", "timing: fast", StringComparison.Ordinal));
         await InProcessDaemon.WriteKeysAsync(
             GetKeyFilePath(daemons[0]), $"1 accepted {InProcessDaemon.DeriveKeySecret("k")}",
             $"2 active {InProcessDaemon.DeriveKeySecret("other")}");
@@ -149,7 +149,7 @@ public sealed class AdminServiceTests
         var after = await admin.ReloadAsync(new Proto.ReloadRequest());
 
         Assert.Equal((false, true), (preview.Applied, applied.Applied));
-        Assert.Contains(new Proto.ConfigurationDifference { What = "timing.token", Running = "1s", File = "250ms" }, preview.Differences);
+        Assert.Contains(new Proto.ConfigurationDifference { What = "timing.token", Running = "5s", File = "250ms" }, preview.Differences);
         Assert.Contains(
             new Proto.ConfigurationDifference { What = "keys", Running = "1 active", File = "1 accepted, 2 active" }, preview.Differences);
         Assert.DoesNotContain(after.Differences, difference => difference.What == "keys");
@@ -222,7 +222,7 @@ public sealed class AdminServiceTests
     private static async Task WaitForQuorumStateAsync(InProcessCluster daemons, Func<Quorum.QuorumState, bool> condition)
     {
         foreach (var daemon in daemons.Nodes)
-            await daemon.QuorumStates.WaitUntilAsync(
-                () => daemon.QuorumStates.Current is { } quorum && condition(quorum.State), InProcessCluster.WaitTimeout);
+            await Eventually.HoldsAsync(
+                $"the expected quorum state on n{daemon.Id}", () => daemon.QuorumStates.Current is { } quorum && condition(quorum.State));
     }
 }

@@ -1,6 +1,5 @@
 using System.Globalization;
 using System.Net;
-using System.Net.Sockets;
 using System.Security.Cryptography;
 using System.Text;
 using Grpc.Net.Client;
@@ -14,7 +13,6 @@ using Membership.Daemon.Ring;
 using Membership.Daemon.State;
 using Membership.Daemon.Streams;
 using Membership.Daemon.Streams.FastPath;
-using Membership.Daemon.Tests.Streams;
 using Membership.Daemon.Views;
 using Membership.Grpc.Server;
 using Membership.Grpc.Unix;
@@ -29,7 +27,7 @@ namespace Membership.Daemon.Tests;
 internal sealed class InProcessCluster : IAsyncDisposable
 {
     /// <summary>The timeout for every wait in these tests.</summary>
-    public static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(30);
+    public static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(60);
 
     private readonly DirectoryInfo _directory = Directory.CreateTempSubdirectory("membership-daemons-");
 
@@ -49,14 +47,14 @@ internal sealed class InProcessCluster : IAsyncDisposable
     /// <param name="quorum">The value of <c>quorum</c> in the configuration, or null to omit the key.</param>
     /// <param name="absent">The number of additional nodes that are configured but not started.</param>
     /// <param name="maxMemberships">The maximum number of local group memberships per node, or null for the daemon's default.</param>
+    /// <param name="timing">The value of <c>timing</c>. With the default, a busy host causes no view change.</param>
     public static async Task<InProcessCluster> StartAsync(
-        int count, TimeProvider? time = null, string? quorum = null, int absent = 0, int? maxMemberships = null)
+        int count, TimeProvider? time = null, string? quorum = null, int absent = 0, int? maxMemberships = null, string timing = "wan")
     {
         var daemons = new InProcessCluster([]);
-        using var free = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
-        free.Bind(new IPEndPoint(IPAddress.Loopback, 0));
-        var port = ((IPEndPoint)free.LocalEndPoint!).Port;   // not null after Bind
-        var text = new StringBuilder($"cluster: web\nkey_file: k\ntiming: lan\n{(quorum is null ? "" : $"quorum: {quorum}\n")}nodes:\n");
+        var port = FreePorts.AllocateEndpoint(IPAddress.Loopback).Port;
+        var text = new StringBuilder(
+            $"cluster: web\nkey_file: k\ntiming: {timing}\n{(quorum is null ? "" : $"quorum: {quorum}\n")}nodes:\n");
         for (var id = 1; id <= count + absent; id++)
             text.Append(CultureInfo.InvariantCulture, $"  - {{ name: n{id}, id: {id}, links: [\"127.0.0.{id}:{port}\"] }}\n");
         var list = new List<InProcessDaemon>();
@@ -216,7 +214,7 @@ internal sealed class InProcessDaemon : IAsyncDisposable
 
     /// <summary>Waits for a regular view with the given number of members.</summary>
     public Task WaitForMembersAsync(int count) =>
-        _views.WaitUntilAsync(() => _views.LastRegularView?.View.Members.Count == count, InProcessCluster.WaitTimeout);
+        Eventually.HoldsAsync($"a view of {count} members", () => _views.LastRegularView?.View.Members.Count == count);
 
     /// <summary>Leaves the cluster as SIGTERM does.</summary>
     public async Task LeaveAsync()

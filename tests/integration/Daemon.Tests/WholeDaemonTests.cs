@@ -7,6 +7,7 @@ using Membership.Daemon.Infrastructure;
 using Membership.Grpc.Errors;
 using Membership.Grpc.Tls;
 using Membership.Grpc.Unix;
+using Membership.Namespaces;
 using Membership.V1;
 
 namespace Membership.Daemon.Tests;
@@ -35,7 +36,7 @@ public sealed class WholeDaemonTests : IAsyncLifetime
         Write("m.yaml", $$"""
             cluster: lab
             key_file: k
-            timing: fast
+            timing: wan
             nodes: [{ name: n1, id: 1, links: ["127.0.0.1:{{FreePorts.AllocateEndpoint(IPAddress.Loopback).Port}}"] }]
             api:
               tcp: "127.0.0.1:{{_tcpPort}}"
@@ -48,12 +49,11 @@ public sealed class WholeDaemonTests : IAsyncLifetime
                 $"127.0.0.1:{_httpPort}", "--log-level", "error",
             ]));
         _localChannel = UnixChannel.Open(GetPath("api.sock"));
-        using var limit = new CancellationTokenSource(WaitTimeout);
-        while (!await IsListeningAsync())
+        await Eventually.HoldsAsync("a listening daemon", async () =>
         {
             if (_daemon.IsCompleted) await _daemon;   // rethrows the startup error
-            await Task.Delay(5, limit.Token);
-        }
+            return await IsListeningAsync();
+        });
     }
 
     public async Task DisposeAsync()

@@ -104,18 +104,20 @@ public sealed class CallTests
     }
 
     [Fact]
+    [Trait("Depth", "daemons")]
     public async Task Deadline_ends_the_call_on_client_and_server()
     {
         await using var server = await TestGrpcServer.StartAsync();
 
         var failure = await Assert.ThrowsAsync<RpcException>(
-            async () => await server.CreateClient().UnaryAsync(new Order { Wait = true }, deadline: DateTime.UtcNow.AddMilliseconds(200)));
+            async () => await server.CreateClient().UnaryAsync(new Order { Wait = true }, deadline: DateTime.UtcNow.AddSeconds(1)));
 
         Assert.Equal(StatusCode.DeadlineExceeded, failure.StatusCode);
         await server.Service.CallCancelled.WaitAsync(WaitLimit);
     }
 
     [Theory]
+    [Trait("Depth", "daemons")]
     [InlineData("client cancelled")]
     [InlineData("deadline expired")]
     [InlineData(TestGrpcService.RevokeAuthorizationText)]
@@ -130,7 +132,7 @@ public sealed class CallTests
         var order = new Order { Text = cause, Wait = cause != TestGrpcService.RevokeAuthorizationText, IgnoreCancel = true };
         var call = server.CreateClient()
             .UnaryAsync(
-                order, deadline: cause == "deadline expired" ? DateTime.UtcNow.AddMilliseconds(100) : null,
+                order, deadline: cause == "deadline expired" ? DateTime.UtcNow.AddSeconds(1) : null,
                 cancellationToken: cancel.Token);
         if (cause == "client cancelled")
         {

@@ -7,12 +7,14 @@ namespace Membership.Grpc.Tests;
 /// <summary>
 /// Tests a real daemon's API with third-party gRPC clients: status, views, a group session, a denied call and an unknown group.
 /// </summary>
+[Trait("Depth", "daemons")]
 public sealed class DaemonInteropTests : IAsyncLifetime, IAsyncDisposable
 {
     private const int CaseCount = 13;
     private const string NobodyUserId = "65534";   // the user that runs the daemon has full access to its socket, so use another one
     private const string CurrentUser = "-";
-    private readonly LoopbackCluster _cluster = new(nodes: 1, "api: { tcp: \"{api}\", roles: { app: [\"cert:program\", \"others\"] } }\n");
+    private readonly LoopbackCluster _cluster =
+        new(nodes: 1, "api: { tcp: \"{api}\", roles: { app: [\"cert:program\", \"others\"] } }\n", timing: "wan");
 
     public Task InitializeAsync()
     {

@@ -8,6 +8,7 @@ using Xunit;
 namespace Membership.Grpc.Tests;
 
 /// <summary>Tests interoperability with third-party gRPC implementations (Python's grpcio and grpc-js).</summary>
+[Trait("Depth", "daemons")]
 public sealed class InteropTests
 {
     private static readonly TimeSpan WaitLimit = TimeSpan.FromSeconds(60);

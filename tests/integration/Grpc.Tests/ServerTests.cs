@@ -213,6 +213,7 @@ public sealed class ServerTests
     /// wait less.
     /// </summary>
     [Fact]
+    [Trait("Depth", "daemons")]
     public async Task Client_stream_may_be_idle_for_longer_than_kestrel_allows_by_default()
     {
         await using var server = await TestGrpcServer.StartAsync();
@@ -378,13 +379,14 @@ public sealed class ServerTests
         public override async Task Produce(Order request, IServerStreamWriter<Reply> responseStream, ServerCallContext context)
         {
             using var linkedCancellation = CancellationTokenSource.CreateLinkedTokenSource(context.CancellationToken);
-            var reply = new Reply { Payload = ByteString.CopyFrom(new byte[64 << 10]) };
+            // Three times the client's flow-control window, so the first write cannot complete while the client is not reading.
+            var reply = new Reply { Payload = ByteString.CopyFrom(new byte[3 << 20]) };
             try
             {
                 while (true)
                 {
                     var written = withToken ? responseStream.WriteAsync(reply, linkedCancellation.Token) : responseStream.WriteAsync(reply);
-                    if (await Task.WhenAny(written, Task.Delay(TimeSpan.FromSeconds(1))) != written) Blocked.TrySetResult(context);
+                    if (!written.IsCompleted) Blocked.TrySetResult(context);
                     await written;
                 }
             }

@@ -8,7 +8,7 @@ namespace Membership.Samples.Tests;
 public sealed class SampleCluster : IAsyncLifetime, IAsyncDisposable
 {
     private readonly LoopbackCluster _daemons =
-        new(extraConfiguration: "resources:\n  - { name: report, type: consumer, stop_timeout: 5s }\n");
+        new(extraConfiguration: "resources:\n  - { name: report, type: consumer, stop_timeout: 5s }\n", timing: "wan");
 
     /// <summary>The daemons' temporary folder, which is deleted with the cluster.</summary>
     public string Folder => _daemons.Folder;

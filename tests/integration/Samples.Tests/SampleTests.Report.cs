@@ -7,7 +7,7 @@ namespace Membership.Samples.Tests;
 /// <content>Tests the Report sample, in C# and Python, in which clients serve a failover resource.</content>
 public sealed partial class SampleTests
 {
-    private static readonly TimeSpan WaitLimit = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan WaitLimit = TimeSpan.FromSeconds(60);
 
     [PythonGrpcFact]
     public async Task Report_runs_in_one_client_at_a_time_and_fails_over_when_the_client_or_daemon_is_killed()

@@ -1,8 +1,10 @@
+using Membership.Namespaces;
 using Xunit;
 
 namespace Membership.Samples.Tests;
 
 /// <summary>Runs each sample as a user would, with several processes at once, against real daemons.</summary>
+[Trait("Depth", "daemons")]
 public sealed partial class SampleTests(SampleCluster cluster) : IClassFixture<SampleCluster>
 {
     [Fact]
@@ -119,7 +121,7 @@ public sealed partial class SampleTests(SampleCluster cluster) : IClassFixture<S
         async Task WaitForLinesAsync(string[] lines)
         {
             foreach (string line in lines)
-                await Namespaces.Eventually.HoldsAsync(
+                await Eventually.HoldsAsync(
                     line, TimeSpan.FromSeconds(30), () => new[] { first, second, submitter }.Any(run => run.Lines.Contains(line)));
         }
     }

@@ -2,6 +2,7 @@ using System.Collections.Concurrent;
 using System.Diagnostics;
 using System.Globalization;
 using System.Text.RegularExpressions;
+using Membership.Namespaces;
 
 namespace Membership.Cli.Tests.Demo;
 
@@ -9,7 +10,6 @@ namespace Membership.Cli.Tests.Demo;
 internal sealed partial class DemoChildProcess : IAsyncDisposable
 {
     private static readonly TimeSpan WaitTimeout = TimeSpan.FromMinutes(4);
-    private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(50);
     private readonly Process _process;
     private readonly ConcurrentQueue<string> _lines = new();
     private readonly Task _reading;
@@ -46,16 +46,16 @@ internal sealed partial class DemoChildProcess : IAsyncDisposable
     }
 
     /// <summary>Waits until the demo's output satisfies a condition. Throws on timeout or if the demo exits first.</summary>
-    public async Task WaitUntilAsync(Func<DemoChildProcess, bool> condition, string description)
-    {
-        var startedAt = Stopwatch.GetTimestamp();
-        while (!condition(this))
+    public Task WaitForOutputAsync(Func<DemoChildProcess, bool> condition, string description) => Eventually.HoldsAsync(
+        description, WaitTimeout,
+        () =>
         {
-            if (Stopwatch.GetElapsedTime(startedAt) > WaitTimeout || (_process.HasExited && _reading.IsCompleted))
-                throw new TimeoutException($"expected {description}, but the demo's output was:\n{Output}");
-            await Task.Delay(PollInterval);
-        }
-    }
+            var hasEnded = _process.HasExited && _reading.IsCompleted;
+            if (condition(this)) return true;
+            Assert.False(hasEnded, $"expected {description}, but the demo exited with this output:\n{Output}");
+            return false;
+        },
+        () => Output);
 
     /// <summary>Sends the demo a signal, given by name, such as TERM.</summary>
     public async Task SignalAsync(string signal)
@@ -110,16 +110,8 @@ internal sealed partial class DemoChildProcess : IAsyncDisposable
     }
 
     /// <summary>Waits until all daemons of the demo have exited.</summary>
-    public async Task WaitForDaemonsToExitAsync()
-    {
-        var startedAt = Stopwatch.GetTimestamp();
-        while (DaemonProcessIds.Any(IsDaemonAlive))
-        {
-            if (Stopwatch.GetElapsedTime(startedAt) > WaitTimeout)
-                throw new TimeoutException($"daemons are still running; the demo's output was:\n{Output}");
-            await Task.Delay(PollInterval);
-        }
-    }
+    public Task WaitForDaemonsToExitAsync() =>
+        Eventually.HoldsAsync("the end of all daemons", WaitTimeout, () => !DaemonProcessIds.Any(IsDaemonAlive), () => Output);
 
     public async ValueTask DisposeAsync()
     {

@@ -1,6 +1,7 @@
 namespace Membership.Cli.Tests.Demo;
 
 /// <summary>Runs complete demos with real daemons on loopback addresses. The tests do not need root.</summary>
+[Trait("Depth", "daemons")]
 public class DemoRunTests
 {
     private static readonly string[] Steps =
@@ -34,7 +35,7 @@ public class DemoRunTests
     public async Task Signal_stops_the_demo_and_all_its_processes(string signal)
     {
         await using var demo = DemoChildProcess.Start("--nodes", "3");
-        await demo.WaitUntilAsync(
+        await demo.WaitForOutputAsync(
             run => run.Output.Contains("identical on 3 nodes", StringComparison.Ordinal), "an identical message order on three nodes");
 
         await demo.SignalAsync(signal);
@@ -49,7 +50,7 @@ public class DemoRunTests
     public async Task Daemons_exit_with_a_killed_demo_and_the_next_demo_removes_its_folder()
     {
         await using var demo = DemoChildProcess.Start("--nodes", "2");
-        await demo.WaitUntilAsync(
+        await demo.WaitForOutputAsync(
             run => run.Output.Contains("identical on 2 nodes", StringComparison.Ordinal), "an identical message order on two nodes");
 
         await demo.SignalAsync("KILL");
@@ -57,7 +58,7 @@ public class DemoRunTests
         await demo.WaitForDaemonsToExitAsync();
         Assert.True(Directory.Exists(demo.Folder));
         await using var next = DemoChildProcess.Start("--nodes", "1");
-        await next.WaitUntilAsync(run => run.Folder.Length > 0, "the next demo's folder");
+        await next.WaitForOutputAsync(run => run.Folder.Length > 0, "the next demo's folder");
 
         Assert.False(Directory.Exists(demo.Folder));
         Assert.Empty(demo.ListProcesses());

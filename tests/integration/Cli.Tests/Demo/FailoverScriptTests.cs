@@ -4,6 +4,7 @@ namespace Membership.Cli.Tests.Demo;
 
 /// <summary>Runs the demo script <c>failover</c> with real daemons, keepers and the demo service. The tests do not need root.</summary>
 [Collection(NonParallelCollection.Name)]
+[Trait("Depth", "daemons")]
 public class FailoverScriptTests
 {
     private const string KeeperLeasePath = "keeper/lease";
@@ -34,7 +35,7 @@ public class FailoverScriptTests
     public async Task Script_detects_split_brain_if_a_lease_never_expires()
     {
         await using var demo = DemoChildProcess.Start("--script", "failover");
-        await demo.WaitUntilAsync(run => run.Folder.Length > 0, "the demo's folder");
+        await demo.WaitForOutputAsync(run => run.Folder.Length > 0, "the demo's folder");
         using var ended = new CancellationTokenSource();
         var extending = ExtendLeasesAsync(demo.Folder, ended.Token);
 

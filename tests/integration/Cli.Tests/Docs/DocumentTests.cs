@@ -9,6 +9,7 @@ public sealed class DocumentTests
 
     // DebianPackageTests runs the sections that need root, a service manager and the Debian package.
     [Fact]
+    [Trait("Depth", "daemons")]
     public async Task Manual_setup_works_as_documented()
     {
         var sections = MarkdownCommands.ReadBySection(ReadPage("manual-setup.md"));

@@ -3,6 +3,7 @@ using System.Globalization;
 using System.Text;
 using System.Text.RegularExpressions;
 using Membership.Cli.Run;
+using Membership.Namespaces;
 
 namespace Membership.Cli.Tests.Docs;
 
@@ -17,7 +18,6 @@ internal sealed partial class ManualExampleHosts : IDisposable
 
     /// <summary>The timeout of one command. It is long because the first command may have to build the programs.</summary>
     private static readonly TimeSpan CommandTimeout = TimeSpan.FromMinutes(5);
-    private static readonly TimeSpan RetryInterval = TimeSpan.FromMilliseconds(200);
 
     /// <summary>The directories of which each simulated host has a private copy.</summary>
     private static readonly string[] PerHostDirectories =
@@ -99,17 +99,17 @@ internal sealed partial class ManualExampleHosts : IDisposable
     {
         foreach (var machine in command.Machines)
         {
-            var started = Stopwatch.StartNew();
-            var (code, output) = await ExecuteAsync(machine, command.Text);
-            while (command.IsReadOnly && !MatchesManual(command, code, output) && started.Elapsed < RetryTimeout)
-            {
-                await Task.Delay(RetryInterval);
-                (code, output) = await ExecuteAsync(machine, command.Text);
-            }
-            Assert.True(
-                MatchesManual(command, code, output),
-                $"line {command.Line} on {machine}: {command.Text}\nexited with code {code}\n{output}\n{command.ExpectedOutput}\n"
-                + $"{ReadLogTails()}");
+            var (code, output) = (0, "");
+            // Only a command that changes nothing may be repeated.
+            await Eventually.HoldsAsync(
+                $"the documented result of line {command.Line} on {machine}: {command.Text}",
+                command.IsReadOnly ? RetryTimeout : TimeSpan.Zero,
+                async () =>
+                {
+                    (code, output) = await ExecuteAsync(machine, command.Text);
+                    return MatchesManual(command, code, output);
+                },
+                () => $"exit code {code}\n{output}\n{command.ExpectedOutput}\n{ReadLogTails()}");
         }
     }
 

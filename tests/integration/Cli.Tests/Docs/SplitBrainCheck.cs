@@ -1,5 +1,5 @@
-using System.Diagnostics;
 using Membership.Client;
+using Membership.Namespaces;
 using Membership.V1;
 
 namespace Membership.Cli.Tests.Docs;
@@ -7,9 +7,6 @@ namespace Membership.Cli.Tests.Docs;
 /// <summary>Checks for split brain on the simulated hosts of a manual page by querying the quorum state of every running daemon.</summary>
 internal static class SplitBrainCheck
 {
-    private static readonly TimeSpan SettleTimeout = TimeSpan.FromSeconds(60);
-    private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(100);
-
     /// <summary>
     /// Polls until all daemons respond and all quorate ones are in the same view. Fails immediately if two quorate views have no member in
     /// common.
@@ -19,21 +16,22 @@ internal static class SplitBrainCheck
     /// <param name="requireQuorum">Whether to keep polling until a partition is quorate.</param>
     public static async Task<bool> AssertAtMostOneQuorateAsync(ManualExampleHosts machines, bool requireQuorum)
     {
-        for (var started = Stopwatch.GetTimestamp(); ; await Task.Delay(PollInterval))
+        Quorum?[] states = [];
+        var views = 0;
+        await Eventually.HoldsAsync("a single quorate partition", async () =>
         {
-            var states = await Task.WhenAll(machines.RunningDaemonSockets.Select(QueryQuorumAsync));
+            states = await Task.WhenAll(machines.RunningDaemonSockets.Select(QueryQuorumAsync));
             var quorateStates = states.OfType<Quorum>().Where(static state => state.Quorate).ToList();
-            var views = quorateStates.Select(static state => state.View.Id).Distinct().Count();
+            views = quorateStates.Select(static state => state.View.Id).Distinct().Count();
             if (quorateStates.Any(one => quorateStates.Any(other => !one.View.Members.Intersect(other.View.Members).Any())))
                 Assert.Fail($"split brain: two partitions are quorate:\n{FormatDiagnostics()}");
-            if (views <= 1 && (views == 1 || !requireQuorum) && !states.Contains(null)) return views == 1;
-            if (Stopwatch.GetElapsedTime(started) > SettleTimeout)
-                Assert.Fail($"the cluster did not settle on a single quorate partition within {SettleTimeout}:\n{FormatDiagnostics()}");
+            return views <= 1 && (views == 1 || !requireQuorum) && !states.Contains(null);
+        }, FormatDiagnostics);
+        return views == 1;
 
-            string FormatDiagnostics() =>
-                $"{string.Join('\n', states.Select(static state => state is null ? "no response" : $"{state.View?.Id}: {state.Reason}"))}\n"
-                + $"{machines.ReadLogTails()}";
-        }
+        string FormatDiagnostics() =>
+            $"{string.Join('\n', states.Select(static state => state is null ? "no response" : $"{state.View?.Id}: {state.Reason}"))}\n"
+            + $"{machines.ReadLogTails()}";
     }
 
     private static async Task<Quorum?> QueryQuorumAsync(string socket)

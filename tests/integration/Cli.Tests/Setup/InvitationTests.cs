@@ -8,6 +8,8 @@ using System.Threading.Channels;
 using Membership.Cli.Run;
 using Membership.Cli.Setup;
 using Membership.Settings.Enrollment;
+using Membership.Tests;
+using Microsoft.Extensions.Time.Testing;
 
 namespace Membership.Cli.Tests.Setup;
 
@@ -20,7 +22,7 @@ public sealed class InvitationTests : IAsyncLifetime, IDisposable
     private static readonly TimeSpan Lifetime = TimeSpan.FromMinutes(15);
 
     private readonly ScratchDirectory _scratch = new();
-    private readonly InvitationClock _clock = new();
+    private readonly ControlledClock _clock = new();
     private readonly X509Certificate2 _identity = PinnedTls.CreateIdentity();
     private readonly ConcurrentQueue<JoinRequest> _handled = new();
     private readonly Channel<string> _reports = Channel.CreateUnbounded<string>();
@@ -41,7 +43,7 @@ public sealed class InvitationTests : IAsyncLifetime, IDisposable
 
     public Task DisposeAsync()
     {
-        if (!_serving.IsCompleted) _clock.Expire();
+        if (!_serving.IsCompleted) _clock.Advance(Lifetime);
         return _serving;
     }
 
@@ -87,7 +89,7 @@ public sealed class InvitationTests : IAsyncLifetime, IDisposable
     [Fact]
     public async Task Expired_token_is_not_served()
     {
-        _clock.Expire();
+        _clock.Advance(Lifetime);
 
         Assert.Null(await _serving);
         await ExpectAsync(ErrorCatalogue.InvitationUnreachable, SendAsync(_token));
@@ -115,10 +117,10 @@ public sealed class InvitationTests : IAsyncLifetime, IDisposable
     public async Task Connection_above_the_limit_is_served_after_a_silent_one_has_timed_out()
     {
         var silent = Enumerable.Range(0, Invitation.ConnectionsMax).Select(_ => new TcpClient("127.0.0.1", _token.Address.Port)).ToList();
-        var timers = await _clock.RequestTimers.Reader.ReadAllAsync().Take(silent.Count).ToListAsync();
+        await _clock.WaitForTimersAsync(Invitation.RequestTimeout, silent.Count);
         var waiting = SendAsync(_token);
 
-        InvitationClock.Fire(timers[0]);
+        _clock.Advance(Invitation.RequestTimeout);
 
         Assert.NotNull((await waiting).Node);
         Assert.True(_reports.Reader.TryRead(out var report));
@@ -187,7 +189,7 @@ public sealed class InvitationTests : IAsyncLifetime, IDisposable
         "--state-dir", _scratch["state"]);
 
     private Task<JoinReply> SendAsync(JoinToken token, X509Certificate2? identity = null, JoinStep step = JoinStep.Prepare) =>
-        new JoinClient(token, identity ?? _identity, TimeProvider.System)
+        new JoinClient(token, identity ?? _identity, new FakeTimeProvider())
             .SendAsync(new JoinRequest(step, token.Secret, "n2", "1", [], []), CancellationToken.None);
 
     private Task<JoinReply> HandleAsync(JoinRequest request, string fingerprint, CancellationToken cancellationToken)
@@ -202,24 +204,5 @@ public sealed class InvitationTests : IAsyncLifetime, IDisposable
             JoinStep.Complete => new JoinReply(Result: new JoinedHost("web", request.Name, [], [])),
             _ => throw SetupReports.Fail("unknown step", "repeat"),
         });
-    }
-
-    private sealed class InvitationClock : TimeProvider
-    {
-        private ITimer? _expiry;
-
-        public Channel<ITimer> RequestTimers { get; } = Channel.CreateUnbounded<ITimer>();
-
-        public static void Fire(ITimer? timer) => timer?.Change(TimeSpan.Zero, Timeout.InfiniteTimeSpan);
-
-        public void Expire() => Fire(_expiry);
-
-        public override ITimer CreateTimer(TimerCallback callback, object? state, TimeSpan dueTime, TimeSpan period)
-        {
-            var timer = base.CreateTimer(callback, state, Timeout.InfiniteTimeSpan, period);
-            if (dueTime == Lifetime) _expiry = timer;
-            if (dueTime == Invitation.RequestTimeout) RequestTimers.Writer.TryWrite(timer);
-            return timer;
-        }
     }
 }

@@ -5,6 +5,7 @@ namespace Membership.Client.Tests.OwnProcess;
 /// <summary>
 /// Tests the SDK in a process whose thread pool is permanently blocked. Any work that the SDK queued to the pool would never run.
 /// </summary>
+[Trait("Depth", "daemons")]
 public sealed class BlockedPoolTests
 {
     [Fact]

@@ -9,6 +9,7 @@ using Grpc.Core;
 using Membership.Daemon.Configuration;
 using Membership.Grpc.Server.Connections;
 using Membership.Grpc.Tls;
+using Membership.Namespaces;
 using Membership.V1;
 
 namespace Membership.Daemon.Tests.Access;
@@ -282,7 +283,7 @@ public sealed class TlsTests
         // Never starts the TLS handshake, but counts towards the limit.
         await idle.ConnectAsync(server.TcpAddress.Host, server.TcpAddress.Port);
 
-        var failure = await EventuallyFailsAsync(() => WhoAmI(server, server.IssueClientFiles("d")));
+        var failure = await RepeatUntilRefusedAsync(() => WhoAmI(server, server.IssueClientFiles("d")));
 
         Assert.Equal(StatusCode.Unavailable, failure.StatusCode);
         Assert.Contains(server.Log.GetLines(6055), line => line.Contains("the per-source limit", StringComparison.Ordinal));
@@ -292,6 +293,7 @@ public sealed class TlsTests
 
     /// <summary>This test takes five seconds of real time. Kestrel measures the timeout, so a fake clock cannot shorten it.</summary>
     [Fact]
+    [Trait("Depth", "daemons")]
     public async Task Client_that_connects_and_sends_nothing_is_disconnected()
     {
         await using var server = await AccessControlTestServer.StartAsync(roles: "read=cert:*");
@@ -305,6 +307,7 @@ public sealed class TlsTests
 
     /// <summary>This test takes five seconds of real time. The kernel measures the timeout, so a fake clock cannot shorten it.</summary>
     [Fact]
+    [Trait("Depth", "daemons")]
     public async Task Client_that_never_reads_a_long_stream_is_disconnected_after_the_timeout()
     {
         await using var server = await AccessControlTestServer.StartAsync(roles: "app=cert:*");
@@ -315,7 +318,7 @@ public sealed class TlsTests
         await server.Services.SubscribeStarted.WaitAsync(AccessControlTestServer.WaitTimeout);
         var startedAt = Stopwatch.GetTimestamp();
         await server.Services.SubscribeEnded.WaitAsync(AccessControlTestServer.WaitTimeout);
-        await EventuallyAsync(() => server.Listener.Count == 0);   // the connection is cleaned up shortly afterwards
+        await Eventually.HoldsAsync("the end of the connection", () => server.Listener.Count == 0);
 
         Assert.True(Stopwatch.GetElapsedTime(startedAt) >= HalfOpenConnections.CutAfter / 2);
     }
@@ -392,26 +395,10 @@ public sealed class TlsTests
             throw new IOException("the server closed the connection");
     }
 
-    private static async Task EventuallyAsync(Func<bool> condition)
+    private static async Task<RpcException> RepeatUntilRefusedAsync(Func<Task<WhoAmIResponse>> call)
     {
-        using var timeout = new CancellationTokenSource(AccessControlTestServer.WaitTimeout);
-        while (!condition()) await Task.Delay(20, timeout.Token);
-    }
-
-    private static async Task<RpcException> EventuallyFailsAsync(Func<Task<WhoAmIResponse>> call)
-    {
-        using var timeout = new CancellationTokenSource(AccessControlTestServer.WaitTimeout);
-        while (true)
-        {
-            timeout.Token.ThrowIfCancellationRequested();
-            try
-            {
-                await call();
-            }
-            catch (RpcException failure)
-            {
-                return failure;
-            }
-        }
+        Exception? failure = null;
+        await Eventually.HoldsAsync("a refused call", async () => (failure = await Record.ExceptionAsync(call)) is not null);
+        return Assert.IsType<RpcException>(failure);
     }
 }

@@ -54,6 +54,7 @@ public sealed class AgentCheckTests : IDisposable
     }
 
     [Fact]
+    [Trait("Depth", "daemons")]
     public async Task Hanging_agent_is_killed_together_with_its_child_processes()
     {
         var (agent, child) = (Path.Combine(_folder, "agent"), Path.Combine(_folder, "child"));

@@ -2,6 +2,7 @@ using Membership.Daemon.Fencing;
 using Membership.Failover;
 using Membership.Links;
 using Membership.Replication;
+using Microsoft.Extensions.Time.Testing;
 
 namespace Membership.Daemon.Tests.Fencing;
 
@@ -11,7 +12,7 @@ public sealed class FencingHistoryTests : IDisposable
     private static readonly LogPosition SampleLogPosition = new(4, 17);
 
     private readonly DirectoryInfo _directory = Directory.CreateTempSubdirectory("membership-fencing-");
-    private readonly ManualTimeProvider _time = new();
+    private readonly FakeTimeProvider _time = new();
     private int _failureCount;
 
     public void Dispose() => _directory.Delete(recursive: true);

@@ -38,6 +38,7 @@ public sealed class FastPathTests
     }
 
     [Fact]
+    [Trait("Depth", "daemons")]
     public async Task Connections_that_send_no_ticket_time_out_and_do_not_lock_out_other_clients()
     {
         await using var daemons = await InProcessCluster.StartAsync(1);

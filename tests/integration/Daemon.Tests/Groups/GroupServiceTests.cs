@@ -1,6 +1,7 @@
 using Google.Protobuf;
 using Grpc.Core;
 using Membership.Grpc.Errors;
+using Membership.Tests;
 using Membership.Tests.Groups;
 using Proto = Membership.V1;
 
@@ -89,6 +90,7 @@ public class GroupServiceTests
     }
 
     [Fact]
+    [Trait("Depth", "daemons")]
     public async Task Session_that_ends_without_leaving_is_promptly_reported_to_others_as_process_down()
     {
         await using var daemons = await InProcessCluster.StartAsync(2);
@@ -174,6 +176,7 @@ public class GroupServiceTests
     }
 
     [Fact]
+    [Trait("Depth", "daemons")]
     public async Task Message_of_16_MiB_is_delivered_intact_and_one_byte_more_is_rejected()
     {
         const int Max = 16 * 1024 * 1024;
@@ -185,7 +188,7 @@ public class GroupServiceTests
         await sender.JoinAsync("g");
         await reader.WaitForMemberCountAsync(2);
         var bytes = new byte[Max];
-        Random.Shared.NextBytes(bytes);
+        new Random(1).NextBytes(bytes);
 
         await sender.SendAsync([ByteString.CopyFrom(new byte[Max + 1]), ByteString.CopyFrom(bytes)]);
         var receipts = await sender.ReadReceiptsAsync(2);
@@ -233,6 +236,7 @@ public class GroupServiceTests
     }
 
     [Fact]
+    [Trait("Depth", "daemons")]
     public async Task Daemon_rejects_joins_with_the_same_codes_and_messages_as_a_test_cluster()
     {
         await using var daemons = await InProcessCluster.StartAsync(1);
@@ -281,13 +285,14 @@ public class GroupServiceTests
     [Fact]
     public async Task Call_that_does_not_open_its_session_times_out_while_an_open_session_continues()
     {
-        await using var daemons = await InProcessCluster.StartAsync(1, new FastTimerTimeProvider(50));
+        var time = new ControlledClock();
+        await using var daemons = await InProcessCluster.StartAsync(1, time);
         using var channel = daemons[0].OpenChannel();
         await using var opened = await OpenAsync(daemons[0]);
         using var silent = daemons[0].CreateGroupClient(channel).Session();
 
         var timedOut = await Assert.ThrowsAsync<RpcException>(
-            () => silent.ResponseStream.MoveNext(CancellationToken.None).WaitAsync(InProcessCluster.WaitTimeout));
+            () => time.AdvanceUntilCompletedAsync(silent.ResponseStream.MoveNext(CancellationToken.None), TimeSpan.FromSeconds(1)));
         await opened.JoinAsync("g");
         await opened.WaitForMemberCountAsync(1);
 

@@ -4,6 +4,9 @@ using Grpc.Net.Client;
 using Membership.Daemon.Groups;
 using Membership.Daemon.Streams;
 using Membership.Grpc.Errors;
+using Membership.Namespaces;
+using Membership.Tests;
+using Microsoft.Extensions.Time.Testing;
 using Proto = Membership.V1;
 
 namespace Membership.Daemon.Tests.Groups;
@@ -116,7 +119,7 @@ public sealed class GroupWatchTests
     [Fact]
     public async Task Stalled_watch_is_disconnected_and_can_resume_from_the_position_in_the_notice()
     {
-        var time = new ManualTimeProvider();
+        var time = new ControlledClock();
         await using var daemons = await InProcessCluster.StartAsync(1, time);
         await using var sender = await TestGroupSession.OpenAsync(daemons[0]);
         var writer = new BlockingWriter();
@@ -129,9 +132,10 @@ public sealed class GroupWatchTests
         await sender.NextMessageAsync();
 
         time.Advance(GroupSession.StallTimeout - OneTick);
+        await time.WaitForTimersAsync(TimeSpan.FromSeconds(1));   // The check for stalled clients has run.
         Assert.Equal(0, daemons[0].Groups.ClientStats.DisconnectedAsSlow);
         time.Advance(TimeSpan.FromSeconds(1));
-        await WaitUntilAsync(() => daemons[0].Log.GetLines(6018).Count == 1);
+        await Eventually.HoldsAsync("the log line about the disconnect", () => daemons[0].Log.GetLines(6018).Count == 1);
         writer.Release();
         await watching.WaitAsync(InProcessCluster.WaitTimeout);
         await sender.LeaveAsync();
@@ -162,17 +166,13 @@ public sealed class GroupWatchTests
     [Fact]
     public async Task Watch_that_does_not_read_its_disconnect_notice_fails_with_instructions_to_resume()
     {
-        var time = new ManualTimeProvider();
+        var time = new ControlledClock();
         await using var daemons = await InProcessCluster.StartAsync(1, time);
         var writer = new BlockingWriter();
         var watching = daemons[0].Groups.WatchGroup(new Proto.WatchGroupRequest { Group = "g" }, writer, new StubServerCallContext());
         await writer.Blocked.WaitAsync(InProcessCluster.WaitTimeout);
 
-        while (!watching.IsCompleted)
-        {
-            time.Advance(TimeSpan.FromSeconds(5));
-            await Task.WhenAny(watching, Task.Delay(1));   // give the disconnect time to reach the call
-        }
+        await time.AdvanceUntilAsync("the end of the watch", TimeSpan.FromSeconds(5), () => watching.IsCompleted);
 
         var ended = await Assert.ThrowsAsync<RpcException>(() => watching);
         Assert.Equal((StatusCode.ResourceExhausted, "WATCH_CUT"), (ended.StatusCode, RichError.From(ended)?.Reason));
@@ -183,7 +183,7 @@ public sealed class GroupWatchTests
     [Fact]
     public async Task Disconnected_session_can_read_the_events_it_missed_up_to_its_next_join()
     {
-        var time = new ManualTimeProvider();
+        var time = new ControlledClock();
         await using var daemons = await InProcessCluster.StartAsync(2, time);
         await using var sender = await TestGroupSession.OpenAsync(daemons[1], window: uint.MaxValue, givesCredit: false);
         await sender.JoinAsync("g");
@@ -225,29 +225,27 @@ public sealed class GroupWatchTests
     [Fact]
     public async Task Group_is_retained_for_thirty_seconds_after_its_last_client_disconnects()
     {
-        var time = new ManualTimeProvider();
+        var time = new ControlledClock();
         await using var daemons = await InProcessCluster.StartAsync(1, time);
         using var channel = daemons[0].OpenChannel();
         await using var watch = await GroupWatchClient.BeginAsync(daemons[0], channel, new Proto.WatchGroupRequest { Group = "g" });
         var begin = (await watch.NextAsync()).Position;
         await watch.DisposeAsync();
-        await WaitUntilAsync(() => daemons[0].Groups.WatchCount == 0);
+        await Eventually.HoldsAsync("the end of the watch", () => daemons[0].Groups.WatchCount == 0);
         var request = new Proto.WatchGroupRequest { Group = "g", AfterPosition = begin };
 
         time.Advance(RetainedGroups.RetentionPeriod - RetainedGroups.ExpiryCheckInterval);
         await using (var early = await GroupWatchClient.BeginAsync(daemons[0], channel, request))
             Assert.Equal(watch.Incarnation, early.Incarnation);
-        await WaitUntilAsync(() => daemons[0].Groups.WatchCount == 0);
+        await Eventually.HoldsAsync("the end of the watch", () => daemons[0].Groups.WatchCount == 0);
         // The retention period counts from the most recent watch.
         time.Advance(RetainedGroups.RetentionPeriod - RetainedGroups.ExpiryCheckInterval);
         await using (var later = await GroupWatchClient.BeginAsync(daemons[0], channel, request))
             Assert.Equal(watch.Incarnation, later.Incarnation);
-        await WaitUntilAsync(() => daemons[0].Groups.WatchCount == 0);
-        await WaitUntilAsync(() =>
-        {
-            time.Advance(RetainedGroups.RetentionPeriod + RetainedGroups.ExpiryCheckInterval);
-            return !daemons[0].Groups.HasRetainedGroups;
-        });
+        await Eventually.HoldsAsync("the end of the watch", () => daemons[0].Groups.WatchCount == 0);
+        await time.AdvanceUntilAsync(
+            "the expiry of the group", RetainedGroups.RetentionPeriod + RetainedGroups.ExpiryCheckInterval,
+            () => !daemons[0].Groups.HasRetainedGroups);
 
         Assert.Equal("POSITION_GONE", (await ExpectOutOfRangeAsync(daemons[0], channel, request)).Reason);
     }
@@ -255,7 +253,7 @@ public sealed class GroupWatchTests
     [Fact]
     public async Task At_the_retention_limit_the_daemon_keeps_the_most_recently_disconnected_groups()
     {
-        await using var daemons = await InProcessCluster.StartAsync(1, new ManualTimeProvider());
+        await using var daemons = await InProcessCluster.StartAsync(1, new FakeTimeProvider());
         using var channel = daemons[0].OpenChannel();
         ulong first = 0;
         for (var i = 0; i <= RetainedGroups.RetainedGroupsMax; i++)
@@ -264,7 +262,7 @@ public sealed class GroupWatchTests
             var begin = (await watch.NextAsync()).Position;
             if (i == 0) first = begin;
             await watch.DisposeAsync();
-            await WaitUntilAsync(() => daemons[0].Groups.WatchCount == 0);
+            await Eventually.HoldsAsync("the end of the watch", () => daemons[0].Groups.WatchCount == 0);
         }
 
         Assert.Equal(
@@ -274,25 +272,13 @@ public sealed class GroupWatchTests
             daemons[0], channel, new Proto.WatchGroupRequest { Group = "g1", AfterPosition = first + 1 });
     }
 
-    private static async Task WaitUntilAsync(Func<bool> condition)
-    {
-        using var timeout = new CancellationTokenSource(InProcessCluster.WaitTimeout);
-        while (!condition()) await Task.Delay(1, timeout.Token);
-    }
-
     private static async Task<(List<Proto.GroupEvent> Events, Proto.Cut Cut)> ReadUntilDisconnectedAsync(
-        TestGroupSession session, ManualTimeProvider time)
+        TestGroupSession session, ControlledClock time)
     {
         List<Proto.GroupEvent> events = [];
         while (true)
         {
-            var next = session.NextEventAsync();
-            while (!next.IsCompleted)
-            {
-                time.Advance(GroupSession.StallTimeout / 4);
-                await Task.WhenAny(next, Task.Delay(1));   // give the timers that became due time to run
-            }
-            var groupEvent = await next;
+            var groupEvent = await time.AdvanceUntilCompletedAsync(session.NextEventAsync(), GroupSession.StallTimeout / 4);
             if (groupEvent.Cut is { } cut) return (events, cut);
             if (groupEvent.Position > 0) events.Add(groupEvent);
         }

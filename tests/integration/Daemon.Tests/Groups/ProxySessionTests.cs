@@ -6,6 +6,7 @@ namespace Membership.Daemon.Tests.Groups;
 public class ProxySessionTests
 {
     [RootFact("open a session for another process")]
+    [Trait("Depth", "daemons")]
     public async Task Root_can_join_on_behalf_of_another_process()
     {
         await using var daemons = await InProcessCluster.StartAsync(1);

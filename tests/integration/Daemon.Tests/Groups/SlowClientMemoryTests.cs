@@ -10,6 +10,7 @@ namespace Membership.Daemon.Tests.Groups;
 /// run at the same time.
 /// </summary>
 [Collection(NonParallelCollection.Name)]
+[Trait("Depth", "daemons")]
 public sealed class SlowClientMemoryTests(ITestOutputHelper output)
 {
     [Fact]

@@ -1,5 +1,6 @@
 using Google.Protobuf;
 using Membership.Daemon.Groups;
+using Membership.Tests;
 using Proto = Membership.V1;
 
 namespace Membership.Daemon.Tests.Groups;
@@ -17,7 +18,7 @@ public class SlowClientTests
     public async Task Client_that_grants_no_credit_gets_one_window_and_is_disconnected_without_affecting_others()
     {
         const int Messages = 400;
-        var time = new ManualTimeProvider();
+        var time = new ControlledClock();
         await using var daemons = await InProcessCluster.StartAsync(1, time);
         await using var readingSession = await OpenAsync(daemons[0]);
         await readingSession.JoinAsync("g");
@@ -30,6 +31,7 @@ public class SlowClientTests
         await ReadMessagesAsync(readingSession, Messages);
         var messages = await ReadFullWindowAsync(noCreditSession);
         time.Advance(GroupSession.StallTimeout - OneTick);
+        await time.WaitForTimersAsync(DisconnectDeadline - GroupSession.StallTimeout);   // The check for stalled clients has run.
         var early = await ReadUntilRejectionAsync(noCreditSession);
         time.Advance(DisconnectDeadline - GroupSession.StallTimeout + OneTick);
         var end = await noCreditSession.NextEventAsync();
@@ -47,7 +49,7 @@ public class SlowClientTests
     public async Task Client_that_does_not_read_is_removed_from_its_groups_within_five_seconds()
     {
         const int Messages = 4096;
-        var time = new ManualTimeProvider();
+        var time = new ControlledClock();
         await using var daemons = await InProcessCluster.StartAsync(1, time);
         await using var readingSession = await OpenAsync(daemons[0], window: uint.MaxValue, givesCredit: false);
         await readingSession.JoinAsync("g");
@@ -61,6 +63,7 @@ public class SlowClientTests
         await reading;
         await SendUntilBacklogGrowsAsync(daemons[0].Groups, readingSession);
         time.Advance(GroupSession.StallTimeout - OneTick);
+        await time.WaitForTimersAsync(DisconnectDeadline - GroupSession.StallTimeout);   // The check for stalled clients has run.
         await SendAsync(readingSession, 1);
         var early = await ReadUntilMessageAsync(readingSession);
         time.Advance(DisconnectDeadline - GroupSession.StallTimeout + OneTick);

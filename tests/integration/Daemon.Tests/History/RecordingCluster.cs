@@ -8,6 +8,7 @@ using Membership.Links;
 using Membership.Node;
 using Membership.Quorum;
 using Membership.Totem;
+using Microsoft.Extensions.Time.Testing;
 
 namespace Membership.Daemon.Tests.History;
 
@@ -20,6 +21,7 @@ internal sealed class RecordingCluster : IDisposable
     private readonly CurrentConfiguration _configuration;
     private readonly Dictionary<TestNode, (HistoryEntryBuilder Builder, List<HistoryEntry> Entries, FencingHistory Fencing)> _recorders =
         [];
+    private readonly FakeTimeProvider _clock = new(Start);
     private TimeSpan _sinceToken;
 
     /// <summary>Forms the cluster and runs it for two seconds.</summary>
@@ -104,18 +106,15 @@ internal sealed class RecordingCluster : IDisposable
         var fencing = new FencingHistory(
             _directory.CreateSubdirectory($"{node.Id}").FullName, _configuration.GetDisplayName,
             text => ReplicatedText.ReplaceNodeIdsWithNames(text, _configuration.NameOf), static () => Assert.Fail("disk error"),
-            new VirtualClock(this));
+            _clock);
+        _clock.SetUtcNow(Now);
         fencing.Load();
         _recorders[node] = (builder, entries, fencing);
         node.StatePublished = state =>
         {
             entries.AddRange(builder.CreateEntries(state, Now));
+            _clock.SetUtcNow(Now);
             fencing.Update(state);
         };
-    }
-
-    private sealed class VirtualClock(RecordingCluster cluster) : TimeProvider
-    {
-        public override DateTimeOffset GetUtcNow() => cluster.Now;
     }
 }

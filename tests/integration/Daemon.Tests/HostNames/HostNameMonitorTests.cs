@@ -5,6 +5,7 @@ using Membership.Daemon.Ring;
 using Membership.Daemon.Tests.Access;
 using Membership.Links;
 using Membership.Settings;
+using Microsoft.Extensions.Time.Testing;
 
 namespace Membership.Daemon.Tests.HostNames;
 
@@ -17,7 +18,7 @@ public sealed class HostNameMonitorTests : IDisposable
     private readonly string _directory = Directory.CreateTempSubdirectory("names").FullName;
     private readonly CurrentConfiguration _configuration = new(LinkAddressTests.Parse("a:5405", "b:5405"));
     private readonly FakeHostNetwork _network = new("127.0.1.1 fd00::1 10.9.0.1 10.0.0.1");
-    private readonly ManualTimeProvider _time = new();
+    private readonly FakeTimeProvider _time = new();
     private readonly RecordingLog _log = new();
     private HostNameMonitor? _monitor;
 

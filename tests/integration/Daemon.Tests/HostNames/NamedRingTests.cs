@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using System.Net;
 using Membership.Daemon.Tests.Reconfiguration;
+using Membership.Namespaces;
 
 namespace Membership.Daemon.Tests.HostNames;
 
@@ -37,8 +38,8 @@ public sealed class NamedRingTests : IAsyncLifetime
     {
         for (var id = 1; id <= 3; id++) Start(id, host: id, Records(1, 2, 3));
         await AssertConnectedAsync(1, 2, 3);
-        await WaitUntilAsync(() => Task.FromResult(
-            Directory.GetFiles(_directory, "addresses", SearchOption.AllDirectories).Sum(file => File.ReadLines(file).Count()) == 18));
+        await Eventually.HoldsAsync("all addresses saved", () =>
+            Directory.GetFiles(_directory, "addresses", SearchOption.AllDirectories).Sum(file => File.ReadLines(file).Count()) == 18);
 
         await StopAsync(1, 2, 3);
         for (var id = 1; id <= 3; id++) Start(id, host: id, []);
@@ -51,17 +52,11 @@ public sealed class NamedRingTests : IAsyncLifetime
     private static ConcurrentDictionary<string, string> Records(params int[] hosts) =>
         new(hosts.Select(static (host, i) => KeyValuePair.Create($"n{i + 1}.localhost", Address(host))));
 
-    private static async Task WaitUntilAsync(Func<Task<bool>> condition)
-    {
-        using var deadline = new CancellationTokenSource(TimeSpan.FromSeconds(60));
-        while (!await condition()) await Task.Delay(10, deadline.Token);
-    }
-
     private void Start(int id, int host, ConcurrentDictionary<string, string> records)
     {
         var file = Path.Combine(_directory, $"n{id}.yaml");
         var links = Enumerable.Range(1, 3).Select(node => string.Join(' ', _ports.Select(port => $"n{node}.localhost:{port}")));
-        File.WriteAllText(file, LinkAddressTests.Render([.. links]));
+        File.WriteAllText(file, LinkAddressTests.Render([.. links]) + "timing: wan\n");
         _nodes[id] = new ReloadableNode(file, $"n{id}", new FakeHostNetwork(Address(host)) { Records = records });
     }
 
@@ -77,7 +72,7 @@ public sealed class NamedRingTests : IAsyncLifetime
     {
         foreach (var node in _nodes.Values)
         {
-            await WaitUntilAsync(async () => node.ViewMemberIds.Count == 3 && await node.Host.InvokeAsync(
+            await Eventually.HoldsAsync("all links up", async () => node.ViewMemberIds.Count == 3 && await node.Host.InvokeAsync(
                 static loop => loop.GetRoutes().All(static route => route.IsUp) && loop.QueryContext.Tripwires.Count == 2, default));
             Assert.All(
                 await node.Host.InvokeAsync(static loop => loop.GetRoutes(), default),

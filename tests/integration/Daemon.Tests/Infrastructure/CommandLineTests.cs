@@ -7,6 +7,7 @@ using Microsoft.Extensions.Logging;
 
 namespace Membership.Daemon.Tests.Infrastructure;
 
+[Collection(NonParallelCollection.Name)]   // starts a process
 public sealed class CommandLineTests
 {
     [Fact]
@@ -79,6 +80,7 @@ public sealed class CommandLineTests
     }
 
     [Fact]
+    [Trait("Depth", "daemons")]
     public async Task Startup_failure_is_reported_to_systemd_with_its_reason()
     {
         var name = $"notify-{Guid.NewGuid():N}";
@@ -100,6 +102,7 @@ public sealed class CommandLineTests
     }
 
     [Fact]
+    [Trait("Depth", "daemons")]
     public void Ready_notification_is_retried_if_the_systemd_socket_queue_is_full()
     {
         var name = "\0" + Guid.NewGuid().ToString("N");

@@ -2,11 +2,13 @@ using System.Diagnostics;
 using Grpc.Core;
 using Membership.Daemon.Tests.Groups;
 using Membership.V1;
+using Microsoft.Extensions.Time.Testing;
 
 namespace Membership.Daemon.Tests.Locks;
 
 /// <summary>Tests lock clients that use the local fast-path socket.</summary>
 [Collection(NonParallelCollection.Name)]   // sessions must renew their leases in real time
+[Trait("Depth", "daemons")]
 public sealed class LockFastPathTests
 {
     /// <summary>
@@ -17,7 +19,7 @@ public sealed class LockFastPathTests
     [InlineData(false)]
     public async Task Client_that_disconnects_without_closing_keeps_its_locks_until_its_lease_expires(bool closesCleanly)
     {
-        await using var daemons = await InProcessCluster.StartAsync(1);
+        await using var daemons = await InProcessCluster.StartAsync(1, timing: "lan");
         using var channel = daemons[0].OpenChannel();
         var service = new LockService.LockServiceClient(channel);
         using var call = service.Hold();
@@ -47,7 +49,7 @@ public sealed class LockFastPathTests
     [InlineData(true, StatusCode.InvalidArgument)]
     public async Task Client_is_notified_immediately_when_the_daemon_ends_its_session(bool resumesUnknownSession, StatusCode code)
     {
-        await using var daemons = await InProcessCluster.StartAsync(1, time: new ManualTimeProvider());
+        await using var daemons = await InProcessCluster.StartAsync(1, time: new FakeTimeProvider(), timing: "lan");
         using var channel = daemons[0].OpenChannel();
         using var call = new LockService.LockServiceClient(channel).Hold();
         await using var fastPath = await ConnectFastPathAsync(daemons[0], call);

@@ -4,10 +4,10 @@ using Membership.V1;
 namespace Membership.Daemon.Tests.Locks;
 
 /// <summary>Tests WatchLock with real ring threads.</summary>
-[Collection(NonParallelCollection.Name)]   // sessions must renew their leases in real time
 public sealed class LockWatchTests
 {
     [Fact]
+    [Trait("Depth", "daemons")]
     public async Task Watch_reports_a_holder_on_another_node_and_its_release()
     {
         await using var daemons = await InProcessCluster.StartAsync(2);

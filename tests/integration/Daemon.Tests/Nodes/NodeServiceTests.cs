@@ -1,8 +1,8 @@
 using Grpc.Core;
 using Membership.Daemon.Nodes;
-using Membership.Daemon.Tests.Streams;
 using Membership.Grpc.Errors;
 using Membership.Links;
+using Membership.Namespaces;
 using Membership.Node;
 using Membership.Quorum;
 using Proto = Membership.V1;
@@ -46,6 +46,7 @@ public class NodeServiceTests
     }
 
     [Fact]
+    [Trait("Depth", "daemons")]
     public async Task Silent_guard_objects_but_one_that_consents_or_disconnects_does_not()
     {
         var guards = new StopGuards(TimeProvider.System);
@@ -68,7 +69,7 @@ public class NodeServiceTests
         await using var daemons = await InProcessCluster.StartAsync(2);
         using var channel = daemons[0].OpenChannel();
         var states = daemons[0].QuorumStates;
-        await states.WaitUntilAsync(() => states.Current?.State.ProtocolVersion == ProtocolVersions.Newest, InProcessCluster.WaitTimeout);
+        await Eventually.HoldsAsync("the newest protocol version", () => states.Current?.State.ProtocolVersion == ProtocolVersions.Newest);
         var stale = new Expulsion(new Totem.ViewMember(new NodeId(2), 1), "for an earlier incarnation");
 
         Assert.True(await daemons[0].Host.InvokeAsync(loop => loop.Node.Expel(loop.Now, stale, loop), CancellationToken.None));

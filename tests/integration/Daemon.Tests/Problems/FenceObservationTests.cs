@@ -2,6 +2,7 @@ using Membership.Daemon.Configuration;
 using Membership.Daemon.Problems;
 using Membership.Daemon.Resources;
 using Membership.KeeperContract;
+using Microsoft.Extensions.Time.Testing;
 
 namespace Membership.Daemon.Tests.Problems;
 
@@ -10,7 +11,7 @@ public sealed class FenceObservationTests
 {
     private static readonly ProblemFacts HealthyFacts = new ProblemFactsBuilder(3).Facts;
 
-    private readonly ManualTimeProvider _time = new();
+    private readonly FakeTimeProvider _time = new();
 
     [Theory]
     [InlineData(8, PowerAction.Status, "Set off_within: 45s for this device.")]

@@ -1,6 +1,6 @@
 using Membership.Daemon.Problems;
-using Membership.Daemon.Tests.Streams;
 using Membership.Links;
+using Membership.Namespaces;
 using Membership.Quorum;
 using static Membership.Daemon.Tests.Problems.ProblemFactsBuilder;
 
@@ -66,9 +66,9 @@ public sealed class FirstStartTests
     private static async Task<QuorumState> WaitForDecisionAsync(InProcessCluster daemons)
     {
         QuorumState? state = null;
-        await daemons[0].QuorumStates.WaitUntilAsync(
-            () => (state = daemons[0].QuorumStates.Current?.State) is { IsSynchronizing: false, View.Members.Count: 2 },
-            InProcessCluster.WaitTimeout);
+        await Eventually.HoldsAsync(
+            "a quorum decision of two members",
+            () => (state = daemons[0].QuorumStates.Current?.State) is { IsSynchronizing: false, View.Members.Count: 2 });
         return state!;
     }
 }

@@ -1,6 +1,7 @@
 using Membership.Daemon.Problems;
-using Membership.Daemon.Tests.Streams;
 using Membership.Failover;
+using Membership.Namespaces;
+using Microsoft.Extensions.Time.Testing;
 
 namespace Membership.Daemon.Tests.Problems;
 
@@ -16,14 +17,14 @@ public sealed class ForecastThrottlingTests
     {
         await using var daemons = await InProcessCluster.StartAsync(1);
         var states = daemons[0].QuorumStates;
-        await states.WaitUntilAsync(() => states.Current?.State.IsQuorate == true, InProcessCluster.WaitTimeout);
+        await Eventually.HoldsAsync("quorum", () => states.Current?.State.IsQuorate == true);
         var resource = ProblemFactsBuilder.CreateResourceStatus(ResourceState.Running);
         var facts = new ProblemFactsBuilder(1)
         {
             Quorum = states.Current!.State,   // not null after the wait
             Resources = ProblemFactsBuilder.CreateFailoverState([.. Enumerable.Repeat(resource, resourceCount)]),
         }.Facts;
-        var forecaster = new NextFailureForecaster(daemons[0].Host, new ManualTimeProvider());
+        var forecaster = new NextFailureForecaster(daemons[0].Host, new FakeTimeProvider());
 
         Assert.Equal(beforeRequest, await forecaster.GetForecastAsync(facts, [], isRequested: false, CancellationToken.None));
         Assert.Equal(Forecast, await forecaster.GetForecastAsync(facts, [], isRequested: true, CancellationToken.None));

@@ -1,6 +1,7 @@
 using Membership.Daemon.Configuration;
 using Membership.Daemon.Problems;
 using Membership.Grpc.Tls;
+using Microsoft.Extensions.Time.Testing;
 
 namespace Membership.Daemon.Tests.Problems;
 
@@ -19,7 +20,7 @@ public sealed class HostInspectorTests : IDisposable
         var file = Path.Combine(_directory.FullName, "m.yaml");
         File.WriteAllText(file, Text);
         var active = ConfigurationReader.ReadFile(file, "n1").Configuration!;   // not null: the file written above is valid
-        var inspector = new HostInspector(file, _directory.FullName, new ManualTimeProvider());
+        var inspector = new HostInspector(file, _directory.FullName, new FakeTimeProvider());
         var before = inspector.CollectFacts(active).ConfigurationText;
 
         File.WriteAllText(file, $"{Text}timing: fast\n");

@@ -1,7 +1,9 @@
 using Google.Protobuf;
 using Membership.Daemon.Problems;
 using Membership.Links;
+using Membership.Tests;
 using Membership.V1;
+using Microsoft.Extensions.Time.Testing;
 using Problem = Membership.Daemon.Problems.Problem;
 
 namespace Membership.Daemon.Tests.Problems;
@@ -12,7 +14,7 @@ public sealed class ProblemRegistryTests
     private static readonly NodeId N1 = new(1);
     private static readonly NodeId N2 = new(2);
 
-    private readonly ManualTimeProvider _time = new();
+    private readonly FakeTimeProvider _time = new();
 
     [Fact]
     public void Problem_keeps_its_age_when_a_number_in_its_text_changes()
@@ -120,7 +122,7 @@ public sealed class ProblemRegistryTests
     [Fact]
     public void Clock_offsets_of_other_members_are_tracked_and_updated_after_a_clock_step()
     {
-        var ahead = new ManualTimeProvider { WallClockOffset = TimeSpan.FromHours(1) };
+        var ahead = new ControlledClock { WallClockOffset = TimeSpan.FromHours(1) };
         var (registry, other) = (new ProblemRegistry(N1, _time), new ProblemRegistry(N2, ahead));
         registry.ReceiveReport(N2, other.BuildReport([])!);
         registry.RebuildProblemList([]);
@@ -154,7 +156,7 @@ public sealed class ProblemRegistryTests
     [Fact]
     public void Later_unhide_wins_over_a_hide_from_a_node_whose_clock_is_ahead()
     {
-        var ahead = new ManualTimeProvider { WallClockOffset = TimeSpan.FromHours(1) };
+        var ahead = new ControlledClock { WallClockOffset = TimeSpan.FromHours(1) };
         var (registry, other) = (new ProblemRegistry(N1, _time), new ProblemRegistry(N2, ahead));
         other.RebuildProblemList([DiskFullProblem("n2", "full")]);
         other.Hide("disk-full:n2", TimeSpan.FromHours(8));

@@ -57,7 +57,7 @@ internal sealed class ReloadableNode : IAsyncDisposable
         };
         var hostNames = new HostNameMonitor(
             self, ActiveConfiguration, $"{file}.state", network ?? new FakeHostNetwork("127.0.0.1"), new RecordingLog(),
-            new FastTimerTimeProvider(10));
+            TimeProvider.System);
         var options = new RingHostOptions
         {
             Peers = hostNames.CreatePeers(),

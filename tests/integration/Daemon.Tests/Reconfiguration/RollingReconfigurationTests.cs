@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.Net;
 using Membership.Daemon.Configuration;
+using Membership.Namespaces;
 
 namespace Membership.Daemon.Tests.Reconfiguration;
 
@@ -9,13 +10,13 @@ namespace Membership.Daemon.Tests.Reconfiguration;
 /// must report the same state of the configuration files.
 /// </summary>
 [Collection(NonParallelCollection.Name)]
+[Trait("Depth", "daemons")]
 public sealed class RollingReconfigurationTests : IAsyncLifetime
 {
-    private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(20);
-
     private readonly DirectoryInfo _directory = Directory.CreateTempSubdirectory("membership-moving-");
     private readonly int _port = FreePorts.AllocateEndpoint(IPAddress.Loopback).Port;
     private readonly ReloadableNode?[] _nodes = new ReloadableNode?[3];
+    private TimingConfiguration _timing = TimingConfiguration.Wan;
 
     /// <summary>
     /// Each letter is a network, and each word lists a node's links. One word applies to all nodes; three words apply to n1, n2 and n3.
@@ -28,6 +29,7 @@ public sealed class RollingReconfigurationTests : IAsyncLifetime
     public async Task Running_node_is_reached_at_its_old_address_until_it_restarts_with_the_new_file(
         string before, string after, params int[] order)
     {
+        _timing = TimingConfiguration.Lan;   // This test waits for the failure detection time.
         WriteConfigurations(before, 1, 2, 3);
         foreach (var node in order) Start(node);
         await WaitForFullViewAsync();
@@ -39,7 +41,7 @@ public sealed class RollingReconfigurationTests : IAsyncLifetime
         await WaitOnAllNodesAsync(
             async node => (await node.GetConfigurationStateAsync()).Active.ClusterConfigurationText == text,
             "the new configuration is active");
-        await Task.Delay(TimingConfiguration.Fast.MaxFailureDetectionTime);   // long enough for a lost node to be removed from the view
+        await Task.Delay(_timing.MaxFailureDetectionTime);   // long enough for a lost node to be removed from the view
         await WaitForFullViewAsync();
 
         foreach (var node in order)
@@ -125,7 +127,8 @@ public sealed class RollingReconfigurationTests : IAsyncLifetime
             $"  - {{ name: n{node}, id: {node}, links: "
             + $"[{string.Join(", ", linksByNode[linksByNode.Length == 1 ? 0 : node - 1].Select(network => $"\"127.0.{network - 'A'}.{node}:{_port}\""))}] }}"));
         foreach (var file in files)
-            File.WriteAllText(GetFilePath(file), $"cluster: web\nkey_file: k\ntiming: fast\nnodes:\n{string.Join('\n', nodes)}\n");
+            File.WriteAllText(
+                GetFilePath(file), $"cluster: web\nkey_file: k\ntiming: {_timing.Profile}\nnodes:\n{string.Join('\n', nodes)}\n");
     }
 
     private void AddResource(string argument, params int[] files)
@@ -140,17 +143,9 @@ public sealed class RollingReconfigurationTests : IAsyncLifetime
 
     private async Task WaitOnAllNodesAsync(Func<ReloadableNode, Task<bool>> condition, string description)
     {
-        var start = TimeProvider.System.GetTimestamp();
         foreach (var node in _nodes.OfType<ReloadableNode>())
-        {
-            while (!await condition(node))
-            {
-                Assert.True(
-                    TimeProvider.System.GetElapsedTime(start) < WaitTimeout,
-                    $"timed out after {WaitTimeout} waiting until {description}; "
-                    + $"{string.Join("; ", _nodes.Select(static each => $"[{string.Join(',', each?.ViewMemberIds ?? [])}]"))}");
-                await Task.Delay(TimeSpan.FromMilliseconds(5), TimeProvider.System);
-            }
-        }
+            await Eventually.HoldsAsync(
+                description, () => condition(node),
+                () => string.Join("; ", _nodes.Select(static each => $"[{string.Join(',', each?.ViewMemberIds ?? [])}]")));
     }
 }

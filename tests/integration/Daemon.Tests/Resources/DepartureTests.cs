@@ -1,5 +1,6 @@
 using Membership.Daemon.Resources;
 using Membership.Daemon.Ring;
+using Membership.Namespaces;
 using Membership.Node;
 using Membership.Quorum;
 using Microsoft.Extensions.Logging.Abstractions;
@@ -17,8 +18,8 @@ public sealed class DepartureTests
         // Without resources, a departure is announced only if a node can act alone.
         await using var cluster = await InProcessCluster.StartAsync(2, quorum: "{ mode: two-node }");
         var (staying, leaving) = (cluster[0].Host, cluster[1].Host);
-        await WaitUntilAsync(
-            leaving, static node => node.Quorum is { IsQuorate: true, ProtocolVersion: >= ProtocolFeatures.ResourceActivity });
+        await WaitForNodeAsync(
+            leaving, "quorum", static node => node.Quorum is { IsQuorate: true, ProtocolVersion: >= ProtocolFeatures.ResourceActivity });
         using var feed = new ResourceOutputRouter(null);
 
         await (usesHandover
@@ -27,13 +28,9 @@ public sealed class DepartureTests
             : ShutdownHandover.DepartWithoutResourcesAsync("n2", leaving, isSignal: false, NullLogger.Instance));
         await cluster[1].LeaveAsync();
 
-        await WaitUntilAsync(staying, static node => node.Resources.LeftCleanly is [{ Value: 2 }]);
+        await WaitForNodeAsync(staying, "the clean departure of n2", static node => node.Resources.LeftCleanly is [{ Value: 2 }]);
     }
 
-    private static async Task WaitUntilAsync(RingHost host, Func<MembershipNode, bool> condition)
-    {
-        using var limit = new CancellationTokenSource(InProcessCluster.WaitTimeout);
-        using var poll = new PeriodicTimer(TimeSpan.FromMilliseconds(10));
-        while (!await host.QueryAsync(ring => condition(ring.Node), limit.Token)) await poll.WaitForNextTickAsync(limit.Token);
-    }
+    private static Task WaitForNodeAsync(RingHost host, string description, Func<MembershipNode, bool> condition) =>
+        Eventually.HoldsAsync(description, () => host.QueryAsync(ring => condition(ring.Node), CancellationToken.None));
 }

@@ -3,6 +3,7 @@ using Membership.Daemon.Configuration;
 using Membership.Daemon.Resources;
 using Membership.KeeperContract;
 using Membership.Links;
+using Membership.Tests;
 
 namespace Membership.Daemon.Tests.Resources;
 
@@ -15,7 +16,7 @@ public class KeeperFencingClientTests
             [[new FenceDevice("fence_apc", new Dictionary<string, string> { ["plug"] = "3" }, "/secret", TimeSpan.FromSeconds(10), false)]],
     };
 
-    private readonly ManualTimeProvider _time = new();
+    private readonly ControlledClock _time = new();
     private readonly Channel<KeeperCommand.Fence> _sent = Channel.CreateUnbounded<KeeperCommand.Fence>();
 
     [Fact]
@@ -78,11 +79,7 @@ public class KeeperFencingClientTests
     {
         var pending = CreateConnectedClient().ExecuteAsync(Target, PowerAction.Off, CancellationToken.None);
         await _sent.Reader.ReadAsync();
-        while (!pending.IsCompleted)
-        {
-            _time.Advance(TimeSpan.FromSeconds(13));
-            await Task.Yield();
-        }
+        await _time.AdvanceUntilCompletedAsync(pending, TimeSpan.FromSeconds(13));
 
         Assert.Equal(new FenceDeviceResult(PowerState.Unknown, "the request to the local keeper timed out", null), await pending);
     }

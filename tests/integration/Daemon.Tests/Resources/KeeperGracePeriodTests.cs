@@ -1,11 +1,12 @@
 using Membership.Daemon.Resources;
+using Microsoft.Extensions.Time.Testing;
 
 namespace Membership.Daemon.Tests.Resources;
 
 /// <summary>Tests how long the daemon waits for its keeper.</summary>
 public sealed class KeeperGracePeriodTests
 {
-    private readonly ManualTimeProvider _time = new();
+    private readonly FakeTimeProvider _time = new();
 
     [Theory]
     [InlineData(false, 3)]

@@ -1,7 +1,9 @@
 using System.Net.Sockets;
 using Membership.Daemon.Resources;
 using Membership.KeeperContract;
+using Membership.Namespaces;
 using Membership.Settings;
+using Membership.Tests;
 
 namespace Membership.Daemon.Tests.Resources;
 
@@ -55,8 +57,12 @@ public sealed class KeeperInstallClientTests : IDisposable
     public async Task Frozen_keeper_causes_a_timeout_although_the_write_blocks()
     {
         Listen();
+        var time = new ControlledClock();
+        var installing = InstallAsync(KeeperDirectory.InstallBytesMax, time);
+        await using var keeper = await AcceptAsync();
+        await Eventually.HoldsAsync("the first bytes of the request", () => keeper.DataAvailable);
 
-        var error = await InstallAsync(KeeperDirectory.InstallBytesMax, new FastTimerTimeProvider(100));
+        var error = await time.AdvanceUntilCompletedAsync(installing, TimeSpan.FromSeconds(10));
 
         Assert.Contains("did not respond", error, StringComparison.Ordinal);
     }

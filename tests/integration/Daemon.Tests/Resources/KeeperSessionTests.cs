@@ -79,7 +79,8 @@ public sealed class KeeperSessionTests : IDisposable
         var link = $"{free.LocalEndPoint}";
         free.Close();
         var file = Path.Combine(_directory.FullName, "m.yaml");
-        await File.WriteAllTextAsync(file, $"cluster: web\nkey_file: k\nnodes:\n  - {{ name: n1, id: 1, links: [\"{link}\"] }}\n");
+        await File.WriteAllTextAsync(
+            file, $"cluster: web\nkey_file: k\ntiming: wan\nnodes:\n  - {{ name: n1, id: 1, links: [\"{link}\"] }}\n");
         await InProcessDaemon.WriteKeysAsync(Path.Combine(_directory.FullName, "k"), $"1 active {InProcessDaemon.DeriveKeySecret("k")}");
         var result = ConfigurationReader.ReadFile(file, "n1");
         var configuration = result.Configuration ?? throw new InvalidOperationException(string.Join('\n', result.Errors));

@@ -144,6 +144,7 @@ public sealed class MailboxTests
     }
 
     [Fact]
+    [Trait("Depth", "daemons")]
     public void Poll_returns_within_a_millisecond_of_its_timeout()
     {
         var clock = new MonotonicClock();

@@ -6,6 +6,7 @@ using Membership.Daemon.Ring;
 using Membership.Daemon.State;
 using Membership.Links;
 using Membership.Linux;
+using Membership.Namespaces;
 using Membership.Node;
 using Membership.Quorum;
 using Membership.Replication;
@@ -22,6 +23,7 @@ namespace Membership.Daemon.Tests.Ring;
 /// cause a view change.
 /// </remarks>
 [Collection(NonParallelCollection.Name)]
+[Trait("Depth", "daemons")]
 public sealed class RingHostTests(ITestOutputHelper output)
 {
     private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(20);
@@ -30,12 +32,12 @@ public sealed class RingHostTests(ITestOutputHelper output)
     public async Task Three_hosts_deliver_ten_thousand_messages_in_the_same_order_and_survive_one_crash()
     {
         await using var cluster = new TestCluster(3);
-        await cluster.WaitUntilAsync(() => cluster.Nodes.All(node => node.Observer.Members is [1, 2, 3]), "a ring of three");
+        await cluster.WaitForStateAsync(() => cluster.Nodes.All(node => node.Observer.Members is [1, 2, 3]), "a ring of three");
         const int PerNode = 10_000 / 3 + 1;
 
         var sending = cluster.Nodes.Select(node => node.SendAsync(PerNode)).ToArray();
         await Task.WhenAll(sending).WaitAsync(WaitTimeout);
-        await cluster.WaitUntilAsync(
+        await cluster.WaitForStateAsync(
             () => cluster.Nodes.All(node => node.Observer.Delivered.Count == 3 * PerNode), "all messages delivered on every node");
 
         var order = cluster.Nodes[0].Observer.Delivered.ToArray();
@@ -45,7 +47,7 @@ public sealed class RingHostTests(ITestOutputHelper output)
 
         var stopped = cluster.Nodes[2].Host.Clock.ToMonotonicNanoseconds(cluster.Nodes[2].Host.Clock.Now);
         await cluster.Nodes[2].Host.DisposeAsync();
-        await cluster.WaitUntilAsync(
+        await cluster.WaitForStateAsync(
             () => cluster.Nodes[..2].All(node => node.Observer.Members is [1, 2]), "a ring of the two remaining nodes");
         foreach (var node in cluster.Nodes[..2])
         {
@@ -59,14 +61,14 @@ public sealed class RingHostTests(ITestOutputHelper output)
     public async Task Leave_ends_the_ring_thread_with_exit_code_zero_and_removes_the_node_from_the_view()
     {
         await using var cluster = new TestCluster(2);
-        await cluster.WaitUntilAsync(() => cluster.Nodes.All(node => node.Observer.Members is [1, 2]), "a ring of two");
+        await cluster.WaitForStateAsync(() => cluster.Nodes.All(node => node.Observer.Members is [1, 2]), "a ring of two");
 
         cluster.Nodes[0].Host.Leave();
         var exit = await cluster.Nodes[0].Host.Completion.WaitAsync(WaitTimeout);
 
         Assert.Equal(0, exit.Code);
         Assert.Equal(1, cluster.Nodes[0].Observer.LeftCount);
-        await cluster.WaitUntilAsync(() => cluster.Nodes[1].Observer.Members is [2], "a ring of the remaining node");
+        await cluster.WaitForStateAsync(() => cluster.Nodes[1].Observer.Members is [2], "a ring of the remaining node");
         Assert.False(cluster.Nodes[0].Host.TrySubmit(new Submission(new byte[1], DeliveryLevel.Agreed, 0, cluster.Nodes[0].Sink, 0)));
         await Assert.ThrowsAsync<RingStoppedException>(() => cluster.Nodes[0].Host.QueryAsync(view => view.Now, CancellationToken.None));
         await Assert.ThrowsAsync<RingStoppedException>(() =>
@@ -79,14 +81,16 @@ public sealed class RingHostTests(ITestOutputHelper output)
     public async Task A_query_runs_on_the_ring_thread_and_sees_tripwires_to_the_neighbours()
     {
         await using var cluster = new TestCluster(3);
-        await cluster.WaitUntilAsync(() => cluster.Nodes.All(node => node.Observer.Members is [1, 2, 3]), "a ring of three");
+        await cluster.WaitForStateAsync(() => cluster.Nodes.All(node => node.Observer.Members is [1, 2, 3]), "a ring of three");
 
-        var tripwires = NodeSet.Empty;
         var thread = "";
-        while (tripwires != NodeSet.FromPosition(1).With(2))
-            (tripwires, thread) = await cluster.Nodes[0].Host
+        await Eventually.HoldsAsync("tripwires to both neighbours", async () =>
+        {
+            (var tripwires, thread) = await cluster.Nodes[0].Host
                 .QueryAsync(view => (view.Tripwires, Thread.CurrentThread.Name ?? ""), CancellationToken.None)
                 .WaitAsync(WaitTimeout);
+            return tripwires == NodeSet.FromPosition(1).With(2);
+        });
 
         Assert.Equal("ring", thread);
     }
@@ -95,7 +99,7 @@ public sealed class RingHostTests(ITestOutputHelper output)
     public async Task Input_that_takes_a_third_of_link_down_is_reported_as_slow_by_name()
     {
         await using var cluster = new TestCluster(1);
-        await cluster.WaitUntilAsync(() => cluster.Nodes[0].Observer.Members is [1], "a ring of one");
+        await cluster.WaitForStateAsync(() => cluster.Nodes[0].Observer.Members is [1], "a ring of one");
 
         await cluster.Nodes[0].Host.InvokeAsync(
             loop =>
@@ -122,36 +126,36 @@ public sealed class RingHostTests(ITestOutputHelper output)
             () => withoutFaultInjection.Nodes[0].Host.Freeze(TimeSpan.FromSeconds(1), CancellationToken.None));
 
         await using var cluster = new TestCluster(3, faults: true);
-        await cluster.WaitUntilAsync(() => cluster.Nodes.All(node => node.Observer.Members is [1, 2, 3]), "a ring of three");
+        await cluster.WaitForStateAsync(() => cluster.Nodes.All(node => node.Observer.Members is [1, 2, 3]), "a ring of three");
         await cluster.Nodes[2].Host.SetFaults([new FaultRule(null, null, FaultDirection.Both, 1)], CancellationToken.None);
-        await cluster.WaitUntilAsync(
+        await cluster.WaitForStateAsync(
             () => cluster.Nodes[0].Observer.Members is [1, 2] && cluster.Nodes[2].Observer.Members is [3], "two rings");
         await cluster.Nodes[2].Host.SetFaults([], CancellationToken.None);
-        await cluster.WaitUntilAsync(() => cluster.Nodes.All(node => node.Observer.Members is [1, 2, 3]), "one ring again");
+        await cluster.WaitForStateAsync(() => cluster.Nodes.All(node => node.Observer.Members is [1, 2, 3]), "one ring again");
     }
 
     [Fact]
     public async Task Frozen_host_is_removed_from_the_ring_and_rejoins_automatically()
     {
         await using var cluster = new TestCluster(3, faults: true);
-        await cluster.WaitUntilAsync(() => cluster.Nodes.All(node => node.Observer.Members is [1, 2, 3]), "a ring of three");
+        await cluster.WaitForStateAsync(() => cluster.Nodes.All(node => node.Observer.Members is [1, 2, 3]), "a ring of three");
 
         var length = TimeSpan.FromSeconds(3);
         var before = cluster.Nodes[1].Host.Clock.Now;
         await cluster.Nodes[1].Host.Freeze(length, CancellationToken.None).WaitAsync(WaitTimeout);
-        await cluster.WaitUntilAsync(() => cluster.Nodes[0].Observer.Members is [1, 3], "a ring without the frozen node");
+        await cluster.WaitForStateAsync(() => cluster.Nodes[0].Observer.Members is [1, 3], "a ring without the frozen node");
         // Sent while the host is frozen, so the response comes only after the freeze.
         var respondedAt = await cluster.Nodes[1].Host.QueryAsync(view => view.Now, CancellationToken.None).WaitAsync(WaitTimeout);
         Assert.InRange(respondedAt - before, length, TimeSpan.MaxValue);
 
-        await cluster.WaitUntilAsync(() => cluster.Nodes.All(node => node.Observer.Members is [1, 2, 3]), "all three again");
+        await cluster.WaitForStateAsync(() => cluster.Nodes.All(node => node.Observer.Members is [1, 2, 3]), "all three again");
     }
 
     [Fact]
     public async Task Exception_in_an_observer_stops_the_node_with_exit_code_70_and_the_reason()
     {
         await using var cluster = new TestCluster(1);
-        await cluster.WaitUntilAsync(() => cluster.Nodes[0].Observer.Members is [1], "a ring of one");
+        await cluster.WaitForStateAsync(() => cluster.Nodes[0].Observer.Members is [1], "a ring of one");
         cluster.Nodes[0].Observer.OnDeliver = () => throw new InvariantBrokenException("TEST-1", "");
 
         await cluster.Nodes[0].SendAsync(1).WaitAsync(WaitTimeout);
@@ -165,21 +169,21 @@ public sealed class RingHostTests(ITestOutputHelper output)
     public async Task Unwritable_state_directory_makes_the_node_leave_with_exit_code_74()
     {
         await using var cluster = new TestCluster(2);
-        await cluster.WaitUntilAsync(() => cluster.Nodes.All(node => node.Observer.Members is [1, 2]), "a ring of two");
+        await cluster.WaitForStateAsync(() => cluster.Nodes.All(node => node.Observer.Members is [1, 2]), "a ring of two");
 
         ((IPersistenceResultSink)cluster.Nodes[0].Host).ReservationFailed("cannot write /x: errno 28");
         var exit = await cluster.Nodes[0].Host.Completion.WaitAsync(WaitTimeout);
 
         Assert.Equal((ExitCode.InputOutput, "cannot write /x: errno 28"), (exit.Code, exit.Message));
-        await cluster.WaitUntilAsync(() => cluster.Nodes[1].Observer.Members is [2], "a ring of the remaining node");
+        await cluster.WaitForStateAsync(() => cluster.Nodes[1].Observer.Members is [2], "a ring of the remaining node");
     }
 
     [Fact]
     public async Task Idle_ring_runs_few_loop_iterations()
     {
         await using var cluster = new TestCluster(3);
-        await cluster.WaitUntilAsync(() => cluster.Nodes.All(node => node.Observer.Members is [1, 2, 3]), "a ring of three");
-        await cluster.WaitUntilAsync(
+        await cluster.WaitForStateAsync(() => cluster.Nodes.All(node => node.Observer.Members is [1, 2, 3]), "a ring of three");
+        await cluster.WaitForStateAsync(
             () => cluster.Nodes.All(node => node.Observer.SinceLastEvent > TimeSpan.FromSeconds(1)), "one second without events");
 
         var iterations = await GetAverageIterationsAsync();
@@ -203,7 +207,7 @@ public sealed class RingHostTests(ITestOutputHelper output)
     public async Task Ring_thread_allocates_almost_nothing_in_steady_state(int messages, int rounds)
     {
         await using var cluster = new TestCluster(3);
-        await cluster.WaitUntilAsync(() => cluster.Nodes.All(node => node.Observer.Members is [1, 2, 3]), "a ring of three");
+        await cluster.WaitForStateAsync(() => cluster.Nodes.All(node => node.Observer.Members is [1, 2, 3]), "a ring of three");
         foreach (var node in cluster.Nodes) node.Observer.IsRecording = false;
         await SendAsync(30_000);
         List<long> allocated = [];
@@ -226,7 +230,7 @@ public sealed class RingHostTests(ITestOutputHelper output)
         {
             var before = cluster.Nodes[0].Observer.DeliveryCount;
             await cluster.Nodes[1].SendAsync(count).WaitAsync(WaitTimeout);
-            await cluster.WaitUntilAsync(() => cluster.Nodes[0].Observer.DeliveryCount == before + count, "all messages");
+            await cluster.WaitForStateAsync(() => cluster.Nodes[0].Observer.DeliveryCount == before + count, "all messages");
         }
 
         Task<(long Bytes, long Turns)> AllocatedAsync() =>
@@ -237,7 +241,7 @@ public sealed class RingHostTests(ITestOutputHelper output)
     public async Task Backpressure_pauses_slow_the_ring_without_causing_a_view_change()
     {
         await using var cluster = new TestCluster(3);
-        await cluster.WaitUntilAsync(() => cluster.Nodes.All(node => node.Observer.Members is [1, 2, 3]), "a ring of three");
+        await cluster.WaitForStateAsync(() => cluster.Nodes.All(node => node.Observer.Members is [1, 2, 3]), "a ring of three");
         var views = cluster.Nodes.Select(node => node.Observer.LastViewAt).ToArray();
         var slow = cluster.Nodes[1];
         ConcurrentQueue<Instant> pauseQueryTimes = [];
@@ -253,7 +257,7 @@ public sealed class RingHostTests(ITestOutputHelper output)
         {
             var expected = message;
             await cluster.Nodes[0].SendAsync(1).WaitAsync(WaitTimeout);
-            await cluster.WaitUntilAsync(
+            await cluster.WaitForStateAsync(
                 () => cluster.Nodes.All(node => node.Observer.DeliveryCount == expected), "the message delivered on every node");
         }
 
@@ -268,7 +272,7 @@ public sealed class RingHostTests(ITestOutputHelper output)
     public async Task Keys_are_rotated_node_by_node_without_a_view_change()
     {
         await using var cluster = new TestCluster(3);
-        await cluster.WaitUntilAsync(() => cluster.Nodes.All(node => node.Observer.Members is [1, 2, 3]), "a ring of three");
+        await cluster.WaitForStateAsync(() => cluster.Nodes.All(node => node.Observer.Members is [1, 2, 3]), "a ring of three");
         var views = cluster.Nodes.Select(node => node.Observer.LastViewAt).ToArray();
         byte[] old = [.. Enumerable.Range(0, 32).Select(i => (byte)i)];
         byte[] fresh = [.. old.Reverse()];
@@ -278,7 +282,7 @@ public sealed class RingHostTests(ITestOutputHelper output)
         await ReplaceEverywhere(new ClusterKey(2, true, fresh));
         await Assert.ThrowsAsync<ArgumentException>(() => ReplaceAsync(cluster.Nodes[0].Host, []));
         await cluster.Nodes[0].SendAsync(100).WaitAsync(WaitTimeout);
-        await cluster.WaitUntilAsync(() => cluster.Nodes.All(node => node.Observer.DeliveryCount == 100), "messages under the new key");
+        await cluster.WaitForStateAsync(() => cluster.Nodes.All(node => node.Observer.DeliveryCount == 100), "messages under the new key");
 
         Assert.Equal(views, cluster.Nodes.Select(node => node.Observer.LastViewAt));
 
@@ -295,7 +299,7 @@ public sealed class RingHostTests(ITestOutputHelper output)
     public async Task Node_whose_peers_ports_are_closed_does_not_busy_loop()
     {
         await using var cluster = new TestCluster(3, started: 1);
-        await cluster.WaitUntilAsync(() => cluster.Nodes[0].Observer.Members is [1], "a ring of one");
+        await cluster.WaitForStateAsync(() => cluster.Nodes[0].Observer.Members is [1], "a ring of one");
 
         var iterations = await cluster.Nodes[0].Host.QueryAsync(view => view.Iterations, CancellationToken.None);
         await Task.Delay(TimeSpan.FromSeconds(2), TimeProvider.System);
@@ -309,7 +313,7 @@ public sealed class RingHostTests(ITestOutputHelper output)
     public async Task Only_the_ring_threads_priority_is_raised_if_permitted_and_this_is_reported_once()
     {
         await using var cluster = new TestCluster(1);
-        await cluster.WaitUntilAsync(() => cluster.Nodes[0].Observer.Members is [1], "a ring of one");
+        await cluster.WaitForStateAsync(() => cluster.Nodes[0].Observer.Members is [1], "a ring of one");
 
         var nice = await cluster.Nodes[0].Host.QueryAsync(_ => Libc.GetNice(), CancellationToken.None);
 
@@ -324,10 +328,10 @@ public sealed class RingHostTests(ITestOutputHelper output)
     public async Task Submissions_beyond_the_queue_capacity_wait_and_are_all_accepted()
     {
         await using var cluster = new TestCluster(1, submitCapacity: 4);
-        await cluster.WaitUntilAsync(() => cluster.Nodes[0].Observer.Members is [1], "a ring of one");
+        await cluster.WaitForStateAsync(() => cluster.Nodes[0].Observer.Members is [1], "a ring of one");
 
         await cluster.Nodes[0].SendAsync(2000).WaitAsync(WaitTimeout);
-        await cluster.WaitUntilAsync(() => cluster.Nodes[0].Observer.Delivered.Count == 2000, "all delivered");
+        await cluster.WaitForStateAsync(() => cluster.Nodes[0].Observer.Delivered.Count == 2000, "all delivered");
 
         Assert.Equal(2000, cluster.Nodes[0].Sink.AcceptedCount);
     }
@@ -347,11 +351,12 @@ public sealed class RingHostTests(ITestOutputHelper output)
 
         public TestNode[] Nodes { get; }
 
-        public async Task WaitUntilAsync(Func<bool> condition, string description)
-        {
-            var start = TimeProvider.System.GetTimestamp();
-            while (!condition())
+        /// <summary>Waits for a state of the nodes. Fails at once if a node stops on an error that the test has not provoked.</summary>
+        public Task WaitForStateAsync(Func<bool> condition, string description) => Eventually.HoldsAsync(
+            description,
+            async () =>
             {
+                if (condition()) return true;
                 foreach (var node in Nodes)
                 {
                     if (node.Host.Completion is { IsCompleted: true } ended && (await ended).Code == ExitCode.Internal
@@ -359,15 +364,10 @@ public sealed class RingHostTests(ITestOutputHelper output)
                         Assert.Fail((await ended).Message);
                 }
 
-                if (TimeProvider.System.GetElapsedTime(start) > WaitTimeout)
-                    Assert.Fail($"timed out after {WaitTimeout} waiting for: {description}; "
-                        + string.Join(
-                            "; ",
-                            Nodes.Select(node =>
-                                $"{node.Id}: [{string.Join(",", node.Observer.Members)}] {node.Observer.Delivered.Count} delivered")));
-                await Task.Delay(TimeSpan.FromMilliseconds(2), TimeProvider.System);
-            }
-        }
+                return false;
+            },
+            () => string.Join("; ", Nodes.Select(static node =>
+                $"{node.Id}: [{string.Join(",", node.Observer.Members)}] {node.Observer.Delivered.Count} delivered")));
 
         public async ValueTask DisposeAsync()
         {

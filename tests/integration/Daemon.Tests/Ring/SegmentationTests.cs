@@ -16,6 +16,7 @@ public sealed partial class SegmentationTests
     private const int CloneNewNet = 0x4000_0000;
 
     [RootFact("enters a network namespace")]
+    [Trait("Depth", "daemons")]
     public void Segments_over_the_mtu_are_counted_as_too_long_and_the_short_last_one_arrives()
     {
         RunInNetworkNamespace(mtu: 1500, () =>
@@ -31,6 +32,7 @@ public sealed partial class SegmentationTests
     }
 
     [RootFact("enters a network namespace")]
+    [Trait("Depth", "daemons")]
     public void One_oversized_send_does_not_disable_segmentation_offload()
     {
         RunInNetworkNamespace(mtu: 1500, () =>
@@ -47,6 +49,7 @@ public sealed partial class SegmentationTests
     }
 
     [RootFact("enters a network namespace")]
+    [Trait("Depth", "daemons")]
     public void Peer_without_a_route_is_counted_as_unreachable_and_other_peers_still_receive()
     {
         RunInNetworkNamespace(mtu: 1500, () =>

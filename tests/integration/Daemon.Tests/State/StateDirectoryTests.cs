@@ -136,12 +136,14 @@ public sealed class StateDirectoryTests
     }
 
     [Theory]
+    [Trait("Depth", "daemons")]
     [InlineData("ring.0")]
     [InlineData("ring.1")]
     public void One_truncated_file_skips_the_safety_margin_and_never_reuses_a_sequence(string name) =>
         AssertRecoveryFromOneDamagedFile(name, intact => Enumerable.Range(0, intact.Length).Select(length => intact[..length]));
 
     [Theory]
+    [Trait("Depth", "daemons")]
     [InlineData("ring.0")]
     [InlineData("ring.1")]
     public void One_file_with_a_flipped_bit_skips_the_safety_margin_and_never_reuses_a_sequence(string name) =>
@@ -205,6 +207,7 @@ public sealed class StateDirectoryTests
     }
 
     [Fact]
+    [Trait("Depth", "daemons")]
     public void A_write_torn_at_any_byte_of_either_file_leaves_the_old_or_the_new_number()
     {
         using var temporary = new TemporaryStateDirectory();
@@ -241,6 +244,7 @@ public sealed class StateDirectoryTests
     }
 
     [RootFact("mounts a file system")]
+    [Trait("Depth", "daemons")]
     public void A_full_disk_fails_the_request_with_path_and_errno_and_keeps_the_old_number()
     {
         using var temporary = new TemporaryStateDirectory();

@@ -1,6 +1,7 @@
 using Membership.Daemon.State;
 using Membership.Quorum;
 using Membership.Replication;
+using Microsoft.Extensions.Time.Testing;
 
 namespace Membership.Daemon.Tests.State;
 
@@ -23,7 +24,7 @@ internal sealed class TemporaryStateDirectory : IDisposable
     public string GetFilePath(string name) => System.IO.Path.Combine(Path, name);
 
     public StateDirectory Open(bool acceptNewIdentity = false, int year = 1970) =>
-        StateDirectory.Open(Path, acceptNewIdentity, new FixedYearClock(year));
+        StateDirectory.Open(Path, acceptNewIdentity, new FakeTimeProvider(new DateTimeOffset(year, 1, 1, 0, 0, 0, TimeSpan.Zero)));
 
     /// <summary>Opens the state directory, reserves ring sequence numbers up to the given one, and closes it.</summary>
     public void ReserveRingSequences(ulong upTo)
@@ -44,11 +45,6 @@ internal sealed class TemporaryStateDirectory : IDisposable
     }
 
     public void Dispose() => _root.Delete(recursive: true);
-
-    private sealed class FixedYearClock(int year) : TimeProvider
-    {
-        public override DateTimeOffset GetUtcNow() => new(year, 1, 1, 0, 0, 0, TimeSpan.Zero);
-    }
 }
 
 /// <summary>Records the results that the persistence thread reports. Read them after disposing the state directory.</summary>

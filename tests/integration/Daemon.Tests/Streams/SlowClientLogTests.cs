@@ -10,6 +10,8 @@ using Membership.Daemon.Tests.Groups;
 using Membership.Daemon.Tests.Telemetry;
 using Membership.Grpc.Server.Services;
 using Membership.Grpc.Unix;
+using Membership.Tests;
+using Microsoft.Extensions.Time.Testing;
 using Proto = Membership.V1;
 
 namespace Membership.Daemon.Tests.Streams;
@@ -25,7 +27,7 @@ public sealed class SlowClientLogTests
     public async Task Overrun_watch_is_counted_and_logged_as_a_slow_client_disconnect()
     {
         // The frozen clock keeps the stall timeout from disconnecting the watch first.
-        await using var daemons = await InProcessCluster.StartAsync(1, new ManualTimeProvider());
+        await using var daemons = await InProcessCluster.StartAsync(1, new FakeTimeProvider());
         var watch = new BlockingWriter();
         var watching = daemons[0].Groups.WatchGroup(new Proto.WatchGroupRequest { Group = "g" }, watch, new StubServerCallContext());
         await watch.Blocked.WaitAsync(InProcessCluster.WaitTimeout);
@@ -48,7 +50,8 @@ public sealed class SlowClientLogTests
     [Fact]
     public async Task Disconnect_log_line_names_the_clients_session_process_and_groups()
     {
-        await using var daemons = await InProcessCluster.StartAsync(1, new FastTimerTimeProvider(10));
+        var time = new ControlledClock();
+        await using var daemons = await InProcessCluster.StartAsync(1, time);
         await using var noCreditSession = await TestGroupSession.OpenAsync(daemons[0], window: 16 * 1024, givesCredit: false);
         await noCreditSession.JoinAsync("g");
         await noCreditSession.JoinAsync("another", handle: 2);
@@ -56,7 +59,8 @@ public sealed class SlowClientLogTests
         await noCreditSession.WaitForMemberCountAsync(1);
 
         await noCreditSession.SendAsync(Enumerable.Repeat(ByteString.CopyFrom(new byte[1024]), 100));
-        var cut = await noCreditSession.NextEventAsync(Proto.GroupEvent.EventOneofCase.Cut);
+        var cut = await time.AdvanceUntilCompletedAsync(
+            noCreditSession.NextEventAsync(Proto.GroupEvent.EventOneofCase.Cut), TimeSpan.FromMilliseconds(500));
 
         Assert.Null(await noCreditSession.NextEventOrNullAsync());
 
@@ -74,7 +78,7 @@ public sealed class SlowClientLogTests
     public async Task Session_that_reads_slowly_but_steadily_is_not_disconnected()
     {
         const uint Window = 16 * 1024;
-        var time = new ManualTimeProvider();
+        var time = new FakeTimeProvider();
         await using var daemons = await InProcessCluster.StartAsync(1, time);
         await using var slow = await TestGroupSession.OpenAsync(daemons[0], Window, givesCredit: false);
         await slow.JoinAsync("g");
@@ -96,7 +100,7 @@ public sealed class SlowClientLogTests
     [Fact]
     public async Task Repeated_disconnects_are_collapsed_into_a_few_log_lines()
     {
-        var (log, time) = (new RecordingLog(), new ManualTimeProvider());
+        var (log, time) = (new RecordingLog(), new FakeTimeProvider());
         var slowClients = new SlowClientLog(log, time);
         using var open = new StreamLimiter(1, "tests are run by").AdmitStream();
         using var ended = new CancellationTokenSource();
@@ -127,7 +131,7 @@ public sealed class SlowClientLogTests
     public async Task Slow_client_health_check_recovers_an_hour_after_a_disconnect_without_being_polled()
     {
         await using var node = await TelemetryTestNode.StartAsync();
-        var time = new ManualTimeProvider();
+        var time = new FakeTimeProvider();
         var slowClients = new SlowClientLog(new RecordingLog(), time);
         node.GetClientStreamStats = () => new ClientStreamStats(0, 0, 0, 1, slowClients.TimeSinceLastDisconnect);
         using var open = new StreamLimiter(1, "tests are run by").AdmitStream();

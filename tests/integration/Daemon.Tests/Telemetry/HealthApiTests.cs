@@ -3,6 +3,8 @@ using Grpc.Health.V1;
 using Membership.Daemon.Telemetry;
 using Membership.Grpc.Server;
 using Membership.Grpc.Unix;
+using Membership.Namespaces;
+using Membership.Tests;
 
 namespace Membership.Daemon.Tests.Telemetry;
 
@@ -12,9 +14,10 @@ public sealed class HealthApiTests
     private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(30);
 
     [Fact]
+    [Trait("Depth", "daemons")]
     public async Task Each_health_check_can_be_queried_by_name_and_a_watch_reports_changes()
     {
-        await using var node = await TelemetryTestNode.StartAsync(nodes: 3);
+        await using var node = await TelemetryTestNode.StartAsync(nodes: 3, queryTime: TimeProvider.System);
         await using var server = await ServeAsync(node, new HealthApi(node.Source, TimeProvider.System));
         using var channel = UnixChannel.Open(GetSocketPath(node));
         var client = new Health.HealthClient(channel);
@@ -44,7 +47,7 @@ public sealed class HealthApiTests
     public async Task Watch_of_an_unknown_check_gets_service_unknown_once_and_starts_no_polling()
     {
         await using var node = await TelemetryTestNode.StartAsync();
-        var time = new TimerCountingTimeProvider();
+        var time = new ControlledClock();
         await using var server = await ServeAsync(node, new HealthApi(node.Source, time));
         using var channel = UnixChannel.Open(GetSocketPath(node));
 
@@ -75,8 +78,7 @@ public sealed class HealthApiTests
         while (watches.Count < HealthApi.WatchesMax) watches.Add(await WatchAsync());
         var refused = await Assert.ThrowsAsync<RpcException>(WatchAsync);
         watches[0].Dispose();
-        using var timeout = new CancellationTokenSource(WaitTimeout);
-        while (api.WatchCount == HealthApi.WatchesMax) await Task.Delay(5, timeout.Token);
+        await Eventually.HoldsAsync("the end of a watch", () => api.WatchCount < HealthApi.WatchesMax);
         watches.Add(await WatchAsync());
 
         Assert.Equal(StatusCode.ResourceExhausted, refused.StatusCode);
@@ -91,18 +93,4 @@ public sealed class HealthApiTests
     private static Task<GrpcServer> ServeAsync(TelemetryTestNode node, HealthApi api) =>
         GrpcServer.StartAsync(
             new GrpcServerSettings { SocketPath = GetSocketPath(node) }, map => map.MapGrpcService(api), CancellationToken.None);
-
-    /// <summary>A time provider that counts the periodic timers created through it.</summary>
-    private sealed class TimerCountingTimeProvider : TimeProvider
-    {
-        private int _periodicTimerCount;
-
-        public int PeriodicTimerCount => Volatile.Read(ref _periodicTimerCount);
-
-        public override ITimer CreateTimer(TimerCallback callback, object? state, TimeSpan dueTime, TimeSpan period)
-        {
-            if (period != Timeout.InfiniteTimeSpan) Interlocked.Increment(ref _periodicTimerCount);
-            return System.CreateTimer(callback, state, dueTime, period);
-        }
-    }
 }

@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using System.Net;
 using System.Text;
+using Membership.Namespaces;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Hosting;
 using Microsoft.AspNetCore.Http;
@@ -17,6 +18,7 @@ public sealed class OtlpTests
     private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(60);
 
     [Theory]
+    [Trait("Depth", "daemons")]
     [InlineData(
         "grpc", "/opentelemetry.proto.collector.metrics.v1.MetricsService/Export",
         "/opentelemetry.proto.collector.trace.v1.TraceService/Export")]
@@ -27,7 +29,7 @@ public sealed class OtlpTests
         Environment.SetEnvironmentVariable("OTEL_RESOURCE_ATTRIBUTES", "site=north,membership.cluster.name=of the environment");
 
         await using (var node = await TelemetryTestNode.StartAsync(
-            $"telemetry: {{ otlp: \"{collector.Address}\", protocol: {protocol}, interval: 1s }}\n", nodes: 2))
+            $"telemetry: {{ otlp: \"{collector.Address}\", protocol: {protocol}, interval: 1s }}\n", nodes: 2, timing: "fast"))
         {
             using var stop = new CancellationTokenSource();
             var running = Task.WhenAll(node.Telemetry!.Start(stop.Token));   // set by StartAsync
@@ -72,7 +74,6 @@ public sealed class OtlpTests
     {
         private readonly WebApplication _app;
         private readonly ConcurrentQueue<(string Path, string Body)> _received = new();
-        private readonly SemaphoreSlim _requestArrived = new(0);
 
         private FakeOtlpCollector(HttpProtocols protocols)
         {
@@ -97,28 +98,22 @@ public sealed class OtlpTests
         /// <summary>Waits for the first request to the given path whose body contains the text, and returns that body.</summary>
         public async Task<string> WaitForBodyAsync(string path, string text)
         {
-            while (true)
-            {
-                if (_received.FirstOrDefault(r => r.Path == path && r.Body.Contains(text, StringComparison.Ordinal)) is { Body: { } body })
-                    return body;
-                Assert.True(
-                    await _requestArrived.WaitAsync(WaitTimeout),
-                    $"no request to {path} contained {text}; paths received: {string.Join(' ', _received.Select(r => r.Path).Distinct())}");
-            }
+            await Eventually.HoldsAsync(
+                $"a request to {path} that contains {text}", () => _received.Any(Matches),
+                () => $"paths {string.Join(' ', _received.Select(static request => request.Path).Distinct())}");
+            return _received.First(Matches).Body;
+
+            bool Matches((string Path, string Body) request) =>
+                request.Path == path && request.Body.Contains(text, StringComparison.Ordinal);
         }
 
-        public async ValueTask DisposeAsync()
-        {
-            await _app.DisposeAsync();
-            _requestArrived.Dispose();
-        }
+        public ValueTask DisposeAsync() => _app.DisposeAsync();
 
         private async Task HandleRequestAsync(HttpContext context)
         {
             using var body = new MemoryStream();
             await context.Request.Body.CopyToAsync(body);
             _received.Enqueue((context.Request.Path.Value ?? "", Encoding.Latin1.GetString(body.ToArray())));
-            _requestArrived.Release();
             if (context.Request.ContentType != "application/grpc") return;
             context.Response.ContentType = "application/grpc";
             await context.Response.Body.WriteAsync(new byte[5]);   // an empty message

@@ -7,6 +7,7 @@ namespace Membership.Daemon.Tests.Telemetry;
 
 /// <summary>Validates the metrics page and the alert rules with promtool.</summary>
 [Collection(NonParallelCollection.Name)]
+[Trait("Depth", "daemons")]
 public sealed class PromtoolTests
 {
     [PromtoolFact]

@@ -1,6 +1,7 @@
 using Membership.Daemon.Metrics;
 using Membership.Failover;
 using Membership.Links;
+using Membership.Namespaces;
 
 namespace Membership.Daemon.Tests.Telemetry;
 
@@ -9,7 +10,6 @@ public sealed class ResourceMetricTests
 {
     internal const string ResourcesSection = "resources:\n  - { name: web, type: process, command: [/bin/web] }\n";
 
-    private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(30);
     private static readonly Instant Start = new(0);
 
     /// <summary>
@@ -25,17 +25,7 @@ public sealed class ResourceMetricTests
         await WaitForStateAsync(node, ResourceState.Running);
     }
 
-    /// <summary>
-    /// Fetches the metrics page, with retries. On a busy host, the ring thread's first response may take longer than the page waits for it.
-    /// </summary>
-    private static async Task<string> GetMetricsPageAsync(TelemetryTestNode node)
-    {
-        for (var retriesLeft = 20; ; retriesLeft--)
-        {
-            var page = (await node.GetAsync("metrics")).Text;
-            if (retriesLeft == 0 || !page.StartsWith("the ring thread has not responded yet", StringComparison.Ordinal)) return page;
-        }
-    }
+    private static async Task<string> GetMetricsPageAsync(TelemetryTestNode node) => (await node.GetAsync("metrics")).Text;
 
     [Fact]
     public async Task Resource_metrics_report_state_owner_failure_count_and_owner_age()
@@ -108,12 +98,9 @@ public sealed class ResourceMetricTests
 
     private static async Task<ResourceStatus> WaitForStateAsync(TelemetryTestNode node, ResourceState state)
     {
-        using var timeout = new CancellationTokenSource(WaitTimeout);
-        while (true)
-        {
-            var revision = node.Resources.StateHistory.LastRevision;
-            if (node.Resources.StateHistory.Current?.State.Resources.SingleOrDefault() is { } web && web.State == state) return web;
-            await node.Resources.StateHistory.WaitForNewerRevisionAsync(revision, timeout.Token);
-        }
+        ResourceStatus? web = null;
+        await Eventually.HoldsAsync(
+            $"the state {state}", () => (web = node.Resources.StateHistory.Current?.State.Resources.SingleOrDefault())?.State == state);
+        return web!;   // not null: it has the state
     }
 }

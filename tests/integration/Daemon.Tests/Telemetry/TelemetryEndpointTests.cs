@@ -21,9 +21,10 @@ public sealed class TelemetryEndpointTests
     }
 
     [Fact]
+    [Trait("Depth", "daemons")]
     public async Task Frozen_ring_thread_fails_livez_while_metrics_serve_the_last_known_values()
     {
-        await using var node = await TelemetryTestNode.StartAsync();
+        await using var node = await TelemetryTestNode.StartAsync(queryTime: TimeProvider.System);
         await node.GetAsync("metrics");
         await node.Host.Freeze(TimeSpan.FromSeconds(4), CancellationToken.None);
 

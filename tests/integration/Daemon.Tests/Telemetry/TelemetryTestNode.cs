@@ -16,6 +16,7 @@ using Membership.Daemon.Views;
 using Membership.KeeperContract;
 using Membership.Links;
 using Membership.Node;
+using Microsoft.Extensions.Time.Testing;
 
 namespace Membership.Daemon.Tests.Telemetry;
 
@@ -26,14 +27,14 @@ internal sealed class TelemetryTestNode : IAsyncDisposable
     private readonly StateDirectory _state;
     private readonly ReceiptTable _receipts = new(1024 * 1024);
 
-    private TelemetryTestNode(string telemetry, int nodes)
+    private TelemetryTestNode(string telemetry, int nodes, string timing, TimeProvider queryTime)
     {
         var file = GetFilePath("m.yaml");
         var list = string.Concat(
             Enumerable.Range(1, nodes).Select(id =>
                 $"  - {{ name: n{id}, id: {id}, links: [\"127.0.0.{id}:{FreePorts.AllocateEndpoint(IPAddress.Loopback).Port}\"] }}\n"));
         var result = ConfigurationReader.Read(
-            file, Encoding.UTF8.GetBytes($"cluster: lab\nkey_file: k\ntiming: fast\n{telemetry}nodes:\n{list}"), "n1");
+            file, Encoding.UTF8.GetBytes($"cluster: lab\nkey_file: k\ntiming: {timing}\n{telemetry}nodes:\n{list}"), "n1");
         Assert.Empty(result.Errors.Select(m => m.ToString()));
         File.WriteAllText(GetFilePath("k"), "a key, for its age");
         Configuration = result.Configuration!;   // not null, because there were no errors
@@ -66,7 +67,7 @@ internal sealed class TelemetryTestNode : IAsyncDisposable
         Identity = new DaemonIdentity(new CurrentConfiguration(Configuration), self, incarnation, AllowFaultInjection: true);
         var ring = new RingSnapshotSource<RingTelemetrySnapshot>(cancel => Host.QueryAsync(
             view => RingTelemetrySnapshot.Capture(view, states, Configuration, observer.Metrics, Configuration.Telemetry.Groups), cancel),
-            TimeProvider.System);
+            queryTime);
         ProcessMetricsSnapshot Process() =>
             ProcessMetricsSnapshot.Capture(
                 Counters, Configuration.KeyFile, _directory.FullName,
@@ -75,7 +76,7 @@ internal sealed class TelemetryTestNode : IAsyncDisposable
         var current = Identity.Configuration;
         var status = new RingSnapshotSource<RingSnapshot>(
             cancel => Host.QueryAsync(view => RingSnapshot.Capture(view, states, observer.Metrics, Configuration), cancel),
-            TimeProvider.System);
+            queryTime);
         var problemRegistry = new ProblemRegistry(self.Id, TimeProvider.System);
         var protoQuorum =
             new QuorumProtoMapper(current, new ViewProtoMapper(current), () => new V1.WitnessState { Address = "127.0.0.9:5403" });
@@ -123,9 +124,11 @@ internal sealed class TelemetryTestNode : IAsyncDisposable
     public string GetFilePath(string name) => System.IO.Path.Combine(_directory.FullName, name);
 
     /// <summary>Starts a node and waits for its first view.</summary>
-    public static async Task<TelemetryTestNode> StartAsync(string telemetry = "", int nodes = 1)
+    /// <param name="queryTime">The clock for queries to the ring thread. By default it stands still, so that none times out.</param>
+    public static async Task<TelemetryTestNode> StartAsync(
+        string telemetry = "", int nodes = 1, string timing = "wan", TimeProvider? queryTime = null)
     {
-        var node = new TelemetryTestNode(telemetry, nodes);
+        var node = new TelemetryTestNode(telemetry, nodes, timing, queryTime ?? new FakeTimeProvider());
         var page = FreePorts.AllocateEndpoint(IPAddress.Loopback);
         node.Telemetry = await DaemonTelemetry.StartAsync(
             node.Identity, node.Source, node.Host.Clock, page, node.Log, context => node.WebPage(context));

@@ -1,10 +1,11 @@
 using Membership.Daemon.Infrastructure;
+using Microsoft.Extensions.Time.Testing;
 
 namespace Membership.Daemon.Tests.Text;
 
 public sealed class LogRateLimiterTests
 {
-    private readonly ManualTimeProvider _time = new();
+    private readonly FakeTimeProvider _time = new();
 
     [Fact]
     public void Repeated_line_is_suppressed_and_summarized_after_ten_seconds()

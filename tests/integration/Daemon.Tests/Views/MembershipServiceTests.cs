@@ -1,5 +1,4 @@
 using System.Net;
-using System.Net.Sockets;
 using System.Security.Cryptography;
 using System.Text;
 using Google.Protobuf;
@@ -12,7 +11,6 @@ using Membership.Daemon.Problems;
 using Membership.Daemon.Ring;
 using Membership.Daemon.State;
 using Membership.Daemon.Streams;
-using Membership.Daemon.Tests.Streams;
 using Membership.Daemon.Views;
 using Membership.Grpc.Errors;
 using Membership.Grpc.Server;
@@ -101,7 +99,7 @@ public sealed class MembershipServiceTests : IAsyncLifetime
             CancellationToken.None);
         _channel = UnixChannel.Open(socket, maxReceiveBytes: 64 * 1024 * 1024);
         await _views.WaitForNewerRevisionAsync(0, CancellationToken.None).AsTask().WaitAsync(WaitTimeout);
-        await _quorumHistory.WaitUntilAsync(() => _quorumHistory.Current is { State.IsQuorate: true }, WaitTimeout);
+        await Eventually.HoldsAsync("quorum", () => _quorumHistory.Current is { State.IsQuorate: true });
     }
 
     public async Task DisposeAsync()
@@ -363,9 +361,8 @@ public sealed class MembershipServiceTests : IAsyncLifetime
 
     private static ClusterConfiguration CreateConfiguration()
     {
-        using var free = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
-        free.Bind(new IPEndPoint(IPAddress.Loopback, 0));
-        var text = $"cluster: web\nkey_file: k\ntiming: fast\nnodes:\n  - {{ name: n1, id: 1, links: [\"{free.LocalEndPoint}\"] }}\n";
+        var link = FreePorts.AllocateEndpoint(IPAddress.Loopback);
+        var text = $"cluster: web\nkey_file: k\ntiming: wan\nnodes:\n  - {{ name: n1, id: 1, links: [\"{link}\"] }}\n";
         var result = ConfigurationReader.Read("m.yaml", Encoding.UTF8.GetBytes(text), "n1");
         return result.Configuration ?? throw new InvalidOperationException(string.Join('\n', result.Errors));
     }

@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using Grpc.Core;
 using Membership.Grpc.Errors;
+using Membership.Namespaces;
 using Proto = Membership.V1;
 
 namespace Membership.Daemon.Tests.Views;
@@ -32,6 +33,7 @@ public sealed class QuorumServiceTests
     }
 
     [Fact]
+    [Trait("Depth", "daemons")]
     public async Task Lease_times_are_refreshed_in_each_response_and_are_zero_without_quorum()
     {
         await using var daemons = await InProcessCluster.StartAsync(2);
@@ -43,8 +45,11 @@ public sealed class QuorumServiceTests
 
         var first = (await client.GetQuorumAsync(new Proto.GetQuorumRequest())).Quorum;
         var last = first;
-        while (last.ExclusiveInMs > 0 || last.QuorateUntilNs <= first.QuorateUntilNs)
+        await Eventually.HoldsAsync("an exclusive and renewed lease", async () =>
+        {
             last = (await client.GetQuorumAsync(new Proto.GetQuorumRequest())).Quorum;
+            return last.ExclusiveInMs == 0 && last.QuorateUntilNs > first.QuorateUntilNs;
+        });
         var now = Stopwatch.GetTimestamp();
         await daemons[1].Host.DisposeAsync();
         var alone = await ReadUntilAsync(watch, quorum => !quorum.Quorate && !quorum.Synchronizing);

@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using System.Net;
 using System.Text.Json;
 using Membership.Daemon.History;
@@ -5,6 +6,7 @@ using Membership.Daemon.Tests.Telemetry;
 using Membership.Daemon.Views;
 using Membership.Daemon.Web;
 using Membership.Daemon.WhatIf;
+using Membership.Namespaces;
 using Membership.V1;
 using Membership.Web;
 using Microsoft.Extensions.Logging.Abstractions;
@@ -18,6 +20,7 @@ namespace Membership.Daemon.Tests.Web;
 public sealed class WebPageHandlerTests : IAsyncLifetime, IDisposable
 {
     private readonly CancellationTokenSource _shutdown = new();
+    private readonly ConcurrentQueue<long> _stalledQueryTimesMs = new();
     private TelemetryTestNode _node = null!;   // set before each test
     private GetStatusResponse _status = new()
     {
@@ -93,6 +96,7 @@ public sealed class WebPageHandlerTests : IAsyncLifetime, IDisposable
     }
 
     [Fact]
+    [Trait("Depth", "daemons")]
     public async Task Snapshot_is_sent_only_on_change_and_heartbeats_only_while_the_ring_thread_responds()
     {
         using var live = await _node.HttpPageClient.GetStreamAsync(new Uri("live", UriKind.Relative))
@@ -102,14 +106,18 @@ public sealed class WebPageHandlerTests : IAsyncLifetime, IDisposable
         await ExpectEventAsync(live, "beat");   // no second snapshot is sent in between
 
         _status = new GetStatusResponse(_status) { Cluster = "other" };
-        Assert.Equal("other", (await ExpectEventAsync(live, "picture")).GetProperty("cluster").GetString());
+        var changed = await ReadEventAsync(live);
+        while (changed.Kind == "beat") changed = await ReadEventAsync(live);   // Heartbeats may already be in flight.
+        Assert.Equal(("picture", "other"), (changed.Kind, changed.Data.GetProperty("cluster").GetString()));
 
         _status = new GetStatusResponse(_status) { RingState = "stalled" };
-        var pendingRead = ReadEventAsync(live);
-        // Drains events that were already in flight.
-        while (await Task.WhenAny(pendingRead, Task.Delay(TimeSpan.FromSeconds(1.5))) == pendingRead) pendingRead = ReadEventAsync(live);
+        // The change causes one query. Each further query is made because a heartbeat is due.
+        await Eventually.HoldsAsync("two queries during the stall", () => _stalledQueryTimesMs.Count >= 2);
+        var resumedAtMs = DateTimeOffset.UtcNow.ToUnixTimeMilliseconds();
         _status = new GetStatusResponse(_status) { RingState = "operational" };
-        Assert.Equal("beat", (await pendingRead).Kind);
+        long beatAtMs;
+        while ((beatAtMs = (await ExpectEventAsync(live, "beat")).GetProperty("now").GetInt64()) < resumedAtMs)
+            Assert.True(beatAtMs < _stalledQueryTimesMs.First(), "a heartbeat was sent during the stall");
     }
 
     [Fact]
@@ -169,9 +177,16 @@ public sealed class WebPageHandlerTests : IAsyncLifetime, IDisposable
         var file = new HistoryFile(_node.GetFilePath("state"), static () => { });
         var recorder = new HistoryRecorder(context.LocalNodeId, current, file, TimeProvider.System);
         var history = new HistoryModule(recorder, file, static _ => throw new NotSupportedException());
-        var source = new PageSnapshotSource(context, _ => Task.FromResult(_status), _node.Resources, json, () => _status.GetHashCode());
+        var source = new PageSnapshotSource(context, QueryStatusAsync, _node.Resources, json, () => _status.GetHashCode());
         _node.WebPage =
             new WebPageHandler(source, new WhatIfApi(context, _node.Resources), history, json, current, _shutdown.Token).TryHandleAsync;
+    }
+
+    private Task<GetStatusResponse> QueryStatusAsync(CancellationToken cancellationToken)
+    {
+        var status = _status;
+        if (status.RingState == "stalled") _stalledQueryTimesMs.Enqueue(DateTimeOffset.UtcNow.ToUnixTimeMilliseconds());
+        return Task.FromResult(status);
     }
 
     private static async Task<JsonElement> ExpectEventAsync(StreamReader live, string kind)

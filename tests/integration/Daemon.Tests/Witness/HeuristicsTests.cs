@@ -2,6 +2,7 @@ using System.Diagnostics;
 using Membership.Daemon.Configuration;
 using Membership.Daemon.Infrastructure;
 using Membership.Daemon.Witness.Client;
+using Microsoft.Extensions.Time.Testing;
 
 namespace Membership.Daemon.Tests.Witness;
 
@@ -50,7 +51,7 @@ public sealed class HeuristicsTests : IDisposable
     [Fact]
     public async Task Command_that_times_out_is_killed_with_its_child_processes()
     {
-        var (time, timeout, fifo) = (new ManualTimeProvider(), TimeSpan.FromMilliseconds(500), CreateFifo("fifo"));
+        var (time, timeout, fifo) = (new FakeTimeProvider(), TimeSpan.FromMilliseconds(500), CreateFifo("fifo"));
         var running = HeuristicsRunner.RunAsync(
             new HeuristicsOptions([["/bin/true"], ["/bin/sh", "-c", $"exec 3> {fifo.Path}; sleep 60 & echo $$ $! >&3; wait"]], timeout),
             time, CancellationToken.None);
@@ -108,7 +109,7 @@ public sealed class HeuristicsTests : IDisposable
         using var stop = new CancellationTokenSource();
         var running = HeuristicsRunner.RunAsync(
             new HeuristicsOptions([["/bin/sh", "-c", $"exec 3> {fifo.Path}; echo here >&3; exec sleep 60"]], TestTimeout),
-            new ManualTimeProvider(), stop.Token);
+            new FakeTimeProvider(), stop.Token);
         using var reader = await fifo.OpenReaderAsync();
         Assert.Equal("here", await reader.ReadLineAsync().WaitAsync(TestTimeout));
 

@@ -21,8 +21,6 @@ namespace Membership.Daemon.Tests.Witness;
 /// </summary>
 internal sealed class WitnessClientTestNode : IRingObserver, INodeStateStore, IAsyncDisposable
 {
-    private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(20);
-
     private readonly DirectoryInfo _directory = Directory.CreateTempSubdirectory("witnessed-node.");
     private readonly TestCertificateAuthority _authority = new();
     private readonly CancellationTokenSource _stop = new();
@@ -46,7 +44,8 @@ internal sealed class WitnessClientTestNode : IRingObserver, INodeStateStore, IA
     public Task<ScriptedWitness> StartWitnessAsync() => ScriptedWitness.StartAsync(_authority, _directory.FullName);
 
     /// <summary>Creates a cluster configuration with the given witness, or without a witness if it is null.</summary>
-    public ClusterConfiguration CreateConfiguration(ScriptedWitness? witness, int timeout = 2)
+    /// <param name="timeout">The witness timeout in seconds. With <c>wan</c>, the lease is never shorter than 26.4 s.</param>
+    public ClusterConfiguration CreateConfiguration(ScriptedWitness? witness, int timeout = 27)
     {
         var quorum = witness is null
             ? ""
@@ -54,7 +53,7 @@ internal sealed class WitnessClientTestNode : IRingObserver, INodeStateStore, IA
               + $"n1.pem, key_file: n1.key, timeout: {timeout}s }} }}\n";
         var result = ConfigurationReader.Read(
             Path.Combine(_directory.FullName, "m.yaml"),
-            Encoding.UTF8.GetBytes($"cluster: web\nkey_file: k\ntiming: fast\n{quorum}nodes:\n{_nodes}"), "n1");
+            Encoding.UTF8.GetBytes($"cluster: web\nkey_file: k\ntiming: wan\n{quorum}nodes:\n{_nodes}"), "n1");
         Assert.Empty(result.Errors.Select(error => error.ToString()));
         return result.Configuration!;   // not null, because there are no errors
     }
@@ -73,12 +72,6 @@ internal sealed class WitnessClientTestNode : IRingObserver, INodeStateStore, IA
         Follower = new WitnessClientSupervisor(self, incarnation, Feed, Host, NullLogger.Instance);
         Follower.ApplyConfiguration(configuration);
         _running = Follower.RunAsync(_stop.Token);
-    }
-
-    public static async Task WaitUntilAsync(Func<bool> condition)
-    {
-        using var limit = new CancellationTokenSource(WaitTimeout);
-        while (!condition()) await Task.Delay(TimeSpan.FromMilliseconds(2), limit.Token);
     }
 
     public void InstallView(View view) => Feed.InstallView(view);

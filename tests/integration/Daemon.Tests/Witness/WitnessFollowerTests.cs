@@ -1,12 +1,13 @@
 using Membership.Daemon.Configuration;
 using Membership.Daemon.Ring;
+using Membership.Namespaces;
 using Membership.Quorum;
 using Membership.V1;
-using static Membership.Daemon.Tests.Witness.WitnessClientTestNode;
 
 namespace Membership.Daemon.Tests.Witness;
 
 /// <summary>Tests how a running node reacts when a configuration change alters, replaces or removes its witness.</summary>
+[Trait("Depth", "daemons")]
 public sealed class WitnessFollowerTests
 {
     [Fact]
@@ -16,13 +17,13 @@ public sealed class WitnessFollowerTests
         await using var witness = await node.StartWitnessAsync();
         node.Start(node.CreateConfiguration(witness));
         var first = await witness.NextMatchingRequestAsync(request => request.Hello is not null);
-        await WaitUntilAsync(() => node.GrantHistory.LastOrDefault());
+        await Eventually.HoldsAsync("a grant", () => node.GrantHistory.LastOrDefault());
 
-        node.Follower.ApplyConfiguration(node.CreateConfiguration(witness, timeout: 3));
+        node.Follower.ApplyConfiguration(node.CreateConfiguration(witness, timeout: 28));
         var next = await witness.NextMatchingRequestAsync(request => request.Hello is not null || request.Release is not null);
         await witness.NextMatchingRequestAsync(request => request.Report is not null);
 
-        Assert.Equal((2000u, 3000u), (first.Hello.LeaseMs, next.Hello?.LeaseMs));
+        Assert.Equal((27_000u, 28_000u), (first.Hello.LeaseMs, next.Hello?.LeaseMs));
         Assert.NotEqual(first.Hello.ConfigDigest, next.Hello?.ConfigDigest);
         Assert.DoesNotContain(false, node.GrantHistory.SkipWhile(granted => !granted));
     }
@@ -36,15 +37,15 @@ public sealed class WitnessFollowerTests
         var configuration = node.CreateConfiguration(witness);
         await witness.DisposeAsync();   // the follower cannot connect, so it reports nothing to the ring thread
         node.Start(configuration);
-        await WaitUntilAsync(() => node.Feed.LatestObservation is not null);
+        await Eventually.HoldsAsync("a view", () => node.Feed.LatestObservation is not null);
         var response = new Membership.Quorum.WitnessResponse(node.Feed.LatestObservation!.View.Id.Ring, true, 1, "chosen");
         var renewed = SuspendAwareClock.Now + TimeSpan.FromMilliseconds(600);
         await node.Host.ReportWitnessResponseAsync(
             response, SuspendAwareClock.Now + TimeSpan.FromMilliseconds(200), CancellationToken.None);
         await node.Host.ReportWitnessResponseAsync(response, renewed, CancellationToken.None);
-        await WaitUntilAsync(() => node.GrantHistory.LastOrDefault());
+        await Eventually.HoldsAsync("a grant", () => node.GrantHistory.Contains(true));
 
-        await WaitUntilAsync(() => !node.GrantHistory.LastOrDefault());
+        await Eventually.HoldsAsync("the expiry of the grant", () => !node.GrantHistory.LastOrDefault());
 
         Assert.True(SuspendAwareClock.Now >= renewed, "the grant expired before the renewed expiry time");
     }
@@ -56,12 +57,13 @@ public sealed class WitnessFollowerTests
         await using var old = await node.StartWitnessAsync();
         await using var other = await node.StartWitnessAsync();
         node.Start(node.CreateConfiguration(old));
-        await WaitUntilAsync(() => node.GrantHistory.LastOrDefault());
+        await Eventually.HoldsAsync("a grant", () => node.GrantHistory.LastOrDefault());
 
         node.Follower.ApplyConfiguration(node.CreateConfiguration(other));
         Assert.NotNull(await old.NextMatchingRequestAsync(request => request.Release is not null));
         await other.NextMatchingRequestAsync(request => request.Report is not null);
-        await WaitUntilAsync(
+        await Eventually.HoldsAsync(
+            "a grant from the other witness",
             () => node.Follower.GetState() is { Granted: true } state && state.Address.EndsWith($"{other.Port}", StringComparison.Ordinal));
         // The old witness's grant was not carried over to the new witness.
         Assert.Contains(false, node.GrantHistory.SkipWhile(granted => !granted));
@@ -90,7 +92,7 @@ public sealed class WitnessFollowerTests
         await node.Host.InvokeAsync(
             loop => loop.Node.ChangeQuorum(loop.Now, new QuorumChange.SetExpectedVotes(2), 1, loop), CancellationToken.None);
 
-        await WaitUntilAsync(() => node.LastQuorumRecord?.Voting.Number == 8);
+        await Eventually.HoldsAsync("the persisted voting number 8", () => node.LastQuorumRecord?.Voting.Number == 8);
     }
 
     /// <summary>

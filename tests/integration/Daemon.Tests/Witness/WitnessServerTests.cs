@@ -18,12 +18,14 @@ public sealed class WitnessServerTests
     private static readonly TimeSpan ResponseTimeout = TimeSpan.FromSeconds(20);
 
     [Fact]
+    [Trait("Depth", "daemons")]
     public async Task Authenticated_node_gets_the_votes_after_the_startup_wait_for_unknown_grants()
     {
         await using var witness = await StartAsync();
         using var session = OpenSession(witness, "n1", CreateHello());
 
         var responses = new List<WitnessAnswer>();
+        // Paced like a node's reports, because the witness disconnects a node that exceeds its rate limit.
         for (ulong number = 1; responses.Count == 0 || responses[^1].Verdict != WitnessVerdict.Granted; number++)
         {
             await session.RequestStream.WriteAsync(new WitnessRequest { Report = CreateReport(number) });
@@ -199,6 +201,7 @@ public sealed class WitnessServerTests
     }
 
     [Fact]
+    [Trait("Depth", "daemons")]
     public async Task Node_that_exceeds_the_rate_limit_is_disconnected_and_other_nodes_are_served()
     {
         await using var witness = await StartAsync();

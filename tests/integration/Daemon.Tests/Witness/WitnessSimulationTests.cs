@@ -6,6 +6,7 @@ namespace Membership.Daemon.Tests.Witness;
 /// Runs seeded simulations of a cluster and its witness with partitions, merges, restarts of nodes and witness, lost and delayed messages,
 /// and clock drift.
 /// </summary>
+[Trait("Depth", "daemons")]
 public class WitnessSimulationTests(ITestOutputHelper output)
 {
     private const int SeedCount = 150;

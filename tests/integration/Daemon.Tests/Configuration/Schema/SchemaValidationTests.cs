@@ -24,6 +24,7 @@ public sealed partial class SchemaValidationTests
         """;
 
     [JsonSchemaFact]
+    [Trait("Depth", "daemons")]
     public void Examples_of_the_manual_and_files_of_the_last_release_are_valid()
     {
         var root = ExecutablesUnderTest.RepositoryRoot;
@@ -43,6 +44,7 @@ public sealed partial class SchemaValidationTests
     }
 
     [JsonSchemaFact]
+    [Trait("Depth", "daemons")]
     public void Wrong_files_are_rejected_at_the_wrong_key()
     {
         (string Yaml, string Path)[] cases =
