@@ -225,7 +225,7 @@ public sealed class VirtualNetwork : IDisposable
         _namespaces.Clear();
         problems.AddRange(
             ListNamespaces()
-                .Where(name => name.StartsWith(_tag, StringComparison.Ordinal))
+                .Where(name => name == BridgeNamespace || name.StartsWith($"{_tag}n", StringComparison.Ordinal))
                 .Select(name => $"namespace {name} is left behind"));
         if (problems.Count > 0) throw new InvalidOperationException(string.Join("; ", problems));
     }
