@@ -9,7 +9,8 @@ namespace Membership.Keeper;
 
 /// <summary>Accepts connections from the daemon and dispatches its commands. Resources keep running when the daemon disconnects.</summary>
 internal sealed class DaemonCommandServer(
-    Socket listener, HeldResources resources, ProbeRunner probes, FenceExecutor fencing, PrerequisiteChecker prerequisites, KeeperLog log)
+    Socket listener, HeldResources resources, ProbeRunner probes, FenceExecutor fencing, PrerequisiteChecker prerequisites, KeeperLog log,
+    TimeProvider time)
 {
     /// <summary>The maximum number of events queued for a daemon that is not reading. On overflow its connection is closed.</summary>
     private const int QueuedEventsMax = 4096;
@@ -17,7 +18,7 @@ internal sealed class DaemonCommandServer(
     /// <summary>The maximum number of concurrent connections. Further connections are closed immediately.</summary>
     private const int ConnectionsMax = 16;
 
-    private readonly InstallCommandHandler _installs = new(log);
+    private readonly InstallCommandHandler _installs = new(log, time);
     private int _connectionCount;
 
     /// <summary>Whether at least one connection is open.</summary>
@@ -82,7 +83,7 @@ internal sealed class DaemonCommandServer(
 
     private async Task ReadCommandsAsync(LineReader lines, ChannelWriter<KeeperEvent> events, CancellationToken cancellationToken)
     {
-        await using var readiness = new ReadinessMonitor(prerequisites, events);
+        await using var readiness = new ReadinessMonitor(prerequisites, events, time);
         while (await lines.ReadAsync(cancellationToken) is { } line)
         {
             if (!KeeperJson.TryRead(line.Span, out KeeperCommand? command, out var error)) events.TryWrite(new KeeperEvent.Rejected(error));

@@ -8,7 +8,7 @@ internal sealed partial class HeldResources
     /// <summary>The interval between checks for a failed resource's missing prerequisite.</summary>
     private static readonly TimeSpan PrerequisitePollInterval = TimeSpan.FromMilliseconds(250);
 
-    private readonly RestartBackoff _restartBackoff = new(TimeProvider.System);
+    private readonly RestartBackoff _restartBackoff = new(time);
 
     /// <param name="lackedPrerequisites">True if the resource failed because a prerequisite was missing on this node.</param>
     /// <param name="hasPrerequisites">Checks whether the prerequisites are met. May block on disk I/O.</param>
@@ -37,7 +37,7 @@ internal sealed partial class HeldResources
             lock (_gate) return _finalStatusByName.GetValueOrDefault(ended.Name) == ended;
         }
 
-        do await Task.Delay(PrerequisitePollInterval);
+        do await Task.Delay(PrerequisitePollInterval, time);
         while (IsLatestHold() && !await Task.Run(hasPrerequisites));
         lock (_gate)
         {

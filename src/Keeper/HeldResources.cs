@@ -28,7 +28,8 @@ internal sealed partial class HeldResources(
     CopyRegistry copies,
     VirtualRouters routers,
     BalancerType balancers,
-    KeeperLog log)
+    KeeperLog log,
+    TimeProvider time)
 {
     private const string CgroupPrefix = "membership-";
     private const int NameLengthMax = 64 + 1 + 64;   // A copy of a clone is named NAME@NODE.
@@ -244,7 +245,7 @@ internal sealed partial class HeldResources(
             // An address that came up before its balancers' ports were reserved would answer their connections with resets.
             var reserved = start.Type == "ip" ? balancers.Settled : Task.CompletedTask;
             supervisor.StartSupervising(
-                Task.WhenAll([.. older.Select(each => each.Completion), reserved, Task.Delay(_restartBackoff.GetDelay(start.Name))]),
+                Task.WhenAll([.. older.Select(each => each.Completion), reserved, Task.Delay(_restartBackoff.GetDelay(start.Name), time)]),
                 isAdopted: false);
             lease.Wake();
         }
@@ -414,7 +415,7 @@ internal sealed partial class HeldResources(
         var maintenance = new MaintenanceFlag(record.InMaintenance);
         var resource = types.Create(record, maintenance, () => GetExclusiveFlag(record) is not false);
         resource.OnAddressConflict(ReportWarnings);
-        return new ResourceSupervisor(record, lease.HandledExpiryCount, resource, maintenance, OnStateChanged)
+        return new ResourceSupervisor(record, lease.HandledExpiryCount, resource, maintenance, OnStateChanged, time)
         {
             WaitForDaemonWithoutStopOrder = () => _daemonWithoutStopOrder.Task,
         };

@@ -46,8 +46,9 @@ internal static class KeeperProcess
 
     /// <summary>Runs the keeper until it shuts down, and returns the process exit code.</summary>
     /// <param name="watchdogs">Opens the watchdog devices that can reset this host.</param>
+    /// <param name="time">The clock for all delays, timers and timeouts. The lease is on the kernel's clock instead.</param>
     /// <exception cref="KeeperStartException">The keeper cannot use its directory.</exception>
-    public static async Task<int> RunAsync(KeeperCommandLine options, IWatchdogProvider watchdogs)
+    public static async Task<int> RunAsync(KeeperCommandLine options, IWatchdogProvider watchdogs, TimeProvider time)
     {
         // Mark inherited file descriptors close-on-exec, so that they do not leak into child processes.
         foreach (var path in Directory.EnumerateFiles("/proc/self/fd"))
@@ -74,7 +75,7 @@ internal static class KeeperProcess
             // The directory lock and the lease page are never disposed: background threads use them until the process exits.
             var directoryLock = LockDirectory(options.RuntimeDirectory);
             var page = LeasePage.Create(KeeperDirectory.GetLeasePath(options.RuntimeDirectory));
-            var code = await await Task.WhenAny(ServeAsync(options, page, watchdogs, log), fatal.Task);
+            var code = await await Task.WhenAny(ServeAsync(options, page, watchdogs, log, time), fatal.Task);
             GC.KeepAlive(directoryLock);
             return code;
         }
@@ -89,7 +90,8 @@ internal static class KeeperProcess
         }
     }
 
-    private static async Task<int> ServeAsync(KeeperCommandLine options, LeasePage page, IWatchdogProvider watchdogs, KeeperLog log)
+    private static async Task<int> ServeAsync(
+        KeeperCommandLine options, LeasePage page, IWatchdogProvider watchdogs, KeeperLog log, TimeProvider time)
     {
         using var shutdown = new CancellationTokenSource();
         var stopRequested = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -103,37 +105,37 @@ internal static class KeeperProcess
         using var interrupted = PosixSignalRegistration.Create(PosixSignal.SIGINT, OnStopSignal);
         var manager = SystemdNotifier.FromEnvironment((state, reason) => log.WriteLine($"cannot send {state} to systemd: {reason}"));
         // Started first: adopting resources may take longer than systemd's watchdog timeout.
-        var feeding = FeedSystemdWatchdogAsync(manager, shutdown.Token);
+        var feeding = FeedSystemdWatchdogAsync(manager, time, shutdown.Token);
         feeding.StopProcessOnFailure("feeding the service manager's watchdog");
         var stateFile = Path.Combine(options.RuntimeDirectory, StateFileName);
         var previousState = HoldFile.Read(stateFile);
         var lease = new LeaseMonitor(page, previousState.Breaks);
-        var children = new ChildProcesses();
+        var children = new ChildProcesses(time);
         var interfaces = new InterfaceMonitor();
         var hostQueries = new HostQueries(Path.Combine(options.RuntimeDirectory, "watchdog.answer"), children);
         var watchdog = new WatchdogController(
-            watchdogs, new SystemdDescriptorStore(manager, hostQueries.CountStoredDescriptorsAsync), hostQueries.DetectHypervisorAsync,
-            Path.Combine(options.RuntimeDirectory, WatchdogFileName), log);
+            watchdogs, new SystemdDescriptorStore(manager, hostQueries.CountStoredDescriptorsAsync, time),
+            hostQueries.DetectHypervisorAsync, Path.Combine(options.RuntimeDirectory, WatchdogFileName), log, time);
         var copies = new CopyRegistry();
-        var ocf = new OcfType(options.RuntimeDirectory, children, copies, log);
-        var balancers = new BalancerType(options.RuntimeDirectory, children, log);
+        var ocf = new OcfType(options.RuntimeDirectory, children, copies, log, time);
+        var balancers = new BalancerType(options.RuntimeDirectory, children, log, time);
         IResourceType[] types =
         [
-            new MountType(options.RuntimeDirectory, children, log), ocf, new ContainerType(options.RuntimeDirectory, children, log),
-            new RouteType(interfaces),
+            new MountType(options.RuntimeDirectory, children, log, time), ocf,
+            new ContainerType(options.RuntimeDirectory, children, log, time), new RouteType(interfaces),
             new ReplicatedType("postgresql", copies, hold => new PostgresData(hold, children, () => ocf.Node.Cluster)),
             new ReplicatedType("drbd", copies, hold => new DrbdData(hold, options.RuntimeDirectory, children, () => ocf.Node.Cluster)),
             balancers,
         ];
-        var routers = new VirtualRouters(options.RuntimeDirectory, interfaces, log.WriteLine);
-        var scanner = new UnmanagedResourceScanner(options.RuntimeDirectory, interfaces, children, log, types, routers);
+        var routers = new VirtualRouters(options.RuntimeDirectory, interfaces, log.WriteLine, time);
+        var scanner = new UnmanagedResourceScanner(options.RuntimeDirectory, interfaces, children, log, types, routers, time);
         var resources = new HeldResources(
-            stateFile, lease, new ResourceFactory(options.RuntimeDirectory, page, lease, interfaces, children, log, types, routers),
-            scanner, watchdog, ocf.Node, copies, routers, balancers, log);
+            stateFile, lease, new ResourceFactory(options.RuntimeDirectory, page, lease, interfaces, children, log, types, routers, time),
+            scanner, watchdog, ocf.Node, copies, routers, balancers, log, time);
         // With an unlimited lease an operator has pinned the resources here. No other node takes them over, so no reset is needed.
         watchdog.Start(SystemdDescriptorStore.GetInheritedDescriptor(), () => !lease.IsExpired, () =>
             !resources.HasExclusiveResource || lease.IsUnlimited);
-        var fencing = new FenceExecutor(options.RuntimeDirectory, lease, children, log);
+        var fencing = new FenceExecutor(options.RuntimeDirectory, lease, children, log, time);
         await fencing.KillOrphanedAgentsAsync();
         await resources.AdoptAsync(previousState.Holds);
         lease.Start(() => !resources.IsEmpty || fencing.DependsOnLease, resources.ForceStopAll);
@@ -141,18 +143,19 @@ internal static class KeeperProcess
         using var listener = Listen(KeeperDirectory.GetSocketPath(options.RuntimeDirectory), OwnerOnlyFileMode);
         // Not disposed: the server's thread uses the socket until the process exits.
         if (TryListenForLockCommands(KeeperDirectory.GetLockCommandSocketPath(options.RuntimeDirectory), log) is { } commands)
-            new LockCommandServer(commands, log).Start();
+            new LockCommandServer(commands, log, time).Start();
         log.WriteLine($"listening in {options.RuntimeDirectory}");
         var server = new DaemonCommandServer(
-            listener, resources, new ProbeRunner(children), fencing, new PrerequisiteChecker(interfaces, scanner.GetUnitLoadState, types),
-            log);
+            listener, resources, new ProbeRunner(children, time), fencing,
+            new PrerequisiteChecker(interfaces, scanner.GetUnitLoadState, types), log, time);
         var serving = server.RunAsync(shutdown.Token);
         var idle = options.ExitWhenIdle
-            ? WaitUntilIdleAsync(() => resources.IsEmpty && !fencing.DependsOnLease && !server.IsConnected, shutdown.Token)
-            : Task.Delay(Timeout.Infinite, shutdown.Token);
+            ? WaitUntilIdleAsync(() => resources.IsEmpty && !fencing.DependsOnLease && !server.IsConnected, time, shutdown.Token)
+            : Task.Delay(Timeout.InfiniteTimeSpan, time, shutdown.Token);
         idle.StopProcessOnFailure("waiting for the keeper to become idle");
         if (await Task.WhenAny(serving, idle, stopRequested.Task) == serving) await serving;
-        var isPermanent = stopRequested.Task.IsCompleted && await QueryUnitJobAsync(options.RuntimeDirectory, children) == UnitJob.Stop;
+        var isPermanent = stopRequested.Task.IsCompleted
+            && await QueryUnitJobAsync(options.RuntimeDirectory, children, time) == UnitJob.Stop;
         if (isPermanent)
         {
             log.WriteLine("stopping: resources are being handed over to other nodes");
@@ -164,7 +167,7 @@ internal static class KeeperProcess
         await fencing.ShutDownAsync();
         await watchdog.ShutDownAsync(isPermanent);
         await shutdown.CancelAsync();
-        await Task.WhenAny(serving, Task.Delay(FinalFlushTimeout));
+        await Task.WhenAny(serving, Task.Delay(FinalFlushTimeout, time));
         await feeding;
         log.WriteLine(
             resources.IsEmpty ? "exiting; no resources are held" : "exiting; resources keep running and the next keeper adopts them");
@@ -175,10 +178,10 @@ internal static class KeeperProcess
     /// Sends keep-alive notifications to systemd. If the keeper freezes or its thread pool starves, systemd kills it and the next keeper
     /// adopts the resources.
     /// </summary>
-    private static async Task FeedSystemdWatchdogAsync(SystemdNotifier manager, CancellationToken cancellationToken)
+    private static async Task FeedSystemdWatchdogAsync(SystemdNotifier manager, TimeProvider time, CancellationToken cancellationToken)
     {
         if (manager.WatchdogFeedInterval is not { } interval) return;
-        using var timer = new PeriodicTimer(interval);
+        using var timer = new PeriodicTimer(interval, time);
         try
         {
             do manager.NotifyAlive();
@@ -194,7 +197,7 @@ internal static class KeeperProcess
     /// Queries whether systemd is stopping or restarting the keeper. If the query fails (for example, /run is full), resources keep
     /// running.
     /// </summary>
-    private static async Task<UnitJob> QueryUnitJobAsync(string directory, ChildProcesses children)
+    private static async Task<UnitJob> QueryUnitJobAsync(string directory, ChildProcesses children, TimeProvider time)
     {
         string[] environment =
         [
@@ -207,7 +210,7 @@ internal static class KeeperProcess
                 await outputPipe.RunAsync(children, new SpawnRequest(command, "/", environment), UnitJobQuery.CommandTimeout)
                     is ({ IsSuccess: true }, var text)
                     ? text
-                    : null);
+                    : null, time);
         }
         catch (ResourceException)
         {
@@ -258,13 +261,13 @@ internal static class KeeperProcess
     }
 
     /// <summary>Completes when the keeper has been idle for <see cref="IdleTimeout"/>.</summary>
-    private static async Task WaitUntilIdleAsync(Func<bool> isIdle, CancellationToken cancellationToken)
+    private static async Task WaitUntilIdleAsync(Func<bool> isIdle, TimeProvider time, CancellationToken cancellationToken)
     {
-        var since = TimeProvider.System.GetTimestamp();
-        while (TimeProvider.System.GetElapsedTime(since) < IdleTimeout)
+        var since = time.GetTimestamp();
+        while (time.GetElapsedTime(since) < IdleTimeout)
         {
-            await Task.Delay(IdlePollInterval, cancellationToken);
-            if (!isIdle()) since = TimeProvider.System.GetTimestamp();
+            await Task.Delay(IdlePollInterval, time, cancellationToken);
+            if (!isIdle()) since = time.GetTimestamp();
         }
     }
 }

@@ -9,7 +9,7 @@ namespace Membership.Keeper;
 /// Runs probes (commands that test whether this node is fit to run a resource) concurrently. The daemon cannot run them, because its
 /// sandbox hides the host's /tmp, home directories and most of the file system.
 /// </summary>
-internal sealed class ProbeRunner(ChildProcesses children)
+internal sealed class ProbeRunner(ChildProcesses children, TimeProvider time)
 {
     /// <summary>The maximum number of concurrent probes. Further probes are not run and their result is reported as unknown.</summary>
     private const int ConcurrentProbesMax = 256;
@@ -60,7 +60,7 @@ internal sealed class ProbeRunner(ChildProcesses children)
     {
         try
         {
-            return (await exited.WaitAsync(timeout)).IsSuccess;
+            return (await exited.WaitAsync(timeout, time)).IsSuccess;
         }
         catch (TimeoutException)
         {

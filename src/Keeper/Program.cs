@@ -16,7 +16,7 @@ try
         return ExitCode.Ok;
     }
 
-    return await KeeperProcess.RunAsync(options, new KernelWatchdogProvider());
+    return await KeeperProcess.RunAsync(options, new KernelWatchdogProvider(), TimeProvider.System);
 }
 catch (KeeperStartException startError)
 {

@@ -33,13 +33,13 @@ internal sealed partial class ResourceSupervisor
     private async Task<HealthCheckResult?> WaitUntilHealthyAsync(CancellationToken cancellationToken)
     {
         if (_resource.HealthCheckInterval is not { } interval) return null;
-        var started = TimeProvider.System.GetTimestamp();
+        var started = _time.GetTimestamp();
         while (await CheckHealthAsync(cancellationToken) is { Health: not Health.Healthy } result)
         {
             if (result.Health is Health.Exited or Health.CannotCheck) return result;
-            if (TimeProvider.System.GetElapsedTime(started) > _resource.StartTimeout)
+            if (_time.GetElapsedTime(started) > _resource.StartTimeout)
                 return result with { Message = $"did not become healthy within {_resource.StartTimeout.TotalSeconds} s: {result.Message}" };
-            await _resource.WaitForNextCheckAsync(interval < FirstCheckInterval ? interval : FirstCheckInterval, cancellationToken);
+            await _resource.WaitForNextCheckAsync(interval < FirstCheckInterval ? interval : FirstCheckInterval, _time, cancellationToken);
         }
 
         return null;
@@ -63,7 +63,7 @@ internal sealed partial class ResourceSupervisor
     private async Task WaitForNextCheckAsync(Task maintenanceChange, CancellationToken cancellationToken)
     {
         using var wait = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
-        var due = _resource.WaitForNextCheckAsync(_resource.HealthCheckInterval ?? Timeout.InfiniteTimeSpan, wait.Token);
+        var due = _resource.WaitForNextCheckAsync(_resource.HealthCheckInterval ?? Timeout.InfiniteTimeSpan, _time, wait.Token);
         if (await Task.WhenAny(due, maintenanceChange) != due) await wait.CancelAsync();
         try
         {
@@ -80,11 +80,11 @@ internal sealed partial class ResourceSupervisor
     /// </summary>
     private async Task<HealthCheckResult?> CheckUntilConclusiveAsync(CancellationToken cancellationToken)
     {
-        var began = TimeProvider.System.GetTimestamp();
+        var began = _time.GetTimestamp();
         for (var attempts = 1; ; attempts++)
         {
             var result = await CheckHealthAsync(cancellationToken);
-            var elapsed = TimeProvider.System.GetElapsedTime(began);
+            var elapsed = _time.GetElapsedTime(began);
             if (result.Health == Health.Healthy)
             {
                 if (Problem is not null) SetState(HeldState.Running, "is running");
@@ -102,7 +102,7 @@ internal sealed partial class ResourceSupervisor
             if (elapsed >= ProblemReportDelay && !isAlreadyReported)
                 ReportProblem(
                     result.Health == Health.NoResponse ? HeldResourceProblem.Unknown : HeldResourceProblem.Starting, result.Message);
-            await Task.Delay(NoResponsePolicy.RetryInterval, cancellationToken);
+            await Task.Delay(NoResponsePolicy.RetryInterval, _time, cancellationToken);
         }
     }
 
@@ -126,9 +126,9 @@ internal sealed partial class ResourceSupervisor
     private void ReportProblem(HeldResourceProblem kind, string reason)
     {
         if (Problem is { } known && known.Kind == kind
-            && (known.Reason == reason || TimeProvider.System.GetElapsedTime(_problemReportedAt) < ProblemReportIntervalMin))
+            && (known.Reason == reason || _time.GetElapsedTime(_problemReportedAt) < ProblemReportIntervalMin))
             return;
-        (Problem, _problemReportedAt) = ((kind, reason), TimeProvider.System.GetTimestamp());
+        (Problem, _problemReportedAt) = ((kind, reason), _time.GetTimestamp());
         _onStateChanged(this);
         if (kind is HeldResourceProblem.Stuck) _firstStopFailure.TrySetResult();
     }

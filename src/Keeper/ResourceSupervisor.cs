@@ -28,13 +28,18 @@ internal sealed partial class ResourceSupervisor
 
     private readonly IResource _resource;
     private readonly Action<ResourceSupervisor> _onStateChanged;
+    private readonly TimeProvider _time;
     private readonly TaskCompletionSource<StopCause> _stopRequested = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
     /// <param name="leaseExpiryCount">The number of lease expiries that the keeper had handled when the resource was started.</param>
     /// <param name="changed">Called after each state change. Calls are never concurrent.</param>
     public ResourceSupervisor(
-        HoldRecord record, long leaseExpiryCount, IResource resource, MaintenanceFlag maintenance, Action<ResourceSupervisor> changed) =>
-        (Record, LeaseExpiryCount, _resource, Maintenance, _onStateChanged) = (record, leaseExpiryCount, resource, maintenance, changed);
+        HoldRecord record, long leaseExpiryCount, IResource resource, MaintenanceFlag maintenance, Action<ResourceSupervisor> changed,
+        TimeProvider time)
+    {
+        (Record, LeaseExpiryCount, Maintenance) = (record, leaseExpiryCount, maintenance);
+        (_resource, _onStateChanged, _time) = (resource, changed, time);
+    }
 
     /// <summary>Whether failed health checks are only reported. Stop requests and lease expiry apply regardless.</summary>
     public MaintenanceFlag Maintenance { get; }
@@ -115,7 +120,7 @@ internal sealed partial class ResourceSupervisor
         WasStoppedByLeaseExpiry = cause.LeaseEnded;
         LackedPrerequisites = cause is { Failed: true, LeaseEnded: false } && await IsPrerequisiteMissingAsync();
         SetState(cause.Failed ? HeldState.Failed : HeldState.Stopped, cause.Reason + await details);
-        if (ControlGroup.Find(Record.Group) is { } group) await group.RemoveAsync();
+        if (ControlGroup.Find(Record.Group) is { } group) await group.RemoveAsync(_time);
     }
 
     /// <summary>Returns true if a prerequisite of the resource is missing. A disk that hangs counts as missing.</summary>
@@ -123,7 +128,7 @@ internal sealed partial class ResourceSupervisor
     {
         var check = Task.Run(() => _resource.HasPrerequisites);
         check.LogOnFailure($"checking the prerequisites of {Record.Name}");
-        await Task.WhenAny(check, Task.Delay(PrerequisiteCheckTimeout));
+        await Task.WhenAny(check, Task.Delay(PrerequisiteCheckTimeout, _time));
         return !check.IsCompletedSuccessfully || !await check;
     }
 
@@ -135,12 +140,14 @@ internal sealed partial class ResourceSupervisor
             try
             {
                 var stopping = _resource.StopAsync(cause.Timeout);
-                if (cause is { Failed: true, LeaseEnded: false } && await Task.WhenAny(stopping, Task.Delay(ProblemReportDelay)) != stopping
+                if (cause is { Failed: true, LeaseEnded: false }
+                    && await Task.WhenAny(stopping, Task.Delay(ProblemReportDelay, _time)) != stopping
                     && Problem is null)
                     ReportProblem(HeldResourceProblem.Stopping, cause.Reason);
-                await Task.WhenAny(stopping, Task.Delay(cause.Timeout));
-                while (!stopping.IsCompleted && _resource.IsStoppingGracefully) await Task.WhenAny(stopping, Task.Delay(StopRetryInterval));
-                if (await Task.WhenAny(stopping, Task.Delay(StuckReportDelay)) != stopping)
+                await Task.WhenAny(stopping, Task.Delay(cause.Timeout, _time));
+                while (!stopping.IsCompleted && _resource.IsStoppingGracefully)
+                    await Task.WhenAny(stopping, Task.Delay(StopRetryInterval, _time));
+                if (await Task.WhenAny(stopping, Task.Delay(StuckReportDelay, _time)) != stopping)
                     ReportProblem(HeldResourceProblem.Stuck, "is still running after being killed");
                 await stopping;
                 return;
@@ -149,7 +156,7 @@ internal sealed partial class ResourceSupervisor
             {
                 StateDescription = $"{cause.Reason}; the stop failed and is being retried: {e.Message}";
                 ReportProblem(HeldResourceProblem.Stuck, cause.Failed ? $"{e.Message}; {cause.Reason}" : e.Message);
-                await Task.Delay(StopRetryInterval);
+                await Task.Delay(StopRetryInterval, _time);
             }
         }
     }

@@ -42,11 +42,13 @@ public static class UnitJobQuery
     /// Returns the current job of this process's unit. A failed command is retried for two seconds, and a slow one is awaited.
     /// </summary>
     /// <param name="run">Runs a command and returns its output, or null if it fails or exceeds <see cref="CommandTimeout"/>.</param>
-    public static async Task<UnitJob> QueryAsync(Func<IReadOnlyList<string>, Task<string?>> run)
+    /// <param name="time">The clock for the retries, or null for the system's.</param>
+    public static async Task<UnitJob> QueryAsync(Func<IReadOnlyList<string>, Task<string?>> run, TimeProvider? time = null)
     {
+        time ??= TimeProvider.System;
         if (FindOwnUnit() is not { } unit || !File.Exists(SystemctlPath)) return UnitJob.NoUnit;
         var systemctl = GetSystemctlCommand();
-        for (var since = TimeProvider.System.GetTimestamp(); ; await Task.Delay(RetryInterval))
+        for (var since = time.GetTimestamp(); ; await Task.Delay(RetryInterval, time))
         {
             if (await run([.. systemctl, "show", "--property=MainPID,Job", "--", unit]) is { } output)
             {
@@ -58,7 +60,7 @@ public static class UnitJobQuery
                     return type == "stop" ? UnitJob.Stop : UnitJob.Restart;
             }
 
-            if (TimeProvider.System.GetElapsedTime(since) > RetryDuration) return UnitJob.Unknown;
+            if (time.GetElapsedTime(since) > RetryDuration) return UnitJob.Unknown;
         }
     }
 

@@ -158,9 +158,9 @@ public sealed class ControlGroup
     }
 
     /// <inheritdoc cref="Remove"/>
-    public async Task RemoveAsync()
+    public async Task RemoveAsync(TimeProvider time)
     {
-        for (var tries = 1; !TryRemove() && tries < RemovalAttemptsMax; tries++) await Task.Delay(RemovalRetryInterval);
+        for (var tries = 1; !TryRemove() && tries < RemovalAttemptsMax; tries++) await Task.Delay(RemovalRetryInterval, time);
     }
 
     /// <summary>Tries to remove the cgroup and its descendants. Returns false if it still contains processes.</summary>

@@ -106,9 +106,10 @@ internal sealed class AddressGuardWorker(string keeperId, LeasePage lease, Actio
         foreach (var guard in _activeGuards)
         {
             if ((all is null || guard.AreTablesIntact(all)) && guard.RemainingLeaseMs > 0 && _renewers[guard].TryRenew(filter)) continue;
-            var began = TimeProvider.System.GetTimestamp();
+            var began = LeasePage.MonotonicNowNs;
             var errno = RenewByTransaction(filter, guard, all);
-            mustRepeat |= errno == 0 && guard.RemainingLeaseMs > 0 && TimeProvider.System.GetElapsedTime(began) > TransactionDelayMax;
+            mustRepeat |= errno == 0 && guard.RemainingLeaseMs > 0
+                && LeasePage.MonotonicNowNs - began > TransactionDelayMax.TotalNanoseconds;
             if (errno != 0) MarkGuardFailed(guard, changes, $"nftables rejected the lease guard for the address: {Libc.Describe(errno)}");
         }
 

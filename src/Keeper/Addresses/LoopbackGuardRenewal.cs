@@ -1,5 +1,6 @@
 using System.Net.Sockets;
 using System.Security.Cryptography;
+using Membership.KeeperContract;
 using Membership.Linux;
 
 namespace Membership.Keeper.Addresses;
@@ -85,9 +86,9 @@ internal sealed class LoopbackGuardRenewal : IDisposable
     /// </summary>
     public bool TryRedeemTicket(int ticket, int step)
     {
-        var sent = TimeProvider.System.GetTimestamp();
+        var sent = LeasePage.MonotonicNowNs;   // The kernel counts the timeout down on its own clock.
         if (!SendRenewalFrame(ticket, step) || _filter.QueryElementRemainingMs(_table.BuildLeaseQuery()) is not { } remaining) return false;
-        var elapsed = TimeProvider.System.GetElapsedTime(sent).TotalMilliseconds;
+        var elapsed = (LeasePage.MonotonicNowNs - sent) / 1e6;
         var timeout = GuardRenewalFrames.SelectableTimeoutsMs[step - 1];
         return remaining <= timeout && remaining >= timeout - elapsed - (2 * KernelTickMaxMs);
     }

@@ -3,7 +3,7 @@ using System.Threading.Channels;
 namespace Membership.Keeper.Balancing;
 
 /// <summary>Wakes one task. A signal that is set while no task waits is remembered; repeated signals count as one.</summary>
-internal sealed class AsyncSignal
+internal sealed class AsyncSignal(TimeProvider time)
 {
     private readonly Channel<bool> _signals = Channel.CreateBounded<bool>(1);
     private Task<bool>? _next;
@@ -14,7 +14,7 @@ internal sealed class AsyncSignal
     public async Task<bool> WaitAsync(TimeSpan timeout, CancellationToken cancellationToken)
     {
         Task next = _next ??= _signals.Reader.ReadAsync(CancellationToken.None).AsTask();
-        await next.WaitAsync(timeout, cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await next.WaitAsync(timeout, time, cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         cancellationToken.ThrowIfCancellationRequested();
         if (!next.IsCompleted) return false;
         _next = null;

@@ -15,10 +15,11 @@ internal sealed class BalancerResource(
     private readonly TaskCompletionSource<string> _ended = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly TaskCompletionSource _forwarding = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly CancellationTokenSource _stopping = new();
-    private readonly AsyncSignal _changed = new();
+    private readonly AsyncSignal _changed = new(hold.Time);
     private readonly List<Task> _workers = [];   // Added to only by _steering.
     private readonly ConnectionCounter _counter = new(
-        settings, RuleLoader.GetTableName(hold.Record.Name), servers => type.Report(new(hold.Record.Name, hold.Record.Hold, servers)));
+        settings, RuleLoader.GetTableName(hold.Record.Name), servers => type.Report(new(hold.Record.Name, hold.Record.Hold, servers)),
+        hold.Time);
     private Task? _steering;
 
     public TimeSpan? HealthCheckInterval => null;
@@ -37,7 +38,7 @@ internal sealed class BalancerResource(
         _steering = RunAsync(SteerAsync);
         try
         {
-            await _forwarding.Task.WaitAsync(StartTimeout, cancellationToken);
+            await _forwarding.Task.WaitAsync(StartTimeout, hold.Time, cancellationToken);
         }
         catch (TimeoutException)
         {

@@ -9,7 +9,7 @@ namespace Membership.Keeper.Balancing;
 /// <summary>The resource type <c>balancer</c>. It also reserves a balancer's ports for as long as the keeper holds its address.</summary>
 /// <remarks>The caller must not overlap calls of <see cref="Configure"/> and <see cref="SetHeldResources"/>.</remarks>
 /// <param name="directory">The keeper's runtime directory.</param>
-internal sealed class BalancerType(string directory, ChildProcesses children, KeeperLog log) : IResourceType
+internal sealed class BalancerType(string directory, ChildProcesses children, KeeperLog log, TimeProvider time) : IResourceType
 {
     private static readonly TimeSpan RepairInterval = TimeSpan.FromMilliseconds(500);
 
@@ -104,7 +104,7 @@ internal sealed class BalancerType(string directory, ChildProcesses children, Ke
         while (true)
         {
             foreach (var table in _tables.Values) table.Repair();
-            await Task.WhenAll(Settled, Task.Delay(RepairInterval));
+            await Task.WhenAll(Settled, Task.Delay(RepairInterval, time));
         }
     }
 }

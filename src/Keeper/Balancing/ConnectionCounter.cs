@@ -5,7 +5,8 @@ namespace Membership.Keeper.Balancing;
 
 /// <summary>Counts the connections of a running balancer after each change and periodically, and reports its servers.</summary>
 /// <remarks>Reading large sets takes seconds, so this is separate from the loading of rules.</remarks>
-internal sealed class ConnectionCounter(BalancerSettings settings, string table, Action<IReadOnlyList<ServerCondition>> report)
+internal sealed class ConnectionCounter(
+    BalancerSettings settings, string table, Action<IReadOnlyList<ServerCondition>> report, TimeProvider time)
 {
     /// <summary>A pause lasts at least this many times as long as the count before it.</summary>
     private const int PauseFactor = 20;
@@ -13,7 +14,7 @@ internal sealed class ConnectionCounter(BalancerSettings settings, string table,
     private static readonly TimeSpan Interval = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan DrainInterval = TimeSpan.FromSeconds(1);
 
-    private readonly AsyncSignal _changed = new();
+    private readonly AsyncSignal _changed = new(time);
     private volatile Loaded? _loaded;
 
     private sealed record Loaded(IReadOnlyList<PlannedServer> Plan, IReadOnlyList<ServerCondition> Conditions);
@@ -36,14 +37,14 @@ internal sealed class ConnectionCounter(BalancerSettings settings, string table,
         {
             await _changed.WaitAsync(pause, cancellationToken);
             if (_loaded is not { } loaded) continue;
-            var began = TimeProvider.System.GetTimestamp();
+            var began = time.GetTimestamp();
             var counts = await Task.Factory.StartNew(
                 () => Count(kernel, loaded.Plan, cancellationToken), cancellationToken, TaskCreationOptions.LongRunning,
                 TaskScheduler.Default);
             var servers = loaded.Conditions.Select(each => each with { Connections = counts.GetValueOrDefault(each.Name) }).ToList();
             if (IsCurrent(loaded.Plan)) report(servers);
             var interval = servers.Exists(static each => each is { IsDrained: true, Connections: > 0 }) ? DrainInterval : Interval;
-            pause = TimeSpan.FromTicks(Math.Max(interval.Ticks, TimeProvider.System.GetElapsedTime(began).Ticks * PauseFactor));
+            pause = TimeSpan.FromTicks(Math.Max(interval.Ticks, time.GetElapsedTime(began).Ticks * PauseFactor));
         }
     }
 

@@ -14,12 +14,13 @@ internal sealed class ServerMonitor
 
     private readonly (IHealthCheck Check, HealthSettings Settings)? _health;
     private readonly Action<string> _log;
+    private readonly TimeProvider _time;
     private volatile string? _failure;
 
     /// <exception cref="ResourceException">The settings of the check are invalid.</exception>
     public ServerMonitor(BalancerSettings balancer, ServerSettings server, int index, HoldContext hold, ChildProcesses children)
     {
-        (Name, _log) = (server.Name, hold.Log);
+        (Name, _log, _time) = (server.Name, hold.Log, hold.Time);
         if ((server.Check ?? balancer.ServerCheck) is not { Health: { } json } check) return;
         var target = new IPEndPoint(IPAddress.Parse(check.Address ?? server.Address), check.Port ?? server.Port ?? balancer.Ports[0]);
         var health = new SettingsReader("health check").Read(json, SettingsJsonContext.Default.HealthSettings);
@@ -35,8 +36,8 @@ internal sealed class ServerMonitor
             health.Command is { } command
                 ? new CommandCheck(
                     command, new ResourceCommonSettings(health, Environment: environment), hold.MarkerVariable, children,
-                    () => hold.OpenCommandOutput($"check{index}"))
-                : ResourceFactory.CreateNetworkCheck(health),
+                    () => hold.OpenCommandOutput($"check{index}"), _time)
+                : ResourceFactory.CreateNetworkCheck(health, _time),
             health);
     }
 
@@ -55,9 +56,9 @@ internal sealed class ServerMonitor
         if (_health is not var (check, settings)) return;
         _failure = inherited;
         await Task.Yield();
-        var runner = new HealthMonitor(check, settings, TimeProvider.System, _log);
+        var runner = new HealthMonitor(check, settings, _time, _log);
         var verdict = inherited is null ? null : new HealthVerdict(IsPassing: inherited.Length == 0);
-        using var timer = new PeriodicTimer(TimeSpan.FromMilliseconds(settings.EveryMs));
+        using var timer = new PeriodicTimer(TimeSpan.FromMilliseconds(settings.EveryMs), _time);
         try
         {
             do

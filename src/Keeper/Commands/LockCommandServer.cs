@@ -7,7 +7,7 @@ namespace Membership.Keeper.Commands;
 /// kill it, and only if that user could kill it too.
 /// </summary>
 /// <param name="listener">The listening socket, which every local user can connect to.</param>
-internal sealed class LockCommandServer(Socket listener, KeeperLog log)
+internal sealed class LockCommandServer(Socket listener, KeeperLog log, TimeProvider time)
 {
     /// <summary>The maximum number of commands supervised at once. A further command is protected only by its own guard process.</summary>
     private const int CommandsMax = 256;
@@ -52,7 +52,7 @@ internal sealed class LockCommandServer(Socket listener, KeeperLog log)
         try
         {
             using var command = SupervisedLockCommand.ReceiveRegistration(socket);
-            command?.WaitAndKill(log);
+            command?.WaitAndKill(log, time);
         }
         finally
         {

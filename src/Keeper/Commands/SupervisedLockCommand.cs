@@ -48,11 +48,13 @@ internal sealed unsafe class SupervisedLockCommand : IDisposable
     }
 
     /// <summary>Waits until <c>mbr</c> closes the connection or the deadline passes, then kills whatever is left in the cgroup.</summary>
-    public void WaitAndKill(KeeperLog log)
+    /// <param name="time">A clock with the timestamps of <see cref="CommandDeadline"/>, in which <c>mbr</c> writes the deadline.</param>
+    public void WaitAndKill(KeeperLog log, TimeProvider time)
     {
         using var deadline = new CommandDeadline(new SafeFileHandle(_passedDescriptors[1], ownsHandle: false));
+        TimeSpan TimeUntil(long timestamp) => time.GetElapsedTime(time.GetTimestamp(), timestamp);
         var remaining = TimeSpan.Zero;
-        while ((remaining = CommandDeadline.TimeUntil(ReadDeadline(deadline))) > TimeSpan.Zero
+        while ((remaining = TimeUntil(ReadDeadline(deadline))) > TimeSpan.Zero
             && !_socket.Poll(remaining, SelectMode.SelectRead))
             ;
         if (HasProcesses()) Kill(log, remaining);

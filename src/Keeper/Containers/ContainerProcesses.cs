@@ -7,7 +7,7 @@ namespace Membership.Keeper.Containers;
 
 /// <summary>The processes of a container, as the kernel reports them. Thread-safe, and independent of the container runtime.</summary>
 /// <param name="find">Searches the host for the container's processes.</param>
-internal sealed partial class ContainerProcesses(Func<IEnumerable<ProcessKey>> find)
+internal sealed partial class ContainerProcesses(Func<IEnumerable<ProcessKey>> find, TimeProvider time)
 {
     private readonly Lock _gate = new();
     private volatile ProcessKey[] _known = [];
@@ -22,7 +22,7 @@ internal sealed partial class ContainerProcesses(Func<IEnumerable<ProcessKey>> f
     /// cgroup version and driver. Podman's monitor process, conmon, may have the ID there too.
     /// </summary>
     /// <param name="getId">Returns the container's full ID, or null if there is no container yet.</param>
-    public static ContainerProcesses InCgroupOf(Func<string?> getId) => new(() =>
+    public static ContainerProcesses InCgroupOf(Func<string?> getId, TimeProvider time) => new(() =>
     {
         if (getId() is not { } id) return [];
         var (container, monitor) = (Encoding.ASCII.GetBytes(id), Encoding.ASCII.GetBytes($"conmon-{id}"));
@@ -30,7 +30,7 @@ internal sealed partial class ContainerProcesses(Func<IEnumerable<ProcessKey>> f
             .Select(static entry => entry.Key)
             .Where(process => ProcessMarker.ProcFileContains(process.Id, "cgroup", container) == true
                 && ProcessMarker.ProcFileContains(process.Id, "cgroup", monitor) != true);
-    });
+    }, time);
 
     /// <summary>Returns whether any process on the host is in a cgroup that is named after a container ID.</summary>
     public static bool ExistForAnyContainer() =>
@@ -80,14 +80,12 @@ internal sealed partial class ContainerProcesses(Func<IEnumerable<ProcessKey>> f
     public void KillQuickly() => ProcessFamily.Signal(IsOldestAlive ? _known : List(), ProcessCalls.SignalKill);
 
     /// <summary>Waits until no process is left, and kills the processes from the moment when <paramref name="mustKill"/> is true.</summary>
-    public async Task WaitUntilGoneAsync(Func<bool> mustKill)
+    public Task WaitUntilGoneAsync(Func<bool> mustKill) => time.PollUntilAsync(() =>
     {
-        while (Exist)
-        {
-            if (mustKill()) Kill();
-            await Task.Delay(PollInterval);
-        }
-    }
+        if (!Exist) return true;
+        if (mustKill()) Kill();
+        return false;
+    }, PollInterval, CancellationToken.None);
 
     /// <summary>The polling interval for a container that is starting or stopping.</summary>
     public static TimeSpan PollInterval { get; } = TimeSpan.FromMilliseconds(25);

@@ -7,10 +7,10 @@ namespace Membership.Keeper.Containers;
 
 /// <summary>The resource type <c>container</c>, for podman, docker and systemd-nspawn.</summary>
 /// <param name="directory">The keeper's runtime directory.</param>
-internal sealed class ContainerType(string directory, ChildProcesses children, KeeperLog log) : IResourceType
+internal sealed class ContainerType(string directory, ChildProcesses children, KeeperLog log, TimeProvider time) : IResourceType
 {
     private readonly Dictionary<string, EngineQueries> _engines = ((string[])["podman", "docker"])
-        .ToDictionary(static name => name, name => new EngineQueries(new RuntimeProgram(name), directory, children, log));
+        .ToDictionary(static name => name, name => new EngineQueries(new RuntimeProgram(name), directory, children, log, time));
 
     public string Name => "container";
 

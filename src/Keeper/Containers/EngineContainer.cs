@@ -48,7 +48,7 @@ internal sealed class EngineContainer : IResource
         (_name, _clientGroup) = (ContainerSettings.GetContainerName(hold.Record.Name), ControlGroup.Find(hold.Record.Group));
         (_maintenanceChange, _wasInMaintenance) = (hold.Maintenance.NextChange, hold.Maintenance.IsSet);
         _record = ContainerRecord.Read(recordPath);
-        _processes = ContainerProcesses.InCgroupOf(() => _record?.Id);
+        _processes = ContainerProcesses.InCgroupOf(() => _record?.Id, _hold.Time);
     }
 
     public TimeSpan? HealthCheckInterval => TimeSpan.FromMilliseconds(_settings.CheckIntervalMs);
@@ -73,12 +73,12 @@ internal sealed class EngineContainer : IResource
 
     private ContainerEngine Engine => new(_settings.Program, Output.QueryPipe, _children, _hold.MarkerVariable, _clientGroup);
 
-    private ProcessFamily Clients => new(_hold.MarkerVariable, leader: null, _clientGroup);
+    private ProcessFamily Clients => new(_hold.MarkerVariable, leader: null, _clientGroup, _hold.Time);
 
     public async Task StartAsync(CancellationToken cancellationToken)
     {
-        using var limit = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, _forceStop.Token);
-        limit.CancelAfter(StartTimeout);
+        using var timeout = new CancellationTokenSource(StartTimeout, _hold.Time);
+        using var limit = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, _forceStop.Token, timeout.Token);
         try
         {
             if (!await TakeOverOrRemoveExistingAsync(limit.Token)) await CreateAndStartAsync(limit.Token);
@@ -117,13 +117,13 @@ internal sealed class EngineContainer : IResource
         return HealthCheckResult.Healthy;
     }
 
-    public async Task WaitForNextCheckAsync(TimeSpan interval, CancellationToken cancellationToken)
+    public async Task WaitForNextCheckAsync(TimeSpan interval, TimeProvider time, CancellationToken cancellationToken)
     {
-        var startedAt = TimeProvider.System.GetTimestamp();
+        var startedAt = time.GetTimestamp();
         // In maintenance, a container whose exit has been reported is checked at the usual interval.
-        if (_hold.Maintenance.IsSet && !_processes.Exist) await Task.Delay(interval, cancellationToken);
-        while (interval - TimeProvider.System.GetElapsedTime(startedAt) is { Ticks: > 0 } remaining && _processes.Exist)
-            await Task.Delay(remaining < ExitPollInterval ? remaining : ExitPollInterval, cancellationToken);
+        if (_hold.Maintenance.IsSet && !_processes.Exist) await Task.Delay(interval, time, cancellationToken);
+        while (interval - time.GetElapsedTime(startedAt) is { Ticks: > 0 } remaining && _processes.Exist)
+            await Task.Delay(remaining < ExitPollInterval ? remaining : ExitPollInterval, time, cancellationToken);
     }
 
     public void Resume() => _processes.Resume();
@@ -177,7 +177,7 @@ internal sealed class EngineContainer : IResource
         while (!_processes.Exist || !(await Engine.InspectAsync(record.Id, StartTimeout, cancellationToken)).IsRunning)
         {
             if (_exit.IsCompleted) throw new ResourceException($"container {_name} {await _exit}{Output.LogPipe.LastOutputSuffix}");
-            await Task.Delay(ContainerProcesses.PollInterval, cancellationToken);
+            await Task.Delay(ContainerProcesses.PollInterval, _hold.Time, cancellationToken);
         }
 
         Save(record with { Client = client, MayStart = false });
@@ -207,7 +207,7 @@ internal sealed class EngineContainer : IResource
 
     private async Task<string> DescribeExitAsync(CancellationToken cancellationToken)
     {
-        if (_exit is not null) await Task.WhenAny(_exit, Task.Delay(ClientExitWait, cancellationToken));
+        if (_exit is not null) await Task.WhenAny(_exit, Task.Delay(ClientExitWait, _hold.Time, cancellationToken));
         var lastOutput = Output.LogPipe.LastOutputSuffix;
         try
         {
@@ -247,9 +247,9 @@ internal sealed class EngineContainer : IResource
     /// <exception cref="ResourceException">The engine has not confirmed the removal, and may still run the container.</exception>
     private async Task StopContainerAsync(TimeSpan timeout)
     {
-        var requestedAt = TimeProvider.System.GetTimestamp();
+        var requestedAt = _hold.Time.GetTimestamp();
         TimeSpan GetRemaining() =>
-            !_forceStop.IsCancellationRequested && timeout - TimeProvider.System.GetElapsedTime(requestedAt) is { Ticks: > 0 } remaining
+            !_forceStop.IsCancellationRequested && timeout - _hold.Time.GetElapsedTime(requestedAt) is { Ticks: > 0 } remaining
                 ? remaining
                 : TimeSpan.Zero;
         bool MustKill() => GetRemaining() <= TimeSpan.Zero;
@@ -271,7 +271,7 @@ internal sealed class EngineContainer : IResource
     private async Task<string?> AskEngineToStopAndRemoveAsync(Func<TimeSpan> getRemaining)
     {
         // A hung engine must not delay the report of a stop that is certain, or the watchdog would reset the node.
-        using var patience = new CancellationTokenSource();
+        using var patience = new CancellationTokenSource(Timeout.InfiniteTimeSpan, _hold.Time);
         void LimitPatience() => patience.CancelAfter(NeedsConfirmation ? Timeout.InfiniteTimeSpan : getRemaining() + CleanupWait);
         LimitPatience();
         await using var atLeaseExpiry = _forceStop.Token.Register(LimitPatience);
@@ -288,7 +288,7 @@ internal sealed class EngineContainer : IResource
             if (getRemaining() > TimeSpan.Zero && _processes.Exist) await AskToStopAsync(id, getRemaining);
             KillStartingClient();
             await _processes.WaitUntilGoneAsync(() => getRemaining() <= TimeSpan.Zero);
-            if (_exit is not null) await Task.WhenAny(_exit, Task.Delay(ClientExitWait, _forceStop.Token));
+            if (_exit is not null) await Task.WhenAny(_exit, Task.Delay(ClientExitWait, _hold.Time, _forceStop.Token));
             await Engine.RemoveAsync(id, QueryTimeout, patience.Token);
             return null;
         }
@@ -329,7 +329,7 @@ internal sealed class EngineContainer : IResource
         while (!command.IsCompleted)
         {
             if (mustKill()) _processes.Kill();
-            await Task.WhenAny(command, Task.Delay(ExitPollInterval));
+            await Task.WhenAny(command, Task.Delay(ExitPollInterval, _hold.Time));
         }
     }
 

@@ -6,7 +6,7 @@ namespace Membership.Keeper.Containers;
 
 /// <summary>Asks podman or docker about containers and images that the keeper does not hold.</summary>
 /// <param name="directory">The keeper's runtime directory.</param>
-internal sealed class EngineQueries(RuntimeProgram program, string directory, ChildProcesses children, KeeperLog log)
+internal sealed class EngineQueries(RuntimeProgram program, string directory, ChildProcesses children, KeeperLog log, TimeProvider time)
 {
     private static readonly TimeSpan ImageQueryTimeout = TimeSpan.FromSeconds(10);
 
@@ -18,14 +18,14 @@ internal sealed class EngineQueries(RuntimeProgram program, string directory, Ch
     private Task _lastImageQuery = Task.CompletedTask;
     private string? _lastScanFailure;
 
-    public ImageProbe GetImage(string image) => _images.GetOrAdd(image, name => new ImageProbe(() => QueueImageQueryAsync(name)));
+    public ImageProbe GetImage(string image) => _images.GetOrAdd(image, name => new ImageProbe(() => QueueImageQueryAsync(name), time));
 
     /// <summary>Returns the state of containers, by resource name. Those without a definite answer are omitted.</summary>
     /// <param name="timeout">The time limit for each command.</param>
     public async Task<IReadOnlyDictionary<string, ScannedState>> ScanAsync(IReadOnlyList<string> resources, TimeSpan timeout)
     {
         Dictionary<string, ScannedState> states = [];
-        using var limit = new CancellationTokenSource(ScanTimeoutMax);
+        using var limit = new CancellationTokenSource(ScanTimeoutMax, time);
         try
         {
             using var pipe = new CommandOutputPipe(Path.Combine(directory, $"look.{program.Name}.answer"));
@@ -34,7 +34,8 @@ internal sealed class EngineQueries(RuntimeProgram program, string directory, Ch
             foreach (var resource in resources)
             {
                 var isActive = ids.TryGetValue(ContainerSettings.GetContainerName(resource), out var id)
-                    && (ContainerProcesses.InCgroupOf(() => id).Exist || !(await engine.InspectAsync(id, timeout, limit.Token)).IsInactive);
+                    && (ContainerProcesses.InCgroupOf(() => id, time).Exist
+                        || !(await engine.InspectAsync(id, timeout, limit.Token)).IsInactive);
                 states[resource] = isActive ? ScannedState.Active : ScannedState.Inactive;
             }
 

@@ -4,7 +4,7 @@ namespace Membership.Keeper.Containers;
 
 /// <summary>Remembers whether an image is in an engine's local storage. Asking the engine is too slow for every readiness round.</summary>
 /// <param name="queryIsMissing">Asks the engine. Returns false if the image is present or the engine does not answer.</param>
-internal sealed class ImageProbe(Func<Task<bool>> queryIsMissing)
+internal sealed class ImageProbe(Func<Task<bool>> queryIsMissing, TimeProvider time)
 {
     private static readonly TimeSpan IntervalWhileMissing = TimeSpan.FromSeconds(4);
     private static readonly TimeSpan IntervalWhilePresent = TimeSpan.FromSeconds(30);
@@ -22,7 +22,7 @@ internal sealed class ImageProbe(Func<Task<bool>> queryIsMissing)
             lock (_gate)
             {
                 var interval = _isMissing ? IntervalWhileMissing : IntervalWhilePresent;
-                if (_query is null || (_query.IsCompleted && TimeProvider.System.GetElapsedTime(_answeredAt) >= interval))
+                if (_query is null || (_query.IsCompleted && time.GetElapsedTime(_answeredAt) >= interval))
                     RefreshAsync().LogOnFailure("looking for a container image");
                 return _isMissing;
             }
@@ -38,7 +38,7 @@ internal sealed class ImageProbe(Func<Task<bool>> queryIsMissing)
     private async Task<bool> QueryAsync()
     {
         var isMissing = await queryIsMissing();
-        lock (_gate) (_isMissing, _answeredAt) = (isMissing, TimeProvider.System.GetTimestamp());
+        lock (_gate) (_isMissing, _answeredAt) = (isMissing, time.GetTimestamp());
         return isMissing;
     }
 }

@@ -22,7 +22,7 @@ internal sealed class NspawnContainer : IResource
     public NspawnContainer(ContainerSettings settings, HoldContext hold, ChildProcesses children)
     {
         (_settings, _hold, _children, _machine) = (settings, hold, children, NspawnMachine.For(hold.Record.Name, settings));
-        (_processes, Ended) = (new ContainerProcesses(_machine.FindProcesses), _supervised.Task.Unwrap());
+        (_processes, Ended) = (new ContainerProcesses(_machine.FindProcesses, _hold.Time), _supervised.Task.Unwrap());
         // Enough to adopt or kill the container. The full command needs the file system, which may hang.
         _supervisor = CreateSupervisor([settings.Program.Name]);
     }
@@ -48,13 +48,13 @@ internal sealed class NspawnContainer : IResource
         _supervisor = CreateSupervisor(await Task.Run(BuildCommand, cancellationToken).WaitAsync(cancellationToken));
         if (_isForceStopped) throw new ResourceException("the lease expired before the container could be started");
         await _supervisor.StartAsync(cancellationToken);
-        var startedAt = TimeProvider.System.GetTimestamp();
+        var startedAt = _hold.Time.GetTimestamp();
         while (!_processes.List().Any(HasExecutedItsProgram))
         {
             if (_supervisor.Ended.IsCompleted) throw new ResourceException(await _supervisor.Ended);
-            if (TimeProvider.System.GetElapsedTime(startedAt) > StartTimeout)
+            if (_hold.Time.GetElapsedTime(startedAt) > StartTimeout)
                 throw new ResourceException($"systemd-nspawn did not start machine {_machine.Name} within {StartTimeout.TotalSeconds} s");
-            await Task.Delay(ContainerProcesses.PollInterval, cancellationToken);
+            await Task.Delay(ContainerProcesses.PollInterval, _hold.Time, cancellationToken);
         }
 
         _supervised.SetResult(_supervisor.Ended);
@@ -87,8 +87,8 @@ internal sealed class NspawnContainer : IResource
     /// <summary>Signals only systemd-nspawn, which passes the request on, so that a booted container stops its services in order.</summary>
     private async Task ShutDownAsync(TimeSpan timeout, CancellationToken cancellationToken)
     {
-        var requestedAt = TimeProvider.System.GetTimestamp();
-        bool MustKill() => _isForceStopped || TimeProvider.System.GetElapsedTime(requestedAt) >= timeout;
+        var requestedAt = _hold.Time.GetTimestamp();
+        bool MustKill() => _isForceStopped || _hold.Time.GetElapsedTime(requestedAt) >= timeout;
         if (!MustKill()) _processes.Terminate();
         await _processes.WaitUntilGoneAsync(MustKill).WaitAsync(cancellationToken);
     }
@@ -98,8 +98,8 @@ internal sealed class NspawnContainer : IResource
         ContainerProcesses.ReadProcFile(process.Id, "comm").TrimEnd() is { Length: > 0 } name
         && (name == "(sd-stubinit)" || (name != _settings.Program.Name && name[0] != '('));
 
-    private ProcessResource CreateSupervisor(string[] command) =>
-        new(new ProcessSettings(command), _hold.MarkerVariable, ControlGroup.Find(_hold.Record.Group), _children, _hold.OpenOutput);
+    private ProcessResource CreateSupervisor(string[] command) => new(
+        new ProcessSettings(command), _hold.MarkerVariable, ControlGroup.Find(_hold.Record.Group), _children, _hold.OpenOutput, _hold.Time);
 
     private string[] BuildCommand()
     {

@@ -2,7 +2,7 @@ namespace Membership.Keeper.Drbd;
 
 /// <summary>Notices a change in the state of any DRBD device, without starting a program.</summary>
 /// <param name="path">The kernel's summary of all devices.</param>
-internal sealed class DrbdChangeMonitor(string path = "/proc/drbd")
+internal sealed class DrbdChangeMonitor(TimeProvider time, string path = "/proc/drbd")
 {
     private static readonly TimeSpan ReadInterval = TimeSpan.FromMilliseconds(200);
     private static readonly TimeSpan BusyInterval = TimeSpan.FromSeconds(1);
@@ -18,9 +18,7 @@ internal sealed class DrbdChangeMonitor(string path = "/proc/drbd")
     public async Task WaitAsync(bool isSteady, CancellationToken cancellationToken)
     {
         var interval = isSteady && _marked is not null ? SteadyInterval : BusyInterval;
-        var began = TimeProvider.System.GetTimestamp();
-        while (TimeProvider.System.GetElapsedTime(began) < interval && ReadStates() == _marked)
-            await Task.Delay(ReadInterval, cancellationToken);
+        await time.PollUntilAsync(() => ReadStates() != _marked, ReadInterval, interval, cancellationToken);
     }
 
     /// <summary>Returns the connection state, the roles and the disk states of all devices, or null if the module is not loaded.</summary>

@@ -23,7 +23,7 @@ internal sealed class DrbdData : IReplicatedData
     private readonly DrbdCommands _drbd;
     private readonly FencePeerPermit _permit;
     private readonly DrbdConnectionKeeper _connection;
-    private readonly DrbdChangeMonitor _changes = new();
+    private readonly DrbdChangeMonitor _changes;
     private ulong _identity;
     private ulong _claimedBranch;
     private string? _attachError;
@@ -37,10 +37,11 @@ internal sealed class DrbdData : IReplicatedData
         var resource = DrbdSettings.Parse(hold.Record.Settings).Resource;
         (_hold, _keeperDirectory, _getCluster) = (hold, keeperDirectory, getCluster);
         var runner = new MountCommandRunner(
-            children, () => hold.OpenCommandOutput("drbd"), hold.MarkerVariable, ControlGroup.Find(hold.Record.Group));
+            children, () => hold.OpenCommandOutput("drbd"), hold.MarkerVariable, ControlGroup.Find(hold.Record.Group), _hold.Time);
         _drbd = new DrbdCommands(resource, runner);
+        _changes = new DrbdChangeMonitor(_hold.Time);
         _permit = new FencePeerPermit(keeperDirectory, resource);
-        _connection = new DrbdConnectionKeeper(_drbd, hold.Log, TimeProvider.System);
+        _connection = new DrbdConnectionKeeper(_drbd, hold.Log, _hold.Time);
         _wasBroughtUp = hold.Record.State is not HeldState.Starting;
     }
 
@@ -139,7 +140,7 @@ internal sealed class DrbdData : IReplicatedData
         }
 
         // The connection is kept up anyway. The pause keeps the daemon from repeating the order at once.
-        await Task.Delay(FollowPause, cancellationToken);
+        await Task.Delay(FollowPause, _hold.Time, cancellationToken);
     }
 
     public Task DiscardReplacedAsync(CancellationToken cancellationToken) => Task.CompletedTask;
@@ -147,14 +148,14 @@ internal sealed class DrbdData : IReplicatedData
     /// <summary>Repeats the demotion until the timeout, because the device's users may still be stopping.</summary>
     public async Task DemoteAsync(TimeSpan timeout)
     {
-        for (var began = TimeProvider.System.GetTimestamp(); (await _drbd.ReadStateAsync(CancellationToken.None)).IsPrimary;)
+        for (var began = _hold.Time.GetTimestamp(); (await _drbd.ReadStateAsync(CancellationToken.None)).IsPrimary;)
         {
             if (await _drbd.TryAsync("secondary") is not { } error) break;
 
             // The supervisor passes no time after the lease has expired, but unmounting takes some.
             var limit = timeout > TimeSpan.Zero ? timeout : TimeSpan.FromMilliseconds(_hold.Record.StopTimeoutMs);
-            if (TimeProvider.System.GetElapsedTime(began) >= limit) throw new ResourceException(error);
-            await Task.Delay(RetryInterval);
+            if (_hold.Time.GetElapsedTime(began) >= limit) throw new ResourceException(error);
+            await Task.Delay(RetryInterval, _hold.Time);
         }
 
         _permit.Remove();

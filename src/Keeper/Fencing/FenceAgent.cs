@@ -9,7 +9,7 @@ namespace Membership.Keeper.Fencing;
 /// fence agents.
 /// </summary>
 /// <param name="deadline">The deadline for this device, on the <see cref="LeasePage.MonotonicNowNs"/> clock.</param>
-internal sealed class FenceAgent(FenceDeviceSpec device, long deadline, FenceAgentProcesses processes)
+internal sealed class FenceAgent(FenceDeviceSpec device, long deadline, FenceAgentProcesses processes, TimeProvider time)
 {
     /// <summary>The exit code with which a status query reports that the power is off.</summary>
     private const int OffExitCode = 2;
@@ -43,7 +43,7 @@ internal sealed class FenceAgent(FenceDeviceSpec device, long deadline, FenceAge
     public async Task QueryStatusAsync()
     {
         if (!await QueryOnceNeedsRetryAsync()) return;
-        await Task.Delay(RetryDelay);
+        await Task.Delay(RetryDelay, time);
         _ = await QueryOnceNeedsRetryAsync();
     }
 
@@ -57,7 +57,7 @@ internal sealed class FenceAgent(FenceDeviceSpec device, long deadline, FenceAge
     {
         using var confirmed = new CancellationTokenSource();
         var switching = RunSwitchAsync(on ? "on" : "off", confirmed.Token);
-        if (await Task.WhenAny(switching, Task.Delay(TimeBeforeConfirmation(TimeUntilDeadline))) != switching)
+        if (await Task.WhenAny(switching, Task.Delay(TimeBeforeConfirmation(TimeUntilDeadline), time)) != switching)
         {
             _ = await QueryOnceNeedsRetryAsync();
             if (LastPowerState == (on ? PowerState.On : PowerState.Off)) await confirmed.CancelAsync();
@@ -86,9 +86,9 @@ internal sealed class FenceAgent(FenceDeviceSpec device, long deadline, FenceAge
         LastPowerState = PowerState.Unknown;
         try
         {
-            var started = TimeProvider.System.GetTimestamp();
+            var started = time.GetTimestamp();
             var (exitStatus, output) = await RunAsync("status", TimeUntilDeadline);
-            _lastQueryDuration = TimeProvider.System.GetElapsedTime(started);
+            _lastQueryDuration = time.GetElapsedTime(started);
             if (processes.IsAborted) return false;   // The agent was killed because the operation was aborted.
             // Exit code 2 alone does not prove "off": a broken script, or one whose interpreter files are missing, also exits with 2.
             LastPowerState = exitStatus?.ExitCode == OffExitCode && output.ReportsPowerOff ? PowerState.Off

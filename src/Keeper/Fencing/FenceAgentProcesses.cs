@@ -38,20 +38,22 @@ internal sealed class FenceAgentProcesses
     // The session leader of every run, including those that have exited.
     private readonly ConcurrentQueue<SessionLeader> _sessionLeaders = [];
     private readonly string _pipePathPrefix;
+    private readonly TimeProvider _time;
     private int _runCount;
     private volatile bool _isAborted;
 
     /// <param name="directory">The keeper's runtime directory.</param>
     /// <param name="operationId">The ID of the fencing operation, unique within this keeper.</param>
-    public FenceAgentProcesses(string directory, ulong operationId, ChildProcesses children)
+    public FenceAgentProcesses(string directory, ulong operationId, ChildProcesses children, TimeProvider time)
     {
+        _time = time;
         _pipePathPrefix = Path.Combine(directory, $"power-{operationId}");
         _children = children;
         _cgroup = ControlGroup.TryCreate(CgroupPrefix, operationId);
         var marker = $"MEMBERSHIP_HOLD=power-{operationId}@{GetKeeperId(directory)}";
         _environment = ProgramEnvironment.Build(
             new Dictionary<string, string>([.. AgentEnvironment, new(FenceMarkerVariable, GetKeeperId(directory))]), marker);
-        _family = new ProcessFamily(marker, leader: null, _cgroup);
+        _family = new ProcessFamily(marker, leader: null, _cgroup, time);
     }
 
     /// <summary>Whether the operation has been aborted, so that no further agent may start.</summary>
@@ -60,9 +62,9 @@ internal sealed class FenceAgentProcesses
     /// <summary>
     /// Kills fence agents left by a previous keeper of this directory. Nothing awaits their results, and their operations may have expired.
     /// </summary>
-    public static async Task KillOrphansAsync(string directory)
+    public static async Task KillOrphansAsync(string directory, TimeProvider time)
     {
-        await KillAsync(new ProcessFamily($"{FenceMarkerVariable}={GetKeeperId(directory)}", leader: null, group: null));
+        await KillAsync(new ProcessFamily($"{FenceMarkerVariable}={GetKeeperId(directory)}", leader: null, group: null, time), time);
         ControlGroup.RemoveAbandoned(CgroupPrefix, []);
     }
 
@@ -103,8 +105,8 @@ internal sealed class FenceAgentProcesses
     public async Task AbortAndWaitAsync()
     {
         Abort();
-        await KillAsync(_family);
-        if (_cgroup is not null) await _cgroup.RemoveAsync();
+        await KillAsync(_family, _time);
+        if (_cgroup is not null) await _cgroup.RemoveAsync(_time);
     }
 
     /// <summary>
@@ -121,8 +123,8 @@ internal sealed class FenceAgentProcesses
         if (_isAborted) leader.Kill();
     }
 
-    private static async Task KillAsync(ProcessFamily family) =>
-        await Task.WhenAny(family.TerminateAsync(sendSigterm: false, static () => true, static () => { }), Task.Delay(KillWaitMax));
+    private static async Task KillAsync(ProcessFamily family, TimeProvider time) =>
+        await Task.WhenAny(family.TerminateAsync(sendSigterm: false, static () => true, static () => { }), Task.Delay(KillWaitMax, time));
 
     /// <summary>Returns the read end of a pipe that contains the input followed by end-of-file.</summary>
     private static unsafe int CreateInputPipe(string input)

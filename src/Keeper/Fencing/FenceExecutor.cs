@@ -20,14 +20,16 @@ internal sealed class FenceExecutor
     private readonly LeaseMonitor _lease;
     private readonly ChildProcesses _children;
     private readonly KeeperLog _log;
+    private readonly TimeProvider _time;
     private readonly Lock _gate = new();
     private readonly List<FenceJob> _runningJobs = [];
     private readonly Dictionary<string, FenceJob> _latestJobByNode = [];   // The latest operation for each target node.
     private ulong _lastOperationId;
 
     /// <param name="directory">The keeper's runtime directory.</param>
-    public FenceExecutor(string directory, LeaseMonitor lease, ChildProcesses children, KeeperLog log)
+    public FenceExecutor(string directory, LeaseMonitor lease, ChildProcesses children, KeeperLog log, TimeProvider time)
     {
+        _time = time;
         (_directory, _lease, _children, _log) = (directory, lease, children, log);
         lease.Expired += OnLeaseExpired;
     }
@@ -42,7 +44,7 @@ internal sealed class FenceExecutor
     }
 
     /// <summary>Kills fence agents left running by a previous keeper.</summary>
-    public Task KillOrphanedAgentsAsync() => FenceAgentProcesses.KillOrphansAsync(_directory);
+    public Task KillOrphanedAgentsAsync() => FenceAgentProcesses.KillOrphansAsync(_directory, _time);
 
     /// <summary>
     /// Executes a fencing command and sends the result. A duplicate of the node's latest command is ignored and gets no response.
@@ -50,7 +52,7 @@ internal sealed class FenceExecutor
     /// <param name="from">Receives the result, if the connection is still open.</param>
     public async Task HandleAsync(KeeperCommand.Fence command, ChannelWriter<KeeperEvent> from)
     {
-        var job = new FenceJob(command, from);
+        var job = new FenceJob(command, from, _time);
         if (!TryAddJob(job, out var earlier, out var operationId)) return;
         // An on or off request supersedes pending status queries for the same node.
         if (command.Action != PowerAction.Status)

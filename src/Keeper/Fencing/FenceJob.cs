@@ -18,7 +18,7 @@ internal sealed record FenceAbortReason(string MessageBeforeStart, string Messag
 
 /// <summary>One fencing operation (status, off or on) for one node, from the first status query to the result.</summary>
 /// <param name="requester">The event channel of the daemon that requested the operation.</param>
-internal sealed class FenceJob(KeeperCommand.Fence command, ChannelWriter<KeeperEvent> requester)
+internal sealed class FenceJob(KeeperCommand.Fence command, ChannelWriter<KeeperEvent> requester, TimeProvider time)
 {
     /// <summary>How long an urgent status query waits for the other fencing levels after one level has reported "on".</summary>
     private static readonly TimeSpan OtherLevelsWaitMax = TimeSpan.FromSeconds(2);
@@ -52,9 +52,9 @@ internal sealed class FenceJob(KeeperCommand.Fence command, ChannelWriter<Keeper
             var remaining = TimeSpan.FromMicroseconds((command.Until - LeasePage.MonotonicNowNs) / 1000);
             if (remaining <= TimeSpan.Zero)
                 return UnknownResult("no action was taken: the keeper was frozen and received the fencing request after its deadline");
-            if (await Task.WhenAny(earlier, _aborted.Task, Task.Delay(remaining)) != earlier && !_aborted.Task.IsCompleted)
+            if (await Task.WhenAny(earlier, _aborted.Task, Task.Delay(remaining, time)) != earlier && !_aborted.Task.IsCompleted)
                 return UnknownResult("no action was taken: the request timed out waiting for an earlier fencing operation for this node");
-            var processes = new FenceAgentProcesses(directory, operationId, children);
+            var processes = new FenceAgentProcesses(directory, operationId, children, time);
             _processes = processes;
             Interlocked.MemoryBarrier();
             try
@@ -82,7 +82,8 @@ internal sealed class FenceJob(KeeperCommand.Fence command, ChannelWriter<Keeper
             var now = LeasePage.MonotonicNowNs;
             List<FenceAgent> devices =
             [
-                .. level.Select(device => new FenceAgent(device, Math.Min(command.Until, now + (device.TimeoutMs * 1_000_000)), processes)),
+                .. level.Select(device =>
+                    new FenceAgent(device, Math.Min(command.Until, now + (device.TimeoutMs * 1_000_000)), processes, time)),
             ];
             agents.AddRange(devices);
             return ExecuteLevelAsync(devices);
@@ -116,13 +117,13 @@ internal sealed class FenceJob(KeeperCommand.Fence command, ChannelWriter<Keeper
     private async Task<PowerState> CombineStatusAsync(List<Task<PowerState>> levels)
     {
         var state = PowerState.Unknown;
-        var otherLevelsTimeout = Task.Delay(Timeout.Infinite, CancellationToken.None);
+        var otherLevelsTimeout = Task.Delay(Timeout.InfiniteTimeSpan, time, CancellationToken.None);
         while (levels.Count > 0 && state != PowerState.Off && await Task.WhenAny([.. levels, otherLevelsTimeout]) is Task<PowerState> level)
         {
             levels.Remove(level);
             if (await level == PowerState.Unknown) continue;
             state = await level;
-            if (command.Hurries) otherLevelsTimeout = Task.Delay(OtherLevelsWaitMax);
+            if (command.Hurries) otherLevelsTimeout = Task.Delay(OtherLevelsWaitMax, time);
         }
 
         return state;

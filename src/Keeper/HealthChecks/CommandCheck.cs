@@ -14,7 +14,8 @@ internal sealed class CommandCheck(
     ResourceCommonSettings resource,
     string marker,
     ChildProcesses children,
-    Func<CommandOutputPipe> openOutput) : IHealthCheck
+    Func<CommandOutputPipe> openOutput,
+    TimeProvider time) : IHealthCheck
 {
     /// <summary>How long a stop waits for killed checks. A check holds nothing, so one that is stuck on I/O must not block it.</summary>
     private static readonly TimeSpan KillWait = TimeSpan.FromSeconds(1);
@@ -41,9 +42,9 @@ internal sealed class CommandCheck(
 
     public async Task CleanUpAsync()
     {
-        var killing = new ProcessFamily(marker, leader: null, group: null)
+        var killing = new ProcessFamily(marker, leader: null, group: null, time)
             .TerminateAsync(sendSigterm: false, static () => true, static () => { });
         killing.LogOnFailure($"killing the health check {Target}");
-        await Task.WhenAny(killing, Task.Delay(KillWait));
+        await Task.WhenAny(killing, Task.Delay(KillWait, time));
     }
 }

@@ -16,12 +16,13 @@ internal sealed class HealthCheckedResource(
     TimeSpan startTimeout,
     bool isStarting,
     MaintenanceFlag maintenance,
-    Action<string> log) : IResource
+    Action<string> log,
+    TimeProvider time) : IResource
 {
     /// <summary>How long a failed health check waits for the resource's status, which may give a better reason, or may hang.</summary>
     private static readonly TimeSpan StatusWait = TimeSpan.FromMilliseconds(200);
 
-    private readonly HealthMonitor _monitor = new(check, settings, TimeProvider.System, log);
+    private readonly HealthMonitor _monitor = new(check, settings, time, log);
     private Task _verdictChange = Task.CompletedTask;   // Completes when the verdict differs from the one last reported.
     private Task _maintenanceChange = maintenance.NextChange;
     private bool _isStarting = isStarting;
@@ -80,11 +81,11 @@ internal sealed class HealthCheckedResource(
             verdict.Describe(check.Target, settings));
     }
 
-    public Task WaitForNextCheckAsync(TimeSpan interval, CancellationToken cancellationToken) =>
+    public Task WaitForNextCheckAsync(TimeSpan interval, TimeProvider time, CancellationToken cancellationToken) =>
         RunUntilAsync(
             token => _isStarting
-                ? Task.Delay(interval, token)
-                : resource.WaitForNextCheckAsync(resource.HealthCheckInterval ?? Timeout.InfiniteTimeSpan, token),
+                ? Task.Delay(interval, time, token)
+                : resource.WaitForNextCheckAsync(resource.HealthCheckInterval ?? Timeout.InfiniteTimeSpan, time, token),
             _verdictChange, cancellationToken);
 
     public void OnAddressConflict(Action callback) => resource.OnAddressConflict(callback);
@@ -135,11 +136,12 @@ internal sealed class HealthCheckedResource(
     private async Task<HealthCheckResult> QueryStatusAsync(CancellationToken cancellationToken)
     {
         var change = _monitor.NextChange;
-        using var cancellation = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
+        using var timeout = new CancellationTokenSource(Timeout.InfiniteTimeSpan, time);
+        using var cancellation = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, timeout.Token);
         var status = resource.CheckHealthAsync(cancellation.Token);
         if (_isStarting || _isTransitioning || maintenance.IsSet) return await status;
         if (_monitor.Verdict.IsPassing) await Task.WhenAny(status, change);
-        cancellation.CancelAfter(StatusWait);
+        timeout.CancelAfter(StatusWait);
         try
         {
             return await status;

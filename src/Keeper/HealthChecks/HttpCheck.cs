@@ -9,7 +9,7 @@ namespace Membership.Keeper.HealthChecks;
 /// stays smaller without it. No text from the server is ever quoted: a server can echo the credentials.
 /// </remarks>
 /// <param name="tls">Secures the connection, or null for plain HTTP, which then loads no TLS code.</param>
-internal sealed class HttpCheck(Uri url, HealthSettings settings, HealthCheckTls? tls) : IHealthCheck
+internal sealed class HttpCheck(Uri url, HealthSettings settings, HealthCheckTls? tls, TimeProvider time) : IHealthCheck
 {
     private readonly byte[] _request = BuildRequest(url, settings);
     private readonly byte[] _expected = Encoding.UTF8.GetBytes(settings.Expect ?? "");
@@ -25,7 +25,7 @@ internal sealed class HttpCheck(Uri url, HealthSettings settings, HealthCheckTls
             await using var connection = new NetworkStream(await TcpCheck.ConnectAsync(url, cancellationToken), ownsSocket: true);
             await using var stream = tls is null ? connection : await tls.AuthenticateAsync(connection, cancellationToken);
             await stream.WriteAsync(_request, cancellationToken);
-            var (status, hasText) = await HttpResponseReader.ReadAsync(stream, _expected, cancellationToken);
+            var (status, hasText) = await HttpResponseReader.ReadAsync(stream, _expected, time, cancellationToken);
             return settings.AcceptsStatus(status)
                 ? hasText ? null : "the response does not contain the expected text"
                 : $"status {status}, expected {string.Join(" or ", settings.Status ?? ["2xx"])}"

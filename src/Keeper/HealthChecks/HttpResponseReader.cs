@@ -18,14 +18,15 @@ internal static class HttpResponseReader
 
     /// <summary>Returns the status code of the final response, and whether its body has the expected text, if any.</summary>
     /// <exception cref="IOException">The connection failed, or the response is not HTTP or has oversized headers.</exception>
-    public static async Task<(int Status, bool HasText)> ReadAsync(Stream stream, byte[] expected, CancellationToken cancellationToken)
+    public static async Task<(int Status, bool HasText)> ReadAsync(
+        Stream stream, byte[] expected, TimeProvider time, CancellationToken cancellationToken)
     {
         var buffer = ArrayPool<byte>.Shared.Rent(BytesMax);
         try
         {
             var (status, bodyLength) = await ReadHeadersAsync(stream, buffer.AsMemory(0, BytesMax), cancellationToken);
             var hasText = await FindAsync(stream, buffer.AsMemory(0, BytesMax), bodyLength, expected, cancellationToken);
-            await DiscardBodyAsync(stream, buffer.AsMemory(0, BytesMax), cancellationToken);
+            await DiscardBodyAsync(stream, buffer.AsMemory(0, BytesMax), time, cancellationToken);
             return (status, hasText);
         }
         finally
@@ -85,10 +86,10 @@ internal static class HttpResponseReader
             : throw new IOException("the response is not HTTP/1.x");
 
     /// <summary>Lets the server finish a short body. It would otherwise log a broken connection for every check.</summary>
-    private static async Task DiscardBodyAsync(Stream stream, Memory<byte> buffer, CancellationToken cancellationToken)
+    private static async Task DiscardBodyAsync(Stream stream, Memory<byte> buffer, TimeProvider time, CancellationToken cancellationToken)
     {
-        using var wait = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
-        wait.CancelAfter(BodyWait);
+        using var timeout = new CancellationTokenSource(BodyWait, time);
+        using var wait = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, timeout.Token);
         try
         {
             _ = await stream.ReadAtLeastAsync(buffer, buffer.Length, throwOnEndOfStream: false, wait.Token);

@@ -5,11 +5,11 @@ using Membership.KeeperContract;
 namespace Membership.Keeper.Installation;
 
 /// <summary>Runs installation commands one at a time on a dedicated thread, so that a hung disk delays no resource and no lease.</summary>
-internal sealed class InstallCommandHandler(KeeperLog log)
+internal sealed class InstallCommandHandler(KeeperLog log, TimeProvider time)
 {
     private static readonly TimeSpan DiskTimeout = TimeSpan.FromSeconds(25);
 
-    private readonly BlockingCalls _calls = new();
+    private readonly BlockingCalls _calls = new(time);
 
     public Task HandleAsync(KeeperCommand.CheckInstall check, ChannelWriter<KeeperEvent> events) =>
         RunAsync(() => ConfigurationInstallation.Check(check), events);

@@ -6,7 +6,7 @@ namespace Membership.Keeper.Mounts;
 /// Runs system calls that a hung device or file system can block. Each runs on a thread of its own, and calls about the same subject run
 /// one at a time, so that a subject that hangs costs one thread and delays nothing else.
 /// </summary>
-internal sealed class BlockingCalls
+internal sealed class BlockingCalls(TimeProvider time)
 {
     private readonly ConcurrentDictionary<string, SemaphoreSlim> _turns = new(StringComparer.Ordinal);
 
@@ -25,7 +25,7 @@ internal sealed class BlockingCalls
             TaskScheduler.Default);
         try
         {
-            return await running.WaitAsync(timeout, cancellationToken);
+            return await running.WaitAsync(timeout, time, cancellationToken);
         }
         catch (TimeoutException)
         {
@@ -42,7 +42,7 @@ internal sealed class BlockingCalls
     public async Task<IDisposable> WaitForTurnAsync(string subject, TimeSpan timeout, CancellationToken cancellationToken)
     {
         var turn = _turns.GetOrAdd(subject, static _ => new SemaphoreSlim(1));
-        return await turn.WaitAsync(timeout, cancellationToken) ? new Turn(turn) : throw NoResponse(subject, timeout);
+        return await turn.WaitAsync(timeout, time, cancellationToken) ? new Turn(turn) : throw NoResponse(subject, timeout);
     }
 
     private static ResourceException NoResponse(string subject, TimeSpan timeout) =>

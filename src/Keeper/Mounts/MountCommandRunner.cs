@@ -12,7 +12,8 @@ namespace Membership.Keeper.Mounts;
 /// </remarks>
 /// <param name="marker">The environment variable (NAME=VALUE) that identifies the programs and their descendants.</param>
 /// <param name="group">The cgroup for the programs, or null for the keeper's own.</param>
-internal sealed class MountCommandRunner(ChildProcesses children, Func<CommandOutputPipe> openOutput, string marker, ControlGroup? group)
+internal sealed class MountCommandRunner(
+    ChildProcesses children, Func<CommandOutputPipe> openOutput, string marker, ControlGroup? group, TimeProvider time)
 {
     private const string SystemPath = "/usr/sbin:/usr/bin:/sbin:/bin";
 
@@ -43,8 +44,7 @@ internal sealed class MountCommandRunner(ChildProcesses children, Func<CommandOu
     public async Task<MountCommandResult> RunAsync(string[] command, TimeSpan timeout, CancellationToken cancellationToken)
     {
         cancellationToken.ThrowIfCancellationRequested();
-        while (IsLastRunning && TimeProvider.System.GetElapsedTime(_lastEndedAt) < ExitTime)
-            await Task.Delay(ExitPollInterval, cancellationToken);
+        await time.PollUntilAsync(() => !IsLastRunning, ExitPollInterval, ExitTime - time.GetElapsedTime(_lastEndedAt), cancellationToken);
         if (IsLastRunning && _last is var (name, process))
             return new MountCommandResult(null, $"{name} (process {process.Id}) is still blocked in the kernel", "");
         var program = FindProgram(command[0]) ?? throw new ResourceException($"the program {command[0]} is not installed");
@@ -52,7 +52,7 @@ internal sealed class MountCommandRunner(ChildProcesses children, Func<CommandOu
         var (exit, text) = await output.RunAsync(
             children, new SpawnRequest([program, .. command[1..]], "/", _environment, Group: group), timeout,
             started => _last = (command[0], started), cancellationToken);
-        _lastEndedAt = TimeProvider.System.GetTimestamp();
+        _lastEndedAt = time.GetTimestamp();
         cancellationToken.ThrowIfCancellationRequested();
         return new MountCommandResult(
             exit, exit is null ? $"{command[0]} did not finish within {timeout.TotalSeconds:0.###} s" : $"{command[0]} {exit}", text);

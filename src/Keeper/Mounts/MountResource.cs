@@ -30,12 +30,12 @@ internal sealed class MountResource : IResource
     {
         (_settings, _hold, _directory, _calls) = (settings, hold, directory, calls);
         var group = ControlGroup.Find(hold.Record.Group);
-        _commands = new MountCommandRunner(children, () => hold.OpenCommandOutput("mount"), hold.MarkerVariable, group);
+        _commands = new MountCommandRunner(children, () => hold.OpenCommandOutput("mount"), hold.MarkerVariable, group, hold.Time);
         // Queries have their own runner, so that one that hangs does not keep the stop from running umount.
-        var queries = new MountCommandRunner(children, () => hold.OpenCommandOutput("status"), hold.MarkerVariable, group: null);
+        var queries = new MountCommandRunner(children, () => hold.OpenCommandOutput("status"), hold.MarkerVariable, group: null, hold.Time);
         (_resolver, _check) = (new MountSourceResolver(settings, queries, calls), new MountCheck(settings, queries));
         _claims = new MountClaimFile(Path.Combine(directory, $"mount.{hold.Record.Hold}.json"));
-        _family = new ProcessFamily(hold.MarkerVariable, leader: null, group);
+        _family = new ProcessFamily(hold.MarkerVariable, leader: null, group, hold.Time);
     }
 
     public TimeSpan? HealthCheckInterval => TimeSpan.FromMilliseconds(_settings.CheckIntervalMs);
@@ -133,6 +133,6 @@ internal sealed class MountResource : IResource
         // The device is verified even if this hold never mounted it, or if it has come back under another number.
         if (_settings.Kind == MountKind.BlockDevice && (disk is null || hasLostDisk))
             (claim, disk) = (null, (await _resolver.ResolveAsync(_settings.CheckTimeout, CancellationToken.None))?.Disk);
-        return new Unmounter(_settings, claim, disk, _commands, _family, _calls, _hold.Log);
+        return new Unmounter(_settings, claim, disk, _commands, _family, _calls, _hold.Log, _hold.Time);
     }
 }

@@ -7,7 +7,7 @@ namespace Membership.Keeper.Mounts;
 
 /// <summary>Finds out whether mount resources that the keeper does not hold are mounted. It accesses no mounted file system.</summary>
 /// <param name="directory">The keeper's runtime directory.</param>
-internal sealed class MountScanner(string directory, ChildProcesses children, BlockingCalls calls, KeeperLog log)
+internal sealed class MountScanner(string directory, ChildProcesses children, BlockingCalls calls, KeeperLog log, TimeProvider time)
 {
     /// <summary>The longest wait for one device. A scan answers for all resources together, so a hung device delays the others.</summary>
     private static readonly TimeSpan TimeoutMax = TimeSpan.FromSeconds(5);
@@ -62,6 +62,7 @@ internal sealed class MountScanner(string directory, ChildProcesses children, Bl
         return false;
     }
 
-    private MountCommandRunner CreateRunner(string name) =>
-        new(children, () => new CommandOutputPipe(Path.Combine(directory, $"look.mount.{name}")), SystemdService.QueryMarker, group: null);
+    private MountCommandRunner CreateRunner(string name) => new(
+        children, () => new CommandOutputPipe(Path.Combine(directory, $"look.mount.{name}")), SystemdService.QueryMarker, group: null,
+        time);
 }

@@ -11,14 +11,15 @@ internal sealed class MountType : IResourceType
 {
     private readonly string _directory;
     private readonly ChildProcesses _children;
-    private readonly BlockingCalls _calls = new();
+    private readonly BlockingCalls _calls;
     private readonly MountScanner _scanner;
 
     /// <param name="directory">The keeper's runtime directory.</param>
-    public MountType(string directory, ChildProcesses children, KeeperLog log)
+    public MountType(string directory, ChildProcesses children, KeeperLog log, TimeProvider time)
     {
         (_directory, _children) = (FileCalls.ResolvePath(directory) ?? Path.GetFullPath(directory), children);
-        _scanner = new MountScanner(_directory, children, _calls, log);
+        _calls = new BlockingCalls(time);
+        _scanner = new MountScanner(_directory, children, _calls, log, time);
     }
 
     public string Name => "mount";

@@ -16,11 +16,11 @@ internal sealed class Mounter(
     /// <summary>How much of the output of <c>fsck</c> is logged, in characters. It fits into an empty pipe.</summary>
     private const int LoggedOutputLengthMax = 16_000;
 
-    private readonly long _startedAt = TimeProvider.System.GetTimestamp();
+    private readonly long _startedAt = hold.Time.GetTimestamp();
 
     /// <summary>The remainder of the start timeout, rounded up so that it reads well in messages.</summary>
     private TimeSpan Remaining => TimeSpan.FromSeconds(
-        Math.Max(0, Math.Ceiling((settings.StartTimeout - TimeProvider.System.GetElapsedTime(_startedAt)).TotalSeconds * 10) / 10));
+        Math.Max(0, Math.Ceiling((settings.StartTimeout - hold.Time.GetElapsedTime(_startedAt)).TotalSeconds * 10) / 10));
 
     private string[] TypeArguments => settings.EffectiveType is { } type ? ["-t", type] : [];
 

@@ -12,7 +12,7 @@ namespace Membership.Keeper.Mounts;
 /// <param name="family">The processes that the hold's commands have left.</param>
 internal sealed class Unmounter(
     MountSettings settings, MountClaim? claim, BlockDevice? disk, MountCommandRunner commands, ProcessFamily family, BlockingCalls calls,
-    Action<string> log)
+    Action<string> log, TimeProvider time)
 {
     /// <summary>The longest time from SIGTERM to SIGKILL. The cluster has already stopped the services that it knows about.</summary>
     private static readonly TimeSpan GracePeriodMax = TimeSpan.FromSeconds(5);
@@ -26,14 +26,14 @@ internal sealed class Unmounter(
 
     private const int NamedProcessesMax = 5;
 
-    private readonly long _startedAt = TimeProvider.System.GetTimestamp();
+    private readonly long _startedAt = time.GetTimestamp();
     private readonly HashSet<(ProcessKey Process, bool IsKill)> _signalled = [];
     private HashSet<int> _refusingMembers = [];   // The namespaces in which the last round could not unmount, although it found no user.
     private bool _mustKill;
     private bool _hasActed;   // The current round did something whose effect a later round must verify.
     private TimeSpan _timeout;   // The time limit of each step in the current round.
 
-    private TimeSpan Elapsed => TimeProvider.System.GetElapsedTime(_startedAt);
+    private TimeSpan Elapsed => time.GetElapsedTime(_startedAt);
 
     /// <summary>Stops the resource. Times count from the creation of this object, so a later call makes one more attempt.</summary>
     /// <param name="limit">The time after which the stop has failed.</param>
@@ -51,7 +51,7 @@ internal sealed class Unmounter(
             if (await RunRoundAsync() is not { } obstacle) return;
             if (_mustKill && Elapsed >= limit + (_hasActed ? ExitTimeout : TimeSpan.Zero))
                 throw new ResourceException($"the stop failed: {obstacle}");
-            await Task.Delay(interval);
+            await Task.Delay(interval, time);
         }
     }
 

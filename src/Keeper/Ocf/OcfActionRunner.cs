@@ -58,7 +58,7 @@ internal sealed class OcfActionRunner(OcfAgent agent, HoldContext hold, string r
         ExitStatus? exit = null;
         try
         {
-            exit = await ended.WaitAsync(action.Timeout, cancellationToken);
+            exit = await ended.WaitAsync(action.Timeout, hold.Time, cancellationToken);
         }
         catch (Exception e) when (e is TimeoutException or OperationCanceledException)
         {
@@ -77,16 +77,16 @@ internal sealed class OcfActionRunner(OcfAgent agent, HoldContext hold, string r
             || !int.TryParse(id, CultureInfo.InvariantCulture, out var processId)
             || !ulong.TryParse(start, CultureInfo.InvariantCulture, out var startTime))
             return;
-        var since = TimeProvider.System.GetTimestamp();
+        var since = hold.Time.GetTimestamp();
         while (ProcessEntry.Read(processId) is { IsZombie: false } entry && entry.Key.Start == startTime)
         {
-            if (cancellationToken.IsCancellationRequested || TimeProvider.System.GetElapsedTime(since) >= timeout)
+            if (cancellationToken.IsCancellationRequested || hold.Time.GetElapsedTime(since) >= timeout)
             {
                 _ = ProcessCalls.Kill(-processId, ProcessCalls.SignalKill);
                 return;
             }
 
-            await Task.Delay(PollInterval, CancellationToken.None);
+            await Task.Delay(PollInterval, hold.Time, CancellationToken.None);
         }
     }
 

@@ -40,7 +40,8 @@ internal sealed class OcfResource : IResource
         (_cgroup, _times) = (ControlGroup.Find(hold.Record.Group), _settings.ResolveTimes(null));
         _agent = new OcfAgent(hold.Record.Name, _settings, hold.MarkerVariable, node);
         _actions = new OcfActionRunner(_agent, hold, Path.Combine(node.Directory, $"{hold.Record.Hold}.action"), children);
-        _stopper = new OcfStopper(_actions, new ProcessFamily(hold.MarkerVariable, leader: null, _cgroup), _killRequested.Token);
+        _stopper = new OcfStopper(
+            _actions, new ProcessFamily(hold.MarkerVariable, leader: null, _cgroup, _hold.Time), _hold.Time, _killRequested.Token);
         // Registered now, because the server also answers the calls that were made while no keeper was running.
         shims.Register(
             hold.MarkerVariable,
@@ -137,12 +138,12 @@ internal sealed class OcfResource : IResource
 
     public Task<OcfResult> ProbeRoleAsync() => _actions.RunAsync(OcfAction.Probe(_times.CheckTimeout), CancellationToken.None);
 
-    public async Task WaitForNextCheckAsync(TimeSpan interval, CancellationToken cancellationToken)
+    public async Task WaitForNextCheckAsync(TimeSpan interval, TimeProvider time, CancellationToken cancellationToken)
     {
         // After an adoption, the interval was chosen before the agent's advice was known.
         var wasKnown = _starting.IsCompleted;
         await Task.WhenAny(_starting).WaitAsync(cancellationToken);
-        if (wasKnown) await LastProcessWatcher.WaitAsync(() => _cgroup?.HasProcesses == true, interval, cancellationToken);
+        if (wasKnown) await LastProcessWatcher.WaitAsync(() => _cgroup?.HasProcesses == true, interval, time, cancellationToken);
     }
 
     public Task<string> ReadFailureDetailsAsync() =>
@@ -153,7 +154,7 @@ internal sealed class OcfResource : IResource
     public async Task StopAsync(TimeSpan timeout)
     {
         _isStopping = true;
-        await Task.WhenAny(_starting, Task.Delay(ChooseStopTimeout(timeout)));
+        await Task.WhenAny(_starting, Task.Delay(ChooseStopTimeout(timeout), _hold.Time));
         await _abortStart.CancelAsync();
         await Task.WhenAny(_starting);
         _ = _agent.ReadSecrets();

@@ -31,7 +31,7 @@ internal sealed class OcfRoleCopy : IResource, IRoleCopy
         // An exclusive primary gets its demote and stop actions when the lease expires, instead of being killed.
         _copy = createCopy(hold with { IsExclusive = () => _role is { IsExclusive: true } });
         (_hold, _node, _registry, _name) = (hold, node, registry, CopyRegistry.GetResourceName(hold.Record.Name));
-        _status = new CopyStatusPublisher(_name, Hold, () => registry.Publish(this));
+        _status = new CopyStatusPublisher(_name, Hold, () => registry.Publish(this), hold.Time);
         _mayBePrimary = hold.Record.State is not HeldState.Starting;
         if (_mayBePrimary) registry.Add(_name, this);
     }
@@ -81,10 +81,10 @@ internal sealed class OcfRoleCopy : IResource, IRoleCopy
         return result;
     }, cancellationToken);
 
-    public Task WaitForNextCheckAsync(TimeSpan interval, CancellationToken cancellationToken) =>
+    public Task WaitForNextCheckAsync(TimeSpan interval, TimeProvider time, CancellationToken cancellationToken) =>
         _stoppedBecause is null
-            ? _copy.WaitForNextCheckAsync(interval, cancellationToken)
-            : Task.Delay(TimeSpan.FromSeconds(1), cancellationToken);
+            ? _copy.WaitForNextCheckAsync(interval, time, cancellationToken)
+            : Task.Delay(TimeSpan.FromSeconds(1), time, cancellationToken);
 
     public Task<string> ReadFailureDetailsAsync() => _copy.ReadFailureDetailsAsync();
 

@@ -6,9 +6,9 @@ using Membership.KeeperContract;
 namespace Membership.Keeper.Ocf;
 
 /// <summary>Probes the OCF resources that the keeper does not hold. Runs one scan at a time.</summary>
-internal sealed class OcfScanner(OcfNodeState node, OcfMetadataCache metadata, ShimServer shims, ChildProcesses children)
+internal sealed class OcfScanner(OcfNodeState node, OcfMetadataCache metadata, ShimServer shims, ChildProcesses children, TimeProvider time)
 {
-    private readonly ScanScheduler _scheduler = new();
+    private readonly ScanScheduler _scheduler = new(time);
 
     /// <summary>Returns the state of each resource, by name, and leaves a warning about each one whose state is unknown.</summary>
     public async Task<IReadOnlyDictionary<string, ScannedState>> ScanAsync(IReadOnlyList<KeeperCommand.AddScanTarget> targets)

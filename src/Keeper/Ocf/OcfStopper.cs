@@ -8,7 +8,7 @@ namespace Membership.Keeper.Ocf;
 /// running". The probe comes last, because a hung child of the start action could otherwise complete its work after it.
 /// </summary>
 /// <param name="killRequested">Cancelled when the resource's processes must be killed without waiting for the timeout.</param>
-internal sealed class OcfStopper(OcfActionRunner actions, ProcessFamily family, CancellationToken killRequested)
+internal sealed class OcfStopper(OcfActionRunner actions, ProcessFamily family, TimeProvider time, CancellationToken killRequested)
 {
     private static readonly TimeSpan RetryInterval = TimeSpan.FromSeconds(1);
 
@@ -26,8 +26,8 @@ internal sealed class OcfStopper(OcfActionRunner actions, ProcessFamily family, 
     public async Task<string?> StopAsync(TimeSpan timeout, TimeSpan probeTimeout)
     {
         var remaining = _beganAt is null ? timeout : TimeSpan.Zero;
-        var beganAt = _beganAt ??= TimeProvider.System.GetTimestamp();
-        TimeSpan GetRemaining() => timeout - TimeProvider.System.GetElapsedTime(beganAt);
+        var beganAt = _beganAt ??= time.GetTimestamp();
+        TimeSpan GetRemaining() => timeout - time.GetElapsedTime(beganAt);
         bool MustKill()
         {
             _hasTimedOut = GetRemaining() <= TimeSpan.Zero;
@@ -37,7 +37,7 @@ internal sealed class OcfStopper(OcfActionRunner actions, ProcessFamily family, 
         for (; remaining > TimeSpan.Zero; remaining = GetRemaining())
         {
             if (await TryStopAsync(remaining, probeTimeout, MustKill) is null) return null;
-            if (GetRemaining() > TimeSpan.Zero) await Task.Delay(RetryInterval);
+            if (GetRemaining() > TimeSpan.Zero) await Task.Delay(RetryInterval, time);
         }
 
         _hasTimedOut = true;

@@ -18,12 +18,12 @@ internal sealed class OcfType : IResourceType
     private readonly OcfScanner _scanner;
 
     /// <param name="directory">The keeper's runtime directory.</param>
-    public OcfType(string directory, ChildProcesses children, CopyRegistry copies, KeeperLog log)
+    public OcfType(string directory, ChildProcesses children, CopyRegistry copies, KeeperLog log, TimeProvider time)
     {
         _copies = copies;
         (Node, _children, _metadata) = (new OcfNodeState(directory, log), children, new OcfMetadataCache(directory, children));
         _shims = new ShimServer(Node, log);
-        _scanner = new OcfScanner(Node, _metadata, _shims, children);
+        _scanner = new OcfScanner(Node, _metadata, _shims, children, time);
     }
 
     public string Name => "ocf";

@@ -6,7 +6,7 @@ using Membership.Keeper.Resources;
 namespace Membership.Keeper.Postgres;
 
 /// <summary>A PostgreSQL data directory: what it contains, its marker, and its replacement by a full copy.</summary>
-internal sealed class DataDirectory(string path, OwnedFiles files)
+internal sealed class DataDirectory(string path, OwnedFiles files, TimeProvider time)
 {
     private const string MarkerName = "membership.json";
     private const string StandbySignal = "standby.signal";
@@ -19,7 +19,7 @@ internal sealed class DataDirectory(string path, OwnedFiles files)
     public string Path => path;
 
     /// <summary>The directory that a full copy or <c>initdb</c> fills before it replaces this one.</summary>
-    public DataDirectory Staging => new($"{path}.membership-new", files);
+    public DataDirectory Staging => new($"{path}.membership-new", files, time);
 
     private string ReplacedPath => $"{path}.membership-old";
 
@@ -106,9 +106,9 @@ internal sealed class DataDirectory(string path, OwnedFiles files)
     /// <returns>The new name of the old data, or null if none was kept.</returns>
     public string? CommitStaging(bool keepsForGood)
     {
-        var time = TimeProvider.System.GetUtcNow().ToString("yyyyMMdd-HHmmss", CultureInfo.InvariantCulture);
+        var now = time.GetUtcNow().ToString("yyyyMMdd-HHmmss", CultureInfo.InvariantCulture);
         var kept = IsEmpty ? null
-            : keepsForGood ? $"{path}.replaced-{time}"
+            : keepsForGood ? $"{path}.replaced-{now}"
             : HasReplacedData && ReadMarker() is { IsIncomplete: true } ? null
             : ReplacedPath;
         if (kept == ReplacedPath) DiscardReplacedData();

@@ -29,11 +29,11 @@ internal sealed class PostgresData : IReplicatedData
     {
         (_hold, _getCluster, _settings) = (hold, getCluster, PostgresSettings.Parse(hold.Record.Settings));
         _files = new OwnedFiles(_settings.User);
-        _data = new DataDirectory(_settings.Data, _files);
+        _data = new DataDirectory(_settings.Data, _files, _hold.Time);
         _programs = new PostgresPrograms(_settings, _data, hold, children);
         _server = new PostgresServer(_settings, _data, _files, _programs, hold, children);
         _managed = new ManagedSettings(_settings, _data, _files, _server);
-        _observer = new PostgresObserver(_settings, _data, _server);
+        _observer = new PostgresObserver(_settings, _data, _server, _hold.Time);
     }
 
     private TimeSpan StopTimeout => TimeSpan.FromMilliseconds(_hold.Record.StopTimeoutMs);
@@ -69,7 +69,7 @@ internal sealed class PostgresData : IReplicatedData
 
     public async Task WaitForChangeAsync(CancellationToken cancellationToken)
     {
-        var pause = Task.Delay(_observer.IsChanging ? ChangingInterval : SteadyInterval, cancellationToken);
+        var pause = Task.Delay(_observer.IsChanging ? ChangingInterval : SteadyInterval, _hold.Time, cancellationToken);
         await (_server.Exited.IsCompleted ? pause : await Task.WhenAny(pause, _server.Exited));
     }
 
@@ -108,7 +108,7 @@ internal sealed class PostgresData : IReplicatedData
         while (!await _observer.IsPrimaryAsync(cancellationToken))
         {
             if (!_server.IsRunning) throw new ResourceException($"PostgreSQL has exited{_server.ErrorSuffix}");
-            await Task.Delay(PostgresServer.PollInterval, cancellationToken);
+            await Task.Delay(PostgresServer.PollInterval, _hold.Time, cancellationToken);
         }
 
         _data.RequireStandby();
@@ -131,7 +131,7 @@ internal sealed class PostgresData : IReplicatedData
         void ReportProgress(string activity, byte? progress) =>
             report(_observer.Describe(CopyActivity.Copying, activity) with { Progress = progress });
         _failedStart = null;
-        return new PostgresFollower(_settings, _data, _server, _programs, _managed, addresses, ReportProgress, _hold.Log)
+        return new PostgresFollower(_settings, _data, _server, _programs, _managed, addresses, ReportProgress, _hold.Log, _hold.Time)
             .FollowAsync(action, branch, cancellationToken);
     }
 
@@ -159,7 +159,7 @@ internal sealed class PostgresData : IReplicatedData
     /// </summary>
     private async Task<string?> TryStartAsync(CancellationToken cancellationToken)
     {
-        if (_failedStart is var (error, at) && TimeProvider.System.GetElapsedTime(at) < StartRetryDelay) return error;
+        if (_failedStart is var (error, at) && _hold.Time.GetElapsedTime(at) < StartRetryDelay) return error;
         try
         {
             _managed.Close();
@@ -169,7 +169,7 @@ internal sealed class PostgresData : IReplicatedData
         catch (ResourceException e)
         {
             if (_failedStart is null) _hold.Log(e.Message);
-            _failedStart = (e.Message, TimeProvider.System.GetTimestamp());
+            _failedStart = (e.Message, _hold.Time.GetTimestamp());
         }
 
         return _failedStart?.Error;
@@ -177,5 +177,5 @@ internal sealed class PostgresData : IReplicatedData
 
     private PostgresPrimary CreatePrimary() => new(
         _settings, _server, _managed, new PeerAccess(_settings, _files, _server),
-        () => CopyRegistry.ListPeers(_getCluster(), _hold.Record.Name), _hold.Log);
+        () => CopyRegistry.ListPeers(_getCluster(), _hold.Record.Name), _hold.Log, _hold.Time);
 }

@@ -10,7 +10,7 @@ namespace Membership.Keeper.Postgres;
 /// <param name="report">Reports the progress of a rewind or a full copy.</param>
 internal sealed partial class PostgresFollower(
     PostgresSettings settings, DataDirectory data, PostgresServer server, PostgresPrograms programs, ManagedSettings managed,
-    IReadOnlyList<string> addresses, Action<string, byte?> report, Action<string> log)
+    IReadOnlyList<string> addresses, Action<string, byte?> report, Action<string> log, TimeProvider time)
 {
     private static readonly TimeSpan ConnectTimeout = TimeSpan.FromSeconds(10);
     private static readonly TimeSpan ShutdownTimeout = TimeSpan.FromMinutes(5);
@@ -69,7 +69,7 @@ internal sealed partial class PostgresFollower(
 
             if (rows is [[var current, var checkpointed, "t"]] && current == checkpointed)
                 return (uint)SenderSnapshot.ParsePosition(current);
-            await Task.Delay(PollInterval * 2, cancellationToken);
+            await Task.Delay(PollInterval * 2, time, cancellationToken);
         }
     }
 
@@ -77,8 +77,8 @@ internal sealed partial class PostgresFollower(
     {
         managed.SetUpstream(addresses, new CopyReference(marker.Node, marker.Identity));
         if (!server.IsRunning) server.Launch();
-        var (position, since) = ("", TimeProvider.System.GetTimestamp());
-        while (server.IsRunning && TimeProvider.System.GetElapsedTime(since) < StreamingTimeout)
+        var (position, since) = ("", time.GetTimestamp());
+        while (server.IsRunning && time.GetElapsedTime(since) < StreamingTimeout)
         {
             // Until the server is consistent it answers no query, and it may have much WAL to fetch first.
             var now = data.WalProgress;
@@ -89,8 +89,8 @@ internal sealed partial class PostgresFollower(
                 now = $"{standby.Replayed}";
             }
 
-            if (now != position) (position, since) = (now, TimeProvider.System.GetTimestamp());
-            await Task.Delay(PollInterval, cancellationToken);
+            if (now != position) (position, since) = (now, time.GetTimestamp());
+            await Task.Delay(PollInterval, time, cancellationToken);
         }
 
         log($"the copy cannot stream from the primary{server.ErrorSuffix}");

@@ -3,7 +3,7 @@ using Membership.KeeperContract;
 namespace Membership.Keeper.Postgres;
 
 /// <summary>Describes a PostgreSQL copy, from its files and from its server's answers.</summary>
-internal sealed class PostgresObserver(PostgresSettings settings, DataDirectory data, PostgresServer server)
+internal sealed class PostgresObserver(PostgresSettings settings, DataDirectory data, PostgresServer server, TimeProvider time)
 {
     private CopyObservation? _lastAnswer;
     private long? _silentSince;
@@ -59,8 +59,8 @@ internal sealed class PostgresObserver(PostgresSettings settings, DataDirectory 
         }
         catch (ResourceException e)
         {
-            _silentSince ??= TimeProvider.System.GetTimestamp();
-            if (TimeProvider.System.GetElapsedTime(_silentSince.Value).TotalMilliseconds >= settings.CheckTimeoutMs)
+            _silentSince ??= time.GetTimestamp();
+            if (time.GetElapsedTime(_silentSince.Value).TotalMilliseconds >= settings.CheckTimeoutMs)
                 throw new ResourceException($"PostgreSQL does not answer: {e.Message}");
 
             // No answer does not mean that the primary is lost, or that its secondaries are.

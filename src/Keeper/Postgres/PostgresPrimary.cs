@@ -10,7 +10,7 @@ namespace Membership.Keeper.Postgres;
 internal sealed class PostgresPrimary(
     PostgresSettings settings, PostgresServer server, ManagedSettings managed, PeerAccess access,
     Func<IReadOnlyList<ClusterNodeState>> getPeers,
-    Action<string> log)
+    Action<string> log, TimeProvider time)
 {
     /// <summary>Writes WAL without touching a table, and commits.</summary>
     private const string WriteLog = "select pg_logical_emit_message(true, 'membership', '') is null";
@@ -18,7 +18,7 @@ internal sealed class PostgresPrimary(
     private static readonly TimeSpan ReloadTimeout = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan GrantRetryDelay = TimeSpan.FromSeconds(2);
 
-    private readonly SenderMonitor _senders = new(TimeSpan.FromMilliseconds(settings.MaxStallMs), TimeProvider.System);
+    private readonly SenderMonitor _senders = new(TimeSpan.FromMilliseconds(settings.MaxStallMs), time);
     private readonly CancellationTokenSource _ended = new();
     private IReadOnlyList<CopyReference>? _waitedFor;   // null until this keeper has set the wait set
     private Task _granting = Task.CompletedTask;
@@ -51,12 +51,12 @@ internal sealed class PostgresPrimary(
     /// </summary>
     public async Task VerifyAsync(CopyWaitSet waitSet, CopyReference copy, CancellationToken cancellationToken)
     {
-        using var limit = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
-        limit.CancelAfter(settings.MaxStallMs);
+        using var timeout = new CancellationTokenSource(TimeSpan.FromMilliseconds(settings.MaxStallMs), time);
+        using var limit = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, timeout.Token);
         try
         {
             managed.SetWaitSet(ReplicationNames.FormatWaitSet(waitSet, holdsCommits: true));
-            while (!await ProbeAsync(waitSet, copy, limit.Token)) await Task.Delay(PostgresServer.PollInterval, limit.Token);
+            while (!await ProbeAsync(waitSet, copy, limit.Token)) await Task.Delay(PostgresServer.PollInterval, time, limit.Token);
         }
         catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
         {
@@ -84,10 +84,10 @@ internal sealed class PostgresPrimary(
 
         // A sender releases the commits that are waiting only when its secondary reports progress.
         string[] statements = ["select 'names', current_setting('synchronous_standby_names')", WriteLog];
-        for (var began = TimeProvider.System.GetTimestamp(); TimeProvider.System.GetElapsedTime(began) < ReloadTimeout;)
+        for (var began = time.GetTimestamp(); time.GetElapsedTime(began) < ReloadTimeout;)
         {
             if (await server.QueryAsync(statements, cancellationToken) is [["names", var active], ..] && active == standbyNames) return;
-            await Task.Delay(PostgresServer.PollInterval, cancellationToken);
+            await Task.Delay(PostgresServer.PollInterval, time, cancellationToken);
         }
 
         throw new ResourceException("PostgreSQL does not apply synchronous_standby_names; look for an error in its configuration files");
@@ -152,7 +152,7 @@ internal sealed class PostgresPrimary(
             var problem = $"cannot let the other copies connect: {e.Message}";
             if (problem != Problem) log(problem);
             Problem = problem;
-            await Task.Delay(GrantRetryDelay, _ended.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await Task.Delay(GrantRetryDelay, time, _ended.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
     }
 }

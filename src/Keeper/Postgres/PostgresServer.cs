@@ -73,7 +73,7 @@ internal sealed class PostgresServer(
                 throw new ResourceException($"PostgreSQL does not start{ErrorSuffix}");
             }
 
-            await Task.Delay(PollInterval, cancellationToken);
+            await Task.Delay(PollInterval, hold.Time, cancellationToken);
         }
     }
 
@@ -98,13 +98,12 @@ internal sealed class PostgresServer(
     public async Task StopAsync(TimeSpan timeout)
     {
         if (!IsRunning) Find();
-        var family = new ProcessFamily(hold.MarkerVariable, _process, _cgroup);
-        var began = TimeProvider.System.GetTimestamp();
+        var family = new ProcessFamily(hold.MarkerVariable, _process, _cgroup, hold.Time);
         Signal(ProcessCalls.SignalInterrupt);
-        while (IsRunning && TimeProvider.System.GetElapsedTime(began) < timeout) await Task.Delay(PollInterval);
+        await hold.Time.PollUntilAsync(() => !IsRunning, PollInterval, timeout, CancellationToken.None);
 
         // Backends that outlive their postmaster could still commit.
-        await new ProcessFamily(hold.MarkerVariable, leader: null, _cgroup)
+        await new ProcessFamily(hold.MarkerVariable, leader: null, _cgroup, hold.Time)
             .TerminateAsync(sendSigterm: false, static () => true, static () => { });
         if (IsRunning) await family.TerminateAsync(sendSigterm: false, static () => true, static () => { });
         (_process, Exited) = (null, new TaskCompletionSource().Task);

@@ -10,7 +10,14 @@ internal sealed class ChildProcesses
     private readonly WakeSignal _childStarted = new();
     private readonly FileSystemProber _fileSystemProber = new();
 
-    public ChildProcesses() => new Thread(RunReaper) { IsBackground = true, Name = "children" }.Start();
+    public ChildProcesses(TimeProvider time)
+    {
+        Time = time;
+        new Thread(RunReaper) { IsBackground = true, Name = "children" }.Start();
+    }
+
+    /// <summary>The clock on which <see cref="CommandOutputPipe"/> measures the timeout of a command.</summary>
+    public TimeProvider Time { get; }
 
     /// <summary>Starts a child process.</summary>
     /// <returns>The process, and a task that completes with its exit status.</returns>

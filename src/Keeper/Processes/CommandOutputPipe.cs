@@ -50,7 +50,7 @@ internal sealed class CommandOutputPipe : IDisposable
         ExitStatus? exitStatus = null;
         try
         {
-            exitStatus = await PipeDrainer.WaitAsync(exited, Drain, timeout, cancellationToken);
+            exitStatus = await PipeDrainer.WaitAsync(exited, Drain, timeout, children.Time, cancellationToken);
         }
         catch (Exception e) when (e is TimeoutException or OperationCanceledException)
         {

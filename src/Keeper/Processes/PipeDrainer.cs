@@ -14,10 +14,10 @@ internal static class PipeDrainer
     /// </summary>
     /// <param name="drain">Reads the available output and returns the number of bytes read.</param>
     public static async Task<ExitStatus> WaitAsync(
-        Task<ExitStatus> exited, Func<int> drain, TimeSpan timeout, CancellationToken cancellationToken)
+        Task<ExitStatus> exited, Func<int> drain, TimeSpan timeout, TimeProvider time, CancellationToken cancellationToken)
     {
-        var waiting = exited.WaitAsync(timeout, cancellationToken);
-        for (var interval = IdleInterval; await Task.WhenAny(waiting, Task.Delay(interval, CancellationToken.None)) != waiting;)
+        var waiting = exited.WaitAsync(timeout, time, cancellationToken);
+        for (var interval = IdleInterval; await Task.WhenAny(waiting, Task.Delay(interval, time, CancellationToken.None)) != waiting;)
             interval = drain() >= FastPollThresholdBytes ? BusyInterval : IdleInterval;
         return await waiting;
     }

@@ -13,7 +13,7 @@ namespace Membership.Keeper.Processes;
 /// <param name="marker">An environment variable (NAME=VALUE) that is unique to this run.</param>
 /// <param name="leader">The first and oldest process, which leads the session. Null if it is unknown.</param>
 /// <param name="group">The cgroup in which the processes were started, or null if cgroups are unavailable.</param>
-internal sealed class ProcessFamily(string marker, ProcessKey? leader, ControlGroup? group)
+internal sealed class ProcessFamily(string marker, ProcessKey? leader, ControlGroup? group, TimeProvider time)
 {
     private static readonly TimeSpan InitialPollInterval = TimeSpan.FromMilliseconds(5);
     private static readonly TimeSpan PollIntervalMax = TimeSpan.FromMilliseconds(100);
@@ -62,7 +62,7 @@ internal sealed class ProcessFamily(string marker, ProcessKey? leader, ControlGr
         {
             if (shouldKill()) Signal(remaining, ProcessCalls.SignalKill);
             onPoll();
-            await Task.Delay(interval);
+            await Task.Delay(interval, time);
             interval = interval * 2 < PollIntervalMax ? interval * 2 : PollIntervalMax;
             remaining = ListRunning();
         }

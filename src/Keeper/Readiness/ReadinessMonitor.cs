@@ -5,7 +5,7 @@ namespace Membership.Keeper.Readiness;
 
 /// <summary>Tells the daemon which of its resources could not start on this node. An instance lasts for one daemon connection.</summary>
 /// <param name="events">The connection's event queue.</param>
-internal sealed class ReadinessMonitor(PrerequisiteChecker checker, ChannelWriter<KeeperEvent> events) : IAsyncDisposable
+internal sealed class ReadinessMonitor(PrerequisiteChecker checker, ChannelWriter<KeeperEvent> events, TimeProvider time) : IAsyncDisposable
 {
     private static readonly TimeSpan Interval = TimeSpan.FromSeconds(2);
 
@@ -58,12 +58,12 @@ internal sealed class ReadinessMonitor(PrerequisiteChecker checker, ChannelWrite
         {
             // At most one thread waits for a hung file system.
             reading ??= Task.Run(() => Run(checks, readingFiles: true), CancellationToken.None);
-            await ((Task)reading.WaitAsync(FileTimeout, stopped)).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await ((Task)reading.WaitAsync(FileTimeout, time, stopped)).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             if (reading.IsCompleted) (files, reading) = (await reading, null);
 
             MissingPrerequisite[] current = [.. files, .. Run(checks, readingFiles: false)];
             if (reported?.SequenceEqual(current) != true && events.TryWrite(new KeeperEvent.Readiness(current))) reported = current;
-            await Task.Delay(Interval, stopped).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await Task.Delay(Interval, time, stopped).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
     }
 }

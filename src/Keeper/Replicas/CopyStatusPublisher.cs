@@ -4,7 +4,7 @@ namespace Membership.Keeper.Replicas;
 
 /// <summary>Assembles the status of a copy for the daemon, and publishes it when it has changed. Thread-safe.</summary>
 /// <param name="notify">Called after <see cref="Published"/> has changed.</param>
-internal sealed class CopyStatusPublisher(string name, ulong hold, Action notify)
+internal sealed class CopyStatusPublisher(string name, ulong hold, Action notify, TimeProvider time)
 {
     /// <summary>Every member processes each report, so lag and progress alone change it at most this often.</summary>
     private static readonly TimeSpan FigureInterval = TimeSpan.FromSeconds(2);
@@ -54,10 +54,10 @@ internal sealed class CopyStatusPublisher(string name, ulong hold, Action notify
             var isWorking = observation.Activity is CopyActivity.Following or CopyActivity.Copying;
             var next =
                 _current with { Data = observation.Detail.Length > 0 || isWorking ? observation : observation with { Detail = LastError } };
-            var isFigureDue = TimeProvider.System.GetElapsedTime(_publishedAt) >= FigureInterval;
+            var isFigureDue = time.GetElapsedTime(_publishedAt) >= FigureInterval;
             if (_published is { } last && (isFigureDue ? AreEqual(last, next) : AreEqual(WithoutFigures(last), WithoutFigures(next))))
                 return;
-            (_published, _publishedAt) = (next, TimeProvider.System.GetTimestamp());
+            (_published, _publishedAt) = (next, time.GetTimestamp());
         }
 
         notify();

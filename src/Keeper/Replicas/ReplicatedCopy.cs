@@ -35,7 +35,7 @@ internal sealed class ReplicatedCopy : IResource, IRoleCopy
     public ReplicatedCopy(HoldContext hold, IReplicatedData data, CopyRegistry registry)
     {
         (_hold, _data, _registry, _name) = (hold, data, registry, CopyRegistry.GetResourceName(hold.Record.Name));
-        _status = new CopyStatusPublisher(_name, hold.Record.Hold, () => registry.Publish(this));
+        _status = new CopyStatusPublisher(_name, hold.Record.Hold, () => registry.Publish(this), _hold.Time);
 
         // The hold of the role may be adopted first.
         if (hold.Record.State is not HeldState.Starting) registry.Add(_name, this);
@@ -70,7 +70,7 @@ internal sealed class ReplicatedCopy : IResource, IRoleCopy
 
     public Task<HealthCheckResult> CheckHealthAsync(CancellationToken cancellationToken) => _condition.ReadAsync();
 
-    public Task WaitForNextCheckAsync(TimeSpan interval, CancellationToken cancellationToken) =>
+    public Task WaitForNextCheckAsync(TimeSpan interval, TimeProvider time, CancellationToken cancellationToken) =>
         _condition.WaitForChangeAsync(cancellationToken);
 
     public async Task StopAsync(TimeSpan timeout)
@@ -160,7 +160,8 @@ internal sealed class ReplicatedCopy : IResource, IRoleCopy
                 _condition.Set(e.Message);
                 role?.Fail(e.Message);
                 if (order is not null) _status.OnEnded(order.Number);
-                await Task.Delay(FirstRetryDelay * 4, cancellation.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+                await Task.Delay(FirstRetryDelay * 4, _hold.Time, cancellation.Token)
+                    .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             }
         }
     }
@@ -217,7 +218,7 @@ internal sealed class ReplicatedCopy : IResource, IRoleCopy
             if (role is not null || _failingOrder != (order.Action, order.RoleHold)) _retryDelay = FirstRetryDelay;
             _failingOrder = (order.Action, order.RoleHold);
             _status.Publish(await _data.ObserveAsync(cancellationToken));
-            await Task.Delay(_retryDelay, cancellationToken);
+            await Task.Delay(_retryDelay, _hold.Time, cancellationToken);
             _retryDelay = _retryDelay * 2 < RetryDelayMax ? _retryDelay * 2 : RetryDelayMax;
         }
     }

@@ -58,7 +58,7 @@ internal sealed class RoleHold(HoldContext hold, CopyRegistry copies) : IResourc
         return await Condition.ReadAsync();
     }
 
-    public Task WaitForNextCheckAsync(TimeSpan interval, CancellationToken cancellationToken) =>
+    public Task WaitForNextCheckAsync(TimeSpan interval, TimeProvider time, CancellationToken cancellationToken) =>
         Condition.WaitForChangeAsync(cancellationToken);
 
     // The copy is looked up again if the stop has overtaken the adoption.

@@ -2,7 +2,7 @@ using Membership.Keeper.Processes;
 
 namespace Membership.Keeper.Resources;
 
-/// <summary>The record, output pipes and log that the keeper provides to the resource object of one hold.</summary>
+/// <summary>The record, output pipes, log and clock that the keeper provides to the resource object of one hold.</summary>
 /// <param name="IsExclusive">Returns the current exclusive flag, which a reload can change without a restart. Does not block.</param>
 /// <param name="MarkerVariable">The environment variable, as NAME=VALUE, by which the processes of this hold are found.</param>
 /// <param name="OpenOutput">Opens the pipe whose content goes to the resource's log file.</param>
@@ -15,4 +15,5 @@ internal sealed record HoldContext(
     string MarkerVariable,
     Func<ResourceOutputPipe> OpenOutput,
     Func<string, CommandOutputPipe> OpenCommandOutput,
-    Action<string> Log);
+    Action<string> Log,
+    TimeProvider Time);

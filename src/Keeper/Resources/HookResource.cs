@@ -51,7 +51,8 @@ internal sealed class HookResource(
     bool hasStartedFinished,
     ChildProcesses children,
     Func<ResourceOutputPipe> openOutput,
-    Action<string> log) : IResource
+    Action<string> log,
+    TimeProvider time) : IResource
 {
     /// <summary>The timeout of the <c>started</c> command, and so the longest that dependent resources wait for the hook.</summary>
     private static readonly TimeSpan StartedCommandTimeout = TimeSpan.FromSeconds(30);
@@ -108,10 +109,10 @@ internal sealed class HookResource(
     /// </summary>
     private async Task TerminateInterruptedAsync(TimeSpan timeout)
     {
-        var startedAt = TimeProvider.System.GetTimestamp();
-        await new ProcessFamily(marker, leader: null, group: null)
+        var startedAt = time.GetTimestamp();
+        await new ProcessFamily(marker, leader: null, group: null, time)
             .TerminateAsync(
-                sendSigterm: timeout > TimeSpan.Zero, () => TimeProvider.System.GetElapsedTime(startedAt) >= timeout, static () => { });
+                sendSigterm: timeout > TimeSpan.Zero, () => time.GetElapsedTime(startedAt) >= timeout, static () => { });
     }
 
     private async Task RunHookCommandAsync(IReadOnlyList<string>? command, TimeSpan timeout, CancellationToken cancellationToken)
@@ -124,7 +125,7 @@ internal sealed class HookResource(
                 new SpawnRequest(_account.Wrap(command), "/", ProgramEnvironment.Build(settings.Environment, marker), output.Path));
             try
             {
-                var exitStatus = await PipeDrainer.WaitAsync(exited, output.Drain, timeout, cancellationToken);
+                var exitStatus = await PipeDrainer.WaitAsync(exited, output.Drain, timeout, time, cancellationToken);
                 if (!exitStatus.IsSuccess) log($"{command[0]} {exitStatus}{output.LastOutputSuffix}");
             }
             catch (Exception late) when (late is TimeoutException or OperationCanceledException)

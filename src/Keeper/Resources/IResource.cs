@@ -37,7 +37,8 @@ internal interface IResource
     Task<HealthCheckResult> CheckHealthAsync(CancellationToken cancellationToken);
 
     /// <summary>Waits for the check interval, or less if something suggests that an earlier check is worthwhile.</summary>
-    Task WaitForNextCheckAsync(TimeSpan interval, CancellationToken cancellationToken) => Task.Delay(interval, cancellationToken);
+    Task WaitForNextCheckAsync(TimeSpan interval, TimeProvider time, CancellationToken cancellationToken) =>
+        Task.Delay(interval, time, cancellationToken);
 
     /// <summary>A description of another host's claim to the resource's address, or null if there is none. Thread-safe.</summary>
     string? AddressConflict => null;

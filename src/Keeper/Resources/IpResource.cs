@@ -74,6 +74,7 @@ internal sealed class IpResource : IResource
     private readonly RouterSeat _router;
     private readonly MaintenanceFlag _maintenance;
     private readonly Action<string> _log;
+    private readonly TimeProvider _time;
     private readonly SemaphoreSlim _healthChanged = new(0);
     private readonly CancellationTokenSource _stopping = new();
     private readonly SemaphoreSlim _mustAnnounce = new(0);
@@ -95,8 +96,9 @@ internal sealed class IpResource : IResource
     /// <param name="log">Writes a message to the keeper's log.</param>
     public IpResource(
         HoldRecord record, AddressServices services, Func<IPAddress, AddressGuardHandle> guard, MaintenanceFlag maintenance,
-        Action<string> log)
+        Action<string> log, TimeProvider time)
     {
+        _time = time;
         (_address, _prefixLength, _interfaceName) = IpSettings.Parse(record.Settings);
         (_interfaces, _listenerPool, _macDevices, var routers) = services;
         (_mac, _guard, _maintenance, _log) = (IpSettings.ParseMac(record.Settings), guard(_address), maintenance, log);
@@ -132,7 +134,7 @@ internal sealed class IpResource : IResource
         // Install the guard before adding the address, which must never pass traffic unguarded.
         var isDisplacing = _router.IsDisplacing;   // The previous master answers for the address until this node advertises.
         if (!isDisplacing) SendOrLogFailure(neighbours => neighbours.SendProbe());
-        var replyWait = Task.Delay(_neighbours is null || isDisplacing ? TimeSpan.Zero : ProbeReplyTimeout, cancellationToken);
+        var replyWait = Task.Delay(_neighbours is null || isDisplacing ? TimeSpan.Zero : ProbeReplyTimeout, _time, cancellationToken);
         await _guard.InstallAsync();
         _isGuarded = true;
         await replyWait;
@@ -146,7 +148,7 @@ internal sealed class IpResource : IResource
         if (_guard.RemainingLeaseMs == 0) throw new ResourceException("the lease expired before the address became active");
         // Announce immediately: until then, clients send to the previous owner.
         SendOrLogFailure(neighbours => neighbours.AnnounceAddress());
-        StartMonitoring(nic, TimeProvider.System.GetTimestamp());
+        StartMonitoring(nic, _time.GetTimestamp());
         _router.Serve();
     }
 
@@ -182,11 +184,11 @@ internal sealed class IpResource : IResource
         return _health;
     }
 
-    public Task WaitForNextCheckAsync(TimeSpan interval, CancellationToken cancellationToken) =>
+    public Task WaitForNextCheckAsync(TimeSpan interval, TimeProvider time, CancellationToken cancellationToken) =>
         _healthChanged.WaitAsync(cancellationToken);
 
     public string? AddressConflict =>
-        _latestConflictClaim is { } claim && TimeProvider.System.GetElapsedTime(claim.At) < ConflictReportDuration
+        _latestConflictClaim is { } claim && _time.GetElapsedTime(claim.At) < ConflictReportDuration
             ? $"address conflict: {claim.Mac} also claims {_address}"
             : null;
 
@@ -224,14 +226,15 @@ internal sealed class IpResource : IResource
         await _monitoringTask;
         if (_nic is { } nic)
         {
-            while (_interfaces.RemoveAddress(nic, _address, _prefixLength) is not (0 or Libc.Eaddrnotavail or Libc.Enodev))
-                await Task.Delay(RemovalRetryInterval);
+            await _time.PollUntilAsync(
+                () => _interfaces.RemoveAddress(nic, _address, _prefixLength) is 0 or Libc.Eaddrnotavail or Libc.Enodev,
+                RemovalRetryInterval, CancellationToken.None);
         }
 
         // An operator may have added the address again with another prefix length, or on another interface.
         while (_wasLeftToOperator && !_address.IsIPv6LinkLocal && _interfaces.FindAssignment(_address) is var (other, prefixLength))
         {
-            if (_interfaces.RemoveAddress(other, _address, prefixLength) != 0) await Task.Delay(RemovalRetryInterval);
+            if (_interfaces.RemoveAddress(other, _address, prefixLength) != 0) await Task.Delay(RemovalRetryInterval, _time);
         }
 
         if (_usesMacDevice && _mac is not null && _guard.Mac is { } guarded) _macDevices.Release(_mac, guarded.Interface);
@@ -275,17 +278,17 @@ internal sealed class IpResource : IResource
     private async Task WaitUntilAddressFreeAsync(HostInterface nic, CancellationToken cancellationToken)
     {
         if (_neighbours is not { } neighbours) return;
-        var startedAt = TimeProvider.System.GetTimestamp();
+        var startedAt = _time.GetTimestamp();
         var lease = TimeSpan.FromMilliseconds(_guard.RemainingLeaseMs);
         var waitMax = lease < PreviousOwnerWaitMax ? lease : PreviousOwnerWaitMax;
         for (var isFirst = true; neighbours.TakeConflictingMac() is { } claimant && !_router.IsDisplacing; isFirst = false)
         {
-            if (TimeProvider.System.GetElapsedTime(startedAt) > waitMax) throw AddressInUseError(nic, claimant);
+            if (_time.GetElapsedTime(startedAt) > waitMax) throw AddressInUseError(nic, claimant);
             if (isFirst)
                 _log($"{_address} is still in use by {claimant} on {nic.Name}; waiting up to {waitMax.TotalSeconds:0.#} s for that host to "
                     + $"release it");
             SendOrLogFailure(each => each.SendProbe());
-            await Task.Delay(ProbeRetryInterval, cancellationToken);
+            await Task.Delay(ProbeRetryInterval, _time, cancellationToken);
         }
     }
 
@@ -330,7 +333,7 @@ internal sealed class IpResource : IResource
             {
                 _wasLeftToOperator = true;
                 SetHealth(fault);
-                await Task.Delay(MaintenancePollInterval, _stopping.Token);
+                await Task.Delay(MaintenancePollInterval, _time, _stopping.Token);
             }
 
             if (!_interfaces.HasCarrier(nic)) throw new ResourceException($"interface {nic.Name} lost its carrier (link down)");
@@ -339,7 +342,7 @@ internal sealed class IpResource : IResource
             if (fault is not null) RestoreAddress(nic);
             SetHealth(HealthCheckResult.Healthy);
             AnnounceAddress();
-            await Task.Delay(RemovalRetryInterval, _stopping.Token);   // Avoid a busy loop if something keeps removing the address.
+            await Task.Delay(RemovalRetryInterval, _time, _stopping.Token);   // Avoid a busy loop if something keeps removing the address.
         }
     }
 
@@ -373,7 +376,8 @@ internal sealed class IpResource : IResource
         for (var announcements = 0; ; announcements++)
         {
             if (await _mustAnnounce.WaitAsync(
-                announcements < AnnouncementDelays.Length ? AnnouncementDelays[announcements] : PeriodicAnnounceInterval, _stopping.Token))
+                announcements < AnnouncementDelays.Length ? AnnouncementDelays[announcements] : PeriodicAnnounceInterval, _time,
+                _stopping.Token))
             {
                 announcements = -1;
                 // A conflicting host replies to the probe, which starts the conflict handling.
@@ -399,15 +403,15 @@ internal sealed class IpResource : IResource
             {
                 // The election ends this conflict.
                 AnnounceIfLeased();
-                await Task.Delay(ConflictProbeInterval, _stopping.Token);
+                await Task.Delay(ConflictProbeInterval, _time, _stopping.Token);
                 continue;
             }
 
-            if (takenAt is { } since && TimeProvider.System.GetElapsedTime(since) < LateReplyWindow) throw AddressInUseError(nic, claimant);
+            if (takenAt is { } since && _time.GetElapsedTime(since) < LateReplyWindow) throw AddressInUseError(nic, claimant);
             AnnounceIfLeased();
             if (await DefendAddressAsync(neighbours, claimant)) AnnounceAddress();
             // The host claims the address but ignores probes, and may keep doing so.
-            else await Task.Delay(ConflictAnnounceInterval, _stopping.Token);
+            else await Task.Delay(ConflictAnnounceInterval, _time, _stopping.Token);
         }
     }
 
@@ -416,27 +420,27 @@ internal sealed class IpResource : IResource
     /// </summary>
     private async Task<bool> DefendAddressAsync(NeighbourChannel neighbours, string claimant)
     {
-        var startedAt = TimeProvider.System.GetTimestamp();
+        var startedAt = _time.GetTimestamp();
         var announcedAt = startedAt;
         for (var hasReplied = false; ; hasReplied = true)
         {
             RecordConflict(claimant);
             SendOrLogFailure(each => each.SendProbe(claimant));
             await Task.Delay(
-                TimeProvider.System.GetElapsedTime(startedAt) < FastProbeDuration ? ConflictProbeInterval : ConflictAnnounceInterval,
+                _time.GetElapsedTime(startedAt) < FastProbeDuration ? ConflictProbeInterval : ConflictAnnounceInterval, _time,
                 _stopping.Token);
             if (neighbours.TakeConflictingMac() is not { } again) return hasReplied;
             claimant = again;
-            if (TimeProvider.System.GetElapsedTime(announcedAt) < ConflictAnnounceInterval) continue;
+            if (_time.GetElapsedTime(announcedAt) < ConflictAnnounceInterval) continue;
             AnnounceIfLeased();
-            announcedAt = TimeProvider.System.GetTimestamp();
+            announcedAt = _time.GetTimestamp();
         }
     }
 
     private void RecordConflict(string claimant)
     {
         var isNew = AddressConflict is null;
-        _latestConflictClaim = new ConflictClaim(claimant, TimeProvider.System.GetTimestamp());
+        _latestConflictClaim = new ConflictClaim(claimant, _time.GetTimestamp());
         if (!isNew) return;
         _log($"address conflict: {_address} is active on this node, but {claimant} also claims it; "
             + $"announcing it repeatedly until that host stops");

@@ -6,13 +6,13 @@ internal static class LastProcessWatcher
     private static readonly TimeSpan PollInterval = TimeSpan.FromSeconds(1);
 
     /// <summary>Waits for the interval, or until a service that had processes has none.</summary>
-    public static async Task WaitAsync(Func<bool> hasProcesses, TimeSpan interval, CancellationToken cancellationToken)
+    public static async Task WaitAsync(Func<bool> hasProcesses, TimeSpan interval, TimeProvider time, CancellationToken cancellationToken)
     {
-        var startedAt = TimeProvider.System.GetTimestamp();
+        var startedAt = time.GetTimestamp();
         var had = hasProcesses();
-        while (interval - TimeProvider.System.GetElapsedTime(startedAt) is { Ticks: > 0 } remaining)
+        while (interval - time.GetElapsedTime(startedAt) is { Ticks: > 0 } remaining)
         {
-            await Task.Delay(remaining < PollInterval ? remaining : PollInterval, cancellationToken);
+            await Task.Delay(remaining < PollInterval ? remaining : PollInterval, time, cancellationToken);
             var has = hasProcesses();
             if (had && !has) return;
             had = has;

@@ -12,6 +12,7 @@ internal sealed class ProcessResource : IResource
     private readonly Func<ResourceOutputPipe> _openOutput;
     private readonly string _marker;
     private readonly ProgramAccount _account;
+    private readonly TimeProvider _time;
     private readonly TaskCompletionSource<string> _ended = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private ResourceOutputPipe? _output;   // Opened before any process can print or exit.
     private volatile ProcessFamily _family;
@@ -21,10 +22,12 @@ internal sealed class ProcessResource : IResource
     /// <param name="group">The cgroup for the resource's processes, or null if cgroups are unavailable.</param>
     /// <param name="openOutput">Opens the pipe and log for the resource's output.</param>
     public ProcessResource(
-        ProcessSettings settings, string marker, ControlGroup? group, ChildProcesses children, Func<ResourceOutputPipe> openOutput)
+        ProcessSettings settings, string marker, ControlGroup? group, ChildProcesses children, Func<ResourceOutputPipe> openOutput,
+        TimeProvider time)
     {
+        _time = time;
         (_settings, _marker, _cgroup, _children, _openOutput) = (settings, marker, group, children, openOutput);
-        _family = new ProcessFamily(marker, leader: null, group);
+        _family = new ProcessFamily(marker, leader: null, group, _time);
         _account = new ProgramAccount(settings.User, settings.Group, settings.Environment);
     }
 
@@ -74,7 +77,7 @@ internal sealed class ProcessResource : IResource
         var (process, exited) = SpawnCommand(check);
         try
         {
-            var exitStatus = await exited.WaitAsync(TimeSpan.FromMilliseconds(_settings.CheckTimeoutMs), cancellationToken);
+            var exitStatus = await exited.WaitAsync(TimeSpan.FromMilliseconds(_settings.CheckTimeoutMs), _time, cancellationToken);
             return exitStatus.IsSuccess
                 ? HealthCheckResult.Healthy
                 : new HealthCheckResult(Health.Unhealthy, $"health check {check[0]} {exitStatus}{Output.LastOutputSuffix}");
@@ -91,10 +94,10 @@ internal sealed class ProcessResource : IResource
 
     public async Task StopAsync(TimeSpan timeout)
     {
-        var requestedAt = TimeProvider.System.GetTimestamp();
+        var requestedAt = _time.GetTimestamp();
         await _family.TerminateAsync(
             sendSigterm: timeout > TimeSpan.Zero && !_isForceStopped,
-            () => _isForceStopped || TimeProvider.System.GetElapsedTime(requestedAt) >= timeout, () => _output?.Drain());
+            () => _isForceStopped || _time.GetElapsedTime(requestedAt) >= timeout, () => _output?.Drain());
         _output?.Dispose();
     }
 
@@ -129,7 +132,7 @@ internal sealed class ProcessResource : IResource
     /// <summary>Makes a process the resource's main process, and starts a thread that reads its output until it exits.</summary>
     private void TrackMainProcess(ProcessKey process, Func<Task<string>> describeExit)
     {
-        _family = new ProcessFamily(_marker, process, _cgroup);
+        _family = new ProcessFamily(_marker, process, _cgroup, _time);
         new Thread(
             () => WatchMainProcess(process, describeExit),
             maxStackSize: 256 * 1024)

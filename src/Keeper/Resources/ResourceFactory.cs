@@ -12,7 +12,7 @@ namespace Membership.Keeper.Resources;
 /// <param name="leaseMonitor">Provides the number of lease expiries handled so far.</param>
 internal sealed class ResourceFactory(
     string directory, LeasePage lease, LeaseMonitor leaseMonitor, InterfaceMonitor interfaces, ChildProcesses children, KeeperLog log,
-    IReadOnlyList<IResourceType> types, VirtualRouters routers)
+    IReadOnlyList<IResourceType> types, VirtualRouters routers, TimeProvider time)
 {
     private readonly string _logDirectory = Path.Combine(directory, "log");
     private readonly string _pipeDirectory = Path.Combine(directory, "output");
@@ -28,7 +28,7 @@ internal sealed class ResourceFactory(
         return ResourceCommonSettings.Parse(record.Settings) is { Health: { } health } settings
             ? new HealthCheckedResource(
                 resource, CreateCheck(record, settings, health), health, TimeSpan.FromMilliseconds(settings.StartTimeoutMs),
-                record.State is HeldState.Starting, maintenance, text => log.WriteLine($"{record.Name}: {text}"))
+                record.State is HeldState.Starting, maintenance, text => log.WriteLine($"{record.Name}: {text}"), time)
             : resource;
     }
 
@@ -36,7 +36,7 @@ internal sealed class ResourceFactory(
     {
         "process" => new ProcessResource(
             ProcessSettings.Parse(record.Settings), GetMarkerVariable(record), ControlGroup.Find(record.Group), children,
-            () => OpenOutput(record)),
+            () => OpenOutput(record), time),
         "ip" => CreateIpResource(record, maintenance, text => log.WriteLine($"{record.Name}: {text}")),
         "systemd" when SystemdSettings.Parse(record.Settings) is var settings =>
             CreateService(record, new SystemdService(settings), settings, maintenance),
@@ -48,10 +48,10 @@ internal sealed class ResourceFactory(
             CreateService(record, new ScriptService(settings), settings, maintenance),
         "hook" => new HookResource(
             HookSettings.Parse(record.Settings), GetMarkerVariable(record), record.State is not HeldState.Starting, children,
-            () => OpenOutput(record), text => log.WriteLine($"{record.Name}: {text}")),
+            () => OpenOutput(record), text => log.WriteLine($"{record.Name}: {text}"), time),
         _ when types.FirstOrDefault(each => each.Name == record.Type) is { } type => type.Create(new HoldContext(
             record, maintenance, isExclusive, GetMarkerVariable(record), () => OpenOutput(record),
-            purpose => OpenCommandOutput(record, purpose), text => log.WriteLine($"{record.Name}: {text}"))),
+            purpose => OpenCommandOutput(record, purpose), text => log.WriteLine($"{record.Name}: {text}"), time)),
         _ => throw new ResourceException(
             $"unknown resource type {record.Type}; this keeper supports: systemd, script, process, ip, hook, "
             + string.Join(", ", types.Select(static type => type.Name))),
@@ -84,34 +84,35 @@ internal sealed class ResourceFactory(
     private IHealthCheck CreateCheck(HoldRecord record, ResourceCommonSettings settings, HealthSettings health) =>
         health.Command is { } command
             ? new CommandCheck(
-                command, settings, $"MEMBERSHIP_CHECK={record.Hold}@{directory}", children, () => OpenCommandOutput(record, "check"))
-            : CreateNetworkCheck(health);
+                command, settings, $"MEMBERSHIP_CHECK={record.Hold}@{directory}", children, () => OpenCommandOutput(record, "check"), time)
+            : CreateNetworkCheck(health, time);
 
     /// <summary>Creates an HTTP, HTTPS or TCP check.</summary>
-    internal static IHealthCheck CreateNetworkCheck(HealthSettings health)
+    internal static IHealthCheck CreateNetworkCheck(HealthSettings health, TimeProvider time)
     {
         var url = health.GetUrl();
         if (health.Tcp is not null) return new TcpCheck(url);
-        return new HttpCheck(url, health, health.Https is null ? null : new(health.Host ?? url.IdnHost, health.CaFile, health.Verify));
+        return new HttpCheck(
+            url, health, health.Https is null ? null : new(health.Host ?? url.IdnHost, health.CaFile, health.Verify), time);
     }
 
     private IpResource CreateIpResource(HoldRecord record, MaintenanceFlag maintenance, Action<string> logMessage) =>
         new(
             record, _addresses,
             address => new AddressGuardHandle(address, _guardWorker.GetGuard(leaseMonitor.HandledExpiryCount), _guardWorker),
-            maintenance, logMessage);
+            maintenance, logMessage, time);
 
     private ServiceResource CreateService(
         HoldRecord record, IServiceCommands service, ServiceTimeouts timeouts, MaintenanceFlag maintenance) =>
         new(
             service, timeouts, GetMarkerVariable(record), ControlGroup.Find(record.Group), children, maintenance,
-            () => new ServiceOutput(OpenOutput(record)), text => log.WriteLine($"{record.Name}: {text}"))
+            () => new ServiceOutput(OpenOutput(record)), text => log.WriteLine($"{record.Name}: {text}"), time)
         {
             RanBeforeStart = record.RanBeforeStart,
             Journal = service is SystemdService { Unit: var unit }
                 ? new UnitJournal(
-                    unit, record.State is HeldState.Starting ? TimeProvider.System.GetUtcNow() : null, children,
-                    () => OpenCommandOutput(record, "journal"))
+                    unit, record.State is HeldState.Starting ? time.GetUtcNow() : null, children,
+                    () => OpenCommandOutput(record, "journal"), time)
                 : null,
         };
 
@@ -125,7 +126,7 @@ internal sealed class ResourceFactory(
         CreateOutputDirectories();
         return new ResourceOutputPipe(
             Path.Combine(_pipeDirectory, $"{record.Hold}"),
-            new RotatingResourceLog(Path.Combine(_logDirectory, $"{record.Name}.log"), TimeProvider.System));
+            new RotatingResourceLog(Path.Combine(_logDirectory, $"{record.Name}.log"), time));
     }
 
     private CommandOutputPipe OpenCommandOutput(HoldRecord record, string purpose)

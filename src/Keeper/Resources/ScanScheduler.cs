@@ -3,7 +3,7 @@ using System.Collections.Concurrent;
 namespace Membership.Keeper.Resources;
 
 /// <summary>Runs the status programs of a scan, a few at a time and within the scan's time limit. Runs one scan at a time.</summary>
-internal sealed class ScanScheduler
+internal sealed class ScanScheduler(TimeProvider time)
 {
     /// <summary>The maximum number of queries that run at once.</summary>
     private const int ConcurrentQueriesMax = 8;
@@ -24,13 +24,13 @@ internal sealed class ScanScheduler
         IReadOnlyList<(string Name, TSettings Settings)> resources, Query<TSettings> query)
     {
         ConcurrentDictionary<string, ScannedState> states = [];
-        var startedAt = TimeProvider.System.GetTimestamp();
+        var startedAt = time.GetTimestamp();
         // Resources that did not answer go last, so that they cannot use up the time of the others in every scan.
         var ordered = resources.OrderBy(resource => _unansweredAt.GetValueOrDefault(resource.Name)).ToList();
         await Parallel.ForAsync(0, ordered.Count, new ParallelOptions { MaxDegreeOfParallelism = ConcurrentQueriesMax }, async (index, _) =>
         {
             var (name, settings) = ordered[index];
-            var remaining = ScanTimeout - TimeProvider.System.GetElapsedTime(startedAt);
+            var remaining = ScanTimeout - time.GetElapsedTime(startedAt);
             if (remaining > TimeSpan.Zero) states[name] = await query(name, settings, remaining, index);
         });
         foreach (var (name, state) in states)

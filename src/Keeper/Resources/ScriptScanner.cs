@@ -4,9 +4,9 @@ namespace Membership.Keeper.Resources;
 
 /// <summary>Runs the status action of scripts that the keeper does not hold. Runs one scan at a time.</summary>
 /// <param name="directory">The keeper's runtime directory.</param>
-internal sealed class ScriptScanner(string directory, ChildProcesses children, KeeperLog log)
+internal sealed class ScriptScanner(string directory, ChildProcesses children, KeeperLog log, TimeProvider time)
 {
-    private readonly ScanScheduler _scheduler = new();
+    private readonly ScanScheduler _scheduler = new(time);
 
     /// <summary>Returns the state of each script, by resource name. Scripts for which no time was left are omitted.</summary>
     public Task<IReadOnlyDictionary<string, ScannedState>> ScanAsync(IReadOnlyList<(string Name, ScriptSettings Settings)> scripts) =>

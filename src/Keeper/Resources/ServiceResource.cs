@@ -37,6 +37,7 @@ internal sealed class ServiceResource : IResource
     private readonly TaskCompletionSource<string> _ended = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly CancellationTokenSource _forceStop = new();
     private readonly UnitStopper _unitStopper;
+    private readonly TimeProvider _time;
     private TimeSpan _cleanupTimeout = CleanupTimeout;
     private bool _wasStopKilled;   // The last stop command was killed by a signal.
     private ServiceOutput? _output;   // Opened before any command runs.
@@ -60,13 +61,16 @@ internal sealed class ServiceResource : IResource
         ChildProcesses children,
         MaintenanceFlag maintenance,
         Func<ServiceOutput> openOutput,
-        Action<string> log)
+        Action<string> log,
+        TimeProvider time)
     {
+        _time = time;
         (_service, _timeouts, _cgroup, _children, _openOutput, _log) = (service, timeouts, group, children, openOutput, log);
         (_configuredService, _maintenance, _maintenanceChange) = (service, maintenance, maintenance.NextChange);
-        (_environment, _family) = (ProgramEnvironment.Build(service.Environment, marker), new ProcessFamily(marker, leader: null, group));
-        _unitStopper =
-            new UnitStopper(async (command, token) => await QueryAsync(command, token) is ({ IsSuccess: true }, var text) ? text : null);
+        (_environment, _family) =
+            (ProgramEnvironment.Build(service.Environment, marker), new ProcessFamily(marker, leader: null, group, _time));
+        _unitStopper = new UnitStopper(
+            async (command, token) => await QueryAsync(command, token) is ({ IsSuccess: true }, var text) ? text : null, _time);
         if (service is SystemdService unit) _unitStopper.TrackUnit(unit.Unit);
     }
 
@@ -108,7 +112,7 @@ internal sealed class ServiceResource : IResource
         _starting = ended;
         try
         {
-            var exitStatus = await ended.WaitAsync(StartTimeout, cancellationToken);
+            var exitStatus = await ended.WaitAsync(StartTimeout, _time, cancellationToken);
             // systemctl fails if systemd re-executes itself during the call, but the start job still completes. So check the status before
             // failing.
             var after = !exitStatus.IsSuccess && _service.HasReliableStatus ? await QueryStatusWithRetryAsync(cancellationToken) : null;
@@ -181,8 +185,8 @@ internal sealed class ServiceResource : IResource
     }
 
     // systemd does not restart the service, so check immediately when its last process exits instead of waiting for the interval.
-    public Task WaitForNextCheckAsync(TimeSpan interval, CancellationToken cancellationToken) =>
-        LastProcessWatcher.WaitAsync(() => HasProcesses, interval, cancellationToken);
+    public Task WaitForNextCheckAsync(TimeSpan interval, TimeProvider time, CancellationToken cancellationToken) =>
+        LastProcessWatcher.WaitAsync(() => HasProcesses, interval, time, cancellationToken);
 
     /// <summary>Whether the service's cgroups contain any process. Some services have no processes.</summary>
     private bool HasProcesses
@@ -208,12 +212,12 @@ internal sealed class ServiceResource : IResource
         if (_isStarted)
         {
             _output ??= _openOutput();
-            var requestedAt = TimeProvider.System.GetTimestamp();
-            bool MustForce() => _forceStop.IsCancellationRequested || TimeProvider.System.GetElapsedTime(requestedAt) >= timeout;
+            var requestedAt = _time.GetTimestamp();
+            bool MustForce() => _forceStop.IsCancellationRequested || _time.GetElapsedTime(requestedAt) >= timeout;
             async Task StopUntilConfirmedAsync()
             {
-                while (!await TryStopAsync(MustForce(), timeout - TimeProvider.System.GetElapsedTime(requestedAt)))
-                    await Task.WhenAny(Task.Delay(StopRetryInterval, _forceStop.Token));
+                while (!await TryStopAsync(MustForce(), timeout - _time.GetElapsedTime(requestedAt)))
+                    await Task.WhenAny(Task.Delay(StopRetryInterval, _time, _forceStop.Token));
             }
 
             await WaitForExitAsync(_starting, timeout);   // Concurrent start and stop commands would interfere with each other.
@@ -430,7 +434,7 @@ internal sealed class ServiceResource : IResource
     /// </summary>
     private async Task BypassJobQueueIfSlowAsync(Task stopping)
     {
-        if (_service.ImmediateStopCommand is not null && await Task.WhenAny(stopping, Task.Delay(JobQueueBypassDelay)) != stopping)
+        if (_service.ImmediateStopCommand is not null && await Task.WhenAny(stopping, Task.Delay(JobQueueBypassDelay, _time)) != stopping)
             await BypassJobQueueAsync();
     }
 
@@ -447,35 +451,35 @@ internal sealed class ServiceResource : IResource
     /// </summary>
     private async Task KillUntilStoppedAsync(Task stopping)
     {
-        var since = TimeProvider.System.GetTimestamp();
+        var since = _time.GetTimestamp();
         var hasBypassedQueue = false;
-        while (!stopping.IsCompleted && TimeProvider.System.GetElapsedTime(since) < _cleanupTimeout)
+        while (!stopping.IsCompleted && _time.GetElapsedTime(since) < _cleanupTimeout)
         {
             await _unitStopper.ForceStopAsync();
-            if (!hasBypassedQueue && TimeProvider.System.GetElapsedTime(since) >= JobQueueBypassDelay)
+            if (!hasBypassedQueue && _time.GetElapsedTime(since) >= JobQueueBypassDelay)
             {
                 hasBypassedQueue = true;
                 await BypassJobQueueAsync();
             }
 
-            await Task.WhenAny(stopping, Task.Delay(hasBypassedQueue ? JobQueueBypassDelay : KillRetryInterval));
+            await Task.WhenAny(stopping, Task.Delay(hasBypassedQueue ? JobQueueBypassDelay : KillRetryInterval, _time));
         }
     }
 
     /// <summary>Waits until a command exits, the timeout elapses or the lease expires.</summary>
     private async Task WaitForExitAsync(Task command, TimeSpan timeout) =>
-        await Task.WhenAny(command, Task.Delay(timeout > TimeSpan.Zero ? timeout : TimeSpan.Zero, _forceStop.Token));
+        await Task.WhenAny(command, Task.Delay(timeout > TimeSpan.Zero ? timeout : TimeSpan.Zero, _time, _forceStop.Token));
 
     /// <summary>Queries the status, retrying while there is no response. One unanswered query must not make a start fail.</summary>
     private async Task<ServiceStatus> QueryStatusWithRetryAsync(CancellationToken cancellationToken)
     {
-        var startedAt = TimeProvider.System.GetTimestamp();
+        var startedAt = _time.GetTimestamp();
         for (var attempts = 1; ; attempts++)
         {
             var status = await QueryStatusAsync(cancellationToken);
-            if (status.State != ServiceState.Unknown || NoResponsePolicy.IsFailure(attempts, TimeProvider.System.GetElapsedTime(startedAt)))
+            if (status.State != ServiceState.Unknown || NoResponsePolicy.IsFailure(attempts, _time.GetElapsedTime(startedAt)))
                 return status;
-            await Task.Delay(NoResponsePolicy.RetryInterval, cancellationToken);
+            await Task.Delay(NoResponsePolicy.RetryInterval, _time, cancellationToken);
         }
     }
 

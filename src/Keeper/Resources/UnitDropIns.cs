@@ -12,7 +12,7 @@ namespace Membership.Keeper.Resources;
 /// <param name="directory">
 /// The keeper's runtime directory. It is part of the drop-in's name, so that each keeper on a host has its own files.
 /// </param>
-internal sealed class UnitDropIns(string directory, ChildProcesses children, KeeperLog log)
+internal sealed class UnitDropIns(string directory, ChildProcesses children, KeeperLog log, TimeProvider time)
 {
     private const string DaemonUnitName = "membershipd.service";
     private const int FileNameLengthMax = 200;
@@ -47,7 +47,7 @@ internal sealed class UnitDropIns(string directory, ChildProcesses children, Kee
         SortedSet<string> wanted = new(current.Union(_previousUnits), StringComparer.Ordinal);
         _previousUnits = current;
         var isOrderCurrent = wanted.Count == 0
-            || (_orderCheckedAt is { } at && TimeProvider.System.GetElapsedTime(at) < OrderCheckInterval);
+            || (_orderCheckedAt is { } at && time.GetElapsedTime(at) < OrderCheckInterval);
         if (!_isFirstUpdate && !_mustReload && isOrderCurrent && wanted.SetEquals(_appliedUnits)) return;
         try
         {
@@ -68,7 +68,7 @@ internal sealed class UnitDropIns(string directory, ChildProcesses children, Kee
                 log.WriteLine(
                     $"cannot write systemd drop-ins for the cluster's units, so systemd still restarts them according to their unit files: "
                     + $"{e.Message}");
-            (_isFirstUpdate, _appliedUnits, _orderCheckedAt) = (false, wanted, TimeProvider.System.GetTimestamp());
+            (_isFirstUpdate, _appliedUnits, _orderCheckedAt) = (false, wanted, time.GetTimestamp());
         }
     }
 
@@ -122,7 +122,7 @@ internal sealed class UnitDropIns(string directory, ChildProcesses children, Kee
         if (wanted.Count == 0) return isChanged;
         var order = await SystemdUnitOrdering.ReadAsync(
             wanted, DaemonUnitName, units => RunSystemctlAsync(outputPipe, ["show", "--property=Id,After", "--", .. units]));
-        _orderCheckedAt = order is null ? null : TimeProvider.System.GetTimestamp();
+        _orderCheckedAt = order is null ? null : time.GetTimestamp();
         if (order is not null) WarnAboutOrderCycles(wanted, order);
         var known = UnitProperties.Parse(
             await RunSystemctlAsync(outputPipe, ["show", "--property=Id,DropInPaths", "--", .. wanted]) ?? "", wanted.Count);

@@ -6,7 +6,8 @@ namespace Membership.Keeper.Resources;
 /// <summary>Reads the last journal lines of a failed systemd unit, within a fixed time and length.</summary>
 /// <param name="since">The start of this run, before which lines are ignored. Null if it is unknown.</param>
 /// <param name="openOutput">Opens the pipe for the output of journalctl.</param>
-internal sealed class UnitJournal(string unit, DateTimeOffset? since, ChildProcesses children, Func<CommandOutputPipe> openOutput)
+internal sealed class UnitJournal(
+    string unit, DateTimeOffset? since, ChildProcesses children, Func<CommandOutputPipe> openOutput, TimeProvider time)
 {
     private const string JournalctlPath = "/usr/bin/journalctl";
     private const string Separator = " | ";
@@ -50,10 +51,10 @@ internal sealed class UnitJournal(string unit, DateTimeOffset? since, ChildProce
 
     private async Task<string> ReadLinesAsync()
     {
-        var began = TimeProvider.System.GetTimestamp();
+        var began = time.GetTimestamp();
         using var output = openOutput();
         async Task<string> QueryAsync(IReadOnlyList<string> command) =>
-            ReadTimeout - TimeProvider.System.GetElapsedTime(began) is { Ticks: > 0 } remaining
+            ReadTimeout - time.GetElapsedTime(began) is { Ticks: > 0 } remaining
                 ? await SystemdService.QueryAsync(output, children, command, remaining) ?? ""
                 : "";
 

@@ -14,7 +14,7 @@ namespace Membership.Keeper.Resources;
 /// for <see cref="KillOrPause"/>.
 /// </remarks>
 /// <param name="runCommand">Runs a command and returns its output, or null if it fails or times out.</param>
-internal sealed class UnitStopper(Func<IReadOnlyList<string>, CancellationToken, Task<string?>> runCommand)
+internal sealed class UnitStopper(Func<IReadOnlyList<string>, CancellationToken, Task<string?>> runCommand, TimeProvider time)
 {
     private const long NanosecondsPerMicrosecond = 1000;
 
@@ -117,11 +117,12 @@ internal sealed class UnitStopper(Func<IReadOnlyList<string>, CancellationToken,
         List<ControlGroup> groups =
             [.. _snapshotsByUnit.Values.Select(FindCgroup).OfType<ControlGroup>().Where(static group => group.HasProcesses)];
         ProcessFamily.Signal(groups.SelectMany(static group => group.ListProcessKeys()), ProcessCalls.SignalTerminate);
-        while (groups.Exists(static group => group.HasProcesses))
+        await time.PollUntilAsync(() =>
         {
+            if (!groups.Exists(static group => group.HasProcesses)) return true;
             if (shouldKill()) ProcessFamily.Signal(groups.SelectMany(static group => group.ListProcessKeys()), ProcessCalls.SignalKill);
-            await Task.Delay(KillRetryInterval);
-        }
+            return false;
+        }, KillRetryInterval, CancellationToken.None);
 
         return groups.Count > 0;
     }

@@ -15,11 +15,11 @@ namespace Membership.Keeper.Resources;
 /// <param name="directory">The keeper's runtime directory.</param>
 internal sealed class UnmanagedResourceScanner(
     string directory, InterfaceMonitor interfaces, ChildProcesses children, KeeperLog log, IReadOnlyList<IResourceType> types,
-    VirtualRouters routers)
+    VirtualRouters routers, TimeProvider time)
 {
-    private readonly UnitDropIns _dropIns = new(directory, children, log);
+    private readonly UnitDropIns _dropIns = new(directory, children, log, time);
     private readonly UnitScanner _units = new(directory, children, log);
-    private readonly ScriptScanner _scripts = new(directory, children, log);
+    private readonly ScriptScanner _scripts = new(directory, children, log, time);
 
     /// <summary>Queries the state of the targets. Those with invalid settings, or of a type that cannot be queried, are omitted.</summary>
     /// <param name="held">The resources that the cluster runs on this node. They are checked only for other ways of being started.</param>

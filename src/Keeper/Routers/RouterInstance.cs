@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using System.Net;
 using System.Net.NetworkInformation;
 using System.Net.Sockets;
@@ -30,11 +29,9 @@ internal sealed class RouterInstance : IDisposable
     public RouterInstance(VirtualRouterSpec spec, VirtualRouters owner, InterfaceMonitor interfaces)
     {
         (Election, _identity, _owner, _interfaces) = (new RouterElection(spec), new RouterIdentity(spec, null), owner, interfaces);
-        _timer = TimeProvider.System.CreateTimer(_ => OnTimer(), null, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
+        _timer = _owner.Time.CreateTimer(_ => OnTimer(), null, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
         Task.Run(RefreshAsync).StopProcessOnFailure($"the router of {spec.Name}");
     }
-
-    public static TimeSpan Now => Stopwatch.GetElapsedTime(0);
 
     public RouterElection Election { get; }
 
@@ -43,6 +40,8 @@ internal sealed class RouterInstance : IDisposable
     public VirtualRouterSpec Spec => Election.Spec;
 
     public bool IsListening => _socket is not null;
+
+    private TimeSpan Now => _owner.Now;
 
     /// <summary>Applies changed settings. Returns false if they need another socket or password, and so a new router.</summary>
     public bool TryUpdate(VirtualRouterSpec next)
@@ -152,7 +151,7 @@ internal sealed class RouterInstance : IDisposable
                 _owner.OnRouterChanged();
             }
 
-            await Task.Delay(RefreshInterval);
+            await Task.Delay(RefreshInterval, _owner.Time);
         }
     }
 
@@ -180,7 +179,7 @@ internal sealed class RouterInstance : IDisposable
         {
             while (true)
             {
-                await Task.Delay(BatchPause);
+                await Task.Delay(BatchPause, _owner.Time);
                 await socket.WaitForPacketAsync();
                 lock (_owner.Gate) Poll();
             }

@@ -20,7 +20,7 @@ internal sealed class RouterSeat(VirtualRouters routers, string name, Func<bool>
     public bool IsYielding => HasYielded || Query(static election => election.Phase >= RouterPhase.Yielding);
 
     /// <inheritdoc cref="RouterElection.IsDisplacing"/>
-    public bool IsDisplacing => Query(static election => election.IsDisplacing(RouterInstance.Now));
+    public bool IsDisplacing => Query(election => election.IsDisplacing(routers.Now));
 
     /// <summary>Waits until the cluster may take the address.</summary>
     /// <param name="checkLink">Throws if the link is lost, so that a node that can hear the master becomes the backup.</param>
@@ -32,7 +32,7 @@ internal sealed class RouterSeat(VirtualRouters routers, string name, Func<bool>
         {
             checkLink();
             if (reason is not null) onBackup(reason);
-            await changed.WaitAsync(limit, cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await changed.WaitAsync(limit, routers.Time, cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             cancellationToken.ThrowIfCancellationRequested();
         }
     }
@@ -76,7 +76,7 @@ internal sealed class RouterSeat(VirtualRouters routers, string name, Func<bool>
                     : (routers.NextChange, RecheckInterval, null);
             if (spec.Name != name)
                 return election.Phase is RouterPhase.Preparing or RouterPhase.Master ? null : (routers.NextChange, RecheckInterval, null);
-            var now = RouterInstance.Now;
+            var now = routers.Now;
             if (now >= election.BlockedUntil) return null;
             var reason = election.FindMaster(now) is { } master
                 ? $"the router {master.Source} is the master with {RouterIdentity.DescribePriority(spec.Protocol, master.Priority)}; "

@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using Membership.Keeper.Addresses;
 using Membership.KeeperContract;
 
@@ -6,7 +5,7 @@ namespace Membership.Keeper.Routers;
 
 /// <summary>All VRRP and CARP routers of the keeper, and the virtual IPs that it serves.</summary>
 /// <param name="directory">The keeper's runtime directory. The next keeper advertises from a file there until a daemon connects.</param>
-internal sealed class VirtualRouters(string directory, InterfaceMonitor interfaces, Action<string> log)
+internal sealed class VirtualRouters(string directory, InterfaceMonitor interfaces, Action<string> log, TimeProvider time)
 {
     /// <summary>Warnings are reported at most this often, because other hosts control how fast they change.</summary>
     private static readonly TimeSpan WarningInterval = TimeSpan.FromSeconds(1);
@@ -27,6 +26,11 @@ internal sealed class VirtualRouters(string directory, InterfaceMonitor interfac
     public IReadOnlyList<ScanWarning> Warnings { get; private set; } = [];
 
     public bool IsEmpty => _routers.Count == 0;
+
+    public TimeProvider Time => time;
+
+    /// <summary>The monotonic time in which all elections run.</summary>
+    public TimeSpan Now => time.GetElapsedTime(0);
 
     /// <summary>Completes when any router may have changed its state. Read it under the lock.</summary>
     public Task NextChange => _changed.Task;
@@ -86,13 +90,13 @@ internal sealed class VirtualRouters(string directory, InterfaceMonitor interfac
     public void OnRouterChanged()
     {
         Interlocked.Exchange(ref _changed, new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously)).SetResult();
-        if (Stopwatch.GetElapsedTime(_warningsChangedAt) < WarningInterval) return;
-        List<ScanWarning> current = [.. _routers.SelectMany(static router => router.Findings.List(RouterInstance.Now, router.Spec.Name))];
+        if (time.GetElapsedTime(_warningsChangedAt) < WarningInterval) return;
+        List<ScanWarning> current = [.. _routers.SelectMany(router => router.Findings.List(Now, router.Spec.Name))];
         if (current.SequenceEqual(Warnings)) return;
         foreach (var warning in
             current.ExceptBy(Warnings.Select(static old => (old.Name, old.Kind)), static each => (each.Name, each.Kind)))
             log($"{warning.Name}: {warning.Text}");
-        (Warnings, _warningsChangedAt) = (current, Stopwatch.GetTimestamp());
+        (Warnings, _warningsChangedAt) = (current, time.GetTimestamp());
         Task.Run(() => WarningsChanged?.Invoke()).LogOnFailure("reporting the warnings of routers");
     }
 }

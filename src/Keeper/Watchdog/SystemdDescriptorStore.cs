@@ -12,7 +12,7 @@ namespace Membership.Keeper.Watchdog;
 /// </summary>
 /// <param name="manager">The service manager that started the keeper.</param>
 /// <param name="queryCount">Queries how many descriptors systemd stores for this unit. Returns null if systemd does not respond.</param>
-internal sealed class SystemdDescriptorStore(SystemdNotifier manager, Func<Task<string?>> queryCount)
+internal sealed class SystemdDescriptorStore(SystemdNotifier manager, Func<Task<string?>> queryCount, TimeProvider time)
 {
     private const string DescriptorName = "watchdog";
     private const int FirstPassedDescriptor = 3;
@@ -50,10 +50,10 @@ internal sealed class SystemdDescriptorStore(SystemdNotifier manager, Func<Task<
             return null;   // systemd's notification queue may be full.
         }
 
-        for (var since = TimeProvider.System.GetTimestamp(); ; await Task.Delay(PollInterval))
+        for (var since = time.GetTimestamp(); ; await Task.Delay(PollInterval, time))
         {
             // Only a query made after the timeout proves a refusal. An earlier one may have run before systemd processed the message.
-            var isLate = TimeProvider.System.GetElapsedTime(since) >= ConfirmationTimeout;
+            var isLate = time.GetElapsedTime(since) >= ConfirmationTimeout;
             var storedCount = await queryCount();
             if (storedCount == expectedCount.ToString(CultureInfo.InvariantCulture)) return true;
             if (isLate) return storedCount is null ? null : false;

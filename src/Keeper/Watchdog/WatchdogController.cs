@@ -11,7 +11,8 @@ namespace Membership.Keeper.Watchdog;
 /// <param name="detectHypervisor">Returns the hypervisor that could pause this host, or null if there is none.</param>
 /// <param name="stateFile">The path of the file that records the armed watchdog for the next keeper.</param>
 internal sealed class WatchdogController(
-    IWatchdogProvider watchdogs, SystemdDescriptorStore store, Func<Task<string?>> detectHypervisor, string stateFile, KeeperLog log)
+    IWatchdogProvider watchdogs, SystemdDescriptorStore store, Func<Task<string?>> detectHypervisor, string stateFile, KeeperLog log,
+    TimeProvider time)
 {
     /// <summary>The feed interval. It is short, so that nearly the whole watchdog timeout is available for a keeper restart.</summary>
     private const int FeedIntervalMs = 1000;
@@ -133,7 +134,7 @@ internal sealed class WatchdogController(
     {
         await earlier;
         for (KeeperEvent.WatchdogStatus? reported = null; !superseded.IsCompleted;
-            await Task.WhenAny(superseded, Task.Delay(RetryInterval)))
+            await Task.WhenAny(superseded, Task.Delay(RetryInterval, time)))
         {
             var (status, isFinal) = await ApplyOnceAsync(command);
             SetReliableTimeout(TimeSpan.FromMilliseconds(status.WatchdogMs));
