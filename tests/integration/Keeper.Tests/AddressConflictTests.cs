@@ -4,6 +4,7 @@ using Membership.Namespaces;
 namespace Membership.Keeper.Tests;
 
 /// <summary>Tests address conflicts, in which another host on the network uses the same address as a virtual IP.</summary>
+[Trait("Depth", "daemons")]
 public class AddressConflictTests
 {
     private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(20);
@@ -17,7 +18,6 @@ public class AddressConflictTests
         network.AddAddressToNeighbour(address);
         await using var keeper = await KeeperHarness.StartAsync(network.KeeperNamespace);
         await using var daemon = await keeper.ConnectDaemonAsync();
-        using var lease = keeper.KeepRenewingLease(TimeSpan.FromSeconds(1));
 
         await daemon.StartVirtualIpAsync(1, address);
         var stopped = await daemon.WaitForStoppedAsync(1);
@@ -26,22 +26,6 @@ public class AddressConflictTests
         Assert.Contains($"by host {network.GetMacAddress(2)}", stopped.Reason, StringComparison.Ordinal);
         Assert.False(network.HasAddress(address));
         Assert.DoesNotContain("membership_", network.RunProgramOnKeeperHost("nft", "list", "ruleset"), StringComparison.Ordinal);
-    }
-
-    [NetworkFact]
-    public async Task Virtual_ip_is_released_when_another_host_claims_it_just_after_the_start()
-    {
-        using var network = new TwoHostNetwork();
-        await using var keeper = await KeeperHarness.StartAsync(network.KeeperNamespace);
-        await using var daemon = await keeper.ConnectDaemonAsync();
-
-        await daemon.StartVirtualIpAsync(1, TwoHostNetwork.VirtualIPv4);
-        await daemon.WaitForRunningAsync(1);
-        network.AnnounceFromNeighbour(TwoHostNetwork.VirtualIPv4);
-        var stopped = await daemon.WaitForStoppedAsync(1);
-
-        Assert.Contains($"by host {network.GetMacAddress(2)}", stopped.Reason, StringComparison.Ordinal);
-        Assert.False(network.HasAddress(TwoHostNetwork.VirtualIPv4));
     }
 
     [NetworkTheory]

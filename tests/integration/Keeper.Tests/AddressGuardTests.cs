@@ -5,6 +5,7 @@ using Membership.Namespaces;
 namespace Membership.Keeper.Tests;
 
 /// <summary>Tests the nftables guard, which blocks virtual IPs at lease expiry, on a host where other programs also use nftables.</summary>
+[Trait("Depth", "daemons")]
 public class AddressGuardTests
 {
     private const string FirstAddress = TwoHostNetwork.VirtualIPv4;

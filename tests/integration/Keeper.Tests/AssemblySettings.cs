@@ -1,2 +1,2 @@
-// The tests run sequentially, because each starts processes with their own deadlines while other test projects time real daemons.
-[assembly: CollectionBehavior(DisableTestParallelization = true)]
+// The tests mostly wait for their keepers, so more classes run at once than there are cores. See RealTimeWindows for the exceptions.
+[assembly: CollectionBehavior(MaxParallelThreads = 6)]

@@ -6,11 +6,15 @@ namespace Membership.Keeper.Tests;
 [AttributeUsage(AttributeTargets.Method)]
 internal sealed class CgroupFactAttribute : FactAttribute
 {
-    public CgroupFactAttribute()
+    private static readonly string? Missing = DescribeMissing();
+
+    public CgroupFactAttribute() => Skip = Missing;
+
+    private static string? DescribeMissing()
     {
-        var group = ControlGroup.TryCreate("membership-look-");
-        if (group is null) Skip = "this user cannot create a cgroup (v2) on this host";
-        else if (!File.Exists(group.KillFilePath)) Skip = "cgroup.kill requires Linux 5.14 or later";
-        group?.Remove();
+        if (ControlGroup.TryCreate("membership-look-") is not { } group) return "this user cannot create a cgroup (v2) on this host";
+        var canKill = File.Exists(group.KillFilePath);
+        group.Remove();
+        return canKill ? null : "cgroup.kill requires Linux 5.14 or later";
     }
 }

@@ -1,10 +1,10 @@
 using Membership.KeeperContract;
-using Membership.Linux;
 using Membership.Namespaces;
 
 namespace Membership.Keeper.Tests;
 
 /// <summary>Checks that the keeper removes a resource's cgroup once its processes have exited.</summary>
+[Trait("Depth", "daemons")]
 public class CgroupTests
 {
     private const int StartCount = 40;
@@ -22,30 +22,28 @@ public class CgroupTests
             "all resources stop", WaitTimeout, () => daemon.Events.OfType<KeeperEvent.Stopped>().Count() == StartCount);
 
         await Eventually.HoldsAsync(
-            "their cgroups be removed", WaitTimeout, () => ListCgroups($"membership-{keeper.ProcessId}-").Length == 0,
-            () => string.Join(' ', ListCgroups($"membership-{keeper.ProcessId}-")));
+            "their cgroups be removed", WaitTimeout, () => ListCgroups(keeper).Length == 0,
+            () => string.Join(' ', ListCgroups(keeper)));
     }
 
     [CgroupFact]
     public async Task Restarted_keeper_removes_empty_cgroups_left_by_a_dead_keeper()
     {
         await using var keeper = await KeeperHarness.StartAsync();
-        var group = ControlGroup.TryCreate("membership-", 1)!;   // the test is skipped where cgroups are unavailable
-        var abandoned = Path.Combine(Path.GetDirectoryName(group.Path)!, $"membership-{int.MaxValue}-1");
+        var inUse = Directory.CreateDirectory(Path.Combine(GetCgroupPath(keeper), $"membership-{Environment.ProcessId}-1")).FullName;
+        var abandoned = Path.Combine(GetCgroupPath(keeper), $"membership-{int.MaxValue}-1");
         Directory.CreateDirectory(abandoned);
 
         await keeper.KillKeeperAsync();
         await keeper.StartKeeperAsync();
 
         await Eventually.HoldsAsync("the abandoned cgroup be removed", WaitTimeout, () => !Directory.Exists(abandoned));
-        Assert.True(Directory.Exists(group.Path));   // this cgroup stays, because the process that created it is alive
-        group.Remove();
+        Assert.True(Directory.Exists(inUse));   // this cgroup stays, because the process that created it is alive
     }
 
-    private static string[] ListCgroups(string prefix)
-    {
-        var group = ControlGroup.TryCreate("membership-look-", 1)!;   // the test is skipped where cgroups are unavailable
-        group.Remove();
-        return Directory.GetDirectories(Path.GetDirectoryName(group.Path)!, $"{prefix}*");
-    }
+    private static string[] ListCgroups(KeeperHarness keeper) =>
+        Directory.GetDirectories(GetCgroupPath(keeper), $"membership-{keeper.ProcessId}-*");
+
+    // Not null, because the tests are skipped where cgroups are unavailable.
+    private static string GetCgroupPath(KeeperHarness keeper) => keeper.Cgroup!.Path;
 }

@@ -10,6 +10,7 @@ public class DropInTests
     private static readonly KeeperCommand.AddScanTarget Db = new("db", "systemd", """{"unit":"db.service"}""");
 
     [SystemdFact]
+    [Trait("Depth", "daemons")]
     public async Task Managed_units_get_restart_disabled_and_boot_or_timer_activation_is_reported()
     {
         using var systemd = await PrivateSystemd.StartAsync(
@@ -46,6 +47,7 @@ public class DropInTests
     }
 
     [SystemdTheory]
+    [Trait("Depth", "daemons")]
     [InlineData("After=membershipd.service", "db.service after membershipd.service")]
     [InlineData("After=multi-user.target", "db.service after multi-user.target after membershipd.service")]
     [InlineData(@"After=my\x2dapp.service", @"db.service after my\x2dapp.service after multi-user.target after membershipd.service")]
@@ -82,6 +84,7 @@ public class DropInTests
     }
 
     [SystemdFact]
+    [Trait("Depth", "daemons")]
     public async Task At_shutdown_a_managed_unit_keeps_running_until_the_daemon_stops_it()
     {
         using var systemd = await PrivateSystemd.StartAsync(

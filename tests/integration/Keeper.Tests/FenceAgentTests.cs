@@ -3,6 +3,7 @@ using Membership.KeeperContract;
 namespace Membership.Keeper.Tests;
 
 /// <summary>Tests the input that the keeper passes to a fence agent, and how it reports the agent's output.</summary>
+[Trait("Depth", "daemons")]
 public class FenceAgentTests
 {
     private const string PrintPythonWarning = """

@@ -8,6 +8,7 @@ using Membership.StandIns;
 namespace Membership.Keeper.Tests;
 
 /// <summary>Tests fencing of other nodes through a fake fence agent that has the same interface as a real one.</summary>
+[Trait("Depth", "daemons")]
 public class FencingTests
 {
     private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(20);

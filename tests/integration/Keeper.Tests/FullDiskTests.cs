@@ -4,6 +4,7 @@ using Membership.Namespaces;
 namespace Membership.Keeper.Tests;
 
 /// <summary>Tests a keeper whose directory is on a full file system.</summary>
+[Trait("Depth", "daemons")]
 public class FullDiskTests
 {
     private const string TmpfsSize = "256k";

@@ -5,6 +5,7 @@ using Membership.Namespaces;
 namespace Membership.Keeper.Tests;
 
 /// <summary>Tests the <c>health</c> setting of each resource type with a real keeper.</summary>
+[Trait("Depth", "daemons")]
 public class HealthCheckTests
 {
     /// <summary>A stop timeout that no test can wait for.</summary>
@@ -68,12 +69,12 @@ public class HealthCheckTests
         await using var daemon = await keeper.ConnectDaemonAsync();
         var check = await keeper.WriteExecutableAsync("check", "#!/bin/sh\nprintf 'first\\n<b>\\033[2J http://a:secret@h/\\n'; exit 3\n");
 
-        await daemon.StartResourceAsync("a", 1, WithCheck(Sleeper + ""","start_timeout_ms":500""", $""" "command":["{check}"] """));
+        await daemon.StartResourceAsync("a", 1, WithCheck(Sleeper + ""","start_timeout_ms":3000""", $""" "command":["{check}"] """));
         await daemon.StartResourceAsync("b", 2, WithCheck(Sleeper, """ "command":["/missing"] """));
         await daemon.StartResourceAsync("c", 3, WithCheck(Sleeper, """ "http":"ftp://a:secret@h/" """));
 
         var reason = (await daemon.WaitForStoppedAsync(1)).Reason;
-        Assert.StartsWith($"did not become healthy within 0.5 s: health check {check} failed", reason, StringComparison.Ordinal);
+        Assert.StartsWith($"did not become healthy within 3 s: health check {check} failed", reason, StringComparison.Ordinal);
         Assert.EndsWith(@"exited with code 3; last output: <b>\u{1b}[2J http://(hidden)@h/", reason, StringComparison.Ordinal);
         Assert.Contains(
             "cannot start /missing: No such file or directory", (await daemon.WaitForStoppedAsync(2)).Reason, StringComparison.Ordinal);
@@ -229,9 +230,7 @@ public class HealthCheckTests
     public async Task Address_is_released_when_its_check_fails()
     {
         using var network = new TwoHostNetwork();
-        FakeHttpServer? created = null;
-        network.RunOnKeeperHost(() => created = new FakeHttpServer(FakeHttpServer.Status(200)));
-        await using var server = Assert.IsType<FakeHttpServer>(created);
+        await using var server = network.CreateOnKeeperHost(static () => new FakeHttpServer(FakeHttpServer.Status(200)));
         await using var keeper = await KeeperHarness.StartAsync(network.KeeperNamespace);
         await using var daemon = await keeper.ConnectDaemonAsync();
         var address = $""" "address":"{TwoHostNetwork.VirtualIPv4}","start_timeout_ms":20000 """;

@@ -1,4 +1,6 @@
 using Membership.Keeper.HealthChecks;
+using Membership.Namespaces;
+using Microsoft.Extensions.Time.Testing;
 
 namespace Membership.Keeper.Tests;
 
@@ -26,41 +28,29 @@ public class HealthMonitorTests
     [Fact]
     public async Task Interval_counts_from_the_start_of_a_check_and_an_overdue_check_starts_at_once()
     {
-        var check = new SlowCheck([1000, 1500, 300]);
-        var monitor = new HealthMonitor(check, new HealthSettings(EveryMs: 1000, TimeoutMs: SlowCheck.TimeoutMs), check, Assert.Fail);
+        var time = new ObservedTimeProvider();
+        var timeout = TimeSpan.FromSeconds(9);
+        var settings = new HealthSettings(EveryMs: 1000, TimeoutMs: (int)timeout.TotalMilliseconds);
+        var monitor = new HealthMonitor(new PassingCheck(time, new([1000, 1500, 300, 0])), settings, time, Assert.Fail);
 
         monitor.Start(isPassing: true);
+        await Eventually.HoldsAsync("the first pause", WaitTimeout, () => time.DueTimes.Any(due => due != timeout));
 
-        Assert.Equal(TimeSpan.FromMilliseconds(700), await check.FirstPause.Task.WaitAsync(WaitTimeout));
-        await monitor.StopAsync();
+        Assert.Equal(TimeSpan.FromMilliseconds(700), time.DueTimes.Single(due => due != timeout));
         Assert.Equal(3, monitor.Verdict.Passes);
+        time.Advance(TimeSpan.FromMilliseconds(700));
+        await Eventually.HoldsAsync("the fourth check", WaitTimeout, () => monitor.Verdict.Passes == 4);
+        await monitor.StopAsync();
     }
 
-    /// <summary>A clock that advances only by the durations of the checks, and whose timers never fire.</summary>
-    private sealed class SlowCheck(int[] durationsMs) : TimeProvider, IHealthCheck
+    /// <summary>A check whose runs take the given times on the fake clock.</summary>
+    private sealed class PassingCheck(FakeTimeProvider time, Queue<int> durationsMs) : IHealthCheck
     {
-        public const int TimeoutMs = 9000;
-
-        private readonly Queue<int> _durationsMs = new(durationsMs);
-        private long _nowMs;
-
-        public TaskCompletionSource<TimeSpan> FirstPause { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
-
         public string Target => "test";
-
-        public override long TimestampFrequency => 1000;
-
-        public override long GetTimestamp() => _nowMs;
-
-        public override ITimer CreateTimer(TimerCallback callback, object? state, TimeSpan dueTime, TimeSpan period)
-        {
-            if (dueTime != TimeSpan.FromMilliseconds(TimeoutMs)) FirstPause.TrySetResult(dueTime);
-            return base.CreateTimer(callback, state, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
-        }
 
         public Task<string?> RunAsync(CancellationToken cancellationToken)
         {
-            _nowMs += _durationsMs.Dequeue();
+            time.Advance(TimeSpan.FromMilliseconds(durationsMs.Dequeue()));
             return Task.FromResult<string?>(null);
         }
     }

@@ -5,6 +5,7 @@ namespace Membership.Keeper.Tests;
 /// <summary>
 /// Tests the resource type <c>hook</c>, which runs notification commands when this node acquires or releases the resource.
 /// </summary>
+[Trait("Depth", "daemons")]
 public class HookTests
 {
     private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(20);

@@ -2,12 +2,18 @@ using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using Membership.Keeper.HealthChecks;
 using Membership.Keeper.Resources;
+using Membership.Namespaces;
+using Microsoft.Extensions.Time.Testing;
 
 namespace Membership.Keeper.Tests;
 
 /// <summary>Tests single HTTP, HTTPS and TCP checks in this process, also against servers that misbehave.</summary>
 public class HttpCheckTests
 {
+    private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(20);
+
+    private readonly FakeTimeProvider _time = new();
+
     [Theory]
     [InlineData(204, null, null)]
     [InlineData(503, null, "status 503, expected 2xx")]
@@ -46,7 +52,13 @@ public class HttpCheckTests
     {
         await using var server = new FakeHttpServer(null);
 
-        Assert.Equal("no response within 0.05 s", await CheckAsync(new(Http: $"http://{server.Endpoint}/"), timeoutMs: 50));
+        var checking = CheckAsync(new(Http: $"http://{server.Endpoint}/", TimeoutMs: 50));
+        await Eventually.HoldsAsync("the request arrive", WaitTimeout, () => !server.Requests.IsEmpty);
+
+        Assert.False(checking.IsCompleted);
+        _time.Advance(TimeSpan.FromMilliseconds(50));
+
+        Assert.Equal("no response within 0.05 s", await checking);
     }
 
     [Fact]
@@ -111,10 +123,9 @@ public class HttpCheckTests
         }
     }
 
-    private static async Task<string?> CheckAsync(HealthSettings settings, int timeoutMs = 20_000)
+    private async Task<string?> CheckAsync(HealthSettings settings)
     {
-        var monitor = new HealthMonitor(
-            ResourceFactory.CreateNetworkCheck(settings), settings with { TimeoutMs = timeoutMs }, TimeProvider.System, Assert.Fail);
-        return (await monitor.CheckOnceAsync(CancellationToken.None))?.Result;
+        var monitor = new HealthMonitor(ResourceFactory.CreateNetworkCheck(settings, _time), settings, _time, Assert.Fail);
+        return (await monitor.CheckOnceAsync(CancellationToken.None).WaitAsync(WaitTimeout))?.Result;
     }
 }

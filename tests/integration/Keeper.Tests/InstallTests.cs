@@ -26,6 +26,7 @@ public sealed class InstallTests : IDisposable
     public void Dispose() => Directory.Delete(_folder, recursive: true);
 
     [Fact]
+    [Trait("Depth", "daemons")]
     public async Task Keeper_installs_the_largest_bundle_without_hello_and_keeps_the_secret_private()
     {
         await using var keeper = await KeeperHarness.StartAsync();
@@ -157,6 +158,7 @@ public sealed class InstallTests : IDisposable
     }
 
     [NetworkTheory]
+    [Trait("Depth", "daemons")]
     [InlineData("managed")]
     [InlineData(".")]
     public void Marker_or_directory_of_another_user_is_refused(string name)
@@ -167,6 +169,7 @@ public sealed class InstallTests : IDisposable
     }
 
     [NetworkFact]
+    [Trait("Depth", "daemons")]
     public void Full_disk_leaves_all_files_unchanged()
     {
         ExternalCommand.Run("mount", "-t", "tmpfs", "-o", "size=1m,mode=700", "tmpfs", _folder);
@@ -183,6 +186,7 @@ public sealed class InstallTests : IDisposable
     }
 
     [NetworkFact]
+    [Trait("Depth", "daemons")]
     public void Read_only_directory_is_refused()
     {
         ExternalCommand.Run("mount", "-o", "bind,ro", _folder, _folder);

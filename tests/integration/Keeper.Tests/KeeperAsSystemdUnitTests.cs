@@ -22,6 +22,7 @@ public class KeeperAsSystemdUnitTests
         Assert.Equal(unit, UnitJobQuery.FindUnit(cgroups.Split('\n')));
 
     [SystemdFact]
+    [Trait("Depth", "daemons")]
     public async Task Keeper_unit_restart_keeps_resources_running_and_unit_stop_hands_them_over_first()
     {
         using var systemd = await PrivateSystemd.StartAsync("db.service", "[Service]\nExecStart=/bin/true\nRestart=on-failure\n");

@@ -19,6 +19,8 @@ internal sealed class KeeperHarness : IAsyncDisposable
     private static readonly string FakeWatchdogProgram = Path.Combine(AppContext.BaseDirectory, "membership-watched-keeper.dll");
     private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(20);
 
+    private static ulong _count;
+
     private readonly List<Process> _processes = [];
     private readonly StringBuilder _log = new();
 
@@ -28,7 +30,10 @@ internal sealed class KeeperHarness : IAsyncDisposable
 
     private KeeperHarness(string[] wrapperCommand, string? tmpfsSize, bool useFakeWatchdog)
     {
-        (_wrapperCommand, _usesTmpfs, _program) = (wrapperCommand, tmpfsSize is not null, useFakeWatchdog ? FakeWatchdogProgram : Program);
+        (_usesTmpfs, _program) = (tmpfsSize is not null, useFakeWatchdog ? FakeWatchdogProgram : Program);
+        _wrapperCommand = Cgroup is null
+            ? wrapperCommand
+            : ["sh", "-c", "echo $$ >\"$0/cgroup.procs\" && exec \"$@\"", Cgroup.Path, .. wrapperCommand];
         Directory = System.IO.Directory.CreateTempSubdirectory("keeper").FullName;
         if (_usesTmpfs) ExternalCommand.Run("mount", "-t", "tmpfs", "-o", $"size={tmpfsSize},mode=0700", "tmpfs", Directory);
         Lease = LeasePage.Create(KeeperDirectory.GetLeasePath(Directory));
@@ -37,6 +42,12 @@ internal sealed class KeeperHarness : IAsyncDisposable
     public string Directory { get; }
 
     public LeasePage Lease { get; }
+
+    /// <summary>
+    /// The cgroup in which the keeper runs, or null if none can be created. In a shared cgroup, a starting keeper would remove the empty
+    /// cgroups of another test's dead keeper.
+    /// </summary>
+    public ControlGroup? Cgroup { get; } = ControlGroup.TryCreate("keeper-of-a-test-", Interlocked.Increment(ref _count));
 
     /// <summary>Unexpected exceptions in the keeper's log. Disposing throws for those that the test has not declared.</summary>
     public UnexpectedErrorCollector Errors { get; } = new();
@@ -87,8 +98,12 @@ internal sealed class KeeperHarness : IAsyncDisposable
     /// <summary>Sets the lease to expire after the given time from now.</summary>
     public void GrantLease(TimeSpan time) => Lease.WriteDeadline(LeasePage.MonotonicNowNs + (long)time.TotalNanoseconds);
 
+    /// <summary>Waits until the kernel's clock, on which leases run, has passed a deadline.</summary>
+    public static Task WaitForDeadlineAsync(long deadlineNs) =>
+        Eventually.HoldsAsync("the deadline pass", WaitTimeout, () => LeasePage.MonotonicNowNs > deadlineNs);
+
     /// <summary>Keeps renewing the lease for the given duration, as a daemon does, until the result is disposed.</summary>
-    public IDisposable KeepRenewingLease(TimeSpan time)
+    public IAsyncDisposable KeepRenewingLease(TimeSpan time)
     {
         GrantLease(time);
         return new Timer(_ => GrantLease(time), null, time / 10, time / 10);
@@ -124,8 +139,7 @@ internal sealed class KeeperHarness : IAsyncDisposable
     public async Task<string> WriteExecutableAsync(string name, string text)
     {
         var path = Path.Combine(Directory, name);
-        await File.WriteAllTextAsync(path, text);
-        File.SetUnixFileMode(path, UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute);
+        await Task.Run(() => ExecutableFile.Write(path, text));
         return path;
     }
 
@@ -211,6 +225,8 @@ internal sealed class KeeperHarness : IAsyncDisposable
             process.Dispose();
         }
 
+        if (File.Exists(Cgroup?.KillFilePath)) await File.WriteAllTextAsync(Cgroup.KillFilePath, "1");   // probes outlive their keeper
+        Cgroup?.Remove();
         Lease.Dispose();
         File.Delete(KeeperDirectory.GetLockCommandSocketPath(Directory));
         if (_usesTmpfs) ExternalCommand.Run("umount", Directory);

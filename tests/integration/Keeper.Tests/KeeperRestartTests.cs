@@ -6,6 +6,7 @@ using Membership.Linux;
 namespace Membership.Keeper.Tests;
 
 /// <summary>Tests keeper restarts: one keeper exits, and the next one takes over the same directory.</summary>
+[Trait("Depth", "daemons")]
 public class KeeperRestartTests
 {
     private const string PrintForever = "trap 'echo told to end; exit 0' TERM; while :; do echo line; sleep 0.01; done";

@@ -5,6 +5,7 @@ using Membership.Namespaces;
 namespace Membership.Keeper.Tests;
 
 /// <summary>Checks that the keeper enforces lease expiry, whatever state the daemon is in.</summary>
+[Collection(nameof(RealTimeWindows))]
 public class LeaseTests
 {
     private const string IgnoresTerm = "trap '' TERM; (trap '' TERM; setsid sleep 1000 &); while :; do sleep 0.02; done";
@@ -12,6 +13,7 @@ public class LeaseTests
     private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(20);
 
     [Fact]
+    [Trait("Depth", "daemons")]
     public async Task Lease_expiry_kills_all_resources_without_the_daemon_and_renewal_does_not_restart_them()
     {
         await using var keeper = await KeeperHarness.StartAsync();
@@ -21,8 +23,8 @@ public class LeaseTests
         await daemon.WaitForRunningAsync(1);
         await daemon.WaitForRunningAsync(2);
 
-        keeper.GrantLease(TimeSpan.FromMilliseconds(500));
         var sinceGrant = Stopwatch.StartNew();
+        keeper.GrantLease(TimeSpan.FromMilliseconds(500));
         var stopped = await daemon.WaitForStoppedAsync(1);
         await daemon.WaitForStoppedAsync(2);
 
@@ -41,6 +43,7 @@ public class LeaseTests
     }
 
     [Fact]
+    [Trait("Depth", "daemons")]
     public async Task Resources_keep_running_without_a_daemon_connection_while_the_lease_is_renewed()
     {
         await using var keeper = await KeeperHarness.StartAsync();
@@ -50,11 +53,10 @@ public class LeaseTests
         await daemon.DisposeAsync();
         var processes = keeper.ListResourceProcesses().Count;
 
-        var renewalTime = Stopwatch.StartNew();
-        while (renewalTime.ElapsedMilliseconds < 2_000)
+        await using (keeper.KeepRenewingLease(TimeSpan.FromSeconds(2)))
         {
-            keeper.GrantLease(TimeSpan.FromMilliseconds(700));
-            await Task.Delay(50);
+            await KeeperHarness.WaitForDeadlineAsync(keeper.Lease.ReadDeadline());
+            await KeeperHarness.WaitForDeadlineAsync(keeper.Lease.ReadDeadline());
         }
 
         keeper.GrantLease(TimeSpan.FromMinutes(1));
@@ -65,6 +67,7 @@ public class LeaseTests
     }
 
     [Fact]
+    [Trait("Depth", "daemons")]
     public async Task Start_after_lease_expiry_is_rejected()
     {
         await using var keeper = await KeeperHarness.StartAsync();
@@ -78,6 +81,7 @@ public class LeaseTests
     }
 
     [Fact]
+    [Trait("Depth", "daemons")]
     public async Task Start_issued_under_an_expired_lease_is_rejected_even_if_a_new_lease_is_valid()
     {
         await using var keeper = await KeeperHarness.StartAsync();
@@ -92,6 +96,7 @@ public class LeaseTests
     }
 
     [Fact]
+    [Trait("Depth", "daemons")]
     public async Task Brief_lease_expiry_stops_resources_even_if_renewed_before_the_keeper_notices()
     {
         await using var keeper = await KeeperHarness.StartAsync();
@@ -106,6 +111,7 @@ public class LeaseTests
     }
 
     [Fact]
+    [Trait("Depth", "daemons")]
     public async Task Lease_expiry_cuts_a_slow_stop_short()
     {
         await using var keeper = await KeeperHarness.StartAsync();
@@ -113,6 +119,7 @@ public class LeaseTests
         await daemon.StartShellProcessAsync("web", 1, IgnoresTerm, stopTimeoutMs: 600_000);
         await daemon.WaitForRunningAsync(1);
         await daemon.StopResourceAsync("web", 1);
+        await daemon.ScanAsync(1);   // the scan result proves that the stop has begun before the lease expires
 
         keeper.GrantLease(TimeSpan.FromMilliseconds(300));
 

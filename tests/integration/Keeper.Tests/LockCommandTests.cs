@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using System.Net.Sockets;
 using System.Text;
+using Membership.Keeper.Commands;
 using Membership.Keeper.Processes;
 using Membership.KeeperContract;
 using Membership.Linux;
@@ -9,7 +10,8 @@ using Membership.Namespaces;
 namespace Membership.Keeper.Tests;
 
 /// <summary>Tests how the keeper supervises commands that run under a lock. The test plays the role of <c>mbr lock run</c>.</summary>
-public sealed class LockCommandTests : IDisposable
+[Trait("Depth", "daemons")]
+public sealed class LockCommandTests : IAsyncLifetime, IDisposable
 {
     private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(20);
 
@@ -19,17 +21,49 @@ public sealed class LockCommandTests : IDisposable
     [CgroupFact]
     public async Task Lock_command_and_its_children_are_killed_at_the_deadline_and_not_before()
     {
+        var time = new ObservedTimeProvider();
+        var step = TimeSpan.FromMilliseconds(20);
+        long After(TimeSpan span) => time.GetTimestamp() + (long)(span.TotalSeconds * time.TimestampFrequency);
+        Task WaitForDeadlineCheckAsync()
+        {
+            var before = time.TimestampCount;
+
+            // The first timestamp may be from before this call, and the third shows that the check with the second has ended.
+            return Eventually.HoldsAsync("a whole check of the deadline", WaitTimeout, () => time.TimestampCount >= before + 3);
+        }
+
+        await StartProcessesAsync();
+        _commandDeadline.Write(After(step));
+        using var listener = new Socket(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified);
+        var endPoint = new UnixDomainSocketEndPoint($"\0lock-{Guid.NewGuid():N}");
+        listener.Bind(endPoint);
+        listener.Listen();
+        using var socket = Register(endPoint, _group!.KillFilePath);
+        using var accepted = listener.Accept();
+        using var command = SupervisedLockCommand.ReceiveRegistration(accepted);
+        Assert.NotNull(command);
+        var supervising = Task.Run(() => command.WaitAndKill(new KeeperLog(TextWriter.Null), time));
+        await WaitForDeadlineCheckAsync();
+
+        _commandDeadline.Write(After(3 * step));
+        time.Advance(2 * step);
+        await WaitForDeadlineCheckAsync();
+        Assert.True(_group.IsPopulated);
+        time.Advance(step);
+
+        await supervising.WaitAsync(WaitTimeout);
+        await WaitForCgroupRemovalAsync();
+    }
+
+    [CgroupFact]
+    public async Task Lock_command_and_its_children_are_killed_when_mbr_closes_its_connection()
+    {
         await using var keeper = await KeeperHarness.StartAsync();
         await StartProcessesAsync();
-        _commandDeadline.Write(CommandDeadline.TimestampAfter(TimeSpan.FromMilliseconds(200)));
-        using var socket = RegisterWithKeeper(keeper, _group!.KillFilePath);
+        _commandDeadline.Write(CommandDeadline.TimestampAfter(TimeSpan.FromMinutes(10)));
 
-        _commandDeadline.Write(CommandDeadline.TimestampAfter(WaitTimeout));
-        await Task.Delay(300);
-        Assert.True(_group.IsPopulated);
+        RegisterWithKeeper(keeper, _group!.KillFilePath).Dispose();
 
-        _commandDeadline.Write(0);
-        socket.Dispose();
         await WaitForCgroupRemovalAsync();
     }
 
@@ -68,14 +102,17 @@ public sealed class LockCommandTests : IDisposable
         Assert.Empty(await File.ReadAllTextAsync(fakeKillFile));
     }
 
-    public void Dispose()
+    public Task InitializeAsync() => Task.CompletedTask;
+
+    public async Task DisposeAsync()
     {
         if (_group is null) return;
         ProcessFamily.Signal(_group.ListProcessKeys(), ProcessCalls.SignalKill);
-        Assert.True(SpinWait.SpinUntil(() => _group.ListProcessIds().Count == 0, WaitTimeout));
+        await Eventually.HoldsAsync("the processes exit", WaitTimeout, () => _group.ListProcessIds().Count == 0);
         _group.Remove();
-        _commandDeadline.Dispose();
     }
+
+    public void Dispose() => _commandDeadline.Dispose();
 
     /// <summary>Starts two processes in the cgroup. One of them is orphaned and runs in its own session.</summary>
     private async Task StartProcessesAsync()
@@ -87,10 +124,13 @@ public sealed class LockCommandTests : IDisposable
     private Task WaitForCgroupRemovalAsync() =>
         Eventually.HoldsAsync("the cgroup be removed", WaitTimeout, () => !Directory.Exists(_group!.Path));
 
-    private Socket RegisterWithKeeper(KeeperHarness keeper, string killFile, params int[] connections)
+    private Socket RegisterWithKeeper(KeeperHarness keeper, string killFile, params int[] connections) =>
+        Register(new UnixDomainSocketEndPoint(KeeperDirectory.GetLockCommandSocketPath(keeper.Directory)), killFile, connections);
+
+    private Socket Register(UnixDomainSocketEndPoint endPoint, string killFile, params int[] connections)
     {
         var socket = new Socket(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified);
-        socket.Connect(new UnixDomainSocketEndPoint(KeeperDirectory.GetLockCommandSocketPath(keeper.Directory)));
+        socket.Connect(endPoint);
         using var kill = File.OpenHandle(killFile, FileMode.Open, FileAccess.Write, FileShare.ReadWrite);
         DescriptorPassing.Send(
             (int)socket.Handle, Encoding.UTF8.GetBytes(_group!.RelativePath),

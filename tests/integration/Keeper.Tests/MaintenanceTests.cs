@@ -6,6 +6,7 @@ using Membership.Namespaces;
 namespace Membership.Keeper.Tests;
 
 /// <summary>Tests maintenance: the keeper reports failures of a resource that an operator put on hold, but does not act on them.</summary>
+[Trait("Depth", "daemons")]
 public class MaintenanceTests
 {
     private const string Unit = "web.service";

@@ -4,6 +4,7 @@ namespace Membership.Keeper.Tests;
 
 /// <summary>Tests agents that misbehave. The keeper gives a clear error, and never reports a stop that it has not proved.</summary>
 [Trait("Depth", "system")]
+[Collection(nameof(RealTimeWindows))]
 public class OcfBadAgentTests
 {
     [Theory]

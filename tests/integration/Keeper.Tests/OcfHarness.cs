@@ -57,8 +57,7 @@ internal sealed class OcfHarness : IAsyncDisposable
     {
         var root = Directory.CreateTempSubdirectory("ocf").FullName;
         var agent = Path.Combine(Directory.CreateDirectory(Path.Combine(root, "resource.d", "test")).FullName, "Fake");
-        await File.WriteAllTextAsync(agent, Agent);
-        File.SetUnixFileMode(agent, UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute);
+        ExecutableFile.Write(agent, Agent);
         await File.WriteAllTextAsync(Path.Combine(root, "metadata"), Metadata);
         var keeper = await KeeperHarness.StartAsync(wrapperCommand: ["env", $"OCF_ROOT={root}"]);
         return new OcfHarness(root, keeper, await keeper.ConnectDaemonAsync(supportsAttributes: isCurrentDaemon));

@@ -3,6 +3,7 @@ using Membership.KeeperContract;
 namespace Membership.Keeper.Tests;
 
 /// <summary>Tests the resource type <c>ocf</c> with agents that behave.</summary>
+[Trait("Depth", "daemons")]
 public class OcfResourceTests
 {
     [Fact]

@@ -3,6 +3,7 @@ using Membership.KeeperContract;
 namespace Membership.Keeper.Tests;
 
 /// <summary>Tests the Pacemaker commands that the keeper provides to OCF agents.</summary>
+[Trait("Depth", "daemons")]
 public class OcfShimTests
 {
     private static readonly Dictionary<string, string> None = [];

@@ -60,8 +60,7 @@ internal sealed class PrivateSystemd : IDisposable
     public void WriteInitScript(string script, string text)
     {
         var path = $"/proc/{_manager.Id}/root/etc/init.d/{script}";
-        File.WriteAllText(path, text);
-        File.SetUnixFileMode(path, UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute);
+        ExecutableFile.Write(path, text);
     }
 
     /// <summary>Runs <c>systemctl</c> against this instance.</summary>

@@ -3,6 +3,8 @@ using Membership.KeeperContract;
 namespace Membership.Keeper.Tests;
 
 /// <summary>Tests probes: commands that the keeper runs to check whether this node is fit to run a resource.</summary>
+[Collection(nameof(RealTimeWindows))]
+[Trait("Depth", "daemons")]
 public class ProbeTests
 {
     private const int TimeoutMs = 20_000;

@@ -4,6 +4,8 @@ using Membership.Keeper.Processes;
 namespace Membership.Keeper.Tests;
 
 /// <summary>Tests how the keeper identifies the processes that belong to one start of a resource.</summary>
+[Collection(nameof(RealTimeWindows))]
+[Trait("Depth", "daemons")]
 public class ProcessFamilyTests
 {
     private const int ScanCount = 500;
@@ -19,7 +21,7 @@ public class ProcessFamilyTests
         using var process = Process.Start(start)!;
         try
         {
-            var family = new ProcessFamily(marker, leader: null, group: null);
+            var family = new ProcessFamily(marker, leader: null, group: null, TimeProvider.System);
 
             Assert.All(Enumerable.Range(0, ScanCount), _ => Assert.Equal([process.Id], family.ListRunning().Select(static key => key.Id)));
         }

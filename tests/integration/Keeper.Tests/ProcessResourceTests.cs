@@ -8,6 +8,7 @@ using Membership.Namespaces;
 namespace Membership.Keeper.Tests;
 
 /// <summary>Tests the resource type <c>process</c> with real programs.</summary>
+[Trait("Depth", "daemons")]
 public class ProcessResourceTests
 {
     private const string UntilTerminated = "trap 'echo told to end; exit 0' TERM; echo here; while :; do sleep 0.02; done";
@@ -201,15 +202,16 @@ public class ProcessResourceTests
     }
 
     [Theory]
-    [InlineData("echo not yet; exit 1", "not yet")]
-    [InlineData("sleep 1000", "timed out after 200 ms")]
-    public async Task Process_that_never_becomes_healthy_fails_at_the_start_timeout(string check, string reason)
+    [InlineData("echo not yet; exit 1", 20_000, "not yet")]
+    [InlineData("sleep 1000", 200, "timed out after 200 ms")]
+    public async Task Process_that_never_becomes_healthy_fails_at_the_start_timeout(string check, int checkTimeoutMs, string reason)
     {
         await using var keeper = await KeeperHarness.StartAsync();
         await using var daemon = await keeper.ConnectDaemonAsync();
 
         await daemon.StartShellProcessAsync(
-            "web", 1, UntilTerminated, $$""","check":["/bin/sh","-c","{{check}}"],"check_timeout_ms":200,"start_timeout_ms":500""");
+            "web", 1, UntilTerminated,
+            $$""","check":["/bin/sh","-c","{{check}}"],"check_timeout_ms":{{checkTimeoutMs}},"start_timeout_ms":500""");
         var stopped = await daemon.WaitForStoppedAsync(1);
 
         Assert.Contains("did not become healthy within 0.5 s", stopped.Reason, StringComparison.Ordinal);

@@ -3,6 +3,7 @@ using Membership.Namespaces;
 namespace Membership.Keeper.Tests;
 
 /// <summary>Tests the settings <c>user</c> and <c>group</c>, with a keeper that sees the test's own account files.</summary>
+[Trait("Depth", "daemons")]
 public sealed class ProgramAccountTests : IDisposable
 {
     private const string Identity = "echo $(id -u) $(id -G) $HOME $USER";

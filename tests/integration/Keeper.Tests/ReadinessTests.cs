@@ -4,6 +4,7 @@ using Target = Membership.KeeperContract.KeeperCommand.AddReadinessTarget;
 namespace Membership.Keeper.Tests;
 
 /// <summary>Tests the keeper's reports of the resources that could not start on its node.</summary>
+[Trait("Depth", "daemons")]
 public class ReadinessTests
 {
     [Fact]

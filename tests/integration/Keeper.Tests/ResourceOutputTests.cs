@@ -1,12 +1,15 @@
 using System.Diagnostics;
 using Membership.Keeper.Processes;
+using Microsoft.Extensions.Time.Testing;
 
 namespace Membership.Keeper.Tests;
 
 /// <summary>Tests resources that print excessive output or control characters.</summary>
+[Collection(nameof(RealTimeWindows))]
 public class ResourceOutputTests
 {
     [Fact]
+    [Trait("Depth", "daemons")]
     public async Task Service_that_prints_100_MB_runs_and_costs_the_keeper_under_a_second_of_cpu()
     {
         await using var keeper = await KeeperHarness.StartAsync();
@@ -34,6 +37,7 @@ public class ResourceOutputTests
     }
 
     [Fact]
+    [Trait("Depth", "daemons")]
     public async Task Last_output_line_in_a_failure_reason_is_escaped_and_truncated()
     {
         await using var keeper = await KeeperHarness.StartAsync();
@@ -53,7 +57,7 @@ public class ResourceOutputTests
     public void Log_keeps_the_start_and_end_of_an_output_flood_and_counts_the_suppressed_bytes()
     {
         var path = Path.Combine(Directory.CreateTempSubdirectory("log").FullName, "web.log");
-        using (var log = new RotatingResourceLog(path, TimeProvider.System))
+        using (var log = new RotatingResourceLog(path, new FakeTimeProvider()))
         {
             log.AppendOutput("first\n"u8);
             var line = new byte[100_000];

@@ -1,9 +1,11 @@
+using Microsoft.Extensions.Time.Testing;
+
 namespace Membership.Keeper.Tests;
 
 /// <summary>Tests the keeper's backoff delay before it restarts a resource that keeps failing.</summary>
 public sealed class RestartBackoffTests
 {
-    private readonly ManualTime _time = new();
+    private readonly FakeTimeProvider _time = new();
 
     [Fact]
     public void Backoff_doubles_up_to_two_seconds_and_stays_there_after_any_number_of_failures()
@@ -15,7 +17,7 @@ public sealed class RestartBackoffTests
         {
             backoff.RecordFailure("app");
             delays.Add(backoff.GetDelay("app").TotalMilliseconds);
-            _time.Now += backoff.GetDelay("app");
+            _time.Advance(backoff.GetDelay("app"));
         }
 
         Assert.Equal([0, 250, 500, 1000, 2000], delays.Take(5));
@@ -29,7 +31,7 @@ public sealed class RestartBackoffTests
         backoff.RecordFailure("app");
         backoff.RecordFailure("app");
 
-        _time.Now += TimeSpan.FromSeconds(10);
+        _time.Advance(TimeSpan.FromSeconds(10));
         var afterQuietPeriod = backoff.GetDelay("app");
         backoff.RecordFailure("app");
 

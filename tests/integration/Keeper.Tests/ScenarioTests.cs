@@ -7,6 +7,7 @@ namespace Membership.Keeper.Tests;
 /// <summary>
 /// Runs the shared keeper scenarios against the real keeper. tests/tools/Simulation runs the same ones against the simulated keeper.
 /// </summary>
+[Trait("Depth", "daemons")]
 public class ScenarioTests
 {
     private const string ResourceScript = "trap 'exit 0' TERM; while :; do sleep 0.02; done";

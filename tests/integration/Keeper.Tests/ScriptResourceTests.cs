@@ -29,6 +29,7 @@ public class ScriptResourceTests
         """;
 
     [Theory]
+    [Trait("Depth", "daemons")]
     [InlineData(false)]
     [InlineData(true)]
     public async Task Script_service_survives_a_keeper_crash_and_the_restarted_keeper_stops_it(bool statusIsText)
@@ -56,6 +57,7 @@ public class ScriptResourceTests
     }
 
     [Fact]
+    [Trait("Depth", "daemons")]
     public async Task Nonstandard_status_exit_code_counts_as_not_running()
     {
         await using var keeper = await KeeperHarness.StartAsync();
@@ -71,6 +73,7 @@ public class ScriptResourceTests
     }
 
     [Fact]
+    [Trait("Depth", "daemons")]
     public async Task Script_resource_fails_when_its_status_reports_not_running()
     {
         await using var keeper = await KeeperHarness.StartAsync();
@@ -88,6 +91,7 @@ public class ScriptResourceTests
     }
 
     [Fact]
+    [Trait("Depth", "daemons")]
     public async Task Failing_stop_action_ends_with_the_processes_being_killed()
     {
         await using var keeper = await KeeperHarness.StartAsync();
@@ -109,6 +113,7 @@ public class ScriptResourceTests
     /// A resource without processes, such as a mounted disk, cannot be killed. No other node may start it until its script has released it.
     /// </summary>
     [Theory]
+    [Trait("Depth", "daemons")]
     [InlineData("exit 0")]
     [InlineData("exit 4")]            // "status unknown" in the Linux Standard Base
     [InlineData("exit 127")]          // a command that the script needs is not installed
@@ -143,6 +148,7 @@ public class ScriptResourceTests
 
     /// <summary>Simulates a mount that hangs in the kernel and completes long after the script that started it was killed.</summary>
     [Fact]
+    [Trait("Depth", "daemons")]
     public async Task Mount_that_completes_after_its_start_timed_out_is_still_stopped()
     {
         await using var keeper = await KeeperHarness.StartAsync();
@@ -166,6 +172,7 @@ public class ScriptResourceTests
     /// Simulates a container without cgroups, where only the environment marker identifies the processes that a script started.
     /// </summary>
     [NetworkFact]
+    [Trait("Depth", "daemons")]
     public async Task Lease_expiry_stops_a_script_resource_with_a_hanging_status_and_no_cgroups()
     {
         await using var keeper = await KeeperHarness.StartAsync(
@@ -191,6 +198,7 @@ public class ScriptResourceTests
     }
 
     [Fact]
+    [Trait("Depth", "daemons")]
     public async Task Lease_expiry_stops_a_script_resource()
     {
         await using var keeper = await KeeperHarness.StartAsync();
@@ -206,6 +214,7 @@ public class ScriptResourceTests
     }
 
     [CgroupFact]
+    [Trait("Depth", "daemons")]
     public async Task Lease_expiry_kills_the_script_processes_without_waiting_for_the_stop_action()
     {
         await using var keeper = await KeeperHarness.StartAsync();
@@ -247,6 +256,7 @@ public class ScriptResourceTests
     }
 
     [Fact]
+    [Trait("Depth", "daemons")]
     public async Task Warning_on_stderr_does_not_affect_the_status_text()
     {
         await using var keeper = await KeeperHarness.StartAsync();
@@ -268,6 +278,7 @@ public class ScriptResourceTests
     }
 
     [Fact]
+    [Trait("Depth", "daemons")]
     public async Task Output_of_a_timed_out_status_query_does_not_leak_into_the_next_query()
     {
         await using var keeper = await KeeperHarness.StartAsync();
@@ -291,6 +302,7 @@ public class ScriptResourceTests
     }
 
     [Theory]
+    [Trait("Depth", "daemons")]
     [InlineData(
         """{"script":"no-such-script"}""",
         "script no-such-script not found in /etc/membership/resource.d, /etc/ha.d/resource.d, /etc/init.d")]

@@ -6,6 +6,7 @@ using Membership.Namespaces;
 namespace Membership.Keeper.Tests;
 
 /// <summary>Tests the keeper's handling of invalid protocol lines, daemon reconnections and command-line arguments.</summary>
+[Trait("Depth", "daemons")]
 public class SocketTests
 {
     private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(20);

@@ -3,6 +3,7 @@ using Membership.Namespaces;
 namespace Membership.Keeper.Tests;
 
 /// <summary>Tests the resource type <c>systemd</c> against a real systemd.</summary>
+[Trait("Depth", "daemons")]
 public class SystemdTests
 {
     private const string Unit = "web.service";

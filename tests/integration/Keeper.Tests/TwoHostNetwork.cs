@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Net;
+using System.Net.Sockets;
 using System.Text.RegularExpressions;
 using Membership.Keeper.Addresses;
 using Membership.Namespaces;
@@ -14,6 +15,10 @@ internal sealed partial class TwoHostNetwork : IDisposable
 
     /// <inheritdoc cref="VirtualIPv4"/>
     public const string VirtualIPv6 = "fd98::100/64";
+
+    private const int DiscardPort = 9;
+
+    private static readonly TimeSpan ResponseTimeout = TimeSpan.FromMilliseconds(500);
 
     private readonly VirtualNetwork _network = new(nodes: 2, links: 1);
     private readonly HostInterface _neighbour;
@@ -37,6 +42,15 @@ internal sealed partial class TwoHostNetwork : IDisposable
 
     /// <summary>Runs code in the network namespace of the keeper's host.</summary>
     public void RunOnKeeperHost(Action action) => _network.RunInNamespace(1, action);
+
+    /// <summary>Creates an object on the keeper's host. The sockets that it opens there stay in that network namespace.</summary>
+    public T CreateOnKeeperHost<T>(Func<T> create)
+        where T : class
+    {
+        T? created = null;
+        RunOnKeeperHost(() => created = create());
+        return created!;   // assigned in the callback above
+    }
 
     /// <summary>Returns a host's MAC address.</summary>
     public string GetMacAddress(int host) =>
@@ -154,12 +168,27 @@ internal sealed partial class TwoHostNetwork : IDisposable
     /// <summary>
     /// Returns whether the address responds to a TCP connection attempt from the neighbour. "Connection refused" is the expected response.
     /// </summary>
-    public bool IsReachable(string address) =>
-        ExternalCommand
-            .Execute(
-                "ip", "netns", "exec", _network.GetNamespaceName(2), "timeout", "0.5", "bash", "-c",
-                $"exec 3<>/dev/tcp/{address.Split('/')[0]}/9").Error
-            .Contains("refused", StringComparison.Ordinal);
+    /// <remarks>The kernel alone answers, so a busy processor does not use up the timeout.</remarks>
+    public bool IsReachable(string address)
+    {
+        var target = new IPEndPoint(IPAddress.Parse(address.Split('/')[0]), DiscardPort);
+        using var socket = _network.OpenSocket(2, SocketType.Stream, ProtocolType.Tcp, target.AddressFamily);
+        socket.Blocking = false;
+        try
+        {
+            socket.Connect(target);
+            return true;
+        }
+        catch (SocketException e) when (e.SocketErrorCode is SocketError.WouldBlock)
+        {
+            return socket.Poll(ResponseTimeout, SelectMode.SelectError)
+                && socket.GetSocketOption(SocketOptionLevel.Socket, SocketOptionName.Error) is (int)SocketError.ConnectionRefused;
+        }
+        catch (SocketException e)
+        {
+            return e.SocketErrorCode is SocketError.ConnectionRefused;
+        }
+    }
 
     public void Dispose() => _network.Dispose();
 

@@ -3,12 +3,14 @@ using Membership.Keeper.Resources;
 namespace Membership.Keeper.Tests;
 
 /// <summary>Tests that the reason of a failed unit quotes the unit's own journal.</summary>
+[Collection(nameof(RealTimeWindows))]
 public class UnitJournalTests
 {
     // journald attributes a line by its sender's cgroup, so the sender must not exit before the line is processed.
     private const string Service = "[Service]\nStandardOutput=journal\nStandardError=journal\n";
 
     [SystemdFact]
+    [Trait("Depth", "daemons")]
     public async Task Start_failure_and_later_failure_quote_only_the_lines_of_their_own_run()
     {
         using var systemd = await PrivateSystemd.StartAsync(

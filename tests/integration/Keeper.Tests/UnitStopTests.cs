@@ -9,6 +9,7 @@ namespace Membership.Keeper.Tests;
 /// <remarks>
 /// A file represents the workload, so no signal can stop it. <c>DIR/docker</c> simulates the client of a container engine.
 /// </remarks>
+[Trait("Depth", "daemons")]
 public class UnitStopTests
 {
     private const string OneshotUnitLines = "Type=oneshot\nRemainAfterExit=yes\nExecStart=DIR/workload start\n";

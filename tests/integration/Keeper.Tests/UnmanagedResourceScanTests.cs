@@ -4,6 +4,7 @@ using Membership.Namespaces;
 namespace Membership.Keeper.Tests;
 
 /// <summary>Tests the scan for unmanaged resources: those that run on this node although the cluster did not start them.</summary>
+[Trait("Depth", "daemons")]
 public class UnmanagedResourceScanTests
 {
     private static readonly string[] Units = ["db", "idle", "missing"];

@@ -4,6 +4,7 @@ using Membership.Namespaces;
 namespace Membership.Keeper.Tests;
 
 /// <summary>Checks that scripts with <c>monitor: false</c> are called in the same way as heartbeat calls them.</summary>
+[Trait("Depth", "daemons")]
 public class UnmonitoredScriptTests
 {
     private const string Exclusive = ""","confirms_stop":true""";

@@ -4,6 +4,7 @@ using Membership.Namespaces;
 namespace Membership.Keeper.Tests;
 
 /// <summary>Tests services whose status query hangs or reports a wrong state.</summary>
+[Trait("Depth", "daemons")]
 public class UnreliableStatusTests
 {
     private const string Unit = "web.service";

@@ -4,6 +4,7 @@ using Membership.Namespaces;
 namespace Membership.Keeper.Tests;
 
 /// <summary>Tests a resource whose executable is on an unresponsive disk.</summary>
+[Trait("Depth", "daemons")]
 public class UnresponsiveDiskTests
 {
     /// <summary>

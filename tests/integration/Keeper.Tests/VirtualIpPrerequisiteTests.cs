@@ -3,6 +3,7 @@ using Membership.KeeperContract;
 namespace Membership.Keeper.Tests;
 
 /// <summary>Tests virtual IPs on a node that lacks the network interface or a required Linux capability.</summary>
+[Trait("Depth", "daemons")]
 public class VirtualIpPrerequisiteTests
 {
     [NetworkTheory]

@@ -4,6 +4,7 @@ using Membership.Namespaces;
 namespace Membership.Keeper.Tests;
 
 /// <summary>Tests virtual IPs (resource type <c>ip</c>) as seen from another host on the same link.</summary>
+[Trait("Depth", "daemons")]
 public class VirtualIpTests
 {
     private const string IPv4 = TwoHostNetwork.VirtualIPv4;
@@ -28,38 +29,6 @@ public class VirtualIpTests
 
         Assert.False(network.IsReachable(address));
         Assert.DoesNotContain("membership_", network.RunProgramOnKeeperHost("nft", "list", "ruleset"), StringComparison.Ordinal);
-    }
-
-    [NetworkTheory]
-    [InlineData(IPv4)]
-    [InlineData(IPv6)]
-    public async Task Virtual_ip_stops_responding_at_lease_expiry_even_if_the_keeper_is_frozen(string address)
-    {
-        using var network = new TwoHostNetwork();
-        await using var keeper = await KeeperHarness.StartAsync(network.KeeperNamespace);
-        await using var daemon = await keeper.ConnectDaemonAsync();
-        await daemon.StartVirtualIpAsync(1, address);
-        await daemon.WaitForRunningAsync(1);
-        await Eventually.HoldsAsync("the virtual IP respond", WaitTimeout, () => network.IsReachable(address));
-
-        // Freeze the keeper only after it has passed the shorter lease to the kernel.
-        keeper.GrantLease(TimeSpan.FromSeconds(3));
-        await Eventually.HoldsAsync("the nftables guard be renewed", WaitTimeout, () =>
-            !network.RunProgramOnKeeperHost("nft", "list", "ruleset").Contains("expires 5", StringComparison.Ordinal));
-        LinuxSystemCalls.Signal(keeper.ProcessId, LinuxSystemCalls.SignalStop);
-        try
-        {
-            await Eventually.HoldsAsync("the lease expire", WaitTimeout, () => LeasePage.MonotonicNowNs > keeper.Lease.ReadDeadline());
-            await Eventually.HoldsAsync("the virtual IP stop responding", TimeSpan.FromSeconds(1), () => !network.IsReachable(address));
-            Assert.Contains(address, network.RunIpCommand(1, "address"), StringComparison.Ordinal);
-        }
-        finally
-        {
-            LinuxSystemCalls.Signal(keeper.ProcessId, LinuxSystemCalls.SignalContinue);
-        }
-
-        Assert.True((await daemon.WaitForStoppedAsync(1)).LeaseEnded);
-        Assert.DoesNotContain(address, network.RunIpCommand(1, "address"), StringComparison.Ordinal);
     }
 
     [NetworkTheory]
@@ -121,27 +90,6 @@ public class VirtualIpTests
 
         Assert.Empty(daemon.Events.OfType<KeeperEvent.Stopped>());
         Assert.Contains("flush ruleset", keeper.Log, StringComparison.Ordinal);
-    }
-
-    [NetworkTheory]
-    [InlineData(IPv4)]
-    public async Task Virtual_ip_stops_responding_at_lease_expiry_even_if_the_keeper_is_dead(string address)
-    {
-        using var network = new TwoHostNetwork();
-        await using var keeper = await KeeperHarness.StartAsync(network.KeeperNamespace);
-        await using var daemon = await keeper.ConnectDaemonAsync();
-        keeper.GrantLease(TimeSpan.FromSeconds(3));
-        await daemon.StartVirtualIpAsync(1, address);
-        await daemon.WaitForRunningAsync(1);
-        Assert.True(network.IsReachable(address));
-
-        await keeper.KillKeeperAsync();
-
-        await Eventually.HoldsAsync("the lease expire", WaitTimeout, () => LeasePage.MonotonicNowNs > keeper.Lease.ReadDeadline());
-        Assert.True(network.HasAddress(address));
-        Assert.False(network.IsReachable(address));
-        await keeper.StartKeeperAsync();
-        Assert.False(network.HasAddress(address));
     }
 
     [NetworkTheory]

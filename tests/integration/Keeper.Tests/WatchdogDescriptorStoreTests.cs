@@ -4,6 +4,7 @@ using Membership.Namespaces;
 namespace Membership.Keeper.Tests;
 
 /// <summary>Tests that systemd's file descriptor store keeps the watchdog open while the keeper's unit restarts.</summary>
+[Trait("Depth", "daemons")]
 public class WatchdogDescriptorStoreTests
 {
     private const string Unit = "keeper.service";
@@ -19,8 +20,10 @@ public class WatchdogDescriptorStoreTests
         await using (var daemon = await keeper.ConnectDaemonWhenListeningAsync())
             Assert.Equal(10_000, (await daemon.ConfigureWatchdogAsync(watchdog.Path, isTrusted: true)).WatchdogMs);
 
+        string GetMainPid() => systemd.Systemctl("show", "--property=MainPID", Unit).Output;
+        var killed = GetMainPid();
         Assert.Equal(0, systemd.Systemctl("kill", "--signal=KILL", Unit).Code);
-        await Eventually.HoldsAsync("the keeper stop listening", WaitTimeout, async () => !await IsListeningAsync(keeper));
+        await Eventually.HoldsAsync("the keeper exit", WaitTimeout, () => GetMainPid() != killed);
         await using var nextDaemon = await keeper.ConnectDaemonWhenListeningAsync();
 
         Assert.Equal(10_000, (await nextDaemon.WaitForEventAsync<KeeperEvent.Inventory>()).WatchdogMs);
@@ -79,18 +82,5 @@ public class WatchdogDescriptorStoreTests
             + $"FileDescriptorStoreMax=1\n");
         Assert.Equal(0, systemd.Systemctl("start", Unit).Code);
         return keeper;
-    }
-
-    private static async Task<bool> IsListeningAsync(KeeperHarness keeper)
-    {
-        try
-        {
-            await using var link = await KeeperConnection.ConnectAsync(keeper.Directory, CancellationToken.None);
-            return true;
-        }
-        catch (System.Net.Sockets.SocketException)
-        {
-            return false;
-        }
     }
 }

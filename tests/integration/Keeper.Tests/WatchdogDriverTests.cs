@@ -10,6 +10,7 @@ public sealed class WatchdogDriverTests : IDisposable
     private readonly string _sysfs = Directory.CreateTempSubdirectory("sysfs").FullName;
 
     [Theory]
+    [Trait("Depth", "daemons")]
     [InlineData("pretimeout", new[] { "no-pretimeout", "time 10" })]
     [InlineData("fixed-pretimeout", new[] { "no-pretimeout", "time 20" })]
     public async Task A_pretimeout_is_disabled_or_added_to_the_timeout(string trait, string[] settings)
@@ -25,6 +26,7 @@ public sealed class WatchdogDriverTests : IDisposable
     }
 
     [Fact]
+    [Trait("Depth", "daemons")]
     public async Task A_watchdog_whose_pretimeout_leaves_too_little_time_is_disarmed()
     {
         await using var keeper = await KeeperHarness.StartAsync(useFakeWatchdog: true);

@@ -11,6 +11,7 @@ public class WatchdogTests
     private static readonly WatchdogTraits HardwareWatchdog = new("iTCO_wdt", IsAlarmOnly: false, OutlivesClose: true, IsNoWayOut: false);
 
     [Theory]
+    [Trait("Depth", "daemons")]
     [InlineData("timer 1", 10)]
     [InlineData("timer 12", 12)]
     public async Task Watchdog_uses_the_shortest_valid_timeout_but_needs_a_descriptor_store_for_self_fencing(string driver, int seconds)
@@ -30,6 +31,7 @@ public class WatchdogTests
     }
 
     [Fact]
+    [Trait("Depth", "daemons")]
     public async Task Watchdog_whose_timeout_is_too_short_for_a_keeper_restart_is_disarmed()
     {
         await using var keeper = await KeeperHarness.StartAsync(useFakeWatchdog: true);
@@ -44,6 +46,7 @@ public class WatchdogTests
     }
 
     [Theory]
+    [Trait("Depth", "daemons")]
     [InlineData(true)]
     [InlineData(false)]
     [InlineData(null)]   // an older daemon, which does not send this field, started the resource
@@ -75,6 +78,7 @@ public class WatchdogTests
     }
 
     [Fact]
+    [Trait("Depth", "daemons")]
     public async Task Resource_made_exclusive_while_running_ends_watchdog_feeding_even_after_a_keeper_restart()
     {
         await using var keeper = await KeeperHarness.StartAsync(useFakeWatchdog: true);
@@ -102,6 +106,7 @@ public class WatchdogTests
     }
 
     [Fact]
+    [Trait("Depth", "daemons")]
     public async Task Frozen_keeper_does_not_feed_the_watchdog()
     {
         await using var keeper = await KeeperHarness.StartAsync(useFakeWatchdog: true);
@@ -118,6 +123,7 @@ public class WatchdogTests
     }
 
     [Fact]
+    [Trait("Depth", "daemons")]
     public async Task Deconfigured_watchdog_is_disarmed_only_after_exclusive_resources_have_stopped()
     {
         await using var keeper = await KeeperHarness.StartAsync(useFakeWatchdog: true);
@@ -144,6 +150,7 @@ public class WatchdogTests
     }
 
     [Fact]
+    [Trait("Depth", "daemons")]
     public async Task Busy_watchdog_is_armed_once_the_other_program_releases_it()
     {
         await using var keeper = await KeeperHarness.StartAsync(useFakeWatchdog: true);

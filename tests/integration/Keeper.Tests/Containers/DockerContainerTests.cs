@@ -5,6 +5,7 @@ using Membership.Namespaces;
 namespace Membership.Keeper.Tests.Containers;
 
 /// <summary>Tests <c>type: container</c> with a runtime whose daemon owns the container's processes, and which may hang or die.</summary>
+[Trait("Depth", "daemons")]
 public class DockerContainerTests
 {
     /// <summary>A server with a child that nothing but the cgroup ties to it. It leaves the file $GOODBYE after a graceful stop.</summary>

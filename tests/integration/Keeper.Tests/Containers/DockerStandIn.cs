@@ -24,8 +24,7 @@ internal sealed class DockerStandIn : IAsyncDisposable
         Directory.CreateDirectory(this["images"]);
         File.WriteAllText(this[$"images/{Image}"], "");
         File.WriteAllText(this["calls"], "");
-        File.WriteAllText(this["docker"], $"#!/bin/sh\nexec {Python} -S '{Script}' '{_directory}' \"$@\"\n");
-        File.SetUnixFileMode(this["docker"], UnixFileMode.UserRead | UnixFileMode.UserExecute);
+        ExecutableFile.Write(this["docker"], $"#!/bin/sh\nexec {Python} -S '{Script}' '{_directory}' \"$@\"\n");
         // Never null: Process.Start throws on failure.
         _daemon = Process.Start(
             new ProcessStartInfo(Python, ["-S", Script, _directory, "daemon", _containers.Path]) { RedirectStandardOutput = true })!;
@@ -74,7 +73,7 @@ internal sealed class DockerStandIn : IAsyncDisposable
         _daemon.Dispose();
         await File.WriteAllTextAsync(_containers.KillFilePath, "1");
         await Keeper.DisposeAsync();
-        await _containers.RemoveAsync();
+        await _containers.RemoveAsync(TimeProvider.System);
         Directory.Delete(_directory, recursive: true);
     }
 }

@@ -4,6 +4,8 @@ using Target = Membership.KeeperContract.KeeperCommand.AddReadinessTarget;
 namespace Membership.Keeper.Tests.Mounts;
 
 /// <summary>Tests the periodic check of a mount resource, maintenance, scans and readiness.</summary>
+[Collection(nameof(MountTestBed))]   // One at a time, because a scan for a label opens every loop device.
+[Trait("Depth", "daemons")]
 public class MountMonitoringTests
 {
     private const string Often = ""","check_interval_ms":50""";

@@ -4,6 +4,8 @@ using Membership.Namespaces;
 namespace Membership.Keeper.Tests.Mounts;
 
 /// <summary>Tests how a mount resource starts, and what it refuses.</summary>
+[Collection(nameof(MountTestBed))]   // One at a time, because a scan for a label opens every loop device.
+[Trait("Depth", "daemons")]
 public class MountStartTests
 {
     [MountFact]

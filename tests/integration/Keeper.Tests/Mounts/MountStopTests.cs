@@ -3,6 +3,8 @@ using Membership.KeeperContract;
 namespace Membership.Keeper.Tests.Mounts;
 
 /// <summary>Tests that a stop releases the file system completely or fails, and ends no process without need.</summary>
+[Collection(nameof(MountTestBed))]   // One at a time, because a scan for a label opens every loop device.
+[Trait("Depth", "daemons")]
 public class MountStopTests
 {
     private const int Terminated = 128 + 15, Killed = 128 + 9;

@@ -148,8 +148,7 @@ internal sealed class MountTestBed : IAsyncDisposable
     public string ReplaceProgram(string name, string script)
     {
         var path = Path.Combine(Folder, "bin", name);
-        File.WriteAllText(path, $"#!/bin/sh\nREAL={ExternalCommand.FindExecutable(name)}\n{script}\n");
-        File.SetUnixFileMode(path, UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute);
+        ExecutableFile.Write(path, $"#!/bin/sh\nREAL={ExternalCommand.FindExecutable(name)}\n{script}\n");
         return path;
     }
 

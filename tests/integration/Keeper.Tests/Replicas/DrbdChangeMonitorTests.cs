@@ -1,4 +1,5 @@
 using Membership.Keeper.Drbd;
+using Microsoft.Extensions.Time.Testing;
 
 namespace Membership.Keeper.Tests.Replicas;
 
@@ -20,7 +21,7 @@ public sealed class DrbdChangeMonitorTests : IDisposable
     public async Task Change_since_the_mark_ends_the_wait_at_once_unless_it_is_only_traffic(string before, string after, bool isNoticed)
     {
         await File.WriteAllTextAsync(_file, Connected);
-        var monitor = new DrbdChangeMonitor(_file);
+        var monitor = new DrbdChangeMonitor(new FakeTimeProvider(), _file);
         monitor.Mark();
 
         await File.WriteAllTextAsync(_file, Connected.Replace(before, after, StringComparison.Ordinal));

@@ -4,6 +4,7 @@ using static Membership.Keeper.Tests.Replicas.DrbdStandIn;
 namespace Membership.Keeper.Tests.Replicas;
 
 /// <summary>Tests <c>type: drbd</c> against the recorded answers of DRBD's programs.</summary>
+[Trait("Depth", "daemons")]
 public class DrbdTests
 {
     private const int PeerIsOutdated = 4;

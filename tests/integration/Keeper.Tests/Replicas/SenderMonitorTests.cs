@@ -1,5 +1,6 @@
 using Membership.Keeper.Postgres;
 using Membership.KeeperContract;
+using Microsoft.Extensions.Time.Testing;
 
 namespace Membership.Keeper.Tests.Replicas;
 
@@ -9,7 +10,7 @@ public class SenderMonitorTests
     private static readonly CopyReference Second = new(2, 0xb2), Third = new(3, 0xc3);
     private static readonly TimeSpan MaxStall = TimeSpan.FromSeconds(5);
 
-    private readonly ManualTime _clock = new();
+    private readonly FakeTimeProvider _clock = new();
     private readonly SenderMonitor _monitor;
 
     public SenderMonitorTests() => _monitor = new SenderMonitor(MaxStall, _clock);
@@ -43,7 +44,7 @@ public class SenderMonitorTests
     {
         Assert.Equal([new CopyConnection(2, 0xb2, IsCaughtUp: false, LagBytes: 900)], Read(primary: 1000, secondary: 100));
 
-        _clock.Now += TimeSpan.FromSeconds(1);
+        _clock.Advance(TimeSpan.FromSeconds(1));
 
         Assert.Equal([new CopyConnection(2, 0xb2, IsCaughtUp: true, LagBytes: 50)], Read(primary: 1050, secondary: 1000));
     }
@@ -53,7 +54,7 @@ public class SenderMonitorTests
     {
         Read(primary: 1000, secondary: 1000, Second);
 
-        _clock.Now += MaxStall * 10;
+        _clock.Advance(MaxStall * 10);
 
         Assert.True(Assert.Single(Read(primary: 1000, secondary: 1000, Second)).IsCaughtUp);
     }
@@ -63,13 +64,13 @@ public class SenderMonitorTests
     {
         Assert.Single(Read(primary: 1000, secondary: 900, Second));
 
-        _clock.Now += MaxStall;
+        _clock.Advance(MaxStall);
         Assert.Empty(Read(primary: 1000, secondary: 900, Second));
 
-        _clock.Now += MaxStall;
+        _clock.Advance(MaxStall);
         Assert.False(Assert.Single(Read(primary: 1000, secondary: 1000)).IsCaughtUp);
 
-        _clock.Now += MaxStall * 3;
+        _clock.Advance(MaxStall * 3);
         Assert.True(Assert.Single(Read(primary: 1000, secondary: 1000)).IsCaughtUp);
     }
 

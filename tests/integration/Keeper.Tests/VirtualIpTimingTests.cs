@@ -1,0 +1,80 @@
+using Membership.Namespaces;
+
+namespace Membership.Keeper.Tests;
+
+/// <summary>Tests virtual IPs where real time decides: at the end of a short lease, and in the first second after a start.</summary>
+[Collection(nameof(RealTimeWindows))]
+[Trait("Depth", "daemons")]
+public class VirtualIpTimingTests
+{
+    private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(20);
+
+    [NetworkTheory]
+    [InlineData(TwoHostNetwork.VirtualIPv4)]
+    [InlineData(TwoHostNetwork.VirtualIPv6)]
+    public async Task Virtual_ip_stops_responding_at_lease_expiry_even_if_the_keeper_is_frozen(string address)
+    {
+        using var network = new TwoHostNetwork();
+        await using var keeper = await KeeperHarness.StartAsync(network.KeeperNamespace);
+        await using var daemon = await keeper.ConnectDaemonAsync();
+        await daemon.StartVirtualIpAsync(1, address);
+        await daemon.WaitForRunningAsync(1);
+        await Eventually.HoldsAsync("the virtual IP respond", WaitTimeout, () => network.IsReachable(address));
+
+        // Freeze the keeper only after it has passed the shorter lease to the kernel.
+        keeper.GrantLease(TimeSpan.FromSeconds(3));
+        await Eventually.HoldsAsync("the nftables guard be renewed", WaitTimeout, () =>
+            !network.RunProgramOnKeeperHost("nft", "list", "ruleset").Contains("expires 5", StringComparison.Ordinal));
+        LinuxSystemCalls.Signal(keeper.ProcessId, LinuxSystemCalls.SignalStop);
+        try
+        {
+            await KeeperHarness.WaitForDeadlineAsync(keeper.Lease.ReadDeadline());
+            await Eventually.HoldsAsync("the virtual IP stop responding", TimeSpan.FromSeconds(1), () => !network.IsReachable(address));
+            Assert.Contains(address, network.RunIpCommand(1, "address"), StringComparison.Ordinal);
+        }
+        finally
+        {
+            LinuxSystemCalls.Signal(keeper.ProcessId, LinuxSystemCalls.SignalContinue);
+        }
+
+        Assert.True((await daemon.WaitForStoppedAsync(1)).LeaseEnded);
+        Assert.DoesNotContain(address, network.RunIpCommand(1, "address"), StringComparison.Ordinal);
+    }
+
+    [NetworkTheory]
+    [InlineData(TwoHostNetwork.VirtualIPv4)]
+    public async Task Virtual_ip_stops_responding_at_lease_expiry_even_if_the_keeper_is_dead(string address)
+    {
+        using var network = new TwoHostNetwork();
+        await using var keeper = await KeeperHarness.StartAsync(network.KeeperNamespace);
+        await using var daemon = await keeper.ConnectDaemonAsync();
+        keeper.GrantLease(TimeSpan.FromSeconds(3));
+        await daemon.StartVirtualIpAsync(1, address);
+        await daemon.WaitForRunningAsync(1);
+        Assert.True(network.IsReachable(address));
+
+        await keeper.KillKeeperAsync();
+
+        await KeeperHarness.WaitForDeadlineAsync(keeper.Lease.ReadDeadline());
+        Assert.True(network.HasAddress(address));
+        Assert.False(network.IsReachable(address));
+        await keeper.StartKeeperAsync();
+        Assert.False(network.HasAddress(address));
+    }
+
+    [NetworkFact]
+    public async Task Virtual_ip_is_released_when_another_host_claims_it_just_after_the_start()
+    {
+        using var network = new TwoHostNetwork();
+        await using var keeper = await KeeperHarness.StartAsync(network.KeeperNamespace);
+        await using var daemon = await keeper.ConnectDaemonAsync();
+
+        await daemon.StartVirtualIpAsync(1, TwoHostNetwork.VirtualIPv4);
+        await daemon.WaitForRunningAsync(1);
+        network.AnnounceFromNeighbour(TwoHostNetwork.VirtualIPv4);
+        var stopped = await daemon.WaitForStoppedAsync(1);
+
+        Assert.Contains($"by host {network.GetMacAddress(2)}", stopped.Reason, StringComparison.Ordinal);
+        Assert.False(network.HasAddress(TwoHostNetwork.VirtualIPv4));
+    }
+}
