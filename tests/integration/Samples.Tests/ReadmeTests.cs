@@ -5,7 +5,6 @@ using Xunit;
 namespace Membership.Samples.Tests;
 
 /// <summary>Runs the README's example programs and their shell commands in the documented order.</summary>
-[Trait("Depth", "daemons")]
 public sealed class ReadmeTests(SampleCluster cluster, ReadmeProjectFixture folder)
     : IClassFixture<SampleCluster>, IClassFixture<ReadmeProjectFixture>
 {

@@ -4,7 +4,6 @@ using Xunit;
 namespace Membership.Samples.Tests;
 
 /// <summary>Runs each sample as a user would, with several processes at once, against real daemons.</summary>
-[Trait("Depth", "daemons")]
 public sealed partial class SampleTests(SampleCluster cluster) : IClassFixture<SampleCluster>
 {
     [Fact]
