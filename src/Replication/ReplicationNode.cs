@@ -23,7 +23,7 @@ public sealed partial class ReplicationNode
     private readonly ISnapshotReplicatedTable? _snapshotTable;
     private readonly Queue<PendingOperation> _pendingOperations = new();
     private SortedDictionary<NodeId, (ulong Incarnation, ulong Number)> _lastAppliedPerNode = [];
-    private uint _protocolVersion;   // the protocol version that the local tables use
+    private uint _protocolVersion = ProtocolVersions.V4;   // the protocol version that the local tables use
     private ulong _lastOperationNumber;
     private View? _view;
     private QuorumState? _quorum;
