@@ -5,21 +5,20 @@ using Membership.Replication;
 
 namespace Membership.Bench.Placement;
 
-/// <summary>Times the resource table of one protocol version, without replication or keepers.</summary>
+/// <summary>Times the resource table, without replication or keepers.</summary>
 internal sealed class TableWorkload
 {
     private readonly ResourceSpec[] _resources;
-    private readonly uint _protocolVersion;
     private readonly ulong _digest;
     private readonly ReportingMember[] _idleMembers;
     private readonly ReportingMember[] _busyMembers;
-    private readonly IResourceTable _runningTable;
+    private readonly ResourceTable _runningTable;
     private ulong _era = 1;
 
     /// <summary>Prepares a table in which every resource runs where it was first placed, and every probe has answered.</summary>
-    public TableWorkload(ResourceSpec[] resources, uint protocolVersion)
+    public TableWorkload(ResourceSpec[] resources)
     {
-        (_resources, _protocolVersion, _digest) = (resources, protocolVersion, ResourceSpecCodec.Digest(resources));
+        (_resources, _digest) = (resources, ResourceSpecCodec.Digest(resources));
         _idleMembers = CreateMembers([]);
         var firstPlacement = CreateTable();
         BeginView(firstPlacement, _idleMembers);
@@ -27,7 +26,7 @@ internal sealed class TableWorkload
 
         _runningTable = CreateTable();
         BeginView(_runningTable, _busyMembers);
-        if (_runningTable is ResourceTable) AnswerProbes();
+        AnswerProbes();
         var running = _runningTable.Describe(isLive: true).Resources.Count(static resource => resource.State == ResourceState.Running);
         if (running != resources.Length) throw new InvalidOperationException($"only {running} of {resources.Length} resources are running");
     }
@@ -47,15 +46,14 @@ internal sealed class TableWorkload
     /// <summary>Times the start of a new table's first view, which activates the configuration and places every resource.</summary>
     public TimeSpan MeasureFirstView() => BeginView(CreateTable(), _idleMembers);
 
-    private IResourceTable CreateTable()
+    private ResourceTable CreateTable()
     {
-        var table = new VersionedResourceTable();
-        table.SetProtocolVersion(_protocolVersion, isLive: false);
+        var table = new ResourceTable();
         table.AddConfiguration(_digest, _resources);
-        return table.Current;
+        return table;
     }
 
-    private TimeSpan BeginView(IResourceTable table, ReportingMember[] members)
+    private TimeSpan BeginView(ResourceTable table, ReportingMember[] members)
     {
         table.Position = new LogPosition(_era++, 0);
         var start = Stopwatch.GetTimestamp();
@@ -79,7 +77,6 @@ internal sealed class TableWorkload
             new MemberReport(KeeperState.Answering, IsLeaving: false, _digest, Array.FindAll(held, each => each.Node == node))
             {
                 KeeperSession = 1,
-                Unmanaged = [],
             })),
     ];
 

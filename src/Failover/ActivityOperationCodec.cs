@@ -6,7 +6,7 @@ namespace Membership.Failover;
 /// <summary>The wire format of the operations that protocol version 4 added. Kind numbers are never reused.</summary>
 internal static class ActivityOperationCodec
 {
-    /// <summary>The lowest kind number. The table of earlier versions must treat these kinds as unknown, as earlier releases do.</summary>
+    /// <summary>The lowest kind number.</summary>
     public const byte FirstKind = 60;
 
     public const byte ServerReportKind = 70;

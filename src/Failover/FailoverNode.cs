@@ -1,4 +1,6 @@
+using Membership.Failover.EarlierFormats;
 using Membership.Failover.Local;
+using Membership.Failover.Table;
 using Membership.Links;
 using Membership.Quorum;
 using Membership.Replication;
@@ -90,7 +92,7 @@ public sealed class FailoverNode : IInlineReplicatedTable
 
     IReadOnlyCollection<NodeId> IReplicatedTable.ConfirmedDown => Table.AccountedFor;
 
-    private IResourceTable Table => _context.Table;
+    private ResourceTable Table => _context.Table;
 
     private ulong OfferedDigest =>
         FileStatus is not { IsLocalFileCurrent: false } || ((IReplicatedTable)this).IsUnused ? _digest : MemberReport.WithheldDigest;
@@ -222,7 +224,7 @@ public sealed class FailoverNode : IInlineReplicatedTable
 
     /// <summary>Returns an operator command as it is ordered: a confirmation names the absence that it is about.</summary>
     public Operation BindToAbsence(Operation operation) =>
-        operation is Operation.ConfirmDown down && _context.Supports(ProtocolFeatures.KeeperReports)
+        operation is Operation.ConfirmDown down
             ? new Operation.ConfirmAbsence(
                 down.Node, Table.GetAbsenceId(down.Node), FencingPermissions.MustStayOff(Table.Quorum, down.Node))
             : operation;
@@ -239,8 +241,7 @@ public sealed class FailoverNode : IInlineReplicatedTable
     /// <summary>Reports that this node's disk has the whole table. The members are told if something waits for that.</summary>
     public void OnStored(IFailoverEffects effects)
     {
-        if (!_context.IsLive || !_context.Supports(ProtocolFeatures.KeeperReports)) return;
-        if (!Table.LastAwaitedPosition.IsAfter(_reportedStored)) return;
+        if (!_context.IsLive || !Table.LastAwaitedPosition.IsAfter(_reportedStored)) return;
         _reportedStored = _context.Position;
         effects.Submit(new Operation.Stored(_reportedStored));
     }
@@ -285,30 +286,12 @@ public sealed class FailoverNode : IInlineReplicatedTable
         _shutdown.ContinueDeparture(now, effects);
     }
 
-    void IReplicatedTable.SetProtocolVersion(uint protocolVersion)
-    {
-        if (protocolVersion != _context.ProtocolVersion)
-        {
-            var isConverted = protocolVersion >= ProtocolFeatures.ResourceActivity && !_context.Supports(ProtocolFeatures.ResourceActivity);
-            if (isConverted && _keeper.State == KeeperState.Answering) _keeper.OnTableConverted();
-            _prober.OnProtocolVersionChanged();
-            _troubles.ReportAgain();
-            _fencingReporter.OnProtocolVersionChanged();
-        }
-
-        _context.ProtocolVersion = protocolVersion;
-        _context.Tables.SetProtocolVersion(protocolVersion, _context.IsLive);
-    }
+    void IReplicatedTable.SetProtocolVersion(uint protocolVersion) => _context.ProtocolVersion = protocolVersion;
 
     byte[] IReplicatedTable.Rewrite(ReadOnlySpan<byte> operation, uint encodedVersion) => Operation.Read(operation) switch
     {
-        Operation.ConfigurationRead when _context.Supports(ProtocolFeatures.ManagedConfiguration) =>
-            new Operation.ConfigurationRead(ReportDigest()).ToBytes(),
-        Operation.KeeperInventory => _keeper.CreateAnnouncement().ToBytes(),
-        Operation.KeeperAnswers or Operation.KeeperChanged { IsThere: true } when _context.Supports(ProtocolFeatures.KeeperReports) =>
-            _keeper.CreateAnnouncement().ToBytes(),
-        Operation.UnmanagedFound found when _context.Supports(ProtocolFeatures.ResourceActivity) =>
-            new Operation.ProbeReport(default, [], found.Names).ToBytes(),
+        Operation.ConfigurationRead => new Operation.ConfigurationRead(ReportDigest()).ToBytes(),
+        Operation.KeeperInventory => _keeper.CreateInventory().ToBytes(),
         _ => operation.ToArray(),
     };
 
@@ -317,7 +300,7 @@ public sealed class FailoverNode : IInlineReplicatedTable
     void IReplicatedTable.Apply(LogPosition position, NodeId sender, ReadOnlySpan<byte> operation)
     {
         MoveTo(position);
-        if (_context.Tables.Decode(operation) is not { } decoded) return;
+        if (Operation.Read(operation) is not { } decoded) return;
         _retries.Apply(decoded, decoded is Operation.ResetFailures reset ? _context.FindInstance(reset.Name) : null);
         var ownedFenceOperation = _fencing.OwnsCurrentOperation;
         Table.Apply(sender, decoded);
@@ -398,21 +381,28 @@ public sealed class FailoverNode : IInlineReplicatedTable
 
     void IInlineReplicatedTable.Write(StateWriter writer) => Table.Write(writer);
 
-    void IInlineReplicatedTable.Read(ref StateReader reader) => _context.Tables.Read(ref reader);
+    void IInlineReplicatedTable.Read(ref StateReader reader) => ReadTable(ref reader, isDurable: false);
 
     void IInlineReplicatedTable.WriteDurable(StateWriter writer) => Table.WriteDurable(writer);
 
-    void IInlineReplicatedTable.ReadDurable(ref StateReader reader) => _context.Tables.ReadDurable(ref reader);
+    void IInlineReplicatedTable.ReadDurable(ref StateReader reader) => ReadTable(ref reader, isDurable: true);
 
     /// <summary>Makes resources from this node's file known to the table, under the digest by which all members refer to them.</summary>
-    internal void AddConfiguration(ulong digest, IReadOnlyList<ResourceSpec> resources) =>
-        _context.Tables.AddConfiguration(digest, resources);
+    internal void AddConfiguration(ulong digest, IReadOnlyList<ResourceSpec> resources) => Table.AddConfiguration(digest, resources);
+
+    /// <summary>Replaces the table with the serialized one, in whichever format that is. Malformed input changes nothing.</summary>
+    private void ReadTable(ref StateReader reader, bool isDurable)
+    {
+        var state = EarlierVersions.Includes(reader.ProtocolVersion)
+            ? EarlierTableReader.Read(ref reader, isDurable)
+            : TableCodec.Read(ref reader, isDurable);
+        if (state is not null) _context.Table = Table.WithState(state);
+    }
 
     private void ActOnChanges(Instant now, IFailoverEffects effects)
     {
         _context.HasChanged = false;
         List<InstanceView> instances = [.. Table.GetInstances(_context.Self)];
-        _keeper.Settle(effects);
         var isKeeperReady = _context.IsLive && _keeper.State == KeeperState.Answering && _keeper.IsKnown;
         if (isKeeperReady) _shutdown.TakeOverKeeper(effects);
         if (isKeeperReady && !_keeper.IsDisconnected) _reconciler.Reconcile(instances, effects);
@@ -421,7 +411,6 @@ public sealed class FailoverNode : IInlineReplicatedTable
         _commands.AcknowledgeDurable(effects);
         ReportConnectivity(effects);
         _prober.UpdateCandidates(instances);
-        _prober.ReportUnmanaged(effects);
         _readiness.Settle(effects);
         _attributes.Settle(effects);
         _fencingRequests.Settle(effects);
@@ -478,7 +467,9 @@ public sealed class FailoverNode : IInlineReplicatedTable
     private static ReportingMember ReadReport(ReplicaMember member, IReadOnlyList<ReplicaMember> members)
     {
         var reader = new StateReader(member.Local.Span) { ProtocolVersion = member.ProtocolVersion };
-        var report = MemberReport.Read(member.Node, ref reader);
+        var report = EarlierVersions.Includes(member.ProtocolVersion)
+            ? EarlierReportReader.Read(member.Node, ref reader)
+            : MemberReport.Read(member.Node, ref reader);
 
         // The writer runs the same table, so the report must parse.
         Invariant.Holds(

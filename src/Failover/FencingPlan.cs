@@ -8,9 +8,6 @@ namespace Membership.Failover;
 /// <param name="ForLocks">A node is also fenced if a client has waited a long time for a lock that the node may hold.</param>
 public sealed record FencingPlan(IReadOnlyList<FenceTarget> Devices, TimeSpan Delay, bool ForLocks)
 {
-    /// <summary>The first protocol version that supports fencing.</summary>
-    public const uint FirstProtocolVersion = Quorum.ProtocolFeatures.Fencing;
-
     /// <summary>The plan without fence devices.</summary>
     public static FencingPlan None { get; } = new([], TimeSpan.Zero, false);
 }

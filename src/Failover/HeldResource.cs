@@ -32,7 +32,7 @@ public sealed record HeldResource(NodeId Node, string Name, ulong StartNumber, b
         return all;
     }
 
-    /// <summary>Writes <see cref="IsExclusive"/> of each resource, which protocol version 4 appends to the list.</summary>
+    /// <summary>Writes <see cref="IsExclusive"/> of each resource. It follows the list.</summary>
     internal static void WriteExclusivity(StateWriter writer, IReadOnlyList<HeldResource> all)
     {
         foreach (var resource in all) writer.WriteByte(resource.IsExclusive switch { null => 0, false => 1, true => 2 });

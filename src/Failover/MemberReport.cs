@@ -43,8 +43,8 @@ internal sealed record MemberReport(KeeperState Keeper, bool IsLeaving, ulong Di
     /// <summary>The connectivity probes that fail on the member.</summary>
     public IReadOnlyList<string> FailedProbes { get; init; } = [];
 
-    /// <summary>The resources that probes last found running there without a grant; null under protocol version 0.</summary>
-    public IReadOnlyList<string>? Unmanaged { get; init; }
+    /// <summary>The resources that probes last found running there without a grant.</summary>
+    public IReadOnlyList<string> Unmanaged { get; init; } = [];
 
     /// <summary>An operator command on the member is waiting to be stored on enough disks.</summary>
     public bool IsAwaited { get; init; }
@@ -65,32 +65,29 @@ internal sealed record MemberReport(KeeperState Keeper, bool IsLeaving, ulong Di
 
     /// <summary>
     /// The number of times that a keeper has reported its inventory to this daemon run. If it is above 0, <see cref="Held"/> is complete.
-    /// Always 0 before protocol version 4.
     /// </summary>
     public uint KeeperSession { get; init; }
 
-    /// <summary>An extract of the member's own table. Empty before protocol version 4.</summary>
+    /// <summary>An extract of the member's own table.</summary>
     public TableMemory Memory { get; init; } = TableMemory.None;
 
-    /// <summary>The resources that the member's keeper could not start now. Empty before protocol version 4.</summary>
+    /// <summary>The resources that the member's keeper could not start now.</summary>
     public IReadOnlyList<NotReadyResource> NotReady { get; init; } = [];
 
-    /// <summary>The member's transient attributes. Empty before protocol version 4.</summary>
+    /// <summary>The member's transient attributes.</summary>
     public IReadOnlyList<NodeAttribute> Attributes { get; init; } = [];
 
-    /// <summary>The member's reports about its copies of resources with roles. Empty before protocol version 4.</summary>
+    /// <summary>The member's reports about its copies of resources with roles.</summary>
     public IReadOnlyList<CopyReport> Copies { get; init; } = [];
 
-    /// <summary>The in-sync records of the member's own table. Empty before protocol version 4.</summary>
+    /// <summary>The in-sync records of the member's own table.</summary>
     public IReadOnlyList<RememberedRecord> Records { get; init; } = [];
 
-    /// <summary>The fencing requests of the member's clients. Empty before protocol version 4.</summary>
+    /// <summary>The fencing requests of the member's clients.</summary>
     public IReadOnlyList<FencingRequest> FencingRequests { get; init; } = [];
 
-    /// <summary>Writes the report in the writer's protocol version.</summary>
     public void Write(StateWriter writer)
     {
-        var version = writer.ProtocolVersion;
         writer.WriteByte((byte)Keeper);
         writer.WriteBoolean(IsLeaving);
         writer.WriteUInt64(Digest);
@@ -102,16 +99,13 @@ internal sealed record MemberReport(KeeperState Keeper, bool IsLeaving, ulong Di
             writer.WriteBoolean(held.Runs);
         }
 
-        if (FailedProbes.Count > 0 || version >= ProtocolFeatures.KeeperReports) writer.WriteStrings(FailedProbes);
-        if (version < ProtocolFeatures.KeeperReports) return;
-        writer.WriteStrings(Unmanaged ?? []);
+        writer.WriteStrings(FailedProbes);
+        writer.WriteStrings(Unmanaged);
         writer.WriteBoolean(IsAwaited);
-        if (version < ProtocolFeatures.Fencing) return;
         FencingOperationCodec.WriteCapabilities(writer, Capabilities);
         writer.WriteUInt32(Watchdog);
         writer.WriteBoolean(LocksWait);
         writer.WriteStrings(MayHave);
-        if (version < ProtocolFeatures.ResourceActivity) return;
         HeldResource.WriteExclusivity(writer, Held);
         writer.WriteUInt32(KeeperSession);
         writer.WriteUInt64(Memory.ViewEra);
@@ -131,30 +125,19 @@ internal sealed record MemberReport(KeeperState Keeper, bool IsLeaving, ulong Di
         FencingRequest.WriteAll(writer, FencingRequests);
     }
 
-    /// <summary>Reads a report in the reader's protocol version.</summary>
     public static MemberReport Read(NodeId node, ref StateReader reader)
     {
-        var version = reader.ProtocolVersion;
-        var (keeper, isLeaving, digest) = ((KeeperState)reader.ReadByte(), reader.ReadBoolean(), reader.ReadUInt64());
-        List<HeldResource> held = [];
-        for (var left = reader.ReadCount(sizeof(uint) + sizeof(ulong) + 1); left > 0; left--)
-            held.Add(new HeldResource(node, reader.ReadString(), reader.ReadUInt64(), reader.ReadBoolean()));
-        var report = new MemberReport(keeper, isLeaving, digest, held);
-        if (!reader.IsComplete) report = report with { FailedProbes = reader.ReadStrings() };
-        if (version < ProtocolFeatures.KeeperReports) return report;
-        report = report with { Unmanaged = reader.ReadStrings(), IsAwaited = reader.ReadBoolean() };
-        if (version < ProtocolFeatures.Fencing) return report;
-        report = report with
+        var report = ReadKeeperAndDigest(node, ref reader);
+        return report with
         {
+            FailedProbes = reader.ReadStrings(),
+            Unmanaged = reader.ReadStrings(),
+            IsAwaited = reader.ReadBoolean(),
             Capabilities = FencingOperationCodec.ReadCapabilities(ref reader),
             Watchdog = reader.ReadUInt32(),
             LocksWait = reader.ReadBoolean(),
             MayHave = reader.ReadStrings(),
-        };
-        if (version < ProtocolFeatures.ResourceActivity) return report;
-        return report with
-        {
-            Held = HeldResource.ReadExclusivity(ref reader, held),
+            Held = HeldResource.ReadExclusivity(ref reader, report.Held),
             KeeperSession = reader.ReadUInt32(),
             Memory = ReadMemory(ref reader),
             NotReady = NotReadyResource.ReadAll(ref reader),
@@ -163,6 +146,16 @@ internal sealed record MemberReport(KeeperState Keeper, bool IsLeaving, ulong Di
             Records = RememberedRecord.ReadAll(ref reader),
             FencingRequests = FencingRequest.ReadAll(ref reader),
         };
+    }
+
+    /// <summary>Reads the fields with which a report begins in every protocol version.</summary>
+    public static MemberReport ReadKeeperAndDigest(NodeId node, ref StateReader reader)
+    {
+        var (keeper, isLeaving, digest) = ((KeeperState)reader.ReadByte(), reader.ReadBoolean(), reader.ReadUInt64());
+        List<HeldResource> held = [];
+        for (var left = reader.ReadCount(sizeof(uint) + sizeof(ulong) + 1); left > 0; left--)
+            held.Add(new HeldResource(node, reader.ReadString(), reader.ReadUInt64(), reader.ReadBoolean()));
+        return new MemberReport(keeper, isLeaving, digest, held);
     }
 
     private static TableMemory ReadMemory(ref StateReader reader)

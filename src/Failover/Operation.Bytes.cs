@@ -3,7 +3,7 @@ using Membership.Replication;
 
 namespace Membership.Failover;
 
-/// <content>The wire format. The number of a kind is never reused.</content>
+/// <content>The wire format. The number of a kind is never reused; 13 and 42 are retired.</content>
 public abstract partial record Operation
 {
     /// <summary>Encodes the operation for the replicated log.</summary>
@@ -92,11 +92,6 @@ public abstract partial record Operation
                 writer.WriteByte(12);
                 writer.WriteUInt32(apply.ReportCount);
                 break;
-            case KeeperAnswers answers:
-                writer.WriteByte(13);
-                writer.WriteUInt16((ushort)answers.Held.Count);
-                foreach (var resource in answers.Held) resource.Write(writer);
-                break;
             case ConfirmAbsence absence:
                 writer.WriteByte(14);
                 writer.WriteNodeId(absence.Node);
@@ -116,7 +111,6 @@ public abstract partial record Operation
                 writer.WriteNodeId(leaseEnded.Node);
                 writer.WriteUInt64(leaseEnded.Incarnation);
                 break;
-            case UnmanagedFound unmanaged: WriteHeader(writer, 42, unmanaged.Names); break;
             case KeeperLeaving: writer.WriteByte(44); break;
             default: return false;
         }
@@ -143,13 +137,11 @@ public abstract partial record Operation
             10 => new ConfigurationRead(reader.ReadUInt64()),
             11 => new ConnectivityReport(reader.ReadStrings()),
             12 => new ApplyConnectivity(reader.ReadUInt32()),
-            13 => new KeeperAnswers(HeldResource.ReadAll(ref reader)),
             14 => new ConfirmAbsence(reader.ReadNodeId(), reader.ReadUInt64(), reader.ReadBoolean()),
             15 => new Stored(reader.ReadPosition()),
             16 => new StartNumberUsed(reader.ReadString(), reader.ReadUInt64(), reader.ReadUInt64()),
             40 => new RestartAnnounced(reader.ReadUInt32()),
             41 => new RestartLeaseEnded(reader.ReadNodeId(), reader.ReadUInt64()),
-            42 => new UnmanagedFound(reader.ReadStrings()),
             43 => new Troubled(reader.ReadString(), reader.ReadUInt64(), (Trouble)reader.ReadByte(), reader.ReadString()),
             44 => new KeeperLeaving(),
             var kind when kind >= ReplicaOperationCodec.FirstKind => ReplicaOperationCodec.Read(kind, ref reader),

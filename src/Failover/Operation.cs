@@ -22,7 +22,7 @@ public abstract partial record Operation
     /// <param name="Reason">A sentence that explains the end.</param>
     public sealed record Ended(string Name, ulong StartNumber, bool HasFailed, bool LeaseEnded, string Reason) : Operation;
 
-    /// <summary>The sender's keeper has started or stopped answering.</summary>
+    /// <summary>The sender's keeper has stopped answering. With <paramref name="IsThere"/> set, the operation has no effect.</summary>
     public sealed record KeeperChanged(bool IsThere) : Operation;
 
     /// <summary>The sender is about to leave the cluster.</summary>
@@ -40,7 +40,7 @@ public abstract partial record Operation
     /// <summary>An operator puts a node into standby or takes it out again.</summary>
     public sealed record Standby(NodeId Node, bool IsOn) : Operation;
 
-    /// <summary>An operator confirms that a node is down. From protocol version 1 it is ordered as <see cref="ConfirmAbsence"/>.</summary>
+    /// <summary>An operator confirms that a node is down. It is ordered as <see cref="ConfirmAbsence"/>.</summary>
     public sealed record ConfirmDown(NodeId Node) : Operation;
 
     /// <summary>The sender has read a configuration file with different resources.</summary>
@@ -59,17 +59,7 @@ public abstract partial record Operation
     /// <param name="ReportCount">The number of reports in this view so far.</param>
     public sealed record ApplyConnectivity(uint ReportCount) : Operation;
 
-    /// <summary>
-    /// The sender's keeper answers and holds these resources. Equivalent to the report at the start of a view. Protocol versions 1 to 3.
-    /// </summary>
-    public sealed record KeeperAnswers(IReadOnlyList<HeldResource> Held) : Operation
-    {
-        public bool Equals(KeeperAnswers? other) => other is not null && Held.SequenceEqual(other.Held);
-
-        public override int GetHashCode() => Held.Count;
-    }
-
-    /// <summary>An operator confirms that a node is down during its current absence. Since protocol version 1.</summary>
+    /// <summary>An operator confirms that a node is down during its current absence.</summary>
     /// <param name="Node">The absent node.</param>
     /// <param name="AbsenceId">The era of the first primary view without the node. The confirmation applies to no other absence.</param>
     /// <param name="IsPermanent">
@@ -77,49 +67,28 @@ public abstract partial record Operation
     /// </param>
     public sealed record ConfirmAbsence(NodeId Node, ulong AbsenceId, bool IsPermanent) : Operation;
 
-    /// <summary>The sender has stored the table up to at least this position. Since protocol version 1.</summary>
+    /// <summary>The sender has stored the table up to at least this position.</summary>
     public sealed record Stored(LogPosition Position) : Operation;
 
-    /// <summary>
-    /// The sender's keeper has seen a higher start number than the one granted, from an earlier history of the cluster. Since protocol
-    /// version 1.
-    /// </summary>
+    /// <summary>The sender's keeper has seen a higher start number than the one granted, from an earlier history of the cluster.</summary>
     public sealed record StartNumberUsed(string Name, ulong StartNumber, ulong Highest) : Operation;
 
-    /// <summary>
-    /// The sender's daemon is exiting, and its resources keep running until the next one starts. Since protocol version 1.
-    /// </summary>
+    /// <summary>The sender's daemon is exiting, and its resources keep running until the next one starts.</summary>
     /// <param name="Milliseconds">The duration of the restart lease; 0 means until a daemon returns.</param>
     public sealed record RestartAnnounced(uint Milliseconds) : Operation;
 
-    /// <summary>
-    /// A restart lease has expired, allowing for clock drift, or the node's next daemon has taken over. Since protocol version 1.
-    /// </summary>
+    /// <summary>A restart lease has expired, allowing for clock drift, or the node's next daemon has taken over.</summary>
     /// <param name="Node">The node whose daemon was restarting.</param>
     /// <param name="Incarnation">The incarnation that announced the restart.</param>
     public sealed record RestartLeaseEnded(NodeId Node, ulong Incarnation) : Operation;
 
-    /// <summary>The complete list of resources that run on the sender's host without a grant. Protocol versions 1 to 3.</summary>
-    public sealed record UnmanagedFound(IReadOnlyList<string> Names) : Operation
-    {
-        public bool Equals(UnmanagedFound? other) => other is not null && Names.SequenceEqual(other.Names);
-
-        public override int GetHashCode() => Names.Count;
-    }
-
-    /// <summary>
-    /// A resource that the sender's keeper holds is not running normally, until the next <see cref="Runs"/>. Since protocol version 1.
-    /// </summary>
+    /// <summary>A resource that the sender's keeper holds is not running normally, until the next <see cref="Runs"/>.</summary>
     public sealed record Troubled(string Name, ulong StartNumber, Trouble Trouble, string Reason) : Operation;
 
-    /// <summary>
-    /// The sender's keeper accepts no more starts, but still stops the resources that it holds. Since protocol version 1.
-    /// </summary>
+    /// <summary>The sender's keeper accepts no more starts, but still stops the resources that it holds.</summary>
     public sealed record KeeperLeaving : Operation;
 
-    /// <summary>
-    /// The nodes whose fence devices the sender can operate. This operation and all that follow need at least protocol version 2.
-    /// </summary>
+    /// <summary>The nodes whose fence devices the sender can operate.</summary>
     public sealed record FenceCapabilities(IReadOnlyList<FenceCapability> Capabilities) : Operation
     {
         public bool Equals(FenceCapabilities? other) => other is not null && Capabilities.SequenceEqual(other.Capabilities);
@@ -180,7 +149,7 @@ public abstract partial record Operation
 
     /// <summary>
     /// The sender's keeper has connected and holds these resources. Sent after every connection, and before <see cref="Ended"/> for
-    /// resources that the keeper no longer knows. This operation and all that follow need protocol version 4.
+    /// resources that the keeper no longer knows.
     /// </summary>
     /// <param name="Session">The number of this connection within the daemon's run, from 1.</param>
     public sealed record KeeperInventory(uint Session, IReadOnlyList<HeldResource> Held) : Operation;
@@ -265,6 +234,6 @@ public enum ResourceAction : byte
     /// <summary>Clears the resource's failures on a node, or on all nodes for node 0.</summary>
     Clear = 6,
 
-    /// <summary>Stops the resource and its followers, and starts them again on the same node. Needs protocol version 4.</summary>
+    /// <summary>Stops the resource and its followers, and starts them again on the same node.</summary>
     Restart = 7,
 }

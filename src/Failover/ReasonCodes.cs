@@ -3,7 +3,7 @@ namespace Membership.Failover;
 /// <summary>The stable codes that accompany the sentences about resources. Programs match on these; sentences may be reworded.</summary>
 public static class ReasonCodes
 {
-    /// <summary>There is no code, because the cluster still uses a protocol version below 4.</summary>
+    /// <summary>No code has been set. The resource table always sets one.</summary>
     public const string Unspecified = "unspecified";
 
     // Why an instance is placed on its node.

@@ -2,7 +2,7 @@ using Membership.Quorum;
 
 namespace Membership.Failover;
 
-/// <summary>The wire format of the operations on resources with roles, since protocol version 4. Kind numbers are never reused.</summary>
+/// <summary>The wire format of the operations on resources with roles. Kind numbers are never reused.</summary>
 internal static class ReplicaOperationCodec
 {
     public const byte FirstKind = 80;

@@ -26,9 +26,6 @@ public sealed record ResourceSpec(string Name, string Type, string Settings)
     /// <summary>The VRRP or CARP settings of a virtual IP, as JSON. Unlike <see cref="Settings"/>, a change restarts nothing.</summary>
     public string? Router { get; init; }
 
-    /// <summary>Only a keeper of protocol version 4 understands the <see cref="Settings"/>. Not replicated.</summary>
-    public bool NeedsVersion4Keeper { get; init; }
-
     /// <summary>The preferred nodes, most preferred first.</summary>
     public IReadOnlyList<NodeId> Prefer { get; init; } = [];
 
@@ -93,9 +90,6 @@ public sealed record ResourceSpec(string Name, string Type, string Settings)
 
     /// <summary>The name in the configuration file, which all copies of a clone share.</summary>
     public string ConfiguredName => CopyOf ?? Name;
-
-    /// <summary>The resource has a type or a setting that the table of protocol versions 0 to 3 does not support.</summary>
-    public bool NeedsVersion4 => Capabilities.NeedsVersion4 || NeedsVersion4Keeper || HasVersion4Settings;
 
     internal bool HasVersion4Settings =>
         CopyOf is not null || OnlyAttributes is not null || Replication is not null || Router is not null

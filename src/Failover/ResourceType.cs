@@ -9,13 +9,13 @@ public sealed record ResourceType
     private static readonly ResourceType Address = new() { CanProbe = true, IsProbeCheap = true };
     private static readonly ResourceType Consumer = new() { RunsInClient = true };
     private static readonly ResourceType Process = new();
-    private static readonly ResourceType Route = new() { NeedsVersion4 = true };
-    private static readonly ResourceType Mount = Unit with { AwaitsStopAfterFailure = true, NeedsVersion4 = true };
-    private static readonly ResourceType Agent = Script with { AwaitsStopAfterFailure = true, NeedsVersion4 = true };
-    private static readonly ResourceType Container = Script with { NeedsVersion4 = true };
-    private static readonly ResourceType Device = new() { KeepsInSyncSet = true, AwaitsStopAfterFailure = true, NeedsVersion4 = true };
-    private static readonly ResourceType Database = new() { KeepsInSyncSet = true, MarksBranch = true, NeedsVersion4 = true };
-    private static readonly ResourceType Balancer = new() { NeedsVersion4 = true };
+    private static readonly ResourceType Route = new();
+    private static readonly ResourceType Mount = Unit with { AwaitsStopAfterFailure = true };
+    private static readonly ResourceType Agent = Script with { AwaitsStopAfterFailure = true };
+    private static readonly ResourceType Container = Script;
+    private static readonly ResourceType Device = new() { KeepsInSyncSet = true, AwaitsStopAfterFailure = true };
+    private static readonly ResourceType Database = new() { KeepsInSyncSet = true, MarksBranch = true };
+    private static readonly ResourceType Balancer = new();
 
     /// <summary>The names of the types that this release runs.</summary>
     public static IReadOnlyList<string> Names { get; } =
@@ -45,9 +45,6 @@ public sealed record ResourceType
 
     /// <summary>Each copy stores the branch of its data. Otherwise the replication software itself refuses diverged data.</summary>
     public bool MarksBranch { get; private init; }
-
-    /// <summary>Releases before protocol version 4 do not have the type.</summary>
-    public bool NeedsVersion4 { get; private init; }
 
     /// <summary>Returns the capabilities of a type. An unknown type has none.</summary>
     public static ResourceType Named(string type) => type switch

@@ -3,7 +3,7 @@ using Membership.Links;
 namespace Membership.Failover.Activity;
 
 /// <summary>The grants and doubts of one instance. On a node with neither, the instance is inactive.</summary>
-/// <remarks>Only the classes in this folder, and the conversion from the old table, change it.</remarks>
+/// <remarks>Only the classes in this folder, and the conversion of earlier formats, change it.</remarks>
 internal sealed class InstanceActivity(string name, InstanceTraits traits)
 {
     private readonly List<Grant> _grants = [];   // ordered by node

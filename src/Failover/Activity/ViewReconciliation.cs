@@ -59,7 +59,7 @@ internal sealed class ViewReconciliation
 
         foreach (var member in _view.Members)
         {
-            foreach (var instance in Find(member.Report.Unmanaged ?? [])) ProbeEvidence.RecordUnmanaged(_table, instance, member.Node);
+            foreach (var instance in Find(member.Report.Unmanaged)) ProbeEvidence.RecordUnmanaged(_table, instance, member.Node);
         }
 
         foreach (var instance in _table.Instances)

@@ -37,14 +37,11 @@ public static class DecisionLogAnonymizer
                 decided => KeyValuePair.Create(step.Input == DecisionInput.Votes ? decided.Key : MapText(decided.Key), decided.Value))],
         })];
 
-        // Equal texts must stay equal, because a resource restarts when its settings change. The table stores them as "type settings".
+        // Equal texts must stay equal, because a resource restarts when its settings change.
         string MapText(string text)
         {
             if (replacements.TryGetValue(text, out var known)) return known;
-            var type = text.Split(' ', 2) is [var first, var settings] && types.Contains(first)
-                ? $"{MapText(first)} {MapText(settings)}"
-                : string.Create(CultureInfo.InvariantCulture, $"text {replacements.Count}");
-            return replacements[text] = type;
+            return replacements[text] = string.Create(CultureInfo.InvariantCulture, $"text {replacements.Count}");
         }
     }
 

@@ -5,11 +5,12 @@ using Membership.Replication;
 namespace Membership.Failover;
 
 /// <summary>Replays a <see cref="DecisionLog"/> and finds the first decision that differs from the recorded one.</summary>
+/// <remarks>Views that began under a protocol version below 4 are skipped, because another table decided in them.</remarks>
 public sealed class DecisionReplay : IFailoverEffects
 {
     private readonly NodeId _self;
     private readonly Dictionary<string, string> _recorded = new(StringComparer.Ordinal);
-    private FailoverNode? _node;   // null before the first view
+    private FailoverNode? _node;   // null before the first view, and during a view that is skipped
     private string _lastInput = "";
 
     private DecisionReplay(NodeId self) => _self = self;
@@ -30,6 +31,10 @@ public sealed class DecisionReplay : IFailoverEffects
 
         return null;
     }
+
+    /// <summary>Returns the number of views whose resource decisions <see cref="Run"/> does not check.</summary>
+    public static int CountSkippedViews(IReadOnlyList<DecisionStep> steps) =>
+        steps.Count(static step => step.Input == DecisionInput.View && RecordedView.Read(step.Bytes.Span) is { IsOfEarlierVersion: true });
 
     void IFailoverEffects.StartResource(ResourceSpec spec, ulong startNumber)
     {
@@ -60,7 +65,7 @@ public sealed class DecisionReplay : IFailoverEffects
     {
         if (step.Input == DecisionInput.Votes) return ReplayVotes(index, step);
         if (step.Input == DecisionInput.View) BeginView(RecordedView.Read(step.Bytes.Span) ?? throw Malformed(index));
-        if (_node is null) return null;   // no view has begun yet
+        if (_node is null) return null;
         if (step.Input == DecisionInput.Settled) return Settle(index, step);
         if (step.Input != DecisionInput.View) ApplyInput(index, step);
         return null;
@@ -68,7 +73,8 @@ public sealed class DecisionReplay : IFailoverEffects
 
     private void BeginView(RecordedView view)
     {
-        _node = new FailoverNode(_self, []);
+        _node = view.IsOfEarlierVersion ? null : new FailoverNode(_self, []);
+        if (_node is null) return;
         _recorded.Clear();
         IInlineReplicatedTable table = _node;
         foreach (var (digest, resources) in view.Configurations) _node.AddConfiguration(digest, resources);

@@ -1,3 +1,4 @@
+using Membership.Failover.EarlierFormats;
 using Membership.Failover.Table;
 using Membership.Quorum;
 using Membership.Replication;
@@ -15,6 +16,10 @@ namespace Membership.Failover;
 internal sealed record RecordedView(uint ProtocolVersion, IReadOnlyDictionary<ulong, IReadOnlyList<ResourceSpec>> Configurations,
     byte[] State, QuorumState Quorum, LogPosition Position, bool EarlierLeasesExpired, IReadOnlyList<ReplicaMember> Members)
 {
+    /// <summary>The view began under a protocol version whose decisions this release cannot make.</summary>
+    public bool IsOfEarlierVersion => EarlierVersions.Includes(ProtocolVersion);
+
+    /// <summary>Serializes the view. Replacing its texts also converts the reports of earlier protocol versions.</summary>
     public byte[] ToBytes(Func<string, string>? mapText = null)
     {
         var writer = new StateWriter { ProtocolVersion = ProtocolVersion, MapText = mapText };
@@ -30,7 +35,7 @@ internal sealed record RecordedView(uint ProtocolVersion, IReadOnlyDictionary<ul
         {
             writer.WriteNodeId(member.Node);
             writer.WriteUInt64(member.Incarnation);
-            writer.WriteUInt32(member.ProtocolVersion);
+            writer.WriteUInt32(mapText is null ? member.ProtocolVersion : ProtocolVersion);
             writer.WriteBlob(mapText is null ? member.Local.Span : Anonymize(member, mapText));
         }
 
@@ -64,22 +69,24 @@ internal sealed record RecordedView(uint ProtocolVersion, IReadOnlyDictionary<ul
         return reader.IsComplete ? new RecordedView(version, configurations, state, quorum, position, leasesExpired, members) : null;
     }
 
+    /// <summary>A daemon anonymizes only its own log, so the table has the current format.</summary>
     private byte[] Anonymize(byte[] state, Func<string, string> mapText)
     {
-        var table = new VersionedResourceTable();
-        table.SetProtocolVersion(ProtocolVersion, isLive: false);
         var reader = new StateReader(state) { ProtocolVersion = ProtocolVersion };
-        table.Read(ref reader);
+        var table = TableCodec.Read(ref reader, isDurable: false) ?? throw new InvalidDataException("a view has a malformed table");
         var writer = new StateWriter { ProtocolVersion = ProtocolVersion, MapText = mapText };
-        table.Current.Write(writer);
+        TableCodec.Write(writer, table, isDurable: false);
         return writer.ToArray();
     }
 
-    private static byte[] Anonymize(ReplicaMember member, Func<string, string> mapText)
+    private byte[] Anonymize(ReplicaMember member, Func<string, string> mapText)
     {
         var reader = new StateReader(member.Local.Span) { ProtocolVersion = member.ProtocolVersion };
-        var writer = new StateWriter { ProtocolVersion = member.ProtocolVersion, MapText = mapText };
-        MemberReport.Read(member.Node, ref reader).Write(writer);
+        var report = EarlierVersions.Includes(member.ProtocolVersion)
+            ? EarlierReportReader.Read(member.Node, ref reader)
+            : MemberReport.Read(member.Node, ref reader);
+        var writer = new StateWriter { ProtocolVersion = ProtocolVersion, MapText = mapText };
+        report.Write(writer);
         return writer.ToArray();
     }
 }

@@ -10,7 +10,7 @@ namespace Membership.Failover.Fencing;
 /// for a missing probe, for an instance on hold, within its restart lease or after a clean departure. A member is fenced only for a failed
 /// stop. An operator can have any node fenced, and so can a client (<see cref="RequestedFencing"/>).
 /// </remarks>
-internal sealed class FencingPolicy(FencingState state, ActivityTable activity, IFencingDemand demand, QuorumState? quorum) : IFencingTable
+internal sealed class FencingPolicy(FencingState state, ActivityTable activity, IFencingDemand demand, QuorumState? quorum)
 {
     /// <summary>The watchdog wait as a multiple of its timeout: a frozen keeper's late feed still counts, and clock rates differ.</summary>
     private const double WatchdogFactor = 2.4;
@@ -40,6 +40,7 @@ internal sealed class FencingPolicy(FencingState state, ActivityTable activity, 
     public static bool HasAttemptsLeft(NodePowerRecord? record) =>
         record is null || record.RecentAttempts.Count < NodePowerRecord.AttemptsPerHourMax;
 
+    /// <summary>Returns the members that can operate a node's fence devices, in the order in which they act.</summary>
     public IEnumerable<(NodeId Member, FenceCapability Capability)> GetExecutors(NodeId node) =>
         from member in state.Capabilities
         where member.Key != node
@@ -72,8 +73,10 @@ internal sealed class FencingPolicy(FencingState state, ActivityTable activity, 
             : FencingNeed.Nothing;
     }
 
+    /// <summary>Returns true if a client's request justifies fencing the node.</summary>
     public bool IsRequested(NodeId node) => Requested.JustifiesFencing(node);
 
+    /// <summary>Returns true if something could start once this absent node is known to be off.</summary>
     public bool IsAwaited(NodeId node) =>
         AreLocksWaiting(node) || Requested.IsAwaited(node) || demand.Waiting.Any(instance => IsWaitingFor(instance, node));
 
@@ -83,6 +86,7 @@ internal sealed class FencingPolicy(FencingState state, ActivityTable activity, 
     public bool CanFence(NodeId node) =>
         Records.FenceOperation is null && (Nodes.IsClear || Nodes.IsParted || Nodes.IsMember(node)) && GetNeed(node) == FencingNeed.Off;
 
+    /// <summary>Returns true if the reason for an operation still holds.</summary>
     public bool IsStillNeeded(FenceOperation operation) =>
         Records.Find(operation.Node) is { IsWantedOff: true } || Requested.JustifiesFencing(operation.Node)
         || (operation.AbsenceId == 0
@@ -94,6 +98,9 @@ internal sealed class FencingPolicy(FencingState state, ActivityTable activity, 
     /// </summary>
     public int GetTurnOfPair(NodeId self, NodeId other) => self > other ? 1 : CountGrants(self) >= CountGrants(other) ? 0 : 2;
 
+    /// <summary>
+    /// Returns the time after which an absent node's watchdog has reset it, or null if that is no proof or is not needed.
+    /// </summary>
     public TimeSpan? GetWatchdogWait(NodeId node)
     {
         if (Records.Find(node) is not { Watchdog: > 0, IsClear: true } record) return null;

@@ -44,7 +44,7 @@ internal sealed class NodePowerRecord
     /// <summary>The node's daemon stopped cleanly and has not been a member since.</summary>
     public bool HasLeftCleanly { get; set; }
 
-    /// <summary>The instances that may have been active at that departure; null if unknown. Recorded from protocol version 4 on.</summary>
+    /// <summary>The instances that may have been active at that departure; null if unknown.</summary>
     public IReadOnlyList<string>? LeftBehind { get; set; }
 
     /// <summary>An operator has asked for the node to be fenced.</summary>
@@ -67,7 +67,7 @@ internal sealed class NodePowerRecord
     /// <summary>The output of the fence devices at the end of the last operation. It is only displayed.</summary>
     public string Outcome { get; set; } = "";
 
-    /// <summary>How the last operation ended, and which member executed it. Recorded from protocol version 4 on.</summary>
+    /// <summary>How the last operation ended, and which member executed it.</summary>
     public (FenceOutcome Kind, NodeId Executor) LastResult { get; set; }
 
     public bool IsEmpty =>
@@ -75,7 +75,7 @@ internal sealed class NodePowerRecord
         && Outcome.Length == 0 && LastResult.Kind == FenceOutcome.None;
 }
 
-/// <summary>The replicated fencing state: the operation in progress, and a record for each node. The old table uses it too.</summary>
+/// <summary>The replicated fencing state: the operation in progress, and a record for each node.</summary>
 internal sealed class FencingRecords
 {
     private readonly SortedDictionary<NodeId, NodePowerRecord> _nodes = [];
@@ -93,9 +93,9 @@ internal sealed class FencingRecords
 
     public FencingRecords Copy()
     {
-        var writer = new StateWriter { ProtocolVersion = ProtocolFeatures.ResourceActivity };
+        var writer = new StateWriter();
         Write(writer, isDurable: false);
-        var reader = new StateReader(writer.ToArray()) { ProtocolVersion = writer.ProtocolVersion };
+        var reader = new StateReader(writer.ToArray());
         return Read(ref reader);
     }
 
@@ -129,7 +129,6 @@ internal sealed class FencingRecords
             writer.WriteUInt16((ushort)record.RecentAttempts.Count);
             foreach (var position in record.RecentAttempts) writer.WritePosition(position);
             writer.WriteString(record.Outcome);
-            if (writer.ProtocolVersion < ProtocolFeatures.ResourceActivity) continue;
             writer.WriteByte((byte)record.LastResult.Kind);
             writer.WriteNodeId(record.LastResult.Executor);
             writer.WriteBoolean(record.LeftBehind is not null);
@@ -156,7 +155,6 @@ internal sealed class FencingRecords
             record.Incarnation = reader.ReadUInt64();
             for (var count = reader.ReadCount(2 * sizeof(ulong)); count > 0; count--) record.RecentAttempts.Add(reader.ReadPosition());
             record.Outcome = reader.ReadString();
-            if (reader.ProtocolVersion < ProtocolFeatures.ResourceActivity) continue;
             record.LastResult = ((FenceOutcome)reader.ReadByte(), reader.ReadNodeId());
             if (record.LastResult.Kind > FenceOutcome.TimedOut) reader.MarkFailed();
             if (reader.ReadBoolean()) record.LeftBehind = reader.ReadStrings();

@@ -1,5 +1,4 @@
 using Membership.Links;
-using Membership.Quorum;
 using Membership.Replication;
 
 namespace Membership.Failover.Local;
@@ -19,7 +18,6 @@ internal sealed class ActivityProber(ReplicaContext context, KeeperTracker keepe
     private bool _isConnected;
     private bool _awaitsInventory;   // the current connection has not delivered its inventory yet
     private bool _needsScheduling;
-    private bool _owesUnmanaged;     // before protocol version 4: the members do not have the current set
 
     private readonly record struct PendingProbe(ulong Number, LogPosition BeganAt, Instant GiveUpAt, bool IsFinal);
 
@@ -63,16 +61,12 @@ internal sealed class ActivityProber(ReplicaContext context, KeeperTracker keepe
         foreach (var candidate in _candidates.Values.Where(static candidate => candidate.HasShortInterval)) candidate.MakeDue();
     }
 
-    public void OnProtocolVersionChanged() => _owesUnmanaged = true;
-
     public void OnResult(Instant now, ActivityProbeResult result, IFailoverEffects effects)
     {
         if (_pending is not { } probe || probe.Number != result.Number) return;
         (_pending, _needsScheduling) = (null, true);
         var (foundInactive, foundActive) = (result.Inactive.ToHashSet(), result.Active.ToHashSet());
 
-        // Outside a primary view nothing is submitted: the next view's report lists the active copies, and doubts are probed again.
-        var canReport = context.IsLive && context.Supports(ProtocolFeatures.ResourceActivity);
         List<string> inactive = [], active = [];
         var probed = _candidates.Where(static pair => pair.Value.AwaitsResult).OrderBy(static pair => pair.Value.Index);
         foreach (var (name, candidate) in probed)
@@ -82,9 +76,11 @@ internal sealed class ActivityProber(ReplicaContext context, KeeperTracker keepe
             if (!isCovered) continue;
             SetActive(candidate, foundActive.Contains(name));
             if (context.FindInstance(name) is not { } instance) continue;
+
+            // Outside a primary view nothing is submitted: the next view's report lists the active copies, and doubts are probed again.
             var isNews = probe.IsFinal
                 ? candidate.IsActive || instance.ProbeWantedFrom is not null
-                : canReport && candidate.TryReport(instance, probe.BeganAt);
+                : context.IsLive && candidate.TryReport(instance, probe.BeganAt);
             if (isNews) (candidate.IsActive ? active : inactive).Add(name);
         }
 
@@ -98,7 +94,7 @@ internal sealed class ActivityProber(ReplicaContext context, KeeperTracker keepe
     {
         _needsScheduling = true;
         HashSet<string> inTable = new(StringComparer.Ordinal), current = new(StringComparer.Ordinal);
-        foreach (var instance in context.Supports(ProtocolFeatures.ResourceActivity) ? instances : [])
+        foreach (var instance in instances)
         {
             if (instance.IsRemoved) continue;
             inTable.Add(instance.Name);
@@ -112,20 +108,7 @@ internal sealed class ActivityProber(ReplicaContext context, KeeperTracker keepe
         }
 
         if (current.Count == _candidates.Count) return;
-        foreach (var (name, candidate) in _candidates.Where(pair => !current.Contains(pair.Key)).ToArray())
-        {
-            _owesUnmanaged |= candidate.IsActive;
-            _candidates.Remove(name);
-        }
-    }
-
-    /// <summary>Before protocol version 4, reports the whole set of active copies after each change.</summary>
-    public void ReportUnmanaged(IFailoverEffects effects)
-    {
-        if (!_owesUnmanaged || !context.IsLive || !context.Supports(ProtocolFeatures.KeeperReports)) return;
-        if (context.OwnResources.Count == 0) return;
-        _owesUnmanaged = false;
-        if (!context.Supports(ProtocolFeatures.ResourceActivity)) effects.Submit(new Operation.UnmanagedFound(ListActive()));
+        foreach (var name in _candidates.Keys.Where(name => !current.Contains(name)).ToArray()) _candidates.Remove(name);
     }
 
     /// <summary>Starts a probe if one is due. Costs nothing unless something has changed or the deadline has passed.</summary>
@@ -190,6 +173,6 @@ internal sealed class ActivityProber(ReplicaContext context, KeeperTracker keepe
 
     private void SetActive(ProbeCandidate candidate, bool isActive)
     {
-        if (candidate.IsActive != isActive) (candidate.IsActive, _owesUnmanaged, context.HasChanged) = (isActive, true, true);
+        if (candidate.IsActive != isActive) (candidate.IsActive, context.HasChanged) = (isActive, true);
     }
 }

@@ -1,12 +1,10 @@
-using Membership.Quorum;
 using Membership.Replication;
 
 namespace Membership.Failover.Local;
 
 /// <summary>Acknowledges the operator commands submitted on this node once no quorum can continue without them.</summary>
 /// <remarks>
-/// A command must be on this node's disk and on so many others that the remaining nodes are not quorate after a restart. Under protocol
-/// version 0, this node's disk is enough.
+/// A command must be on this node's disk and on so many others that the remaining nodes are not quorate after a restart.
 /// </remarks>
 internal sealed class CommandAcknowledgements(ReplicaContext context)
 {
@@ -35,6 +33,5 @@ internal sealed class CommandAcknowledgements(ReplicaContext context)
         }
     }
 
-    private bool IsDurable(LogPosition position) =>
-        !context.Supports(ProtocolFeatures.KeeperReports) || (context.IsLive && context.Table.IsDurable(context.Self, position));
+    private bool IsDurable(LogPosition position) => context.IsLive && context.Table.IsDurable(context.Self, position);
 }

@@ -1,6 +1,5 @@
 using Membership.Failover.Fencing;
 using Membership.Links;
-using Membership.Quorum;
 using Membership.Replication;
 
 namespace Membership.Failover.Local;
@@ -44,7 +43,7 @@ internal sealed class FencingCoordinator(ReplicaContext context, KeeperTracker k
     /// <summary>True if the table's current fence operation is the one that this daemon run decided.</summary>
     public bool OwnsCurrentOperation => IsOwn(Fencing.Records.FenceOperation);
 
-    private IFencingTable Fencing => context.Table.Fencing;
+    private FencingPolicy Fencing => context.Table.Fencing;
 
     public void OnResult(Instant now, ulong number, PowerStatus answer, string reason, IFailoverEffects effects)
     {
@@ -249,7 +248,7 @@ internal sealed class FencingCoordinator(ReplicaContext context, KeeperTracker k
 
     private void RepeatBegunDecision(IFailoverEffects effects)
     {
-        if (!_owesBegunDecision || !context.IsLive || !context.Supports(ProtocolFeatures.Fencing)) return;
+        if (!_owesBegunDecision || !context.IsLive) return;
         if (Fencing.Records.FenceOperation is not null) return;
         _owesBegunDecision = false;
         effects.Submit(_begunDecision!);   // not null while it is owed

@@ -1,5 +1,3 @@
-using Membership.Quorum;
-
 namespace Membership.Failover.Local;
 
 /// <summary>Tells the members about this node's fence devices, its watchdog and its waiting locks.</summary>
@@ -37,14 +35,12 @@ internal sealed class FencingReporter(ReplicaContext context, KeeperTracker keep
 
     public void OnView(MemberReport ownReport) => (Capabilities, _isWatchdogReported) = (ownReport.Capabilities, false);
 
-    public void OnProtocolVersionChanged() => (_owesCapabilities, _owesStatus) = (Capabilities.Count > 0, Watchdog > 0 || AreLocksWaiting);
-
     /// <summary>Submits what has changed. At the start of a view, the member report carries the same data.</summary>
     public void Report(IReadOnlyList<FenceCapability> capabilities, IFailoverEffects effects)
     {
         _owesCapabilities |= !capabilities.SequenceEqual(Capabilities);
         Capabilities = capabilities;
-        if (!context.IsLive || !context.Supports(ProtocolFeatures.Fencing)) return;
+        if (!context.IsLive) return;
 
         // An earlier daemon on this host may have reported a different watchdog.
         _owesStatus |= keeper.State == KeeperState.Answering && !_isWatchdogReported && !IsWatchdogKnown;

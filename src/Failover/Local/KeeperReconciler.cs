@@ -1,5 +1,3 @@
-using Membership.Quorum;
-
 namespace Membership.Failover.Local;
 
 /// <summary>Compares this node's grants with what its keeper holds, and sends the keeper the commands that close the gap.</summary>
@@ -61,14 +59,12 @@ internal sealed class KeeperReconciler(ReplicaContext context, KeeperTracker kee
     /// lack the grant and give the resource to another node.
     /// </summary>
     private bool MustWait(ResourceSpec spec, LocalGrant grant) =>
-        (context.IsSuspended && context.Supports(ProtocolFeatures.KeeperReports))
-        || grant.AwaitsDisks
-        || (spec.Exclusive && !fencing.IsWatchdogKnown);
+        context.IsSuspended || grant.AwaitsDisks || (spec.Exclusive && !fencing.IsWatchdogKnown);
 
     /// <summary>Refuses a start number that the keeper has passed. Numbers restart if a cluster loses all its state directories.</summary>
     private void Refuse(string name, LocalGrant grant, ulong last, IFailoverEffects effects)
     {
-        if (!context.Supports(ProtocolFeatures.KeeperReports) || grant.Phase != GrantPhase.Starting) return;
+        if (grant.Phase != GrantPhase.Starting) return;
         if (keeper.Entries.ContainsKey(name) || !_refusedStartNumbers.Add(grant.StartNumber)) return;
         effects.Submit(new Operation.StartNumberUsed(name, grant.StartNumber, last));
     }
@@ -87,9 +83,8 @@ internal sealed class KeeperReconciler(ReplicaContext context, KeeperTracker kee
         effects.StartResource(spec, grant.StartNumber);
     }
 
-    private void ReportExclusivity(in InstanceView instance, LocalGrant grant, KeeperEntry entry, IFailoverEffects effects)
+    private static void ReportExclusivity(in InstanceView instance, LocalGrant grant, KeeperEntry entry, IFailoverEffects effects)
     {
-        if (!context.Supports(ProtocolFeatures.ResourceActivity)) return;
         if (entry.GetConfirmedExclusivity(instance.Spec) is not { } confirmed) return;
         if (grant.IsExclusiveInKeeper == confirmed)
         {

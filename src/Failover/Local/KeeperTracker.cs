@@ -1,5 +1,3 @@
-using Membership.Quorum;
-
 namespace Membership.Failover.Local;
 
 /// <summary>Tracks the local keeper's state and the resources that it holds, and passes its reports on to the table.</summary>
@@ -9,10 +7,6 @@ internal sealed class KeeperTracker(ReplicaContext context, KeeperState initialS
 
     // A start number is never used twice, because the table may have given the resource to another node in between.
     private readonly Dictionary<string, ulong> _lastStartNumbers = new(StringComparer.Ordinal);
-
-    // Under protocol version 0, the members learn that the keeper answers but not what it holds.
-    private bool _isAnnouncedWithoutInventory;
-    private bool _owesInventory;
 
     public KeeperState State { get; private set; } = initialState;
 
@@ -51,15 +45,8 @@ internal sealed class KeeperTracker(ReplicaContext context, KeeperState initialS
         }),
     ];
 
-    /// <summary>Returns the operation that announces an answering keeper in the active protocol version.</summary>
-    public Operation CreateAnnouncement()
-    {
-        _owesInventory = false;
-        if (context.Supports(ProtocolFeatures.ResourceActivity)) return new Operation.KeeperInventory(Session, ListHeld());
-        return context.Supports(ProtocolFeatures.KeeperReports)
-            ? new Operation.KeeperAnswers(ListHeld())
-            : new Operation.KeeperChanged(true);
-    }
+    /// <summary>Returns the operation that announces an answering keeper.</summary>
+    public Operation CreateInventory() => new Operation.KeeperInventory(Session, ListHeld());
 
     /// <summary>Replaces the entries with the keeper's inventory, and reports the differences.</summary>
     public void OnInventory(IReadOnlyList<HeldResource> held, TroubleReporter troubles, IFailoverEffects effects)
@@ -85,10 +72,8 @@ internal sealed class KeeperTracker(ReplicaContext context, KeeperState initialS
         }
 
         // The inventory goes first, so that the table knows of a new keeper before an ended grant lets it start anything.
-        var sendsInventory = context.Supports(ProtocolFeatures.ResourceActivity);
-        if (sendsInventory) effects.Submit(CreateAnnouncement());
+        effects.Submit(CreateInventory());
         foreach (var difference in differences) effects.Submit(difference);
-        if (!sendsInventory && (State != KeeperState.Answering || IsLeaving)) effects.Submit(CreateAnnouncement());
         (State, IsDisconnected, IsLeaving, context.HasChanged) = (KeeperState.Answering, false, false, true);
     }
 
@@ -103,8 +88,7 @@ internal sealed class KeeperTracker(ReplicaContext context, KeeperState initialS
     public void OnLeaving(IFailoverEffects effects)
     {
         IsLeaving = true;
-        effects.Submit(
-            context.Supports(ProtocolFeatures.KeeperReports) ? new Operation.KeeperLeaving() : new Operation.KeeperChanged(false));
+        effects.Submit(new Operation.KeeperLeaving());
     }
 
     /// <summary>Handles the report that a resource is running. Returns false if a later start has superseded it.</summary>
@@ -130,32 +114,13 @@ internal sealed class KeeperTracker(ReplicaContext context, KeeperState initialS
     }
 
     /// <summary>Handles an operation of this node that was ordered in a regular view.</summary>
-    public void OnOwnOperation(Operation operation)
-    {
-        var reportsInventory = context.Supports(ProtocolFeatures.KeeperReports);
-        IsKnown |= reportsInventory && operation is Operation.KeeperAnswers or Operation.KeeperInventory;
-        _isAnnouncedWithoutInventory |= !reportsInventory && operation is Operation.KeeperChanged { IsThere: true };
-    }
+    public void OnOwnOperation(Operation operation) => IsKnown |= operation is Operation.KeeperInventory;
 
     public void OnView(MemberReport ownReport)
     {
         IsKnown |= ownReport.Keeper == KeeperState.Answering;
         foreach (var entry in _entries.Values) entry.ReportedExclusivity = null;
     }
-
-    /// <summary>Schedules an inventory after an upgrade, because the converted table takes no action until an operation follows.</summary>
-    public void OnTableConverted() => (_owesInventory, context.HasChanged) = (true, true);
-
-    public void Settle(IFailoverEffects effects)
-    {
-        IsKnown = IsKnown || (_isAnnouncedWithoutInventory && _entries.All(pair => IsGranted(pair.Key, pair.Value.StartNumber)));
-        if (!_owesInventory || !context.IsLive) return;
-        _owesInventory = false;
-        if (State == KeeperState.Answering && !IsLeaving && context.Supports(ProtocolFeatures.ResourceActivity))
-            effects.Submit(CreateAnnouncement());
-    }
-
-    private bool IsGranted(string name, ulong startNumber) => context.FindInstance(name)?.Grant?.StartNumber == startNumber;
 
     private void RecordStartNumber(string name, ulong startNumber) =>
         _lastStartNumbers[name] = Math.Max(startNumber, GetLastStartNumber(name));

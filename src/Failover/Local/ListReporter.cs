@@ -1,5 +1,3 @@
-using Membership.Quorum;
-
 namespace Membership.Failover.Local;
 
 /// <summary>Keeps the table informed of one list of this node's keeper, such as the resources that it could not start.</summary>
@@ -23,7 +21,7 @@ internal sealed class ListReporter<T>(ReplicaContext context, Func<IReadOnlyList
 
     public void Settle(IFailoverEffects effects)
     {
-        if (_isReportInFlight || !context.IsLive || context.IsDeparting || !context.Supports(ProtocolFeatures.ResourceActivity)) return;
+        if (_isReportInFlight || !context.IsLive || context.IsDeparting) return;
         _isReportInFlight = !_inTable.SequenceEqual(Latest);
         if (_isReportInFlight) effects.Submit(createReport(Latest));
     }

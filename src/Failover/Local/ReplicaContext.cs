@@ -9,11 +9,10 @@ internal sealed class ReplicaContext(NodeId self)
 {
     public NodeId Self => self;
 
-    public VersionedResourceTable Tables { get; } = new();
+    /// <summary>The table. Adopting another state replaces it, so it must not be stored.</summary>
+    public ResourceTable Table { get; set; } = new();
 
-    /// <summary>The table of the active protocol version. A version change replaces it, so it must not be stored.</summary>
-    public IResourceTable Table => Tables.Current;
-
+    /// <summary>The active protocol version. All members of a primary view switch at the same position.</summary>
     public uint ProtocolVersion { get; set; }
 
     /// <summary>The resources in this node's configuration file.</summary>
@@ -38,9 +37,6 @@ internal sealed class ReplicaContext(NodeId self)
 
     /// <summary>This node is the member that submits timed operations on behalf of all.</summary>
     public bool IsFirstMember => IsLive && Table.Members.First() == self;
-
-    /// <summary>Returns true if the active protocol version has one of the <see cref="Quorum.ProtocolFeatures"/>.</summary>
-    public bool Supports(uint feature) => ProtocolVersion >= feature;
 
     public InstanceView? FindInstance(string name) => Table.FindInstance(name, self);
 }

@@ -1,5 +1,4 @@
 using Membership.Links;
-using Membership.Quorum;
 using Membership.Replication;
 
 namespace Membership.Failover.Local;
@@ -38,7 +37,7 @@ internal sealed class ShutdownCoordinator(ReplicaContext context, KeeperTracker 
     public bool AnnounceRestart(TimeSpan? time, IFailoverEffects effects)
     {
         if (!context.IsLive || !keeper.IsKnown || keeper.IsDisconnected) return false;
-        if (!context.Supports(ProtocolFeatures.KeeperReports) || context.Table.CanAbsentNodesAct) return false;
+        if (context.Table.CanAbsentNodesAct) return false;
         effects.Submit(new Operation.RestartAnnounced((uint)(time?.TotalMilliseconds ?? 0)));
         return true;
     }

@@ -1,5 +1,3 @@
-using Membership.Quorum;
-
 namespace Membership.Failover.Local;
 
 /// <summary>Reports local resources that are not running normally, and failed ones that could run here again.</summary>
@@ -26,13 +24,13 @@ internal sealed class TroubleReporter(ReplicaContext context)
         _restored.Remove(name);
     }
 
-    /// <summary>Schedules all troubles to be reported again, as a new view or protocol version requires.</summary>
+    /// <summary>Schedules all troubles to be reported again, as a new view requires.</summary>
     public void ReportAgain() => _unreported.UnionWith(_troubles.Keys);
 
     public void Settle(IFailoverEffects effects)
     {
         if (!context.IsLive) return;
-        if (context.Supports(ProtocolFeatures.KeeperReports)) ReportTroubles(effects);
+        ReportTroubles(effects);
         RetryRestored(effects);
     }
 
@@ -41,19 +39,13 @@ internal sealed class TroubleReporter(ReplicaContext context)
         foreach (var name in _unreported)
         {
             if (!_troubles.TryGetValue(name, out var troubled)) continue;
-            effects.Submit(ForActiveVersion(troubled));
-            if (troubled.Trouble == Trouble.Stuck && context.Supports(ProtocolFeatures.Fencing) && FencesOnStopFailure(name))
+            effects.Submit(troubled);
+            if (troubled.Trouble == Trouble.Stuck && FencesOnStopFailure(name))
                 effects.Submit(new Operation.StopFailed(name, troubled.StartNumber));
         }
 
         _unreported.Clear();
     }
-
-    /// <summary>Members that run an earlier release cannot decode the troubles of a hold.</summary>
-    private Operation.Troubled ForActiveVersion(Operation.Troubled troubled) =>
-        troubled.Trouble is Trouble.CheckFailsOnHold or Trouble.StoppedOnHold && !context.Supports(ProtocolFeatures.ResourceActivity)
-            ? troubled with { Trouble = Trouble.Unknown }
-            : troubled;
 
     private bool FencesOnStopFailure(string name) => context.OwnResources.Any(spec => spec.Name == name && spec.FencesOnStopFailure);
 
@@ -61,9 +53,8 @@ internal sealed class TroubleReporter(ReplicaContext context)
     {
         foreach (var name in _restored.ToArray())
         {
-            // The name stays in the set until the table has the failure. The old table clears it only if no other node is left.
-            if (context.FindInstance(name) is not ({ HasFailuresHere: true } or { HasFailedHere: true, HasFailedEverywhere: true }))
-                continue;
+            // The name stays in the set until the table has the failure.
+            if (context.FindInstance(name) is not { HasFailuresHere: true }) continue;
             _restored.Remove(name);
             effects.Submit(new Operation.ResourceCommand(name, ResourceAction.Clear, context.Self));
         }

@@ -10,12 +10,12 @@ using Membership.Replication;
 namespace Membership.Failover.Table;
 
 /// <summary>
-/// The resource table of protocol version 4. It passes each view and operation to the part that it concerns, and then lets placement and
-/// the lifecycle take whatever steps have become possible.
+/// The replicated resource table. It passes each view and operation to the part that it concerns, and then lets placement and the
+/// lifecycle take whatever steps have become possible.
 /// </summary>
 /// <param name="state">The initial state.</param>
 /// <param name="configurations">The resources that this node's file has had, by digest.</param>
-internal sealed class ResourceTable(TableState state, Dictionary<ulong, IReadOnlyList<ResourceSpec>> configurations) : IResourceTable
+internal sealed class ResourceTable(TableState state, Dictionary<ulong, IReadOnlyList<ResourceSpec>> configurations)
 {
     public ResourceTable()
         : this(new TableState(), [])
@@ -27,32 +27,45 @@ internal sealed class ResourceTable(TableState state, Dictionary<ulong, IReadOnl
     /// <summary>The number of steps that the last placement took. All members wait for it while the token is held.</summary>
     public long PlacementSteps { get; private set; }
 
+    /// <summary>The current log position. Set before each operation and event.</summary>
     public LogPosition Position
     {
         get => Activity.Position;
         set => Activity.Position = value;
     }
 
+    /// <summary>
+    /// The quorum state. A change within a view reaches the members at different positions, so no decision may read it then.
+    /// </summary>
     public QuorumState? Quorum { get; set; }
 
+    /// <summary>True if the table has neither resources nor standby nodes.</summary>
     public bool IsUnused => Catalog.Entries.Count == 0 && state.Standby.Count == 0;
 
+    /// <summary>The members of the last primary view, in ascending order.</summary>
     public IReadOnlyCollection<NodeId> Members => state.Members.Keys;
 
+    /// <summary>The absent nodes that are known not to act: confirmed down, fenced or cleanly departed.</summary>
     public IReadOnlyCollection<NodeId> AccountedFor => Nodes.Departures.Count == 0
         ? Nodes.ConfirmedDown
         : [.. Nodes.ConfirmedDown.Union(Nodes.Departures.Keys.Where(Nodes.IsAccountedFor))];
 
+    /// <summary>The absent nodes that must stay off until they can reach the others.</summary>
     public IReadOnlyCollection<NodeId> PermanentlyDown => Nodes.PermanentlyDown;
 
-    public IFencingTable Fencing => state.CreateFencingPolicy(Quorum);
+    /// <summary>The fencing decisions.</summary>
+    public FencingPolicy Fencing => state.CreateFencingPolicy(Quorum);
 
+    /// <summary>The position of the last change that waits for disks in this view; the default value if there is none.</summary>
     public LogPosition LastAwaitedPosition => Activity.Disks.LastAwaited;
 
+    /// <summary>True if absent nodes could be quorate without any member.</summary>
     public bool CanAbsentNodesAct => DiskAcknowledgements.CanAbsentNodesAct(Nodes, Quorum);
 
+    /// <summary>The nodes whose resources keep running without a daemon.</summary>
     public IReadOnlyDictionary<NodeId, RestartLease> RestartLeases => Nodes.RestartLeases;
 
+    /// <summary>The number of connectivity reports in this view, if the latest has not been applied yet; otherwise null.</summary>
     public uint? PendingConnectivityReports => state.HasPendingConnectivity ? state.ConnectivityReports : null;
 
     private InstanceCatalog Catalog => state.Catalog;
@@ -65,12 +78,15 @@ internal sealed class ResourceTable(TableState state, Dictionary<ulong, IReadOnl
 
     public bool IsMember(NodeId node) => Nodes.IsMember(node);
 
+    /// <summary>Returns the id of a node's current absence.</summary>
     public ulong GetAbsenceId(NodeId node) => Nodes.Absences.Of(node);
 
+    /// <summary>Makes the resources of this node's file known. They become active once all members report the same digest.</summary>
     public void AddConfiguration(ulong digest, IReadOnlyList<ResourceSpec> resources) => configurations[digest] = resources;
 
     public bool HasConfiguration(ulong digest) => configurations.ContainsKey(digest);
 
+    /// <summary>Starts a primary view. The members are in ascending order.</summary>
     public void BeginView(LogPosition position, IReadOnlyList<ReportingMember> members, bool earlierLeasesExpired)
     {
         var reconciliation = ViewReconciliation.Install(Activity, new ViewStart(position, members, earlierLeasesExpired)
@@ -127,52 +143,55 @@ internal sealed class ResourceTable(TableState state, Dictionary<ulong, IReadOnl
             Catalog.Replicas.RemoveUnknown(name => Catalog.Find(name) is { Spec.IsPrimaryRole: true });
     }
 
-    /// <summary>Computes the wishes without acting on them.</summary>
-    public void Plan()
-    {
-        UpdateEvacuation();
-        PlacementSteps = Transitions.Plan(Catalog, state.GetCandidates());
-    }
-
     /// <summary>Activates the configuration that all members have in their files. Until they agree, the active one stays.</summary>
-    /// <returns>True if the active configuration has changed.</returns>
-    public bool ActivateAgreedConfiguration()
+    public void ActivateAgreedConfiguration()
     {
         var digest = state.Members.Values.First().Digest;
-        if (digest == state.Digest || state.Members.Values.Any(member => member.Digest != digest)) return false;
-        if (digest == MemberReport.WithheldDigest) return false;
+        if (digest == state.Digest || state.Members.Values.Any(member => member.Digest != digest)) return;
+        if (digest == MemberReport.WithheldDigest) return;
         state.Digest = digest;
         Catalog.Configure(configurations[digest]);   // this node has reported that digest too
-        return true;
     }
 
+    /// <summary>Returns all instances in table order, as they concern one node.</summary>
     public IEnumerable<InstanceView> GetInstances(NodeId node) => Catalog.Entries.Select(entry => CreateView(entry, node));
 
+    /// <summary>Returns an instance as it concerns one node, or null if the table does not have it.</summary>
     public InstanceView? FindInstance(string name, NodeId node) => Catalog.Find(name) is { } entry ? CreateView(entry, node) : null;
 
+    /// <summary>Returns true if every quorum that can form without this node includes a disk that has the given position.</summary>
     public bool IsDurable(NodeId node, LogPosition position) => Activity.Disks.GetAwaitedDisks(Nodes, Quorum, node, position).Count == 0;
 
+    /// <summary>Returns true if every node that could start this node's resources has its restart lease on disk.</summary>
     public bool IsRestartAcknowledged(NodeId node) => Activity.Disks.IsRestartLeaseStored(Nodes, Quorum, node);
 
+    /// <summary>Returns the incarnation whose restart lease this member's current daemon must end, or null if there is none.</summary>
     public ulong? FindRestartLeaseToEnd(NodeId node) =>
         Nodes.RestartLeases.TryGetValue(node, out var lease) && Nodes.IsMember(node) && Nodes.Keepers[node].Incarnation != lease.Incarnation
             ? lease.Incarnation
             : null;
 
+    /// <summary>Returns the value of <see cref="MemberReport.MayHave"/> for a node.</summary>
     public IReadOnlyList<string> GetExclusiveResourcesOn(NodeId node) => TableMemories.GetGrantedTo(Activity, node);
 
+    /// <summary>Returns the value of <see cref="MemberReport.Memory"/>.</summary>
     public TableMemory GetMemory() => TableMemories.Collect(Activity);
 
+    /// <summary>Returns the value of <see cref="MemberReport.Records"/> for a node.</summary>
     public IReadOnlyList<RememberedRecord> RememberRecords(NodeId node) => Catalog.Replicas.Remember(node);
 
+    /// <summary>Returns the copies of a resource with roles, or null if the table has no such resource.</summary>
     public ReplicaSet? FindReplicaSet(string name) => ReplicaSets.Describe(Catalog, Catalog.Find(name), Quorum);
 
+    /// <summary>True if an absent node may have a newer record of some resource.</summary>
     public bool IsAnyRecordInDoubt => Catalog.Replicas.Records.Values.Any(static entry => !entry.IsCurrent);
 
+    /// <summary>Returns true if the record of a resource is on the author's disk and on enough others.</summary>
     public bool IsRecordDurable(string name, NodeId author) =>
         Quorum is { } quorum && Catalog.Replicas.Records.GetValueOrDefault(name) is { } entry
         && RecordDurability.IsDurable(Activity, quorum, entry, author);
 
+    /// <summary>Returns true if the members are enough to make the record durable.</summary>
     public bool CanStoreRecord(InSyncRecord record) => Quorum is { } quorum && RecordDurability.CanStore(Nodes, quorum, record.Voters);
 
     public FailoverState Describe(bool isLive) => new StatusBuilder(Catalog, state.CreateFencingPolicy(Quorum), Quorum)
@@ -189,6 +208,7 @@ internal sealed class ResourceTable(TableState state, Dictionary<ulong, IReadOnl
         NodesWithOtherConfiguration = [.. state.Members.Keys.Where(node => state.Members[node].Digest != state.Digest)],
     };
 
+    /// <summary>Copies the table of a primary view for predictions. Returns null if it has no resources.</summary>
     public Forecast? CreateForecast() => Catalog.Entries.Count > 0 ? new Forecast(this) : null;
 
     public void Write(StateWriter writer) => TableCodec.Write(writer, state, isDurable: false);
@@ -196,6 +216,9 @@ internal sealed class ResourceTable(TableState state, Dictionary<ulong, IReadOnl
     public void WriteDurable(StateWriter writer) => TableCodec.Write(writer, state, isDurable: true);
 
     public ResourceTable Copy() => new(state.Copy(), new(configurations)) { Quorum = Quorum };
+
+    /// <summary>Returns a table with another state, and with the configurations, position and quorum state of this one.</summary>
+    public ResourceTable WithState(TableState other) => new(other, configurations) { Position = Position, Quorum = Quorum };
 
     private void UpdateEvacuation()
     {
@@ -216,7 +239,6 @@ internal sealed class ResourceTable(TableState state, Dictionary<ulong, IReadOnl
             IsRunning = entry.IsRunning,
             HasFailures = entry.Record.Failures.Count > 0,
             HasFailuresHere = entry.Record.Failures.ContainsKey(node),
-            HasFailedHere = entry.HasFailedOn(node),
             HasFailedEverywhere = entry.Wish.HasFailed,
             MayFailBack = entry.IsRunning && entry.Holder == node && InstanceEvents.MayFailBack(Nodes, entry),
             IsUnmanagedHere = activity.HasDoubt(node, DoubtCause.Unmanaged),

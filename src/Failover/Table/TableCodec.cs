@@ -7,7 +7,7 @@ using Membership.Quorum;
 
 namespace Membership.Failover.Table;
 
-/// <summary>Serializes the resource table of protocol version 4, for the state exchange or for the disk.</summary>
+/// <summary>Serializes the resource table, for the state exchange or for the disk.</summary>
 internal static class TableCodec
 {
     public static void Write(StateWriter writer, TableState state, bool isDurable)

@@ -42,7 +42,7 @@ internal sealed record MemberStatus(ulong Digest, bool IsLeaving, IReadOnlyList<
     public NotReadyResource[] ListNotReady() => [.. NotReady?.Select(static each => new NotReadyResource(each.Key, each.Value)) ?? []];
 }
 
-/// <summary>The complete state of the resource table under protocol version 4, made of the states of its parts.</summary>
+/// <summary>The complete state of the resource table, made of the states of its parts.</summary>
 internal sealed class TableState(InstanceCatalog catalog, FencingState fencing) : IFencingDemand
 {
     public TableState()

@@ -1,5 +1,4 @@
 using Membership.Links;
-using Membership.Quorum;
 
 namespace Membership.Failover.Tests;
 
@@ -172,17 +171,13 @@ public sealed class CloneTests
     [InlineData("dns copies=2", "2 starts dns@n2")]
     [InlineData("db needs=1/0,1,0", "2 starts db")]
     [InlineData("disk type=mount only=2", "2 starts disk")]
-    public void Configuration_that_needs_version_4_becomes_active_with_the_upgrade(string resource, string start)
+    public void Resource_added_by_a_reload_starts_and_disturbs_nothing(string resource, string start)
     {
-        var cluster = FailoverTestCluster.CreateFormed(3, "web only=1", ProtocolVersions.V3);
+        var cluster = FailoverTestCluster.CreateFormed(3, "web only=1");
 
         cluster.ReloadResources($"web only=1; {resource}");
         cluster.RunForSeconds(1);
-        Assert.Equal("web@1 running", cluster.ResourceStatesText);
-        Assert.Equal(3, cluster[1].Failover.State.NodesWithOtherConfiguration.Count);
 
-        cluster.UpgradeTo(ProtocolFeatures.ResourceActivity);
-        cluster.RunForSeconds(1);
         Assert.Equal([start], cluster.KeeperActionLog);
     }
 }

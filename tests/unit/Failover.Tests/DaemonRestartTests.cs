@@ -86,7 +86,7 @@ public sealed class DaemonRestartTests
         cluster[1].HasHungDisk = cluster[3].HasHungDisk = true;
         Assert.False(cluster[2].AnnounceRestart(GracePeriod));
 
-        Assert.False(new FailoverTestCluster(1, "db", protocolVersion: 0)[1].AnnounceRestart(GracePeriod));
+        Assert.False(new FailoverTestCluster(1, "db")[1].AnnounceRestart(GracePeriod));
     }
 
     [Fact]

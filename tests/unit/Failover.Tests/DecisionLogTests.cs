@@ -1,3 +1,4 @@
+using Membership.Failover.Tests.EarlierFormats;
 using Membership.Links;
 using Membership.Quorum;
 using Membership.Replication;
@@ -14,17 +15,12 @@ public sealed class DecisionLogTests : IFailoverEffects
     private ulong _era;
 
     public DecisionLogTests()
-        : this(ProtocolVersions.Newest)
-    {
-    }
-
-    private DecisionLogTests(uint version)
     {
         var resources = ResourceSpecParser.Parse("web; db prefer=1");
         _node = new FailoverNode(Self, resources);
         _table = new RecordedTable(_node, _log);
         _log.RecordConfiguration(resources);
-        BeginView(version);
+        BeginView();
     }
 
     [Fact]
@@ -81,16 +77,49 @@ public sealed class DecisionLogTests : IFailoverEffects
     [Fact]
     public void Log_that_spans_a_protocol_upgrade_replays_before_and_after_anonymization()
     {
-        var older = new DecisionLogTests(ProtocolVersions.V3);
-        older.Apply(new Operation.ResourceCommand("web", ResourceAction.Hold, default));
+        Apply(new Operation.ResourceCommand("web", ResourceAction.Hold, default));
 
-        older._table.SetProtocolVersion(ProtocolVersions.V4);
-        older.Apply(new Operation.ResourceCommand("db", ResourceAction.Stop, default));
-        older.Apply(new Operation.SkipProbe("db", Self));
-        older.BeginView();
+        _table.SetProtocolVersion(TestNode.NextProtocolVersion);
+        Apply(new Operation.ResourceCommand("db", ResourceAction.Stop, default));
+        Apply(new Operation.SkipProbe("db", Self));
+        BeginView(TestNode.NextProtocolVersion);
 
-        Assert.Null(DecisionReplay.Run(Self, older._log.Steps));
-        Assert.Null(DecisionReplay.Run(Self, DecisionLogAnonymizer.Anonymize(older._log.Steps)));
+        Assert.Null(DecisionReplay.Run(Self, _log.Steps));
+        Assert.Null(DecisionReplay.Run(Self, DecisionLogAnonymizer.Anonymize(_log.Steps)));
+    }
+
+    [Fact]
+    public void Views_of_earlier_protocol_versions_are_skipped_and_later_views_are_checked()
+    {
+        var earlier = RecordedView.Read(_log.Steps.First(static step => step.Input == DecisionInput.View).Bytes.Span)!;
+        var table = EarlierSample.Load("States.txt").First(static sample => sample is { Name: "rich", Version: 3 });
+        var wrong = new DecisionStep(default, DecisionInput.Settled, default, [KeyValuePair.Create("db", "Running on node 2")]);
+        List<DecisionStep> steps =
+        [
+            new(default, DecisionInput.View, (earlier with { ProtocolVersion = 3, State = table.Bytes }).ToBytes(), []), wrong,
+            .. _log.Steps,
+        ];
+
+        Assert.Null(DecisionReplay.Run(Self, steps));
+        Assert.Equal(1, DecisionReplay.CountSkippedViews(steps));
+        Assert.Equal(steps.Count, DecisionReplay.Run(Self, [.. steps, wrong])?.Step);
+    }
+
+    [Fact]
+    public void View_with_a_report_of_an_earlier_version_replays_before_and_after_anonymization()
+    {
+        var local = new StateWriter();
+        _table.WriteLocal(local);
+        foreach (var report in EarlierSample.Load("Reports.txt"))
+        {
+            ReplicaMember[] members =
+                [new(Self, 1, local.ToArray(), ProtocolVersions.Newest), new(new NodeId(2), 1, report.Bytes, report.Version)];
+            _table.BeginView(new LogPosition(++_era, 0), members, earlierLeasesExpired: true);
+            Settle();
+        }
+
+        Assert.Null(DecisionReplay.Run(Self, _log.Steps));
+        Assert.Null(DecisionReplay.Run(Self, DecisionLogAnonymizer.Anonymize(_log.Steps)));
     }
 
     private void BeginView(uint version = ProtocolVersions.Newest)

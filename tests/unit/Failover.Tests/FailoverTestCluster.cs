@@ -16,10 +16,9 @@ internal sealed class FailoverTestCluster
     /// <param name="nodes">The number of nodes.</param>
     /// <param name="resources">The resources in every node's configuration file, in the syntax of <see cref="ResourceSpecParser"/>.</param>
     /// <param name="quorateAloneCount">How many nodes, counted from node 1, can be quorate alone.</param>
-    /// <param name="protocolVersion">The active cluster protocol version.</param>
-    public FailoverTestCluster(int nodes, string resources = "", int quorateAloneCount = 0, uint protocolVersion = ProtocolVersions.Newest)
+    public FailoverTestCluster(int nodes, string resources = "", int quorateAloneCount = 0)
     {
-        QuorumStateOverride = state => state with { ProtocolVersion = protocolVersion };
+        QuorumStateOverride = static state => state with { ProtocolVersion = ProtocolVersions.Newest };
         _quorateAloneNodes = [.. Enumerable.Range(1, quorateAloneCount).Select(id => new NodeId((ushort)id))];
         for (var id = 1; id <= nodes; id++) Nodes.Add(new TestNode(this, id, ResourceSpecParser.Parse(resources)));
     }
@@ -55,9 +54,9 @@ internal sealed class FailoverTestCluster
     public TestNode this[int id] => Nodes[id - 1];
 
     /// <summary>Creates a cluster in which all nodes are in one view and at rest.</summary>
-    public static FailoverTestCluster CreateFormed(int nodes, string resources = "", uint protocolVersion = ProtocolVersions.Newest)
+    public static FailoverTestCluster CreateFormed(int nodes, string resources = "")
     {
-        var cluster = new FailoverTestCluster(nodes, resources, protocolVersion: protocolVersion);
+        var cluster = new FailoverTestCluster(nodes, resources);
         cluster.FormViews([.. Enumerable.Range(1, nodes)]);
         cluster.RunForSeconds(2);
         cluster.KeeperActionLog.Clear();
@@ -95,14 +94,6 @@ internal sealed class FailoverTestCluster
     public void ReloadResources(string resources)
     {
         foreach (var node in PoweredOnNodes) node.ReloadResources(resources);
-        Settle();
-    }
-
-    /// <summary>Activates a protocol version within the current views.</summary>
-    public void UpgradeTo(uint protocolVersion)
-    {
-        QuorumStateOverride = state => state with { ProtocolVersion = protocolVersion };
-        DeliverQuorumState();
         Settle();
     }
 

@@ -68,7 +68,7 @@ public sealed class ForecastTests
     [Fact]
     public void Forecast_matches_the_outcome_of_random_changes()
     {
-        for (var seed = 1; seed <= 50; seed++)
+        for (var seed = 1; seed <= SeedCount.Choose(brief: 6, deep: 50); seed++)
         {
             var cluster = FailoverTestCluster.CreateFormed(4, Resources);
             var random = new Random(seed);

@@ -7,12 +7,10 @@ public sealed class HoldTests
 {
     private const string Db = "db type=script exclusive prefer=1";
 
-    [Theory]
-    [InlineData(3u)]
-    [InlineData(4u)]
-    public void Keeper_is_notified_of_a_hold_and_of_its_release(uint protocolVersion)
+    [Fact]
+    public void Keeper_is_notified_of_a_hold_and_of_its_release()
     {
-        var cluster = FailoverTestCluster.CreateFormed(3, Db, protocolVersion);
+        var cluster = FailoverTestCluster.CreateFormed(3, Db);
 
         cluster.ActOnResource("db", ResourceAction.Hold);
         Assert.Equal(["db"], cluster[1].ResourcesOnHold);

@@ -58,23 +58,6 @@ public sealed class MutualExclusionTests
         Assert.Equal("db@1 running", cluster.ResourceStatesText);
     }
 
-    [Fact]
-    public void Protocol_version_0_does_not_renew_an_old_lease_for_resources_unknown_to_the_cluster()
-    {
-        var cluster = new FailoverTestCluster(3, "db prefer=1", protocolVersion: 0);
-        cluster.FormViews([2, 3]);
-        cluster.RunForSeconds(2);
-        cluster.FormViews([1, 2, 3]);
-        cluster[2].ResourcesThatIgnoreStop.Add("db");
-        cluster[2].RestartDaemon();
-        cluster.FormViews([1, 2, 3]);
-        cluster.RunForSeconds(0.2);
-        cluster[2].SendKeeperReport();
-        cluster.RunForSeconds(3);
-
-        Assert.Equal("db@1 running", cluster.ResourceStatesText);
-    }
-
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
@@ -470,14 +453,14 @@ public sealed class MutualExclusionTests
     }
 
     [Fact]
-    public void Resource_assigned_under_protocol_version_0_still_starts_after_an_upgrade()
+    public void Resource_assigned_before_an_upgrade_still_starts_after_it()
     {
-        var cluster = FailoverTestCluster.CreateFormed(3, "ip prefer=1; db prefer=1 with=ip exclusive", protocolVersion: 0);
+        var cluster = FailoverTestCluster.CreateFormed(3, "ip prefer=1; db prefer=1 with=ip exclusive");
         cluster.ActOnResource("db", ResourceAction.Stop);
         cluster[1].Failover.OnKeeperLost();
         cluster.ActOnResource("db", ResourceAction.Start);
 
-        cluster.QuorumStateOverride = static state => state with { ProtocolVersion = 1 };
+        cluster.QuorumStateOverride = static state => state with { ProtocolVersion = TestNode.NextProtocolVersion };
         cluster.DeliverQuorumState();
         cluster.Settle();
         cluster[1].SendKeeperReport();

@@ -88,22 +88,6 @@ public sealed class PowerStatusTests
     }
 
     [Fact]
-    public void Protocol_version_2_does_not_fence_an_absent_node_again_to_match_older_members()
-    {
-        var cluster = new FailoverTestCluster(3, ExclusiveDb, protocolVersion: 2);
-        cluster.FenceDevices.Configure();
-        cluster.FormViews([1, 2, 3]);
-        cluster.RunForSeconds(2);
-        cluster.FormViews([2, 3]);
-        cluster.RunForSeconds(2);
-        cluster.SubmitOperatorCommand(new Operation.PowerCommand(new NodeId(1), false));
-        cluster.RunForSeconds(60);
-
-        Assert.True(cluster[2].Failover.State.Fencing.Single(static machine => machine.Node.Value == 1).IsBooting);
-        Assert.Empty(cluster.FenceDevices.PoweredOffNodes);
-    }
-
-    [Fact]
     public void Node_that_shuts_down_cleanly_after_a_failed_fencing_is_not_powered_on()
     {
         var cluster = CreateWithFenceDevices(3, ExclusiveDb);

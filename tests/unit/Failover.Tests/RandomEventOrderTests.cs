@@ -17,7 +17,7 @@ public sealed class RandomEventOrderTests
     public void No_resource_runs_twice_after_random_events_and_all_run_at_rest(string resources)
     {
         string[] names = [.. ResourceSpecParser.Parse(resources).Select(spec => spec.Name)];
-        for (var seed = 1; seed <= 100; seed++)
+        for (var seed = 1; seed <= SeedCount.Choose(brief: 12, deep: 100); seed++)
         {
             var cluster = FailoverTestCluster.CreateFormed(4, resources);
             var random = new Random(seed);

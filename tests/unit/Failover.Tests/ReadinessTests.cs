@@ -1,5 +1,4 @@
 using Membership.Links;
-using Membership.Quorum;
 
 namespace Membership.Failover.Tests;
 
@@ -64,13 +63,10 @@ public sealed class ReadinessTests
     }
 
     [Fact]
-    public void Findings_from_before_the_upgrade_and_from_a_partition_reach_the_table()
+    public void Findings_from_a_primary_view_and_from_a_partition_reach_the_table()
     {
-        var cluster = FailoverTestCluster.CreateFormed(3, Group, ProtocolVersions.V3);
+        var cluster = FailoverTestCluster.CreateFormed(3, Group);
         SetNotReady(cluster, 3, "web");
-        Assert.Empty(cluster.StatusOf("web").NotReady);
-
-        cluster.UpgradeTo(ProtocolFeatures.ResourceActivity);
         cluster.RunForSeconds(1);
         Assert.Single(cluster.StatusOf("web").NotReady);
 

@@ -8,7 +8,7 @@ public sealed class ReplicationTests
     [Fact]
     public void All_nodes_apply_operations_in_the_same_order()
     {
-        var cluster = FailoverTestCluster.CreateFormed(3, protocolVersion: 0);
+        var cluster = FailoverTestCluster.CreateFormed(3);
 
         foreach (var node in cluster.Nodes)
         {
@@ -25,7 +25,7 @@ public sealed class ReplicationTests
     [Fact]
     public void Operation_submitted_without_quorum_is_applied_once_when_quorum_returns()
     {
-        var cluster = FailoverTestCluster.CreateFormed(3, protocolVersion: 0);
+        var cluster = FailoverTestCluster.CreateFormed(3);
         cluster.FormViews([1], [2, 3]);
 
         cluster[1].SubmitNote("late");
@@ -42,7 +42,7 @@ public sealed class ReplicationTests
     [Fact]
     public void Operation_from_a_transitional_view_is_applied_once_if_only_its_sender_saw_it()
     {
-        var cluster = FailoverTestCluster.CreateFormed(3, protocolVersion: 0);
+        var cluster = FailoverTestCluster.CreateFormed(3);
         cluster[2].SubmitNote("first");
         cluster.Settle();
 
@@ -63,7 +63,7 @@ public sealed class ReplicationTests
     [Fact]
     public void Operation_from_a_transitional_view_is_applied_once_if_all_members_saw_it()
     {
-        var cluster = FailoverTestCluster.CreateFormed(3, protocolVersion: 0);
+        var cluster = FailoverTestCluster.CreateFormed(3);
 
         cluster[1].SubmitNote("last");
         cluster.InstallTransitionalViews([1, 2, 3]);
@@ -78,7 +78,7 @@ public sealed class ReplicationTests
     [Fact]
     public void Newest_table_wins_when_partitions_merge()
     {
-        var cluster = FailoverTestCluster.CreateFormed(5, protocolVersion: 0);
+        var cluster = FailoverTestCluster.CreateFormed(5);
         cluster[1].SubmitNote("all");
         cluster.Settle();
         cluster.FormViews([1, 2], [3, 4, 5]);
@@ -98,7 +98,7 @@ public sealed class ReplicationTests
     [Fact]
     public void Restarted_node_adopts_the_table_of_the_other_nodes()
     {
-        var cluster = FailoverTestCluster.CreateFormed(3, protocolVersion: 0);
+        var cluster = FailoverTestCluster.CreateFormed(3);
         cluster[1].SubmitNote("kept");
         cluster.Settle();
 
@@ -229,7 +229,7 @@ public sealed class ReplicationTests
     [Fact]
     public void No_messages_are_sent_while_no_table_is_in_use()
     {
-        var cluster = FailoverTestCluster.CreateFormed(3, protocolVersion: 0);
+        var cluster = FailoverTestCluster.CreateFormed(3);
         cluster.FormViews([1, 2]);
         cluster.RunForSeconds(5);
         cluster.FormViews([1, 2, 3]);

@@ -68,7 +68,7 @@ public sealed class ServeBothPartitionsTests
     [Fact]
     public void Random_partitions_and_node_losses_end_with_exactly_one_owner()
     {
-        for (var seed = 1; seed <= 300; seed++)
+        for (var seed = 1; seed <= SeedCount.Choose(brief: 20, deep: 300); seed++)
         {
             var random = new Random(seed);
             var cluster = FormPair(PairResources);

@@ -1,5 +1,3 @@
-using Membership.Quorum;
-
 namespace Membership.Failover.Tests;
 
 /// <summary>Tests that a state exchange sends each distinct state once, and never loses one (I76).</summary>
@@ -7,19 +5,17 @@ public sealed class StateDigestTests
 {
     private static readonly string LongNote = new('x', 2000);
 
-    [Theory]
-    [InlineData(ProtocolVersions.V3, 4)]
-    [InlineData(ProtocolVersions.V4, 1)]
-    public void Only_the_first_surviving_member_sends_the_table(uint protocolVersion, int expectedSenders)
+    [Fact]
+    public void Only_the_first_surviving_member_sends_the_table()
     {
-        var cluster = FailoverTestCluster.CreateFormed(5, protocolVersion: protocolVersion);
+        var cluster = FailoverTestCluster.CreateFormed(5);
         cluster[3].SubmitNote(LongNote);
         cluster.Settle();
         var survivors = cluster.Nodes.Skip(1).ToDictionary(node => node, node => node.SentBytes);
 
         cluster.FormViews([1], [2, 3, 4, 5]);
 
-        Assert.Equal(expectedSenders, survivors.Count(each => each.Key.SentBytes - each.Value > LongNote.Length));
+        Assert.Equal(1, survivors.Count(each => each.Key.SentBytes - each.Value > LongNote.Length));
         Assert.All(survivors.Keys, node => Assert.True(node.Replication.IsPrimary));
         Assert.All(survivors.Keys, node => Assert.StartsWith(LongNote, node.Notes.Text));
     }
@@ -28,7 +24,7 @@ public sealed class StateDigestTests
     [Fact]
     public void State_that_no_other_member_has_sent_is_sent_in_full_and_adopted()
     {
-        var cluster = FailoverTestCluster.CreateFormed(3, protocolVersion: ProtocolVersions.V4);
+        var cluster = FailoverTestCluster.CreateFormed(3);
         cluster.FormViews([1], [2, 3]);
         cluster[3].SubmitNote(LongNote);
         cluster.Settle();

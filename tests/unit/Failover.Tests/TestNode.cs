@@ -11,6 +11,9 @@ namespace Membership.Failover.Tests;
 /// </summary>
 internal sealed class TestNode : IReplicationEffects, IFailoverEffects
 {
+    /// <summary>A version that no release has yet. The nodes accept it, so that tests can switch to it.</summary>
+    public const uint NextProtocolVersion = ProtocolVersions.Newest + 1;
+
     private Instant _lastTokenTime;
     private readonly FailoverTestCluster _cluster;
     private readonly Queue<byte[]> _sendQueue = new();
@@ -106,7 +109,8 @@ internal sealed class TestNode : IReplicationEffects, IFailoverEffects
         _delayedProbeResult = null;
         Incarnation++;
         (Notes, Failover, View) = (new NoteTable(), new FailoverNode(Id, Resources), null);
-        Replication = new ReplicationNode(new ReplicationOptions { Self = Id }, Incarnation, [Failover, Notes], _disk);
+        var options = new ReplicationOptions { Self = Id, SupportedProtocolVersion = NextProtocolVersion };
+        Replication = new ReplicationNode(options, Incarnation, [Failover, Notes], _disk);
         Replication.Start(_cluster.Now);
         _sendQueue.Clear();
         _keeperCommands.Clear();
@@ -145,6 +149,13 @@ internal sealed class TestNode : IReplicationEffects, IFailoverEffects
     {
         Failover.OnKeeperGone(this);
         Settle();
+    }
+
+    /// <summary>Starts the node as after a power loss, with the given record on its disk.</summary>
+    public void StartFrom(PersistedTableState record)
+    {
+        _disk = record;
+        Start();
     }
 
     /// <summary>Discards the node's state directory.</summary>
