@@ -81,7 +81,7 @@ public sealed class EarlierDiskTests
         Assert.Empty(cluster.FenceDevices.PowerCommands);
         cluster.RunForSeconds(60);
 
-        // The operation times out, and daemons do not fence a node that they have never seen.
+        // The operation times out, and daemons that have just started do not fence a node that they have never seen.
         Assert.Null(cluster[3].Failover.State.Fencing[0].Executor);
         cluster.AssertBlocked("db", ReasonCodes.LostGrant);
         cluster.ConfirmDown(1);
