@@ -315,7 +315,7 @@ internal sealed class DaemonProcess
             FaultSeed = seed,
             LinkRates = _startupConfiguration.LinkRates,
             // The keeper session lifts the limit.
-            ProtocolUpgradeLimit = _startupConfiguration.NeedsKeeper ? ProtocolVersions.V3 : null,
+            ProtocolUpgradeLimit = _startupConfiguration.NeedsKeeper ? ProtocolVersions.Oldest : null,
         };
         var start = new NodeStartOptions(
             _currentConfiguration.Value.CreateLinkOptions(_self.Id, keys), _currentConfiguration.Value.CreateTotemOptions(_self.Id),

@@ -1,5 +1,3 @@
-using Membership.Quorum;
-
 namespace Membership.Dlm;
 
 /// <summary>
@@ -35,9 +33,6 @@ internal sealed class DeadlockDetector
     private (LockOwner? Owner, ulong Work) _targetWorkUnit;
     private bool _hasNoWaiters;
     private bool _hasSearchedAllWaits;
-
-    /// <summary>The cluster protocol version; see <see cref="LockTable.ProtocolVersion"/>.</summary>
-    public uint ProtocolVersion { get; set; }
 
     /// <summary>The number of lock entries visited so far, as a measure of cost.</summary>
     public long VisitedEntryCount { get; private set; }
@@ -95,11 +90,10 @@ internal sealed class DeadlockDetector
 
     /// <summary>
     /// Returns true if the entry is the first lock of its work unit and not granted, so the work unit holds nothing. A request resent after
-    /// a view change may already have further locks; protocol version 0 ignores those.
+    /// a view change may already have further locks.
     /// </summary>
-    private bool WorkUnitHoldsNothing(LockEntry cause) =>
-        cause is { HeldMode: null, FirstRequestOfWorkUnit: 0 }
-        && (ProtocolVersion < ProtocolFeatures.WorkUnitDeadlocks || cause.Owner.AdditionalLocksOf(cause.WorkUnit) is null);
+    private static bool WorkUnitHoldsNothing(LockEntry cause) =>
+        cause is { HeldMode: null, FirstRequestOfWorkUnit: 0 } && cause.Owner.AdditionalLocksOf(cause.WorkUnit) is null;
 
     /// <summary>Returns the waiting entries of an entry's work unit, oldest first.</summary>
     private static IEnumerable<LockEntry> GetWaitingEntries(LockEntry entry) =>
@@ -144,8 +138,7 @@ internal sealed class DeadlockDetector
     {
         // A work unit's first lock may itself belong to another work unit. That is a different target, so the cache does not apply.
         if (_targetWorkUnit != (first.Owner, first.WorkUnit))
-            return new DeadlockDetector { ProtocolVersion = ProtocolVersion, _targetWorkUnit = (first.Owner, first.WorkUnit) }
-                .SearchFrom(first);
+            return new DeadlockDetector { _targetWorkUnit = (first.Owner, first.WorkUnit) }.SearchFrom(first);
         _visitedThisSearch.Clear();
         _expandedThisSearch.Clear();
         _frontier.Clear();

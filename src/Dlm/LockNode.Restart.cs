@@ -30,8 +30,7 @@ public sealed partial class LockNode
     /// <summary>The time at which <see cref="AdvanceRestartLeases"/> must next be called.</summary>
     public Instant NextRestartLeaseExpiry => _restartLeases.NextDeadline;
 
-    private bool CanProtectRestartLease =>
-        _table.ProtocolVersion >= ProtocolFeatures.LockRestartLeases && _quorum is not null && _restartLeases.CanProtectLease(_quorum);
+    private bool CanProtectRestartLease => _quorum is not null && _restartLeases.CanProtectLease(_quorum);
 
     /// <summary>
     /// Asks the cluster to reserve the locks of the given sessions while this daemon restarts, and stops passing on requests for locks.

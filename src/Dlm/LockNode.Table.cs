@@ -7,21 +7,10 @@ namespace Membership.Dlm;
 /// <content>Connects the lock table to replication: ordered operations, the start and end of views, and snapshot transfer.</content>
 public sealed partial class LockNode
 {
-    void IReplicatedTable.SetProtocolVersion(uint protocolVersion)
-    {
-        if (_table.ProtocolVersion < ProtocolFeatures.WorkUnitDeadlocks && protocolVersion >= ProtocolFeatures.DeadlockRecheck)
-            QueueDeadlockChecks();
-        _table.ProtocolVersion = protocolVersion;
-    }
-
     byte[] IReplicatedTable.Rewrite(ReadOnlySpan<byte> operation, uint encodedVersion) => LockOperation.Read(operation) switch
     {
         // Another session may have held the lock since, in a view that this table has not seen.
         LockOperation.Release release => (release with { IsReplay = true }).ToBytes(),
-        // Protocol version 0 does not record whether the close was clean.
-        LockOperation.Close close
-            when encodedVersion < ProtocolFeatures.LockValueInDoubt && _table.ProtocolVersion >= ProtocolFeatures.LockValueInDoubt =>
-            (close with { IsLost = true }).ToBytes(),
         _ => operation.ToArray(),
     };
 
@@ -44,10 +33,10 @@ public sealed partial class LockNode
         {
             var reader = new StateReader(member.Local.Span);
             ReadSessions(ref reader, member, reader.ReadBoolean() ? interrupted : sessions);
-            if (member.ProtocolVersion >= ProtocolFeatures.LockSessionState) ReadSessions(ref reader, member, sessions);
-            if ((member.ProtocolVersion >= ProtocolFeatures.StaleLockTable && reader.ReadBoolean()) || member.HasDivergentState)
+            if (member.ProtocolVersion >= EarlierEncodings.Versioned) ReadSessions(ref reader, member, sessions);
+            if ((member.ProtocolVersion >= EarlierEncodings.LockStaleness && reader.ReadBoolean()) || member.HasDivergentState)
                 outOfStep.Add(member.Node);
-            if (member.ProtocolVersion >= ProtocolFeatures.LockRestartLeases && RestartLeaseList.Read(ref reader) is var reported
+            if (member.ProtocolVersion >= EarlierEncodings.LockRestartLeases && RestartLeaseList.Read(ref reader) is var reported
                 && reported.Position.IsAfter(restartLeases.Position))
                 restartLeases = reported;
             // The bytes come from WriteLocal on another member.
@@ -119,51 +108,18 @@ public sealed partial class LockNode
 
     void ISnapshotReplicatedTable.ReadChunk(ref StateReader reader, bool isFirst, bool isLast)
     {
-        if (isFirst) _incomingSnapshot = new LockTable { ProtocolVersion = _table.ProtocolVersion };
+        if (isFirst) _incomingSnapshot = new LockTable();
         _incomingSnapshot!.ReadSnapshotChunk(ref reader);   // created with the first chunk
         if (isLast) (_table, _incomingSnapshot) = (_incomingSnapshot, null);
     }
 
     void IReplicatedTable.WriteLocal(StateWriter writer)
     {
-        if (writer.ProtocolVersion < ProtocolFeatures.LockSessionState)
-        {
-            WriteLocalInVersion0Format(writer);
-            return;
-        }
-
         writer.WriteBoolean(_wasInterrupted);
         WriteSessions(writer, static session => !session.HasLostLocks);
         WriteSessions(writer, static session => session.HasLostLocks);
-        if (writer.ProtocolVersion >= ProtocolFeatures.StaleLockTable) writer.WriteBoolean(_table.MayBeStale);
-        if (writer.ProtocolVersion >= ProtocolFeatures.LockRestartLeases) writer.WriteRawBytes(_restartLeases.Current.ToBytes());
-    }
-
-    /// <summary>
-    /// Writes the local sessions in the format of protocol version 0. That format has a single list, and flagging it as interrupted
-    /// releases its sessions' locks immediately. So while a client that has lost its locks may still be using them, the flag is left unset
-    /// and the list contains only such sessions. The other sessions hold nothing; they lose their queue positions and resend their
-    /// requests.
-    /// </summary>
-    private void WriteLocalInVersion0Format(StateWriter writer)
-    {
-        var listsOnlyLostSessions = _wasInterrupted && _sessions.Values.Any(static session => session.HasLostLocks);
-        writer.WriteBoolean(_wasInterrupted && !listsOnlyLostSessions);
-        WriteSessions(writer, session => session.HasLostLocks || !listsOnlyLostSessions);
-    }
-
-    /// <summary>
-    /// Queues a deadlock check for each work unit whose first lock is still waiting. Protocol version 0 misses a cycle that forms when the
-    /// first lock is resent after the others.
-    /// </summary>
-    private void QueueDeadlockChecks()
-    {
-        foreach (var session in _sessions.Keys)
-        {
-            var firstLocks = _table.LocksOf(GetSessionId(session)).Where(static entry => entry.IsWaitingFirstLock);
-            foreach (var request in firstLocks.Select(static entry => entry.RequestNumber).Order())
-                _backlog.Enqueue(new LockOperation.CheckDeadlock(session, request));
-        }
+        writer.WriteBoolean(_table.MayBeStale);
+        writer.WriteRawBytes(_restartLeases.Current.ToBytes());
     }
 
     private static void ReadSessions(ref StateReader reader, ReplicaMember member, HashSet<SessionId> sessions)

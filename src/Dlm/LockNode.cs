@@ -205,9 +205,7 @@ public sealed partial class LockNode : ISnapshotReplicatedTable
         if (Find(session) is not { } found) return LockSubmitResult.Accepted;   // the client is notified that the session has ended
         if (_isRestarting || found.IsReclaiming) return LockSubmitResult.Accepted;   // the client repeats the request
         if (!found.Locks.TryGetValue(requested.Request, out var local) || local.Held is null) return LockSubmitResult.NotHeld;
-        if (local.PendingRequest is not null
-            && (_table.ProtocolVersion < ProtocolFeatures.LockConversionCancel || local.Held != requested.Mode))
-            return LockSubmitResult.Converting;
+        if (local.PendingRequest is not null && local.Held != requested.Mode) return LockSubmitResult.Converting;
         return SubmitRequest(found, requested.Request, local, requested, effects)
             ? LockSubmitResult.Accepted
             : LockSubmitResult.TooManyInFlight;
@@ -227,11 +225,8 @@ public sealed partial class LockNode : ISnapshotReplicatedTable
         Find(session)?.Locks.ContainsKey(request) != true || Submit(new LockOperation.Write(session, request, value), effects) > 0;
 
     /// <summary>Revokes a session of any node on an operator's request. Returns false if too many operations are in flight.</summary>
-    public bool RevokeSession(SessionId session, ILockEffects effects) =>
-        effects.SubmitLockOperation(
-            new LockOperation.Revoke(
-                session.Number, session.Node, _table.ProtocolVersion >= ProtocolFeatures.LockSessionState ? session.Incarnation : 0)
-                .ToBytes()) > 0;
+    public static bool RevokeSession(SessionId session, ILockEffects effects) =>
+        effects.SubmitLockOperation(new LockOperation.Revoke(session.Number, session.Node, session.Incarnation).ToBytes()) > 0;
 
     /// <summary>Releases a lock or cancels a waiting request. This is always accepted.</summary>
     public void Release(uint session, ulong request, ILockEffects effects)
@@ -255,7 +250,7 @@ public sealed partial class LockNode : ISnapshotReplicatedTable
     public void CloseSession(uint session, bool isLost, ILockEffects effects)
     {
         if (_sessions.Remove(session, out var found) && (found.Locks.Count > 0 || found.ResumeOperationNumber > 0))
-            SubmitOrQueue(new LockOperation.Close(session, isLost && _table.ProtocolVersion >= ProtocolFeatures.LockValueInDoubt), effects);
+            SubmitOrQueue(new LockOperation.Close(session, isLost), effects);
     }
 
     /// <summary>Handles the expiry of this node's lease. Every session that holds a lock loses all its locks and is notified.</summary>

@@ -72,9 +72,7 @@ public abstract record LockOperation(uint Session)
 
     /// <summary>Ends a session and releases all its locks.</summary>
     /// <param name="Session">The session's number within its daemon.</param>
-    /// <param name="IsLost">
-    /// True if the client did not close the session itself, so its lock values are in doubt. Sent from protocol version 1 on.
-    /// </param>
+    /// <param name="IsLost">True if the client did not close the session itself, so its lock values are in doubt.</param>
     public sealed record Close(uint Session, bool IsLost = false) : LockOperation(Session);
 
     /// <summary>Revokes a session of any node on an operator's request. That node stops renewing the session's lease.</summary>
@@ -82,7 +80,7 @@ public abstract record LockOperation(uint Session)
     /// <param name="Node">The session's node.</param>
     /// <param name="Incarnation">
     /// The daemon's incarnation, so that a late revoke cannot hit a restarted daemon's session with the same number. 0 matches any
-    /// incarnation, as in protocol version 0.
+    /// incarnation.
     /// </param>
     public sealed record Revoke(uint Session, NodeId Node, ulong Incarnation = 0) : LockOperation(Session);
 
@@ -93,14 +91,13 @@ public abstract record LockOperation(uint Session)
     public sealed record Resume(uint Session, SessionId Former) : LockOperation(Session);
 
     /// <summary>
-    /// A no-op that advances a sweep. Every operation advances it, so this one ensures progress when there is no other traffic. Used from
-    /// protocol version 1 on.
+    /// A no-op that advances a sweep. Every operation advances it, so this one ensures progress when there is no other traffic.
     /// </summary>
     public sealed record Sweep() : LockOperation(0);
 
     /// <summary>
-    /// Checks the work unit that waits for this lock, the first of several, for deadlock and breaks any cycle. Used from protocol version 3
-    /// on.
+    /// Checks the work unit that waits for this lock, the first of several, for deadlock and breaks any cycle. Only a member of the
+    /// previous release sends it, for requests that were waiting when it switched from protocol version 0.
     /// </summary>
     public sealed record CheckDeadlock(uint Session, ulong Request) : LockOperation(Session);
 

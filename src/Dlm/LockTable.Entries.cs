@@ -1,5 +1,3 @@
-using Membership.Quorum;
-
 namespace Membership.Dlm;
 
 /// <content>Adds, updates and removes lock entries, and keeps the table's counters consistent.</content>
@@ -68,19 +66,15 @@ internal sealed partial class LockTable
     {
         Remove(entry);
         if (isKnownToBeFree && entry is { HeldMode: LockMode.Exclusive, SemaphoreSlots: 1, Owner.HasNodeLeftView: false })
-            entry.Queue.ReleasedInEra = CurrentViewEra;
+            entry.Queue.ReleasedInEra = _viewStartEra;
         if (!isClosedCleanly) MarkValueInDoubt(entry);
         SetNeedsReevaluation(entry.Queue, needsReevaluation: true);
     }
 
-    /// <summary>
-    /// Marks the lock value as in doubt if this holder could have changed it. In protocol version 0, an empty value is never in doubt.
-    /// </summary>
-    private void MarkValueInDoubt(LockEntry entry)
+    /// <summary>Marks the lock value as in doubt if this holder could have changed it.</summary>
+    private static void MarkValueInDoubt(LockEntry entry)
     {
-        if (entry.HeldMode is LockMode.ProtectedWrite or LockMode.Exclusive
-            && (ProtocolVersion >= ProtocolFeatures.LockValueInDoubt || entry.Queue.Value.Length > 0))
-            entry.Queue.IsValueInDoubt = true;
+        if (entry.HeldMode is LockMode.ProtectedWrite or LockMode.Exclusive) entry.Queue.IsValueInDoubt = true;
     }
 
     /// <summary>Like <see cref="RemoveSessionEntries(LockOwner, bool)"/>, but cancels only waiting requests and conversions.</summary>

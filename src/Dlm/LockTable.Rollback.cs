@@ -1,11 +1,10 @@
 using Membership.Links;
-using Membership.Quorum;
 using Membership.Replication;
 
 namespace Membership.Dlm;
 
 /// <content>
-/// Rolls back grants that were ordered during a view change (protocol version 1 and later). Such operations are applied normally, because
+/// Rolls back grants that were ordered during a view change. Such operations are applied normally, because
 /// some member may have delivered them in the regular view and notified a client. If no member did, a departed node may not know of them.
 /// If that node continues alone, it can grant the same lock from its older table. Those grants are therefore rolled back, which is safe
 /// because no client was notified of them.
@@ -25,7 +24,7 @@ internal sealed partial class LockTable
     private readonly record struct UndoRecord(LogPosition Position, LockOwner Owner, NodeId ConflictingNode, Action Undo);
 
     /// <summary>Starts recording undo information, because the view is ending.</summary>
-    public void BeginRecordingUndo() => _isViewEnding = ProtocolVersion >= ProtocolFeatures.LockSessionState;
+    public void BeginRecordingUndo() => _isViewEnding = true;
 
     /// <summary>
     /// Rolls back what the sessions of the next view's members received after a log position. Grants to other sessions stay, because their

@@ -19,7 +19,6 @@ internal sealed partial class LockTable
     private string? _lastWrittenLockName;                                                    // null if no snapshot is in progress
     private LockQueue? _queueBeingRead;
     private readonly Dictionary<SessionId, LockOwner> _endedSessionsInSnapshot = [];              // ended sessions read from a snapshot
-    private uint _snapshotProtocolVersion;
     private int _snapshotNumber;
 
     /// <summary>An order-independent hash of the table, used to detect replicas that differ.</summary>
@@ -32,7 +31,7 @@ internal sealed partial class LockTable
     public void BeginSnapshot()
     {
         EndSnapshot();
-        (_lastWrittenLockName, _snapshotProtocolVersion) = ("", ProtocolVersion);
+        _lastWrittenLockName = "";
         _snapshotNumber++;
     }
 
@@ -119,7 +118,6 @@ internal sealed partial class LockTable
         writer.WriteUInt16(entry.SemaphoreSlots);
         writer.WriteBoolean(entry.IsCached);
         writer.WriteBoolean(entry.IsTryLock);
-        if (_snapshotProtocolVersion < ProtocolFeatures.LockSessionState) return;
         writer.WriteBoolean(hasEnded);
         writer.WriteBoolean(entry.Owner.IsClosedCleanly);
     }
@@ -128,16 +126,13 @@ internal sealed partial class LockTable
     {
         var session = LockOperation.ReadSession(ref reader);
         var flags = reader.ReadByte();
-        if (flags > (reader.ProtocolVersion >= ProtocolFeatures.LockRestartLeases ? RevokedFlag | ReservedFlag : RevokedFlag))
-            reader.MarkFailed();
+        if (flags > (RevokedFlag | ReservedFlag)) reader.MarkFailed();
         var isRevoked = (flags & RevokedFlag) != 0;
         SessionId? reservedFor = (flags & ReservedFlag) != 0 ? LockOperation.ReadSession(ref reader) : null;
         var (request, first, token, held, wanted) =
             (reader.ReadUInt64(), reader.ReadUInt64(), reader.ReadUInt64(), ReadMode(ref reader), ReadMode(ref reader));
         var (slots, isCached, isTryLock) = (reader.ReadUInt16(), reader.ReadBoolean(), reader.ReadBoolean());
-        var (hasEnded, isClosedCleanly) = reader.ProtocolVersion >= ProtocolFeatures.LockSessionState
-            ? (reader.ReadBoolean(), reader.ReadBoolean())
-            : default;
+        var (hasEnded, isClosedCleanly) = (reader.ReadBoolean(), reader.ReadBoolean());
         if (held is null && wanted is null) reader.MarkFailed();
         if (reader.HasFailed) return;
         var owner = GetOrAddOwner(session, hasEnded, isClosedCleanly);
@@ -192,7 +187,7 @@ internal sealed partial class LockTable
         ])
             sum = MixHash(sum, part);
         foreach (var part in entry.Queue.Value) sum = MixHash(sum, part);
-        if (entry.Owner.HasEnded) sum = MixHash(sum, entry.Owner.IsClosedCleanly ? 2UL : 1);   // never true in protocol version 0
+        if (entry.Owner.HasEnded) sum = MixHash(sum, entry.Owner.IsClosedCleanly ? 2UL : 1);
         if (entry.Owner.ReservedFor is { } former) sum = MixHash(MixHash(sum, former.Incarnation), former.Number);
         return sum;
     }

@@ -1,11 +1,10 @@
 using Membership.Links;
-using Membership.Quorum;
 using Membership.Replication;
 
 namespace Membership.Dlm;
 
 /// <content>
-/// Spreads bulk releases over several operations (protocol version 1 and later). They occur when a large session ends, when a node fails,
+/// Spreads bulk releases over several operations. They occur when a large session ends, when a node fails,
 /// or when all earlier leases expire. One step marks the sessions. Each later operation sweeps a fixed number of locks in name order, so
 /// all members do the same work. A marked lock counts as held until it is swept. Small releases are not marked: they are applied, and their
 /// waiters served, immediately.
@@ -85,8 +84,7 @@ internal sealed partial class LockTable
     {
         foreach (var reserved in owners.Where(static owner => owner.ReservedFor is not null)) CancelWaiting(reserved);
         owners.RemoveAll(static owner => owner.ReservedFor is not null);
-        var isBulk = ProtocolVersion >= ProtocolFeatures.BatchedLockRelease
-            && owners.Sum(static owner => (long)owner.Locks.Count) > LocksPerStepMax;
+        var isBulk = owners.Sum(static owner => (long)owner.Locks.Count) > LocksPerStepMax;
         foreach (var lost in owners.Where(hasEnded).GroupBy(static owner => owner.Id.Node)) RecordFreedLocks(lost.Key, lost, isBulk);
         foreach (var owner in owners)
         {
@@ -116,7 +114,7 @@ internal sealed partial class LockTable
     /// <summary>Re-evaluates every lock that has waiters, or starts a sweep if there are too many.</summary>
     private void ServeAllWaiters()
     {
-        if (ProtocolVersion >= ProtocolFeatures.BatchedLockRelease && _waiterCount > LocksPerStepMax) BeginSweep();
+        if (_waiterCount > LocksPerStepMax) BeginSweep();
         else
         {
             foreach (var queue in _needingReevaluation.ToList()) ServeWaiters(queue);
@@ -126,6 +124,6 @@ internal sealed partial class LockTable
     private void BeginStep(LogPosition position)
     {
         _position = position;
-        _grantsLeftInStep = ProtocolVersion >= ProtocolFeatures.BatchedLockRelease ? LocksPerStepMax : int.MaxValue;
+        _grantsLeftInStep = LocksPerStepMax;
     }
 }

@@ -1,5 +1,4 @@
 using Membership.Links;
-using Membership.Quorum;
 using Membership.Replication;
 
 namespace Membership.Dlm;
@@ -13,6 +12,9 @@ namespace Membership.Dlm;
 /// </remarks>
 internal sealed partial class LockTable
 {
+    /// <summary>The number of low bits of a fencing token in which the client counts its local acquisitions under one grant.</summary>
+    private const int AcquisitionCountBits = 10;
+
     private readonly SortedSet<LockQueue> _queues = new(new LockQueue.NameComparer());
     private readonly SortedSet<LockQueue> _needingReevaluation = new(new LockQueue.NameComparer());
     private readonly Dictionary<SessionId, LockOwner> _owners = [];
@@ -23,16 +25,6 @@ internal sealed partial class LockTable
     private ulong _viewStartEra;   // the view's first era; later eras within the view do not change the membership
     private bool _mayBeHeldOutsideIndefinitely;
     private long _entryVisitCount;
-
-    /// <summary>
-    /// The cluster protocol version that governs the table's decisions, the same on all members. 0 is the behaviour of the first release
-    /// with locks.
-    /// </summary>
-    public uint ProtocolVersion
-    {
-        get;
-        set => field = _deadlockDetector.ProtocolVersion = value;
-    }
 
     /// <summary>The events to deliver to sessions. The reader clears the list.</summary>
     public List<LockEvent> PendingEvents { get; } = [];
@@ -108,7 +100,7 @@ internal sealed partial class LockTable
         _incarnations.Clear();
         foreach (var (node, incarnation) in members) _incarnations[node] = incarnation;
         foreach (var owner in _owners.Values) owner.HasNodeLeftView = !sessions.Contains(owner.Id) && !interrupted.Contains(owner.Id);
-        MayBeStale = ProtocolVersion >= ProtocolFeatures.StaleLockTable && !earlierLeasesExpired
+        MayBeStale = !earlierLeasesExpired
             && sessions.Any(
                 session => outOfStep.Contains(session.Node) && LocksOf(session).Any(static entry => entry.HeldMode is not null));
         foreach (var owner in _endedSessions) owner.HasNodeLeftView = true;   // another session may have held these locks since
@@ -158,14 +150,11 @@ internal sealed partial class LockTable
                 ConvertLockMode(entry, convert);
                 break;
             case LockOperation.Convert convert
-                when ProtocolVersion >= ProtocolFeatures.LockConversionCancel
-                    && Find(session, convert.Request) is { HeldMode: { } held } entry && held == convert.Mode:
+                when Find(session, convert.Request) is { HeldMode: { } held } entry && held == convert.Mode:
                 CancelConversion(entry, held);
                 break;
             case LockOperation.Release release when Find(session, release.Request) is { } entry: Release(entry, release.IsReplay); break;
-            case LockOperation.CheckDeadlock check
-                when ProtocolVersion >= ProtocolFeatures.DeadlockRecheck
-                    && Find(session, check.Request) is { IsWaitingFirstLock: true } entry:
+            case LockOperation.CheckDeadlock check when Find(session, check.Request) is { IsWaitingFirstLock: true } entry:
                 BreakDeadlocks(entry);
                 break;
             case LockOperation.Use use when Find(session, use.Request) is { IsCached: true } entry: MarkCachedLockInUse(entry); break;
@@ -174,9 +163,8 @@ internal sealed partial class LockTable
                 SaveForSnapshot(entry.Queue);
                 (entry.Queue.Value, entry.Queue.IsValueInDoubt) = (write.Value, false);
                 break;
-            case LockOperation.Close close
-                when (ProtocolVersion >= ProtocolFeatures.LockValueInDoubt || !close.IsLost) && _owners.TryGetValue(session, out var owner):
-                CloseSession(owner, isClosedCleanly: ProtocolVersion >= ProtocolFeatures.LockValueInDoubt && !close.IsLost);
+            case LockOperation.Close close when _owners.TryGetValue(session, out var owner):
+                CloseSession(owner, isClosedCleanly: !close.IsLost);
                 break;
             case LockOperation.Revoke revoke
                 when _incarnations.TryGetValue(revoke.Node, out var targetIncarnation)
@@ -190,7 +178,7 @@ internal sealed partial class LockTable
             case LockOperation.Resume resume: MigrateSession(session, resume.Former); break;
             default:
                 // Any other operation refers to a lock or session that has ended.
-                if (ProtocolVersion >= ProtocolFeatures.LockRestartLeases) ApplyToReservations(session, operation);
+                ApplyToReservations(session, operation);
                 break;
         }
     }
@@ -205,7 +193,7 @@ internal sealed partial class LockTable
         }
 
         EndReservation(owner);
-        if (ProtocolVersion >= ProtocolFeatures.BatchedLockRelease && owner.Locks.Count > LocksPerStepMax)
+        if (owner.Locks.Count > LocksPerStepMax)
         {
             MarkSessionEnded(owner, isClosedCleanly);
             return;
@@ -269,8 +257,7 @@ internal sealed partial class LockTable
         // A try-lock may wait without having been searched, which invalidates the cache.
         else if (!requested.Waits) _deadlockDetector.Reset();
         // An immediate grant cannot deadlock.
-        else if ((ProtocolVersion < ProtocolFeatures.WorkUnitDeadlocks || !isFirst || !CanGrant(entry, requested.Mode))
-            && _deadlockDetector.FindCycle(entry) is { } cycle)
+        else if ((!isFirst || !CanGrant(entry, requested.Mode)) && _deadlockDetector.FindCycle(entry) is { } cycle)
             RefuseRequest(entry, LockEventKind.Deadlock, cycle.Description);
         ServeWaiters(queue);
     }
@@ -280,7 +267,7 @@ internal sealed partial class LockTable
     /// </summary>
     private bool MayQueueTryLock(LockEntry entry)
     {
-        if (ProtocolVersion < ProtocolFeatures.QueuedTryLock || entry.Queue.PendingConversions.Count > 0) return false;
+        if (entry.Queue.PendingConversions.Count > 0) return false;
         var last = entry.Previous!;   // the entry is not first, and its predecessor passed the same check
         // A try-lock has Wanted set.
         var (mode, isShared) =
@@ -326,8 +313,8 @@ internal sealed partial class LockTable
     private void Release(LockEntry entry, bool isReplay)
     {
         if (!isReplay && entry is { HeldMode: LockMode.Exclusive, SemaphoreSlots: 1, Owner.HasNodeLeftView: false })
-            entry.Queue.ReleasedInEra = CurrentViewEra;
-        if (isReplay && ProtocolVersion >= ProtocolFeatures.LockValueInDoubt) MarkValueInDoubt(entry);
+            entry.Queue.ReleasedInEra = _viewStartEra;
+        if (isReplay) MarkValueInDoubt(entry);
         Remove(entry);
         ServeWaiters(entry.Queue);
     }
@@ -353,18 +340,12 @@ internal sealed partial class LockTable
         }
     }
 
-    /// <summary>
-    /// The era that identifies the current view in <see cref="LockQueue.ReleasedInEra"/>. Before protocol version 3 it was the current era,
-    /// so each new era discarded the proof that a lock was free.
-    /// </summary>
-    private ulong CurrentViewEra => ProtocolVersion >= ProtocolFeatures.StaleLockTable ? _viewStartEra : _position.Era;
-
     /// <summary>Returns true if no holder inside or outside the view can conflict with granting this mode (DLM-1).</summary>
     private bool CanGrant(LockEntry entry, LockMode mode) =>
         entry.Queue.IsFreeFor(entry, mode, ref _entryVisitCount)
         && (EarlierLeasesExpired || mode == LockMode.Null
             || (!MayBeStale
-                && (entry.Queue.ReleasedInEra == CurrentViewEra
+                && (entry.Queue.ReleasedInEra == _viewStartEra
                     || entry.Queue.HolderRulesOutRemoteConflict(entry, mode, ref _entryVisitCount))));
 
     private void Grant(LockEntry entry, LockMode mode)
@@ -373,7 +354,7 @@ internal sealed partial class LockTable
         SaveForSnapshot(queue);
         RecordUndo(entry);
         // Holders of other slots may have higher tokens.
-        var sharesSlots = ProtocolVersion >= ProtocolFeatures.SemaphoreUpgradeTokens && entry.SemaphoreSlots > 1;
+        var sharesSlots = entry.SemaphoreSlots > 1;
         // An era ends before its step count overflows these bits.
         if (LockModes.HasFencingToken(mode)
             && (sharesSlots || entry.HeldMode is not { } held || !LockModes.HasFencingToken(held)
@@ -403,12 +384,6 @@ internal sealed partial class LockTable
             entry.Queue.Value, entry.Queue.IsValueInDoubt)
         { LocalAcquisitionsAllowed = acquisitionsAllowed });
 
-    /// <summary>
-    /// The number of low bits of a fencing token in which the client counts its local acquisitions under one grant. In protocol version 0
-    /// these bits belong to the step number.
-    /// </summary>
-    private int AcquisitionCountBits => ProtocolVersion >= ProtocolFeatures.CachedLockTokens ? 10 : 0;
-
     /// <summary>Refuses an entry's pending request. The entry keeps any mode that it already holds.</summary>
     private void RefuseRequest(LockEntry entry, LockEventKind reason, string? cycle = null)
     {
@@ -425,8 +400,7 @@ internal sealed partial class LockTable
         {
             var mode = next.WantedMode!.Value;   // waiters have Wanted set
             // The sweep has not reached this entry yet.
-            if (next.Owner.HasEnded || (ProtocolVersion >= ProtocolFeatures.BatchedLockRelease && next.Owner.HasNodeLeftView))
-                CancelWaiting(next);
+            if (next.Owner.HasEnded || next.Owner.HasNodeLeftView) CancelWaiting(next);
             else if ((mode == sharedMode && next is { HeldMode: null, SemaphoreSlots: 1 }) || CanGrant(next, mode))
             {
                 if (_grantsLeftInStep <= 0)
@@ -449,7 +423,7 @@ internal sealed partial class LockTable
             }
         }
 
-        var (isHeld, isKnownToBeFree) = (queue.Holders.First is not null, !EarlierLeasesExpired && queue.ReleasedInEra == CurrentViewEra);
+        var (isHeld, isKnownToBeFree) = (queue.Holders.First is not null, !EarlierLeasesExpired && queue.ReleasedInEra == _viewStartEra);
         SetNeedsReevaluation(queue, queue.NextWaiter is not null || (!isHeld && isKnownToBeFree));
         if (!isHeld && !queue.NeedsReevaluation) _queues.Remove(queue);
     }

@@ -76,9 +76,6 @@ public sealed partial class LinkLayer : IDisposable
     /// <summary>The nodes with which this node has two-way contact, including itself.</summary>
     public NodeSet ReachableNodes => _reachable;
 
-    /// <summary>True if any peer with a session supports only wire version 1.</summary>
-    public bool HasWireVersion1Peers => Array.Exists(_peers, static peer => peer.Session is { UsesNodeIds: false });
-
     /// <summary>This node's incarnation id.</summary>
     public IncarnationId Incarnation => _incarnation;
 

@@ -24,6 +24,7 @@ internal sealed class LayerEffectRouter(
     public const int ClientQueueBytesMax = 1024 * 1024;
 
     private readonly Queue<(byte Service, DeliveryLevel Level, LatencyHint LatencyHint, byte[] Payload)> _controlMessages = new();
+    private readonly Queue<byte[]> _withheldTableReports = new();   // at most one for each replica
     private readonly Queue<PeerUpdate> _peerUpdates = new();
     private INodeEffects _host = null!; // set by Begin before any other call
     private PersistedTableState _tableRecord = tableRecord ?? new(default, []);   // resources and locks share one record
@@ -133,9 +134,15 @@ internal sealed class LayerEffectRouter(
     /// <summary>The host's observer for the current input.</summary>
     public INodeObserver Observer => _host.Observer;
 
-    /// <summary>Queues a replication message for safe delivery. The message is never rejected.</summary>
-    public void SubmitSafe(ReadOnlySpan<byte> payload, LatencyHint latencyHint = LatencyHint.AnyMemberWaits) =>
-        EnqueueControlMessage(RingServiceId.Quorum, payload, DeliveryLevel.Safe, latencyHint);
+    /// <summary>
+    /// Queues a replication message for safe delivery. The message is never rejected. While quorum withholds its report, the message is a
+    /// table's report and waits for that one: members that had all table reports would decide without the quorum exchange.
+    /// </summary>
+    public void SubmitSafe(ReadOnlySpan<byte> payload, LatencyHint latencyHint = LatencyHint.AnyMemberWaits)
+    {
+        if (quorum.IsWithholdingReport) _withheldTableReports.Enqueue(payload.ToArray());
+        else EnqueueControlMessage(RingServiceId.Quorum, payload, DeliveryLevel.Safe, latencyHint);
+    }
 
     /// <summary>
     /// Queues a problem report for the hosts of all members and drops any earlier report that is still queued here. Hosts resend their
@@ -210,8 +217,7 @@ internal sealed class LayerEffectRouter(
     /// ring.message_max.
     /// </summary>
     /// <remarks>
-    /// A member with an older release discards them above that limit and then waits, which is safe. Operations and snapshot chunks are not
-    /// exempt, because a member that missed one would continue with a diverged table.
+    /// Operations and snapshot chunks are not exempt, because a member that missed one would continue with a diverged table.
     /// </remarks>
     private static bool IsEssentialMessage(byte service, byte[] payload) =>
         service == RingServiceId.Quorum
@@ -330,8 +336,12 @@ internal sealed class LayerEffectRouter(
     {
         DeliveredKinds |= DeliveryKinds.View;
         _host.Observer.InstallView(view);
-        if (!view.IsTransitional) DropControlMessages(RingServiceId.Quorum);
-        quorum.HasPeersWithoutVoterSets = links.HasWireVersion1Peers;
+        if (!view.IsTransitional)
+        {
+            DropControlMessages(RingServiceId.Quorum);
+            _withheldTableReports.Clear();
+        }
+
         Distributor.OnView(view);
         quorum.OnView(_now, view, this);
         foreach (var replica in replicas) replica.OnView(_now, view, quorum.State, totem.GetLastTokenTimeBeforeRing(view.Id.Ring));
@@ -346,7 +356,11 @@ internal sealed class LayerEffectRouter(
         foreach (var replica in replicas) replica.OnRingConfirmed(ring, until);
     }
 
-    void IQuorumEffects.Submit(ReadOnlySpan<byte> payload) => EnqueueControlMessage(RingServiceId.Quorum, payload);
+    void IQuorumEffects.Submit(ReadOnlySpan<byte> payload)
+    {
+        EnqueueControlMessage(RingServiceId.Quorum, payload);
+        while (!quorum.IsWithholdingReport && _withheldTableReports.TryDequeue(out var report)) SubmitSafe(report);
+    }
 
     void IQuorumEffects.Changed(QuorumState state)
     {

@@ -1,16 +1,12 @@
 using System.Diagnostics;
 using Membership.Dlm;
 using Membership.Links;
-using Membership.Quorum;
 using Membership.Replication;
 using Membership.Totem;
 
 namespace Membership.Node;
 
-/// <summary>
-/// This node's replica of the lock table. Locks are replicated separately from resources, so a member whose release lacks locks blocks only
-/// locks.
-/// </summary>
+/// <summary>This node's replica of the lock table. Locks are replicated separately from resources.</summary>
 internal sealed class LockReplica : TableReplica, ILockEffects
 {
     /// <summary>An upper bound on the size of the header that replication adds to an operation.</summary>
@@ -30,13 +26,8 @@ internal sealed class LockReplica : TableReplica, ILockEffects
         options = options with { SnapshotChunkBytes = Math.Min(options.SnapshotChunkBytes, messageBytesMax / ChunksPerMessage) };
         Locks = new LockNode(options.Self, incarnation, resources) { OperationBytesMax = messageBytesMax - OperationHeaderBytesMax };
         if (restartLeases is not null) Locks.RestoreRestartLeases(restartLeases);
-
-        // The first state report must use a protocol version that can carry the leases.
-        var record = restartLeases is null
-            ? null
-            : new PersistedTableState(default, []) { ProtocolVersion = ProtocolFeatures.LockRestartLeases };
         Replication = new ReplicationNode(
-            options with { FirstMessageKind = FirstMessageKind, ServesRemoteClients = true }, incarnation, [Locks], record);
+            options with { FirstMessageKind = FirstMessageKind, ServesRemoteClients = true }, incarnation, [Locks], record: null);
     }
 
     public LockNode Locks { get; }

@@ -147,7 +147,7 @@ public sealed partial class MembershipNode
     public bool RevokeLocks(Instant now, SessionId session, INodeEffects effects)
     {
         BeginInput(now, effects);
-        var isAccepted = _locks.Locks.RevokeSession(session, _locks);
+        var isAccepted = LockNode.RevokeSession(session, _locks);
         EndInput();
         return isAccepted;
     }

@@ -1,6 +1,5 @@
 using Membership.Failover;
 using Membership.Links;
-using Membership.Quorum;
 using Membership.Replication;
 
 namespace Membership.Node;
@@ -133,7 +132,7 @@ public sealed partial class MembershipNode
     public bool IsDepartureComplete => _resources.Failover.HasDeparted || !CanAnnounceDeparture;
 
     private bool CanAnnounceDeparture =>
-        _quorum.State is { ProtocolVersion: >= ProtocolFeatures.ResourceActivity, IsQuorate: true } quorum
+        _quorum.State is { IsQuorate: true } quorum
         && View is { Members.Count: > 1 }
         && (!((IReplicatedTable)_resources.Failover).IsUnused || quorum.NodesQuorateAlone.Count > 0);
 

@@ -349,12 +349,10 @@ public sealed partial class MembershipNode : IDisposable
     /// </returns>
     public bool Report(Instant now, ReadOnlySpan<byte> payload, INodeEffects effects)
     {
-        if (_totem.State != TotemState.Operational
-            || _quorum.State is not
-            {
-                ProtocolVersion: >= ProtocolFeatures.ProblemReports, IsSynchronizing: false, OutdatedMembers.Count: 0
-            })
-            return false;
+        // A refused daemon displays the report, which is its only way to learn why the cluster makes no decisions.
+        var isUnderstood = _quorum.State is { IsSynchronizing: false, OutdatedMembers.Count: 0 }
+            || (_quorum.State.RefusedMembers.Count > 0 && _quorum.HaveAllMembersAnnounced);
+        if (_totem.State != TotemState.Operational || !isUnderstood) return false;
         BeginInput(now, effects);
         _wiring.SubmitProblemReport(payload);
         EndInput();
@@ -364,7 +362,7 @@ public sealed partial class MembershipNode : IDisposable
     /// <summary>Broadcasts an expulsion. Returns false if a member's protocol version is too old to understand it.</summary>
     public bool Expel(Instant now, Expulsion expulsion, INodeEffects effects)
     {
-        if (_quorum.State is not { ProtocolVersion: >= ProtocolFeatures.Expulsions, OutdatedMembers.Count: 0 }) return false;
+        if (_quorum.State is not { OutdatedMembers.Count: 0, RefusedMembers.Count: 0 } || _quorum.IsWithholdingReport) return false;
         BeginInput(now, effects);
         _wiring.SubmitExpulsion(expulsion);
         EndInput();
@@ -486,7 +484,7 @@ public sealed partial class MembershipNode : IDisposable
         foreach (var replica in _replicas) replica.EndInput(_lastInputAt);
 
         // The state exchange of a new view may void confirmations, so they count only while the resource table is live.
-        if (_resources.Replication.IsPrimary || _quorum.State.ProtocolVersion < ProtocolFeatures.ResourceActivity)
+        if (_resources.Replication.IsPrimary)
             _quorum.OnConfirmedDown(((IReplicatedTable)_resources.Failover).ConfirmedDown, _resources.Failover.PermanentlyDown, _wiring);
         _wiring.DrainControlMessages();
         _links.Flush(_wiring);

@@ -13,8 +13,7 @@ public static class DesiredVersionRule
     public static NodeText? FindRefusal(QuorumState state, DesiredVersion? current, ulong version, IEnumerable<NodeId> confirmedDown)
     {
         if (!state.IsQuorate) return $"this partition has no quorum ({state.Explanation})";
-        if (state.ProtocolVersion < ProtocolFeatures.ManagedConfiguration || state.OutdatedMembers.Count > 0)
-            return "the cluster uses an older protocol version; upgrade and start all nodes first";
+        if (state.OutdatedMembers.Count > 0) return "a member uses an older protocol version; upgrade all nodes first";
         if (current is not null && current.Version + 1 != version)
             return $"the change is based on version {version - 1}, but {current.Author} has applied version {current.Version}";
         var members = state.View?.Members.Select(static member => member.Node) ?? [];

@@ -11,6 +11,9 @@ namespace Membership.Quorum;
 /// <param name="IsOutdated">True if the node does not support the cluster's protocol version. Its votes do not count.</param>
 public readonly record struct PresentNode(NodeId Node, bool WaitsForAll, bool WasQuorate, bool IsFresh, bool IsOutdated = false)
 {
+    /// <summary>True if the node runs an older release that keeps acting on its own, so that no other member may have quorum.</summary>
+    public bool BlocksQuorum { get; init; }
+
     /// <summary>The number of the latest witness grant to a primary view that this node knows of.</summary>
     public uint WitnessGrantNumber { get; init; }
 
@@ -87,6 +90,8 @@ public sealed record QuorumInput(QuorumOptions Options, QuorumRecord Record, IRe
 
         writer.WriteBoolean(IsWitnessGranted);
         writer.WriteNodeIds(NodesInConfigurationFiles);
+        NodeId[] blocking = [.. Present.Where(static node => node.BlocksQuorum).Select(static node => node.Node)];
+        if (blocking.Length > 0) writer.WriteNodeIds(blocking);
         return writer.ToArray();
     }
 
@@ -102,6 +107,8 @@ public sealed record QuorumInput(QuorumOptions Options, QuorumRecord Record, IRe
                 reader.ReadBoolean())
             { WitnessGrantNumber = reader.ReadUInt32(), UnaccountedNodes = reader.ReadNodeIds() };
         var (isGranted, nodesInFiles) = (reader.ReadBoolean(), reader.ReadNodeIds());
+        var blocking = reader.IsComplete ? [] : reader.ReadNodeIds();
+        present = [.. present.Select(node => node with { BlocksQuorum = blocking.Contains(node.Node) })];
         return reader.IsComplete && options is not null && record is not null
             ? new QuorumInput(options, record, present, isGranted) { NodesInConfigurationFiles = nodesInFiles }
             : null;

@@ -56,22 +56,16 @@ public sealed partial class QuorumNode
     /// Adds to a new configuration the absent nodes that can still be quorate alone because they cannot persist it. Nodes that the new mode
     /// itself allows to be quorate alone are not listed.
     /// </summary>
-    private VotingConfiguration WithAbsentSoloNodes(VotingConfiguration next)
+    private VotingConfiguration WithAbsentSoloNodes(VotingConfiguration next) => next with
     {
-        if (next.ProtocolVersion < ProtocolFeatures.AbsentNodeTracking) return next;
         // A configuration created here always has a voter set.
-        return next with
-        {
-            AbsentNodesQuorateAlone =
-                [.. NodesQuorateAlone.Except(NodesQuorateAloneUnder(next.VoterSet!.Options)).Where(IsAbsentOrOutdated)],
-        };
-    }
+        AbsentNodesQuorateAlone = [.. NodesQuorateAlone.Except(NodesQuorateAloneUnder(next.VoterSet!.Options)).Where(IsAbsentOrOutdated)],
+    };
 
     private VotingConfiguration ApplyConfirmedDown(NodeId node, bool isPermanent, IQuorumEffects effects)
     {
         RemoveUnaccountedNode(node, effects);
-        // In protocol version 1 every confirmation was permanent.
-        if (!isPermanent && Record.Voting.ProtocolVersion >= ProtocolFeatures.TemporaryConfirmDown) return Record.Voting;
+        if (!isPermanent) return Record.Voting;
         return Record.Voting with { AbsentNodesQuorateAlone = [.. Record.Voting.AbsentNodesQuorateAlone.Where(other => other != node)] };
     }
 

@@ -194,7 +194,7 @@ public sealed partial class QuorumNode
         PersistRecord(
             Record with
             {
-                Voting = round.Voting,
+                Voting = KeepingConversion(round.Voting),
                 Pending = [],
                 HighestExpected = highest,
                 EarlierLeaseDurations = GetEarlierLeaseDurations(round.Voting),
@@ -209,17 +209,11 @@ public sealed partial class QuorumNode
 
     /// <summary>
     /// Returns the highest expected votes to record when <paramref name="next"/> commits. While an operator overrides the expected votes,
-    /// the result follows the override. Otherwise a new file, which ends the override, would bring back an old, higher value. Before
-    /// protocol version 3, only a new override lowers the value.
+    /// the result follows the override. Otherwise a new file, which ends the override, would bring back an old, higher value.
     /// </summary>
-    private ulong GetHighestExpectedVotes(VotingConfiguration next)
-    {
-        if (next.Expected == 0) return Record.HighestExpected;
+    private ulong GetHighestExpectedVotes(VotingConfiguration next) =>
         // An agreed configuration has a voter set.
-        if (next.ProtocolVersion >= ProtocolFeatures.ExpectedVotesOverride)
-            return QuorumRule.GetExpectedVotes(next.VoterSet!.Options, next, 0);
-        return next.Expected != Record.Voting.Expected ? next.Expected : Record.HighestExpected;
-    }
+        next.Expected == 0 ? Record.HighestExpected : QuorumRule.GetExpectedVotes(next.VoterSet!.Options, next, 0);
 
     private bool NeedsWitness(VotingConfiguration next) => _isPrimary && !IsQuorateWithoutWitness(Record with { Pending = [next] });
 
@@ -266,8 +260,7 @@ public sealed partial class QuorumNode
     /// directories. The witness would refuse its votes until the cluster's number catches up.
     /// </summary>
     private bool IsConfigurationBehindWitness =>
-        _isPrimary && Record.Voting.ProtocolVersion >= ProtocolFeatures.WitnessCatchUp && _witnessVotingNumber > Record.Voting.Number
-        && IsQuorateWithoutWitness(Record);
+        _isPrimary && _witnessVotingNumber > Record.Voting.Number && IsQuorateWithoutWitness(Record);
 
     /// <summary>Starts a change, which carries the newest desired version. An uncommitted version needs a prepare round first.</summary>
     private void StartChangeRound(VotingConfiguration voting, Proposal? origin, IQuorumEffects effects)
@@ -442,8 +435,7 @@ public sealed partial class QuorumNode
 
         var next = Record.Voting with { Expected = expected - witness };
         // An excluded node that is present again cannot vote in another partition.
-        if (!_isPrimary && next.ProtocolVersion >= ProtocolFeatures.ExpectedVotesOverride)
-            next = next with { Excluded = [.. next.Excluded.Where(node => !IsPresent(node))] };
+        if (!_isPrimary) next = next with { Excluded = [.. next.Excluded.Where(node => !IsPresent(node))] };
 
         // Exclude the absent nodes when the expected votes drop. Their votes must not count in another partition as if nothing had changed.
         if (expected - witness < QuorumRule.GetExpectedVotes(ActiveOptions, Record.Voting, Record.HighestExpected))

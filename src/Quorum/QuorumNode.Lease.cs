@@ -80,9 +80,7 @@ public sealed partial class QuorumNode
     /// Returns false if an absent node can be quorate alone, as in two-node mode. That node may be acting too, so this view never gets an
     /// exclusive lease.
     /// </summary>
-    private bool MayBeExclusive(View view) => Record.Voting.ProtocolVersion >= ProtocolFeatures.AbsentNodeTracking
-        ? NodesQuorateAlone.All(node => Contains(view, node))
-        : ActiveAndPendingOptions.All(options => options.Mode != QuorumMode.TwoNode || view.Members.Count >= options.Voters.Count);
+    private bool MayBeExclusive(View view) => NodesQuorateAlone.All(node => Contains(view, node));
 
     private void RenewLease(QuorumLease lease)
     {

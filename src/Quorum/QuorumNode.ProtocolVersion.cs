@@ -16,16 +16,11 @@ namespace Membership.Quorum;
 /// </para>
 /// <para>
 /// A host can limit the version that its node offers for an upgrade. The announcement then carries the offer as a third number, and is
-/// repeated within the view when the offer changes. Older releases ignore both the number and the repetition.
+/// repeated within the view when the offer changes. See QuorumNode.OlderDaemons.cs for versions below the oldest supported one.
 /// </para>
 /// </content>
 public sealed partial class QuorumNode
 {
-    /// <summary>
-    /// The lowest effective upgrade limit. Releases up to this version ignore limits, and all members must start the same upgrades.
-    /// </summary>
-    private const uint UpgradeLimitMin = ProtocolVersions.V3;
-
     private readonly uint _supportedProtocolVersion;
     private readonly SortedDictionary<NodeId, uint> _memberProtocolVersions = [];   // as announced by the members of this view
     private readonly SortedDictionary<NodeId, uint> _memberUpgradeOffers = [];   // the same versions, lowered by each member's limit
@@ -40,9 +35,14 @@ public sealed partial class QuorumNode
 
     private uint LocalUpgradeOffer => ApplyUpgradeLimit(_supportedProtocolVersion, _upgradeLimit);
 
+    private uint LowestUpgradeOffer => _presentNodes.Min(node => _memberUpgradeOffers.GetValueOrDefault(node.Node));
+
+    /// <summary>The version under which this node decides, also before its record has been converted.</summary>
+    private uint ActiveProtocolVersion => Math.Max(Record.Voting.ProtocolVersion, _oldestProtocolVersion);
+
     /// <summary>
     /// Sets the highest protocol version that this node offers for an upgrade; null removes the limit. The limit takes effect when its
-    /// announcement is delivered. It does not affect a version that is active or pending, and a limit below 3 acts as 3.
+    /// announcement is delivered. It does not affect a version that is active or pending, and never acts below the oldest one.
     /// </summary>
     public void LimitProtocolUpgrade(uint? highest, IQuorumEffects effects)
     {
@@ -51,14 +51,15 @@ public sealed partial class QuorumNode
         if (_view is not null && LocalUpgradeOffer != previousOffer) SendProtocolVersion(effects);
     }
 
-    private static uint ApplyUpgradeLimit(uint supported, uint limit) => Math.Min(supported, Math.Max(limit, UpgradeLimitMin));
+    private uint ApplyUpgradeLimit(uint supported, uint limit) => Math.Min(supported, Math.Max(limit, _oldestProtocolVersion));
 
     private void AnnounceProtocolVersion(IQuorumEffects effects)
     {
         _memberProtocolVersions.Clear();
         _memberUpgradeOffers.Clear();
+        _convertingMembers.Clear();
         _unsupportedPeerVersion = 0;
-        if (_supportedProtocolVersion >= ProtocolFeatures.VersionNegotiation) SendProtocolVersion(effects);
+        SendProtocolVersion(effects);
     }
 
     /// <summary>Repeats a changed offer whose announcement may have been lost in a view change.</summary>
@@ -72,12 +73,13 @@ public sealed partial class QuorumNode
         var writer = BeginMessage(QuorumMessageKind.ProtocolVersion);
         writer.WriteUInt32(_supportedProtocolVersion);
         writer.WriteUInt32(Record.HighestProtocolVersion);
-        if (LocalUpgradeOffer < _supportedProtocolVersion) writer.WriteUInt32(LocalUpgradeOffer);
+        if (LocalUpgradeOffer < _supportedProtocolVersion || NeedsConversion) writer.WriteUInt32(LocalUpgradeOffer);
+        if (NeedsConversion) writer.WriteUInt32(_oldestProtocolVersion);
         effects.Submit(writer.ToArray());
     }
 
     /// <summary>
-    /// Handles a member's protocol version announcement. Any bytes after the upgrade offer come from a newer release and are ignored.
+    /// Handles a member's protocol version announcement. Any bytes after its four numbers come from a newer release and are ignored.
     /// </summary>
     private bool OnProtocolVersionMessage(Instant now, NodeId sender, RingId ring, ref StateReader reader, IQuorumEffects effects)
     {
@@ -94,7 +96,15 @@ public sealed partial class QuorumNode
         }
 
         _memberProtocolVersions[sender] = supported;
-        if (IsLocalVersionOutdated || active <= _supportedProtocolVersion) return true;
+        var convertsTo = reader.ReadUInt32();
+        if (!reader.HasFailed) _convertingMembers[sender] = convertsTo;
+        if (!IsLocalVersionOutdated && active > _supportedProtocolVersion) BecomeOutdated(sender, active, effects);
+        ReviewWithheldReport(effects);
+        return true;
+    }
+
+    private void BecomeOutdated(NodeId sender, uint active, IQuorumEffects effects)
+    {
         _unsupportedPeerVersion = active;
         PublishState(
             State with
@@ -106,7 +116,6 @@ public sealed partial class QuorumNode
                 Explanation = $"node {sender} uses protocol version {active}, but this daemon supports only versions up to "
                     + $"{_supportedProtocolVersion}: upgrade this daemon"
             }, effects);
-        return true;
     }
 
     /// <summary>
@@ -116,14 +125,14 @@ public sealed partial class QuorumNode
     private VotingConfiguration? FindProtocolUpgrade()
     {
         if (ActiveOptions.Voters.Any(voter => !IsPresent(voter.Node))) return null;
-        var offered = _presentNodes.Min(node => _memberUpgradeOffers.GetValueOrDefault(node.Node));
+        var offered = LowestUpgradeOffer;
         if (offered <= Record.Voting.ProtocolVersion) return null;
         var next = Record.Voting with { Number = NextConfigurationNumber, ProtocolVersion = offered };
         return DescribeQuorumLoss(next) is null ? next : null;
     }
 
     private NodeId[] FindNodesBlockingUpgrade(View? view) =>
-        view is null || Record.Epoch == 0 || Record.Voting.ProtocolVersion >= _supportedProtocolVersion
+        view is null || Record.Epoch == 0 || ActiveProtocolVersion >= _supportedProtocolVersion
         ? []
         :
         [

@@ -29,9 +29,6 @@ public sealed partial class QuorumNode : ILocalFileStatus
     /// <summary>The active configuration and the files that the members have reported.</summary>
     public ClusterConfigurationState Configuration { get; private set; }
 
-    /// <summary>True if some peer runs a version that predates replicated voter sets.</summary>
-    public bool HasPeersWithoutVoterSets { get; set; }
-
     /// <summary>The committed version of the managed configuration; null if none was ever applied.</summary>
     public DesiredVersion? Desired => Record.Voting.Desired;
 

@@ -53,11 +53,10 @@ public sealed partial class QuorumNode
         _hasAnnouncedGrant = isGranted;
         _grantWithdrawalDeadline = isGranted ? Instant.Never : now + ShortestLeases.LinkDown;
         if (isGranted)
-            _announcedGrant = (IdentifyGrant(response!, response!.Epoch), IdentifyGrant(response, response.LastGrantWithoutNode));
-        if (isGranted && Record.Voting.ProtocolVersion >= ProtocolFeatures.WitnessGrantHistory)
         {
+            _announcedGrant = (IdentifyGrant(response!, response!.Epoch), IdentifyGrant(response, response.LastGrantWithoutNode));
             var elsewhere = BeginMessage(QuorumMessageKind.LastGrantElsewhere);
-            elsewhere.WriteUInt32(response!.LastGrantWithoutNode is { } number ? (uint)Math.Min(number, UnknownGrant) : UnknownGrant);
+            elsewhere.WriteUInt32(response.LastGrantWithoutNode is { } number ? (uint)Math.Min(number, UnknownGrant) : UnknownGrant);
             effects.Submit(elsewhere.ToArray());
         }
 
@@ -147,7 +146,6 @@ public sealed partial class QuorumNode
     /// </summary>
     private QuorumRecord WithGrantHistory(QuorumRecord record)
     {
-        if (record.Voting.ProtocolVersion < ProtocolFeatures.WitnessGrantHistory) return record;
         var newest = _presentNodes.Max(static node => node.WitnessGrantNumber);
         // Members with an older grant may list nodes that others have met since.
         var unaccounted = _presentNodes.Where(node => node.WitnessGrantNumber == newest).SelectMany(static node => node.UnaccountedNodes);
@@ -172,7 +170,7 @@ public sealed partial class QuorumNode
     /// <summary>Persists the number of a grant that the witness gave to a view that was already primary.</summary>
     private void PersistWitnessGrant(IQuorumEffects effects)
     {
-        if (Record.Voting.ProtocolVersion < ProtocolFeatures.WitnessGrantHistory || _grantNumber <= Record.WitnessGrantNumber) return;
+        if (_grantNumber <= Record.WitnessGrantNumber) return;
         PersistRecord(Record with { WitnessGrantNumber = _grantNumber }, effects);
         ShareGrantHistory();
     }

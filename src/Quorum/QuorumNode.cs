@@ -36,7 +36,7 @@ public sealed partial class QuorumNode
     public QuorumNode(QuorumOptions options, ulong incarnation, QuorumRecord? record, string text = "")
     {
         _self = options.Self;
-        _supportedProtocolVersion = options.SupportedProtocolVersion;
+        (_oldestProtocolVersion, _supportedProtocolVersion) = (options.OldestProtocolVersion, options.SupportedProtocolVersion);
         _incarnation = incarnation;
         _localFileVoterSet = new VoterSet(options, text);
         Record = RestoreRecord(record ?? QuorumRecord.Empty);
@@ -112,10 +112,8 @@ public sealed partial class QuorumNode
             QuorumMessageKind.Acknowledge => OnChangeAcknowledged(now, delivery.Sender, ring, ref reader, effects),
             QuorumMessageKind.Witness => OnWitnessMessage(now, delivery.Sender, ring, ref reader, effects),
             QuorumMessageKind.WitnessVotingNumber => OnWitnessVotingNumberMessage(now, ring, ref reader, effects),
-            QuorumMessageKind.LastGrantElsewhere when _supportedProtocolVersion >= ProtocolFeatures.WitnessGrantHistory =>
-                OnLastGrantElsewhereMessage(ring, ref reader),
-            QuorumMessageKind.ProtocolVersion when _supportedProtocolVersion >= ProtocolFeatures.VersionNegotiation =>
-                OnProtocolVersionMessage(now, delivery.Sender, ring, ref reader, effects),
+            QuorumMessageKind.LastGrantElsewhere => OnLastGrantElsewhereMessage(ring, ref reader),
+            QuorumMessageKind.ProtocolVersion => OnProtocolVersionMessage(now, delivery.Sender, ring, ref reader, effects),
             _ => false,
         };
         if (!isWellFormed) MalformedCount++;
@@ -171,26 +169,24 @@ public sealed partial class QuorumNode
 
     private void BeginStateExchange(View view, bool wasQuorate, IQuorumEffects effects)
     {
-        _isSynchronizing = true;
+        (_isSynchronizing, IsWithholdingReport) = (true, NeedsConversion);
         AnnounceProtocolVersion(effects);
-        var report =
-            new QuorumReport(_waitsForAll, wasQuorate, _isFresh, _recordBeforeBootstrap ?? Record) { FileVoterSet = _localFileVoterSet };
-        var full = BeginMessage(QuorumMessageKind.FullReport);
-        report.WriteWithVoterSets(full);
-        effects.Submit(full.ToArray());
-        if (HasPeersWithoutVoterSets && Record.HighestProtocolVersion < ProtocolFeatures.VersionNegotiation)
-        {
-            var plain = BeginMessage(QuorumMessageKind.Report);
-            report.Write(plain);
-            effects.Submit(plain.ToArray());
-        }
+        if (!IsWithholdingReport) SendReport(wasQuorate, effects);
 
         // Local state is enough to detect that quorum is lost. Gaining quorum requires the reports of all members.
         PresentNode[] present = [.. view.Members.Select(member => new PresentNode(member.Node, false, wasQuorate, false))];
         var decision = QuorumRule.Decide(
             new QuorumInput(ActiveOptions, Record, present, false) { NodesInConfigurationFiles = NodesInConfigFiles });
         if (wasQuorate && !decision.IsQuorate) PublishState(CreateState(view, decision, true), effects);
-        else State = State with { IsSynchronizing = true, OutdatedMembers = [], NodesBlockingUpgrade = [] };
+        else State = State with { IsSynchronizing = true, OutdatedMembers = [], RefusedMembers = [], NodesBlockingUpgrade = [] };
+    }
+
+    private void SendReport(bool wasQuorate, IQuorumEffects effects)
+    {
+        var writer = BeginMessage(QuorumMessageKind.FullReport);
+        new QuorumReport(_waitsForAll, wasQuorate, _isFresh, _recordBeforeBootstrap ?? Record) { FileVoterSet = _localFileVoterSet }
+            .Write(writer);
+        effects.Submit(writer.ToArray());
     }
 
     private bool OnReport(Instant now, NodeId sender, RingId ring, QuorumReport? report, IQuorumEffects effects)
@@ -198,7 +194,9 @@ public sealed partial class QuorumNode
         // A release without that protocol version could not parse the report either.
         if (report is null || report.Record.HighestProtocolVersion > _supportedProtocolVersion) return false;
         if (!IsCurrentRing(ring) || !_isSynchronizing || _isInTransitionalView || IsLocalVersionOutdated) return true;
-        if (!_reports.TryAdd(sender, report) || _reports.Count < _view!.Members.Count) return true;
+        if (!_reports.TryAdd(sender, report)) return true;
+        ReviewWithheldReport(effects);
+        if (_reports.Count < _view!.Members.Count) return true;
         _isSynchronizing = false;
         var record = QuorumReport.Merge(_reports.Values);
         _presentNodes =
@@ -210,6 +208,7 @@ public sealed partial class QuorumNode
                     {
                         WitnessGrantNumber = pair.Value.Record.WitnessGrantNumber,
                         UnaccountedNodes = pair.Value.Record.UnaccountedNodes,
+                        BlocksQuorum = ActsUnderOlderVersion(pair.Key, pair.Value, record),
                     }),
         ];
         foreach (var (node, memberReport) in _reports)
@@ -276,7 +275,7 @@ public sealed partial class QuorumNode
     /// </summary>
     private void BecomePrimary(IQuorumEffects effects)
     {
-        var record = WithGrantHistory(Record);
+        var record = WithGrantHistory(WithSupportedVersion(Record));
         _waitsForAll = _isFresh = false;
         _recordBeforeBootstrap = null;
         _presentNodes = [.. _presentNodes.Select(node => node with { WaitsForAll = false, IsFresh = false })];
@@ -288,9 +287,8 @@ public sealed partial class QuorumNode
     {
         if (!ActiveOptions.TrackExpectedVotes) return;
 
-        // Let a pending change complete first. It was agreed under fewer expected votes and might never reach quorum under more. Nodes
-        // without protocol versions do not wait, so if one is present no member waits.
-        if (Record.Pending.Count > 0 && _presentNodes.All(node => _memberProtocolVersions.GetValueOrDefault(node.Node) > 0)) return;
+        // Let a pending change complete first. It was agreed under fewer expected votes and might never reach quorum under more.
+        if (Record.Pending.Count > 0) return;
         var expected = QuorumRule.GetExpectedVotes(ActiveOptions, Record.Voting, Record.HighestExpected);
         if (expected > Record.HighestExpected) PersistRecord(Record with { HighestExpected = expected }, effects);
     }
@@ -350,12 +348,10 @@ public sealed partial class QuorumNode
         TieBreakerNode = QuorumRule.FindTieBreakerNode(ActiveOptions, Record.Voting.LastPrimaryMembers),
         MinimumEra = _minimumEra,
         LongestLeases = LongestLeases,
-        ProtocolVersion = Record.Voting.ProtocolVersion,
-        IsProtocolUpgradePending = !_startedProtocolUpgrade && Record.HighestProtocolVersion > Record.Voting.ProtocolVersion,
+        ProtocolVersion = ActiveProtocolVersion,
+        IsProtocolUpgradePending = !_startedProtocolUpgrade && Record.HighestProtocolVersion > ActiveProtocolVersion,
         OutdatedMembers = isSynchronizing ? [] : [.. _presentNodes.Where(static node => node.IsOutdated).Select(static node => node.Node)],
-        HasPreVersioningMember = !isSynchronizing
-            && _presentNodes.Exists(
-                node => node is { IsOutdated: true, WasQuorate: true } && !_memberProtocolVersions.ContainsKey(node.Node)),
+        RefusedMembers = isSynchronizing ? [] : [.. _presentNodes.Where(static node => node.BlocksQuorum).Select(static node => node.Node)],
         NodesBlockingUpgrade = isSynchronizing ? [] : FindNodesBlockingUpgrade(view),
         HasOlderDaemon = !isSynchronizing
             && _presentNodes.Exists(node => _memberProtocolVersions.GetValueOrDefault(node.Node) < _supportedProtocolVersion),

@@ -66,10 +66,10 @@ public sealed record QuorumOptions
     /// <summary>The id of the local node.</summary>
     public required NodeId Self { get; init; }
 
-    /// <summary>
-    /// The highest protocol version that this node supports. This setting is local and not replicated. With 0, the node behaves like a
-    /// release that predates protocol versions.
-    /// </summary>
+    /// <summary>The lowest protocol version that this node runs. This setting is local and not replicated.</summary>
+    public uint OldestProtocolVersion { get; init; } = ProtocolVersions.Oldest;
+
+    /// <summary>The highest protocol version that this node supports. This setting is local and not replicated.</summary>
     public uint SupportedProtocolVersion { get; init; } = ProtocolVersions.Newest;
 
     /// <summary>All configured nodes, in ascending id order.</summary>

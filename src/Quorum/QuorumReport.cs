@@ -14,17 +14,11 @@ internal sealed record QuorumReport(bool WaitsForAll, bool WasQuorate, bool IsFr
     /// <summary>The voter set in the member's configuration file; null if the member runs an older version that does not send it.</summary>
     public VoterSet? FileVoterSet { get; init; }
 
-    /// <summary>Writes the report after the message header, in the format that older versions understand.</summary>
+    /// <summary>Writes the report after the message header, including the voter sets and the member's file.</summary>
     public void Write(StateWriter writer)
     {
         writer.WriteByte((byte)((WaitsForAll ? WaitsForAllFlag : 0) | (WasQuorate ? WasQuorateFlag : 0) | (IsFresh ? IsFreshFlag : 0)));
         writer.WriteQuorumRecord(Record);
-    }
-
-    /// <summary>Writes the report including the voter sets and the member's file.</summary>
-    public void WriteWithVoterSets(StateWriter writer)
-    {
-        Write(writer);
         writer.WriteVoterSets(Record, FileVoterSet);
     }
 

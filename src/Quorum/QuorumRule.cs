@@ -29,6 +29,7 @@ public static class QuorumRule
     public static QuorumDecision Decide(QuorumInput input)
     {
         var decision = DecideForConfiguration(input, input.Record.Voting);
+        if (input.Present.Any(static node => node.BlocksQuorum)) return AsBlocked(input, decision);
         if (!decision.IsQuorate) return decision;
         foreach (var pending in input.Record.Pending)
         {
@@ -73,18 +74,14 @@ public static class QuorumRule
 
         // Nodes are excluded because they might vote in another partition. With every node present there is no other partition, so all
         // votes count again.
-        if (voting.ProtocolVersion >= ProtocolFeatures.FullMembershipCheck && voting.Excluded.Count > 0 && AreAllKnownNodesPresent(input))
-            voting = voting with { Excluded = [] };
+        if (voting.Excluded.Count > 0 && AreAllKnownNodesPresent(input)) voting = voting with { Excluded = [] };
         var expected = GetExpectedVotes(options, voting, input.Record.HighestExpected)
             + (options.Witness == WitnessAlgorithm.None ? 0 : options.WitnessVotes);
 
         // A grant counts only for configurations that name the active witness. The witness of another configuration has not been asked.
         var isGranted = input.IsWitnessGranted && options.WitnessName == GetEffectiveOptions(input, input.Record.Voting).WitnessName;
         var votes = isGranted ? options.WitnessVotes : 0;
-        var ignoresFresh = input.Present.Any(static node => node.IsFresh)
-            && !(voting.ProtocolVersion >= ProtocolFeatures.FullMembershipCheck
-                ? AreAllKnownNodesPresent(input)
-                : AreAllPresent(input, options));
+        var ignoresFresh = input.Present.Any(static node => node.IsFresh) && !AreAllKnownNodesPresent(input);
         foreach (var voter in options.Voters)
         {
             if (TryFindPresentNode(input.Present, voter.Node, out var present) && Counts(present)) votes += voting.GetEffectiveVotes(voter);
@@ -93,8 +90,7 @@ public static class QuorumRule
         var needed = options.Mode == QuorumMode.TwoNode ? 1 : (expected / 2) + 1;
 
         // If all nodes with votes have left cleanly, the expected votes are 0. Zero of zero votes is not a tie.
-        var isTie = options.TieBreaker != TieBreakerKind.None && votes < needed && expected % 2 == 0 && votes == expected / 2
-            && (votes > 0 || voting.ProtocolVersion < ProtocolFeatures.NoTieWithoutVotes);
+        var isTie = options.TieBreaker != TieBreakerKind.None && votes < needed && expected % 2 == 0 && votes == expected / 2 && votes > 0;
         var tieBreakerNode = isTie ? FindTieBreakerNode(options, voting.LastPrimaryMembers) : null;
         var isTieWon = tieBreakerNode is { } node && TryFindPresentNode(input.Present, node, out var tieBreakerMember)
             && Counts(tieBreakerMember);
@@ -139,6 +135,17 @@ public static class QuorumRule
             + $"since they started, these daemons have seen neither all nodes nor a quorate partition",
         Flags = [.. decision.Flags, "waiting-for-all"],
     };
+
+    private static QuorumDecision AsBlocked(QuorumInput input, QuorumDecision decision)
+    {
+        NodeId[] nodes = [.. input.Present.Where(static node => node.BlocksQuorum).Select(static node => node.Node)];
+        return decision with
+        {
+            IsQuorate = false,
+            Explanation = $"{NodeText.FromNodeList(nodes)} {(nodes.Length == 1 ? "runs" : "run")} an older release that still acts under "
+                + $"its own protocol version, so the other members must not act",
+        };
+    }
 
     /// <summary>Returns the node whose partition wins an even split, or null if no node qualifies.</summary>
     internal static NodeId? FindTieBreakerNode(QuorumOptions options, IReadOnlyList<NodeId> last)

@@ -81,9 +81,9 @@ public sealed record QuorumState(
     /// <summary>
     /// The cluster protocol version, which determines how all members decide about quorum, resources and locks. Members that applied an
     /// operation differently would diverge and could start a resource twice. The version therefore increases at one log position, once
-    /// every node supports it, and never decreases. 0 is the behaviour of releases that predate protocol versions.
+    /// every node supports it, and never decreases. It is never below <see cref="ProtocolVersions.Oldest"/>.
     /// </summary>
-    public uint ProtocolVersion { get; init; }
+    public uint ProtocolVersion { get; init; } = ProtocolVersions.Oldest;
 
     /// <summary>
     /// True if an earlier view started a protocol upgrade that another partition may have committed. No decisions are made under the old
@@ -97,10 +97,9 @@ public sealed record QuorumState(
     public IReadOnlyCollection<NodeId> OutdatedMembers { get; init; } = [];
 
     /// <summary>
-    /// True if an outdated member was quorate until this view and predates protocol versions. Such a member never learns that it is
-    /// excluded, and keeps what it holds while it stays in the ring.
+    /// The members whose older release keeps this node from having quorum (invariant I77). They must be stopped or upgraded.
     /// </summary>
-    public bool HasPreVersioningMember { get; init; }
+    public IReadOnlyCollection<NodeId> RefusedMembers { get; init; } = [];
 
     /// <summary>
     /// The nodes that block an upgrade to this node's highest protocol version, because they run an older release, have a lower upgrade

@@ -5,7 +5,7 @@ namespace Membership.Quorum;
 /// <summary>The message types of the quorum service.</summary>
 internal enum QuorumMessageKind : byte
 {
-    /// <summary>A member's quorum record, sent once in each view that has new members.</summary>
+    /// <summary>A <see cref="FullReport"/> without voter sets. Only daemons that predate them send it, and they are refused.</summary>
     Report = 1,
 
     /// <summary>A proposal to change the voting configuration or to end wait-for-all.</summary>
@@ -17,10 +17,7 @@ internal enum QuorumMessageKind : byte
     /// <summary>Announces whether the sender holds the witness's grant for this view.</summary>
     Witness = 4,
 
-    /// <summary>
-    /// A <see cref="Report"/> that also has the voter sets and the sender's file. Older versions ignore it, so a plain report follows for
-    /// them.
-    /// </summary>
+    /// <summary>A member's quorum record, its voter sets and its file, sent once in each view that has new members.</summary>
     FullReport = 5,
 
     /// <summary>The sender has reloaded its configuration file.</summary>
@@ -33,14 +30,15 @@ internal enum QuorumMessageKind : byte
     ReadFiles = 8,
 
     /// <summary>
-    /// The sender's highest supported protocol version and the version that it uses, then its upgrade offer if that is lower. Sent before
-    /// the report, and again when the offer changes. Releases without protocol versions ignore this message and never send it.
+    /// The sender's highest supported protocol version and the version that it uses, then its upgrade offer if that is lower. A sender
+    /// whose record needs conversion always adds the offer, and then its oldest version. Sent before the report, and again when the offer
+    /// changes. Releases without protocol versions ignore this message and never send it.
     /// </summary>
     ProtocolVersion = 9,
 
     /// <summary>
     /// The number of the latest witness grant to a ring without the sender. Precedes a <see cref="Witness"/> message that announces a
-    /// grant, from protocol version 1 on.
+    /// grant.
     /// </summary>
     LastGrantElsewhere = 10,
 
@@ -63,10 +61,10 @@ internal enum ProposalKind : byte
     /// <summary>Ends wait-for-all on all members, because the sender's start wait has elapsed.</summary>
     EndWait = 6,
 
-    /// <summary>An operator confirms that a node is down, so the cluster stops waiting for it. Used from protocol version 1 on.</summary>
+    /// <summary>An operator confirms that a node is down, so the cluster stops waiting for it.</summary>
     ConfirmDown = 7,
 
-    /// <summary>Commits the next version of the managed configuration. Used from protocol version 4 on.</summary>
+    /// <summary>Commits the next version of the managed configuration.</summary>
     SetDesired = 8,
 }
 

@@ -30,8 +30,8 @@ internal static class VoterSetCodec
         writer.WriteUInt64((ulong)record.EarlierLeaseDurations.Lease.Ticks);
         writer.WriteUInt64((ulong)record.EarlierLeaseDurations.LinkDown.Ticks);
 
-        // Versions that predate protocol version numbers cannot parse the fields below. That is intended: they must reject such a record.
-        if (record.HighestProtocolVersion < ProtocolFeatures.VersionNegotiation) return;
+        // An empty record, or an unconverted one of version 0, has none of the fields below.
+        if (record.HighestProtocolVersion < EarlierEncodings.Versioned) return;
         foreach (var voting in record.Pending.Prepend(record.Voting))
         {
             writer.WriteUInt32(voting.ProtocolVersion);
@@ -93,7 +93,7 @@ internal static class VoterSetCodec
             UnaccountedNodes = reader.ReadShortNodeList(),
         };
         // The writer omits these fields at protocol version 0.
-        if (record.HighestProtocolVersion < ProtocolFeatures.VersionNegotiation) reader.MarkFailed();
+        if (record.HighestProtocolVersion < EarlierEncodings.Versioned) reader.MarkFailed();
         return reader.HasFailed || reader.IsComplete ? record : ReadDesiredVersions(ref reader, record);
     }
 

@@ -33,7 +33,10 @@ public sealed record VotingConfiguration(
     /// </summary>
     public VoterSet? VoterSet { get; init; }
 
-    /// <summary>The cluster protocol version. See <see cref="QuorumState.ProtocolVersion"/>.</summary>
+    /// <summary>
+    /// The cluster protocol version; see <see cref="QuorumState.ProtocolVersion"/>. Until the first primary view of this release it is 0,
+    /// or the version that an earlier release wrote.
+    /// </summary>
     public uint ProtocolVersion { get; init; }
 
     /// <summary>

@@ -16,8 +16,11 @@ public readonly record struct LogPosition(ulong Era, ulong Step)
 /// <param name="Node">The member's node id.</param>
 /// <param name="Incarnation">The member's short incarnation id.</param>
 /// <param name="Local">The data that the member's <see cref="IReplicatedTable.WriteLocal"/> wrote at the start of the view.</param>
-/// <param name="ProtocolVersion">The protocol version in which the local data is encoded.</param>
-public sealed record ReplicaMember(NodeId Node, ulong Incarnation, ReadOnlyMemory<byte> Local, uint ProtocolVersion = 0)
+/// <param name="ProtocolVersion">
+/// The protocol version in which the local data is encoded. It can be one of the <see cref="EarlierEncodings"/>.
+/// </param>
+public sealed record ReplicaMember(
+    NodeId Node, ulong Incarnation, ReadOnlyMemory<byte> Local, uint ProtocolVersion = ProtocolVersions.Oldest)
 {
     /// <summary>
     /// True if the member's state differs from the adopted state, or the member knows of an era later than its state. The adopted state's

@@ -7,10 +7,7 @@ namespace Membership.Replication;
 /// <param name="Tables">The output of <see cref="IInlineReplicatedTable.WriteDurable"/> for each table.</param>
 public sealed record PersistedTableState(LogPosition Position, IReadOnlyList<byte[]> Tables)
 {
-    /// <summary>
-    /// The protocol version in which the tables are encoded. A release that predates version numbers cannot read a record with a version
-    /// above 0.
-    /// </summary>
+    /// <summary>The protocol version in which the tables are encoded. A table converts an earlier one when it reads the record.</summary>
     public uint ProtocolVersion { get; init; }
 
     /// <summary>The lock manager's restart leases, which change independently of the tables. Null if there has never been one.</summary>
@@ -21,7 +18,7 @@ public sealed record PersistedTableState(LogPosition Position, IReadOnlyList<byt
         var writer = new StateWriter();
         writer.WritePosition(Position);
         writer.WriteBlobs(Tables);
-        if (ProtocolVersion >= ProtocolFeatures.VersionedTables || LockRestartLeases is not null) writer.WriteUInt32(ProtocolVersion);
+        if (ProtocolVersion >= EarlierEncodings.Versioned || LockRestartLeases is not null) writer.WriteUInt32(ProtocolVersion);
         if (LockRestartLeases is not null) writer.WriteBlob(LockRestartLeases);
         return writer.ToArray();
     }
@@ -33,7 +30,7 @@ public sealed record PersistedTableState(LogPosition Position, IReadOnlyList<byt
         var record = new PersistedTableState(reader.ReadPosition(), reader.ReadBlobs());
         if (reader.IsComplete) return record;
         record = record with { ProtocolVersion = reader.ReadUInt32() };
-        if (reader.IsComplete) return record.ProtocolVersion >= ProtocolFeatures.VersionedTables ? record : null;
+        if (reader.IsComplete) return record.ProtocolVersion >= EarlierEncodings.Versioned ? record : null;
         record = record with { LockRestartLeases = reader.ReadBlob().ToArray() };
         return reader.IsComplete ? record : null;
     }

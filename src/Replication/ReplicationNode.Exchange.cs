@@ -48,7 +48,7 @@ public sealed partial class ReplicationNode
         _hasReported = true;
         // Not null: set by OnView.
         var mustConfirmExpiry = _previousView == default
-            ? _protocolVersion >= ProtocolFeatures.AbsentNodeTracking && _quorum!.NodesQuorateAlone.Contains(_options.Self)
+            ? _quorum!.NodesQuorateAlone.Contains(_options.Self)
             : _previousView.MustConfirmExpiry;
         var report = new ReplicationReport(
             _highestEra, Position, _isRestoredFromDisk, _previousView.Ring, _previousView.Count, _previousView.EarlierLeasesExpired,
@@ -200,10 +200,8 @@ public sealed partial class ReplicationNode
         if (_quorumGain != QuorumGainCause.None) return continuing;
         foreach (var (_, (_, candidate)) in _reports)
         {
-            // Not null in a primary view.
             if (candidate.PreviousRing == default || !IsQuorumContinuous(candidate.WitnessGrant)
-                || (_quorum!.ProtocolVersion >= ProtocolFeatures.DivergenceTracking
-                    && candidate.PreviousRing != _reports[newest].Report.PreviousRing))
+                || candidate.PreviousRing != _reports[newest].Report.PreviousRing)
                 continue;
             foreach (var (node, (_, report)) in _reports)
             {

@@ -1,5 +1,4 @@
 using Membership.Links;
-using Membership.Quorum;
 using Membership.Totem;
 
 namespace Membership.Replication;
@@ -129,10 +128,8 @@ public sealed partial class ReplicationNode
     /// Returns true if this node comes from a different primary view than the member whose state is adopted, so that state lacks this
     /// node's grants.
     /// </summary>
-    // Not null in a primary view.
     private bool WasInOtherPrimaryView(NodeId newest) =>
-        _quorum!.ProtocolVersion >= ProtocolFeatures.DivergenceTracking && _reports[_options.Self].Report.PreviousRing is var from
-        && from != default && from != _reports[newest].Report.PreviousRing;
+        _reports[_options.Self].Report.PreviousRing is var from && from != default && from != _reports[newest].Report.PreviousRing;
 
     /// <summary>
     /// Returns true if a node that joins the continuing members must confirm lease expiry. It must if it can be quorate alone under the
@@ -140,17 +137,12 @@ public sealed partial class ReplicationNode
     /// </summary>
     // Not null in a primary view.
     private bool MayHaveBeenQuorateAlone(NodeId node, SortedSet<NodeId> continuing) =>
-        _quorum!.ProtocolVersion >= ProtocolFeatures.AbsentNodeTracking && !continuing.Contains(node)
-        && (_quorum.NodesQuorateAlone.Contains(node) || _reports[node].Report.MustConfirmExpiry);
+        !continuing.Contains(node) && (_quorum!.NodesQuorateAlone.Contains(node) || _reports[node].Report.MustConfirmExpiry);
 
-    /// <summary>
-    /// True if every node that can be quorate alone is present or confirmed down, and no member renews a lease that the tables do not
-    /// track.
-    /// </summary>
+    /// <summary>True if every node that can be quorate alone is present or confirmed down.</summary>
     private bool AreSoloQuorateNodesAccountedFor =>
         // Both not null in a primary view.
-        !_quorum!.HasPreVersioningMember
-        && _quorum.NodesQuorateAlone.All(
+        _quorum!.NodesQuorateAlone.All(
             node => _view!.Members.Any(member => member.Node == node) || _tables.Any(table => table.ConfirmedDown.Contains(node)));
 
     private void SendExpiryConfirmation(IReplicationEffects effects)
@@ -160,33 +152,27 @@ public sealed partial class ReplicationNode
             BeginMessage(_hasSentExpiryConfirmation ? MessageKind.LeasesExpired : MessageKind.IndefinitePartition).ToArray());
     }
 
-    /// <summary>
-    /// True if expiry confirmations are ignored, which is the case in a transitional view under protocol version 0. Later versions apply
-    /// them there, because members that delivered them in the regular view may already have started resources, and the table must reflect
-    /// that.
-    /// </summary>
-    private bool IgnoresExpiryConfirmations => _isInTransitionalView && _protocolVersion < ProtocolFeatures.DurableLeaseExpiry;
-
+    // Both kinds of confirmation also count in a transitional view. Members that delivered them in the regular view may already have
+    // started resources, and the table must reflect that.
     private bool OnPartitionConfirmation(NodeId sender)
     {
-        if (!IsPrimary || IgnoresExpiryConfirmations || EarlierLeasesExpired || !_awaitingAnyConfirmation.Remove(sender)
-            || _awaitingAnyConfirmation.Count > 0)
+        if (!IsPrimary || EarlierLeasesExpired || !_awaitingAnyConfirmation.Remove(sender) || _awaitingAnyConfirmation.Count > 0)
             return true;
         AdvanceLogPosition();
-        _hasChanged |= _protocolVersion >= ProtocolFeatures.DurableLeaseExpiry && _inlineTables.Count > 0;
+        _hasChanged |= _inlineTables.Count > 0;
         foreach (var table in _tables) table.OnIndefinitePartition(Position);
         return true;
     }
 
     private bool OnExpiryConfirmation(NodeId sender)
     {
-        if (!IsPrimary || IgnoresExpiryConfirmations || EarlierLeasesExpired) return true;
+        if (!IsPrimary || EarlierLeasesExpired) return true;
         _awaitingAnyConfirmation.Remove(sender);
         _pendingExpiryConfirmers.Remove(sender);
         if (_pendingExpiryConfirmers.Count > 0) return true;
         (EarlierLeasesExpired, _isProvisional) = (true, false);
         AdvanceLogPosition();
-        _hasChanged |= _protocolVersion >= ProtocolFeatures.DurableLeaseExpiry && _inlineTables.Count > 0;
+        _hasChanged |= _inlineTables.Count > 0;
         foreach (var table in _tables) table.OnEarlierLeasesExpired(Position);
         return true;
     }

@@ -60,7 +60,7 @@ public sealed partial class ReplicationNode
             _inlineTables[table].ReadDurable(ref reader);
         }
 
-        SetProtocolVersion(Math.Max(record.ProtocolVersion, ProtocolVersions.V4));
+        SetProtocolVersion(Math.Max(record.ProtocolVersion, ProtocolVersions.Oldest));
         (Position, _highestEra, _persistedTables, _persistedProtocolVersion, _isRestoredFromDisk) =
             (record.Position, record.Position.Era, [.. record.Tables], record.ProtocolVersion, true);
     }

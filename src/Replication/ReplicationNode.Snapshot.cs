@@ -27,8 +27,7 @@ public sealed partial class ReplicationNode
 
     /// <summary>True if an absent node can be quorate alone under the current or previous voting configuration.</summary>
     // Not null in a primary view.
-    private bool MayAbsentNodeBeQuorate =>
-        _quorum!.ProtocolVersion >= ProtocolFeatures.AbsentNodeTracking && !_quorum.NodesQuorateAlone.All(_reports.ContainsKey);
+    private bool MayAbsentNodeBeQuorate => !_quorum!.NodesQuorateAlone.All(_reports.ContainsKey);
 
     private bool IsInPrimaryView => IsPrimary || IsReceivingSnapshot;
 

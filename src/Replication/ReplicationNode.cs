@@ -23,7 +23,7 @@ public sealed partial class ReplicationNode
     private readonly ISnapshotReplicatedTable? _snapshotTable;
     private readonly Queue<PendingOperation> _pendingOperations = new();
     private SortedDictionary<NodeId, (ulong Incarnation, ulong Number)> _lastAppliedPerNode = [];
-    private uint _protocolVersion = ProtocolVersions.V4;   // the protocol version that the local tables use
+    private uint _protocolVersion;   // the protocol version that the local tables use
     private ulong _lastOperationNumber;
     private View? _view;
     private QuorumState? _quorum;
@@ -47,6 +47,7 @@ public sealed partial class ReplicationNode
         (_options, _incarnation, _tables, _inlineTables, _snapshotTable) =
             (options, incarnation, tables, [.. tables.OfType<IInlineReplicatedTable>()],
                 tables.OfType<ISnapshotReplicatedTable>().SingleOrDefault());
+        SetProtocolVersion(ProtocolVersions.Oldest);
         if (record is not null) RestoreRecord(record);
     }
 
@@ -67,10 +68,7 @@ public sealed partial class ReplicationNode
     /// <summary>The number of malformed messages that were dropped.</summary>
     public long MalformedMessageCount { get; private set; }
 
-    /// <summary>
-    /// The members whose state report is still missing. The tables are blocked until all have reported. A member that never reports runs a
-    /// release without these tables.
-    /// </summary>
+    /// <summary>The members whose state report is still missing. The tables are blocked until all have reported.</summary>
     public IReadOnlyList<NodeId> MembersYetToReport => _isExchanging && _hasReported ? [.. MissingReporters] : [];
 
     /// <summary>
@@ -232,8 +230,8 @@ public sealed partial class ReplicationNode
         SnapshotChunk,
 
         /// <summary>
-        /// The offset added to the other kinds when the protocol version is above 0. The version number then follows the header. Releases
-        /// that predate version numbers ignore these kinds.
+        /// The offset added to the other kinds, which shows that the protocol version follows the header. A message without it is of
+        /// version 0; see <see cref="EarlierEncodings"/>.
         /// </summary>
         VersionedOffset,
     }
@@ -254,12 +252,10 @@ public sealed partial class ReplicationNode
     private StateWriter BeginMessage(MessageKind kind, uint protocolVersion)
     {
         var writer = new StateWriter { ProtocolVersion = protocolVersion };
-        writer.WriteByte(
-            (byte)(_options.FirstMessageKind
-                + (byte)(protocolVersion >= ProtocolFeatures.VersionedTables ? kind + (byte)MessageKind.VersionedOffset : kind)));
+        writer.WriteByte((byte)(_options.FirstMessageKind + (byte)MessageKind.VersionedOffset + (byte)kind));
         writer.WriteRingId(_view!.Id.Ring);   // not null: called only within a view
         writer.WriteUInt32(_exchangeRound);
-        if (protocolVersion >= ProtocolFeatures.VersionedTables) writer.WriteUInt32(protocolVersion);
+        writer.WriteUInt32(protocolVersion);
         return writer;
     }
 
@@ -325,12 +321,11 @@ public sealed partial class ReplicationNode
     }
 
     /// <summary>
-    /// Advances the log position. A fencing token has 22 bits for the step (32 in protocol version 0), so all members start a new era
-    /// before the step overflows.
+    /// Advances the log position. A fencing token has 22 bits for the step, so all members start a new era before the step overflows.
     /// </summary>
     private void AdvanceLogPosition()
     {
-        var isLast = Position.Step >= (_protocolVersion >= ProtocolFeatures.BoundedEras ? _options.StepsPerEraMax : uint.MaxValue);
+        var isLast = Position.Step >= _options.StepsPerEraMax;
         Position = isLast ? new LogPosition(++_highestEra, 0) : Position with { Step = Position.Step + 1 };
         _hasNewEra |= isLast;
     }

@@ -21,12 +21,11 @@ namespace Membership.Replication;
 /// <param name="State">The serialized tables and the last applied operation of each node.</param>
 /// <param name="Local">The node-local data of each table.</param>
 /// <param name="AnnouncedPosition">
-/// The log position up to which the member applied operations, and announced their results, as part of its last primary view. Not sent in
-/// protocol version 0.
+/// The log position up to which the member applied operations, and announced their results, as part of its last primary view.
 /// </param>
 /// <param name="IsProvisional">
 /// True if the state started empty and an absent node may still hold leases. Nothing has been granted from such a state, so any established
-/// state takes precedence. Sent from protocol version 1 on.
+/// state takes precedence.
 /// </param>
 /// <param name="ProtocolVersion">The protocol version in which the report is encoded. It is sent in the message header.</param>
 internal sealed record ReplicationReport(
@@ -50,8 +49,8 @@ internal sealed record ReplicationReport(
     /// <summary>The SHA-256 digest of a state that was omitted, or null if <see cref="State"/> is present.</summary>
     public byte[]? OmittedStateDigest { get; private init; }
 
-    /// <summary>Returns the report with a digest in place of its state, or null if that is not supported or not worthwhile.</summary>
-    public ReplicationReport? Abridge() => ProtocolVersion >= ProtocolFeatures.StateDigests && State.Length >= AbridgedStateBytesMin
+    /// <summary>Returns the report with a digest in place of its state, or null if that is not worthwhile.</summary>
+    public ReplicationReport? Abridge() => State.Length >= AbridgedStateBytesMin
         ? this with { State = [], OmittedStateDigest = SHA256.HashData(State) }
         : null;
 
@@ -81,7 +80,6 @@ internal sealed record ReplicationReport(
         writer.WriteUInt32(WitnessGrant);
         writer.WriteBlob(State);
         writer.WriteBlobs(Local);
-        if (ProtocolVersion < ProtocolFeatures.VersionedTables) return;
         writer.WritePosition(AnnouncedPosition);
         writer.WriteBoolean(IsProvisional);
         if (OmittedStateDigest is not null) writer.WriteBlob(OmittedStateDigest);
@@ -97,10 +95,10 @@ internal sealed record ReplicationReport(
         var grant = reader.ReadUInt32();
         var state = reader.ReadBlob().ToArray();
         var local = reader.ReadBlobs();
-        var (announced, isProvisional) = reader.ProtocolVersion >= ProtocolFeatures.VersionedTables
+        var (announced, isProvisional) = reader.ProtocolVersion >= EarlierEncodings.Versioned
             ? (reader.ReadPosition(), reader.ReadBoolean())
             : default;
-        var digest = state.Length == 0 && reader.ProtocolVersion >= ProtocolFeatures.StateDigests ? reader.ReadBlob().ToArray() : null;
+        var digest = state.Length == 0 ? reader.ReadBlob().ToArray() : null;
         return reader.IsComplete && local.Length == tables
             ? new ReplicationReport(
                 highest, position, isFromRecord, from, count, earlierLeasesExpired, mustConfirmExpiry, grant, state, local, announced,

@@ -54,6 +54,7 @@ internal static class ProtoConverter
         Revision = revision,
         TNs = now.Nanoseconds,
         Flags = { state.Flags },
+        Rules = state.ProtocolVersion,
     };
 
     /// <summary>Adds the quorum lease times, with the remaining durations relative to now.</summary>

@@ -322,8 +322,7 @@ public sealed class TestCluster : IAsyncDisposable
         await Task.WhenAll(lossNotifications).ConfigureAwait(false);
     }
 
-    private bool CanPlaceResources() => _world.Nodes.All(static node =>
-        node.ProtocolStack is { Resources.IsClear: true, Quorum.ProtocolVersion: >= Quorum.ProtocolFeatures.ResourceActivity });
+    private bool CanPlaceResources() => _world.Nodes.All(static node => node.ProtocolStack.Resources.IsClear);
 
     private bool IsSettled() =>
         _world.Nodes.Where(node => node.IsUp).All(node => node.IsSettledWith([.. Nodes.Where(other => CanReach(node, other))]));

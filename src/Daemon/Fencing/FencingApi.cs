@@ -2,11 +2,9 @@ using Grpc.Core;
 using Membership.Daemon.Configuration;
 using Membership.Daemon.Resources;
 using Membership.Daemon.Streams;
-using Membership.Daemon.Views;
 using Membership.Failover;
 using Membership.Grpc.Errors;
 using Membership.Links;
-using Membership.Quorum;
 using Proto = Membership.V1;
 
 namespace Membership.Daemon.Fencing;
@@ -16,7 +14,6 @@ namespace Membership.Daemon.Fencing;
 /// <param name="operations">Submits operator commands through the ring.</param>
 /// <param name="configuration">The active configuration, which lists the nodes and their fence devices.</param>
 /// <param name="states">Signals changes of the resource and fencing state.</param>
-/// <param name="quorumStates">Provides the quorum state, including the cluster protocol version.</param>
 /// <param name="machines">Converts the fencing state to protobuf messages.</param>
 /// <param name="deviceTester">Tests fence devices.</param>
 /// <param name="requests">Waits for the answers to fencing requests.</param>
@@ -27,7 +24,6 @@ internal sealed class FencingApi(
     ResourceOperationSubmitter operations,
     CurrentConfiguration configuration,
     ResourceHistory states,
-    QuorumHistory quorumStates,
     FencingStateMapper machines,
     FenceDeviceTester deviceTester,
     FencingRequestWaiter requests,
@@ -87,13 +83,6 @@ internal sealed class FencingApi(
     {
         var machine = FindNode(request.Node);
         if (machine.Id == self && !request.On) throw CreateOwnNodeError(machine);
-        if (quorumStates.Current?.State is { IsQuorate: true, ProtocolVersion: < ProtocolFeatures.Fencing })
-            throw RichError
-                .Of(
-                    StatusCode.FailedPrecondition, "OLDER_RULES",
-                    "the cluster still uses a protocol version that does not support fencing. "
-                    + "Run `mbr status` to see which nodes to upgrade.")
-                .ToException();
         if (operations.Current.State is { IsPrimary: true } state
             && !state.Fencing.Any(known => known.Node == machine.Id && known.Capabilities.Count > 0))
             throw machine.FencingLevels.Count == 0

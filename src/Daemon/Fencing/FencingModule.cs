@@ -21,7 +21,7 @@ internal sealed class FencingModule(DaemonContext node, ResourceOutputRouter fee
         var machines = new FencingStateMapper(
             node.CurrentConfiguration, node.QuorumFormatter, node.QuorumHistory, feed.FencingClient.GetTimeSinceResponse);
         services.MapGrpcService(new FencingApi(
-            node.LocalNodeId, operations, node.CurrentConfiguration, feed.StateHistory, node.QuorumHistory, machines,
+            node.LocalNodeId, operations, node.CurrentConfiguration, feed.StateHistory, machines,
             new FenceDeviceTester(node.Host, feed.FencingClient), new FencingRequestWaiter(node.Host, feed.StateHistory), _history,
             TimeProvider.System));
     }

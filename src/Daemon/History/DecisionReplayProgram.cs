@@ -24,6 +24,8 @@ internal static class DecisionReplayProgram
         }
 
         var difference = Replay(path, file);
+        if (DecisionReplay.CountSkippedViews(file.Steps) is > 0 and var skipped)
+            output.WriteLine($"Skipped the resource decisions of {Plural.Format(skipped, "view")} under a protocol version below 4.");
         if (difference is null)
         {
             output.WriteLine(

@@ -1,7 +1,6 @@
 using Membership.Daemon.Configuration;
 using Membership.Failover;
 using Membership.Links;
-using Membership.Quorum;
 
 namespace Membership.Daemon.Problems;
 
@@ -12,8 +11,7 @@ internal static class FenceProblems
     public static IEnumerable<Problem> Detect(ProblemFacts facts)
     {
         if (DetectUnusableWatchdog(facts) is { } watchdog) yield return watchdog;
-        if (facts.Resources?.State is not { IsPrimary: true } state || facts.Quorum is not { ProtocolVersion: >= ProtocolFeatures.Fencing })
-            yield break;
+        if (facts.Resources?.State is not { IsPrimary: true } state) yield break;
         if (DetectMissingFencing(facts, state) is { } missing) yield return missing;
         foreach (var open in state.FencingRequests.Where(static each => each.Proof is null).DistinctBy(static each => each.Request.Node))
             yield return DescribeOpenRequest(facts, open);

@@ -1,5 +1,4 @@
 using Membership.KeeperContract;
-using Membership.Quorum;
 using Membership.V1;
 
 namespace Membership.Daemon.Problems;
@@ -75,9 +74,6 @@ internal static class KeeperProblems
     private static IEnumerable<Problem> DetectResourcesSectionMismatch(ProblemFacts facts)
     {
         if (facts.Resources?.State is not { IsPrimary: true, NodesWithOtherConfiguration: { Count: > 0 } differing } state) return [];
-        if (facts.Quorum is { ProtocolVersion: < ProtocolFeatures.ResourceActivity } quorum
-            && facts.Configuration.Resources.FirstOrDefault(static spec => spec.NeedsVersion4) is { } unsupported)
-            return [CreateUpgradeNeededProblem(facts, quorum, unsupported.ConfiguredName, isAnyActive: state.Resources.Count > 0)];
         return state.ConfigurationDigest > 0 ? differing.Select(node => CreateSectionMismatchProblem(facts.NameOf(node)))
             :
             [
@@ -89,12 +85,6 @@ internal static class KeeperProblems
                 },
             ];
     }
-
-    private static Problem CreateUpgradeNeededProblem(ProblemFacts facts, QuorumState quorum, string resource, bool isAnyActive) => new(
-        ProblemKind.ResourcesSectionMismatch, facts.Configuration.ClusterName, isAnyActive ? ProblemLevel.Note : ProblemLevel.Critical,
-        $"The resources section is not active, because {resource} needs protocol version {ProtocolFeatures.ResourceActivity} and "
-        + $"{(quorum.NodesBlockingUpgrade.Count > 0 ? facts.Formatter.DescribePendingUpgrade(quorum) : "the upgrade has not finished")}.",
-        "Start every configured node with this release. The section then becomes active by itself.");
 
     /// <summary>Converts a keeper's finding about a service on its node to a problem. Each node reports its own findings.</summary>
     private static Problem CreateScanWarningProblem(ScanWarning finding, string self)

@@ -1,7 +1,6 @@
 using Membership.Daemon.Ring;
 using Membership.Daemon.Views;
 using Membership.Grpc.Server;
-using Membership.Quorum;
 using Microsoft.AspNetCore.Routing;
 
 namespace Membership.Daemon.Problems;
@@ -87,7 +86,7 @@ internal sealed class ProblemMonitor(
         var problems = registry.RebuildProblemList(detected);
         if (registry.BuildReport(detected) is { } report
             && !await host.InvokeAsync(loop => loop.Node.Report(loop.Now, report, loop), cancellationToken))
-            registry.ScheduleReportRetry(retrySoon: facts.Quorum is { ProtocolVersion: >= ProtocolFeatures.ProblemReports });
+            registry.ScheduleReportRetry(retrySoon: facts.Quorum is { OutdatedMembers.Count: 0, RefusedMembers.Count: 0 });
         file?.SaveIfChanged(registry.HiddenEntries);
         await _forecaster.GetForecastAsync(facts, GetDiskFullNodes(problems), isRequested: false, cancellationToken);
     }

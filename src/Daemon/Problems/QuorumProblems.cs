@@ -1,5 +1,6 @@
 using Membership.Totem;
 using Membership.V1;
+using ProtocolVersions = Membership.Quorum.ProtocolVersions;
 using QuorumState = Membership.Quorum.QuorumState;
 
 namespace Membership.Daemon.Problems;
@@ -9,7 +10,7 @@ internal static class QuorumProblems
 {
     /// <summary>
     /// How long an upgrade that no older daemon blocks must wait before it is listed. A daemon holds back the newest protocol version until
-    /// its keeper has connected, so every new cluster waits for a moment.
+    /// its keeper has connected, so every upgrade waits for a moment.
     /// </summary>
     private static readonly TimeSpan UpgradeListedAfter = TimeSpan.FromSeconds(10);
 
@@ -27,6 +28,13 @@ internal static class QuorumProblems
                 ProblemKind.RingForming, self, $"{self} is forming a new membership. Messages and changes are delayed.",
                 "This normally takes less than a second. If it persists or keeps happening, check the network links.");
         if (facts.Quorum is not { } quorum) yield break;
+        if (quorum.RefusedMembers.Count > 0)
+        {
+            yield return CreateNoQuorumProblem(facts, quorum) with { NextStep = "Run the same release on all nodes." };
+            yield return CreateRefusalProblem(facts, quorum);
+            yield break;
+        }
+
         if (quorum.IsQuorate && facts.Resources?.State is { IsPrimary: false, Resources.Count: > 0 })
             yield return new Problem(
                 ProblemKind.RingForming, facts.Configuration.ClusterName,
@@ -41,7 +49,7 @@ internal static class QuorumProblems
     {
         var cluster = facts.Configuration.ClusterName;
         var present = quorum.Members.Count(static member => member.IsPresent);
-        if (quorum is { IsFirstStart: true, View: not null } && present < quorum.Members.Count)
+        if (quorum is { IsFirstStart: true, View: not null, RefusedMembers.Count: 0 } && present < quorum.Members.Count)
             return new Problem(
                 ProblemKind.NoQuorum, cluster,
                 $"First start: the cluster waits for all nodes, and has no quorum until then "
@@ -51,6 +59,21 @@ internal static class QuorumProblems
         return new Problem(
             ProblemKind.NoQuorum, cluster, $"This partition has no quorum and {consequence}: {facts.Formatter.FormatReason(quorum)}.",
             "The cluster recovers automatically as soon as enough nodes rejoin.");
+    }
+
+    /// <summary>Describes the refusal of older daemons. They display this problem too, so its text names the local node.</summary>
+    private static Problem CreateRefusalProblem(ProblemFacts facts, QuorumState quorum)
+    {
+        var (self, older) = (facts.Self.Name, NameListFormatter.Join([.. quorum.RefusedMembers.Select(facts.NameOf)]));
+        return new Problem(
+            ProblemKind.UpgradeIncomplete, facts.Configuration.ClusterName, ProblemLevel.Warning,
+            $"Upgrade: {self} runs a release that cannot work with the older release on {older}. No service is started or moved and no "
+            + "lock is granted while both run.",
+            quorum.IsSynchronizing
+                ? $"Stop all nodes, upgrade them and start them again. Or reinstall the older release on {self} and upgrade node by node "
+                    + $"through the release with protocol version {ProtocolVersions.Oldest} (f49aff1). See the manual's page on upgrading."
+                : $"Stop the daemon on {older}, and upgrade it before it starts again.")
+        { IsObservedLocally = true };
     }
 
     private static Problem? DetectPendingUpgrade(ProblemFacts facts, QuorumState quorum)

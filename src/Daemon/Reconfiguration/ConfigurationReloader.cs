@@ -197,9 +197,9 @@ internal sealed class ConfigurationReloader(
     public async Task<(ConfigurationResult File, Proto.ReloadResponse Response)> CompareAsync(
         Func<ConfigurationResult> readFile, CancellationToken cancellationToken)
     {
-        var (resources, members, unknownNodes, protocolVersion) = await host.InvokeAsync(
+        var (resources, members, unknownNodes) = await host.InvokeAsync(
             static loop => (loop.Node.Resources, loop.Node.View?.Members.Select(static member => member.Node).ToList() ?? [],
-                loop.UnconfiguredNodes, loop.Node.Quorum.ProtocolVersion), cancellationToken);
+                loop.UnconfiguredNodes), cancellationToken);
         // Read last, so that the later of two overlapping reloads announces the newer file.
         var file = readFile();
         if (file.Configuration is { } read && (CheckNodeIdsUnchanged(read, members) ?? CheckWitnessChange(read, members)) is { } error)
@@ -213,7 +213,7 @@ internal sealed class ConfigurationReloader(
             NodeId[] runningNodes = [.. members, .. unknownNodes];
             string[] cautions =
             [
-                ProbeImpact.WarnOfAbsentNodes(configuration, resources, runningNodes, protocolVersion),
+                ProbeImpact.WarnOfAbsentNodes(configuration, resources, runningNodes),
                 QuorumImpact.WarnOfAbsentVoters(configuration, voters, runningNodes),
             ];
             response.Caution = string.Join(' ', cautions.Where(static caution => caution.Length > 0));

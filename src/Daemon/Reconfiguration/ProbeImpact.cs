@@ -1,7 +1,6 @@
 using Membership.Daemon.Configuration;
 using Membership.Failover;
 using Membership.Links;
-using Membership.Quorum;
 
 namespace Membership.Daemon.Reconfiguration;
 
@@ -15,11 +14,9 @@ internal static class ProbeImpact
     /// <param name="file">The new configuration.</param>
     /// <param name="state">The current resource state.</param>
     /// <param name="running">The nodes that are running.</param>
-    /// <param name="protocolVersion">The cluster's protocol version.</param>
-    public static string WarnOfAbsentNodes(
-        ClusterConfiguration file, FailoverState state, IReadOnlyCollection<NodeId> running, uint protocolVersion)
+    public static string WarnOfAbsentNodes(ClusterConfiguration file, FailoverState state, IReadOnlyCollection<NodeId> running)
     {
-        if (protocolVersion < ProtocolFeatures.ResourceActivity || !state.IsPrimary) return "";
+        if (!state.IsPrimary) return "";
         var absent = file.Nodes.Where(node => !running.Contains(node.Id) && !state.ConfirmedDown.Contains(node.Id)).ToList();
         var waiting = file.Resources.Where(spec => NeedsNewProbe(spec, state) && absent.Exists(node => spec.MayRunOn(node.Id))).ToList();
         if (waiting.Count == 0) return "";

@@ -54,9 +54,8 @@ internal static partial class KeeperSessionLog
     public static partial void WatchdogUnusable(ILogger logger, string node, string reason);
 
     [LoggerMessage(EventId = 5013, Level = LogLevel.Warning, Message =
-        "Node {Node}: the running keeper is too old for cluster protocol version 4. The cluster does not upgrade to that version; if it "
-        + "already has, exclusive resources may wait for this node before they start. Run `systemctl restart membership-keeper`, or without "
-        + "systemd send the keeper SIGTERM; resources keep running.")]
+        "Node {Node}: the running keeper is too old for cluster protocol version 4, so exclusive resources may wait for this node before "
+        + "they start. Run `systemctl restart membership-keeper`, or without systemd send the keeper SIGTERM; resources keep running.")]
     public static partial void KeeperTooOld(ILogger logger, string node);
 
     [LoggerMessage(EventId = 5014, Level = LogLevel.Warning, Message =

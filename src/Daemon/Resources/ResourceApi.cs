@@ -8,7 +8,6 @@ using Membership.Failover;
 using Membership.Grpc.Errors;
 using Membership.KeeperContract;
 using Membership.Links;
-using Membership.Quorum;
 using Membership.Requests;
 using Proto = Membership.V1;
 
@@ -19,14 +18,12 @@ namespace Membership.Daemon.Resources;
 /// <param name="configuration">The active configuration, used to look up nodes.</param>
 /// <param name="feed">Provides the resource state from the ring thread.</param>
 /// <param name="mapper">Converts the resource state to API messages.</param>
-/// <param name="quorumStates">Provides the cluster's protocol version.</param>
-/// <param name="quorumText">Describes the nodes that hold up a protocol upgrade.</param>
+/// <param name="quorumText">Replaces node ids with names in messages.</param>
 internal sealed class ResourceApi(
     ResourceOperationSubmitter operations,
     CurrentConfiguration configuration,
     ResourceOutputRouter feed,
     ResourceStateMapper mapper,
-    QuorumHistory quorumStates,
     QuorumProtoMapper quorumText) : Proto.ResourceService.ResourceServiceBase
 {
     /// <summary>The maximum number of concurrent watch streams.</summary>
@@ -80,7 +77,7 @@ internal sealed class ResourceApi(
         if (request.Nodes.Count == 0) throw ApiErrors.InvalidArgument("NO_NODES", "the request does not name a node whose probe to skip");
         var awaited = FindResource(request.Name).AwaitedProbes;
         var nodes = request.Nodes.Distinct().Select(number => FindNode(number, awaited)).ToList();
-        RequireProtocolVersion4("skipping a probe", "no start waits for a probe, so start the resource without this option");
+        if (!Current.State.IsPrimary) throw ResourceOperationSubmitter.CreateNotQuorateError();
         foreach (var node in nodes)
             await operations.SubmitAsync(
                 new Operation.SkipProbe(request.Name, node), "the resource might be running on that node by the time quorum returns",
@@ -184,10 +181,8 @@ internal sealed class ResourceApi(
         var planner = new ResourceCommandPlanner(Current.State.Resources, quorumText.ReplaceNodeIdsWithNames);
         switch (action)
         {
-            case ResourceAction.Move: return planner.PlanMove(named[0], node, quorumStates.Current?.State.ProtocolVersion ?? 0);
-            case ResourceAction.Restart:
-                RequireProtocolVersion4("restarting a resource", $"run `mbr resource stop {name}` and `mbr resource start {name}`");
-                return planner.PlanRestart(named);
+            case ResourceAction.Move: return planner.PlanMove(named[0], node);
+            case ResourceAction.Restart: return planner.PlanRestart(named);
             default: return new ResourceCommandPlan([new(name, action, node)]);
         }
     }
@@ -219,19 +214,6 @@ internal sealed class ResourceApi(
         Era = known.State.Position.Era,
         Place = known.State.Position.Step,
     };
-
-    private void RequireProtocolVersion4(string feature, string alternative)
-    {
-        var quorum = quorumStates.Current?.State;
-        if (quorum is { ProtocolVersion: >= ProtocolFeatures.ResourceActivity }) return;
-        if (quorum is not { IsQuorate: true }) throw ResourceOperationSubmitter.CreateNotQuorateError();
-        var upgrade = quorum.NodesBlockingUpgrade.Count > 0 ? quorumText.DescribePendingUpgrade(quorum) : "the upgrade has not finished";
-        throw RichError
-            .Of(
-                StatusCode.FailedPrecondition, "OLDER_RULES",
-                $"{feature} needs protocol version {ProtocolFeatures.ResourceActivity}, but {upgrade}. Until then {alternative}.")
-            .ToException();
-    }
 
     private static async Task ReadRequestsAsync(
         ConsumerResourceRunner consumers,

@@ -25,7 +25,7 @@ internal sealed class ResourceModule(
         services.MapGrpcService(new ResourceApi(
             operations, node.CurrentConfiguration, feed,
             new ResourceStateMapper(node.CurrentConfiguration, node.QuorumFormatter, node.QuorumHistory),
-            node.QuorumHistory, node.QuorumFormatter));
+            node.QuorumFormatter));
 
     public IEnumerable<Task> Start(CancellationToken cancellationToken) =>
     [

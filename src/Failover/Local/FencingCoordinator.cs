@@ -152,7 +152,8 @@ internal sealed class FencingCoordinator(ReplicaContext context, KeeperTracker k
         if (need != tracker.Need || absenceId != tracker.AbsenceId) BeginNeed(now, tracker, need, absenceId);
         else if (need == FencingNeed.Off && tracker.Turn == FencingTurn.None) tracker.Turn = _permissions.GetTurn(now, target, Plan);
 
-        if (tracker.IsOn && Fencing.CanFence(node) && _permissions.KeepsQuorumWithout(node) && tracker.Turn.LeftAt(now) > TimeSpan.Zero)
+        if (tracker.IsOn && Fencing.CanFence(node) && _permissions.KeepsQuorumWithout(node) && !_permissions.IsSpared(node)
+            && tracker.Turn.LeftAt(now) > TimeSpan.Zero)
         {
             tracker.OnPowerOffProposed(now);
             var milliseconds = (uint)GetOperationTime(target).TotalMilliseconds;
@@ -186,7 +187,7 @@ internal sealed class FencingCoordinator(ReplicaContext context, KeeperTracker k
         var hasReturned = operation.AbsenceId != 0 && context.Table.IsMember(operation.Node);
         var isTooLate = within == TimeSpan.Zero || now + within > _ownDeadline;
         if (context.IsDeparting || hasReturned || isTooLate || !Fencing.IsStillNeeded(operation)
-            || !_permissions.KeepsQuorumWithout(operation.Node))
+            || !_permissions.KeepsQuorumWithout(operation.Node) || _permissions.IsSpared(operation.Node))
         {
             effects.Submit(new Operation.FenceFinished(operation.DecidedAt, false, PowerStatus.Unknown, false, ""));
             _ownDecidedAt = default;

@@ -27,7 +27,14 @@ internal sealed class FencingPermissions(ReplicaContext context)
         foreach (var node in _met.Union(targets)) _partitions.Observe(node, !context.Table.IsMember(node), now, plan);
     }
 
-    public bool MayFence(Instant now, NodeId node) => _met.Contains(node) || (HasMajority() && now >= _startedAt + StartupGrace);
+    public bool MayFence(Instant now, NodeId node) =>
+        !IsSpared(node) && (_met.Contains(node) || (HasMajority() && now >= _startedAt + StartupGrace));
+
+    /// <summary>
+    /// Returns true for a healthy member whose release is too old. The table counts it as absent, but only an operator's command fences it
+    /// (invariant I77).
+    /// </summary>
+    public bool IsSpared(NodeId node) => context.Table.Quorum is { } quorum && quorum.OutdatedMembers.Contains(node) && !IsWantedOff(node);
 
     /// <summary>
     /// Returns false if fencing a member would cost the others their quorum: they would run nothing, and nobody would power the member on

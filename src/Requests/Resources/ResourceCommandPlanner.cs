@@ -2,7 +2,6 @@ using Grpc.Core;
 using Membership.Failover;
 using Membership.Grpc.Errors;
 using Membership.Links;
-using Membership.Quorum;
 
 namespace Membership.Requests;
 
@@ -16,9 +15,8 @@ public sealed class ResourceCommandPlanner(IReadOnlyList<ResourceStatus> resourc
     /// <summary>Plans the move of a resource's whole group. Only the head of a group is placed, so the command names the head.</summary>
     /// <param name="resource">Any member of the group.</param>
     /// <param name="target">The node, or the default value to discard earlier moves.</param>
-    /// <param name="protocolVersion">The cluster's protocol version.</param>
     /// <exception cref="RpcException">The rest of the group would move without the resource.</exception>
-    public ResourceCommandPlan PlanMove(ResourceStatus resource, NodeId target, uint protocolVersion)
+    public ResourceCommandPlan PlanMove(ResourceStatus resource, NodeId target)
     {
         RequireMovable(resource);
         var (name, head) = (resource.Spec.Name, _groups.FindHead(resource));
@@ -34,10 +32,6 @@ public sealed class ResourceCommandPlanner(IReadOnlyList<ResourceStatus> resourc
         {
             // Older daemons record a move on a follower, where it has no effect but is still displayed.
             if (follower.MovedTo is not null) commands.Add(new(follower.Spec.Name, ResourceAction.Move, default));
-
-            // In the older protocol versions, a move clears only the failures of the resource that it names.
-            if (protocolVersion < ProtocolFeatures.ResourceActivity && follower.Failures.Any(failure => failure.Key == target))
-                commands.Add(new(follower.Spec.Name, ResourceAction.Clear, target));
         }
 
         commands.Add(new(head.Spec.Name, ResourceAction.Move, target));

@@ -109,7 +109,7 @@ internal sealed class InMemoryResourceService(TestNode node, TestApplication? ap
         var planner = new ResourceCommandPlanner(State.Resources, static sentence => sentence);
         return Enum.Parse<ResourceAction>(request.Action.ToString()) switch
         {
-            ResourceAction.Move => planner.PlanMove(resource, target, node.ProtocolStack.Quorum.ProtocolVersion),
+            ResourceAction.Move => planner.PlanMove(resource, target),
             ResourceAction.Restart => planner.PlanRestart(resource),
             var action => new ResourceCommandPlan([new(request.Name, action, target)]),
         };

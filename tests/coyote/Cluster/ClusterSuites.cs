@@ -14,6 +14,7 @@ public sealed class ClusterSuites : ISuiteProvider
     internal static IReadOnlyList<ClusterSuite> ServiceSuites { get; } =
     [
         .. FencingSuites.All, .. WatchdogSuites.All, .. HoldSuites.All, .. DepartureSuites.All, .. UpgradeSuites.All,
+        .. OlderDaemonSuites.All,
         .. ReadinessSuites.All, .. CopySuites.All, .. ApplySuites.All,
     ];
 

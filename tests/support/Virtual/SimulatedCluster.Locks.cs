@@ -1,5 +1,4 @@
 using Membership.Dlm;
-using Membership.Quorum;
 
 namespace Membership.Virtual;
 
@@ -33,20 +32,6 @@ public sealed partial class SimulatedCluster
     }
 
     /// <summary>
-    /// Returns true if the hosts may legitimately grant the same lock twice. Under protocol version 0, two nodes that are each quorate
-    /// alone may both grant it. So may a two-node cluster while one node uses version 0 or recently did, because the other node may have
-    /// left two-node mode meanwhile.
-    /// </summary>
-    private bool MayGrantLockTwice(List<SimulatedHost> hosts) =>
-        hosts.TrueForAll(static host => host.Node is { Quorum: { ProtocolVersion: 0, NodesQuorateAlone.Count: > 0 } })
-        || (_options.Quorum is { Mode: QuorumMode.TwoNode } && hosts.Exists(host => host.UsedVersion0Until >= Now - Version0LeaseDuration));
-
-    /// <summary>
-    /// The time in nanoseconds after the last use of protocol version 0 by which all locks granted under it have expired.
-    /// </summary>
-    private const long Version0LeaseDuration = 5_000_000_000;
-
-    /// <summary>
     /// Checks I44: no other client holds the lock in a conflicting mode. Also checks I45, if no disk is lost and only one partition at a
     /// time is quorate: the fencing token exceeds that of all earlier conflicting holders.
     /// </summary>
@@ -57,7 +42,7 @@ public sealed partial class SimulatedCluster
             var holders = Hosts
                 .SelectMany(other => other.LockClients.Where(holder => holder.GetHeldMode(name) is not null).Select(_ => other))
                 .ToList();
-            if (holders.Count > RandomLockClient.SemaphoreSlotCount && !MayGrantLockTwice(holders))
+            if (holders.Count > RandomLockClient.SemaphoreSlotCount)
                 throw new InvariantViolationException(
                     "I44", $"{holders.Count} clients hold {name}, but the limit is {RandomLockClient.SemaphoreSlotCount}");
             return;
@@ -67,8 +52,7 @@ public sealed partial class SimulatedCluster
         {
             foreach (var holder in other.LockClients)
             {
-                if (holder != client && holder.GetHeldMode(name) is { } held && !LockModes.AreCompatible(held, mode)
-                    && !MayGrantLockTwice([host, other]))
+                if (holder != client && holder.GetHeldMode(name) is { } held && !LockModes.AreCompatible(held, mode))
                     throw new InvariantViolationException(
                         "I44", $"a client on node {host.Id} holds {name} ({mode}) while a client on node {other.Id} holds it ({held})");
             }

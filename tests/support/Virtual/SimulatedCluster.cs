@@ -317,7 +317,12 @@ public sealed partial class SimulatedCluster
         return new NodeStartOptions(
             CreateLinkOptions(host.Id, host.KnownNodes, activeOptions.LinkDownTimeout, host.Keys),
             CreateTotemOptions(host.Id, host.KnownNodes, activeOptions),
-            host.ConfigurationFile with { Self = host.Id, SupportedProtocolVersion = host.SupportedProtocolVersion }, record,
+            host.ConfigurationFile with
+            {
+                Self = host.Id,
+                OldestProtocolVersion = host.OldestProtocolVersion,
+                SupportedProtocolVersion = host.SupportedProtocolVersion,
+            }, record,
             new CpgOptions { Self = host.Id }, host.IncarnationId, ringSequence,
             ringSequence, (int)(_random.NextUInt64() >> 33))
         // Small chunks, so that a simulated table snapshot spans several.

@@ -10,6 +10,9 @@ namespace Membership.Virtual;
 /// </summary>
 public sealed partial class SimulatedHost
 {
+    /// <summary>The protocol version of an imagined next release, to which the simulated clusters upgrade.</summary>
+    public const uint NextProtocolVersion = ProtocolVersions.Newest + 1;
+
     private const long ReconfigureDelay = 2_000_000;
 
     private TimeSpan _linkDownTimeout;
@@ -22,6 +25,9 @@ public sealed partial class SimulatedHost
     /// The newest cluster protocol version that the installed software supports. It takes effect at the next daemon start.
     /// </summary>
     public uint SupportedProtocolVersion { get; set; } = ProtocolVersions.Newest;
+
+    /// <summary>The oldest cluster protocol version that the installed software runs. It takes effect at the next daemon start.</summary>
+    public uint OldestProtocolVersion { get; set; } = ProtocolVersions.Oldest;
 
     internal VirtualInstaller? Installer => _world.Managed?.Installers[NodeIndex];
 

@@ -37,12 +37,6 @@ public sealed partial class SimulatedHost
     /// <summary>True if this node has never stored a quorum record, so that a file with only this node would found a new cluster.</summary>
     public bool HasNeverJoined => _quorumOnDisk is null;
 
-    /// <summary>
-    /// The last time at which this node's quorum state used protocol version 0. It stays set after the daemon ends, because clients keep
-    /// using what that version granted.
-    /// </summary>
-    internal long UsedVersion0Until { get; private set; } = long.MinValue;
-
     /// <summary>The last time at which this node reported that it has no quorum.</summary>
     internal long LastTimeWithoutQuorum { get; private set; }
 
@@ -176,11 +170,6 @@ public sealed partial class SimulatedHost
     void INodeObserver.QuorumChanged(QuorumState state)
     {
         if (!state.IsQuorate) LastTimeWithoutQuorum = _world.Now;
-        if (state is { IsQuorate: true, Votes: 0, ProtocolVersion: 0 })
-            throw new OutsideGuaranteesException(
-                "protocol version 0, which stays active until all nodes have met, can grant quorum with zero votes");
-        if (state.ProtocolVersion == 0) UsedVersion0Until = long.MaxValue;
-        else if (UsedVersion0Until == long.MaxValue) UsedVersion0Until = _world.Now;
         _world.History.RecordQuorumState(
             IncarnationIndex, _world.Now, _world.HistoryDistortion?.RecordedQuorumOverride?.Invoke(this, state) ?? state);
         if (_world.TraceSink is not null) _world.WriteTraceLine(this, NodeEventFormatter.Format(state));

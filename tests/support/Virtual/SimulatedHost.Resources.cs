@@ -384,8 +384,7 @@ public sealed partial class SimulatedHost
 
     void INodeObserver.StartResource(ResourceSpec spec, ulong hold)
     {
-        // Not null: the node is the caller.
-        if (IsKeeperConnected) Keeper.HandleStartCommand(spec, hold, Node!.Quorum.ProtocolVersion, _leaseExpiry);
+        if (IsKeeperConnected) Keeper.HandleStartCommand(spec, hold, _leaseExpiry);
     }
 
     void INodeObserver.StopResource(string name, ulong hold, TimeSpan? within)

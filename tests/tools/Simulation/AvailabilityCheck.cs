@@ -103,7 +103,7 @@ internal sealed class AvailabilityCheck(SimulatedCluster world, RandomizedRunSet
     /// </summary>
     private long? GetTimeUntilFenced(SimulatedHost lost, MembershipNode survivor)
     {
-        if (swarm.ClusterOptions.Fencing is not { } power || survivor.Quorum.ProtocolVersion < 2) return null;
+        if (swarm.ClusterOptions.Fencing is not { } power) return null;
         var fencingAttempts = survivor.Resources.Fencing.FirstOrDefault(machine => machine.Node == lost.Id)?.RecentAttempts.Count ?? 0;
         if (lost.PowerStatus == PowerStatus.Off
             || (lost.PowerStatus == PowerStatus.On && fencingAttempts < NodeFencingState.AttemptsPerHourMax))

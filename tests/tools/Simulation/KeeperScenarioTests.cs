@@ -40,7 +40,7 @@ public class KeeperScenarioTests
                 Assert.True(world.RunTo(world.Now + (5 * Second), () => !keeper.Processes.All.Any()) || !keeper.Processes.All.Any());
                 break;
             case var _ when words[0] == "start":
-                keeper.HandleStartCommand(new ResourceSpec(words[1], "process", "{}"), startNumber, protocolVersion: 1);
+                keeper.HandleStartCommand(new ResourceSpec(words[1], "process", "{}"), startNumber);
                 break;
             case var _ when words[0] == "stop": keeper.HandleStopCommand(words[1], startNumber); break;
             case var _ when words[0] == "runs":

@@ -66,6 +66,5 @@ internal sealed class PowerRestoreCheck(SimulatedCluster world)
             actor.SubmitOperatorCommand(new Operation.PowerCommand(host.Id, true));
     }
 
-    private static bool CanPowerOnHosts(SimulatedHost host) =>
-        host.Node is { Quorum: { IsQuorate: true, ProtocolVersion: >= 2 }, Resources.IsPrimary: true };
+    private static bool CanPowerOnHosts(SimulatedHost host) => host.Node is { Quorum.IsQuorate: true, Resources.IsPrimary: true };
 }

@@ -1,4 +1,3 @@
-using Membership.Quorum;
 using Membership.Virtual;
 
 namespace Membership.Simulation;
@@ -17,7 +16,7 @@ public sealed partial record RandomizedRunSettings
     /// </summary>
     public bool HasLeaseLengthFaults { get; init; }
 
-    /// <summary>Whether some nodes start with an older protocol version and get a rolling upgrade while faults continue.</summary>
+    /// <summary>Whether the nodes get a rolling upgrade to the next protocol version while faults continue.</summary>
     public bool HasRollingUpgrade { get; init; }
 
     /// <summary>Schedules the upgrades. Each one installs the newer version, which takes effect at the restart that follows.</summary>
@@ -25,17 +24,17 @@ public sealed partial record RandomizedRunSettings
     {
         if (!HasRollingUpgrade) return;
         var random = new SeededRandom(seed).Fork(23);
-        var protocolVersion = ClusterOptions.Fencing is null ? 0u : (uint)new SeededRandom(seed).Fork(33).Next(2);
-        foreach (var host in world.Hosts.Where(_ => random.Chance(0.6)))
+        foreach (var host in world.Hosts)
         {
-            host.SupportedProtocolVersion = protocolVersion;
-            world.ScheduleAt((long)(random.NextDouble() * FaultPhaseDuration.TotalNanoseconds), () => Upgrade(host));
+            if (random.Chance(0.6))
+                world.ScheduleAt((long)(random.NextDouble() * FaultPhaseDuration.TotalNanoseconds), () => Upgrade(host));
+            else host.SupportedProtocolVersion = SimulatedHost.NextProtocolVersion;
         }
     }
 
     private static void Upgrade(SimulatedHost host)
     {
-        host.SupportedProtocolVersion = ProtocolVersions.Newest;
+        host.SupportedProtocolVersion = SimulatedHost.NextProtocolVersion;
         if (!host.IsRunning) return;
         host.Crash();
         host.Start(hasDisk: true);

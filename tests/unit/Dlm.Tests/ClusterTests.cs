@@ -5,13 +5,11 @@ namespace Membership.Dlm.Tests;
 /// <summary>Multi-node regression scenarios in which a lock once had two holders at the same time, or was never granted again.</summary>
 public sealed class ClusterTests
 {
-    [Theory]
-    [InlineData(0, 1)]
-    [InlineData(1, 1024)]
-    public void Fencing_tokens_reserve_a_range_for_local_acquisitions_and_increase_across_era_rollover(
-        uint protocolVersion, uint acquisitionsAllowed)
+    [Fact]
+    public void Fencing_tokens_reserve_a_range_for_local_acquisitions_and_increase_across_era_rollover()
     {
-        var cluster = new LockCluster { ProtocolVersion = protocolVersion, MaxStepsPerEra = 10 };
+        const uint acquisitionsAllowed = 1024;
+        var cluster = new LockCluster { MaxStepsPerEra = 10 };
         var (n1, n2) = (cluster.Start(1, 11), cluster.Start(2, 21));
         var session = n1.OpenSession();
         cluster.FormFirstView(n1, n2);
@@ -26,7 +24,7 @@ public sealed class ClusterTests
         var granted = n1.Events.Where(static lockEvent => lockEvent.Kind == LockEventKind.Granted).ToList();
         Assert.Equal(Enumerable.Repeat(acquisitionsAllowed, 20), granted.Select(static lockEvent => lockEvent.LocalAcquisitionsAllowed));
         Assert.All(granted.Zip(granted.Skip(1)), pair => Assert.True(pair.Second.Token >= pair.First.Token + acquisitionsAllowed));
-        Assert.Equal(protocolVersion > 0 ? [4, 5, 6, 7] : [4], n1.StartedEras);
+        Assert.Equal([4, 5, 6, 7], n1.StartedEras);
     }
 
     /// <summary>
@@ -35,7 +33,7 @@ public sealed class ClusterTests
     [Fact]
     public void Isolated_quorate_node_keeps_granting_a_released_lock_across_era_rollover()
     {
-        var cluster = new LockCluster { ProtocolVersion = 3, MaxStepsPerEra = 10, NodesQuorateAlone = [new NodeId(1), new NodeId(2)] };
+        var cluster = new LockCluster { MaxStepsPerEra = 10, NodesQuorateAlone = [new NodeId(1), new NodeId(2)] };
         var (n1, n2) = (cluster.Start(1, 11), cluster.Start(2, 21));
         var session = n1.OpenSession();
         cluster.FormFirstView(n1, n2);
@@ -58,17 +56,14 @@ public sealed class ClusterTests
     /// <summary>
     /// Node 1 is partitioned for less than its lease. Its client releases the lock during the partition or right after node 1 rejoins.
     /// While the table snapshot is being sent to node 1, node 2 is killed and node 3 is partitioned. If the release was already ordered,
-    /// the lock may have a new holder on node 3. Neither node 1 nor the restarted node 2 knows this.
+    /// node 3 may be about to grant the lock. Neither node 1 nor the restarted node 2 knows this.
     /// </summary>
     [Theory]
-    [InlineData(0, false)]
-    [InlineData(1, false)]
-    [InlineData(0, true)]
-    [InlineData(1, true)]
-    public void Lock_whose_release_is_replayed_in_a_later_view_waits_for_leases_outside_the_view(
-        uint protocolVersion, bool releasesAfterRejoin)
+    [InlineData(false)]
+    [InlineData(true)]
+    public void Lock_whose_release_is_replayed_in_a_later_view_waits_for_leases_outside_the_view(bool releasesAfterRejoin)
     {
-        var cluster = new LockCluster { ProtocolVersion = protocolVersion };
+        var cluster = new LockCluster();
         var (n1, n2, n3) = (cluster.Start(1, 11), cluster.Start(2, 21), cluster.Start(3, 31));
         var (first, next, waiting) = (n1.OpenSession(), n1.OpenSession(), n3.OpenSession());
         cluster.FormFirstView(n1, n2, n3);
@@ -94,9 +89,9 @@ public sealed class ClusterTests
         while (cluster.HasOperationsInFlight) cluster.DeliverNext();
         cluster.ConfirmRing(n1, n2, n3);
         Assert.True(n1.ReplicationCore.IsReceivingSnapshot);
-        Assert.Equal(
-            releasesAfterRejoin,
-            n3.Events.Exists(lockEvent => lockEvent is { Request: 1, Kind: LockEventKind.Granted } && lockEvent.Session.Number == waiting));
+        // Node 1's state differed from the adopted one, so its release proves nothing until earlier leases have expired.
+        Assert.DoesNotContain(
+            n3.Events, lockEvent => lockEvent is { Request: 1, Kind: LockEventKind.Granted } && lockEvent.Session.Number == waiting);
         var holdsUntil = n3.ReplicationCore.LeaseExpiresAt;
         cluster.DropMessages();
 
@@ -126,7 +121,7 @@ public sealed class ClusterTests
     public void Stale_table_does_not_grant_based_on_entries_of_a_node_that_saw_a_newer_table(
         LockMode initialMode, LockMode? downgradeMode, LockMode outsideMode, bool isViewInterrupted)
     {
-        var cluster = new LockCluster { ProtocolVersion = 3 };
+        var cluster = new LockCluster();
         var (n1, n2, n3, n4, n5) =
             (cluster.Start(1, 11), cluster.Start(2, 21), cluster.Start(3, 31), cluster.Start(4, 41), cluster.Start(5, 51));
         var (first, second) = (n3.OpenSession(), n2.OpenSession());
@@ -174,9 +169,9 @@ public sealed class ClusterTests
     }
 
     [Fact]
-    public void Deadlock_missed_by_protocol_version_0_is_broken_after_the_protocol_upgrade()
+    public void Deadlock_is_broken_when_the_first_lock_of_a_work_unit_is_resent_after_the_others()
     {
-        var cluster = new LockCluster { ProtocolVersion = 0 };
+        var cluster = new LockCluster();
         var (n1, n2) = (cluster.Start(1, 11), cluster.Start(2, 21));
         var (one, other) = (n1.OpenSession(), n2.OpenSession());
         cluster.FormFirstView(n1, n2);
@@ -196,45 +191,8 @@ public sealed class ClusterTests
         Acquire(n2, other, 1, "a", firstRequestOfWorkUnit: 0);
         Acquire(n2, other, 2, "b", firstRequestOfWorkUnit: 1);
         Acquire(n1, one, 1, "a", firstRequestOfWorkUnit: 0);
-        Assert.DoesNotContain(n1.Events.Concat(n2.Events), static lockEvent => lockEvent.Kind == LockEventKind.Deadlock);
-
-        cluster.ProtocolVersion = 3;
-        cluster.InstallView(8, true, n1, n2);
-        cluster.DeliverAll();
 
         Assert.Single(n1.Events.Concat(n2.Events), static lockEvent => lockEvent.Kind == LockEventKind.Deadlock);
-    }
-
-    /// <summary>
-    /// Node 3 runs the first release and was briefly absent while the protocol version was raised. It treats every token as a lease
-    /// renewal.
-    /// </summary>
-    [Fact]
-    public void Locks_of_a_member_unaware_of_the_protocol_upgrade_are_not_reassigned_until_it_leaves()
-    {
-        var cluster = new LockCluster { ProtocolVersion = 3 };
-        var (n1, n2, n3) = (cluster.Start(1, 11), cluster.Start(2, 21), cluster.Start(3, 31));
-        var (holder, waiting) = (n3.OpenSession(), n1.OpenSession());
-        cluster.FormFirstView(n1, n2, n3);
-        n3.Acquire(holder);
-        n1.Acquire(waiting);
-        cluster.DeliverAll();
-
-        bool IsGrantedIn(ulong view, double second)
-        {
-            cluster.InstallView(view, true, n1, n2);
-            cluster.DeliverAll();
-            cluster.SetTime(second);
-            cluster.ConfirmRing(n1, n2);
-            cluster.Tick(n1, n2);
-            return n1.Events.Exists(static lockEvent => lockEvent.Kind == LockEventKind.Granted);
-        }
-
-        cluster.MembersUnawareOfUpgrades = [n3.Id];
-        Assert.False(IsGrantedIn(8, 100));
-        cluster.MembersUnawareOfUpgrades = [];
-        Assert.False(IsGrantedIn(12, 105));
-        Assert.True(IsGrantedIn(16, 106));
     }
 
     /// <summary>

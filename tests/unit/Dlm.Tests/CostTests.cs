@@ -102,7 +102,6 @@ public sealed class CostTests
     public void Locks_of_a_large_closed_session_are_granted_to_waiters_in_bounded_sweeps()
     {
         const int count = 30_000;
-        _table.ProtocolVersion = 1;
         foreach (var client in (uint[])[1, 2])
         {
             for (var first = 1; first < count; first += LockOperation.BatchLocksMax)
@@ -127,7 +126,6 @@ public sealed class CostTests
     public void Many_readers_queued_behind_a_writer_are_granted_in_bounded_sweeps()
     {
         const uint count = 25_000;
-        _table.ProtocolVersion = 1;
         for (var client = 0u; client <= count; client++)
             Apply(new LockOperation.Acquire(client, 1, "settings", client == 0 ? LockMode.Exclusive : LockMode.ProtectedRead, Waits: true));
         _table.PendingEvents.Clear();

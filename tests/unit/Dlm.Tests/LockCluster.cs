@@ -18,30 +18,19 @@ internal sealed class LockCluster
 
     public Instant Now { get; private set; }
 
-    /// <summary>The protocol version of each newly installed view.</summary>
-    public uint ProtocolVersion { get; set; } = 1;
-
     /// <summary>The nodes that are quorate on their own when they lose contact with all others.</summary>
     public IReadOnlyCollection<NodeId> NodesQuorateAlone { get; init; } = [];
 
-    /// <summary>
-    /// Members that are added to each new view and cannot learn of a protocol upgrade. See
-    /// <see cref="QuorumState.HasPreVersioningMember"/>.
-    /// </summary>
-    public NodeId[] MembersUnawareOfUpgrades { get; set; } = [];
-
-    /// <summary>The maximum number of steps in one era, from protocol version 1 on.</summary>
+    /// <summary>The maximum number of steps in one era.</summary>
     public ulong MaxStepsPerEra { get; init; } = 1000;
 
-    /// <summary>Whether state reports are in flight, in the format of protocol version 0 or a later one.</summary>
+    /// <summary>Whether state reports are in flight.</summary>
     public bool HasStateReportsInFlight =>
-        _messagesInFlight.Exists(
-            static one => one.Payload[0] is ReplicationOptions.FirstLockMessageKind or ReplicationOptions.FirstLockMessageKind + 5);
+        _messagesInFlight.Exists(static one => one.Payload[0] is ReplicationOptions.FirstLockMessageKind + 5);
 
-    /// <summary>Whether lock operations are in flight, in the format of protocol version 0 or a later one.</summary>
+    /// <summary>Whether lock operations are in flight.</summary>
     public bool HasOperationsInFlight =>
-        _messagesInFlight.Exists(
-            static one => one.Payload[0] is ReplicationOptions.FirstLockMessageKind + 1 or ReplicationOptions.FirstLockMessageKind + 6);
+        _messagesInFlight.Exists(static one => one.Payload[0] is ReplicationOptions.FirstLockMessageKind + 6);
 
     public Member Start(ushort id, ulong incarnation) => new(this, id, incarnation);
 
@@ -51,18 +40,12 @@ internal sealed class LockCluster
     {
         var ring = new RingId(members[0].Id, sequence, members[0].Incarnation);
         var view = new View(
-            ViewId.Regular(ring),
-            [
-                .. members.Select(static member => new ViewMember(member.Id, member.Incarnation)),
-                .. MembersUnawareOfUpgrades.Select(static node => new ViewMember(node, 1)),
-            ], null, [], []);
+            ViewId.Regular(ring), [.. members.Select(static member => new ViewMember(member.Id, member.Incarnation))], null, [], []);
         var quorum = new QuorumState(view, isQuorate, (ulong)members.Length, 2, 3, "", [], sequence, false, false, [])
         {
             LongestLeases = new LeaseDurations(TimeSpan.FromSeconds(10), LinkDown),
-            ProtocolVersion = ProtocolVersion,
             NodesQuorateAlone = NodesQuorateAlone,
         };
-        quorum = quorum with { OutdatedMembers = MembersUnawareOfUpgrades, HasPreVersioningMember = MembersUnawareOfUpgrades.Length > 0 };
         foreach (var member in members)
         {
             var before = member.Ring;

@@ -16,45 +16,8 @@ internal sealed class LockInputGenerator(int seed)
     private ulong _request, _era, _step;
     private bool _earlierLeasesExpired;
 
-    /// <summary>A lock table that accepts generated inputs, so that several implementations can be given the same sequence.</summary>
-    internal interface ITable
-    {
-        void BeginView(
-            LogPosition position,
-            IEnumerable<KeyValuePair<NodeId, ulong>> members,
-            IReadOnlySet<SessionId> sessions,
-            IReadOnlySet<SessionId> interrupted,
-            bool earlierLeasesExpired);
-
-        void OnEarlierLeasesExpired(LogPosition position);
-
-        void OnIndefinitePartition(LogPosition position);
-
-        void Apply(LogPosition position, NodeId sender, LockOperation operation);
-    }
-
     /// <summary>Describes the most recently generated operation and its sender, for failure messages.</summary>
     public string LastOperation { get; private set; } = "";
-
-    /// <summary>Adapts the current lock table implementation to <see cref="ITable"/>.</summary>
-    internal sealed class CurrentLockTableAdapter : ITable
-    {
-        public LockTable Locks { get; set; } = new();
-
-        public void BeginView(
-            LogPosition position,
-            IEnumerable<KeyValuePair<NodeId, ulong>> members,
-            IReadOnlySet<SessionId> sessions,
-            IReadOnlySet<SessionId> interrupted,
-            bool earlierLeasesExpired) =>
-            Locks.BeginView(position, members, sessions, interrupted, earlierLeasesExpired, new HashSet<NodeId>());
-
-        public void OnEarlierLeasesExpired(LogPosition position) => Locks.OnEarlierLeasesExpired(position);
-
-        public void OnIndefinitePartition(LogPosition position) => Locks.OnIndefinitePartition(position);
-
-        public void Apply(LogPosition position, NodeId sender, LockOperation operation) => Locks.Apply(position, sender, operation);
-    }
 
     private LogPosition NextPosition => new(_era, ++_step);
 
@@ -62,7 +25,7 @@ internal sealed class LockInputGenerator(int seed)
     public bool NextInputBeginsView { get; private set; } = true;
 
     /// <summary>Generates the next input, as an action that applies it to a table.</summary>
-    public Action<ITable> NextInput()
+    public Action<LockTable> NextInput()
     {
         var isView = NextInputBeginsView;
         NextInputBeginsView = _random.Next(400) == 0;
@@ -83,7 +46,7 @@ internal sealed class LockInputGenerator(int seed)
         return table => table.Apply(at, sender, operation);
     }
 
-    private Action<ITable> NextView()
+    private Action<LockTable> NextView()
     {
         (_era, _step, _earlierLeasesExpired) = (_era + 1, 0, _random.Next(3) == 0);
         _members.Clear();
@@ -98,7 +61,7 @@ internal sealed class LockInputGenerator(int seed)
 
         var (position, earlierLeasesExpired, members) = (new LogPosition(_era, 0), _earlierLeasesExpired,
             _members.Select(static node => KeyValuePair.Create(node, (ulong)node.Value)).ToList());
-        return table => table.BeginView(position, members, sessions, interrupted, earlierLeasesExpired);
+        return table => table.BeginView(position, members, sessions, interrupted, earlierLeasesExpired, new HashSet<NodeId>());
     }
 
     private LockOperation NextOperation(SessionId session)

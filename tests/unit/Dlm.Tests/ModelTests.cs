@@ -11,12 +11,12 @@ public sealed class ModelTests
     private static readonly NodeId Node = new(1);
 
     [Theory]
-    [InlineData(1, 500_000, 0)]
-    [InlineData(2, 500_000, 1)]
-    public void Lock_table_matches_the_reference_model_over_random_operations(int seed, int operations, uint protocolVersion)
+    [InlineData(1, 500_000)]
+    [InlineData(2, 500_000)]
+    public void Lock_table_matches_the_reference_model_over_random_operations(int seed, int operations)
     {
         var random = new Random(seed);
-        var (table, model) = (NewTable(protocolVersion), new ReferenceLockModel { ProtocolVersion = protocolVersion });
+        var (table, model) = (NewTable(), new ReferenceLockModel());
         var (request, step, tokens) = (0UL, 0UL, new Dictionary<string, ulong>());
         for (var count = 0; count < operations; count++)
         {
@@ -42,9 +42,9 @@ public sealed class ModelTests
         Assert.True(model.DeadlockCount > operations / 1000);
     }
 
-    private static LockTable NewTable(uint protocolVersion)
+    private static LockTable NewTable()
     {
-        var table = new LockTable { ProtocolVersion = protocolVersion };
+        var table = new LockTable();
         table.BeginView(
             new LogPosition(7, 0), [KeyValuePair.Create(Node, 1UL)], new HashSet<SessionId>(), new HashSet<SessionId>(),
             earlierLeasesExpired: true, new HashSet<NodeId>());
@@ -57,14 +57,14 @@ public sealed class ModelTests
     /// </summary>
     private static LockTable CloneViaSnapshot(LockTable table, Random random, ReferenceLockModel model, ref ulong request, ref ulong step)
     {
-        var (copy, digest, isLast) = (new LockTable { ProtocolVersion = table.ProtocolVersion }, table.Digest, false);
+        var (copy, digest, isLast) = (new LockTable(), table.Digest, false);
         var concurrentOperations = new List<LockOperation>();
         table.BeginSnapshot();
         while (!isLast)
         {
-            var writer = new StateWriter { ProtocolVersion = table.ProtocolVersion };
+            var writer = new StateWriter();
             isLast = table.WriteSnapshotChunk(writer, random.Next(1, 200));
-            var reader = new StateReader(writer.ToArray()) { ProtocolVersion = table.ProtocolVersion };
+            var reader = new StateReader(writer.ToArray());
             copy.ReadSnapshotChunk(ref reader);
             Assert.True(reader.IsComplete);
             concurrentOperations.Add(RandomOperation(random, model, ref request));

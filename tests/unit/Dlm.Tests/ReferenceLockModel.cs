@@ -12,12 +12,6 @@ internal sealed class ReferenceLockModel
     private readonly List<LockRequestRow> _rows = [];
     private int _waitSequence;
 
-    /// <summary>
-    /// The protocol version to model. From version 1 on, a try-lock may queue behind identical try-locks, and a conversion to the held mode
-    /// cancels a pending conversion.
-    /// </summary>
-    public uint ProtocolVersion { get; init; }
-
     /// <summary>One session's request for one lock, either held or waiting.</summary>
     internal sealed class LockRequestRow
     {
@@ -71,8 +65,7 @@ internal sealed class ReferenceLockModel
                 foreach (var one in requested.Locks) Apply(one);
                 break;
             case LockOperation.Convert requested
-                when ProtocolVersion > 0
-                    && Find(requested.Session, requested.Request) is { HeldMode: { } held, RequestedMode: not null } row
+                when Find(requested.Session, requested.Request) is { HeldMode: { } held, RequestedMode: not null } row
                     && held == requested.Mode:
                 row.RequestedMode = null;
                 GrantToWaiters(row.Name);
@@ -120,7 +113,7 @@ internal sealed class ReferenceLockModel
             && _rows.Exists(other =>
                 other.Name == row.Name && other is { HeldMode: not null, RequestedMode: { } wanted }
                 && !AreCompatible(wanted, row.HeldMode!.Value));
-        var isBehindTries = ProtocolVersion > 0 && (row.SemaphoreSlotCount > 1 || AreCompatible(mode, mode))
+        var isBehindTries = (row.SemaphoreSlotCount > 1 || AreCompatible(mode, mode))
             && !_rows.Exists(other =>
                 other.Name == row.Name && other.RequestedMode is { } wanted
                 && !(other.IsTryLock && wanted == mode && other.SemaphoreSlotCount == row.SemaphoreSlotCount));

@@ -11,7 +11,7 @@ public sealed class ReservationTests
     private static readonly SessionId Successor = new(new NodeId(1), 11, 7);
     private static readonly SessionId Waiter = new(new NodeId(2), 20, 1);
 
-    private LockTable _table = new() { ProtocolVersion = ProtocolFeatures.LockRestartLeases };
+    private LockTable _table = new();
     private LogPosition _position;
 
     public ReservationTests()
@@ -89,8 +89,8 @@ public sealed class ReservationTests
         Apply(Holder, new LockOperation.EndReservation(Holder.Number));
 
         Assert.True(_table.WriteSnapshotChunk(writer, int.MaxValue));
-        var reader = new StateReader(writer.ToArray()) { ProtocolVersion = _table.ProtocolVersion };
-        _table = new LockTable { ProtocolVersion = _table.ProtocolVersion };
+        var reader = new StateReader(writer.ToArray());
+        _table = new LockTable();
         _table.ReadSnapshotChunk(ref reader);
 
         Assert.Equal((true, digest), (_table.IsReserved(Holder), _table.Digest));

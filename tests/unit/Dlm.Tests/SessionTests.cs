@@ -72,7 +72,7 @@ public sealed class SessionTests : ILockEffects
         Acquire();
         ApplyAll();
         Table.Suspend();
-        _node.RevokeSession(_node.GetSessionId(_session), this);
+        LockNode.RevokeSession(_node.GetSessionId(_session), this);
         ApplyAll();
         BeginView();
         Assert.Null(_node.RenewSessionLease(_session, default, default, Lease));
@@ -81,7 +81,6 @@ public sealed class SessionTests : ILockEffects
     [Fact]
     public void Release_ordered_during_a_view_change_lets_the_next_view_grant_the_lock_immediately()
     {
-        Table.SetProtocolVersion(1);
         Acquire(1);
         Acquire(2);
         ApplyAll();
@@ -184,10 +183,9 @@ public sealed class SessionTests : ILockEffects
     }
 
     [Theory]
-    [InlineData(null)]
-    [InlineData(0u)]
-    [InlineData(1u)]
-    public void Locks_lost_at_lease_expiry_stay_reserved_for_the_clock_drift_margin(uint? newViewProtocolVersion)
+    [InlineData(false)]
+    [InlineData(true)]
+    public void Locks_lost_at_lease_expiry_stay_reserved_for_the_clock_drift_margin(bool hasNewView)
     {
         _node.RenewSessionLease(_session, default, new Instant(1_000_000_000), Lease);
         Acquire();
@@ -199,10 +197,10 @@ public sealed class SessionTests : ILockEffects
 
         Assert.Equal(LockEventKind.Lost, Assert.Single(_events).Kind);
         Assert.Null(_node.RenewSessionLease(_session, new Instant(1_000_000_000), new Instant(2_000_000_000), Lease));
-        if (newViewProtocolVersion is { } protocolVersion)
+        if (hasNewView)
         {
             Table.EndView();
-            BeginView(protocolVersion: protocolVersion);
+            BeginView();
         }
 
         _node.OnTick(new Instant(1_199_000_000), this);
@@ -213,10 +211,8 @@ public sealed class SessionTests : ILockEffects
         Assert.Empty(_node.Entries);
     }
 
-    [Theory]
-    [InlineData(0u)]
-    [InlineData(1u)]
-    public void Migration_interrupted_by_lease_expiry_reserves_the_locks_until_the_former_lease_expires(uint protocolVersion)
+    [Fact]
+    public void Migration_interrupted_by_lease_expiry_reserves_the_locks_until_the_former_lease_expires()
     {
         var next = BeginMigration();
         Table.Suspend();
@@ -224,7 +220,7 @@ public sealed class SessionTests : ILockEffects
 
         _node.IsLeaseExpired = true;
         Table.EndView();
-        BeginView(protocolVersion: protocolVersion);
+        BeginView();
 
         Assert.Null(_node.RenewSessionLease(next, default, new Instant(900), Lease));
         _node.OnTick(new Instant(8_000_000_000), this);
@@ -285,7 +281,6 @@ public sealed class SessionTests : ILockEffects
     [Fact]
     public void Every_conversion_request_gets_a_result()
     {
-        Table.SetProtocolVersion(1);
         LockSubmitResult Convert(LockMode mode, ulong request = 1) =>
             _node.ConvertLockMode(_session, new LockOperation.Convert(_session, request, mode, Waits: true), this);
         Assert.Equal(LockSubmitResult.NotHeld, Convert(LockMode.Exclusive));
@@ -328,6 +323,24 @@ public sealed class SessionTests : ILockEffects
         Assert.Empty(_submitted);
     }
 
+    /// <summary>A member of the previous release encodes its first report under an earlier version. Each report lists session 7.</summary>
+    [Theory]
+    [InlineData(0u, "00" + "0100000007000000")]
+    [InlineData(1u, "00" + "0100000007000000" + "00000000")]
+    [InlineData(3u, "00" + "0100000007000000" + "00000000" + "00")]
+    public void Session_in_a_report_of_an_earlier_encoding_keeps_its_lock(uint version, string report)
+    {
+        var (other, writer) = (new NodeId(2), new StateWriter());
+        Table.WriteLocal(writer);
+        ReplicaMember[] members = [new(Self, 1, writer.ToArray()), new(other, 1, Convert.FromHexString(report), version)];
+        Table.BeginView(new LogPosition(++_era, 0), members, earlierLeasesExpired: true);
+        Table.Apply(new LogPosition(_era, 1), other, new LockOperation.Acquire(7, 1, "kept", LockMode.Exclusive, Waits: true).ToBytes());
+
+        Table.BeginView(new LogPosition(++_era, 0), members, earlierLeasesExpired: true);
+
+        Assert.Equal(new SessionId(other, 1, 7), Assert.Single(_node.Entries).Session);
+    }
+
     [Theory]
     [InlineData(false, LatencyHint.NoMemberWaits, LatencyHint.SenderWaits)]
     [InlineData(true, LatencyHint.AnyMemberWaits, LatencyHint.AnyMemberWaits)]
@@ -337,7 +350,7 @@ public sealed class SessionTests : ILockEffects
         var (other, writer) = (new NodeId(2), new StateWriter());
         Table.WriteLocal(writer);
         Table.BeginView(
-            new LogPosition(++_era, 0), [new ReplicaMember(Self, 1, writer.ToArray(), 0), new ReplicaMember(other, 1, writer.ToArray(), 0)],
+            new LogPosition(++_era, 0), [new ReplicaMember(Self, 1, writer.ToArray()), new ReplicaMember(other, 1, writer.ToArray())],
             earlierLeasesExpired: true);
         Acquire();
         ApplyAll();
@@ -384,11 +397,11 @@ public sealed class SessionTests : ILockEffects
         _node.ProcessPendingWork(1, RemoteLeasesExpireAt, _hasLease, this);
     }
 
-    private void BeginView(bool isViewInterrupted = false, bool earlierLeasesExpired = true, uint protocolVersion = 0)
+    private void BeginView(bool isViewInterrupted = false, bool earlierLeasesExpired = true)
     {
-        var writer = new StateWriter { ProtocolVersion = protocolVersion };
+        var writer = new StateWriter();
         Table.WriteLocal(writer);
-        Table.BeginView(new LogPosition(++_era, 0), [new ReplicaMember(Self, 1, writer.ToArray(), protocolVersion)], earlierLeasesExpired);
+        Table.BeginView(new LogPosition(++_era, 0), [new ReplicaMember(Self, 1, writer.ToArray())], earlierLeasesExpired);
         if (isViewInterrupted) Table.Suspend();
         _node.ProcessPendingWork(1, RemoteLeasesExpireAt, _hasLease, this);
     }

@@ -8,39 +8,38 @@ namespace Membership.Dlm.Tests;
 public sealed class SnapshotTests
 {
     [Theory]
-    [InlineData(1, 0)]
-    [InlineData(2, 0)]
-    [InlineData(3, 1)]
-    [InlineData(4, 1)]
-    public void Table_restored_from_a_snapshot_makes_the_same_decisions_as_the_original(int seed, uint protocolVersion)
+    [InlineData(1)]
+    [InlineData(2)]
+    [InlineData(3)]
+    [InlineData(4)]
+    public void Table_restored_from_a_snapshot_makes_the_same_decisions_as_the_original(int seed)
     {
-        var (generator, random, first, joined) = (new LockInputGenerator(seed), new Random(seed),
-            new LockInputGenerator.CurrentLockTableAdapter(), new LockInputGenerator.CurrentLockTableAdapter());
-        // Small limits defer much of the work to sweeps from protocol version 1 on.
-        first.Locks = new LockTable { ProtocolVersion = protocolVersion, LocksPerStepMax = 3, NamesPerSweep = 1 };
+        var (generator, random) = (new LockInputGenerator(seed), new Random(seed));
+        // Small limits defer much of the work to sweeps.
+        var (first, joined) = (new LockTable { LocksPerStepMax = 3, NamesPerSweep = 1 }, new LockTable());
         var (receiving, sweeps, snapshots) = (new LockTable(), 0, 0);
-        List<Action<LockInputGenerator.ITable>> postponed = [];
+        List<Action<LockTable>> postponed = [];
         List<Decision> expected = [];
         var isTransferring = false;
         for (var count = 0; count < 30_000; count++)
         {
             if (generator.NextInputBeginsView)
             {
-                (isTransferring, receiving) = (true, CreateWithSameSettings(first.Locks));
-                first.Locks.BeginSnapshot();
+                (isTransferring, receiving) = (true, CreateWithSameSettings(first));
+                first.BeginSnapshot();
                 postponed.Clear();
                 expected.Clear();
             }
 
             var applyEvent = generator.NextInput();
             applyEvent(first);
-            expected.AddRange(TakeDecisions(first.Locks));
+            expected.AddRange(TakeDecisions(first));
             postponed.Add(applyEvent);
             // The table keeps changing while the snapshot is transferred.
-            if (isTransferring && !TransferChunk(first.Locks, receiving, random.Next(1, 300))) continue;
-            if (isTransferring) (isTransferring, joined.Locks, snapshots) = (false, receiving, snapshots + 1);
+            if (isTransferring && !TransferChunk(first, receiving, random.Next(1, 300))) continue;
+            if (isTransferring) (isTransferring, joined, snapshots) = (false, receiving, snapshots + 1);
             foreach (var each in postponed) each(joined);
-            var actual = TakeDecisions(joined.Locks);
+            var actual = TakeDecisions(joined);
             Assert.True(
                 expected.SequenceEqual(actual),
                 $"after {count} events, {generator.LastOperation}: {string.Join("; ", actual)} instead of {string.Join("; ", expected)}");
@@ -48,14 +47,14 @@ public sealed class SnapshotTests
             expected.Clear();
             if (count % 20 > 0) continue;
             Assert.Equal(
-                (first.Locks.Digest, first.Locks.EntryCount, first.Locks.IsSweeping),
-                (joined.Locks.Digest, joined.Locks.EntryCount, joined.Locks.IsSweeping));
-            Assert.All(first.Locks.Queues, static queue => AssertHoldersAreCompatible([.. queue.Holders.All]));
-            sweeps += first.Locks.IsSweeping ? 1 : 0;
+                (first.Digest, first.EntryCount, first.IsSweeping),
+                (joined.Digest, joined.EntryCount, joined.IsSweeping));
+            Assert.All(first.Queues, static queue => AssertHoldersAreCompatible([.. queue.Holders.All]));
+            sweeps += first.IsSweeping ? 1 : 0;
         }
 
         Assert.True(snapshots > 20);
-        Assert.Equal(protocolVersion > 0, sweeps > 0);
+        Assert.True(sweeps > 0);
     }
 
     /// <summary>
@@ -139,14 +138,14 @@ public sealed class SnapshotTests
     }
 
     private static LockTable CreateWithSameSettings(LockTable table) =>
-        new() { ProtocolVersion = table.ProtocolVersion, LocksPerStepMax = table.LocksPerStepMax, NamesPerSweep = table.NamesPerSweep };
+        new() { LocksPerStepMax = table.LocksPerStepMax, NamesPerSweep = table.NamesPerSweep };
 
     /// <summary>Transfers the next snapshot chunk. Returns true if it was the last one.</summary>
     private static bool TransferChunk(LockTable table, LockTable copy, int bytes)
     {
         var writer = new StateWriter();
         var isLast = table.WriteSnapshotChunk(writer, bytes);
-        var reader = new StateReader(writer.ToArray()) { ProtocolVersion = table.ProtocolVersion };
+        var reader = new StateReader(writer.ToArray());
         copy.ReadSnapshotChunk(ref reader);
         Assert.True(reader.IsComplete);
         return isLast;

@@ -159,7 +159,7 @@ public sealed class ViewTests
         Assert.False(table.PendingEvents[0].IsInDoubt);
         Acquire(table, Third, "orders");
         table.PendingEvents.Clear();
-        table.Apply(NextPosition(), Second.Node, new LockOperation.Close(Second.Number));
+        table.Apply(NextPosition(), Second.Node, new LockOperation.Close(Second.Number, IsLost: true));
         Assert.Equal([7], Assert.Single(table.PendingEvents).Value!);
         Assert.True(table.PendingEvents[0].IsInDoubt);
         table.Apply(NextPosition(), Third.Node, new LockOperation.Release(Third.Number, 1));
@@ -177,7 +177,6 @@ public sealed class ViewTests
     public void Unwritten_lock_value_is_in_doubt_after_a_loss_but_not_after_a_clean_release_or_close(string ending, bool isInDoubt)
     {
         var table = CreateTable();
-        table.ProtocolVersion = 1;
         Acquire(table, First, "orders");
         Acquire(table, Second, "orders");
         table.PendingEvents.Clear();
@@ -285,7 +284,6 @@ public sealed class ViewTests
     public void Try_lock_is_not_refused_because_of_another_pending_try_lock()
     {
         var table = CreateTable();
-        table.ProtocolVersion = 1;
         table.Apply(
             NextPosition(), First.Node,
             new LockOperation.Acquire(First.Number, 1, "orders", LockMode.Exclusive, Waits: true, IsCached: true));
@@ -315,7 +313,6 @@ public sealed class ViewTests
     public void Resubmitted_first_request_of_a_work_unit_is_checked_for_deadlock()
     {
         var table = CreateTable();
-        table.ProtocolVersion = 1;
         void Acquire(SessionId session, ulong request, string name, ulong firstRequestOfWorkUnit) =>
             table.Apply(
                 NextPosition(), session.Node,
@@ -337,7 +334,6 @@ public sealed class ViewTests
     public void Converting_a_slot_to_sole_ownership_yields_a_higher_token_than_all_slot_holders_had()
     {
         var table = CreateTable();
-        table.ProtocolVersion = 3;
         foreach (var one in new[] { First, Second })
             table.Apply(
                 NextPosition(), one.Node, new LockOperation.Acquire(one.Number, 1, "slots", LockMode.Exclusive, Waits: true, Slots: 2));

@@ -14,8 +14,9 @@ public sealed class HistoryTests(ITestOutputHelper output)
     /// Whether operators lower the expected votes in partitions without quorum. Invariant I29 is not checked after such an override.
     /// </param>
     /// <param name="LostDisks">How many different nodes may lose their state directory.</param>
-    /// <param name="Upgrades">
-    /// Whether the nodes start with a release that has no protocol versions and are upgraded one by one. Some are downgraded again.
+    /// <param name="UpgradesFrom">
+    /// The protocol version of the release on which the nodes start, if they are upgraded one by one. Some are downgraded again. The next
+    /// release refuses the daemons below <see cref="ProtocolVersions.Oldest"/>.
     /// </param>
     private sealed record HistoryProfile(
         string Name,
@@ -24,7 +25,10 @@ public sealed class HistoryTests(ITestOutputHelper output)
         bool Changes,
         bool Overrides,
         int LostDisks,
-        bool Upgrades = false);
+        uint? UpgradesFrom = null)
+    {
+        public uint LastVersion => UpgradesFrom is null ? ProtocolVersions.Newest : ProtocolVersions.Newest + 1;
+    }
 
     private static readonly HistoryProfile[] Profiles =
     [
@@ -58,11 +62,20 @@ public sealed class HistoryTests(ITestOutputHelper output)
         new("witness ffsplit", 4, o => o with { Witness = WitnessAlgorithm.FiftyFiftySplit, WitnessVotes = 1 }, false, false, 4),
         new("witness lms", 3, o => o with { Witness = WitnessAlgorithm.LastManStanding, WitnessVotes = 2 }, false, false, 3),
         new("two nodes and a witness", 2, o => o with { Witness = WitnessAlgorithm.FiftyFiftySplit, WitnessVotes = 1 }, false, false, 2),
-        new("upgrade, majority, changes", 3, o => o, true, false, 0, Upgrades: true),
-        new("upgrade, lost disks", 5, o => o, false, false, 2, Upgrades: true),
+        new("upgrade, majority, changes", 3, o => o, true, false, 0, UpgradesFrom: ProtocolVersions.Newest),
+        new("upgrade, lost disks", 5, o => o, false, false, 2, UpgradesFrom: ProtocolVersions.Newest),
         new(
             "upgrade, witness", 4, o => o with { Witness = WitnessAlgorithm.FiftyFiftySplit, WitnessVotes = 1 }, true, false, 0,
-            Upgrades: true),
+            UpgradesFrom: ProtocolVersions.Newest),
+        new("refusal of version 3, changes", 3, o => o, true, false, 0, UpgradesFrom: 3),
+        new("refusal of version 3, tie-breaker", 4, o => o with { TieBreaker = TieBreakerKind.Lowest }, false, false, 1, UpgradesFrom: 3),
+        new(
+            "refusal of version 0, last man standing", 5,
+            o => o with { Mode = QuorumMode.LastManStanding, LastManStandingWindow = TimeSpan.FromSeconds(1) }, false, false, 0,
+            UpgradesFrom: 0),
+        new(
+            "refusal of version 0, two nodes and a witness", 2,
+            o => o with { Witness = WitnessAlgorithm.FiftyFiftySplit, WitnessVotes = 1 }, false, false, 0, UpgradesFrom: 0),
     ];
 
     public static TheoryData<string> ProfileNames => [.. Profiles.Select(setting => setting.Name)];
@@ -103,7 +116,7 @@ public sealed class HistoryTests(ITestOutputHelper output)
         HashSet<SimulatedQuorumNode> mayLoseDisk = [.. simulation.Nodes.OrderBy(_ => random.Next()).Take(setting.LostDisks)];
         foreach (var node in simulation.Nodes)
         {
-            if (setting.Upgrades) node.SupportedProtocolVersion = 0;
+            if (setting.UpgradesFrom is { } first) InstallRelease(node, first);
             if (random.Next(4) != 0) simulation.Start(node);
         }
 
@@ -125,7 +138,8 @@ public sealed class HistoryTests(ITestOutputHelper output)
         {
             if (node.Core is null && random.Next(3) == 0)
             {
-                if (setting.Upgrades && random.Next(3) == 0) InstallRelease(node, random.Next(4) == 0 ? 0 : ProtocolVersions.Newest);
+                if (setting.UpgradesFrom is { } first && random.Next(3) == 0)
+                    InstallRelease(node, random.Next(4) == 0 ? first : setting.LastVersion);
                 simulation.Start(node);
             }
             else if (node.Core is not null && random.Next(10) == 0)
@@ -142,12 +156,12 @@ public sealed class HistoryTests(ITestOutputHelper output)
         simulation.BeginPartition([.. groups.Where(group => group.Count > 0).Select(group => group.ToArray())]);
     }
 
-    /// <summary>
-    /// Installs another release on a node. An older release rejects a state directory that records a protocol version, so such a node keeps
-    /// the newest release.
-    /// </summary>
-    private static void InstallRelease(SimulatedQuorumNode node, uint protocolVersion) =>
-        node.SupportedProtocolVersion = node.PersistedRecord is { HighestProtocolVersion: > 0 } ? ProtocolVersions.Newest : protocolVersion;
+    /// <summary>Installs another release on a node, unless that release would reject the protocol version in its state directory.</summary>
+    private static void InstallRelease(SimulatedQuorumNode node, uint protocolVersion)
+    {
+        if (node.PersistedRecord?.HighestProtocolVersion > protocolVersion) return;
+        (node.SupportedProtocolVersion, node.IsEarlierRelease) = (protocolVersion, protocolVersion < ProtocolVersions.Oldest);
+    }
 
     private static void RequestRandomChange(QuorumSimulation simulation, HistoryProfile setting, Random random)
     {
@@ -177,8 +191,8 @@ public sealed class HistoryTests(ITestOutputHelper output)
     {
         foreach (var node in simulation.Nodes)
         {
-            if (node.SupportedProtocolVersion == 0 && node.Core is not null) simulation.Stop(node, losesDisk: false);
-            node.SupportedProtocolVersion = ProtocolVersions.Newest;
+            if (node.SupportedProtocolVersion != setting.LastVersion && node.Core is not null) simulation.Stop(node, losesDisk: false);
+            InstallRelease(node, setting.LastVersion);
             if (node.Core is null) simulation.Start(node);
         }
 
@@ -197,7 +211,7 @@ public sealed class HistoryTests(ITestOutputHelper output)
             if (state.IsQuorate && node.PersistedRecord is not { Pending.Count: 0, Voting.Excluded.Count: 0 })
                 throw new GuaranteeViolatedException($"node {node.Id} has an unfinished voting change: {node.PersistedRecord}");
             if (state.IsQuorate
-                && state is not { ProtocolVersion: ProtocolVersions.Newest, OutdatedMembers.Count: 0, NodesBlockingUpgrade.Count: 0 })
+                && (state.ProtocolVersion, state.OutdatedMembers.Count, state.NodesBlockingUpgrade.Count) != (setting.LastVersion, 0, 0))
                 throw new GuaranteeViolatedException(
                     $"all nodes support the newest protocol version, but node {node.Id} uses version {state.ProtocolVersion}\n"
                     + $"{string.Join('\n', simulation.Trace.TakeLast(60))}");

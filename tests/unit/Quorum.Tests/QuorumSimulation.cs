@@ -62,6 +62,9 @@ internal sealed class QuorumSimulation
     /// </summary>
     public bool ChecksForSplitBrain { get; set; } = true;
 
+    /// <summary>Whether to check that all members have the same quorum state at the same log position.</summary>
+    public bool ChecksForAgreement { get; set; } = true;
+
     public int PrimaryViewCount { get; private set; }
 
     public int QuorumChangeCount { get; set; }
@@ -82,9 +85,19 @@ internal sealed class QuorumSimulation
     public void Stop(SimulatedQuorumNode node, bool losesDisk)
     {
         node.Stop(losesDisk);
-        // No remaining disk records a protocol version.
-        if (Nodes.All(static other => other.PersistedRecord is not { HighestProtocolVersion: > 0 })) _activeProtocolVersion = 0;
+        // A version that no remaining disk records may be forgotten.
+        _activeProtocolVersion =
+            Math.Min(_activeProtocolVersion, Nodes.Max(static other => other.PersistedRecord?.HighestProtocolVersion ?? 0));
         AddTrace($"stop {node.Id}{(losesDisk ? " and loses its disk" : "")}");
+    }
+
+    /// <summary>Restarts a node, given by id, with a release that supports the protocol versions up to the given one.</summary>
+    public void Install(int id, uint version, bool isEarlierRelease = false, bool losesDisk = false)
+    {
+        var node = Nodes[id - 1];
+        Stop(node, losesDisk);
+        (node.SupportedProtocolVersion, node.IsEarlierRelease) = (version, isEarlierRelease);
+        Start(node);
     }
 
     /// <summary>Bootstraps the cluster with a primary view of all nodes, then restarts every node with its saved state.</summary>
@@ -231,6 +244,7 @@ internal sealed class QuorumSimulation
     /// <summary>Checks I32: all members have the same quorum state at the same log position.</summary>
     public void CheckAgreement(SimulatedQuorumNode node)
     {
+        if (!ChecksForAgreement) return;
         var state = node.Core!.State;
         if (node.CurrentRing is not { } log || state.IsSynchronizing || node.IsInTransition || state.View?.Id.Ring != log.Id) return;
         var description = $"{state.IsQuorate} {state.Votes}/{state.Needed}/{state.Expected} epoch {state.Epoch}: "
@@ -266,7 +280,8 @@ internal sealed class QuorumSimulation
             if (!_nodesByProtocolVersion.TryGetValue((state.View!.Id.Ring, state.ProtocolVersion), out var reportedNodes))
                 _nodesByProtocolVersion[(state.View.Id.Ring, state.ProtocolVersion)] = reportedNodes = [];
             reportedNodes.Add(node.Id);
-            if (state.View.Members.All(member => reportedNodes.Contains(member.Node)))
+            // A conversion to the oldest version is not acknowledged, so a member that crashes at once may still run its older release.
+            if (state.ProtocolVersion != ProtocolVersions.Oldest && state.View.Members.All(member => reportedNodes.Contains(member.Node)))
                 _activeProtocolVersion = Math.Max(_activeProtocolVersion, state.ProtocolVersion);
         }
 

@@ -4,13 +4,13 @@ using Membership.Tests;
 namespace Membership.Quorum.Tests;
 
 /// <summary>
-/// Tests that, until a newer protocol version is active, quorum messages and records are byte-identical to those of commit a2ae137. The
-/// expected bytes are in Recorded.txt.
+/// Tests that the quorum messages and records of protocol version 4 are byte-identical to those of commit f49aff1, which wrote
+/// Recorded.txt.
 /// </summary>
 public sealed class RecordedTests
 {
     [Fact]
-    public void Protocol_version_0_messages_and_records_match_the_bytes_of_the_older_release()
+    public void Protocol_version_4_messages_and_records_match_the_bytes_of_the_previous_release()
     {
         Voter[] voters = [new(new(1), 1), new(new(2), 1), new(new(3), 2), new(new(4), 1)];
         QuorumOptions Options(NodeId self) =>
@@ -25,9 +25,15 @@ public sealed class RecordedTests
                 WitnessName = "w",
             };
         var simulation = new QuorumSimulation(1, 4, Options);
-        foreach (var node in simulation.Nodes) node.SupportedProtocolVersion = 0;
-        foreach (var node in simulation.Nodes) simulation.Start(node);
-        simulation.BootstrapAndRestart();
+        var voting = VotingConfiguration.Initial with { Number = 1, ProtocolVersion = ProtocolVersions.V4 };
+        foreach (var node in simulation.Nodes)
+        {
+            node.SupportedProtocolVersion = ProtocolVersions.V4;
+            node.PersistedRecord = new QuorumRecord(
+                1, [.. voters.Select(static voter => voter.Node)], voting with { VoterSet = new VoterSet(Options(node.Id), "") }, [], 0);
+            simulation.Start(node);
+        }
+
         simulation.BeginPartition([[.. simulation.Nodes]]);
         simulation.Quiesce();
         simulation.Nodes[0].RequestChange(new QuorumChange.SetVotes(new(2), 3));
@@ -35,6 +41,7 @@ public sealed class RecordedTests
         simulation.Quiesce();
         simulation.BeginPartition([[.. simulation.Nodes.Take(3)], [simulation.Nodes[3]]]);
         simulation.Quiesce();
+        simulation.GrantWitnessVotes(1, number: 2, lastGrantElsewhere: 1);
         foreach (var node in simulation.Nodes) node.ReloadFile(Options(node.Id) with { Mode = QuorumMode.LastManStanding });
         simulation.BeginPartition([[.. simulation.Nodes]]);
         simulation.Quiesce();

@@ -32,9 +32,15 @@ internal sealed class SimulatedQuorumNode(QuorumSimulation world, NodeId id) : I
     /// <summary>The highest protocol version that the release installed on this node supports.</summary>
     public uint SupportedProtocolVersion { get; set; } = ProtocolVersions.Newest;
 
+    /// <summary>
+    /// Whether the installed release runs every version from 0 up, as all releases did until version 4. It never converts its record or
+    /// withholds its report. If it supports only version 0, it also neither sends nor reads announcements.
+    /// </summary>
+    public bool IsEarlierRelease { get; set; }
+
     public QuorumNode? Core { get; private set; }
 
-    public QuorumRecord? PersistedRecord { get; private set; }
+    public QuorumRecord? PersistedRecord { get; set; }
 
     /// <summary>Whether the node started without a saved quorum record.</summary>
     public bool HadNoRecord { get; private set; }
@@ -70,9 +76,9 @@ internal sealed class SimulatedQuorumNode(QuorumSimulation world, NodeId id) : I
     public void Start(QuorumOptions options, ulong incarnation)
     {
         HadNoRecord = PersistedRecord is null;
+        options = options with { SupportedProtocolVersion = SupportedProtocolVersion };
         (Incarnation, Core) =
-            (incarnation,
-                new QuorumNode(options with { SupportedProtocolVersion = SupportedProtocolVersion }, incarnation, PersistedRecord));
+            (incarnation, new QuorumNode(IsEarlierRelease ? FromVersion0(options) : options, incarnation, PersistedRecord));
         (CurrentRing, ReceivedMessageCount, DeliveredMessageCount, PendingTransition, _view, AnnouncedLeave, HoldsWitnessGrant) =
             (null, 0, 0, null, null, false, false);
         _queue.Clear();
@@ -169,6 +175,11 @@ internal sealed class SimulatedQuorumNode(QuorumSimulation world, NodeId id) : I
         world.CheckAgreement(this);
     }
 
+    private static QuorumOptions FromVersion0(QuorumOptions options) => options with { OldestProtocolVersion = 0 };
+
+    private bool IsUnknownMessage(ReadOnlySpan<byte> payload) =>
+        SupportedProtocolVersion == 0 && payload[0] == (byte)QuorumMessageKind.ProtocolVersion;
+
     private static bool IsAboutWitness(byte[] payload) => payload[0] == (byte)QuorumMessageKind.Witness;
 
     private void DeliverNext()
@@ -176,6 +187,7 @@ internal sealed class SimulatedQuorumNode(QuorumSimulation world, NodeId id) : I
         // Messages are delivered only while the node has a ring.
         var (sender, incarnation, payload) = CurrentRing!.Messages[DeliveredMessageCount];
         DeliveredMessageCount++;
+        if (IsUnknownMessage(payload)) return;
         Core!.OnMessage(
             world.Now,
             new Delivery(CurrentRing.Id, new Seq((ulong)DeliveredMessageCount), 0, sender, incarnation, 0, DeliveryLevel.Agreed, 1),
@@ -183,7 +195,10 @@ internal sealed class SimulatedQuorumNode(QuorumSimulation world, NodeId id) : I
         world.CheckAgreement(this);
     }
 
-    public void Submit(ReadOnlySpan<byte> payload) => _queue.Enqueue(payload.ToArray());
+    public void Submit(ReadOnlySpan<byte> payload)
+    {
+        if (!IsUnknownMessage(payload)) _queue.Enqueue(payload.ToArray());
+    }
 
     /// <summary>The most recently reported lease times, which the replicated tables on this node would wait for.</summary>
     public LeaseDurations LongestLeases { get; private set; }

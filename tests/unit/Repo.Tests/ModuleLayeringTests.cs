@@ -14,9 +14,6 @@ public partial class ModuleLayeringTests
 
     private static readonly string[] Projects = [.. Programs, "Failover"];
 
-    /// <summary>This file chooses between the current table and the legacy table, whose conversion builds the current one.</summary>
-    private const string ExemptFile = "src/Failover/Table/VersionedResourceTable.cs";
-
     public static TheoryData<string> Modules =>
         [.. Projects.SelectMany(static project => ReadModuleList(project).Select(module => $"{project}/{module}"))];
 
@@ -36,7 +33,6 @@ public partial class ModuleLayeringTests
 
         var violations =
             from file in Repository.Files($"src/{project}/{module}", ".cs")
-            where file != ExemptFile
             let text = Repository.Read(file)
             from used in CreateModuleUsingPattern(project)
                 .Matches(text)

@@ -101,7 +101,6 @@ public partial class SourceTests
     public void Protocol_version_is_compared_only_with_named_features() =>
         Assert.Empty(
             from path in Sources
-            where !path.StartsWith("src/Failover/Legacy/", StringComparison.Ordinal)
             from Match found in BareVersionCheck().Matches(CSharpText.BlankCommentsAndLiterals(Repository.Read(path)))
             select $"{path}: {found.Value}");
 

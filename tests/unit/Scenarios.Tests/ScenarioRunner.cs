@@ -117,8 +117,6 @@ public sealed partial class ScenarioRunner
         _shownTopics = [.. (named.GetValueOrDefault("show") ?? "views,messages,gather").Split(',')];
         _world = new SimulatedCluster(
             _options, ulong.Parse(named.GetValueOrDefault("seed") ?? "1", CultureInfo.InvariantCulture), new KeyedHashCipherSuite());
-        // Scenarios test the ring; protocol version messages would only add token traffic.
-        foreach (var host in _world.Hosts) host.SupportedProtocolVersion = 0;
         _world.Network.Options =
             new NetworkOptions { Latency = (long)ParseDuration(named, "hop", 1).TotalNanoseconds, PortUnreachableProbability = 1 };
         _world.Network.DropFilter = OnSent;

@@ -34,7 +34,7 @@ internal sealed class VirtualRouterResolver
         foreach (var entry in resolver._addresses.OrderBy(static entry => entry.Router is null)) entry.Mac = ReadMac(entry, cluster);
         foreach (var entry in resolver._addresses)
         {
-            var spec = entry.Spec with { NeedsVersion4Keeper = entry.Mac is not null || entry.Address.IsIPv6LinkLocal };
+            var spec = entry.Spec;
             if (entry.Mac is not null) spec = spec with { Settings = resolver.AddMac(entry) };
             if (entry.Router is { } router) spec = spec with { Router = resolver.Complete(entry, router, timing).ToJson() };
             resources[entry.Index] = (spec, entry.Map);

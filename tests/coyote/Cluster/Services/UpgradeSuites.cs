@@ -1,12 +1,11 @@
 using Membership.Exploration.Cluster.Suites;
-using Membership.Quorum;
 using Membership.Virtual;
 using static Membership.Exploration.Cluster.Services.QuorumSetups;
 using static Membership.Exploration.Cluster.Services.ServiceScenario;
 
 namespace Membership.Exploration.Cluster.Services;
 
-/// <summary>Suites in which a rolling upgrade switches the resource table from protocol version 3 to 4 while its resources run.</summary>
+/// <summary>Suites in which a rolling upgrade switches the cluster to the next protocol version while its resources run.</summary>
 internal static class UpgradeSuites
 {
     private const long RestartLease = 6 * Second;
@@ -14,14 +13,14 @@ internal static class UpgradeSuites
     public static IEnumerable<ClusterSuite> All =>
     [
         new ServiceSetup(Majority, PairWithWitness) { HasWatchdogs = true }.CreateSuite(
-            "upgrade-resources", "I60: the switch to version 4 fences no node and keeps the owner's service and its hold", UpgradeAll),
+            "upgrade-resources", "I60: the version switch fences no node and keeps the owner's service and its hold", UpgradeAll),
         new ServiceSetup(Majority, PairWithWitness, Pair).CreateSuite(
-            "upgrade-and-faults", "I41, I51: no resource runs twice when a node is lost during the switch to version 4", InterruptSwitch),
+            "upgrade-and-faults", "I41, I51: no resource runs twice when a node is lost during the version switch", InterruptSwitch),
     ];
 
     private static void UpgradeAll(ServiceScenario scenario)
     {
-        var (run, owner) = (scenario.Run, BootOnVersion3(scenario));
+        var (run, owner) = (scenario.Run, scenario.Boot());
         run.World.IsFaultFree = true;
         var isHeld = run.Choose();
         if (isHeld) scenario.Hold();
@@ -31,7 +30,7 @@ internal static class UpgradeSuites
         };
         UpgradeInTurn(scenario);
         run.Explore(30);
-        scenario.Expect("I60: the cluster does not switch to version 4", () => run.Hosts.All(UsesVersion4));
+        scenario.Expect("I60: the cluster does not switch to the next version", () => run.Hosts.All(UsesNextVersion));
         run.AdvanceTime(Second);
         run.Assert(run.Hosts.All(host => GetStatus(host)?.IsHeld == isHeld), "I43: the upgrade changed the hold");
         scenario.ExpectTruthfulStatus();
@@ -40,21 +39,15 @@ internal static class UpgradeSuites
     private static void InterruptSwitch(ServiceScenario scenario)
     {
         var run = scenario.Run;
-        BootOnVersion3(scenario);
+        scenario.Boot();
         scenario.PowersOnByHand = true;
         UpgradeInTurn(scenario);
-        if (run.Choose()) run.AdvanceTime(5 * Second, () => run.Hosts.Any(UsesVersion4));
+        if (run.Choose()) run.AdvanceTime(5 * Second, () => run.Hosts.Any(UsesNextVersion));
         run.Explore(run.Choose(20));
         scenario.Lose(run.ChooseHost());
         run.AdvanceByChosenTime();
         if (run.Choose()) scenario.Disturb();
         run.AdvanceTime(run.Choose(4) * Second);
-    }
-
-    private static SimulatedHost BootOnVersion3(ServiceScenario scenario)
-    {
-        foreach (var host in scenario.Run.Hosts) host.SupportedProtocolVersion = ProtocolFeatures.ResourceActivity - 1;
-        return scenario.Boot();
     }
 
     /// <summary>Restarts each daemon with the new software. Returns as soon as the last one is back in the view.</summary>
@@ -67,11 +60,11 @@ internal static class UpgradeSuites
             run.AdvanceTime(2 * Second);
             run.RunNow(() => host.LeaveForRestart(RestartLease));
             scenario.Expect("I60: the daemon does not leave", () => !host.IsRunning);
-            host.SupportedProtocolVersion = ProtocolFeatures.ResourceActivity;
+            host.SupportedProtocolVersion = SimulatedHost.NextProtocolVersion;
             scenario.Interleave(host, () => host.Start(hasDisk: true));
             run.AdvanceTime(RestartLease, () => host.LastRegularView?.Members.Count == run.Hosts.Count);
         }
     }
 
-    private static bool UsesVersion4(SimulatedHost host) => host.Node?.Quorum.ProtocolVersion == ProtocolFeatures.ResourceActivity;
+    private static bool UsesNextVersion(SimulatedHost host) => host.Node?.Quorum.ProtocolVersion == SimulatedHost.NextProtocolVersion;
 }

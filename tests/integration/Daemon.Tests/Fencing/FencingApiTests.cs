@@ -23,15 +23,14 @@ public sealed class FencingApiTests
         new(Other, [KeyValuePair.Create(new NodeId(1), new FenceCapability(Other, true, true, "it is on"))]);
 
     [Theory]
-    [InlineData(1, true, 2, true, "OWN_MACHINE")]
-    [InlineData(2, false, 2, false, "NO_DEVICE")]
-    [InlineData(2, true, 1, true, "OLDER_RULES")]
-    [InlineData(2, true, 2, false, "NOBODY_CAN")]
+    [InlineData(1, true, true, "OWN_MACHINE")]
+    [InlineData(2, false, false, "NO_DEVICE")]
+    [InlineData(2, true, false, "NOBODY_CAN")]
     public async Task Fence_request_is_rejected_with_a_reason_when_fencing_is_impossible(
-        uint target, bool hasDevice, uint protocolVersion, bool isReachable, string reason)
+        uint target, bool hasDevice, bool isReachable, string reason)
     {
         await using var node = await TelemetryTestNode.StartAsync();
-        var api = CreateApi(node, hasDevice, protocolVersion, isReachable);
+        var api = CreateApi(node, hasDevice, isReachable);
 
         var refused = await Assert.ThrowsAsync<RpcException>(
             () => api.SwitchMachine(new Proto.SwitchMachineRequest { Node = target }, new StubServerCallContext()));
@@ -45,7 +44,7 @@ public sealed class FencingApiTests
     public async Task Request_is_rejected_for_the_own_node_and_for_a_name_that_is_no_clone(uint target, string reason)
     {
         await using var node = await TelemetryTestNode.StartAsync();
-        var api = CreateApi(node, hasDevice: true, 4, isReachable: true);
+        var api = CreateApi(node, hasDevice: true, isReachable: true);
 
         var refused = await Assert.ThrowsAsync<RpcException>(
             () => api.RequestFencing(new Proto.RequestFencingRequest { Node = target, Resource = "dlm" }, new StubServerCallContext()));
@@ -58,10 +57,10 @@ public sealed class FencingApiTests
     {
         await using var node = await TelemetryTestNode.StartAsync();
 
-        var response = await CreateApi(node, hasDevice: true, 2, isReachable: true)
+        var response = await CreateApi(node, hasDevice: true, isReachable: true)
             .TestMachine(new Proto.TestMachineRequest { Node = 2 }, new StubServerCallContext());
         var refused = await Assert.ThrowsAsync<RpcException>(() =>
-            CreateApi(node, hasDevice: false, 2, isReachable: true)
+            CreateApi(node, hasDevice: false, isReachable: true)
                 .TestMachine(new Proto.TestMachineRequest { Node = 2 }, new StubServerCallContext()));
 
         Assert.Equal((Proto.PowerAnswer.Unknown, "the local keeper is not connected"), (response.Answer, response.Reason));
@@ -69,18 +68,18 @@ public sealed class FencingApiTests
     }
 
     /// <summary>Creates the fencing API of the given node, as a member of a two-node cluster.</summary>
-    private static FencingApi CreateApi(TelemetryTestNode node, bool hasDevice, uint protocolVersion, bool isReachable)
+    private static FencingApi CreateApi(TelemetryTestNode node, bool hasDevice, bool isReachable)
     {
         var first = node.Configuration.Nodes[0];
         var current = new CurrentConfiguration(
             node.Configuration with { Nodes = [first, first with { Name = "n2", Id = Other, FencingLevels = hasDevice ? [[Bmc]] : [] }] });
         var quorumStates = new QuorumHistory(new ViewHistory());
-        quorumStates.Add(new QuorumState(null, true, 2, 2, 2, "", [], 1, false, false, []) { ProtocolVersion = protocolVersion }, 0, 0);
+        quorumStates.Add(new QuorumState(null, true, 2, 2, 2, "", [], 1, false, false, []), 0, 0);
         var feed = new ResourceOutputRouter(null);
         feed.StateHistory.Add(
             FailoverState.Unknown with { IsPrimary = true, Position = new LogPosition(1, 1), Fencing = isReachable ? [Reachable] : [] }, 0);
         return new FencingApi(
-            first.Id, new ResourceOperationSubmitter(node.Host, feed, TimeProvider.System), current, feed.StateHistory, quorumStates,
+            first.Id, new ResourceOperationSubmitter(node.Host, feed, TimeProvider.System), current, feed.StateHistory,
             new FencingStateMapper(current, new QuorumProtoMapper(current, new ViewProtoMapper(current)), quorumStates, static _ => null),
             new FenceDeviceTester(node.Host, feed.FencingClient), new FencingRequestWaiter(node.Host, feed.StateHistory),
             new FencingHistory(

@@ -1,7 +1,6 @@
 using Membership.Daemon.Fencing;
 using Membership.Failover;
 using Membership.Links;
-using Membership.Quorum;
 
 namespace Membership.Daemon.Tests.History;
 
@@ -10,12 +9,10 @@ public sealed class FencingOutcomeTests
 {
     private const string ExclusiveDb = "db exclusive prefer=1";
 
-    [Theory]
-    [InlineData(ProtocolVersions.V3)]
-    [InlineData(ProtocolVersions.Newest)]
-    public void Power_off_and_power_on_are_recorded(uint protocolVersion)
+    [Fact]
+    public void Power_off_and_power_on_are_recorded()
     {
-        using var lab = new RecordingCluster(ExclusiveDb, protocolVersion);
+        using var lab = new RecordingCluster(ExclusiveDb);
 
         lab.FormViews([2, 3]);
         lab.RunUntil(10);

@@ -1,6 +1,5 @@
 using Membership.Daemon.History;
 using Membership.Failover;
-using Membership.Quorum;
 using Membership.Tests;
 using Membership.V1;
 using ResourceAction = Membership.Failover.ResourceAction;
@@ -150,12 +149,10 @@ public sealed class OutageHistoryTests
             "it runs with web-ip, which moved (an operator moved it to node n1)", lab.LastState(2, "web").Reason, StringComparison.Ordinal);
     }
 
-    [Theory]
-    [InlineData(ProtocolVersions.V3)]
-    [InlineData(ProtocolVersions.Newest)]
-    public void Expired_lease_is_the_cause_and_the_beginning_of_the_outage(uint protocolVersion)
+    [Fact]
+    public void Expired_lease_is_the_cause_and_the_beginning_of_the_outage()
     {
-        using var lab = new RecordingCluster("web prefer=3", protocolVersion);
+        using var lab = new RecordingCluster("web prefer=3");
         var expiry = lab.Now + Failover.Tests.FailoverTestCluster.LeaseDuration;
 
         lab.Cluster.InstallTransitionalViews([1, 2, 3]);

@@ -6,7 +6,6 @@ using Membership.Daemon.Views;
 using Membership.Failover.Tests;
 using Membership.Links;
 using Membership.Node;
-using Membership.Quorum;
 using Membership.Totem;
 using Microsoft.Extensions.Time.Testing;
 
@@ -26,15 +25,14 @@ internal sealed class RecordingCluster : IDisposable
 
     /// <summary>Forms the cluster and runs it for two seconds.</summary>
     /// <param name="resources">The resources, in the syntax of <see cref="ResourceSpecParser"/>.</param>
-    /// <param name="protocolVersion">The active cluster protocol version.</param>
-    public RecordingCluster(string resources, uint protocolVersion = ProtocolVersions.Newest)
+    public RecordingCluster(string resources)
     {
         var nodes = string.Concat(
             Enumerable.Range(1, 3).Select(static id => $"  - {{ name: n{id}, id: {id}, links: [\"10.0.0.{id}:5405\"] }}\n"));
         var file = System.Text.Encoding.UTF8.GetBytes($"cluster: lab\nkey_file: k\ntiming: lan\nnodes:\n{nodes}");
         // Not null: the file is valid.
         _configuration = new CurrentConfiguration(ConfigurationReader.Read("/m.yaml", file, "n1").Configuration!);
-        Cluster = new FailoverTestCluster(3, resources, protocolVersion: protocolVersion);
+        Cluster = new FailoverTestCluster(3, resources);
         Cluster.FenceDevices.Configure();
         foreach (var node in Cluster.Nodes) BeginRecording(node, []);
         FormViews([1, 2, 3]);

@@ -31,13 +31,12 @@ public sealed class FenceProblemsTests
     }
 
     [Fact]
-    public void Missing_fencing_is_not_reported_with_a_device_a_watchdog_or_protocol_version_1()
+    public void Missing_fencing_is_not_reported_with_a_device_or_a_watchdog()
     {
         MachineState[] safe =
             [Machine(1) with { Watchdog = TimeSpan.FromSeconds(10) }, Machine(2, Capability(1)), Machine(3, Capability(1))];
 
         Assert.Empty(Detect(StateWithExclusiveResource(safe)));
-        Assert.Empty(Detect(StateWithExclusiveResource(), protocolVersion: 1));
     }
 
     [Fact]
@@ -65,7 +64,6 @@ public sealed class FenceProblemsTests
             }
                 .DetectProblems(static facts => facts with
                 {
-                    Quorum = facts.Quorum! with { ProtocolVersion = 2 },   // the scenario always has a quorum state
                     UnresponsiveFenceDevices = new Dictionary<string, string> { ["n2"] = "fence_apc 10.0.9.2 has not answered in 10 s." },
                 }));
 
@@ -105,7 +103,6 @@ public sealed class FenceProblemsTests
             },
             Quorum = facts.Quorum! with
             {
-                ProtocolVersion = 2,
                 Members = [new QuorumMember(ProblemFactsBuilder.NodeIdAt(0), 1, true), new QuorumMember(Second, 1, false)],
             },
         });
@@ -211,7 +208,7 @@ public sealed class FenceProblemsTests
             .DetectProblems(facts => facts with
             {
                 // The scenario always has a quorum state.
-                Quorum = facts.Quorum! with { ProtocolVersion = 2, Members = [new QuorumMember(Second, 1, !isMissing)] },
+                Quorum = facts.Quorum! with { Members = [new QuorumMember(Second, 1, !isMissing)] },
                 UnresponsiveFenceDevices = new Dictionary<string, string> { ["n2"] = "fence_apc says off" },
             });
 
@@ -228,10 +225,10 @@ public sealed class FenceProblemsTests
         return ProblemFactsBuilder.CreateFailoverState(web with { Spec = web.Spec with { Exclusive = true } }) with { Fencing = machines };
     }
 
-    private static IReadOnlyList<Problem> Detect(FailoverState state, bool isMissing = false, uint protocolVersion = 2) =>
+    private static IReadOnlyList<Problem> Detect(FailoverState state, bool isMissing = false) =>
         new ProblemFactsBuilder(3) { Resources = state }.DetectProblems(facts => facts with
         {
             // The scenario always has a quorum state.
-            Quorum = facts.Quorum! with { ProtocolVersion = protocolVersion, Members = [new QuorumMember(Second, 1, !isMissing)] },
+            Quorum = facts.Quorum! with { Members = [new QuorumMember(Second, 1, !isMissing)] },
         });
 }

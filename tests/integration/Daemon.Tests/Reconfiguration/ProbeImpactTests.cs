@@ -3,7 +3,6 @@ using Membership.Daemon.Configuration;
 using Membership.Daemon.Reconfiguration;
 using Membership.Failover;
 using Membership.Links;
-using Membership.Quorum;
 
 namespace Membership.Daemon.Tests.Reconfiguration;
 
@@ -27,7 +26,7 @@ public sealed class ProbeImpactTests
     [InlineData(Other, "{ name: db, type: process, command: [/bin/db], exclusive: true }", false)]
     public void Warns_if_an_exclusive_resource_needs_a_new_probe_on_an_absent_node(string active, string next, bool warns)
     {
-        var warning = ProbeImpact.WarnOfAbsentNodes(Read(next), CreateState(active), Running, ProtocolVersions.V4);
+        var warning = ProbeImpact.WarnOfAbsentNodes(Read(next), CreateState(active), Running);
 
         Assert.Equal(warns, warning.Length > 0);
     }
@@ -35,7 +34,7 @@ public sealed class ProbeImpactTests
     [Fact]
     public void Warning_names_the_node_and_the_ways_out()
     {
-        var warning = ProbeImpact.WarnOfAbsentNodes(Read(Exclusive), CreateState(Other), Running, ProtocolVersions.V4);
+        var warning = ProbeImpact.WarnOfAbsentNodes(Read(Exclusive), CreateState(Other), Running);
 
         Assert.StartsWith("db will wait for n3, which is absent.", warning, StringComparison.Ordinal);
         Assert.All(
@@ -44,12 +43,11 @@ public sealed class ProbeImpactTests
     }
 
     [Fact]
-    public void No_warning_for_a_node_that_is_confirmed_down_or_under_an_older_protocol_version()
+    public void No_warning_for_a_node_that_is_confirmed_down()
     {
         var (file, state) = (Read(Exclusive), CreateState(Other));
 
-        Assert.Empty(ProbeImpact.WarnOfAbsentNodes(file, state with { ConfirmedDown = [new NodeId(3)] }, Running, ProtocolVersions.V4));
-        Assert.Empty(ProbeImpact.WarnOfAbsentNodes(file, state, Running, ProtocolVersions.V3));
+        Assert.Empty(ProbeImpact.WarnOfAbsentNodes(file, state with { ConfirmedDown = [new NodeId(3)] }, Running));
     }
 
     private static FailoverState CreateState(string resource) => FailoverState.Unknown with

@@ -2,7 +2,6 @@ using Membership.Daemon.Resources;
 using Membership.Daemon.Ring;
 using Membership.Namespaces;
 using Membership.Node;
-using Membership.Quorum;
 using Microsoft.Extensions.Logging.Abstractions;
 
 namespace Membership.Daemon.Tests.Resources;
@@ -18,8 +17,7 @@ public sealed class DepartureTests
         // Without resources, a departure is announced only if a node can act alone.
         await using var cluster = await InProcessCluster.StartAsync(2, quorum: "{ mode: two-node }");
         var (staying, leaving) = (cluster[0].Host, cluster[1].Host);
-        await WaitForNodeAsync(
-            leaving, "quorum", static node => node.Quorum is { IsQuorate: true, ProtocolVersion: >= ProtocolFeatures.ResourceActivity });
+        await WaitForNodeAsync(leaving, "quorum", static node => node.Quorum.IsQuorate);
         using var feed = new ResourceOutputRouter(null);
 
         await (usesHandover

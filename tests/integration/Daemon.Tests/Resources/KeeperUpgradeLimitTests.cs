@@ -1,10 +1,11 @@
 using Membership.Daemon.Resources;
 using Membership.KeeperContract;
+using Membership.Quorum;
 using Microsoft.Extensions.Logging.Abstractions;
 
 namespace Membership.Daemon.Tests.Resources;
 
-/// <summary>Tests when the local keeper holds back the upgrade to protocol version 4.</summary>
+/// <summary>Tests when the local keeper holds back an upgrade of the protocol version.</summary>
 public sealed class KeeperUpgradeLimitTests
 {
     private readonly KeeperUpgradeLimit _limit = new("n1", NullLogger.Instance);
@@ -12,7 +13,7 @@ public sealed class KeeperUpgradeLimitTests
     [Fact]
     public void Keeper_that_never_responds_holds_the_upgrade_back_only_until_it_counts_as_unresponsive()
     {
-        Assert.Equal(3u, _limit.Highest);
+        Assert.Equal(ProtocolVersions.Oldest, _limit.Highest);
 
         _limit.OnUnresponsive();
 
@@ -24,7 +25,7 @@ public sealed class KeeperUpgradeLimitTests
     {
         _limit.OnConnected(new KeeperEvent.Inventory([], "1"));
         _limit.OnUnresponsive();
-        Assert.Equal(3u, _limit.Highest);
+        Assert.Equal(ProtocolVersions.Oldest, _limit.Highest);
 
         _limit.OnConnected(new KeeperEvent.Inventory([], "2", SupportsMaintenance: true, ReportsInactive: true));
 

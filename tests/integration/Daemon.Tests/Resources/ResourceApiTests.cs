@@ -15,35 +15,32 @@ namespace Membership.Daemon.Tests.Resources;
 /// <summary>Tests which resource requests the API rejects because of the cluster's state.</summary>
 public sealed class ResourceApiTests
 {
-    [Theory]
-    [InlineData(3, true, "OLDER_RULES", "Until then run `mbr resource stop web` and `mbr resource start web`.")]
-    [InlineData(4, false, "NOT_QUORATE", "it has no quorum")]
-    public async Task Restart_needs_quorum_and_protocol_version_4(uint protocolVersion, bool isQuorate, string errorCode, string message)
+    [Fact]
+    public async Task Restart_needs_quorum()
     {
         await using var node = await TelemetryTestNode.StartAsync();
         var request = new Proto.ActOnResourceRequest { Name = "web", Action = Proto.ResourceAction.Restart };
 
         var refused = await Assert.ThrowsAsync<RpcException>(
-            () => CreateApi(node, protocolVersion, isQuorate).ActOnResource(request, new StubServerCallContext()));
+            () => CreateApiWithoutQuorum(node).ActOnResource(request, new StubServerCallContext()));
 
-        Assert.Equal((StatusCode.FailedPrecondition, errorCode), (refused.StatusCode, RichError.From(refused)?.Reason));
-        Assert.Contains(message, refused.Status.Detail, StringComparison.Ordinal);
+        Assert.Equal((StatusCode.FailedPrecondition, "NOT_QUORATE"), (refused.StatusCode, RichError.From(refused)?.Reason));
+        Assert.Contains("it has no quorum", refused.Status.Detail, StringComparison.Ordinal);
     }
 
-    private static ResourceApi CreateApi(TelemetryTestNode node, uint protocolVersion, bool isQuorate)
+    private static ResourceApi CreateApiWithoutQuorum(TelemetryTestNode node)
     {
         var current = new CurrentConfiguration(node.Configuration);
         var quorumStates = new QuorumHistory(new ViewHistory());
-        quorumStates.Add(
-            new QuorumState(null, isQuorate, 2, 2, 2, "", [], 1, false, false, []) { ProtocolVersion = protocolVersion }, 0, 0);
+        quorumStates.Add(new QuorumState(null, false, 2, 2, 2, "", [], 1, false, false, []), 0, 0);
         var owner = new NodeId(1);
         var web = new ResourceStatus(
             new ResourceSpec("web", "process", "{}"), ResourceState.Running, owner, owner, "", 1, false, false, null, [], [], null, false);
         var feed = new ResourceOutputRouter(null);
-        feed.StateHistory.Add(FailoverState.Unknown with { IsPrimary = isQuorate, Position = new LogPosition(1, 1), Resources = [web] }, 0);
+        feed.StateHistory.Add(FailoverState.Unknown with { IsPrimary = false, Position = new LogPosition(1, 1), Resources = [web] }, 0);
         var quorumText = new QuorumProtoMapper(current, new ViewProtoMapper(current));
         return new ResourceApi(
             new ResourceOperationSubmitter(node.Host, feed, TimeProvider.System), current, feed,
-            new ResourceStateMapper(current, quorumText, quorumStates), quorumStates, quorumText);
+            new ResourceStateMapper(current, quorumText, quorumStates), quorumText);
     }
 }

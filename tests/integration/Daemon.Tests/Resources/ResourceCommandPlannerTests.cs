@@ -27,24 +27,20 @@ public sealed class ResourceCommandPlannerTests
     [InlineData("cache", "ip web")]
     public void Move_of_any_member_moves_the_head_of_its_group(string member, string companions)
     {
-        var plan = Planner.PlanMove(_resources[member], Target, protocolVersion: 4);
+        var plan = Planner.PlanMove(_resources[member], Target);
 
         Assert.Equal([new Operation.ResourceCommand("ip", ResourceAction.Move, Target)], plan.Commands);
         Assert.Equal(companions, JoinNames(plan.Companions));
     }
 
     [Fact]
-    public void Move_under_an_older_protocol_version_clears_the_failures_and_ineffective_moves_of_followers()
+    public void Move_clears_the_ineffective_moves_of_followers()
     {
-        _resources["web"] = _resources["web"] with { Failures = [new(Target, new ResourceFailure(default, 4, "exit code 1"))] };
         _resources["cache"] = _resources["cache"] with { MovedTo = Owner };
 
         Assert.Equal(
-            [
-                new Operation.ResourceCommand("web", ResourceAction.Clear, Target), new("cache", ResourceAction.Move, default),
-                new("ip", ResourceAction.Move, Target),
-            ],
-            Planner.PlanMove(_resources["web"], Target, protocolVersion: 3).Commands);
+            [new Operation.ResourceCommand("cache", ResourceAction.Move, default), new("ip", ResourceAction.Move, Target)],
+            Planner.PlanMove(_resources["web"], Target).Commands);
     }
 
     [Theory]
@@ -54,7 +50,7 @@ public sealed class ResourceCommandPlannerTests
     {
         _resources["web"] = _resources["web"] with { IsHeld = true };
 
-        var refused = Assert.Throws<RpcException>(() => Planner.PlanMove(_resources[member], Target, protocolVersion: 4));
+        var refused = Assert.Throws<RpcException>(() => Planner.PlanMove(_resources[member], Target));
 
         Assert.Equal("RESOURCE_HELD", RichError.From(refused)?.Reason);
         Assert.StartsWith(message, refused.Status.Detail, StringComparison.Ordinal);

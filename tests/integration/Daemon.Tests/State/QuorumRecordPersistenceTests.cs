@@ -60,9 +60,9 @@ public sealed class QuorumRecordPersistenceTests
 
     [Theory]
     [InlineData(0)]
-    [InlineData(ProtocolVersions.V1)]
-    [InlineData(ProtocolVersions.V2)]
-    [InlineData(ProtocolVersions.V3)]
+    [InlineData(1)]
+    [InlineData(2)]
+    [InlineData(3)]
     [InlineData(ProtocolVersions.V4)]
     public void Directory_of_each_supported_protocol_version_opens(uint version)
     {

@@ -1,5 +1,4 @@
 using Membership.Dlm;
-using Membership.Quorum;
 
 namespace Membership.Virtual;
 
@@ -183,8 +182,6 @@ internal sealed partial class ContendingLockClient
         Trace($"writes {System.Convert.ToHexString(value)} to {clientLock}");
         SendToDaemon((node, session, daemon) =>
         {
-            // The oldest protocol version can lose a write in a partition without marking the value as in doubt.
-            if (node.Quorum.ProtocolVersion < ProtocolFeatures.LockValueInDoubt) _checker.OnValueWritten(clientLock.Name, null);
             if (node.WriteLock(daemon.LocalTime, session, clientLock.RequestId, value, daemon)) return;
             Trace($"cannot write {System.Convert.ToHexString(value)} to {clientLock}: too many operations are pending");
             _checker.OnValueWritten(clientLock.Name, null);
@@ -231,8 +228,6 @@ internal sealed partial class ContendingLockClient
         if (entries.Count == 0) return;
         var session = entries[_random.Next(entries.Count)].Session;
         _checker.RevokedSessions.Add(session);
-        // In protocol version 0 the command does not identify the incarnation.
-        if (node.Quorum.ProtocolVersion == 0) _checker.RevokedSessions.Add(session with { Incarnation = 0 });
         node.RevokeLocks(Host.LocalTime, session, Host);
     });
 }

@@ -98,7 +98,7 @@ internal sealed class LockInvariantChecker(SimulatedCluster world)
     /// </summary>
     public void OnLocksLost(ContendingLockClient worker, string reason, SimulatedLockConnection connection, bool isMigrating)
     {
-        if (worker.SessionIds.Any(id => RevokedSessions.Contains(id) || RevokedSessions.Contains(id with { Incarnation = 0 }))) return;
+        if (worker.SessionIds.Any(RevokedSessions.Contains)) return;
         if (IsFaultFree) throw new InvariantViolationException("I49", $"{worker} lost its locks although no fault is active: {reason}");
         if (worker.IsLeaseValid && !isMigrating && connection.Daemon == worker.Host && !connection.IsBroken
             && world.CommandDurabilityChecker is not null

@@ -13,8 +13,7 @@ internal sealed class ResourceProcesses
     /// <summary>One run of a resource, from the start of its first process to the exit of its last.</summary>
     /// <param name="Spec">The resource that was started.</param>
     /// <param name="StartNumber">The start number, which identifies this run of the resource.</param>
-    /// <param name="ProtocolVersion">The protocol version under which the cluster assigned the resource to this host.</param>
-    public sealed record ResourceProcess(ResourceSpec Spec, ulong StartNumber, uint ProtocolVersion);
+    public sealed record ResourceProcess(ResourceSpec Spec, ulong StartNumber);
 
     public IEnumerable<ResourceProcess> All => _processes.Values;
 

@@ -1,5 +1,4 @@
 using Membership.Failover;
-using Membership.Quorum;
 
 namespace Membership.Virtual;
 
@@ -17,8 +16,7 @@ public static class ResourceStatusChecker
     {
         foreach (var observer in world.Hosts)
         {
-            if (observer.Node is not { Resources: { IsPrimary: true } state, Quorum.ProtocolVersion: >= ProtocolFeatures.ResourceActivity })
-                continue;
+            if (observer.Node is not { Resources: { IsPrimary: true } state }) continue;
             foreach (var resource in state.Resources)
             {
                 var running = world.Hosts.Where(host => IsObservable(observer, host, resource.Spec.Name)).ToList();

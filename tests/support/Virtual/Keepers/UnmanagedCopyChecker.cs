@@ -1,6 +1,5 @@
 using Membership.Failover;
 using Membership.Links;
-using Membership.Quorum;
 
 namespace Membership.Virtual;
 
@@ -14,7 +13,7 @@ namespace Membership.Virtual;
 internal sealed class UnmanagedCopyChecker(SimulatedCluster world)
 {
     /// <summary>The protocol version under which each resource first became exclusive.</summary>
-    private readonly Dictionary<string, uint> _exclusiveSince = [];
+    private readonly HashSet<string> _exclusiveNames = [];
     private readonly HashSet<(string Name, NodeId Node)> _skippedProbes = [];
 
     /// <summary>The nodes that were missing from a primary view's configuration, and have not been a member of one since.</summary>
@@ -22,7 +21,7 @@ internal sealed class UnmanagedCopyChecker(SimulatedCluster world)
 
     public UnmanagedCopy CreateCopy(SimulatedHost host, string name)
     {
-        var copy = new UnmanagedCopy(name, world.Now, host.DaemonGeneration) { PrecedesResource = !_exclusiveSince.ContainsKey(name) };
+        var copy = new UnmanagedCopy(name, world.Now, host.DaemonGeneration) { PrecedesResource = !_exclusiveNames.Contains(name) };
         Update(host, copy);
         return copy;
     }
@@ -35,7 +34,7 @@ internal sealed class UnmanagedCopyChecker(SimulatedCluster world)
         if (!state.IsPrimary) return;
         foreach (var resource in state.Resources)
         {
-            if (resource.Spec.Exclusive) _exclusiveSince.TryAdd(resource.Spec.Name, observer.ActiveProtocolVersion);
+            if (resource.Spec.Exclusive) _exclusiveNames.Add(resource.Spec.Name);
         }
 
         foreach (var host in world.Hosts)
@@ -66,7 +65,6 @@ internal sealed class UnmanagedCopyChecker(SimulatedCluster world)
         foreach (var observer in world.Hosts)
         {
             if (observer.ReportedResources is not { IsPrimary: true } state
-                || observer.ActiveProtocolVersion < ProtocolFeatures.ResourceActivity
                 || FindResource(state, copy.Name) is not { Spec.Exclusive: true } resource)
                 continue;
             if (_unconfiguredNodes.Contains(host.Id) || IsCoveredByEvidence(host, copy, state, resource))
@@ -100,8 +98,7 @@ internal sealed class UnmanagedCopyChecker(SimulatedCluster world)
 
     private string? FindCause(SimulatedHost host, UnmanagedCopy copy, FailoverState state, ResourceStatus resource)
     {
-        if (copy.PrecedesResource && _exclusiveSince.GetValueOrDefault(copy.Name) >= ProtocolFeatures.ResourceActivity)
-            return "before the resource was added";
+        if (copy.PrecedesResource && _exclusiveNames.Contains(copy.Name)) return "before the resource was added";
         if (copy.DaemonGeneration < host.DaemonGeneration && host.ReportedResources is { IsPrimary: true } own
             && own.Position.Era == state.Position.Era
             && host.LastRegularView?.Members.Any(member => member.Node == state.Self) == true)

@@ -1,5 +1,4 @@
 using Membership.Failover;
-using Membership.Quorum;
 
 namespace Membership.Virtual;
 
@@ -40,13 +39,11 @@ internal sealed partial class VirtualKeeper(SimulatedCluster world, SimulatedHos
     private int _generation;   // incremented for each new keeper process
 
     /// <summary>The keeper's record of one run of a resource.</summary>
-    private sealed class ResourceRun(ResourceSpec spec, ulong startNumber, uint protocolVersion)
+    private sealed class ResourceRun(ResourceSpec spec, ulong startNumber)
     {
         public ResourceSpec Spec { get; set; } = spec;
 
         public ulong StartNumber => startNumber;
-
-        public uint ProtocolVersion => protocolVersion;
 
         /// <summary>The generation of the keeper process that accepted the start command.</summary>
         public required int KeeperGeneration { get; init; }
@@ -130,16 +127,12 @@ internal sealed partial class VirtualKeeper(SimulatedCluster world, SimulatedHos
     private KeeperDelays? Delays => world.KeeperTiming;
 
     /// <summary>Returns the lease expiry if the lease currently covers a run of the resource, and otherwise null.</summary>
-    /// <param name="name">The resource name.</param>
-    /// <param name="minProtocolVersion">Runs that were assigned under an older protocol version than this are ignored.</param>
-    public long? GetLeaseExpiry(string name, uint minProtocolVersion = 0)
+    public long? GetLeaseExpiry(string name)
     {
         if (world.Now >= _leaseEnd) return null;
         foreach (var start in _resourceRuns.Values)
         {
-            if (start.Spec.Name == name && start is { HasLeaseExpired: false, IsWaitingForEarlierRun: false }
-                && start.ProtocolVersion >= minProtocolVersion)
-                return _leaseEnd;
+            if (start.Spec.Name == name && start is { HasLeaseExpired: false, IsWaitingForEarlierRun: false }) return _leaseEnd;
         }
 
         return null;
@@ -176,10 +169,10 @@ internal sealed partial class VirtualKeeper(SimulatedCluster world, SimulatedHos
     }
 
     /// <summary>Accepts the daemon's command to start a resource, issued under a lease that lasts until the given time.</summary>
-    public void HandleStartCommand(ResourceSpec spec, ulong startNumber, uint protocolVersion, long until = long.MaxValue) =>
+    public void HandleStartCommand(ResourceSpec spec, ulong startNumber, long until = long.MaxValue) =>
         RunWhenAwake(NextCommandDelay(), () =>
         {
-            StartResource(spec, startNumber, protocolVersion, until);
+            StartResource(spec, startNumber, until);
             WatchLease();
         });
 
@@ -235,7 +228,7 @@ internal sealed partial class VirtualKeeper(SimulatedCluster world, SimulatedHos
         if (_resourceRuns.Values.FirstOrDefault(run =>
             run.Spec.Name == name && run is { IsRunning: true, IsStopping: false, HasFailed: false }) is not { } start)
             return;
-        if (isRunning) Processes.Add(new ResourceProcesses.ResourceProcess(start.Spec, start.StartNumber, start.ProtocolVersion));
+        if (isRunning) Processes.Add(new ResourceProcesses.ResourceProcess(start.Spec, start.StartNumber));
         else Processes.Remove(start.StartNumber);
         RunWhenAwake(HealthCheckDelay, () => CheckHealth(start));
     }
@@ -369,7 +362,7 @@ internal sealed partial class VirtualKeeper(SimulatedCluster world, SimulatedHos
     private void ReportStarted(ResourceRun start) =>
         host.DeliverToNode(host.DaemonGeneration, node => node.OnResourceStarted(host.LocalTime, start.Spec.Name, start.StartNumber, host));
 
-    private void StartResource(ResourceSpec spec, ulong startNumber, uint protocolVersion, long until)
+    private void StartResource(ResourceSpec spec, ulong startNumber, long until)
     {
         var name = spec.Name;
         if (_resourceRuns.TryGetValue((name, startNumber), out var known))
@@ -399,7 +392,7 @@ internal sealed partial class VirtualKeeper(SimulatedCluster world, SimulatedHos
             else StopResource(name, older.StartNumber);
         }
 
-        var next = new ResourceRun(spec, startNumber, protocolVersion) { KeeperGeneration = _generation };
+        var next = new ResourceRun(spec, startNumber) { KeeperGeneration = _generation };
         _resourceRuns.Add((name, startNumber), next);
         _startCommandCounts[name] = CountStartCommands(name) + 1;
         _lastEndReports.Remove(name);
@@ -416,11 +409,11 @@ internal sealed partial class VirtualKeeper(SimulatedCluster world, SimulatedHos
             return;
         }
 
-        world.CheckResourceStart(host, next.Spec, next.StartNumber, next.ProtocolVersion);
+        world.CheckResourceStart(host, next.Spec, next.StartNumber);
         next.IsWaitingForEarlierRun = false;
-        Processes.Add(new ResourceProcesses.ResourceProcess(next.Spec, next.StartNumber, next.ProtocolVersion));
+        Processes.Add(new ResourceProcesses.ResourceProcess(next.Spec, next.StartNumber));
         ResourceStartCount++;
-        host.HasHadGrant |= next.ProtocolVersion >= ProtocolFeatures.ResourceActivity;
+        host.HasHadGrant = true;
         var isAdopted = host.Unmanaged.Remove(next.Spec.Name);
         world.WriteTraceLine(host, $"{(isAdopted ? "adopts" : "starts")} {next.Spec.Name} ({next.StartNumber:x})");
         if (!FailsToStart(next)) ScheduleStartCompletion(next);

@@ -8,9 +8,6 @@ namespace Membership.Virtual;
 /// <summary>Simulates a host's power state and the fencing actions that its node runs through its keeper.</summary>
 public sealed partial class SimulatedHost
 {
-    /// <summary>The first protocol version that supports fencing. Older daemons use neither fence devices nor watchdogs.</summary>
-    private const uint FencingProtocolVersion = 2;
-
     private readonly SortedSet<NodeId> _fencedBy = [];   // the nodes that fenced this host and have not shared a view with it since
     private long _fencingNeededUntil;   // the last time at which this node's resource table required fencing
     private SimulatedFencingClient? _fencingClient;
@@ -79,7 +76,7 @@ public sealed partial class SimulatedHost
     /// <summary>Passes the fencing configuration to the node, as the daemon does at startup.</summary>
     private void DeliverFencingPlan(MembershipNode node)
     {
-        if (_world.FencingOptions is not { } power || SupportedProtocolVersion < FencingProtocolVersion) return;
+        if (_world.FencingOptions is not { } power) return;
         var targets = _world.Hosts.Where(host => host != this && host.Outlets is not null)
             .Select(host => new FenceTarget(host.Id, power.PowerOffTimeout, power.StaysOff));
         node.OnPowerPlan(LocalTime, new FencingPlan([.. targets], power.TwoNodeFencingDelay, power.ForLocks), this);
@@ -92,7 +89,7 @@ public sealed partial class SimulatedHost
     /// </summary>
     private void ArmAndReportWatchdog(MembershipNode node)
     {
-        if (Watchdog is null || SupportedProtocolVersion < FencingProtocolVersion) return;
+        if (Watchdog is null) return;
         Keeper.ArmWatchdog(Watchdog);
         node.OnWatchdog(LocalTime, Watchdog.Timeout, this);
     }

@@ -102,11 +102,7 @@ internal class ReplayFileTarget : FileParserTarget
     }
 
     protected static IEnumerable<IReadOnlyList<DecisionStep>> Recordings =>
-    [
-        ResourceTableHarness.CreateAfter(0, 1).Log.Steps,
-        ResourceTableHarness.CreateAfter(ProtocolVersions.V3, 4).Log.Steps,
-        ResourceTableHarness.CreateAfter(ProtocolVersions.V4, 4).Log.Steps,
-    ];
+        [ResourceTableHarness.CreateAfter(1).Log.Steps, ResourceTableHarness.CreateAfter(4).Log.Steps];
 
     protected static byte[] EncodeReplayFile(IReadOnlyList<DecisionStep> steps) =>
         DecisionLogFile.Create(new NodeId(1), steps, isTruncated: false, default, DateTimeOffset.UnixEpoch).ToBytes();

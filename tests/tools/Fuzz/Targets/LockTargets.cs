@@ -12,15 +12,8 @@ internal sealed class LockTableHarness
 {
     private static readonly NodeId Self = new(3);
 
-    private readonly uint _protocolVersion;
     private readonly LockNode _node = new(Self, 3, new FailoverNode(Self, []));
     private LogPosition _position = new(1, 0);
-
-    public LockTableHarness(uint protocolVersion)
-    {
-        _protocolVersion = protocolVersion;
-        Table.SetProtocolVersion(protocolVersion);
-    }
 
     /// <summary>One lock operation of each kind, ordered so that most of them change the table.</summary>
     public static IReadOnlyList<LockOperation> Operations { get; } =
@@ -46,11 +39,11 @@ internal sealed class LockTableHarness
 
     public void BeginView()
     {
-        var local = new StateWriter { ProtocolVersion = _protocolVersion };
+        var local = new StateWriter();
         Table.WriteLocal(local);
         _position = new LogPosition(_position.Era + 1, 0);
         Table.BeginView(_position,
-            [.. new ushort[] { 1, 2, 3 }.Select(id => new ReplicaMember(new NodeId(id), id, local.ToArray(), _protocolVersion))], true);
+            [.. new ushort[] { 1, 2, 3 }.Select(id => new ReplicaMember(new NodeId(id), id, local.ToArray()))], true);
     }
 
     public void Apply(NodeId sender, ReadOnlySpan<byte> operation)
@@ -62,7 +55,7 @@ internal sealed class LockTableHarness
     /// <summary>Serializes the whole lock table as a single snapshot chunk.</summary>
     public byte[] WriteSnapshot()
     {
-        var writer = new StateWriter { ProtocolVersion = _protocolVersion };
+        var writer = new StateWriter();
         Table.BeginSnapshot();
         return Table.WriteChunk(writer, int.MaxValue)
             ? writer.ToArray()
@@ -71,7 +64,7 @@ internal sealed class LockTableHarness
 
     public bool TryReadSnapshot(ReadOnlySpan<byte> copy)
     {
-        var reader = new StateReader(copy) { ProtocolVersion = _protocolVersion };
+        var reader = new StateReader(copy);
         Table.ReadChunk(ref reader, isFirst: true, isLast: true);
         return reader.IsComplete;
     }
@@ -88,13 +81,13 @@ internal sealed class LockOperationTarget : TableOperationTarget
 
     protected override byte[]? Reencode(byte[] operation) => LockOperation.Read(operation)?.ToBytes();
 
-    protected override void Apply(uint protocolVersion, List<(NodeId Sender, byte[] Bytes)> operations)
+    protected override void Apply(List<(NodeId Sender, byte[] Bytes)> operations)
     {
-        var harness = new LockTableHarness(protocolVersion);
+        var harness = new LockTableHarness();
         harness.BeginView();
         foreach (var (sender, bytes) in operations) harness.Apply(sender, bytes);
 
-        var copy = new LockTableHarness(protocolVersion);
+        var copy = new LockTableHarness();
         if (!copy.TryReadSnapshot(harness.WriteSnapshot()) || !copy.WriteSnapshot().SequenceEqual(harness.WriteSnapshot()))
             throw new PropertyViolationException("the lock table snapshot does not round-trip");
         harness.BeginView();
@@ -108,21 +101,21 @@ internal sealed class LockSnapshotTarget : ReplicatedTableTarget
 
     public override IEnumerable<SeedInput> CreateSeedInputs()
     {
-        foreach (var (protocolVersion, count) in ProtocolVersionsToSeed.SelectMany(
-            _ => new[] { 1, 7, 11 }, (protocolVersion, count) => (protocolVersion, count)))
+        foreach (var count in new[] { 1, 7, 11 })
         {
-            var harness = new LockTableHarness(protocolVersion);
+            var harness = new LockTableHarness();
             harness.BeginView();
             foreach (var operation in LockTableHarness.Operations.Take(count)) harness.Apply(new NodeId(2), operation.ToBytes());
-            yield return new SeedInput($"version-{protocolVersion}-after-{count}", [(byte)protocolVersion, .. harness.WriteSnapshot()]);
+            yield return new SeedInput(
+                $"version-{ProtocolVersions.Newest}-after-{count}", [(byte)ProtocolVersions.Newest, .. harness.WriteSnapshot()]);
         }
     }
 
     protected override bool TryFeedTable(byte selector, ReadOnlySpan<byte> bytes)
     {
-        var harness = new LockTableHarness(SelectProtocolVersion(selector));
+        var harness = new LockTableHarness();
         if (!harness.TryReadSnapshot(bytes)) return false;
-        if (!new LockTableHarness(SelectProtocolVersion(selector)).TryReadSnapshot(harness.WriteSnapshot()))
+        if (!new LockTableHarness().TryReadSnapshot(harness.WriteSnapshot()))
             throw new PropertyViolationException("an accepted lock table cannot be transferred to another member");
         harness.BeginView();
         return true;

@@ -11,6 +11,8 @@ namespace Membership.Fuzz.Targets;
 /// </summary>
 internal sealed class QuorumMessageTarget : FuzzTarget, IQuorumEffects
 {
+    private const byte WaitsForAllFlag = 1, WasQuorateFlag = 2, IsFreshFlag = 4;
+
     private static readonly ViewMember[] Members = [new(new NodeId(1), 11), new(new NodeId(2), 22), new(new NodeId(3), 33)];
     private static readonly RingId Ring = new(new NodeId(1), 4, 11);
 
@@ -42,9 +44,9 @@ internal sealed class QuorumMessageTarget : FuzzTarget, IQuorumEffects
         })
         {
             yield return CreateSeed(
-                $"report-{name}", 2, QuorumMessageKind.Report, Ring, writer => new QuorumReport(false, true, false, record).Write(writer));
+                $"report-{name}", 2, QuorumMessageKind.Report, Ring, writer => WritePlainReport(writer, WasQuorateFlag, record));
             yield return CreateSeed($"report-{name}-waiting", 130, QuorumMessageKind.Report, Ring, writer =>
-                new QuorumReport(true, false, true, record).Write(writer));
+                WritePlainReport(writer, WaitsForAllFlag | IsFreshFlag, record));
         }
 
         foreach (var kind in Enum.GetValues<ProposalKind>())
@@ -120,11 +122,18 @@ internal sealed class QuorumMessageTarget : FuzzTarget, IQuorumEffects
         var writer = new StateWriter();
         writer.WriteByte((byte)QuorumMessageKind.Report);
         writer.WriteRingId(Ring);
-        new QuorumReport(false, false, true, QuorumRecord.Empty).Write(writer);
+        WritePlainReport(writer, IsFreshFlag, QuorumRecord.Empty);
         foreach (var member in Members)
             _node.OnMessage(
                 default, new Delivery(Ring, new Seq(1), 0, member.Node, member.Incarnation, 1, DeliveryLevel.Agreed, 1), writer.ToArray(),
                 this);
+    }
+
+    /// <summary>Writes a report without voter sets, which the product reads but never sends.</summary>
+    private static void WritePlainReport(StateWriter writer, byte flags, QuorumRecord record)
+    {
+        writer.WriteByte(flags);
+        writer.WriteQuorumRecord(record);
     }
 
     private QuorumNode CreateNode()

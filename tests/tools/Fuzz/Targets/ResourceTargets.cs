@@ -16,35 +16,26 @@ internal sealed class ResourceTableHarness : IFailoverEffects
         new("ip", "ip", "{}") { Prefer = [Two], Failback = Failback.Always, Probes = ["/bin/true"] },
         new("db", "process", "{}") { With = "ip", Exclusive = true, FencesOnStopFailure = true },
         new("job", "process", "{}") { After = ["db"], ApartFrom = ["ip"], Only = [One, Three], Restarts = 1 },
-    ];
-
-    /// <summary>The resources from protocol version 4 on, which adds clones and capacity.</summary>
-    private static readonly ResourceSpec[] CurrentResources =
-    [
-        .. Resources,
         new("fs@n1", "mount", "{}") { CopyOf = "fs", Only = [One] },
         new("fs@n2", "mount", "{}") { CopyOf = "fs", Only = [Two] },
         new("vm", "ocf", "{}") { WithCopy = ["fs"], Needs = [new CapacityNeed("memory", 4, new Dictionary<NodeId, uint> { [Two] = 8 })] },
     ];
 
     private readonly FailoverNode _node;
-    private readonly uint _protocolVersion;
     private LogPosition _position = new(1, 0);
 
-    public ResourceTableHarness(uint protocolVersion)
+    public ResourceTableHarness()
     {
-        var resources = protocolVersion >= 4 ? CurrentResources : Resources;
-        _node = new FailoverNode(One, resources);
-        (_protocolVersion, Table) = (protocolVersion, new RecordedTable(_node, Log));
-        Log.RecordConfiguration(resources);
-        Table.SetProtocolVersion(protocolVersion);
+        _node = new FailoverNode(One, Resources);
+        Table = new RecordedTable(_node, Log);
+        Log.RecordConfiguration(Resources);
+        Table.SetProtocolVersion(ProtocolVersions.Newest);
     }
 
     /// <summary>One resource operation of each kind, ordered so that most of them change the table.</summary>
     public static IReadOnlyList<Operation> Operations { get; } =
     [
-        new Operation.KeeperChanged(true), new Operation.KeeperAnswers([new HeldResource(Two, "ip", 1, true)]),
-            new Operation.UnmanagedFound([]),
+        new Operation.KeeperChanged(true),
         new Operation.Runs("ip", 1), new Operation.ConnectivityReport(["/bin/true"]), new Operation.ApplyConnectivity(1),
             new Operation.FailbackDue("ip", 1),
         new Operation.Troubled("ip", 1, default, "slow"), new Operation.Ended("ip", 1, true, false, "exit 1"),
@@ -77,9 +68,9 @@ internal sealed class ResourceTableHarness : IFailoverEffects
     public IInlineReplicatedTable Table { get; }
 
     /// <summary>Creates a harness and applies the given number of leading <see cref="Operations"/> to it.</summary>
-    public static ResourceTableHarness CreateAfter(uint protocolVersion, int operations)
+    public static ResourceTableHarness CreateAfter(int operations)
     {
-        var harness = new ResourceTableHarness(protocolVersion);
+        var harness = new ResourceTableHarness();
         harness.BeginView();
         foreach (var operation in Operations.Take(operations)) harness.Apply(Two, operation.ToBytes());
         return harness;
@@ -87,14 +78,12 @@ internal sealed class ResourceTableHarness : IFailoverEffects
 
     public void BeginView()
     {
-        var report = new StateWriter { ProtocolVersion = _protocolVersion };
+        var report = new StateWriter { ProtocolVersion = ProtocolVersions.Newest };
         Table.WriteLocal(report);
         var local = report.ToArray();
         local[0] = (byte)KeeperState.Answering;
         Table.OnQuorumState(new QuorumState(null, true, 2, 2, 3, "", [], 1, false, false, []));
-        Table.BeginView(
-            _position, [new ReplicaMember(One, 1, local, _protocolVersion), new ReplicaMember(Two, 2, local, _protocolVersion)],
-            earlierLeasesExpired: true);
+        Table.BeginView(_position, [new ReplicaMember(One, 1, local), new ReplicaMember(Two, 2, local)], earlierLeasesExpired: true);
         Settle();
     }
 
@@ -133,7 +122,7 @@ internal sealed class ResourceTableHarness : IFailoverEffects
 
     private byte[] Write(Action<StateWriter> write)
     {
-        var writer = new StateWriter { ProtocolVersion = _protocolVersion };
+        var writer = new StateWriter { ProtocolVersion = ProtocolVersions.Newest };
         write(writer);
         return writer.ToArray();
     }
@@ -152,17 +141,17 @@ internal sealed class ResourceOperationTarget : TableOperationTarget
 
     protected override byte[]? Reencode(byte[] operation) => Operation.Read(operation)?.ToBytes();
 
-    protected override void Apply(uint protocolVersion, List<(NodeId Sender, byte[] Bytes)> operations)
+    protected override void Apply(List<(NodeId Sender, byte[] Bytes)> operations)
     {
-        var harness = ResourceTableHarness.CreateAfter(protocolVersion, 0);
+        var harness = ResourceTableHarness.CreateAfter(0);
         foreach (var (sender, bytes) in operations)
         {
             // A node reports only the digest of a file that it has read itself.
             if (sender.Value != 1 || Operation.Read(bytes) is not Operation.ConfigurationRead) harness.Apply(sender, bytes);
         }
 
-        var copy = new ResourceTableHarness(protocolVersion);
-        var reader = new StateReader(harness.SerializeState()) { ProtocolVersion = protocolVersion };
+        var copy = new ResourceTableHarness();
+        var reader = new StateReader(harness.SerializeState()) { ProtocolVersion = ProtocolVersions.Newest };
         copy.Table.Read(ref reader);
         if (!reader.IsComplete || !copy.SerializeState().SequenceEqual(harness.SerializeState()))
             throw new PropertyViolationException("the resource table state does not round-trip");
@@ -171,7 +160,7 @@ internal sealed class ResourceOperationTarget : TableOperationTarget
 
 /// <summary>
 /// Fuzzes the resource table state received from another member or read from disk. The first byte is the protocol version, plus 128 for the
-/// on-disk format.
+/// on-disk format. The corpus also has states of earlier versions, which the table reads but no longer writes.
 /// </summary>
 internal sealed class ResourceStateTarget : ReplicatedTableTarget
 {
@@ -181,10 +170,10 @@ internal sealed class ResourceStateTarget : ReplicatedTableTarget
 
     public override IEnumerable<SeedInput> CreateSeedInputs()
     {
-        foreach (var (protocolVersion, operations) in ProtocolVersionsToSeed.SelectMany(
-            _ => new[] { 4, 21, 30, 38 }, (protocolVersion, operations) => (protocolVersion, operations)))
+        const uint protocolVersion = ProtocolVersions.Newest;
+        foreach (var operations in new[] { 4, 21, 30, 38 })
         {
-            var harness = ResourceTableHarness.CreateAfter(protocolVersion, operations);
+            var harness = ResourceTableHarness.CreateAfter(operations);
             yield return new SeedInput($"sent-{protocolVersion}-{operations}", [(byte)protocolVersion, .. harness.SerializeState()]);
             yield return new SeedInput(
                 $"stored-{protocolVersion}-{operations}", [(byte)(protocolVersion | DurableFlag), .. harness.SerializeDurableState()]);
@@ -193,9 +182,9 @@ internal sealed class ResourceStateTarget : ReplicatedTableTarget
 
     protected override bool TryFeedTable(byte selector, ReadOnlySpan<byte> bytes)
     {
-        var harness = new ResourceTableHarness(SelectProtocolVersion(selector));
+        var harness = new ResourceTableHarness();
         var before = harness.SerializeState();
-        var reader = new StateReader(bytes) { ProtocolVersion = SelectProtocolVersion(selector) };
+        var reader = new StateReader(bytes) { ProtocolVersion = selector % (uint)DurableFlag % (ProtocolVersions.Newest + 1) };
         if (selector >= DurableFlag) harness.Table.ReadDurable(ref reader);
         else harness.Table.Read(ref reader);
 

@@ -4,7 +4,7 @@ using Membership.Quorum;
 
 namespace Membership.Fuzz.Targets;
 
-/// <summary>Base class for fuzzing the input of a replicated table. The first byte selects the protocol version.</summary>
+/// <summary>Base class for fuzzing the input of a replicated table. The first byte selects the encoding, where several are read.</summary>
 internal abstract class ReplicatedTableTarget : FuzzTarget
 {
     public override IReadOnlyList<string> ExpectedOutcomes { get; } = ["read", "refused"];
@@ -18,12 +18,7 @@ internal abstract class ReplicatedTableTarget : FuzzTarget
 
     public override int CampaignWeight => 2;
 
-    /// <summary>The protocol versions for which seed inputs are generated.</summary>
-    protected static IEnumerable<uint> ProtocolVersionsToSeed => [0, ProtocolVersions.V3, ProtocolVersions.V4];
-
     public override int Run(ReadOnlySpan<byte> input) => !input.IsEmpty && TryFeedTable(input[0], input[1..]) ? 0 : 1;
-
-    protected static uint SelectProtocolVersion(byte selector) => selector % 128u % (ProtocolVersions.Newest + 1);
 
     /// <summary>Passes the bytes to the table. Returns false if the product rejects them.</summary>
     protected abstract bool TryFeedTable(byte selector, ReadOnlySpan<byte> bytes);
@@ -42,10 +37,10 @@ internal abstract class TableOperationTarget : ReplicatedTableTarget
     public override IReadOnlyList<byte[]> DictionaryTokens => [.. Examples.Select(AddHeader)];
 
     public override IEnumerable<SeedInput> CreateSeedInputs() =>
-        from protocolVersion in ProtocolVersionsToSeed
         from count in new[] { 2, 8, Examples.Count() }
         select new SeedInput(
-            $"version-{protocolVersion}-first-{count}", [(byte)protocolVersion, .. Examples.Take(count).SelectMany(AddHeader)]);
+            $"version-{ProtocolVersions.Newest}-first-{count}",
+            [(byte)ProtocolVersions.Newest, .. Examples.Take(count).SelectMany(AddHeader)]);
 
     protected override bool TryFeedTable(byte selector, ReadOnlySpan<byte> bytes)
     {
@@ -59,7 +54,7 @@ internal abstract class TableOperationTarget : ReplicatedTableTarget
         var accepted = operations.Select(operation => Reencode(operation.Bytes)).OfType<byte[]>().ToList();
         if (!accepted.TrueForAll(once => Reencode(once)?.SequenceEqual(once) == true))
             throw new PropertyViolationException("an accepted operation does not round-trip");
-        Apply(SelectProtocolVersion(selector), operations);
+        Apply(operations);
         return accepted.Count == operations.Count;
     }
 
@@ -67,7 +62,7 @@ internal abstract class TableOperationTarget : ReplicatedTableTarget
     protected abstract byte[]? Reencode(byte[] operation);
 
     /// <summary>Applies all operations to a new table, including those that the parser rejects.</summary>
-    protected abstract void Apply(uint protocolVersion, List<(NodeId Sender, byte[] Bytes)> operations);
+    protected abstract void Apply(List<(NodeId Sender, byte[] Bytes)> operations);
 
     private static byte[] AddHeader(byte[] operation) => [1, checked((byte)operation.Length), .. operation];
 }

@@ -1,5 +1,4 @@
 using Membership.Failover;
-using Membership.Quorum;
 using Membership.Virtual;
 using Xunit;
 using Xunit.Abstractions;
@@ -70,17 +69,14 @@ public sealed class MaintenanceTests(ITestOutputHelper output)
 
     [Theory]
     [MemberData(nameof(Setups))]
-    public void Rolling_upgrade_moves_nothing(QuorumSetup setup, bool hasFenceDevices) => Run(
-        setup, hasFenceDevices,
-        cluster =>
-        {
-            var starts = cluster.StartCount;
-            foreach (var host in cluster.Hosts) host.SupportedProtocolVersion = ProtocolVersions.Newest;
-            RestartEachDaemon(cluster);
-            Assert.All(cluster.Hosts, static host => Assert.Equal(ProtocolVersions.Newest, host.ActiveProtocolVersion));
-            Assert.Equal(starts, cluster.StartCount);
-        },
-        prepare: static host => host.SupportedProtocolVersion = ProtocolFeatures.ResourceActivity - 1);
+    public void Rolling_upgrade_moves_nothing(QuorumSetup setup, bool hasFenceDevices) => Run(setup, hasFenceDevices, cluster =>
+    {
+        var starts = cluster.StartCount;
+        foreach (var host in cluster.Hosts) host.SupportedProtocolVersion = SimulatedHost.NextProtocolVersion;
+        RestartEachDaemon(cluster);
+        Assert.All(cluster.Hosts, static host => Assert.Equal(SimulatedHost.NextProtocolVersion, host.ActiveProtocolVersion));
+        Assert.Equal(starts, cluster.StartCount);
+    });
 
     [Theory]
     [MemberData(nameof(Setups))]
@@ -241,7 +237,7 @@ public sealed class MaintenanceTests(ITestOutputHelper output)
     }
 
     /// <summary>Runs a procedure on a new cluster. If it fails, runs it again with tracing, and prints the end of the trace.</summary>
-    private void Run(QuorumSetup setup, bool hasFenceDevices, Action<MaintainedCluster> procedure, Action<SimulatedHost>? prepare = null)
+    private void Run(QuorumSetup setup, bool hasFenceDevices, Action<MaintainedCluster> procedure)
     {
         try
         {
@@ -258,7 +254,6 @@ public sealed class MaintenanceTests(ITestOutputHelper output)
         void RunOnce(Action<string>? trace)
         {
             var cluster = new MaintainedCluster(setup, hasFenceDevices, trace);
-            foreach (var host in cluster.Hosts) prepare?.Invoke(host);
             cluster.StartAll();
             procedure(cluster);
         }
