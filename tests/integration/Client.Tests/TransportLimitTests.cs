@@ -1,4 +1,3 @@
-using Membership.Namespaces;
 using Xunit;
 
 namespace Membership.Client.Tests;

@@ -1,6 +1,5 @@
 using System.Globalization;
 using Membership.EndToEnd.Diagnosis;
-using Membership.Namespaces;
 using Xunit;
 using Xunit.Abstractions;
 
