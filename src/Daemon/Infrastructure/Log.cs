@@ -181,6 +181,11 @@ internal static partial class Log
         + "Bring the missing nodes back (mbr quorum status lists them)")]
     public static partial void NotQuorate(ILogger logger, string self, string reason);
 
+    [LoggerMessage(EventId = 2002, Level = LogLevel.Error, Message =
+        "node {Self}: refusing to work with an older daemon: {Reason}. This node has no quorum while both run. "
+        + "Upgrade through the previous release, or stop and upgrade all nodes (mbr status has the steps)")]
+    public static partial void OlderDaemonRefused(ILogger logger, string self, string reason);
+
     [LoggerMessage(EventId = 6012, Level = LogLevel.Error, Message =
         "SIGHUP: keys were not reloaded; the previous keys remain active: {Mistake}")]
     public static partial void KeysNotReloaded(ILogger logger, string mistake);

@@ -32,6 +32,7 @@ internal sealed class RingEventLogger(ILogger logger, string self, CurrentConfig
     private readonly Dictionary<(NodeId, LinkId), (NodeLogEvent Fact, NodeTable Nodes, long Since)> _pendingOneWayLinks = [];
     private long _droppedEvents;
     private bool? _isQuorate;
+    private IReadOnlyCollection<NodeId> _refusedMembers = [];
 
     /// <summary>
     /// Queues an event together with the node table to which its positions refer. Called on the ring thread and never blocks.
@@ -87,6 +88,8 @@ internal sealed class RingEventLogger(ILogger logger, string self, CurrentConfig
 
     private void Write(QuorumState state)
     {
+        if (state.RefusedMembers.Except(_refusedMembers).Any()) Log.OlderDaemonRefused(logger, self, state.Reason);
+        _refusedMembers = state.RefusedMembers;
         if (state.IsQuorate == _isQuorate) return;   // Other changes appear in the view's log line and in the status output.
         _isQuorate = state.IsQuorate;
         if (state.IsQuorate) Log.Quorate(logger, self, state.Reason);
