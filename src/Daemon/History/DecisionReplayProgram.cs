@@ -15,7 +15,6 @@ internal static class DecisionReplayProgram
     public static int Run(string path, TextWriter output)
     {
         var file = Read(path);
-        var decisionCount = file.Steps.Count(static step => step.Decided.Count > 0);
         if (file.Header.IsCut) output.WriteLine("The current view had more changes than the log retains. Only earlier views are replayed.");
         if (file.Steps.Count == 0)
         {
@@ -29,8 +28,8 @@ internal static class DecisionReplayProgram
         if (difference is null)
         {
             output.WriteLine(
-                $"Replayed {Plural.Format(decisionCount, "decision")} of node {file.Header.Node} (version {file.Header.Version}) from "
-                + $"{FormatTime(file.Steps[0].At)} to {FormatTime(file.Steps[^1].At)}. "
+                $"Replayed {Plural.Format(DecisionReplay.CountCheckedDecisions(file.Steps), "decision")} of node {file.Header.Node} "
+                + $"(version {file.Header.Version}) from {FormatTime(file.Steps[0].At)} to {FormatTime(file.Steps[^1].At)}. "
                 + $"This version ({DaemonVersion.Text}) makes the same decisions.");
             return ExitCode.Ok;
         }

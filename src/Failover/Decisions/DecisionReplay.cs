@@ -28,13 +28,26 @@ public sealed class DecisionReplay : IFailoverEffects
             if (replay.Replay(index, steps[index]) is { } difference) return difference;
         }
 
-
         return null;
     }
 
     /// <summary>Returns the number of views whose resource decisions <see cref="Run"/> does not check.</summary>
     public static int CountSkippedViews(IReadOnlyList<DecisionStep> steps) =>
         steps.Count(static step => step.Input == DecisionInput.View && RecordedView.Read(step.Bytes.Span) is { IsOfEarlierVersion: true });
+
+    /// <summary>Returns the number of steps whose decisions <see cref="Run"/> checks.</summary>
+    public static int CountCheckedDecisions(IReadOnlyList<DecisionStep> steps)
+    {
+        ArgumentNullException.ThrowIfNull(steps);
+        var (count, isSkipped) = (0, false);
+        foreach (var step in steps)
+        {
+            if (step.Input == DecisionInput.View) isSkipped = RecordedView.Read(step.Bytes.Span) is { IsOfEarlierVersion: true };
+            if (step.Decided.Count > 0 && (!isSkipped || step.Input == DecisionInput.Votes)) count++;
+        }
+
+        return count;
+    }
 
     void IFailoverEffects.StartResource(ResourceSpec spec, ulong startNumber)
     {
@@ -110,7 +123,6 @@ public sealed class DecisionReplay : IFailoverEffects
             default: throw Malformed(index);
         }
 
-
         if (!reader.IsComplete) throw Malformed(index);
         if (step.Input != DecisionInput.Operation) _lastInput = $"{step.Input}";
     }
@@ -130,7 +142,6 @@ public sealed class DecisionReplay : IFailoverEffects
                     _node.State.Resources.FirstOrDefault(resource => resource.Spec.Name == name)?.Reason ?? "");
             }
         }
-
 
         return null;
     }
