@@ -11,7 +11,7 @@ public class IdealTests
     /// Pins the number of schedules, because a drop can mean that the search has lost coverage. Update the numbers after a protocol change.
     /// </summary>
     [Theory]
-    [InlineData("ideal-formation-2", 1323)]
+    [InlineData("ideal-formation-2", 1926)]
     [InlineData("ideal-crash-2", 441)]
     [InlineData("ideal-cut-2", 524)]
     [InlineData("ideal-loss-join-2", 26)]

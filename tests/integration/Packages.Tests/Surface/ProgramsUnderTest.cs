@@ -60,8 +60,9 @@ internal static class ProgramsUnderTest
     {
         "mbr" => Environment.GetEnvironmentVariable("MBR") ?? GetOutputPath("Cli", program),
         "membershipd" => Environment.GetEnvironmentVariable("MEMBERSHIPD") ?? GetOutputPath("Daemon", program),
-        _ => Environment.GetEnvironmentVariable("MEMBERSHIPD") is { } daemon
-            ? Path.GetFullPath(Path.Combine(daemon, "..", "..", program, program))
+        // The launchers' build has the keeper next to the daemon's folder.
+        _ => Path.GetFullPath(Path.Combine(PathOf("membershipd"), "..", "..", program, program)) is var sibling && File.Exists(sibling)
+            ? sibling
             : GetOutputPath("Keeper", program),
     };
 
