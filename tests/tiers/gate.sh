@@ -51,8 +51,9 @@ gate_tests() {
 # The linters for shell, Python and JavaScript. The build runs the analyzers for C#.
 gate_lint() { scripts/lint.sh; }
 
-# Every regression trace and every suite of tests/coyote. Exhaustive searches of more than 200,000 schedules are only sampled.
-gate_explore() { explore membership --iterations 60 --exhaust 200000; }
+# Every regression trace and every suite of tests/coyote. The exhaustive suites are only sampled: IdealTests completes
+# those of two nodes, and the deep tier all of them.
+gate_explore() { explore membership --iterations 30 --exhaust 0; }
 
 gate_fuzz() { fuzz --executions 1000000; }
 

@@ -7,7 +7,7 @@ explore() {
     "${runner[@]}" --canary | tee ".build/$1-canary.log" || code=1
     echo "explorer $1: ${*:2} --seed $MEMBERSHIP_TEST_SEED"
     "${runner[@]}" "${@:2}" --seed "$MEMBERSHIP_TEST_SEED" --jobs "$(nproc)" | tee ".build/$1-suites.log" |
-        grep --line-buffered -vE '^  [a-z]+[0-9]* +[0-9]+ iterations ' || code=1    # without the share of each strategy
+        grep --line-buffered -vE '^  ([a-z]+[0-9]* +[0-9]+ iterations|(not )?exhausted)' || code=1    # these details stay in the log
     add_up ".build/$1-canary.log" ".build/$1-suites.log"
     return "$code"
 }

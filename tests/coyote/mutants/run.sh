@@ -2,7 +2,7 @@
 # Plants each bug of this folder into a copy of the tree and lets those look for it who should find it.
 #   tests/coyote/mutants/run.sh [--cpu SECONDS] [--base SEED] [--shard K/N] [--check] [NAME...]
 #
-#   --cpu SECONDS   processor time a finder may spend on one bug (default 60)
+#   --cpu SECONDS   processor time a finder may spend on one bug (default 60; four times that for unit tests)
 #   --base SEED     fresh seeds are drawn from this one (default: drawn from the system, printed)
 #   --shard K/N     only the K-th of N equal shares of the mutants
 #   --check         only whether each bug still applies and names a finder; nobody looks for it
@@ -43,6 +43,7 @@ while (($#)); do
     esac
 done
 
+export MEMBERSHIP_TEST_DEPTH=deep   # randomized tests run all their seeds
 export DOTNET_CLI_TELEMETRY_OPTOUT=1 DOTNET_NOLOGO=1
 scratch=$(mktemp -d)
 trap 'rm -rf "$scratch"' EXIT
@@ -120,7 +121,7 @@ simulate() {
 unit() {
     local project filter
     IFS=: read -r _ project filter <<< "$1"
-    timed "$cpu" dotnet test "$project" -c Release --no-build --nologo ${filter:+--filter "FullyQualifiedName~$filter"} --logger "console;verbosity=minimal" -- xUnit.StopOnFail=true
+    timed $((4 * cpu)) dotnet test "$project" -c Release --no-build --nologo ${filter:+--filter "FullyQualifiedName~$filter"} --logger "console;verbosity=minimal" -- xUnit.StopOnFail=true
     what=$(grep -m1 -oP '^\s*(\[xUnit.*\]\s+)?(Failed )?\K[\w.]+(?=.*\[(FAIL|[<0-9].*s)\])' run.log | sed 's/.*\.//; s/_/ /g' || true)
     if [[ ! $what ]] && ! grep -q '^Passed!' run.log; then what=$(grep -m1 -E 'aborted|crash|killed|invariant' run.log || echo "the tests did not end"); fi
     [[ $what ]]

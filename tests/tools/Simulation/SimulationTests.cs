@@ -9,9 +9,9 @@ namespace Membership.Simulation;
 /// <summary>The simulations that are part of every test run: the regression seeds and new random seeds.</summary>
 public class SimulationTests(ITestOutputHelper output)
 {
-    private const int RandomSeedCount = 24;
-    private const int ContentionSeedCount = 12;
-    private const int KeeperFaultSeedCount = 24;
+    private static readonly int RandomSeedCount = SeedCount.Choose(brief: 12, deep: 24);
+    private static readonly int ContentionSeedCount = SeedCount.Choose(brief: 4, deep: 12);
+    private static readonly int KeeperFaultSeedCount = SeedCount.Choose(brief: 10, deep: 24);
     private const int PlacementSeedCount = 6;
     private const int ApplySeedCount = 20;
 
@@ -87,7 +87,7 @@ public class SimulationTests(ITestOutputHelper output)
     {
         // The deep tier runs thousands of seeds. This is the small share that every `dotnet test` runs.
         var baseSeed = (ulong)TestSeedSource.Next() << 10;
-        output.WriteLine($"base seed {baseSeed}: seeds {baseSeed} to {baseSeed + RandomSeedCount - 1}");
+        output.WriteLine($"base seed {baseSeed}: seeds {baseSeed} to {baseSeed + (ulong)RandomSeedCount - 1}");
         var campaign = new SimulationCampaign(new SimulationRunOptions());
 
         campaign.Run(Enumerable.Range(0, RandomSeedCount).Select(number => baseSeed + (ulong)number), 2, null, output.WriteLine);
@@ -112,10 +112,11 @@ public class SimulationTests(ITestOutputHelper output)
     }
 
     [Theory]
-    [InlineData(false, KeeperFaultSeedCount)]
-    [InlineData(true, PlacementSeedCount)]
-    public void Exclusive_resources_never_run_twice_and_all_resources_recover_in_time(bool hasClones, int seeds)
+    [InlineData(false)]
+    [InlineData(true)]
+    public void Exclusive_resources_never_run_twice_and_all_resources_recover_in_time(bool hasClones)
     {
+        var seeds = hasClones ? PlacementSeedCount : KeeperFaultSeedCount;
         var random = new SeededRandom(87);
         var campaign = new SimulationCampaign(new SimulationRunOptions(KeeperFaults: true, Placement: hasClones));
 

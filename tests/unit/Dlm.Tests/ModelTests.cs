@@ -1,6 +1,7 @@
 using Membership.Links;
 using Membership.Quorum;
 using Membership.Replication;
+using Membership.Tests;
 
 namespace Membership.Dlm.Tests;
 
@@ -11,10 +12,11 @@ public sealed class ModelTests
     private static readonly NodeId Node = new(1);
 
     [Theory]
-    [InlineData(1, 500_000)]
-    [InlineData(2, 500_000)]
-    public void Lock_table_matches_the_reference_model_over_random_operations(int seed, int operations)
+    [InlineData(1)]
+    [InlineData(2)]
+    public void Lock_table_matches_the_reference_model_over_random_operations(int seed)
     {
+        var operations = SeedCount.Choose(brief: 100_000, deep: 500_000);
         var random = new Random(seed);
         var (table, model) = (NewTable(), new ReferenceLockModel());
         var (request, step, tokens) = (0UL, 0UL, new Dictionary<string, ulong>());

@@ -1,3 +1,5 @@
+using Membership.Tests;
+
 namespace Membership.Failover.Tests;
 
 /// <summary>

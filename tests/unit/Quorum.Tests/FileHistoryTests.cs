@@ -1,4 +1,5 @@
 using Membership.Links;
+using Membership.Tests;
 using Xunit.Abstractions;
 
 namespace Membership.Quorum.Tests;
@@ -71,8 +72,9 @@ public sealed class FileHistoryTests(ITestOutputHelper output)
     public void With_differing_files_at_most_one_partition_is_quorate_and_a_common_file_becomes_active(string name, int lostAtOnce)
     {
         var applySetting = Settings.Single(setting => setting.Name == name).Rules;
-        var seeds = int.Parse(
-            Environment.GetEnvironmentVariable("QUORUM_HISTORIES") ?? "60", System.Globalization.CultureInfo.InvariantCulture);
+        var seeds = Environment.GetEnvironmentVariable("QUORUM_HISTORIES") is { } count
+            ? int.Parse(count, System.Globalization.CultureInfo.InvariantCulture)
+            : SeedCount.Choose(brief: 15, deep: 60);
         var (primaries, changes) = (0, 0);
         for (var seed = 1; seed <= seeds; seed++)
         {

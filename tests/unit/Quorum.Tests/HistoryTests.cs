@@ -1,4 +1,5 @@
 using Membership.Links;
+using Membership.Tests;
 using Xunit.Abstractions;
 
 namespace Membership.Quorum.Tests;
@@ -85,8 +86,9 @@ public sealed class HistoryTests(ITestOutputHelper output)
     public void Random_histories_have_at_most_one_quorate_partition_and_one_quorum_state_per_log_position(string name)
     {
         var setting = Profiles.Single(s => s.Name == name);
-        var seeds = int.Parse(
-            Environment.GetEnvironmentVariable("QUORUM_HISTORIES") ?? "60", System.Globalization.CultureInfo.InvariantCulture);
+        var seeds = Environment.GetEnvironmentVariable("QUORUM_HISTORIES") is { } count
+            ? int.Parse(count, System.Globalization.CultureInfo.InvariantCulture)
+            : SeedCount.Choose(brief: 15, deep: 60);
         var (primaries, changes) = (0, 0);
         for (var seed = 1; seed <= seeds; seed++)
         {

@@ -2,6 +2,7 @@ using Membership.Failover.EarlierFormats;
 using Membership.Links;
 using Membership.Quorum;
 using Membership.Replication;
+using Membership.Tests;
 
 namespace Membership.Failover.Tests.EarlierFormats;
 
