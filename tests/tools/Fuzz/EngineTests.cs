@@ -1,4 +1,5 @@
 using Membership.Fuzz.Engine;
+using Microsoft.Extensions.Time.Testing;
 using Xunit;
 
 namespace Membership.Fuzz;
@@ -47,13 +48,13 @@ public sealed class EngineTests
         // The hanging execution is neither the first of a block nor one at which the deadline is checked, because those could be reported
         // correctly by accident.
         const int ExecutionsBeforeHang = (2 * FuzzCampaign.ExecutionsPerBlock) + 101;
-        var (clock, calls, hangingInput) = (new ManualClock(), 0, Array.Empty<byte>());
+        var (clock, calls, hangingInput) = (new FakeTimeProvider(), 0, Array.Empty<byte>());
         var release = new ManualResetEventSlim();
         var target = new FaultyTarget(input =>
         {
             if (calls++ != FaultyTarget.WarmUpRuns + ExecutionsBeforeHang) return 0;
             hangingInput = input.ToArray();
-            clock.Now += TimeSpan.FromSeconds(3).Ticks;
+            clock.Advance(TimeSpan.FromSeconds(3));
             release.Wait();
             return 0;
         })
@@ -138,21 +139,5 @@ public sealed class EngineTests
         public override IEnumerable<Engine.SeedInput> CreateSeedInputs() => [new Engine.SeedInput("eight", Seed)];
 
         public override int Run(ReadOnlySpan<byte> input) => parse(input);
-    }
-
-    /// <summary>A clock that advances only when a test sets it.</summary>
-    private sealed class ManualClock : TimeProvider
-    {
-        private long _now = 1;
-
-        public long Now
-        {
-            get => Volatile.Read(ref _now);
-            set => Volatile.Write(ref _now, value);
-        }
-
-        public override long TimestampFrequency => TimeSpan.TicksPerSecond;
-
-        public override long GetTimestamp() => Now;
     }
 }

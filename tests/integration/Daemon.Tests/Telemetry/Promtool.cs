@@ -12,7 +12,7 @@ public sealed class PromtoolFactAttribute : FactAttribute
     public PromtoolFactAttribute()
     {
         if (!Promtool.IsInstalled)
-            Skip = "promtool was not found. Install the Debian package prometheus, or run ./test.sh, which unpacks it into .build/tools.";
+            Skip = "promtool was not found. Install the Debian package prometheus, or run ./test.sh daemons, which unpacks it.";
     }
 }
 

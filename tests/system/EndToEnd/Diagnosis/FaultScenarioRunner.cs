@@ -15,7 +15,6 @@ internal sealed class FaultScenarioRunner : IAsyncDisposable
 
     /// <summary>The status reports a failed write for a minute after the disk is repaired; the rest is for the repair itself.</summary>
     private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(60 + 40);
-    private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(300);   // Each poll starts two processes.
 
     private readonly SystemdHosts _hosts;
     private readonly ServiceDowntimeMonitor _client;
@@ -108,8 +107,8 @@ internal sealed class FaultScenarioRunner : IAsyncDisposable
             _hosts.RunOrFail(problem.On.Length > 0 ? _hosts.ResolveHost(problem.On) : scenario.ObserverNodeName, problem.Command);
         if (scenario.FinalRepair is { } finalRepair)
         {
-            await PollAsync(
-                $"a status that no longer reports {string.Join(", ", scenario.ExpectedKeywords)}",
+            await Eventually.HoldsAsync(
+                $"a status that no longer reports {string.Join(", ", scenario.ExpectedKeywords)}", WaitTimeout,
                 () => !StatusScreen.Capture(_hosts, scenario.ObserverNodeName).HasProblem(scenario.ExpectedKeywords),
                 static () => "the problem is still reported");
             await finalRepair(_hosts);
@@ -126,8 +125,8 @@ internal sealed class FaultScenarioRunner : IAsyncDisposable
     private async Task<(ReportedProblem Problem, StatusScreen Screen)> WaitForProblemAsync(FaultScenario scenario)
     {
         StatusScreen? screen = null;
-        await PollAsync(
-            $"a status on {scenario.ObserverNodeName} that reports {string.Join(", ", scenario.ExpectedKeywords)}",
+        await Eventually.HoldsAsync(
+            $"a status on {scenario.ObserverNodeName} that reports {string.Join(", ", scenario.ExpectedKeywords)}", WaitTimeout,
             () => (screen = StatusScreen.Capture(_hosts, scenario.ObserverNodeName)).FindDisplayedProblem(scenario.ExpectedKeywords)
                 is not null,
             () => $"\n{screen}");
@@ -140,24 +139,13 @@ internal sealed class FaultScenarioRunner : IAsyncDisposable
     private async Task WaitUntilHealthyAsync(string observer, params string[] problemKeywords)
     {
         StatusScreen? screen = null;
-        await PollAsync(
+        await Eventually.HoldsAsync(
             $"a healthy cluster{(problemKeywords.Length > 0 ? $" that does not report {string.Join(", ", problemKeywords)}" : "")}",
+            WaitTimeout,
             () => (screen = StatusScreen.Capture(_hosts, observer)).State == "healthy"
                 && !(problemKeywords.Length > 0 && screen.HasProblem(problemKeywords)),
             () => $"\n{screen}");
         await Eventually.HoldsAsync("the service on its preferred node", WaitTimeout, () => _client.RespondingHost == "n1", () =>
             $"the service responds from {_client.RespondingHost ?? "nowhere"}");
-    }
-
-    private static async Task PollAsync(string what, Func<bool> condition, Func<string> describeState)
-    {
-        var from = Stopwatch.GetTimestamp();
-        while (!condition())
-        {
-            if (Stopwatch.GetElapsedTime(from) > WaitTimeout)
-                throw new TimeoutException(
-                    $"timed out after {WaitTimeout.TotalSeconds} s waiting for: {what}; last observed: {describeState()}");
-            await Task.Delay(PollInterval);
-        }
     }
 }
