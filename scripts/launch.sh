@@ -29,7 +29,7 @@ newer_source() {
 # Folders change when bin/ or obj/ appear in them; compare contents, not only times, before calling a build stale.
 source_digest() {
     (cd "$root" && find src proto Directory.*.props Directory.*.targets global.json BannedSymbols.Core.txt .editorconfig scripts/launch.sh \
-        \( -name bin -o -name obj \) -prune -o -type f ! -name 'packages.lock.json' -print0 | LC_ALL=C sort -z | xargs -0 sha256sum | sha256sum | cut -c1-64)
+        \( -name bin -o -name obj \) -prune -o -type f ! -name 'packages.lock.json' ! -name '*.tmp' -print0 | LC_ALL=C sort -z | xargs -0 sha256sum | sha256sum | cut -c1-64)
 }
 
 # An environment without a (writable) home directory gets one below .build/, for the SDK's and NuGet's own files.
