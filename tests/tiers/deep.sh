@@ -48,7 +48,7 @@ deep_unit-seeds() {
     run_projects 'Depth!=daemons&Depth!=system' "${projects[@]}"
 }
 
-deep_fuzz() { fuzz --executions 50000000; }
+deep_fuzz() { fuzz --seconds 240; }
 
 # The full search of the resource model.
 deep_activity() { one_test dotnet tests/tools/ActivitySearch/bin/Release/net10.0/Membership.ActivitySearch.dll; }
