@@ -8,7 +8,8 @@ set -uo pipefail
 here=$(dirname "$(readlink -f "${BASH_SOURCE[0]}")")
 cd "$here/../../.." || exit 74
 
-scenarios=("rolling f49aff1" "stop-all cafea3b" "stop-all a2ae137")
+scenarios=("rolling f49aff1" "stop-all cafea3b" "stop-all a2ae137" "package f49aff1 restarts" "package cafea3b waits"
+    "package a2ae137 waits")
 for topology in three-nodes two-node witness; do
     scenarios+=("refusal cafea3b $topology old-first" "refusal cafea3b $topology new-first")
 done
