@@ -23,7 +23,7 @@ usage: ./test.sh [STAGE...]                 one build, the linters and the quick
        ./test.sh system [next | PART...]    real systems and other products; as root
        ./test.sh deep [next | PART...]      long searches with fresh seeds
 
-"next" runs the part whose last pass is oldest according to $record_file. Without an argument, all parts run, for hours.
+"next" runs the part whose last pass is oldest according to $record_file. Without "next" or a part, the tier runs for hours.
 
 END
     printf '%s\n' "stages: ${gate_stages[*]} format" "daemons: ${daemons_stages[*]}" "system: ${system_parts[*]}" "deep: ${deep_parts[*]}" |

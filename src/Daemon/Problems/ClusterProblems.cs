@@ -89,6 +89,8 @@ internal static class ClusterProblems
                 ProblemKind.MixedVersions, facts.Configuration.ClusterName,
                 $"The nodes run different versions: "
                 + $"{string.Join("; ", nodesByVersion.Select(static each => $"{NameListFormatter.Join([.. each.Order(StringComparer.Ordinal)])} {each.Key}"))}.",
-                "Finish the rolling upgrade.");
+                facts.Quorum is { RefusedMembers.Count: > 0 }
+                    ? "A rolling upgrade between these versions is not possible. Follow the advice of the problem `upgrade`."
+                    : "Finish the rolling upgrade.");
     }
 }

@@ -70,8 +70,9 @@ internal static class QuorumProblems
             $"Upgrade: {self} runs a release that cannot work with the older release on {older}. No service is started or moved and no "
             + "lock is granted while both run.",
             quorum.IsSynchronizing
-                ? $"Stop all nodes, upgrade them and start them again. Or reinstall the older release on {self} and upgrade node by node "
-                    + $"through the release with protocol version {ProtocolVersions.Oldest} (f49aff1). See the manual's page on upgrading."
+                ? "Stop all nodes together, upgrade them and start them again. Or reinstall the older release on every upgraded node, and "
+                    + $"upgrade node by node once the cluster runs protocol version {ProtocolVersions.Oldest}, for which all nodes need "
+                    + "f49aff1. An older release may fence a node that is stopped alone. See the manual's page on upgrading."
                 : $"Stop the daemon on {older}, and upgrade it before it starts again.")
         { IsObservedLocally = true };
     }

@@ -8,7 +8,7 @@ namespace Membership.Daemon.Tests.Problems;
 public sealed class RefusalProblemTests
 {
     [Theory]
-    [InlineData(true, "Stop all nodes, upgrade them and start them again. Or reinstall the older release on n1")]
+    [InlineData(true, "Stop all nodes together, upgrade them and start them again. Or reinstall the older release on every upgraded node")]
     [InlineData(false, "Stop the daemon on n2 and n3")]
     public void Refusal_names_the_way_out_and_is_reported_to_the_older_daemons(bool isBeforeConversion, string nextStep)
     {
