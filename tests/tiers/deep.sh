@@ -1,7 +1,7 @@
 # shellcheck shell=bash
 # The parts of "./test.sh deep": long searches from a fresh seed. Each part takes at most 20 minutes on two cores, including the build.
 #
-# A search that never ends by itself runs for a fixed time, so a faster machine searches more. Repeat a part to search further.
+# Most searches run for a fixed time, so a faster machine searches more. Repeat a part to search further.
 
 mutant_shards=12
 deep_parts=(fuzz activity simulator simulator-resources simulator-data explore coyote exhaustive unit-seeds soak model activity-mutants)
@@ -48,7 +48,8 @@ deep_unit-seeds() {
     run_projects 'Depth!=daemons&Depth!=system' "${projects[@]}"
 }
 
-deep_fuzz() { fuzz --seconds 240; }
+# A count, because a time limit leaves the slowest targets void on a busy machine.
+deep_fuzz() { fuzz --executions 10000000; }
 
 # The full search of the resource model.
 deep_activity() { one_test dotnet tests/tools/ActivitySearch/bin/Release/net10.0/Membership.ActivitySearch.dll; }
