@@ -9,7 +9,8 @@ upgrade_package() {
         >"$lab/postinst.log" 2>&1
 }
 
-mount -t tmpfs none /run && mkdir -p /run/systemd/system "$lab/bin" || fail "a private /run"
+mount -t tmpfs none /run || fail "a private /run"
+mkdir -p /run/systemd/system "$lab/bin"
 for command in systemctl deb-systemd-invoke; do
     printf '#!/bin/sh\necho "$*" >>%s/calls.log\n' "$lab" | install /dev/stdin "$lab/bin/$command"
 done
