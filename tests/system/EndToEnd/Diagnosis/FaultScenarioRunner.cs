@@ -96,11 +96,13 @@ internal sealed class FaultScenarioRunner : IAsyncDisposable
         }
 
         var (problem, screen) = await WaitForProblemAsync(scenario);
-        var timeToReport = Stopwatch.GetElapsedTime(started);
+        var reportedAt = Stopwatch.GetTimestamp();
+        var timeToReport = Stopwatch.GetElapsedTime(started, reportedAt);
         _output($"{scenario.ObserverNodeName}# mbr status\n{screen.Text}");
         scenario.CheckWhileReported?.Invoke(_hosts);
+        // A response from before the fault proves nothing, and would let the repair overtake the cluster's restarts and failover.
         await Eventually.HoldsAsync(scenario.ExpectsOutage ? "a service outage" : "a response from the service", WaitTimeout, () =>
-            _client.RespondingHost is null == scenario.ExpectsOutage);
+            scenario.ExpectsOutage ? _client.RespondingHost is null : _client.HasAnsweredRequestSince(reportedAt));
 
         if (scenario.ManualRepair is { } manualRepair) await manualRepair(_hosts);
         if (scenario.ManualRepair is null || scenario.NeedsSuggestedCommand)

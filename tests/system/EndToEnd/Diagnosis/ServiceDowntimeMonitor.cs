@@ -18,6 +18,7 @@ internal sealed class ServiceDowntimeMonitor : IAsyncDisposable
     private readonly Lock _lock = new();
     private readonly Task _polling;
     private (string Name, long At) _lastResponse = ("", Stopwatch.GetTimestamp());
+    private long _lastAnsweredRequestSentAt;
     private TimeSpan _longestDowntime;
 
     /// <summary>Starts polling immediately.</summary>
@@ -34,6 +35,12 @@ internal sealed class ServiceDowntimeMonitor : IAsyncDisposable
         {
             lock (_lock) return Stopwatch.GetElapsedTime(_lastResponse.At) < RequestTimeout * 2 ? _lastResponse.Name : null;
         }
+    }
+
+    /// <summary>True if the service has answered a request that was sent after a <see cref="Stopwatch"/> timestamp.</summary>
+    public bool HasAnsweredRequestSince(long timestamp)
+    {
+        lock (_lock) return _lastAnsweredRequestSentAt > timestamp;
     }
 
     /// <summary>Returns the longest gap between two responses since the previous call, and resets it.</summary>
@@ -59,6 +66,7 @@ internal sealed class ServiceDowntimeMonitor : IAsyncDisposable
     {
         while (!_stop.IsCancellationRequested)
         {
+            var sentAt = Stopwatch.GetTimestamp();
             if (await RequestAsync() is { Length: > 0 } name)
             {
                 lock (_lock)
@@ -66,6 +74,7 @@ internal sealed class ServiceDowntimeMonitor : IAsyncDisposable
                     var downtime = Stopwatch.GetElapsedTime(_lastResponse.At);
                     if (downtime > _longestDowntime) _longestDowntime = downtime;
                     _lastResponse = (name, Stopwatch.GetTimestamp());
+                    _lastAnsweredRequestSentAt = sentAt;
                 }
             }
 
