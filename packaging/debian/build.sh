@@ -24,7 +24,7 @@ export SOURCE_DATE_EPOCH=$changed DOTNET_CLI_TELEMETRY_OPTOUT=1 DOTNET_NOLOGO=1
 native() {
     echo "compiling $2 ..."
     dotnet publish "src/$1/Membership.$1.csproj" -c Release -r "$rid" --artifacts-path "$work" -o "$work/$2" -nodeReuse:false -clp:NoSummary -v quiet \
-        -p:PublishAot=true -p:LauncherBuild=true -p:RunAnalyzers=false -p:IncludeSourceRevisionInInformationalVersion=false -p:InformationalVersion="$version"
+        -p:PublishAot=true -p:LauncherBuild=true -p:RunAnalyzers=false -p:InformationalVersion="$version"
 }
 
 native Cli mbr
