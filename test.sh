@@ -18,7 +18,7 @@ source tests/system/parts.sh
 usage() {
     cat <<END
 usage: ./test.sh [STAGE...]                 one build, the linters and the quick tests; needs no root
-       ./test.sh setup                      installs the Debian packages that the tiers below need; needs root
+       ./test.sh setup [TIER...]            installs the Debian packages that the tiers below need; needs root
        ./test.sh daemons [STAGE...]         real daemons, the keeper and fencing; as root, on an idle machine
        ./test.sh system [next | PART...]    real systems and other products; as root
        ./test.sh deep [next | PART...]      long searches with fresh seeds
@@ -53,8 +53,8 @@ fi
 
 case ${1:-} in
     setup)
-        check_names argument '' "${@:2}"
-        run_setup
+        check_names tier 'daemons system deep' "${@:2}"
+        run_setup "${@:2}"
         ;;
     daemons)
         check_names stage "${daemons_stages[*]}" "${@:2}"

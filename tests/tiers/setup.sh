@@ -1,4 +1,5 @@
 # shellcheck shell=bash
+# shellcheck disable=SC2034  # the arrays TIER_needs are read by name
 # "./test.sh setup": the only command that installs system packages.
 
 # Each entry is PROOF:PACKAGE. The proof that a package or an equivalent is present is a program, a file, or a module of Debian's Python.
@@ -32,9 +33,15 @@ describe_gaps() {
     [[ $1 == deep ]] || ((EUID == 0)) || echo "== tests that need root are skipped"
 }
 
+# run_setup [TIER...]
 run_setup() {
-    local missing
-    read -ra missing < <(list_missing "${system_needs[@]}" "${deep_needs[@]}")
+    local missing tier entries all=()
+    (($#)) || set -- daemons system deep
+    for tier; do
+        entries="${tier}_needs[@]"
+        all+=("${!entries}")
+    done
+    read -ra missing < <(list_missing "${all[@]}")
     if ! command -v apt-get >/dev/null; then
         ((${#missing[@]} == 0)) || { echo "apt-get is not available. Install the equivalents of: ${missing[*]}" >&2; return 69; }
     elif ((EUID != 0)); then
@@ -46,5 +53,5 @@ run_setup() {
             DEBIAN_FRONTEND=noninteractive apt-get install -y -qq --no-install-recommends "${missing[@]}" >/dev/null || return 69
         fi
     fi
-    echo "all packages for the tiers daemons, system and deep are installed"
+    echo "all packages are installed for: $*"
 }
