@@ -7,8 +7,8 @@
 # the part "cluster" runs every test with [Trait("Depth", "system")] that no other part selects, so no such test is left out.
 
 system_parts=(owners python-faults cluster fencing diagnosis migration routers pacemaker corosync browser agents containers databases
-    balancer install upgrade package native network-recipes guests guest-storage guest-nfs guest-drbd guest-drbd-witness guest-gfs2
-    guest-ocfs2 guest-serial-ipvs rpm distributed-lock host-names scale)
+    balancer install upgrade package native network-recipes guests guest-storage guest-nfs guest-drbd guest-drbd-witness
+    guest-drbd-procedures guest-gfs2 guest-ocfs2 guest-serial-ipvs rpm distributed-lock host-names scale)
 
 # A part selects the tests whose full name contains one of these strings.
 declare -A system_filters=(
@@ -155,6 +155,9 @@ system_guest-nfs() { tests/system/Guests/run.sh nfs-server nfs-client; }
 # DRBD's kernel module on a pair with fence devices, and on a pair with a witness.
 system_guest-drbd() { tests/system/Guests/run.sh drbd-pair; }
 system_guest-drbd-witness() { tests/system/Guests/run.sh drbd-witness; }
+
+# The manual's repairs of a failed disk and of a split brain, and its container on DRBD.
+system_guest-drbd-procedures() { tests/system/Guests/run.sh drbd-procedures; }
 
 # Cluster file systems on the kernel's lock manager.
 system_guest-gfs2() { tests/system/Guests/run.sh gfs2; }

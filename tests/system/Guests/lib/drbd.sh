@@ -1,7 +1,7 @@
 # shellcheck shell=bash
 # shellcheck disable=SC2016  # quoted scripts are expanded in the guest
 # shellcheck disable=SC2154  # begin_fault sets owner, peer and mark
-# The tests that both DRBD suites run: docs/operating/drbd.md, and each kind of fault while a client writes through the virtual IP.
+# The tests that the DRBD suites share: docs/operating/drbd.md, and each kind of fault while a client writes through the virtual IP.
 
 page_starts_the_service() {
     type_page drbd.md 'Prepare the nodes'
