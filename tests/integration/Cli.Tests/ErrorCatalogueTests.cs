@@ -129,22 +129,11 @@ public sealed class ErrorCatalogueTests : IDisposable
         new DaemonConnector(static _ => null), "status", "--socket", $"https://127.0.0.1:{port}",
         "--tls-ca", _scratch["pki/ca.pem"], "--tls-cert", _scratch["pki/me.pem"], "--tls-key", _scratch["pki/me.key"]);
 
-    private static async Task ResetConnectionsAsync(TcpListener listener)
+    private static Task ResetConnectionsAsync(TcpListener listener) => FakeListener.ServeAsync(listener.Server, static async client =>
     {
-        try
-        {
-            while (true)
-            {
-                using var client = await listener.AcceptSocketAsync();
-                await client.ReceiveAsync(new byte[1]);   // the first byte of the TLS handshake
-                client.Close(0);
-            }
-        }
-        catch (Exception error) when (error is SocketException or ObjectDisposedException)
-        {
-            // The test has stopped the listener.
-        }
-    }
+        await client.ReceiveAsync(new byte[1]);   // the first byte of the TLS handshake
+        client.Close(0);
+    });
 
     // The peer credentials of a socket come from the thread that called listen. The raw system call changes the user of that thread only,
     // and the change ends with the thread.
@@ -165,22 +154,11 @@ public sealed class ErrorCatalogueTests : IDisposable
     }
 
     // Sends the initial HTTP/2 SETTINGS frame, which is all that the client needs before it checks the server's user.
-    private static async Task SendHttp2SettingsAsync(Socket listener)
+    private static Task SendHttp2SettingsAsync(Socket listener) => FakeListener.ServeAsync(listener, static async client =>
     {
-        var clients = new List<Socket>();
-        try
-        {
-            while (true)
-            {
-                clients.Add(await listener.AcceptAsync());
-                await clients[^1].SendAsync(new byte[] { 0, 0, 0, 4, 0, 0, 0, 0, 0 });
-            }
-        }
-        catch (Exception error) when (error is SocketException or ObjectDisposedException)
-        {
-            clients.ForEach(static client => client.Dispose());
-        }
-    }
+        await client.SendAsync(new byte[] { 0, 0, 0, 4, 0, 0, 0, 0, 0 });
+        await FakeListener.DrainAsync(client);
+    });
 
     [DllImport("libc", EntryPoint = "syscall", SetLastError = true)]
     private static extern long ChangeUser(long number, long real, long effective, long saved);

@@ -190,28 +190,10 @@ public sealed class ServerTests : IDisposable
         return listener;
     }
 
-    private static async Task GreetAsync(Socket listener, string greeting)
+    private static Task GreetAsync(Socket listener, string greeting) => FakeListener.ServeAsync(listener, async client =>
     {
-        try
-        {
-            while (true)
-            {
-                using var client = await listener.AcceptAsync();
-                await client.SendAsync(System.Text.Encoding.ASCII.GetBytes(greeting));
-                client.Shutdown(SocketShutdown.Send);
-                while (await client.ReceiveAsync(new byte[1024]) > 0)
-                {
-                    // Discard the input until the client closes the connection.
-                }
-            }
-        }
-        catch (SocketException)
-        {
-            // The test has ended and closed the listener.
-        }
-        catch (ObjectDisposedException)
-        {
-            // The test has ended and disposed the listener.
-        }
-    }
+        await client.SendAsync(System.Text.Encoding.ASCII.GetBytes(greeting));
+        client.Shutdown(SocketShutdown.Send);
+        await FakeListener.DrainAsync(client);
+    });
 }
