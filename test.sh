@@ -26,7 +26,7 @@ usage: ./test.sh [STAGE...]                 one build, the linters and the quick
 "next" runs the part whose last pass is oldest according to $record_file. Without "next" or a part, the tier runs for hours.
 
 END
-    printf '%s\n' "stages: ${gate_stages[*]} format" "daemons: ${daemons_stages[*]}" "system: ${system_parts[*]}" "deep: ${deep_parts[*]}" |
+    printf '%s\n' "stages: ${gate_stages[*]} fuzz format" "daemons: ${daemons_stages[*]}" "system: ${system_parts[*]}" "deep: ${deep_parts[*]}" |
         fmt -s -w 132
 }
 
@@ -43,8 +43,9 @@ check_names() {
 [[ " $* " != *' -h '* && " $* " != *' --help '* ]] || { usage; exit 0; }
 
 export MEMBERSHIP_NO_WATCHDOG=1 DOTNET_CLI_TELEMETRY_OPTOUT=1 DOTNET_NOLOGO=1 DOTNET_SKIP_FIRST_TIME_EXPERIENCE=1
-# Most of these processes end before profile-guided optimization pays off. Without it, Coyote takes half as long.
-export DOTNET_TieredPGO=0
+# Most of these processes end before profile-guided optimization pays off. Without it, Coyote takes half as long. A background
+# collector would only compete with the other processes.
+export DOTNET_TieredPGO=0 DOTNET_gcConcurrent=0
 export PATH=$PATH:$PWD/.build/tools/usr/bin
 if [[ -z ${HOME:-} || ! -w ${HOME:-/nonexistent} ]]; then
     export HOME=$PWD/.build/home
@@ -69,7 +70,7 @@ case ${1:-} in
         run_slow_tier deep "${@:2}"
         ;;
     *)
-        check_names stage "${gate_stages[*]} format" "$@"
+        check_names stage "${gate_stages[*]} fuzz format" "$@"
         run_gate "$@"
         ;;
 esac

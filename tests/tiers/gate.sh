@@ -4,10 +4,11 @@
 # The stages run side by side and keep all processors busy. No test here may need root, an installed package or a short real timeout.
 
 # shellcheck disable=SC2034  # read by test.sh
-gate_stages=(lint tests explore fuzz mutants scripts)
+gate_stages=(lint tests explore mutants scripts)
 
 run_gate() {
     begin_run commit 1
+    export DOTNET_TC_CallCountThreshold=0x400    # most code of the tests runs too briefly to be worth optimizing
     export MBR=${MBR:-$PWD/src/Cli/bin/Release/net10.0/mbr} MEMBERSHIPD=${MEMBERSHIPD:-$PWD/src/Daemon/bin/Release/net10.0/membershipd}
     if (($#)); then run_gate_stages "$@"; else run_whole_gate; fi
     end_run 'left out: real leases, the keeper and fencing (./test.sh daemons), real systems (system), long searches (deep)'
@@ -23,8 +24,8 @@ run_whole_gate() {
     local stage beside=(lint mutants scripts)
     run_in_background "${beside[@]}"
     if show_stage build uncounted build_solution; then
-        beside+=(explore fuzz)
-        run_in_background explore fuzz
+        beside+=(explore)
+        run_in_background explore
         show_stage tests gate_tests
     fi
     wait
@@ -53,15 +54,16 @@ gate_lint() { scripts/lint.sh; }
 
 # Every regression trace and every suite of tests/coyote. The exhaustive suites are only sampled: IdealTests completes
 # those of two nodes, and the deep tier all of them.
-gate_explore() { explore membership --iterations 30 --exhaust 0; }
-
-gate_fuzz() { fuzz --executions 1000000; }
+gate_explore() { explore membership --iterations 15 --exhaust 0; }
 
 # Checks that each mutant still applies. The deep tier checks that it is detected.
 gate_mutants() { one_test check_mutants; }
 check_mutants() { tests/tools/ActivitySearch/mutants/run.sh --check && tests/coyote/mutants/run.sh --check; }
 
 gate_scripts() { tests/tiers/test-tiers.sh; }
+
+# Only on request: the tests already run the corpus and the property tests of every parser, and the deep tier a longer campaign.
+gate_fuzz() { fuzz --executions 1000000; }
 
 # Only on request: the build and tests/unit/Repo.Tests already check what the formatter would report.
 gate_format() { uncounted dotnet format Membership.sln --verify-no-changes --no-restore; }

@@ -18,10 +18,13 @@ public class SimulationTests(ITestOutputHelper output)
     [Fact]
     public void Regression_seeds_pass()
     {
-        foreach (var line in File.ReadLines(Path.Combine(AppContext.BaseDirectory, "regressions.txt")))
+        var entries = File.ReadLines(Path.Combine(AppContext.BaseDirectory, "regressions.txt"))
+            .Select(static line => line.Split('#')[0].Split(' ', StringSplitOptions.RemoveEmptyEntries))
+            .Where(static fields => fields.Length > 0);
+
+        // Each change of the protocol alters the history of a seed, so the newest seeds are the most likely to still reach their fault.
+        foreach (var fields in entries.TakeLast(SeedCount.Choose(brief: 20, deep: int.MaxValue)))
         {
-            var fields = line.Split('#')[0].Split(' ', StringSplitOptions.RemoveEmptyEntries);
-            if (fields.Length == 0) continue;
             var seed = ulong.Parse(fields[0], CultureInfo.InvariantCulture);
             var nodes = fields.Length > 1 && int.TryParse(fields[1], CultureInfo.InvariantCulture, out var number) ? number : 5;
             var keepIndex = Array.IndexOf(fields, "keep");

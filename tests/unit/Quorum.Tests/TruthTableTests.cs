@@ -1,15 +1,16 @@
 using Membership.Links;
+using Membership.Tests;
 using Xunit.Abstractions;
 
 namespace Membership.Quorum.Tests;
 
 /// <summary>
-/// Checks every partitioning of every valid configuration with up to seven nodes. Two partitions must never both be quorate, except in the
-/// cases that <see cref="SplitBrainExemption"/> lists.
+/// Checks every partitioning of every valid configuration with up to six nodes, or seven in the deep tier. Two partitions must never both
+/// be quorate, except in the cases that <see cref="SplitBrainExemption"/> lists.
 /// </summary>
 public sealed class TruthTableTests(ITestOutputHelper output)
 {
-    private const int NodesMax = 7;
+    private static readonly int NodesMax = SeedCount.Choose(brief: 6, deep: 7);
 
     /// <summary>
     /// The node limit for tests with two consecutive splits, whose cases multiply. Beyond this size, the rule does not depend on the number
