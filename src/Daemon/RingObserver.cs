@@ -161,6 +161,8 @@ internal sealed class RingObserver(
     public void LeaseRenewed(Instant until) =>
         resources?.RecordLeaseRenewal(until.Nanoseconds + _nowMonotonicNanoseconds - _now.Nanoseconds);
 
+    public void RequestWitnessPromise(Instant stamp) => witness?.RequestPromise(stamp);
+
     public void OnLockEvent(in LockEvent lockEvent) => locks?.NotifyClient(lockEvent, _wakeups);
 
     public void ProblemReportReceived(NodeId from, ReadOnlySpan<byte> report) => problems?.ReceiveReport(from, report.ToArray());

@@ -34,9 +34,7 @@ public enum PeerChangeReason
     /// <summary>The peer was silent on all links for link_down.</summary>
     Silent,
 
-    /// <summary>
-    /// Probes went unanswered for 100 ms after a sign of a crash (ICMP port unreachable or a closed tripwire connection).
-    /// </summary>
+    /// <summary>Probes went unanswered for 100 ms after a tripwire closed, or after a corroborated ICMP error.</summary>
     ProcessGone,
 
     /// <summary>A new incarnation of the peer completed the handshake, so the previous one has ended.</summary>
@@ -80,7 +78,7 @@ public enum CrashHint
     /// <summary>A datagram to the peer caused an ICMP port unreachable error.</summary>
     PortUnreachable,
 
-    /// <summary>The tripwire (an idle TCP connection that detects a crash) to the peer was closed or reset.</summary>
+    /// <summary>The tripwire (an idle TCP connection that detects a crash) was closed in order, as the kernel does at an exit.</summary>
     TripwireClosed,
 }
 

@@ -17,8 +17,8 @@ public sealed partial class LinkLayer
     private static readonly TimeSpan ProbeBurstInterval = TimeSpan.FromMilliseconds(20);
 
     /// <summary>
-    /// After a crash hint, the peer is declared dead if it does not reply within this time. The timeout is extended on links with a long
-    /// round-trip time.
+    /// After a corroborated crash hint, the peer is declared dead if it does not reply within this time. The timeout is extended on links
+    /// with a long round-trip time.
     /// </summary>
     private static readonly TimeSpan CrashHintTimeout = TimeSpan.FromMilliseconds(100);
 
@@ -144,9 +144,24 @@ public sealed partial class LinkLayer
     {
         if (peer.CrashHintAt is not { } hintAt) return;
         var deadline = GetCrashHintDeadline(peer, hintAt);
-        if (now < deadline) { ScheduleTick(deadline); return; }
-        peer.CrashHintAt = null;
-        MarkAllLinksDown(now, peer, PeerChangeReason.ProcessGone, effects);
+        if (now < deadline) ScheduleTick(deadline);
+        else if (!peer.IsReceivingOnAnyLink) peer.CrashHintAt = null;
+        else if (IsCrashHintCorroborated(now, peer)) MarkAllLinksDown(now, peer, PeerChangeReason.ProcessGone, effects);
+    }
+
+    /// <summary>
+    /// A firewall that rejects datagrams causes the same ICMP error as a crash, so that error alone never shortens link_down. Only the
+    /// peer's ring neighbours have a tripwire to it. The other nodes see its effect in the rows of those neighbours.
+    /// </summary>
+    private bool IsCrashHintCorroborated(Instant now, Peer peer)
+    {
+        if (now - peer.TripwireClosedAt < _options.LinkDownTimeout) return true;
+        foreach (var other in _peers)
+        {
+            if (other is { State: PeerState.Reachable, ReportedReachableNodes: { } row } && !row.Contains(peer.Position)) return true;
+        }
+
+        return false;
     }
 
     /// <summary>Notifies the reachable peers of a suspected node, so that they all probe it at the same time.</summary>

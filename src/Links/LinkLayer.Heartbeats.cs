@@ -104,6 +104,8 @@ public sealed partial class LinkLayer
         ApplyPeerReceivingLinks(now, peer, report.ReceivingLinksMask, effects);
         if (peer.ReportedReachableNodes == report.ReachableNodes) return;
         peer.ReportedReachableNodes = report.ReachableNodes;
+        foreach (var hinted in _peers)
+            if (hinted.CrashHintAt is not null) ScheduleTick(now);   // the new row may corroborate the hint
         effects.PeerConnectivityReported(peer.Node, GetRequiredSession(peer).Incarnation, report.ReachableNodes);
     }
 

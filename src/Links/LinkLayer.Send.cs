@@ -84,6 +84,19 @@ public sealed partial class LinkLayer
         }
     }
 
+    /// <summary>
+    /// Transmits a short frame at once on every link, whatever the state of the link, to one peer or (for null) to all peers that have a
+    /// session. The frame must fit in a datagram of the minimum size.
+    /// </summary>
+    public void SendOnAllLinks(Instant now, NodeId? target, ReadOnlySpan<byte> frame, ILinkEffects effects)
+    {
+        if (_hasLeft) return;
+        var targets = PeersWithSession();
+        if (target is { } node) targets &= _options.Nodes.TryGetPosition(node, out var position) ? NodeSet.FromPosition(position) : default;
+        foreach (var link in _linkOrder) SendToNodes(now, link, targets, DatagramBodyKind.Frame, frame, effects);
+        Flush(effects);
+    }
+
     /// <summary>Transmits all queued datagrams. The node calls this after each input and between the phases of a token visit.</summary>
     public void Flush(ILinkEffects effects)
     {

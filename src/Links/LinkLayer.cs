@@ -125,9 +125,12 @@ public sealed partial class LinkLayer : IDisposable
     public void OnCrashHint(Instant now, NodeId peer, CrashHint hint, ILinkEffects effects)
     {
         if (_hasLeft || !_options.Nodes.TryGetPosition(peer, out var position) || _peersByPosition[position] is not { } hinted) return;
-        if (!hinted.IsReceivingOnAnyLink || hinted.CrashHintAt is not null) return;
-        hinted.CrashHintAt = now;
-        ScheduleTick(GetCrashHintDeadline(hinted, now));
+        if (!hinted.IsReceivingOnAnyLink) return;
+        var isPending = hinted.CrashHintAt is not null;
+        if (hint == CrashHint.TripwireClosed) hinted.TripwireClosedAt = now;
+        hinted.CrashHintAt ??= now;
+        ScheduleTick(Later(now, GetCrashHintDeadline(hinted, hinted.CrashHintAt.Value)));
+        if (isPending) return;
         foreach (var link in hinted.Links) BeginProbes(now, hinted, link, GetLinkDownTimerStart(link, now), isBurst: true);
         BroadcastSuspicion(now, hinted, effects);
         FlushControlDatagrams(effects);

@@ -130,6 +130,9 @@ internal sealed class Peer
     /// <summary>The time of the crash hint that probes are currently checking, or null if there is none.</summary>
     public Instant? CrashHintAt { get; set; }
 
+    /// <summary>The time at which a tripwire last closed. It outlasts the hint, which a late datagram or a local stall clears.</summary>
+    public Instant? TripwireClosedAt { get; set; }
+
     /// <summary>True if the other peers have been sent a suspicion message about this peer's current silence.</summary>
     public bool IsSuspicionSent { get; set; }
 

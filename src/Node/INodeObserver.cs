@@ -170,6 +170,14 @@ public interface INodeObserver
     }
 
     /// <summary>
+    /// Asks the witness for a promise. The host passes an answer to <see cref="MembershipNode.OnWitnessPromise"/>, with the same stamp. It
+    /// may skip a request in favour of a later one.
+    /// </summary>
+    void RequestWitnessPromise(Instant stamp)
+    {
+    }
+
+    /// <summary>
     /// Reports that the operation with this number from <see cref="MembershipNode.Operate"/> has been committed to the resource table.
     /// </summary>
     void OperationDone(ulong number)
@@ -217,6 +225,9 @@ public abstract record NodeLogEvent
     /// A member's replicated tables diverged from the other members' at the same log position. All members adopt one of the states.
     /// </summary>
     public sealed record TablesDiverged(NodeId Node, LogPosition Position) : NodeLogEvent;
+
+    /// <summary>The token is late, and the promises of a quorum have extended this node's lease.</summary>
+    public sealed record LeaseExtended(TimeSpan Remaining) : NodeLogEvent;
 
     /// <summary>The locks held by the clients of a lost daemon were released.</summary>
     public sealed record LocksFreed(LocksFreedByDaemonFailure Locks, LogPosition Position) : NodeLogEvent;

@@ -54,6 +54,9 @@ internal sealed class LayerEffectRouter(
     /// <summary>The layer that distributes the managed configuration.</summary>
     public ConfigurationDistributor Distributor => field ??= new ConfigurationDistributor(self, quorum, this);
 
+    /// <summary>The layer that extends the leases while the token is late.</summary>
+    public PromiseExchange Promises => field ??= new PromiseExchange(self, links, quorum, replicas, this);
+
     public void BeginInput(Instant now, INodeEffects host)
     {
         _now = now;
@@ -160,10 +163,15 @@ internal sealed class LayerEffectRouter(
     public void StopRenewingLeases()
     {
         foreach (var replica in replicas) replica.Replication.StopRenewingLease();
+        Promises.StopRequesting();
     }
 
-    /// <summary>Notifies the ring that leases are in use, so that it no longer holds an idle token for long.</summary>
-    public void EnableLeases() => totem.HasLeases = true;
+    /// <summary>Handles the renewal of a lease that is in use. The ring then no longer holds an idle token for long.</summary>
+    public void LeaseRenewed(Instant until)
+    {
+        totem.HasLeases = true;
+        Promises.OnLeaseRenewed(until);
+    }
 
     /// <summary>
     /// Raises the ring sequence number to the new era, so that the durable ring sequence reservation also keeps eras increasing across
@@ -267,7 +275,8 @@ internal sealed class LayerEffectRouter(
     void ILinkEffects.FrameReceived(NodeId from, IncarnationId incarnation, ReadOnlySpan<byte> frame)
     {
         while (_peerUpdates.TryDequeue(out var item)) ApplyPeerUpdate(item);
-        totem.OnPacket(_now, from, incarnation, frame, this);
+        if (PromisePacket.TryRead(frame, out var promise)) Promises.OnPacket(_now, new ViewMember(from, incarnation.ShortId), promise);
+        else totem.OnPacket(_now, from, incarnation, frame, this);
     }
 
     void ILinkEffects.PeerChanged(NodeId peer, IncarnationId incarnation, PeerState state, PeerChangeReason reason)
@@ -279,8 +288,11 @@ internal sealed class LayerEffectRouter(
     void ILinkEffects.PeerConnectivityReported(NodeId peer, IncarnationId incarnation, NodeSet hears) =>
         _peerUpdates.Enqueue(new PeerUpdate(peer, incarnation, default, default, hears));
 
-    void ILinkEffects.LinkChanged(NodeId peer, LinkId link, LinkState state) =>
+    void ILinkEffects.LinkChanged(NodeId peer, LinkId link, LinkState state)
+    {
+        if (state != LinkState.Up) totem.OnLinkFailed(_now, peer);   // only moves a timer
         _host.Observer.LogEvent(new NodeLogEvent.Link(peer, link, state));
+    }
 
     void ILinkEffects.FrameLimitChanged(int frameBytesMax) => totem.SetFrameSizeLimit(frameBytesMax);
 

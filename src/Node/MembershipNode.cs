@@ -111,7 +111,7 @@ public sealed partial class MembershipNode : IDisposable
         {
             var earliest = Min(Min(_links.NextDeadline, _totem.NextDeadline), Min(_quorum.NextDeadline, Distribution.NextDeadline));
             foreach (var replica in _replicas) earliest = Min(earliest, replica.NextDeadline);
-            return earliest;
+            return Min(earliest, _wiring.Promises.NextDeadline);
         }
     }
 
@@ -135,6 +135,9 @@ public sealed partial class MembershipNode : IDisposable
     /// members.
     /// </summary>
     public IReadOnlyList<NodeId> RequiredNodes => [.. Configuration.RequiredNodes.Union(_totem.RequiredNodes).Order()];
+
+    /// <summary>The promises that this node has given, exposed only for tests.</summary>
+    internal PromiseLedger Promises => _quorum.Promises;
 
     /// <summary>The state of the managed configuration.</summary>
     public ConfigurationDistributor Distribution => _wiring.Distributor;
@@ -218,6 +221,7 @@ public sealed partial class MembershipNode : IDisposable
         _totem.OnTick(now, _wiring);
         _quorum.OnTick(now, _wiring);
         foreach (var replica in _replicas) replica.OnTick(now);
+        _wiring.Promises.OnTick(now);
         EndInput();
     }
 
@@ -382,6 +386,14 @@ public sealed partial class MembershipNode : IDisposable
     {
         BeginInput(now, effects);
         _quorum.OnWitnessResponse(now, response, _wiring);
+        EndInput();
+    }
+
+    /// <summary>Handles the witness's answer to <see cref="INodeObserver.RequestWitnessPromise"/>.</summary>
+    public void OnWitnessPromise(Instant now, WitnessPromise promise, INodeEffects effects)
+    {
+        BeginInput(now, effects);
+        _wiring.Promises.OnWitnessPromise(now, promise);
         EndInput();
     }
 

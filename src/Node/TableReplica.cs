@@ -56,10 +56,7 @@ internal abstract class TableReplica : IReplicationEffects
 
     public abstract void OperationDone(ulong number, LogPosition position);
 
-    /// <summary>
-    /// Handles a lease renewal. Leases are now in use and depend on token rotation, so an idle ring must not hold the token for long.
-    /// </summary>
-    public virtual void LeaseRenewed(Instant until) => Router.EnableLeases();
+    public virtual void LeaseRenewed(Instant until) => Router.LeaseRenewed(until);
 
     void IReplicationEffects.SubmitSafe(ReadOnlySpan<byte> payload, LatencyHint latencyHint) => Router.SubmitSafe(payload, latencyHint);
 

@@ -6,6 +6,8 @@ public static class ProtocolVersions
 {
     public const uint V4 = 4;
 
+    public const uint V5 = 5;
+
     /// <summary>
     /// The lowest version that this release runs, which is that of the previous release. Saved state of a lower version is converted, and
     /// a daemon that still runs a lower version is refused.
@@ -13,15 +15,19 @@ public static class ProtocolVersions
     public const uint Oldest = V4;
 
     /// <summary>The highest version that this release supports.</summary>
-    public const uint Newest = V4;
+    public const uint Newest = V5;
 }
 
 /// <summary>
 /// The protocol version that introduced each feature after <see cref="ProtocolVersions.Oldest"/>. A feature is active when
-/// <c>version &gt;= ProtocolFeatures.Name</c>. The table is empty while the oldest version is also the newest.
+/// <c>version &gt;= ProtocolFeatures.Name</c>.
 /// </summary>
 /// <remarks>
 /// All members must make the same decisions from the same messages, also during a rolling upgrade. Any change to a replicated decision or
 /// to a message therefore needs a new version and an entry here, and the old behavior must stay until that version is the oldest.
 /// </remarks>
-public static class ProtocolFeatures;
+public static class ProtocolFeatures
+{
+    /// <summary>A node extends its lease with the promises of a quorum while the token is late.</summary>
+    public const uint Promises = ProtocolVersions.V5;
+}

@@ -200,6 +200,7 @@ public sealed partial class QuorumNode
                 EarlierLeaseDurations = GetEarlierLeaseDurations(round.Voting),
             }, effects);
         StartEarlierLeasesTimer(now);
+        Promises.OnVotingChanged(now);
         AbortChangeRound();
         if (!_isInTransitionalView) DecideQuorum(now, effects);
         if (round.Origin is { } origin) CompleteProposal(origin, null, effects);
@@ -314,7 +315,7 @@ public sealed partial class QuorumNode
     /// each grant has its own range of numbers, above those of all earlier grants.
     /// </summary>
     private ulong NextConfigurationNumber => Math.Max(
-        Math.Max(Record.Pending.Count > 0 ? Record.Pending[^1].Number : Record.Voting.Number, _witnessVotingNumber),
+        Math.Max(Record.NewestVotingNumber, _witnessVotingNumber),
         (ulong)_grantNumber << VotingConfiguration.GrantNumberShift) + 1;
 
     /// <summary>

@@ -32,6 +32,7 @@ public sealed partial class QuorumNode
     private bool _hasAnnouncedGrant;
     private Instant _grantExpiresAt = Instant.Never;
     private Instant _grantWithdrawalDeadline = Instant.Never;
+    private Instant _lastWitnessPromiseOutsideView;
 
     /// <summary>
     /// The time at which this partition loses the witness's votes, as far as this node knows. <see cref="Instant.Never"/> if the partition
@@ -39,6 +40,13 @@ public sealed partial class QuorumNode
     /// </summary>
     public Instant WitnessVotesExpireAt =>
         _dependsOnWitness && _grantHolders.Count == 1 && _grantHolders.Contains(_self) ? _grantExpiresAt : Instant.Never;
+
+    /// <summary>The witness's promises matter only to a view that needs its votes. Any other shares a node with every quorum.</summary>
+    private Instant LastPromiseOutsideView =>
+        _dependsOnWitness && Record.HighestProtocolVersion >= ProtocolFeatures.Promises
+        && _lastWitnessPromiseOutsideView > Promises.LastPromiseOutsideView
+            ? _lastWitnessPromiseOutsideView
+            : Promises.LastPromiseOutsideView;
 
     /// <summary>
     /// Handles the witness's response to this node, including each renewal. Null means that the session or its lease has ended.
@@ -55,6 +63,7 @@ public sealed partial class QuorumNode
         if (isGranted)
         {
             _announcedGrant = (IdentifyGrant(response!, response!.Epoch), IdentifyGrant(response, response.LastGrantWithoutNode));
+            _lastWitnessPromiseOutsideView = now + -response.LastPromiseOutsideRingAge;
             var elsewhere = BeginMessage(QuorumMessageKind.LastGrantElsewhere);
             elsewhere.WriteUInt32(response.LastGrantWithoutNode is { } number ? (uint)Math.Min(number, UnknownGrant) : UnknownGrant);
             effects.Submit(elsewhere.ToArray());
@@ -94,7 +103,7 @@ public sealed partial class QuorumNode
     {
         _grantHolders.Clear();
         _hasAnnouncedGrant = _dependsOnWitness = false;
-        (_grantWithdrawalDeadline, _announcedGrant) = (Instant.Never, default);
+        (_grantWithdrawalDeadline, _announcedGrant, _lastWitnessPromiseOutsideView) = (Instant.Never, default, default);
         (_grantNumber, _minimumEra, _lastGrantWithoutMembers, _witnessVotingNumber) = (0, 0, UnknownGrant, 0);
     }
 

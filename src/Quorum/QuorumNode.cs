@@ -55,6 +55,12 @@ public sealed partial class QuorumNode
     /// <summary>The current quorum state.</summary>
     public QuorumState State { get; private set; }
 
+    /// <summary>The promises that this node has given. The wait for earlier leases covers those of an earlier daemon anyway.</summary>
+    public PromiseLedger Promises { get; } = new(startedAt: default);
+
+    /// <summary>The number of the committed voting configuration.</summary>
+    public ulong CommittedVotingNumber => Record.Voting.Number;
+
     /// <summary>The number of malformed quorum messages that were dropped.</summary>
     public long MalformedCount { get; private set; }
 
@@ -155,6 +161,7 @@ public sealed partial class QuorumNode
     private void BeginView(View view)
     {
         _view = view;
+        Promises.OnView(view.Members);
         foreach (var gone in _memberConfigFiles.Keys.Where(node => !Contains(view, node)).ToList()) _memberConfigFiles.Remove(gone);
         _isInTransitionalView = _isSynchronizing = _isPrimary = _startedProtocolUpgrade = false;
         _reports.Clear();
@@ -278,6 +285,7 @@ public sealed partial class QuorumNode
         var record = WithGrantHistory(WithSupportedVersion(Record));
         _waitsForAll = _isFresh = false;
         _recordBeforeBootstrap = null;
+        Promises.OnViewBecamePrimary(_view!.Members, Record.NewestVotingNumber);   // decided only within a view
         _presentNodes = [.. _presentNodes.Select(node => node with { WaitsForAll = false, IsFresh = false })];
         PersistRecord(record with { Epoch = record.Epoch + 1, Members = [.. _presentNodes.Select(node => node.Node)] }, effects);
         ShareGrantHistory();
@@ -348,6 +356,7 @@ public sealed partial class QuorumNode
         TieBreakerNode = QuorumRule.FindTieBreakerNode(ActiveOptions, Record.Voting.LastPrimaryMembers),
         MinimumEra = _minimumEra,
         LongestLeases = LongestLeases,
+        LastPromiseOutsideView = LastPromiseOutsideView,
         ProtocolVersion = ActiveProtocolVersion,
         IsProtocolUpgradePending = !_startedProtocolUpgrade && Record.HighestProtocolVersion > ActiveProtocolVersion,
         OutdatedMembers = isSynchronizing ? [] : [.. _presentNodes.Where(static node => node.IsOutdated).Select(static node => node.Node)],
@@ -373,7 +382,7 @@ public sealed partial class QuorumNode
         var hasSameDetails = state.LongestLeases == State.LongestLeases && state.WitnessGrantNumber == State.WitnessGrantNumber
             && state.MinimumEra == State.MinimumEra && state.NodesQuorateAlone.SequenceEqual(State.NodesQuorateAlone)
             && state.PossiblyActiveAbsentNodes.SequenceEqual(State.PossiblyActiveAbsentNodes)
-            && state.OwnWitnessGrant == State.OwnWitnessGrant
+            && state.OwnWitnessGrant == State.OwnWitnessGrant && state.LastPromiseOutsideView == State.LastPromiseOutsideView
             && state.LastWitnessGrantWithoutSelf == State.LastWitnessGrantWithoutSelf && state.TieBreakerNode == State.TieBreakerNode;
         State = state;
         if (!isSame) effects.Changed(state);

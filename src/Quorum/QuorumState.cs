@@ -74,6 +74,12 @@ public sealed record QuorumState(
     public LeaseDurations LongestLeases { get; init; }
 
     /// <summary>
+    /// The latest time, on this node's clock, from which a promise of this node or of the witness can have extended the lease of a node
+    /// outside the view. It differs between the members.
+    /// </summary>
+    public Instant LastPromiseOutsideView { get; init; }
+
+    /// <summary>
     /// The nodes that can each be quorate alone, under the committed configuration or another one that may be in use elsewhere.
     /// </summary>
     public IReadOnlyCollection<NodeId> NodesQuorateAlone { get; init; } = [];
@@ -176,7 +182,16 @@ public sealed record WitnessResponse(RingId Ring, bool IsGranted, ulong Epoch, s
 
     /// <summary>For a grant, the history in which its numbers count; 0 if the witness runs an older version.</summary>
     public ulong HistoryId { get; init; }
+
+    /// <summary>For a grant, the time since the witness's last promise to a node outside the ring; zero if it did not say.</summary>
+    public TimeSpan LastPromiseOutsideRingAge { get; init; }
 }
+
+/// <summary>The witness's answer to a request for a promise.</summary>
+/// <param name="WitnessName">The <see cref="QuorumOptions.WitnessName"/> of the witness that answered.</param>
+/// <param name="Stamp">The time of the request, on the clock of the node that asked.</param>
+/// <param name="VotingNumber">The voting configuration that this node must have committed for the promise to count.</param>
+public sealed record WitnessPromise(string WitnessName, Instant Stamp, ulong VotingNumber);
 
 /// <summary>The actions that the quorum state machine requests from its host. The host executes them in order.</summary>
 public interface IQuorumEffects

@@ -7,14 +7,16 @@ namespace Membership.Replication;
 /// <para>Leases keep two partitions from using the same resource or lock at the same time.</para>
 /// <para>
 /// Renewal. In a primary view, when the token returns, this node's lease is extended to one lease duration after the time at which it
-/// forwarded that token. Every other member has handled the token since that time.
+/// forwarded that token. Every other member has handled the token since that time. While the token is late, the promises of a quorum extend
+/// a lease that is still valid (<see cref="PromiseCollector"/>).
 /// </para>
 /// <para>
 /// Expiry. Each member of a new primary view waits for one lease plus a clock drift margin, counted from the last time it handled a token
-/// of an earlier ring, and then sends LeasesExpired. When the last such message is delivered, no node outside the view holds a lease.
-/// Proof: let H be an outside holder. The first primary view after H's shares a member M with H's view (I30). M handled a token after the
-/// instant from which H's lease counts, so M's wait ends after H's lease. Every member must confirm, because a member that was disconnected
-/// earlier than M finishes waiting too soon.
+/// of an earlier ring or gave a promise to an absent node, and then sends LeasesExpired. When the last such message is delivered, no node
+/// outside the view holds a lease. docs/protocol/leases.md has the proof for promises.
+/// For tokens, let H be an outside holder. The first primary view after H's shares a member M with H's view (I30). M handled a token after
+/// the instant from which H's lease counts, so M's wait ends after H's lease. Every member must confirm, because a member that was
+/// disconnected earlier than M finishes waiting too soon.
 /// </para>
 /// <para>
 /// Indefinite partition. If an absent node can be quorate alone (two nodes without a witness), it can renew its own lease, so expiry cannot
@@ -57,16 +59,28 @@ public sealed partial class ReplicationNode
         RenewLease(effects);
     }
 
+    /// <summary>
+    /// Extends the lease because a quorum has promised. An expired lease starts again only through the token, because another view may
+    /// have reassigned what this node held.
+    /// </summary>
+    public void OnPromised(Instant now, Instant until, IReplicationEffects effects)
+    {
+        if (now < LeaseExpiresAt) ExtendLease(until, effects);
+    }
+
     /// <summary>Stops renewing this node's lease for good. The current lease runs until <see cref="LeaseExpiresAt"/>.</summary>
     public void StopRenewingLease() => _hasStoppedRenewing = true;
 
     private void RenewLease(IReplicationEffects effects)
     {
-        if (_hasStoppedRenewing) return;
-        if (_quorum is not { IsQuorate: true } || _lastRingConfirmation.Ring != _view!.Id.Ring
-            || _lastRingConfirmation.Until <= LeaseExpiresAt)
-            return;
-        LeaseExpiresAt = _lastRingConfirmation.Until;
+        if (_quorum is { IsQuorate: true } && _lastRingConfirmation.Ring == _view!.Id.Ring)
+            ExtendLease(_lastRingConfirmation.Until, effects);
+    }
+
+    private void ExtendLease(Instant until, IReplicationEffects effects)
+    {
+        if (_hasStoppedRenewing || until <= LeaseExpiresAt) return;
+        LeaseExpiresAt = until;
         if (Position != default) effects.LeaseRenewed(LeaseExpiresAt);   // the default position means that no table is in use
     }
 
@@ -112,9 +126,7 @@ public sealed partial class ReplicationNode
         NodeId[] startingWait = [.. _reports.Keys.Where(node => !hasContinuing || MayHaveBeenQuorateAlone(node, continuing))];
         _pendingExpiryConfirmers.UnionWith(continuing.Where(node => _reports[node].Report.MustConfirmExpiry));
         _pendingExpiryConfirmers.UnionWith(startingWait);
-        if (startingWait.Contains(_options.Self))
-            _confirmExpiryAt = (IsQuorumContinuous(_lastWitnessGrant) && !WasInOtherPrimaryView(newest) ? _lastTokenAt : _quorateSince)
-                + LeaseExpiryWait;
+        if (startingWait.Contains(_options.Self)) _confirmExpiryAt = FindLastOutsideRenewal(newest) + LeaseExpiryWait;
         _waitsAfterConfirmedDown = _options.ServesRemoteClients && !AreSoloQuorateNodesAccountedFor;
         EarlierLeasesExpired = startingWait.Length == 0 && _reports[continuing.Min].Report.EarlierLeasesExpired;
         _awaitingAnyConfirmation.Clear();
@@ -122,6 +134,14 @@ public sealed partial class ReplicationNode
         _hasSentPartitionConfirmation = false;
         _mustConfirmExpiry = _pendingExpiryConfirmers.Contains(_options.Self);
         _hasSentExpiryConfirmation = EarlierLeasesExpired || !_mustConfirmExpiry;   // no confirmation is needed from this node
+    }
+
+    /// <summary>Returns the latest time from which the lease of an absent node can count, as far as this node can tell.</summary>
+    private Instant FindLastOutsideRenewal(NodeId newest)
+    {
+        var byToken = IsQuorumContinuous(_lastWitnessGrant) && !WasInOtherPrimaryView(newest) ? _lastTokenAt : _quorateSince;
+        var byPromise = _quorum!.LastPromiseOutsideView;   // not null in a primary view
+        return byPromise > byToken ? byPromise : byToken;
     }
 
     /// <summary>

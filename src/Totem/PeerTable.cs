@@ -92,7 +92,9 @@ internal sealed class FlapDamper
     private Instant _lastFlapAt;
     private TimeSpan _holdDownDuration;
     private int _flapCount;
-    private bool _awaitsStableLinks;
+
+    /// <summary>True if the node has flapped too often, and has not been admitted since.</summary>
+    public bool AwaitsStableLinks { get; private set; }
 
     /// <summary>Records a flap and returns how long to exclude the node, counted from <paramref name="now"/>.</summary>
     /// <param name="membershipDuration">The hold-down is at least twice as long, so it outlasts the cable's next working period.</param>
@@ -102,7 +104,7 @@ internal sealed class FlapDamper
         _flapCount++;
         _lastFlapAt = now;
         if (_flapCount <= ToleratedFlaps) return TimeSpan.Zero;
-        _awaitsStableLinks = true;
+        AwaitsStableLinks = true;
         if (IncreaseHoldDown() < membershipDuration * 2) _holdDownDuration = membershipDuration * 2;
         return _holdDownDuration;
     }
@@ -110,12 +112,12 @@ internal sealed class FlapDamper
     /// <summary>Records that the node is reachable again, and returns how long to exclude it from now on.</summary>
     public TimeSpan RestartHoldDown(Instant now)
     {
-        if (!_awaitsStableLinks || now - _lastFlapAt > FlapHistoryWindow) return TimeSpan.Zero;
+        if (!AwaitsStableLinks || now - _lastFlapAt > FlapHistoryWindow) return TimeSpan.Zero;
         _lastFlapAt = now;
         return _holdDownDuration;
     }
 
-    public void OnAdmitted() => _awaitsStableLinks = false;
+    public void OnAdmitted() => AwaitsStableLinks = false;
 
     /// <summary>
     /// Records that the node fails to receive although its links are up, and returns how long to exclude it. Even the first such failure
@@ -132,7 +134,7 @@ internal sealed class FlapDamper
     public void Reset()
     {
         _flapCount = 0;
-        _awaitsStableLinks = false;
+        AwaitsStableLinks = false;
         _holdDownDuration = TimeSpan.Zero;
     }
 

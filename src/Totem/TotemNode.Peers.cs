@@ -22,6 +22,7 @@ public sealed partial class TotemNode
         _mergeBackoff = TimeSpan.Zero;
         if (!isReachable) peer.ReachableNodes = null;
         if (!IsRunning || HasSentLeave) return;
+        EndHoldDownsThatCostMajority(now);
         if (isReachable) OnPeerReachable(now, position, effects);
         else OnPeerLost(now, position, reason, effects);
         CheckInvariants();
@@ -83,6 +84,29 @@ public sealed partial class TotemNode
                 ReconsiderMerge(now);
                 break;
         }
+    }
+
+    /// <summary>
+    /// Admits the flapping nodes if the other reachable nodes have no majority, because a flapping quorum is better than none. A node that
+    /// fails to receive stays excluded, since it would stop the ring.
+    /// </summary>
+    private void EndHoldDownsThatCostMajority(Instant now)
+    {
+        var flapping = NodeSet.Empty;
+        foreach (var position in _nodes.All - _members)
+        {
+            if (_peers[position].FlapDamping.AwaitsStableLinks) flapping = flapping.With(position);
+        }
+
+        var others = (ReachablePeers() - flapping - _excludedNodes).With(_self);
+        if (2 * _cliqueFinder.SumVotes(others) > _cliqueFinder.SumVotes(_nodes.All)) return;
+        foreach (var position in flapping)
+        {
+            _peers[position].FlapDamping.OnAdmitted();
+            if (_peers[position].ExcludedUntil > now) _peers[position].ExcludedUntil = now;
+        }
+
+        _excludedNodes -= flapping;
     }
 
     /// <summary>Excludes a node from new memberships for the given time.</summary>

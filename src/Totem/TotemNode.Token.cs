@@ -369,6 +369,12 @@ public sealed partial class TotemNode
             : TokenRetransmitDelayMax;
     }
 
+    /// <summary>Handles the failure of a link to a peer. A token that it may have lost is resent at once, on the remaining links.</summary>
+    public void OnLinkFailed(Instant now, NodeId peer)
+    {
+        if (_timers.IsArmed(TotemTimer.TokenRetransmit) && _nodes[_tokenTarget] == peer) _timers.Arm(TotemTimer.TokenRetransmit, now);
+    }
+
     private void OnTokenLoss(Instant now, ITotemEffects effects)
     {
         if (State == TotemState.Gather) return;

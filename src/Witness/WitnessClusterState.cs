@@ -56,6 +56,12 @@ public sealed record WitnessSessionResponse(
 
     /// <summary>Identifies the grant history in which the numbers count; 0 before its first grant.</summary>
     public ulong HistoryId { get; init; }
+
+    /// <summary>The voting number of the promise that the report asked for; null if the witness gives none.</summary>
+    public ulong? PromiseVotingNumber { get; init; }
+
+    /// <summary>For a grant, the time since the last promise to a node outside the ring.</summary>
+    public TimeSpan LastPromiseOutsideRingAge { get; init; }
 }
 
 /// <summary>The state that the witness must persist before it sends its responses.</summary>
@@ -117,6 +123,7 @@ public sealed class WitnessClusterState
     private readonly List<OutstandingGrant> _outstandingGrants = [];
     private readonly SortedDictionary<NodeId, ulong> _lastGrantWithoutNode = [];   // for each node, the latest grant to a ring without it
     private readonly HashSet<RingId> _upToDateRings = [];   // rings in which a member has reported the highest configuration number
+    private readonly PromiseLedger _promises;
     private readonly Instant _startedAt;
     private PersistedWitnessGrant? _record;   // persisted before the next response is sent
     private WitnessVoteGrant? _currentGrant;
@@ -134,7 +141,7 @@ public sealed class WitnessClusterState
     /// <param name="record">The record persisted by an earlier run; null if there is none.</param>
     public WitnessClusterState(Instant started, PersistedWitnessGrant? record)
     {
-        _startedAt = started;
+        (_startedAt, _promises) = (started, new PromiseLedger(started));
         _record = record;
         if (record is null) return;
         (_highestGrantNumber, _historyId, _era, _votingNumber, _quietPeriod) =
@@ -261,12 +268,14 @@ public sealed class WitnessClusterState
             _isInQuietPeriod = false;
             if (_historyId == 0) _historyId = (ulong)now.Nanoseconds;   // only its equality matters
             if (ring != _currentGrant?.Ring) GrantVotesTo(ring, reports.First(report => report.Ring == ring).Members);
+            _promises.OnView(_currentGrant!.Members);   // not null: the ring has just been granted the votes, or had them already
+            _promises.OnViewBecamePrimary(_currentGrant.Members, _votingNumber);
         }
 
         var detectionTime = GetLongestDetectionTime(now);
         record = FindRecordToPersist(detectionTime);
         _record = record ?? _record;
-        return BuildResponses(decision, detectionTime);
+        return BuildResponses(now, decision, detectionTime);
     }
 
     /// <summary>
@@ -330,7 +339,7 @@ public sealed class WitnessClusterState
         };
     }
 
-    private List<WitnessSessionResponse> BuildResponses(WitnessDecision decision, TimeSpan detectionTime)
+    private List<WitnessSessionResponse> BuildResponses(Instant now, WitnessDecision decision, TimeSpan detectionTime)
     {
         var responses = new List<WitnessSessionResponse>();
         foreach (var (node, session) in _sessions)
@@ -342,6 +351,7 @@ public sealed class WitnessClusterState
             if (session.IsAnswered && session.Verdict == verdict) continue;
             var hold = GetVoteWithholdTime(session.Hello with { FailureDetectionTime = detectionTime });
             if (verdict is VoteDecision.Granted) RecordOutstandingGrant(node, report, session.LastReceivedAt + hold);
+            var promise = report.WantsPromise && !session.IsAnswered ? _promises.Promise(now, new(node, report.Incarnation)) : null;
             session.Verdict = verdict;
             session.IsAnswered = true;
             var reason = verdict is VoteDecision.Refused ? DescribeRefusal(decision, session, report) : decision.Reason;
@@ -353,6 +363,8 @@ public sealed class WitnessClusterState
                 VotingNumber = _votingNumber,
                 LastGrantWithoutNode = _lastGrantWithoutNode.TryGetValue(node, out var lastGrantElsewhere) ? lastGrantElsewhere : null,
                 HistoryId = _historyId,
+                PromiseVotingNumber = promise,
+                LastPromiseOutsideRingAge = verdict is VoteDecision.Granted ? now - _promises.LastPromiseOutsideView : default,
             }); // a grant implies that _holder is set
         }
 

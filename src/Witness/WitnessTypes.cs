@@ -65,6 +65,9 @@ public sealed record WitnessNodeReport(
     /// to report it.
     /// </summary>
     public ulong VotingNumber { get; init; }
+
+    /// <summary>True if the node's token is late, and it asks for a promise to extend its lease.</summary>
+    public bool WantsPromise { get; init; }
 }
 
 /// <summary>The witness's latest grant of its votes to a ring.</summary>

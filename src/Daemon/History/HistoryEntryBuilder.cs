@@ -74,6 +74,9 @@ internal sealed class HistoryEntryBuilder
             case RingEvent.FromNode { Fact: NodeLogEvent.Ring { Event: TotemLogEvent.Gathering gathering } }:
                 _membership.OnInterrupted(at - gathering.SinceToken);
                 return [];
+            case RingEvent.FromNode { Fact: NodeLogEvent.LeaseExtended lease }:
+                _membership.OnLeaseExtended(at + lease.Remaining);
+                return [];
             case RingEvent.FromNode { Fact: NodeLogEvent.Link { State: not LinkState.OneWay } link }:
                 _pendingLinkChanges[(link.Node, link.LinkId)] = (link.State, at);
                 return [];

@@ -34,7 +34,7 @@ internal sealed class HistoryRecorder(NodeId self, CurrentConfiguration current,
     public void RecordRingEvent(RingEvent ringEvent)
     {
         if (ringEvent is RingEvent.View or RingEvent.Quorum
-            or RingEvent.FromNode { Fact: NodeLogEvent.Peer or NodeLogEvent.Link or NodeLogEvent.LocksFreed }
+            or RingEvent.FromNode { Fact: NodeLogEvent.Peer or NodeLogEvent.Link or NodeLogEvent.LocksFreed or NodeLogEvent.LeaseExtended }
             or RingEvent.FromNode { Fact: NodeLogEvent.Ring { Event: TotemLogEvent.Gathering } })
             Enqueue(ringEvent);
     }

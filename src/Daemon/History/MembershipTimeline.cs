@@ -24,6 +24,7 @@ internal sealed class MembershipTimeline(NodeId self, CurrentConfiguration curre
     private readonly HashSet<NodeId> _departedSinceLastEra = [];
     private readonly Dictionary<NodeId, ulong> _leavingIncarnations = [];
     private DateTimeOffset? _interruptedAt;
+    private DateTimeOffset _leasePromisedUntil;
     private bool _hasLostQuorum;
     private (DateTimeOffset From, DateTimeOffset To, bool HasLostQuorum)? _lastInterruption;
 
@@ -67,11 +68,13 @@ internal sealed class MembershipTimeline(NodeId self, CurrentConfiguration curre
         _lastInterruption is { HasLostQuorum: true } last && now - last.To < ForcedStopTime;
 
     /// <summary>Returns when the leases expired during an interruption that has just ended, or null if they outlasted it.</summary>
-    public DateTimeOffset? FindLeaseExpiry(DateTimeOffset now) =>
-        _lastInterruption is { } last && now - last.To < ForcedStopTime
-        && last.From + ReplicationOptions.LeaseDurationFor(DetectionDelay) is var expiry && expiry < last.To
-            ? expiry
-            : null;
+    public DateTimeOffset? FindLeaseExpiry(DateTimeOffset now)
+    {
+        if (_lastInterruption is not { } last || now - last.To >= ForcedStopTime) return null;
+        var expiry = last.From + ReplicationOptions.LeaseDurationFor(DetectionDelay);
+        if (_leasePromisedUntil > expiry) expiry = _leasePromisedUntil;
+        return expiry < last.To ? expiry : null;
+    }
 
     /// <summary>Notes that an incarnation is leaving. The notice may come before the view in which it joined has been processed.</summary>
     public void OnLeaveNotice(NodeLogEvent.Peer notice) => _leavingIncarnations[notice.Node] = notice.Incarnation.ShortId;
@@ -87,6 +90,9 @@ internal sealed class MembershipTimeline(NodeId self, CurrentConfiguration curre
 
     /// <summary>Notes that the token, which renews the leases, has stopped circulating at the given time.</summary>
     public void OnInterrupted(DateTimeOffset since) => _interruptedAt ??= since;
+
+    /// <summary>Notes that promises have extended this node's lease while the token was late.</summary>
+    public void OnLeaseExtended(DateTimeOffset until) => _leasePromisedUntil = until;
 
     public void OnQuorumLost(DateTimeOffset at) => (_interruptedAt, _hasLostQuorum) = (_interruptedAt ?? at, true);
 

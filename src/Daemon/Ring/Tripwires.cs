@@ -10,7 +10,7 @@ namespace Membership.Daemon.Ring;
 /// </summary>
 /// <remarks>
 /// Use only on the ring thread. All descriptors share one epoll instance, which the ring loop polls. A closed connection is only a hint and
-/// never proof of a failure, because anyone can forge a TCP reset. Connections to former neighbours stay open, because closing them would
+/// never proof of a failure, because anyone can forge a TCP segment. Connections to former neighbours stay open, because closing them would
 /// look like a crash to a healthy peer. Each configured node has at most one outgoing and one accepted connection, in arrays sized for the
 /// largest cluster. A newly accepted connection replaces the node's older one. Connections from other sources are closed immediately.
 /// </remarks>
@@ -147,7 +147,7 @@ internal sealed unsafe class Tripwires : IDisposable
         }
     }
 
-    /// <summary>Processes the pending socket events and returns the nodes whose established connection closed.</summary>
+    /// <summary>Processes the pending socket events and returns the nodes that closed an established connection in order.</summary>
     public NodeSet CollectDisconnectedNodes(Instant now)
     {
         var ready = _epoll.PollReady();
@@ -156,8 +156,9 @@ internal sealed unsafe class Tripwires : IDisposable
         {
             if (ready.Contains(_accepted[i].Descriptor))
             {
+                if (_accepted[i].PeerPosition != PeerAddressBook.NoPeer && IsClosedInOrder(_accepted[i].Descriptor))
+                    broken = broken.With(_accepted[i].PeerPosition);
                 Close(ref _accepted[i].Descriptor);
-                if (_accepted[i].PeerPosition != PeerAddressBook.NoPeer) broken = broken.With(_accepted[i].PeerPosition);
             }
 
             if (!ready.Contains(_outgoing[i].Descriptor)) continue;
@@ -167,10 +168,10 @@ internal sealed unsafe class Tripwires : IDisposable
                 continue;
             }
 
+            if (IsClosedInOrder(_outgoing[i].Descriptor)) broken = broken.With(i);
             Close(ref _outgoing[i].Descriptor);
             _outgoing[i].Stage = Stage.Idle;
             _outgoing[i].NextAttemptAt = now + _reconnectInterval;
-            broken = broken.With(i);
         }
 
         // Accept last, because a new connection may reuse the number of a descriptor that was reported ready and then closed above.
@@ -222,6 +223,9 @@ internal sealed unsafe class Tripwires : IDisposable
         Close(ref _listeners[link.Index].Descriptor);
         Listen(now, handler);
     }
+
+    /// <summary>A reset or a keepalive timeout comes from a firewall or an outage, which the peer may survive.</summary>
+    private static bool IsClosedInOrder(int descriptor) => Libc.GetSocketOption(descriptor, Libc.SolSocket, Libc.SoError) == 0;
 
     private void WatchListeners(Instant now)
     {

@@ -109,7 +109,7 @@ internal static class WitnessCodec
         return new WitnessNodeReport(
             from.Node, from.Incarnation, ConvertRing(report.Ring!), members, report.TotalVotes, report.WasQuorate, report.PrimaryEpoch,
             (HeuristicsResult)report.Heuristics, default)
-        { Era = report.Era, VotingNumber = report.Terms };
+        { Era = report.Era, VotingNumber = report.Terms, WantsPromise = report.WantsPromise };
     }
 
     /// <summary>Converts a protobuf ring id. Returns <see cref="RingId.None"/> for null.</summary>
@@ -125,6 +125,7 @@ internal static class WitnessCodec
     {
         var written = ToProtoRequiredFields(response);
         if (response.LastGrantWithoutNode is { } lastGrantElsewhere) written.Elsewhere = lastGrantElsewhere;
+        if (response.PromiseVotingNumber is { } promise) written.PromiseTerms = promise;
         written.HistoryId = response.HistoryId;
         return written;
     }
@@ -146,6 +147,7 @@ internal static class WitnessCodec
         Era = response.Era,
         Terms = response.VotingNumber,
         Remembers = true,
+        OutsidePromiseAgeMs = (uint)Math.Min(response.LastPromiseOutsideRingAge.TotalMilliseconds, uint.MaxValue),
     };
 
     /// <summary>Returns the algorithm's name as it is written in the configuration.</summary>

@@ -25,6 +25,8 @@ public enum DatagramKind
     Leave = 105,
     Announce = 106,
     HoldCancel = 107,
+    PromiseRequest = 132,
+    Promise = 133,
 }
 
 /// <summary>Inspects datagrams sealed by <see cref="KeyedHashCipherSuite"/>, which leaves the content unencrypted.</summary>

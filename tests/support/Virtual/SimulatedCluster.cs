@@ -217,6 +217,9 @@ public sealed partial class SimulatedCluster
     /// <summary>Called for each view that a node installs.</summary>
     public Action<SimulatedHost, View>? ViewInstalled { get; set; }
 
+    /// <summary>Called with the stamp of each request for a promise that a node makes to the witness.</summary>
+    public Action<SimulatedHost, Instant>? WitnessPromiseRequested { get; set; }
+
     /// <summary>Processes the next event. Returns false if no event is pending.</summary>
     public bool ProcessNextEvent()
     {

@@ -74,6 +74,13 @@ public sealed partial class SimulatedHost
         AfterInput();
     }
 
+    /// <summary>Passes a promise of the witness to the node.</summary>
+    public void DeliverWitnessPromise(Instant stamp, ulong votingNumber) => DeliverToNode(
+        DaemonGeneration,
+        node => node.OnWitnessPromise(LocalTime, new WitnessPromise(ConfigurationFile.WitnessName, stamp, votingNumber), this));
+
+    void INodeObserver.RequestWitnessPromise(Instant stamp) => _world.WitnessPromiseRequested?.Invoke(this, stamp);
+
     /// <summary>The highest era that a replicated table of this daemon has reached, or 0 if no table is in use.</summary>
     public ulong HighestTableEra { get; private set; }
 

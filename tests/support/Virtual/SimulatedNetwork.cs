@@ -39,6 +39,7 @@ public sealed class SimulatedNetwork(int nodes, int links, SeededRandom random)
 
     private readonly int[] _linkBlockCounts = new int[nodes * nodes * links];
     private readonly int[] _frameLossFaultCounts = new int[nodes];
+    private readonly long[] _queueDelays = new long[nodes * nodes];
     private readonly long[] _lastArrivalTimes = new long[nodes * nodes * links];
     private readonly List<(SimulatedDatagram Datagram, int To)> _recordedDatagrams = [];
     private readonly DatagramPool _pool = new();
@@ -80,6 +81,9 @@ public sealed class SimulatedNetwork(int nodes, int links, SeededRandom random)
     /// </summary>
     public void ChangeFrameLossFaultCount(int from, int change) => _frameLossFaultCounts[from] += change;
 
+    /// <summary>Adds to, or subtracts from, the time in nanoseconds that datagrams from one node to another wait in a queue.</summary>
+    public void ChangeQueueDelay(int from, int to, long change) => _queueDelays[(from * nodes) + to] += change;
+
     public bool IsBlocked(int from, int to, int link) => _linkBlockCounts[GetPathIndex(from, to, link)] > 0;
 
     /// <summary>Returns true if all links from one node to the other are blocked.</summary>
@@ -97,6 +101,7 @@ public sealed class SimulatedNetwork(int nodes, int links, SeededRandom random)
     {
         Array.Clear(_linkBlockCounts);
         Array.Clear(_frameLossFaultCounts);
+        Array.Clear(_queueDelays);
         ReducedPathMtuBytes = 0;
         ExtraLossProbability = 0;
     }
@@ -150,7 +155,8 @@ public sealed class SimulatedNetwork(int nodes, int links, SeededRandom random)
             LostDatagramCount++;
             return;
         }
-        var at = world.Now + Options.Latency + (Options.Jitter > 0 ? random.Between(0, Options.Jitter) : 0);
+        var at = world.Now + Options.Latency + _queueDelays[(datagram.SenderIndex * nodes) + to]
+            + (Options.Jitter > 0 ? random.Between(0, Options.Jitter) : 0);
         if (random.Chance(Options.ReorderProbability))
         {
             ReorderedDatagramCount++;

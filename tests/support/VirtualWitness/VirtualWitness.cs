@@ -34,8 +34,12 @@ public sealed class VirtualWitness
         _arbiter = new WitnessClusterState(Now + TimeSpan.FromMinutes(-1), null);
         var voters = world.Hosts.ToDictionary(host => host.Id.Value, _ => 1UL);
         _clients = [.. world.Hosts.Select(host => new ClientState(host, algorithm, votes, voters))];
+        world.WitnessPromiseRequested = RequestPromise;
         foreach (var client in _clients) Tick(client);
     }
+
+    /// <summary>The members of the ring that had the votes last; empty before the first grant.</summary>
+    public IReadOnlyList<Totem.ViewMember> GrantMembers => _persistedGrant?.Members ?? [];
 
     private Instant Now => new(_world.Now + 1_000_000_000_000); // offset, so that instants before the start of the run are not negative
 
@@ -80,6 +84,14 @@ public sealed class VirtualWitness
         _world.ScheduleAt(_world.Now + (long)WitnessClient.TickInterval.TotalNanoseconds, () => Tick(client));
     }
 
+    private void RequestPromise(SimulatedHost host, Instant stamp)
+    {
+        var client = _clients[host.NodeIndex];
+        if (client.Generation != host.DaemonGeneration) return;
+        client.Lease!.RequestPromise(stamp);   // not null: the client has been started
+        _world.ScheduleAt(_world.Now, () => { if (_world.Now >= client.StalledUntil) RunClient(client); });
+    }
+
     private void RunClient(ClientState client)
     {
         var host = client.Host;
@@ -114,10 +126,18 @@ public sealed class VirtualWitness
 
     private void NotifyNode(ClientState client, WitnessLease lease)
     {
+        NotifyPromise(client, lease);
         NotifyResponse(client, lease);
         if (lease.VotingConfigurationNumber == 0 || client.NotifiedVotingNumber == (lease.Ring, lease.VotingConfigurationNumber)) return;
         client.NotifiedVotingNumber = (lease.Ring, lease.VotingConfigurationNumber);   // quorum forgets the number at each view change
         client.Host.DeliverWitnessVotingNumber(lease.VotingConfigurationNumber);
+    }
+
+    private static void NotifyPromise(ClientState client, WitnessLease lease)
+    {
+        if (lease.LatestPromise is not var (stamp, votingNumber) || stamp == client.NotifiedPromiseStamp) return;
+        client.NotifiedPromiseStamp = stamp;
+        if (client.Generation == client.Host.DaemonGeneration) client.Host.DeliverWitnessPromise(stamp, votingNumber);
     }
 
     /// <summary>
@@ -217,6 +237,8 @@ public sealed class VirtualWitness
         public bool WasQuorate { get; set; }
 
         public (RingId Ring, ulong Number) NotifiedVotingNumber { get; set; }
+
+        public Instant NotifiedPromiseStamp { get; set; }
 
         public bool HasNotified { get; set; }
 

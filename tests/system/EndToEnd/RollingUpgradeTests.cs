@@ -9,7 +9,7 @@ namespace Membership.EndToEnd;
 [Trait("Depth", "system")]
 public sealed class RollingUpgradeTests(ITestOutputHelper output)
 {
-    private const int ProtocolVersion = 4;
+    private const int ProtocolVersion = 5;
     private const string AddressLog = "/run/address-changes";
 
     private static readonly ClusterTopology ThreeNodes = FencedCluster.ThreeNodes with

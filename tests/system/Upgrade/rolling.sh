@@ -1,12 +1,12 @@
 #!/usr/bin/env bash
-# Upgrades three running nodes of the previous release one at a time, and takes one back. The resource must not restart meanwhile.
+# Upgrades three running nodes of the previous release one at a time, and takes one back on the way. The resource must not restart.
 #   rolling.sh OLD NEW
 # shellcheck source=lab.sh
 source "$(dirname "$0")/lab.sh"
 
 has_connected_to_a_keeper() { (($(grep -c -F 'membershipd[5001]' "$lab/n$1.log") >= $2)); }
 
-# replace BUILD NODE: restarts the daemon and then the keeper, like the package's postinst script.
+# replace BUILD NODE VERSION: restarts the daemon and then the keeper, like the package's postinst script.
 replace() {
     local node=$2
     stop_daemons "$node"
@@ -16,7 +16,7 @@ replace() {
     stop_keepers "$node"
     await "the daemon of n$node has started its own keeper" has_connected_to_a_keeper "$node" 2
     await "n$node has rejoined" is_healthy "$node"
-    assert "n$node uses protocol version 4" reports "$node" '"rules":4,"rules_await":\[\]' quorum status
+    await "n$node uses protocol version $3" reports "$node" "\"rules\":$3," quorum status
     await "n$node sees the resource on n2" runs_on "$node" n2
     assert "the resource was not restarted" test "$(wc -l <"$lab/starts")" = "$starts"
     assert "clients of n$node can acquire locks" print_token "$node"
@@ -30,12 +30,14 @@ await "the resource runs on n2" runs_on 1 n2
 starts=$(wc -l <"$lab/starts")
 start_contenders 1 2 3
 
-for node in 1 2 3; do
-    echo "upgrading n$node"
-    replace "$new" "$node"
-done
-echo "downgrading n3, which works because the protocol version is the same"
-replace "$old" 3
+echo "upgrading n1 and n2"
+replace "$new" 1 4
+replace "$new" 2 4
+echo "downgrading n1, which works until the protocol version changes"
+replace "$old" 1 4
+echo "upgrading n1 and n3"
+replace "$new" 1 4
+replace "$new" 3 5
 
 assert "the resource is still running" not flock -n "$lab/owner" true
 assert_mutual_exclusion

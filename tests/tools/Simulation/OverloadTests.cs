@@ -144,9 +144,57 @@ public sealed class OverloadTests
         Assert.True(world.RunTo(world.Now + (10 * Second), () => IsOneRing(world)));
     }
 
-    private static SimulatedCluster FormRing(int nodes, long datagramCost)
+    [Theory]
+    [InlineData(0)]
+    [InlineData(1)]
+    public void Hold_down_ends_when_the_other_nodes_lose_their_majority(int failing)
     {
-        var world = new SimulatedCluster(new SimulatedClusterOptions { NodeCount = nodes }, 1, new KeyedHashCipherSuite());
+        var world = FormRing(3, datagramCost: 0);
+        for (var flap = 0; flap < 3; flap++)
+        {
+            foreach (var (from, to) in new[] { (0, 2), (1, 2), (2, 0), (2, 1) }) world.Network.ChangeLinkBlockCount(from, to, 0, 1);
+            world.RunTo(world.Now + Second);
+            world.Network.HealAll();
+            world.RunTo(world.Now + (4 * Second));
+        }
+
+        Assert.False(IsOneRing(world), "the flapping node is not held down");
+
+        world.Hosts[failing].LosePower();
+        world.RunTo(world.Now + (2 * Second));   // more than three seconds of the hold-down are left
+
+        Assert.True(world.Hosts[2].Node!.Quorum.IsQuorate);
+    }
+
+    [Fact]
+    public void Token_is_resent_as_soon_as_its_link_is_known_to_have_failed()
+    {
+        for (var phase = 0; phase < 10; phase++)
+        {
+            var world = FormRing(3, datagramCost: 0, linkCount: 2);
+            var (failedAt, resentAt) = (long.MaxValue, long.MaxValue);
+            world.RunTo(world.Now + (phase * 37 * Millisecond));
+            world.Network.ChangeLinkBlockCount(0, 1, 0, 1);
+            world.LogEventReported = (host, logged) =>
+            {
+                if (host == world.Hosts[0] && logged is NodeLogEvent.Link) failedAt = Math.Min(failedAt, world.Now);
+            };
+            world.Network.DropFilter = (datagram, _) =>
+            {
+                if (datagram is { SenderIndex: 0, Link: 1 } && DatagramInspector.GetKind(datagram.Bytes) == DatagramKind.Token)
+                    resentAt = Math.Min(resentAt, world.Now);
+                return false;
+            };
+
+            Assert.True(world.RunTo(world.Now + Second, () => resentAt < long.MaxValue));
+            Assert.Equal(failedAt, resentAt);
+        }
+    }
+
+    private static SimulatedCluster FormRing(int nodes, long datagramCost, int linkCount = 1)
+    {
+        var options = new SimulatedClusterOptions { NodeCount = nodes, LinkCount = linkCount };
+        var world = new SimulatedCluster(options, 1, new KeyedHashCipherSuite());
         world.Network.Options = new NetworkOptions { Latency = 100 * Microsecond, Jitter = 50 * Microsecond };
         foreach (var host in world.Hosts)
         {

@@ -15,6 +15,7 @@ namespace Membership.Simulation;
 /// <param name="Copies">Whether the run is one of <see cref="CopySimulator"/>, to which no other setting applies.</param>
 /// <param name="Applies">Whether the run is one of <see cref="ApplySimulator"/>, which also ignores the other settings.</param>
 /// <param name="LockRestarts">Whether the run has <see cref="LockRestartFaults"/>, in place of contention and keeper faults.</param>
+/// <param name="RideThrough">Whether the run is one of <see cref="RideThrough.RideThroughSimulator"/>, which ignores the rest.</param>
 public sealed record SimulationRunOptions(
     int Nodes = 5,
     bool? LockContention = null,
@@ -25,14 +26,15 @@ public sealed record SimulationRunOptions(
     bool Placement = false,
     bool Copies = false,
     bool Applies = false,
-    bool LockRestarts = false)
+    bool LockRestarts = false,
+    bool RideThrough = false)
 {
     /// <summary>These settings as command-line arguments.</summary>
     public string CommandLineArguments =>
         (Nodes == 5 ? "" : $" --nodes {Nodes}") + FormatToggle(LockContention, "contention") + FormatToggle(KeeperFaults, "owners")
         + FormatToggle(Fencing, "fencing") + FormatToggle(Services, "services") + FormatToggle(Readiness, "readiness")
         + (Placement ? " --placement" : "") + (Copies ? " --copies" : "") + (Applies ? " --applies" : "")
-        + (LockRestarts ? " --lock-restarts" : "");
+        + (LockRestarts ? " --lock-restarts" : "") + (RideThrough ? " --ride-through" : "");
 
     private static string FormatToggle(bool? isEnabled, string name) =>
         isEnabled switch { true => $" --{name}", false => $" --no-{name}", null => "" };

@@ -2,6 +2,7 @@ using System.Diagnostics;
 using Membership.Invariants;
 using Membership.Links;
 using Membership.Quorum;
+using Membership.Simulation.RideThrough;
 using Membership.Totem;
 using Membership.Virtual;
 using Membership.Virtual.Witness;
@@ -69,6 +70,7 @@ public static class Simulator
     {
         if (options is { Copies: true }) return CopySimulator.Run(seed, trace);
         if (options is { Applies: true }) return ApplySimulator.Run(seed, trace);
+        if (options is { RideThrough: true }) return RideThroughSimulator.Run(seed, trace);
         if (options is { LockRestarts: true }) options = options with { LockContention = false, KeeperFaults = false, Fencing = false };
         var swarm = RandomizedRunSettings.Generate(seed, options ?? new SimulationRunOptions());
         var plan = SimulationPlan.Generate(swarm, seed);

@@ -19,11 +19,11 @@ internal sealed class NoteTable : IInlineReplicatedTable
 
     public void SetProtocolVersion(uint protocolVersion) => _protocolVersion = protocolVersion;
 
-    /// <summary>
-    /// Appends an asterisk to an operation that was encoded for another protocol version, so that tests can see the rewrite.
-    /// </summary>
+    /// <summary>Appends an asterisk to an operation that is re-encoded for the next protocol version, so that tests can see that.</summary>
     public byte[] Rewrite(ReadOnlySpan<byte> operation, uint encodedVersion) =>
-        encodedVersion == _protocolVersion ? operation.ToArray() : [.. operation, (byte)'*'];
+        _protocolVersion == TestNode.NextProtocolVersion && encodedVersion != _protocolVersion
+            ? [.. operation, (byte)'*']
+            : operation.ToArray();
 
     public void Apply(LogPosition position, NodeId sender, ReadOnlySpan<byte> operation) =>
         _notes = [.. _notes, System.Text.Encoding.UTF8.GetString(operation)];

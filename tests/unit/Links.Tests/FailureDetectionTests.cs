@@ -28,15 +28,37 @@ public sealed class FailureDetectionTests
         {
             cluster.RunFor(TimeSpan.FromMilliseconds(1234));
             TestCluster.Kill(cluster[victim]);
-            var gone = new NodeId((ushort)victim);
+            var (gone, killedAt, successor) = (new NodeId((ushort)victim), cluster.Now, cluster[victim + 1]);
+            successor.Links.OnCrashHint(cluster.Now, gone, CrashHint.TripwireClosed, successor);
 
             Assert.True(cluster.RunUntil(
                 () => Survivors(cluster).All(node => LastPeerState(node, gone) == (PeerState.Dead, PeerChangeReason.ProcessGone)),
                 TimeSpan.FromSeconds(1)));
 
-            var took = cluster.Now - cluster.FirstPortUnreachableTimes[gone];
+            var took = cluster.Now - killedAt;
             Assert.True(took <= TimeSpan.FromMilliseconds(130), $"detection took {took} after the first hint");
         }
+    }
+
+    [Theory]
+    [InlineData(2)]
+    [InlineData(5)]
+    public void Firewall_that_rejects_datagrams_for_less_than_link_down_changes_no_peer_state(int nodes)
+    {
+        using var cluster = CreateRingCluster(nodes, 3000);
+        foreach (var node in cluster.Nodes) node.PeerStateChanges.Clear();
+        cluster.ShouldDrop = packet => packet.To == Two || packet.From == Two;
+
+        for (var elapsedMs = 0; elapsedMs < 1500; elapsedMs += 50)
+        {
+            foreach (var node in cluster.Nodes) node.Links.OnCrashHint(cluster.Now, Two, CrashHint.PortUnreachable, node);
+            cluster.RunFor(TimeSpan.FromMilliseconds(50));
+        }
+
+        cluster.ShouldDrop = static _ => false;
+        cluster.RunFor(TimeSpan.FromSeconds(5));
+
+        Assert.All(cluster.Nodes, node => Assert.Empty(node.PeerStateChanges));
     }
 
     [Fact]
@@ -113,11 +135,27 @@ public sealed class FailureDetectionTests
         using var cluster = CreateRingCluster(2, 600);
         var late = Capture(cluster, () => Send(cluster[2], One));
         cluster.ShouldDrop = packet => packet.From == Two;
-        cluster[1].Links.OnCrashHint(cluster.Now, Two, CrashHint.PortUnreachable, cluster[1]);
+        cluster[1].Links.OnCrashHint(cluster.Now, Two, CrashHint.TripwireClosed, cluster[1]);
         cluster.RunFor(TimeSpan.FromMilliseconds(5));
         cluster.Inject(late);
 
         cluster.RunFor(TimeSpan.FromMilliseconds(96));
+
+        Assert.Equal((PeerState.Dead, PeerChangeReason.ProcessGone), LastPeerState(cluster[1], Two));
+    }
+
+    [Fact]
+    public void Closed_tripwire_corroborates_an_ICMP_error_after_a_late_datagram_has_cleared_its_hint()
+    {
+        using var cluster = CreateRingCluster(2, 3000);
+        var late = Capture(cluster, () => Send(cluster[2], One));
+        cluster.ShouldDrop = packet => packet.From == Two;
+        cluster[1].Links.OnCrashHint(cluster.Now, Two, CrashHint.TripwireClosed, cluster[1]);
+        cluster.RunFor(TimeSpan.FromMilliseconds(50));
+        cluster.Inject(late);
+
+        cluster[1].Links.OnCrashHint(cluster.Now, Two, CrashHint.PortUnreachable, cluster[1]);
+        cluster.RunFor(TimeSpan.FromMilliseconds(101));
 
         Assert.Equal((PeerState.Dead, PeerChangeReason.ProcessGone), LastPeerState(cluster[1], Two));
     }

@@ -108,9 +108,6 @@ internal sealed class TestCluster : DiscreteEventScheduler<TestNode, Action>, ID
 
     public long PacketsSent { get; private set; }
 
-    /// <summary>The time of the first "port unreachable" hint for each killed node.</summary>
-    public Dictionary<NodeId, Instant> FirstPortUnreachableTimes { get; } = [];
-
     public TestNode this[int node] => Nodes[node - 1];
 
     public static LinkOptions CreateDefaultOptions() => new()
@@ -229,7 +226,6 @@ internal sealed class TestCluster : DiscreteEventScheduler<TestNode, Action>, ID
     {
         var node = this[to.Value];
         if (!node.IsRunning) return;
-        FirstPortUnreachableTimes.TryAdd(gone, Now);
         node.Links.OnCrashHint(Now, gone, CrashHint.PortUnreachable, node);
         node.Links.Flush(node);
     }

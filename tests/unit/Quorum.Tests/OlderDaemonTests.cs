@@ -180,14 +180,16 @@ public sealed class OlderDaemonTests
         var record = simulation.Nodes[2].PersistedRecord!;
         var change = record.Voting with { Number = record.Voting.Number + 1, Votes = [new Voter(new NodeId(1), 2)] };
         simulation.Nodes[2].PersistedRecord = record with { Pending = [change] };
-        for (var id = 1; id <= 3; id++) simulation.Install(id, Current, isEarlierRelease: id == 3 && !isUpgraded);
+        var thirdVersion = isUpgraded ? Current : ProtocolVersions.Oldest;
+        for (var id = 1; id <= 2; id++) simulation.Install(id, Current);
+        simulation.Install(3, thirdVersion, isEarlierRelease: !isUpgraded);
         simulation.FormViews([1, 2], [3]);
         simulation.ChecksForAgreement = isUpgraded;   // the previous release does not know of the refusal
 
         Merge(simulation);
 
         var (state, voting) = (simulation.Nodes[0].Core!.State, simulation.Nodes[0].PersistedRecord!.Voting);
-        Assert.Equal((isUpgraded, Current, isUpgraded ? 1 : 0), (state.IsQuorate, voting.ProtocolVersion, voting.Votes.Count));
+        Assert.Equal((isUpgraded, thirdVersion, isUpgraded ? 1 : 0), (state.IsQuorate, voting.ProtocolVersion, voting.Votes.Count));
     }
 
     [Theory]

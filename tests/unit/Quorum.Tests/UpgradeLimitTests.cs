@@ -77,7 +77,7 @@ public sealed class UpgradeLimitTests
 
         simulation.FormViews([1, 2, 3]);
 
-        AssertAllUse(Current, simulation);
+        AssertAllUse(ProtocolVersions.Oldest, simulation);
     }
 
     [Fact]

@@ -51,6 +51,7 @@ internal sealed class WitnessClient(
     private Instant _retryAt;
     private (WitnessResponse? Response, Instant Until) _publishedResponse;
     private (RingId Ring, ulong Number) _publishedVotingNumber;
+    private Instant _publishedPromiseStamp;
     private string _disconnectReason = "no session yet";
     private string _loggedVerdict = "";
     private bool? _heuristicsPassed;
@@ -216,6 +217,8 @@ internal sealed class WitnessClient(
             }
         }
 
+        _lease.RequestPromise(feed.PromiseStamp);
+        await PassPromiseToNodeAsync(cancellationToken);
         await PassResponseToQuorumAsync(cancellationToken);
         await SendDueReportAsync(cancellationToken);
     }
@@ -225,6 +228,14 @@ internal sealed class WitnessClient(
         if (_session is not { } session || _lease.TakeDueReport(SuspendAwareClock.Now) is not { } report) return;
         await ring.QueryAsync(_ => true, cancellationToken); // the lease counts from before this call, so a stall here cannot extend it
         session.Requests.Writer.TryWrite(new WitnessRequest { Report = report });
+    }
+
+    private async Task PassPromiseToNodeAsync(CancellationToken cancellationToken)
+    {
+        if (_lease.LatestPromise is not var (stamp, votingNumber) || stamp == _publishedPromiseStamp) return;
+        _publishedPromiseStamp = stamp;
+        var promise = new WitnessPromise(_settings.Witness.Address, stamp, votingNumber);
+        await ring.InvokeAsync(loop => loop.Node.OnWitnessPromise(loop.Now, promise, loop), cancellationToken);
     }
 
     private async Task PassResponseToQuorumAsync(CancellationToken cancellationToken)

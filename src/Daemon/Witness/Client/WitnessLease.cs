@@ -25,7 +25,13 @@ internal sealed class WitnessLease(WitnessSessionHello hello, IReadOnlyDictionar
     /// </summary>
     private const double LegacyWitnessHoldFactor = 1.01;
 
-    private readonly SortedDictionary<ulong, (Instant At, RingId Ring)> _unansweredReports = [];
+    /// <summary>With this many unanswered reports, none is sent only to ask for a promise.</summary>
+    private const int UnansweredPromiseRequestsMax = 8;
+
+    /// <summary>The minimum time between a report and one that asks for a promise. It keeps a session below the witness's limit.</summary>
+    private static readonly TimeSpan PromiseRequestSpacing = TimeSpan.FromMilliseconds(40);
+
+    private readonly SortedDictionary<ulong, (Instant At, RingId Ring, Instant? PromiseStamp)> _unansweredReports = [];
     private WitnessSessionHello _hello = hello;
     private IReadOnlyDictionary<ushort, ulong> _configuredVotes = configuredVotes;
     private ViewObservation? _observation;
@@ -36,6 +42,8 @@ internal sealed class WitnessLease(WitnessSessionHello hello, IReadOnlyDictionar
     private bool _isReportDue;
     private bool _hasSession;
     private ulong _lastReportNumber;
+    private Instant _requestedPromiseStamp;
+    private Instant _reportedPromiseStamp;
 
     /// <summary>The current ring; <see cref="RingId.None"/> before the first view.</summary>
     public RingId Ring => _observation?.View.Id.Ring ?? RingId.None;
@@ -61,6 +69,9 @@ internal sealed class WitnessLease(WitnessSessionHello hello, IReadOnlyDictionar
 
     /// <summary>The highest voting configuration number that the witness has reported as persisted in this session; 0 if none.</summary>
     public ulong VotingConfigurationNumber { get; private set; }
+
+    /// <summary>The stamp of the latest request that the witness has answered with a promise, and that answer's voting number.</summary>
+    public (Instant Stamp, ulong VotingNumber)? LatestPromise { get; private set; }
 
     /// <summary>The explanation in the witness's latest response.</summary>
     public string Reason { get; private set; } = "";
@@ -108,6 +119,9 @@ internal sealed class WitnessLease(WitnessSessionHello hello, IReadOnlyDictionar
         return true;
     }
 
+    /// <summary>Makes the next report ask for a promise, unless an earlier one has. The stamp is on the ring thread's clock.</summary>
+    public void RequestPromise(Instant stamp) => _requestedPromiseStamp = stamp;
+
     /// <summary>Records the heuristics result for the current view, or that the commands are still running.</summary>
     public void SetHeuristics(HeuristicsResult result)
     {
@@ -122,9 +136,11 @@ internal sealed class WitnessLease(WitnessSessionHello hello, IReadOnlyDictionar
     public WitnessReport? TakeDueReport(Instant now)
     {
         if (!_hasSession || _observation is not { } observed) return null;
-        if (!_isReportDue && now - _lastReportAt < _hello.Lease / 3) return null;
-        (_isReportDue, _lastReportAt) = (false, now);
-        _unansweredReports[++_lastReportNumber] = (now, Ring);
+        var wantsPromise = _requestedPromiseStamp > _reportedPromiseStamp;
+        var interval = wantsPromise && _unansweredReports.Count < UnansweredPromiseRequestsMax ? PromiseRequestSpacing : _hello.Lease / 3;
+        if (!_isReportDue && now - _lastReportAt < interval) return null;
+        (_isReportDue, _lastReportAt, _reportedPromiseStamp) = (false, now, _requestedPromiseStamp);
+        _unansweredReports[++_lastReportNumber] = (now, Ring, wantsPromise ? _requestedPromiseStamp : null);
         if (_unansweredReports.Count > UnansweredReportsMax) _unansweredReports.Remove(_unansweredReports.First().Key);
         var report = new WitnessReport
         {
@@ -137,6 +153,7 @@ internal sealed class WitnessLease(WitnessSessionHello hello, IReadOnlyDictionar
             GrantEpoch = HighestGrantEpoch,
             Era = observed.Era,
             Terms = observed.VotingConfigurationNumber,
+            WantsPromise = wantsPromise,
         };
         report.Members.AddRange(
             observed.View.Members.Select(member =>
@@ -157,6 +174,7 @@ internal sealed class WitnessLease(WitnessSessionHello hello, IReadOnlyDictionar
         _lastResponseAt = now;
         VotingConfigurationNumber = Math.Max(VotingConfigurationNumber, response.Terms);
         IsWitnessOutdated = !response.Remembers;
+        if (response.HasPromiseTerms && report.PromiseStamp is { } stamp) LatestPromise = (stamp, response.PromiseTerms);
         if (report.Ring != Ring) return null; // the view has changed since the report
         Reason = Text.Printable.Escape(response.Reason, 300);
         if (response.Verdict is WitnessVerdict.Wait) return null;
@@ -170,6 +188,7 @@ internal sealed class WitnessLease(WitnessSessionHello hello, IReadOnlyDictionar
             Era = isGranted ? response.Era : 0,
             LastGrantWithoutNode = isGranted && response.HasElsewhere ? response.Elsewhere : null,
             HistoryId = isGranted ? response.HistoryId : 0,
+            LastPromiseOutsideRingAge = TimeSpan.FromMilliseconds((double)response.OutsidePromiseAgeMs),
         };
         return null;
     }

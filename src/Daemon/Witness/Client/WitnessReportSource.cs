@@ -1,3 +1,4 @@
+using Membership.Links;
 using Membership.Quorum;
 using Membership.Totem;
 
@@ -23,12 +24,23 @@ internal sealed class WitnessReportSource
     private ViewObservation? _latest;
     private ulong _era;
     private ulong _votingNumber;
+    private long _promiseStampNanoseconds;
 
     /// <summary>The latest observation; null before the first regular view.</summary>
     public ViewObservation? LatestObservation => Volatile.Read(ref _latest);
 
-    /// <summary>Called on the ring thread for each new view and each higher configuration number. Must not throw or block.</summary>
+    /// <summary>The stamp of the node's latest request for a promise; the default value if there was none.</summary>
+    public Instant PromiseStamp => new(Volatile.Read(ref _promiseStampNanoseconds));
+
+    /// <summary>Called on the ring thread whenever a report becomes due. Must not throw or block.</summary>
     public Action? Changed { get; set; }
+
+    /// <summary>Records the node's request for a promise. Called on the ring thread.</summary>
+    public void RequestPromise(Instant stamp)
+    {
+        Volatile.Write(ref _promiseStampNanoseconds, stamp.Nanoseconds);
+        Changed?.Invoke();
+    }
 
     /// <summary>Records a newly installed view. Called on the ring thread.</summary>
     public void InstallView(View view)

@@ -167,6 +167,22 @@ public sealed class OutageHistoryTests
     }
 
     [Fact]
+    public void Outage_begins_only_when_the_lease_that_promises_have_extended_expires()
+    {
+        using var lab = new RecordingCluster("web prefer=3");
+        var expiry = lab.Now.AddSeconds(2.5);
+
+        lab.Cluster.InstallTransitionalViews([1, 2, 3]);
+        lab.Report(1, new Node.NodeLogEvent.LeaseExtended(TimeSpan.FromSeconds(2.5)));
+        lab.LoseToken(3);
+        lab.FormViews([1, 2, 3]);
+        lab.RunUntil(8);
+
+        var end = lab.LastState(1, "web");
+        Assert.Equal(expiry, end.At.AddMilliseconds(-end.SilentMs));
+    }
+
+    [Fact]
     public void Cause_is_kept_if_the_lost_node_returns_before_the_resource_runs_again()
     {
         using var lab = new RecordingCluster("web prefer=3");

@@ -59,6 +59,10 @@ internal sealed class RecordingCluster : IDisposable
     /// <summary>Runs the cluster until the given number of seconds after <see cref="Start"/>.</summary>
     public void RunUntil(double seconds) => Cluster.RunForSeconds((Start.AddSeconds(seconds) - Now).TotalSeconds);
 
+    /// <summary>Passes an event that makes no entry of its own to a node's history.</summary>
+    public void Report(int node, NodeLogEvent fact) =>
+        Assert.Empty(_recorders[Cluster[node]].Builder.CreateEntries(new RingEvent.FromNode(fact, default), Now));
+
     /// <summary>Stops the token for a time, so that no lease is renewed. New views must be formed afterwards.</summary>
     public void LoseToken(double seconds)
     {

@@ -21,7 +21,9 @@ public sealed class TripwireTests
         using var one = new TestEndpoint(first, second, self: 0);
         var two = new TestEndpoint(first, second, self: 1, one);
         one.Wires.SetNeighbours(default, NodeSet.FromPosition(1));
-        DatagramIoTests.PollUntil(() => one.Wires.ConnectedNodes == NodeSet.FromPosition(1), () => one.PollOnce(two));
+        DatagramIoTests.PollUntil(() => one.Wires.ConnectedNodes == NodeSet.FromPosition(1), () => one.PollOnce());
+        DatagramIoTests.PollUntil(two.IsReady, () => one.PollOnce());
+        two.PollOnce();   // accepts the connection, which the kernel would otherwise reset
 
         two.Dispose();
         var broken = NodeSet.Empty;
@@ -47,12 +49,28 @@ public sealed class TripwireTests
     }
 
     [Fact]
+    public void Reset_of_a_tripwire_is_no_sign_of_a_crash()
+    {
+        using var two = new TestEndpoint("127.0.0.1", "127.0.0.2", self: 1);
+        using var one = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
+        one.Bind(new IPEndPoint(two.Peers[0].Links[0].Address, 0));
+        one.Connect(two.Peers[1].Links[0]);
+        DatagramIoTests.PollUntil(() => !two.Wires.ConnectedNodes.IsEmpty, () => two.PollOnce());
+
+        one.Close(timeout: 0);
+        var crashed = NodeSet.Empty;
+        DatagramIoTests.PollUntil(() => two.Wires.ConnectedNodes.IsEmpty, () => crashed |= two.PollOnce());
+
+        Assert.Equal(NodeSet.Empty, crashed);
+    }
+
+    [Fact]
     public void Lost_tripwire_is_reconnected_after_the_retry_interval()
     {
         using var one = new TestEndpoint("127.0.0.1", "127.0.0.2", self: 0);
         var two = new TestEndpoint("127.0.0.1", "127.0.0.2", self: 1, one);
         one.Wires.SetNeighbours(default, NodeSet.FromPosition(1));
-        DatagramIoTests.PollUntil(() => !one.Wires.ConnectedNodes.IsEmpty, () => one.PollOnce(two));
+        DatagramIoTests.PollUntil(() => !one.Wires.ConnectedNodes.IsEmpty && !two.Wires.ConnectedNodes.IsEmpty, () => one.PollOnce(two));
         two.Dispose();
         var broken = NodeSet.Empty;
         DatagramIoTests.PollUntil(() => !broken.IsEmpty, () => broken = one.PollOnce());

@@ -11,7 +11,7 @@ internal static class FuzzTargetCatalog
         () => new TokenTarget(), () => new CommitTokenTarget(), () => new JoinMessageTarget(), () => new DataFrameTarget(),
         () => new GroupMessageTarget(), () => new JoinListTarget(), () => new QuorumMessageTarget(), () => new QuorumRecordTarget(),
         () => new RingSequenceFileTarget(), () => new QuorumFileTarget(), () => new KeyFileTarget(),
-        () => new DistributionMessageTarget(),
+        () => new DistributionMessageTarget(), () => new PromiseTarget(),
         () => new ConfigurationTarget(), () => new WitnessConfigurationTarget(), () => new CorosyncImportTarget(),
         () => new HeartbeatImportTarget(), () => new KeepalivedUcarpTarget(), () => new LdirectordImportTarget(),
         () => new ApiMessageTarget(), () => new WireReaderTarget(), () => new GroupResponseTarget(), () => new RingEventsTarget(),

@@ -1,0 +1,30 @@
+using Membership.Quorum;
+using Membership.Tests;
+using Xunit;
+
+namespace Membership.Simulation.RideThrough;
+
+/// <summary>Tests that healthy nodes keep their leases through the faults of other nodes (I78).</summary>
+public sealed class RideThroughTests
+{
+    [Fact]
+    public void Healthy_quorum_keeps_its_leases_and_no_resource_runs_twice()
+    {
+        var runs = Enumerable.Range(1, SeedCount.Choose(20, 500)).Select(static seed => RideThroughSimulator.Run((ulong)seed, trace: null));
+
+        Assert.All(runs, static run => Assert.True(run.Outcome == RunOutcome.Passed, $"{run.Seed}: {string.Join('\n', run.Violations)}"));
+    }
+
+    [Theory]
+    [InlineData(16)]    // the node missed a proposal to lower the expected votes, so the promises of the others did not count
+    [InlineData(243)]   // the node missed a view that moved the tie-breaker
+    public void Regression_seeds_pass(ulong seed) => Assert.Empty(RideThroughSimulator.Run(seed, trace: null).Violations);
+
+    [Fact]
+    public void Check_detects_that_healthy_nodes_lose_their_leases_without_promises()
+    {
+        var runs = Enumerable.Range(1, 20).Select(static seed => RideThroughSimulator.Run((ulong)seed, trace: null, ProtocolVersions.V4));
+
+        Assert.Contains(runs, static run => run.Violations is [{ Id: "I78" }]);
+    }
+}
