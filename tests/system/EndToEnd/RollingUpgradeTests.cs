@@ -9,7 +9,8 @@ namespace Membership.EndToEnd;
 [Trait("Depth", "system")]
 public sealed class RollingUpgradeTests(ITestOutputHelper output)
 {
-    private const int ProtocolVersion = 5;
+    private const int EarlierVersion = 4;
+    private const int CurrentVersion = 5;
     private const string AddressLog = "/run/address-changes";
 
     private static readonly ClusterTopology ThreeNodes = FencedCluster.ThreeNodes with
@@ -39,7 +40,7 @@ public sealed class RollingUpgradeTests(ITestOutputHelper output)
             "n1",
             "set -e; mbr resource move db n1; mbr resource move disk n2; mbr resource move moved n1; mbr resource stop stopped; "
             + $"mbr resource hold disk; mbr node standby {last} --wait 0");
-        await WaitUntilSettledAsync(cluster, nodes, "n1");
+        await WaitUntilSettledAsync(cluster, nodes, "n1", EarlierVersion);
         var startCounts = Array.ConvertAll(Services, cluster.CountStarts);
         var token = AcquireFencingToken(hosts, "n1");
         foreach (var node in nodes) hosts.RunOrFail(node, $"setsid ip -oneline monitor address </dev/null >{AddressLog} 2>&1 &");
@@ -48,22 +49,22 @@ public sealed class RollingUpgradeTests(ITestOutputHelper output)
         foreach (var witness in hosts.Names.Except(nodes)) hosts.RunOrFail(witness, "systemctl restart membership-witness");
         foreach (var node in nodes)
         {
-            await WaitUntilSettledAsync(cluster, nodes, node);
+            await WaitUntilSettledAsync(cluster, nodes, node, EarlierVersion);
             // The order of the package's postinst script. In between, the new daemon works with the old keeper.
             hosts.RunOrFail(node, "systemctl restart membershipd");
-            if (node == last) await WaitUntilSettledAsync(cluster, nodes, node);
+            if (node == last) await WaitUntilSettledAsync(cluster, nodes, node, CurrentVersion);
             hosts.RunOrFail(node, "systemctl restart membership-keeper");
-            await WaitUntilSettledAsync(cluster, nodes, node);
+            await WaitUntilSettledAsync(cluster, nodes, node, node == last ? CurrentVersion : EarlierVersion);
             var earlierToken = token;
             token = AcquireFencingToken(hosts, node);
             Assert.True(token > earlierToken, $"{node} got the fencing token {token} after {earlierToken}");
         }
 
-        foreach (var node in nodes) await WaitUntilSettledAsync(cluster, nodes, node);
+        foreach (var node in nodes) await WaitUntilSettledAsync(cluster, nodes, node, CurrentVersion);
 
         // The current daemon waits for a keeper that is just restarting, so the other order is safe too.
         hosts.RunOrFail("n1", "systemctl restart membership-keeper && systemctl restart membershipd");
-        await WaitUntilSettledAsync(cluster, nodes, "n1");
+        await WaitUntilSettledAsync(cluster, nodes, "n1", CurrentVersion);
 
         Assert.Equal(startCounts, Array.ConvertAll(Services, cluster.CountStarts));
         Assert.Equal("", hosts.Execute("n1", $"grep 'Deleted.* 10.98.0.100/' {AddressLog}").Output);
@@ -80,7 +81,7 @@ public sealed class RollingUpgradeTests(ITestOutputHelper output)
         ulong.Parse(hosts.RunOrFail(node, "mbr lock run upgrade --wait 30s -- printenv MBR_LOCK_TOKEN"), CultureInfo.InvariantCulture);
 
     /// <summary>Waits until a node sees all nodes, the protocol version, the operator's settings and each resource on its node.</summary>
-    private static async Task WaitUntilSettledAsync(FencedCluster cluster, List<string> nodes, string observer)
+    private static async Task WaitUntilSettledAsync(FencedCluster cluster, List<string> nodes, string observer, int version)
     {
         foreach (var node in nodes)
             await cluster.WaitForFieldsAsync(
@@ -91,8 +92,8 @@ public sealed class RollingUpgradeTests(ITestOutputHelper output)
         await cluster.WaitForFieldsAsync(observer, "moved", "state:running", "owner:n1", "moved_to:n1");
         await cluster.WaitForFieldsAsync(observer, "stopped", "state:stopped", "stopped:true");
         await cluster.WaitForJsonAsync(
-            observer, "mbr quorum status", $"all votes under protocol version {ProtocolVersion}",
-            quorum => quorum.GetProperty("rules").GetInt32() == ProtocolVersion
+            observer, "mbr quorum status", $"all votes under protocol version {version}",
+            quorum => quorum.GetProperty("rules").GetInt32() == version
                 && quorum.GetProperty("votes").GetInt32() == cluster.Hosts.Names.Count);
     }
 }
