@@ -120,16 +120,16 @@ public static class WitnessVoteRule
     }
 
     /// <summary>
-    /// Returns the most favourable report that a node could still send. A node that shared a view with a member of the best partition has
-    /// the same history. For any other node that has not reported, the best possible history is assumed.
+    /// Returns the most favourable report that a node could still send. A node that shared a view with a quorate member of the best
+    /// partition has the same history. For any other node that has not reported, the best possible history is assumed: a member that is too
+    /// old has no quorum in a view in which the others have it.
     /// </summary>
     private static WitnessNodeReport BestCaseReport(WitnessNodeReport report, Partition best, bool isInLiveRing)
     {
         var bestCase = report.Heuristics is HeuristicsResult.None ? report : report with { Heuristics = HeuristicsResult.Passed };
         if (isInLiveRing) return bestCase;
-        return report.Members.Any(member => best.Contains(member.Identity))
-            ? bestCase with { WasQuorate = best.WasQuorate, PrimaryEpoch = best.PrimaryEpoch }
-            : bestCase with { WasQuorate = true, PrimaryEpoch = ulong.MaxValue };
+        var hasSameHistory = best.WasQuorate && report.Members.Any(member => best.Contains(member.Identity));
+        return bestCase with { WasQuorate = true, PrimaryEpoch = hasSameHistory ? best.PrimaryEpoch : ulong.MaxValue };
     }
 
     private static WitnessDecision? WaitForEarlierGrants(WitnessDecisionInput snapshot, Partition best, Instant now)

@@ -221,6 +221,19 @@ public class WitnessRuleTests
     }
 
     [Fact]
+    public void Member_that_had_no_quorum_does_not_win_a_partition_by_reporting_first()
+    {
+        // Node 1 is too old to be counted, so only node 2 had quorum in their common view. The tie-breaker favors node 1.
+        var outdated = CreateReport(11, CreateRingId(8, 11), 2, 11) with { WasQuorate = false, PrimaryEpoch = 5 };
+        var snapshot = AfterPowerOff(11, HeuristicsResult.None, HeuristicsResult.None);
+        var beforePeer = snapshot with { Reports = [outdated, snapshot.Reports[1]] };
+        var afterPeer = snapshot with { Reports = [outdated, CreateReport(21, CreateRingId(8, 21), 2, 21)] };
+
+        Assert.True(WitnessVoteRule.Decide(beforePeer, InstantAtSeconds(0)).IsAwaitingReports);
+        Assert.Equal(CreateRingId(8, 21), WitnessVoteRule.Decide(afterPeer, InstantAtSeconds(0.1)).Ring);
+    }
+
+    [Fact]
     public void Node_that_is_joining_the_best_view_is_not_refused_based_on_its_old_view()
     {
         var snapshot = CreateSnapshot(
