@@ -25,7 +25,7 @@ record_pass() {
         grep '^#' "$record_file"
         {
             awk -v tier="$1" -v part="$2" '/^[^#]/ && !($1 == tier && $2 == part)' "$record_file"
-            printf '%-7s %-20s %s  %-9s %7d %7d %7d\n' "$1" "$2" "$(date -u +%FT%TZ)" "$3" $((($4 + 59) / 60)) "$5" "$6"
+            printf '%-7s %-21s %s  %-9s %7d %7d %7d\n' "$1" "$2" "$(date -u +%FT%TZ)" "$3" $((($4 + 59) / 60)) "$5" "$6"
         } | LC_ALL=C sort
     } >"$record_file.new" && mv "$record_file.new" "$record_file"
 }
