@@ -104,7 +104,7 @@ internal sealed class TestWitnessServer : IAsyncDisposable
         ConfigDigest = "0123456789abcdef",
         Method = WitnessMethod.Ffsplit,
         Votes = 1,
-        LeaseMs = 1000,
+        LeaseMs = 120_000,   // neither the startup wait nor a session ends during a test
         SettleMs = 50,
     };
 

@@ -19,10 +19,12 @@ public sealed class WitnessServerTests
 
     [Fact]
     [Trait("Depth", "daemons")]
-    public async Task Authenticated_node_gets_the_votes_after_the_startup_wait_for_unknown_grants()
+    public async Task Authenticated_node_gets_the_votes_for_the_lease_that_it_requests()
     {
         await using var witness = await StartAsync();
-        using var session = OpenSession(witness, "n1", CreateHello());
+        var hello = CreateHello();
+        hello.LeaseMs = 1000;
+        using var session = OpenSession(witness, "n1", hello);
 
         var responses = new List<WitnessAnswer>();
         // Paced like a node's reports, because the witness disconnects a node that exceeds its rate limit.
@@ -33,8 +35,18 @@ public sealed class WitnessServerTests
             await Task.Delay(100);
         }
 
-        Assert.Equal(WitnessVerdict.Wait, responses[0].Verdict);
         Assert.Equal((1UL, 1000u), (responses[^1].Epoch, responses[^1].LeaseMs));
+    }
+
+    [Fact]
+    public async Task Started_witness_waits_for_unknown_grants_to_expire()
+    {
+        await using var witness = await StartAsync();
+        using var session = OpenSession(witness, "n1", CreateHello());
+
+        await session.RequestStream.WriteAsync(new WitnessRequest { Report = CreateReport(1) });
+
+        Assert.Equal(WitnessVerdict.Wait, (await NextResponseAsync(session)).Verdict);
     }
 
     [Fact]
