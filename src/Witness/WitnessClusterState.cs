@@ -351,7 +351,7 @@ public sealed class WitnessClusterState
             if (session.IsAnswered && session.Verdict == verdict) continue;
             var hold = GetVoteWithholdTime(session.Hello with { FailureDetectionTime = detectionTime });
             if (verdict is VoteDecision.Granted) RecordOutstandingGrant(node, report, session.LastReceivedAt + hold);
-            var promise = report.WantsPromise && !session.IsAnswered ? _promises.Promise(now, new(node, report.Incarnation)) : null;
+            var promise = report.WantsPromise && !session.IsAnswered ? Promise(now, new(node, report.Incarnation)) : null;
             session.Verdict = verdict;
             session.IsAnswered = true;
             var reason = verdict is VoteDecision.Refused ? DescribeRefusal(decision, session, report) : decision.Reason;
@@ -370,6 +370,13 @@ public sealed class WitnessClusterState
 
         return responses;
     }
+
+    /// <summary>
+    /// Gives no promise while a ring without the requester may rely on its grant, because that ring waits only for earlier promises. The
+    /// latest grant is no proof of that: if the winner's session ends, the votes can return to the ring that the loser still reports.
+    /// </summary>
+    private ulong? Promise(Instant now, ViewMember requester) =>
+        _outstandingGrants.TrueForAll(grant => grant.Members.Contains(requester)) ? _promises.Promise(now, requester) : null;
 
     private string DescribeRefusal(WitnessDecision decision, Session session, WitnessNodeReport report)
     {

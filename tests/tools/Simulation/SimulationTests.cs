@@ -51,6 +51,11 @@ public class SimulationTests(ITestOutputHelper output)
     public void Regression_seeds_with_replicated_data_lose_no_write(ulong seed) =>
         Assert.Empty(CopySimulator.Run(seed, trace: null).Violations);
 
+    [Theory]
+    [InlineData(140024190469292)]   // the winner of a pair lost the witness, which then promised to the loser again (I41)
+    public void Regression_seeds_with_applies_violate_no_invariant(ulong seed) =>
+        Assert.Empty(ApplySimulator.Run(seed, trace: null).Violations);
+
     [Fact]
     public void Random_seeds_with_replicated_data_lose_no_write()
     {

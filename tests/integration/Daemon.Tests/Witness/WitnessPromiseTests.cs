@@ -38,6 +38,15 @@ public sealed class WitnessPromiseTests
     }
 
     [Fact]
+    public void Loser_that_still_reports_the_old_ring_gets_no_promise_after_the_winner_has_lost_its_session()
+    {
+        Assert.Equal(VoteDecision.Granted, Send(21, CreateLoneReport(First)).Verdict);
+        _witness.CloseSession(First);
+
+        Assert.Null(Send(21.1, CreatePairReport(Second) with { WantsPromise = true }).PromiseVotingNumber);
+    }
+
+    [Fact]
     public void Grant_reports_the_age_of_the_last_promise_to_a_node_outside_its_ring()
     {
         Send(21, CreatePairReport(Second) with { WantsPromise = true });
