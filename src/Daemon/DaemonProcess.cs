@@ -325,6 +325,7 @@ internal sealed class DaemonProcess
             ConfigurationText = ConfigurationDigest.ToCanonicalText(_startupConfiguration),
             Resources = _startupConfiguration.Resources,
             FileOrigin = FileOriginReader.Read(_startupConfiguration, out _),   // the install loop reports any objection
+            Grace = _currentConfiguration.Value.Timing.Grace,
             PersistedTables = state.Tables,
             DecisionRecorder = _decisions,
         };

@@ -147,6 +147,11 @@ internal sealed class RingObserver(
     public void SetResourceHold(string name, ulong startNumber, bool isOnHold) =>
         resources?.EnqueueResourceHold(name, startNumber, isOnHold);
 
+    public void SetLapsePolicy(string name, ulong startNumber, LapsePolicy policy) =>
+        resources?.EnqueueLapsePolicy(name, startNumber, policy);
+
+    public void ResumeResource(string name, ulong startNumber) => resources?.EnqueueResume(name, startNumber);
+
     public void OrderCopy(string name, ulong startNumber, ulong number, CopyOrder order) =>
         resources?.EnqueueCopyOrder(name, startNumber, number, order);
 

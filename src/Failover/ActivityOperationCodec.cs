@@ -3,7 +3,7 @@ using Membership.Replication;
 
 namespace Membership.Failover;
 
-/// <summary>The wire format of the operations that protocol version 4 added. Kind numbers are never reused.</summary>
+/// <summary>The wire format of the operations about activity. Kind numbers are never reused.</summary>
 internal static class ActivityOperationCodec
 {
     /// <summary>The lowest kind number.</summary>
@@ -72,6 +72,14 @@ internal static class ActivityOperationCodec
                 writer.WriteUInt64(report.StartNumber);
                 ServerObservation.WriteAll(writer, report.Servers);
                 return true;
+            case Operation.TermsChanged changed:
+                writer.WriteByte(71);
+                WriteTerms(writer, changed.Changes);
+                return true;
+            case Operation.GraceEnded ended:
+                writer.WriteByte(72);
+                writer.WriteNodeId(ended.Node);
+                return true;
             default: return false;
         }
     }
@@ -91,6 +99,8 @@ internal static class ActivityOperationCodec
         68 => new Operation.FencingRequests(FencingRequest.ReadAll(ref reader)),
         69 => new Operation.ServerCommand(reader.ReadString(), ServerIntent.Read(ref reader), reader.ReadBoolean()),
         ServerReportKind => new Operation.ServerReport(reader.ReadString(), reader.ReadUInt64(), ServerObservation.ReadAll(ref reader)),
+        71 => new Operation.TermsChanged(ReadTerms(ref reader)),
+        72 => new Operation.GraceEnded(reader.ReadNodeId()),
         _ => null,
     };
 
@@ -103,4 +113,23 @@ internal static class ActivityOperationCodec
 
     private static Operation.ProbeReport ReadProbe(ref StateReader reader) =>
         new(reader.ReadPosition(), reader.ReadStrings(), reader.ReadStrings());
+
+    private static void WriteTerms(StateWriter writer, IReadOnlyList<GrantTerms> changes)
+    {
+        writer.WriteUInt16((ushort)changes.Count);
+        foreach (var (name, startNumber, terms) in changes)
+        {
+            writer.WriteString(name);
+            writer.WriteUInt64(startNumber);
+            terms.Write(writer);
+        }
+    }
+
+    private static GrantTerms[] ReadTerms(ref StateReader reader)
+    {
+        var changes = new GrantTerms[reader.ReadCount(sizeof(uint) + sizeof(ulong) + 1 + sizeof(uint))];
+        for (var i = 0; i < changes.Length; i++)
+            changes[i] = new GrantTerms(reader.ReadString(), reader.ReadUInt64(), LapseTerms.Read(ref reader));
+        return changes;
+    }
 }

@@ -24,6 +24,7 @@ public sealed class FailoverNode : IInlineReplicatedTable
     private readonly FencingCoordinator _fencing;
     private readonly ShutdownCoordinator _shutdown;
     private readonly CommandAcknowledgements _commands;
+    private readonly RideThrough _rideThrough;
     private readonly Reminders _reminders = new();
     private readonly RetrySchedule _retries = new();
     private readonly List<AppliedOperation> _applied = [];   // since the last state was published
@@ -31,6 +32,7 @@ public sealed class FailoverNode : IInlineReplicatedTable
     private ulong _digest;
     private ulong? _lastOfferedDigest;
     private IReadOnlyList<string> _failedProbes = [];
+    private IReadOnlyList<NodeAttribute> _keeperAttributes = [];
     private bool _owesConnectivity;
     private LogPosition _reportedStored;
 
@@ -51,6 +53,7 @@ public sealed class FailoverNode : IInlineReplicatedTable
         _copies = new CopyCoordinator(_context, _keeper);
         _shutdown = new ShutdownCoordinator(_context, _keeper, _prober);
         _commands = new CommandAcknowledgements(_context);
+        _rideThrough = new RideThrough(_context, _keeper);
         _lastOfferedDigest = _digest = ResourceSpecCodec.Digest(resources);
         AddConfiguration(_digest, resources);
     }
@@ -66,6 +69,9 @@ public sealed class FailoverNode : IInlineReplicatedTable
 
     /// <summary>The absent nodes that run nothing and must stay off until they can reach the others.</summary>
     public IReadOnlyCollection<NodeId> PermanentlyDown => Table.PermanentlyDown;
+
+    /// <summary>The inputs that concern the grace and suspended resources.</summary>
+    public RideThrough RideThrough => _rideThrough;
 
     /// <summary>The time at which <see cref="OnTick"/> must next be called.</summary>
     public Instant NextDeadline => Min(NextTableDeadline, Min(_prober.NextDeadline, _shutdown.NextDeadline));
@@ -97,7 +103,7 @@ public sealed class FailoverNode : IInlineReplicatedTable
     private ulong OfferedDigest =>
         FileStatus is not { IsLocalFileCurrent: false } || ((IReplicatedTable)this).IsUnused ? _digest : MemberReport.WithheldDigest;
 
-    private Instant NextTableDeadline => Min(_reminders.Next, Min(_fencing.NextDeadline, _nextRetry));
+    private Instant NextTableDeadline => Min(Min(_reminders.Next, _rideThrough.NextDeadline), Min(_fencing.NextDeadline, _nextRetry));
 
     /// <summary>Supplies the resources from this node's reloaded configuration file.</summary>
     public void OnConfigurationRead(IReadOnlyList<ResourceSpec> resources, IFailoverEffects effects)
@@ -184,7 +190,7 @@ public sealed class FailoverNode : IInlineReplicatedTable
     public void OnReadiness(IReadOnlyList<NotReadyResource> notReady) => _readiness.OnChanged(notReady);
 
     /// <summary>Reports all transient attributes of this node, in the order of their names.</summary>
-    public void OnAttributes(IReadOnlyList<NodeAttribute> attributes) => _attributes.OnChanged(attributes);
+    public void OnAttributes(IReadOnlyList<NodeAttribute> attributes) => (_keeperAttributes, _context.HasChanged) = (attributes, true);
 
     /// <summary>Reports the servers of a local balancer. Outside a primary view the report is dropped; the keeper repeats it.</summary>
     public void OnServersObserved(Operation.ServerReport report, IFailoverEffects effects)
@@ -292,6 +298,7 @@ public sealed class FailoverNode : IInlineReplicatedTable
     {
         Operation.ConfigurationRead => new Operation.ConfigurationRead(ReportDigest()).ToBytes(),
         Operation.KeeperInventory => _keeper.CreateInventory().ToBytes(),
+        Operation.TermsChanged => new Operation.TermsChanged([]).ToBytes(),
         _ => operation.ToArray(),
     };
 
@@ -312,13 +319,15 @@ public sealed class FailoverNode : IInlineReplicatedTable
         if (decoded is Operation.AttributeReport attributes) _attributes.OnApplied(attributes.Attributes);
         if (decoded is Operation.FencingRequests fencing) _fencingRequests.OnApplied(fencing.Requests);
         _shutdown.OnOwnOperation(decoded);
+        _rideThrough.OnOwnOperation(decoded);
         if (!_context.IsSuspended) _keeper.OnOwnOperation(decoded);
     }
 
     void IReplicatedTable.BeginView(LogPosition position, IReadOnlyList<ReplicaMember> members, bool earlierLeasesExpired)
     {
         ReportingMember[] reports = [.. members.OrderBy(static member => member.Node).Select(member => ReadReport(member, members))];
-        Table.BeginView(position, reports, earlierLeasesExpired);
+        _rideThrough.BeforeView(reports);
+        Table.BeginView(position, reports, earlierLeasesExpired, _context.ProtocolVersion);
         MoveTo(position);
         (_context.IsLive, _context.IsSuspended, _reportedStored) = (true, false, default);
         var ownReport = reports.First(member => member.Node == _context.Self).Report;
@@ -408,10 +417,12 @@ public sealed class FailoverNode : IInlineReplicatedTable
         if (isKeeperReady && !_keeper.IsDisconnected) _reconciler.Reconcile(instances, effects);
         else if (_shutdown.IsLeaving) _reconciler.StopAll(effects);
 
+        _rideThrough.Settle(now, instances, isKeeperReady && !_keeper.IsDisconnected, effects);
         _commands.AcknowledgeDurable(effects);
         ReportConnectivity(effects);
         _prober.UpdateCandidates(instances);
         _readiness.Settle(effects);
+        _attributes.OnChanged(_rideThrough.AddHealthMark(now, _keeperAttributes));
         _attributes.Settle(effects);
         _fencingRequests.Settle(effects);
         _copies.Settle(effects);
@@ -426,6 +437,8 @@ public sealed class FailoverNode : IInlineReplicatedTable
             Self = _context.Self,
             LocalResources = [.. _keeper.Entries.Keys],
             Applied = [.. _applied],
+            GraceEnds = _rideThrough.GraceEnds.ToDictionary(),
+            FencingTurns = _fencing.Turns.ToDictionary(),
         };
         _applied.Clear();
         if (!_context.CanDecide) State = State with { FencingRequests = [] };

@@ -138,6 +138,12 @@ public sealed record FailoverState(
     public IReadOnlyDictionary<NodeId, IReadOnlyList<NodeAttribute>> Attributes { get; init; } =
         ReadOnlyDictionary<NodeId, IReadOnlyList<NodeAttribute>>.Empty;
 
+    /// <summary>When the grace ends for each node with awaited grants, by this node's clock.</summary>
+    public IReadOnlyDictionary<NodeId, Instant> GraceEnds { get; init; } = ReadOnlyDictionary<NodeId, Instant>.Empty;
+
+    /// <summary>When this node may first fence each absent node that must be fenced: after the grace, and in its turn.</summary>
+    public IReadOnlyDictionary<NodeId, Instant> FencingTurns { get; init; } = ReadOnlyDictionary<NodeId, Instant>.Empty;
+
     /// <summary>The node that produced this state.</summary>
     public NodeId Self { get; init; }
 

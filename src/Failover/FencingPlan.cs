@@ -8,6 +8,9 @@ namespace Membership.Failover;
 /// <param name="ForLocks">A node is also fenced if a client has waited a long time for a lock that the node may hold.</param>
 public sealed record FencingPlan(IReadOnlyList<FenceTarget> Devices, TimeSpan Delay, bool ForLocks)
 {
+    /// <summary>A lock manager waits for each fencing, so the grace does not delay the turns of a pair.</summary>
+    public bool IsUrgentInPair { get; init; } = ForLocks;
+
     /// <summary>The plan without fence devices.</summary>
     public static FencingPlan None { get; } = new([], TimeSpan.Zero, false);
 }

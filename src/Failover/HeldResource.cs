@@ -16,6 +16,12 @@ public sealed record HeldResource(NodeId Node, string Name, ulong StartNumber, b
     /// <summary>Whether the keeper knows that the resource is on hold. Not sent to other nodes.</summary>
     public bool IsOnHold { get; init; }
 
+    /// <summary>The terms that cover whatever policy the keeper may have for the resource.</summary>
+    public LapseTerms Terms { get; init; }
+
+    /// <summary>The keeper's policy for the resource. Not sent to other nodes.</summary>
+    public LapsePolicy Policy { get; init; } = LapsePolicy.Stop;
+
     internal void Write(StateWriter writer)
     {
         writer.WriteNodeId(Node);
@@ -32,10 +38,11 @@ public sealed record HeldResource(NodeId Node, string Name, ulong StartNumber, b
         return all;
     }
 
-    /// <summary>Writes <see cref="IsExclusive"/> of each resource. It follows the list.</summary>
+    /// <summary>Writes <see cref="IsExclusive"/> and <see cref="Terms"/> of each resource. They follow the list.</summary>
     internal static void WriteExclusivity(StateWriter writer, IReadOnlyList<HeldResource> all)
     {
-        foreach (var resource in all) writer.WriteByte(resource.IsExclusive switch { null => 0, false => 1, true => 2 });
+        foreach (var resource in all)
+            LapseTermsCodec.Write(writer, resource.IsExclusive switch { null => 0, false => 1, true => 2 }, resource.Terms);
     }
 
     internal static HeldResource[] ReadExclusivity(ref StateReader reader, IReadOnlyList<HeldResource> all)
@@ -43,9 +50,8 @@ public sealed record HeldResource(NodeId Node, string Name, ulong StartNumber, b
         var result = new HeldResource[all.Count];
         for (var i = 0; i < result.Length; i++)
         {
-            var value = reader.ReadByte();
-            if (value > 2) reader.MarkFailed();
-            result[i] = all[i] with { IsExclusive = value == 0 ? null : value == 2 };
+            var (value, terms) = LapseTermsCodec.Read(ref reader, valueMax: 2);
+            result[i] = all[i] with { IsExclusive = value == 0 ? null : value == 2, Terms = terms };
         }
 
         return result;

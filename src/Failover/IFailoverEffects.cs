@@ -1,3 +1,5 @@
+using Membership.Links;
+
 namespace Membership.Failover;
 
 /// <summary>The actions that <see cref="FailoverNode"/> requests from its host.</summary>
@@ -16,6 +18,21 @@ public interface IFailoverEffects
 
     /// <summary>Tells the keeper whether a resource is on hold. During a hold it reports failed checks but does not act on them.</summary>
     void SetResourceHold(string name, ulong startNumber, bool isOnHold)
+    {
+    }
+
+    /// <summary>Sets what the keeper does when the lease expires. It answers through <see cref="RideThrough.OnPolicySet"/>.</summary>
+    void SetLapsePolicy(string name, ulong startNumber, LapsePolicy policy)
+    {
+    }
+
+    /// <summary>Confirms a suspended resource's grant. If the lease expires before it arrives, the keeper repeats its report.</summary>
+    void ResumeResource(string name, ulong startNumber)
+    {
+    }
+
+    /// <summary>Asks the ring to admit a flapping node, because its absence is about to cause fencing or a promotion.</summary>
+    void EndHoldDown(NodeId node)
     {
     }
 

@@ -45,7 +45,11 @@ internal readonly record struct InstanceView(string Name, ResourceSpec Spec, ulo
 /// <param name="Phase">The phase; never <see cref="GrantPhase.Reserved"/>.</param>
 /// <param name="AwaitsDisks">The grant must not be carried out now: too few disks have it, or its definition has changed.</param>
 /// <param name="IsExclusiveInKeeper">The table's record of the keeper's exclusive flag.</param>
-internal readonly record struct LocalGrant(ulong StartNumber, GrantPhase Phase, bool AwaitsDisks, bool IsExclusiveInKeeper);
+internal readonly record struct LocalGrant(ulong StartNumber, GrantPhase Phase, bool AwaitsDisks, bool IsExclusiveInKeeper)
+{
+    /// <summary>The table's record of how long the instance may outlast the lease.</summary>
+    public LapseTerms Terms { get; init; }
+}
 
 /// <summary>The phases of a grant, in their usual order.</summary>
 internal enum GrantPhase : byte

@@ -10,6 +10,9 @@ namespace Membership.Failover;
 /// </param>
 public readonly record struct NodeAttribute(string Name, string Value, bool IsUnhealthy)
 {
+    /// <summary>The attribute that a daemon itself sets to <c>red</c> while its node keeps losing its lease.</summary>
+    public const string LeaseHealthName = "#health-lease";
+
     /// <summary>Creates an attribute by Pacemaker's convention: a <c>#health</c> attribute that is <c>red</c> marks a fault.</summary>
     public static NodeAttribute Create(string name, string value) => new(
         name, value, name.StartsWith("#health", StringComparison.Ordinal) && value.Equals("red", StringComparison.OrdinalIgnoreCase));

@@ -157,6 +157,12 @@ public abstract partial record Operation
     /// <summary>The sender's keeper has confirmed whether it treats a grant as exclusive.</summary>
     public sealed record ExclusivityConfirmed(string Name, ulong StartNumber, bool IsExclusive) : Operation;
 
+    /// <summary>Sets how long some of the sender's instances may outlast its lease.</summary>
+    public sealed record TermsChanged(IReadOnlyList<GrantTerms> Changes) : Operation;
+
+    /// <summary>The grace for a node's awaited grants has passed.</summary>
+    public sealed record GraceEnded(NodeId Node) : Operation;
+
     /// <summary>The result of a probe on the sender's host.</summary>
     /// <param name="BeganAt">The sender's log position when the probe began; the default value if it was in no primary view.</param>
     /// <param name="Inactive">The instances that the probe found not running.</param>

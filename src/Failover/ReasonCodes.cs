@@ -31,6 +31,7 @@ public static class ReasonCodes
 
     // Reasons why an instance waits.
     public const string LeasesNotExpired = "leases-not-expired";
+    public const string AwaitsGrace = "awaits-grace";
     public const string StillActive = "still-active";
     public const string LostGrant = "lost-grant";
     public const string Unmanaged = "unmanaged";

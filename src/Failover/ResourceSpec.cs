@@ -76,6 +76,9 @@ public sealed record ResourceSpec(string Name, string Type, string Settings)
     /// <summary>A node that cannot stop the resource is fenced. Each node reads this from its own file; it is not replicated.</summary>
     public bool FencesOnStopFailure { get; init; }
 
+    /// <summary>The resource is stopped instead of frozen when the lease expires. Each node reads this from its own file.</summary>
+    public bool MustNotFreeze { get; init; }
+
     /// <summary>Both nodes of a partitioned pair may run the resource. When they merge, one of them stops it.</summary>
     public bool ServesBothPartitions { get; init; }
 

@@ -19,12 +19,13 @@ public static class ResourceSpecCodec
         foreach (var spec in specs) Write(writer, spec);
         // Only non-default values are appended, so files without them keep the digest that older releases compute.
         foreach (var spec in specs.Where(static spec => spec.FencesOnStopFailure != spec.Exclusive)) writer.WriteString(spec.Name);
+        foreach (var spec in specs.Where(static spec => spec.MustNotFreeze)) writer.WriteString($"{spec.Name} is not frozen");
         var digest = FnvOffset;
         foreach (var value in writer.ToArray()) digest = (digest ^ value) * FnvPrime;
         return digest == 0 ? 1 : digest;
     }
 
-    /// <summary>Omits <see cref="ResourceSpec.FencesOnStopFailure"/>, because older releases could not read it.</summary>
+    /// <summary>Omits the settings that each node reads from its own file, because older releases could not read them.</summary>
     internal static void Write(StateWriter writer, ResourceSpec spec)
     {
         writer.WriteString(spec.Name);

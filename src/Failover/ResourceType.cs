@@ -4,18 +4,18 @@ namespace Membership.Failover;
 /// <remarks>All members must agree on them, so changing the capabilities of a type needs a new protocol version.</remarks>
 public sealed record ResourceType
 {
-    private static readonly ResourceType Unit = new() { CanProbe = true, IsProbeCheap = true, CanAdopt = true };
+    private static readonly ResourceType Unit = new() { CanProbe = true, IsProbeCheap = true, CanAdopt = true, CanFreeze = true };
     private static readonly ResourceType Script = new() { CanProbe = true, CanAdopt = true };
-    private static readonly ResourceType Address = new() { CanProbe = true, IsProbeCheap = true };
+    private static readonly ResourceType Address = new() { CanProbe = true, IsProbeCheap = true, IsSilencedByKernel = true };
     private static readonly ResourceType Consumer = new() { RunsInClient = true };
-    private static readonly ResourceType Process = new();
-    private static readonly ResourceType Route = new();
-    private static readonly ResourceType Mount = Unit with { AwaitsStopAfterFailure = true };
+    private static readonly ResourceType Process = new() { CanFreeze = true };
+    private static readonly ResourceType Plain = new();
+    private static readonly ResourceType Mount = Unit with { AwaitsStopAfterFailure = true, CanFreeze = false, CopiesShareLocks = true };
     private static readonly ResourceType Agent = Script with { AwaitsStopAfterFailure = true };
-    private static readonly ResourceType Container = Script;
+    private static readonly ResourceType Container = Script with { CanFreeze = true };
     private static readonly ResourceType Device = new() { KeepsInSyncSet = true, AwaitsStopAfterFailure = true };
     private static readonly ResourceType Database = new() { KeepsInSyncSet = true, MarksBranch = true };
-    private static readonly ResourceType Balancer = new();
+    private static readonly ResourceType Balancer = new() { IsSilencedByKernel = true };
 
     /// <summary>The names of the types that this release runs.</summary>
     public static IReadOnlyList<string> Names { get; } =
@@ -46,6 +46,15 @@ public sealed record ResourceType
     /// <summary>Each copy stores the branch of its data. Otherwise the replication software itself refuses diverged data.</summary>
     public bool MarksBranch { get; private init; }
 
+    /// <summary>The kernel blocks its traffic when the lease expires, so it need not be stopped then.</summary>
+    public bool IsSilencedByKernel { get; private init; }
+
+    /// <summary>All its work is done by processes that the keeper may be able to freeze.</summary>
+    public bool CanFreeze { get; private init; }
+
+    /// <summary>Its copies coordinate through a lock manager, which waits for the copy of a lost node to stop.</summary>
+    public bool CopiesShareLocks { get; private init; }
+
     /// <summary>Returns the capabilities of a type. An unknown type has none.</summary>
     public static ResourceType Named(string type) => type switch
     {
@@ -58,8 +67,8 @@ public sealed record ResourceType
         "drbd" => Device,
         "balancer" => Balancer,
         "ip" => Address,
-        "route" => Route,
+        "process" => Process,
         "consumer" => Consumer,
-        _ => Process,
+        _ => Plain,
     };
 }

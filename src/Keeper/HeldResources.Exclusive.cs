@@ -3,8 +3,8 @@ using System.Collections.Immutable;
 namespace Membership.Keeper;
 
 /// <content>
-/// Tracks exclusive resources, which must never run on two nodes at once. The watchdog is not fed while one remains after the lease has
-/// expired.
+/// Tracks exclusive resources, which must never run on two nodes at once. The watchdog is not fed while one remains after the lease and
+/// the grace have expired.
 /// </content>
 internal sealed partial class HeldResources
 {
@@ -15,11 +15,23 @@ internal sealed partial class HeldResources
     private ImmutableDictionary<ulong, bool> _exclusiveOverrides = ImmutableDictionary<ulong, bool>.Empty;
 
     /// <summary>Whether an exclusive resource may still be active on this node.</summary>
-    public bool HasExclusiveResource => _isAdopting || _supervisors.Any(supervisor => GetCurrentRecord(supervisor).Exclusive is not false);
+    public bool HasExclusiveResource => _isAdopting || _supervisors.Any(IsExclusive);
 
-    /// <summary>Returns the record to persist for a resource, with the latest value of its exclusive and maintenance flags.</summary>
+    /// <summary>Whether each exclusive resource may still run without a lease, as far as the other nodes know.</summary>
+    public bool AreExclusiveResourcesWithinGrace =>
+        !_isAdopting && _supervisors.Where(IsExclusive).All(static supervisor => supervisor.Suspension.MayFeedWatchdog);
+
+    private bool IsExclusive(ResourceSupervisor supervisor) =>
+        GetExclusiveFlag(supervisor.Record) is not false || supervisor.Suspension.Policy is { Guarded: true };
+
+    /// <summary>Returns the record to persist for a resource, with its latest flags and policy.</summary>
     private HoldRecord GetCurrentRecord(ResourceSupervisor supervisor) =>
-        supervisor.Record with { Exclusive = GetExclusiveFlag(supervisor.Record), InMaintenance = supervisor.Maintenance.IsSet };
+        supervisor.Record with
+        {
+            Exclusive = GetExclusiveFlag(supervisor.Record),
+            InMaintenance = supervisor.Maintenance.IsSet,
+            ExpiryPolicy = supervisor.Suspension.Policy,
+        };
 
     private bool? GetExclusiveFlag(HoldRecord record) =>
         _exclusiveOverrides.TryGetValue(record.Hold, out var isExclusive) ? isExclusive : record.Exclusive;

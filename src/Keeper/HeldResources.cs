@@ -2,9 +2,11 @@ using System.Collections.Immutable;
 using System.Threading.Channels;
 using Membership.Keeper.Balancing;
 using Membership.Keeper.Ocf;
+using Membership.Keeper.Processes;
 using Membership.Keeper.Replicas;
 using Membership.Keeper.Resources;
 using Membership.Keeper.Routers;
+using Membership.Keeper.Suspension;
 using Membership.Keeper.Watchdog;
 using Membership.KeeperContract;
 using Membership.Linux;
@@ -16,7 +18,7 @@ namespace Membership.Keeper;
 /// to it, and persists the state for the next keeper.
 /// </summary>
 /// <remarks>
-/// Thread-safe. <see cref="ForceStopAll"/> does not take the lock, because the lock is held during disk writes, which can be slow.
+/// Thread-safe. <see cref="ExpiryHandler"/> does not take the lock, because the lock is held during disk writes, which can be slow.
 /// </remarks>
 internal sealed partial class HeldResources(
     string stateFile,
@@ -28,6 +30,7 @@ internal sealed partial class HeldResources(
     CopyRegistry copies,
     VirtualRouters routers,
     BalancerType balancers,
+    ChildProcesses children,
     KeeperLog log,
     TimeProvider time)
 {
@@ -56,7 +59,7 @@ internal sealed partial class HeldResources(
     public bool IsEmpty => _supervisors.IsEmpty;
 
     /// <summary>
-    /// Adopts the resources of the previous keeper. Returns when those that the lease no longer covers have stopped or are stuck.
+    /// Adopts the resources of the previous keeper. Returns when those that the lease no longer covers are suspended, stopped or stuck.
     /// </summary>
     /// <exception cref="KeeperStartException">The previous keeper held a resource that this version does not support.</exception>
     public async Task AdoptAsync(IReadOnlyList<HoldRecord> records)
@@ -80,8 +83,11 @@ internal sealed partial class HeldResources(
 
         foreach (var supervisor in _supervisors.Where(supervisor => supervisor.Record.State is HeldState.Stopping))
             supervisor.RequestStop("stopped on request");
-        if (lease.StopAllIfExpired(ForceStopAll))
-            await Task.WhenAll(_supervisors.Select(static supervisor => Task.WhenAny(supervisor.Completion, supervisor.FirstStopFailure)));
+        if (!lease.HandleExpiry(ExpiryHandler.OnExpired)) return;
+        await Task.WhenAll(
+            from supervisor in _supervisors
+            where supervisor.Suspension.Expiry is null
+            select Task.WhenAny(supervisor.Completion, supervisor.FirstStopFailure));
     }
 
     /// <summary>
@@ -99,6 +105,8 @@ internal sealed partial class HeldResources(
             else if (command is KeeperCommand.Stop stop) HandleStopCommand(stop);
             else if (command is KeeperCommand.SetMaintenance maintenance)
                 SetMaintenance(_supervisors.Where(each => each.Record.Hold == maintenance.Hold), maintenance.InMaintenance);
+            else if (command is KeeperCommand.SetExpiryPolicy policy) HandlePolicyCommand(policy);
+            else if (command is KeeperCommand.Resume resume) HandleResumeCommand(resume);
             else if (command is KeeperCommand.Ping) SendEvent(new KeeperEvent.Pong());
             else if (command is KeeperCommand.Leave) _handoverDone?.TrySetResult();
             else if (command is KeeperCommand.AddScanTarget seek && _scanTargets.Count < KeeperDirectory.ResourcesMax)
@@ -133,15 +141,9 @@ internal sealed partial class HeldResources(
             if (_daemonSentVersion) SendEvent(new KeeperEvent.Leaving());
             // Without a daemon, lease expiry stops everything, unless an operator made the lease unlimited.
             var willBeStopped = _daemonEvents is null ? !lease.IsUnlimited : _daemonSentVersion;
-            if (IsEmpty || !willBeStopped) _handoverDone.SetResult();
+            if (HasOnlyUnlimitedSuspensions || !willBeStopped) _handoverDone.SetResult();
             return _handoverDone.Task;
         }
-    }
-
-    /// <summary>Forces all resources to stop immediately because the lease has expired.</summary>
-    public void ForceStopAll()
-    {
-        foreach (var supervisor in _supervisors) supervisor.ForceStop();
     }
 
     private void HandleHello(KeeperCommand.Hello hello, ChannelWriter<KeeperEvent> daemon)
@@ -155,17 +157,20 @@ internal sealed partial class HeldResources(
         ocf.SetNodeName(hello.Node);
         _scanTargets.Clear();
         if (!hello.SupportsMaintenance) SetMaintenance(_supervisors, inMaintenance: false);
+        _daemonSupportsSuspension = hello.SupportsSuspension;
+        if (!hello.SupportsSuspension) DropPolicies();
         log.WriteLine(
             $"node {hello.Node}: daemon connected (incarnation {hello.Boot}{(hello.Version is null ? "" : $", version {hello.Version}")}); "
             + $"resources held: {(IsEmpty ? "none" : string.Join(", ", _supervisors.Select(supervisor => supervisor.Record.Name)))}");
         var held = _supervisors.Select(supervisor =>
             new HeldResourceStatus(
                 supervisor.Record.Name, supervisor.Record.Hold, supervisor.Record.State, supervisor.StateDescription,
-                supervisor.WasStoppedByLeaseExpiry, GetCurrentRecord(supervisor).Exclusive, supervisor.Maintenance.IsSet));
+                supervisor.WasStoppedByLeaseExpiry, GetCurrentRecord(supervisor).Exclusive, supervisor.Maintenance.IsSet,
+            supervisor.Suspension.Policy, supervisor.Suspension.Expiry?.LastValidAt));
         SendEvent(new KeeperEvent.Inventory(
             [.. held, .. _finalStatusByName.Values], KeeperVersion.Text, watchdog.ReliableTimeoutMs, Fences: true,
             SupportsMaintenance: true, ReportsInactive: true, ReportsReadiness: true, SupportsAttributes: true,
-            HasRouters: !routers.IsEmpty, SupportsBalancers: true));
+            HasRouters: !routers.IsEmpty, SupportsBalancers: true, SupportsSuspension: true));
         SendAttributes();
         foreach (var copy in copies.All) SendCopyStatus(copy);
         foreach (var request in ocf.Durable.ListUnanswered()) SendToCurrentDaemon(request);
@@ -201,7 +206,7 @@ internal sealed partial class HeldResources(
         var older = _supervisors.Where(supervisor => supervisor.Record.Name == start.Name).ToList();
         foreach (var supervisor in older) supervisor.RequestStop("was replaced by a newer start");
         // Handle any lease expiry first: resources from the expired lease must stop, and the new hold must not be stopped with them.
-        lease.StopAllIfExpired(ForceStopAll);
+        lease.HandleExpiry(ExpiryHandler.OnExpired);
         if (ValidateStart(start) is { } error)
         {
             RejectStart(start, error, leaseEnded: false);
@@ -350,7 +355,7 @@ internal sealed partial class HeldResources(
                 CompleteHold(
                     new HeldResourceStatus(record.Name, record.Hold, record.State, reason, supervisor.WasStoppedByLeaseExpiry),
                     supervisor.LackedPrerequisites, () => supervisor.HasPrerequisites);
-            if (IsEmpty) _handoverDone?.TrySetResult();
+            if (HasOnlyUnlimitedSuspensions) _handoverDone?.TrySetResult();
         }
     }
 
@@ -415,7 +420,8 @@ internal sealed partial class HeldResources(
         var maintenance = new MaintenanceFlag(record.InMaintenance);
         var resource = types.Create(record, maintenance, () => GetExclusiveFlag(record) is not false);
         resource.OnAddressConflict(ReportWarnings);
-        return new ResourceSupervisor(record, lease.HandledExpiryCount, resource, maintenance, OnStateChanged, time)
+        var suspension = new HoldSuspension(record, resource, lease, children);
+        return new ResourceSupervisor(record, suspension, resource, maintenance, OnStateChanged, time)
         {
             WaitForDaemonWithoutStopOrder = () => _daemonWithoutStopOrder.Task,
         };
@@ -447,7 +453,7 @@ internal sealed partial class HeldResources(
         {
             HoldFile
                 .Create(
-                    [.. _supervisors.Select(supervisor => (GetCurrentRecord(supervisor), supervisor.LeaseExpiryCount))],
+                    [.. _supervisors.Select(supervisor => (GetCurrentRecord(supervisor), supervisor.Suspension.ExpiryCount))],
                     lease.HandledExpiryCount)
                 .Write(stateFile);
             return true;

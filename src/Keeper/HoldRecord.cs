@@ -31,6 +31,14 @@ internal sealed record HoldRecord(
     /// <summary>The persisted value of the <see cref="MaintenanceFlag"/>.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public bool InMaintenance { get; init; }
+
+    /// <summary>What happens when the lease expires; null if the hold is stopped then.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public LeaseExpiryPolicy? ExpiryPolicy { get; init; }
+
+    /// <summary>The directories of the cgroups that a suspension freezes; null if the resource cannot be frozen.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public IReadOnlyList<string>? CgroupsToFreeze { get; init; }
 }
 
 /// <summary>The contents of the keeper's state file, which lists the held resources so that they can outlive this keeper process.</summary>
@@ -50,7 +58,7 @@ internal sealed record HoldFile(string Boot, long Breaks, IReadOnlyList<HoldReco
     /// The keeper may exit after a lease expires but before it has stopped that lease's resources. The file stores the oldest expiry count,
     /// so that the next keeper does not treat those resources as covered by the current lease.
     /// </remarks>
-    /// <param name="held">Each hold, with the number of lease expiries that the keeper had handled when the hold started.</param>
+    /// <param name="held">Each hold, with the number of lease expiries that the keeper had handled when the hold started or resumed.</param>
     /// <param name="handledExpiries">The number of lease expiries that the keeper has handled so far.</param>
     public static HoldFile Create(IReadOnlyList<(HoldRecord Record, long Breaks)> held, long handledExpiries) =>
         new(

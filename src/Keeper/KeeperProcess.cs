@@ -131,14 +131,18 @@ internal static class KeeperProcess
         var scanner = new UnmanagedResourceScanner(options.RuntimeDirectory, interfaces, children, log, types, routers, time);
         var resources = new HeldResources(
             stateFile, lease, new ResourceFactory(options.RuntimeDirectory, page, lease, interfaces, children, log, types, routers, time),
-            scanner, watchdog, ocf.Node, copies, routers, balancers, log, time);
+            scanner, watchdog, ocf.Node, copies, routers, balancers, children, log, time);
+
         // With an unlimited lease an operator has pinned the resources here. No other node takes them over, so no reset is needed.
-        watchdog.Start(SystemdDescriptorStore.GetInheritedDescriptor(), () => !lease.IsExpired, () =>
-            !resources.HasExclusiveResource || lease.IsUnlimited);
+        watchdog.Start(
+            SystemdDescriptorStore.GetInheritedDescriptor(), () => !lease.IsExpired || resources.AreExclusiveResourcesWithinGrace,
+            () => !resources.HasExclusiveResource || lease.IsUnlimited);
         var fencing = new FenceExecutor(options.RuntimeDirectory, lease, children, log, time);
         await fencing.KillOrphanedAgentsAsync();
         await resources.AdoptAsync(previousState.Holds);
-        lease.Start(() => !resources.IsEmpty || fencing.DependsOnLease, resources.ForceStopAll);
+        lease.Start(
+            () => !resources.IsEmpty || fencing.DependsOnLease, resources.ExpiryHandler.OnExpired,
+            resources.ExpiryHandler.StopOverdueHolds);
 
         using var listener = Listen(KeeperDirectory.GetSocketPath(options.RuntimeDirectory), OwnerOnlyFileMode);
         // Not disposed: the server's thread uses the socket until the process exits.

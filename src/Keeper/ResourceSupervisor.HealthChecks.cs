@@ -33,10 +33,11 @@ internal sealed partial class ResourceSupervisor
     private async Task<HealthCheckResult?> WaitUntilHealthyAsync(CancellationToken cancellationToken)
     {
         if (_resource.HealthCheckInterval is not { } interval) return null;
-        var started = _time.GetTimestamp();
+        var (started, lease) = (_time.GetTimestamp(), Suspension.ExpiryCount);
         while (await CheckHealthAsync(cancellationToken) is { Health: not Health.Healthy } result)
         {
             if (result.Health is Health.Exited or Health.CannotCheck) return result;
+            if (lease != Suspension.ExpiryCount) (started, lease) = (_time.GetTimestamp(), Suspension.ExpiryCount);
             if (_time.GetElapsedTime(started) > _resource.StartTimeout)
                 return result with { Message = $"did not become healthy within {_resource.StartTimeout.TotalSeconds} s: {result.Message}" };
             await _resource.WaitForNextCheckAsync(interval < FirstCheckInterval ? interval : FirstCheckInterval, _time, cancellationToken);
@@ -87,6 +88,7 @@ internal sealed partial class ResourceSupervisor
             var elapsed = _time.GetElapsedTime(began);
             if (result.Health == Health.Healthy)
             {
+                RecordCgroupsToFreeze();   // An adopted unit is known only after the first check.
                 if (Problem is not null) SetState(HeldState.Running, "is running");
                 return null;
             }
@@ -106,7 +108,19 @@ internal sealed partial class ResourceSupervisor
         }
     }
 
+    /// <summary>Runs a check while the lease covers the resource. A failure that overlaps a suspension is checked again.</summary>
     private async Task<HealthCheckResult> CheckHealthAsync(CancellationToken cancellationToken)
+    {
+        while (true)
+        {
+            await Suspension.WaitUntilCoveredAsync(cancellationToken);
+            var lease = Suspension.ExpiryCount;
+            var result = await RunHealthCheckAsync(cancellationToken);
+            if (result.Health == Health.Healthy || (Suspension.IsCovered && Suspension.ExpiryCount == lease)) return result;
+        }
+    }
+
+    private async Task<HealthCheckResult> RunHealthCheckAsync(CancellationToken cancellationToken)
     {
         try
         {

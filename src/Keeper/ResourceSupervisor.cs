@@ -1,4 +1,5 @@
 using Membership.Keeper.Resources;
+using Membership.Keeper.Suspension;
 using Membership.KeeperContract;
 using Membership.Linux;
 
@@ -29,26 +30,27 @@ internal sealed partial class ResourceSupervisor
     private readonly IResource _resource;
     private readonly Action<ResourceSupervisor> _onStateChanged;
     private readonly TimeProvider _time;
+    private volatile bool _isForceStopped;
     private readonly TaskCompletionSource<StopCause> _stopRequested = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
-    /// <param name="leaseExpiryCount">The number of lease expiries that the keeper had handled when the resource was started.</param>
     /// <param name="changed">Called after each state change. Calls are never concurrent.</param>
     public ResourceSupervisor(
-        HoldRecord record, long leaseExpiryCount, IResource resource, MaintenanceFlag maintenance, Action<ResourceSupervisor> changed,
+        HoldRecord record, HoldSuspension suspension, IResource resource, MaintenanceFlag maintenance, Action<ResourceSupervisor> changed,
         TimeProvider time)
     {
-        (Record, LeaseExpiryCount, Maintenance) = (record, leaseExpiryCount, maintenance);
+        (Record, Suspension, Maintenance) = (record, suspension, maintenance);
         (_resource, _onStateChanged, _time) = (resource, changed, time);
     }
 
-    /// <summary>Whether failed health checks are only reported. Stop requests and lease expiry apply regardless.</summary>
+    /// <summary>Whether failed health checks are only reported. Stop requests apply regardless.</summary>
     public MaintenanceFlag Maintenance { get; }
 
     /// <summary>Returns a task that completes once the connected daemon is one that sends no stop command for a failed resource.</summary>
     public Func<Task> WaitForDaemonWithoutStopOrder { get; init; } = static () => Task.CompletedTask;
 
-    /// <summary>The number of lease expiries that the keeper had handled when the resource was started.</summary>
-    public long LeaseExpiryCount { get; }
+    public HoldSuspension Suspension { get; }
+
+    public bool IsStopRequested => _stopRequested.Task.IsCompleted;
 
     /// <summary>The state to persist, so that a restarted keeper can adopt the resource.</summary>
     public HoldRecord Record { get; private set; }
@@ -56,7 +58,7 @@ internal sealed partial class ResourceSupervisor
     /// <summary>A description of the resource's current state for the operator.</summary>
     public string StateDescription { get; private set; } = "is starting";
 
-    /// <summary>Whether the resource was stopped because the lease expired.</summary>
+    /// <summary>Whether the lease had expired, and had not been confirmed for the resource since, when it stopped.</summary>
     public bool WasStoppedByLeaseExpiry { get; private set; }
 
     /// <summary>
@@ -87,9 +89,19 @@ internal sealed partial class ResourceSupervisor
             reason, Failed: false, LeaseEnded: false,
             timeoutMs is { } changed ? TimeSpan.FromMilliseconds(Math.Clamp(changed, 0, HeldResources.StopTimeoutMsMax)) : StopTimeout));
 
+    /// <summary>Suspends the resource because the lease has expired. Returns false if it must be stopped instead.</summary>
+    public bool TrySuspend(LeaseExpiry expiry) => !_isForceStopped && Suspension.TrySuspend(Record, expiry);
+
+    /// <summary>Stops a suspended resource. One that has kept running gets its stop timeout.</summary>
+    public void StopAfterGrace() =>
+        _stopRequested.TrySetResult(new StopCause(
+            "was stopped because this node's lease expired, and did not return within the grace", Failed: true, LeaseEnded: true,
+            StopTimeout));
+
     /// <summary>Forces the resource to stop immediately, in any state, because the lease has expired.</summary>
     public void ForceStop()
     {
+        _isForceStopped = true;
         _stopRequested.TrySetResult(
             new StopCause("was stopped because this node's lease expired", Failed: true, LeaseEnded: true, TimeSpan.Zero));
         _resource.ForceStop();
@@ -114,10 +126,11 @@ internal sealed partial class ResourceSupervisor
     {
         await Task.WhenAny(predecessors, _stopRequested.Task);
         var cause = _stopRequested.Task.IsCompleted && !isAdopted ? await _stopRequested.Task : await RunAsync(isAdopted);
+        Suspension.BeginStop();
         SetState(HeldState.Stopping, cause.Reason);
         var details = cause is { Failed: true, LeaseEnded: false } ? Task.Run(_resource.ReadFailureDetailsAsync) : Task.FromResult("");
         await StopAsync(cause);
-        WasStoppedByLeaseExpiry = cause.LeaseEnded;
+        WasStoppedByLeaseExpiry = cause.LeaseEnded || !Suspension.IsCovered;
         LackedPrerequisites = cause is { Failed: true, LeaseEnded: false } && await IsPrerequisiteMissingAsync();
         SetState(cause.Failed ? HeldState.Failed : HeldState.Stopped, cause.Reason + await details);
         if (ControlGroup.Find(Record.Group) is { } group) await group.RemoveAsync(_time);
@@ -206,6 +219,7 @@ internal sealed partial class ResourceSupervisor
 
             var maintenanceChange = Maintenance.NextChange;
             var inMaintenance = Maintenance.IsSet;
+            RecordCgroupsToFreeze();
             if (startFailure is null) SetState(HeldState.Running, "is running");
             else if (inMaintenance) ReportFailureInMaintenance(startFailure);
             else return startFailure.Message;
@@ -225,6 +239,12 @@ internal sealed partial class ResourceSupervisor
             // An unexpected exception fails only this resource. The others keep running.
             return $"failed because of an internal error in the keeper; please report it: {e}";
         }
+    }
+
+    private void RecordCgroupsToFreeze()
+    {
+        if (Record.CgroupsToFreeze is null && _resource.FindCgroupsToFreeze() is [_, ..] groups)
+            Record = Record with { CgroupsToFreeze = [.. groups.Select(static group => group.Path)] };
     }
 
     private void SetState(HeldState state, string reason)

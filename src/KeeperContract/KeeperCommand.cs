@@ -11,6 +11,8 @@ namespace Membership.KeeperContract;
 [JsonDerivedType(typeof(Start), "start")]
 [JsonDerivedType(typeof(Stop), "stop")]
 [JsonDerivedType(typeof(SetMaintenance), "maintenance")]
+[JsonDerivedType(typeof(SetExpiryPolicy), "expiry-policy")]
+[JsonDerivedType(typeof(Resume), "resume")]
 [JsonDerivedType(typeof(Leave), "leave")]
 [JsonDerivedType(typeof(AddScanTarget), "seek")]
 [JsonDerivedType(typeof(Scan), "look")]
@@ -48,9 +50,17 @@ public abstract record KeeperCommand
     /// its request. If not, the keeper ends all maintenance, because this daemon never would.
     /// </param>
     /// <param name="SupportsAttributes">Whether the daemon understands <see cref="KeeperEvent.TransientAttributes"/>.</param>
+    /// <param name="SupportsSuspension">
+    /// Whether the daemon understands <see cref="KeeperEvent.Suspended"/>. If not, the keeper stops what is suspended and drops all
+    /// policies, because this daemon would never resume anything.
+    /// </param>
     public sealed record Hello(
-        string Node, string Boot, string? Version = null, bool SupportsMaintenance = false, bool SupportsAttributes = false)
-        : KeeperCommand;
+        string Node,
+        string Boot,
+        string? Version = null,
+        bool SupportsMaintenance = false,
+        bool SupportsAttributes = false,
+        bool SupportsSuspension = false) : KeeperCommand;
 
     /// <summary>Starts a resource, after stopping any earlier hold (run) of the same resource.</summary>
     /// <remarks>
@@ -101,6 +111,19 @@ public abstract record KeeperCommand
     /// <param name="Hold">The hold ID from the start command. An unknown ID is ignored.</param>
     /// <param name="InMaintenance">True while an operator has put the resource on hold.</param>
     public sealed record SetMaintenance(string Name, ulong Hold, bool InMaintenance) : KeeperCommand;
+
+    /// <summary>
+    /// Sets what happens to a hold when the lease expires; without a policy it is stopped. The response is
+    /// <see cref="KeeperEvent.ExpiryPolicySet"/>. A suspended hold keeps its policy until it is resumed. An unknown hold is ignored.
+    /// </summary>
+    public sealed record SetExpiryPolicy(string Name, ulong Hold, LeaseExpiryPolicy Policy) : KeeperCommand;
+
+    /// <summary>
+    /// Ends a hold's suspension. The response is <see cref="KeeperEvent.Resumed"/>, or <see cref="KeeperEvent.Suspended"/> if the lease has
+    /// expired again. A hold that is stopping stays so.
+    /// </summary>
+    /// <param name="Breaks">The lease expiry count when the command was issued, as in <see cref="Start"/>.</param>
+    public sealed record Resume(string Name, ulong Hold, long Breaks) : KeeperCommand;
 
     /// <summary>
     /// The response to <see cref="KeeperEvent.Leaving"/>: no more stop commands will follow. Resources still held keep running, because an

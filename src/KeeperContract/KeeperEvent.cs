@@ -9,6 +9,9 @@ namespace Membership.KeeperContract;
 [JsonDerivedType(typeof(Inventory), "holding")]
 [JsonDerivedType(typeof(Running), "running")]
 [JsonDerivedType(typeof(Stopped), "stopped")]
+[JsonDerivedType(typeof(ExpiryPolicySet), "expiry-policy-set")]
+[JsonDerivedType(typeof(Suspended), "suspended")]
+[JsonDerivedType(typeof(Resumed), "resumed")]
 [JsonDerivedType(typeof(Rejected), "rejected")]
 [JsonDerivedType(typeof(Leaving), "leaving")]
 [JsonDerivedType(typeof(ScanResult), "seen")]
@@ -51,6 +54,7 @@ public abstract record KeeperEvent
     /// </param>
     /// <param name="HasRouters">Whether the keeper has routers from an earlier <see cref="KeeperCommand.SetRouters"/>.</param>
     /// <param name="SupportsBalancers">Whether the keeper supports <see cref="KeeperCommand.SetBalancers"/>.</param>
+    /// <param name="SupportsSuspension">Whether the keeper supports <see cref="KeeperCommand.SetExpiryPolicy"/>.</param>
     public sealed record Inventory(
         IReadOnlyList<HeldResourceStatus> Resources,
         string? Version = null,
@@ -61,7 +65,22 @@ public abstract record KeeperEvent
         bool ReportsReadiness = false,
         bool SupportsAttributes = false,
         bool HasRouters = false,
-        bool SupportsBalancers = false) : KeeperEvent;
+        bool SupportsBalancers = false,
+        bool SupportsSuspension = false) : KeeperEvent;
+
+    /// <summary>Reports that a policy applies, and that the next keeper would find it.</summary>
+    public sealed record ExpiryPolicySet(string Name, ulong Hold, LeaseExpiryPolicy Policy) : KeeperEvent;
+
+    /// <summary>Reports that a hold has outlasted the lease, and waits for <see cref="KeeperCommand.Resume"/> or a stop.</summary>
+    /// <param name="CoveredAtNs">
+    /// A time on the <see cref="LeasePage.MonotonicNowNs"/> clock up to which the lease covered the hold without a break; 0 if unknown.
+    /// </param>
+    public sealed record Suspended(string Name, ulong Hold, long CoveredAtNs) : KeeperEvent;
+
+    /// <summary>Reports that a suspension has ended.</summary>
+    /// <param name="SuspendedMs">The time in milliseconds since the lease expired.</param>
+    /// <param name="GraceMs">The time after which the hold would have been stopped, or null.</param>
+    public sealed record Resumed(string Name, ulong Hold, long SuspendedMs, long? GraceMs) : KeeperEvent;
 
     /// <summary>
     /// The complete set of this node's transient attributes, sent after <see cref="Inventory"/> and after each change. Sent only to a
@@ -207,8 +226,18 @@ public enum PowerState
 /// <param name="LeaseEnded">True if the resource is no longer held because the lease expired.</param>
 /// <param name="Exclusive">The latest exclusive flag that the keeper received. Null if the keeper is older or never received one.</param>
 /// <param name="InMaintenance">Whether the hold is in maintenance (<see cref="KeeperCommand.SetMaintenance"/>).</param>
+/// <param name="Policy">The hold's policy, or null if it has none.</param>
+/// <param name="CoveredAtNs">As in <see cref="KeeperEvent.Suspended"/>; null unless the hold is suspended.</param>
 public sealed record HeldResourceStatus(
-    string Name, ulong Hold, HeldState State, string Reason, bool LeaseEnded, bool? Exclusive = null, bool InMaintenance = false);
+    string Name,
+    ulong Hold,
+    HeldState State,
+    string Reason,
+    bool LeaseEnded,
+    bool? Exclusive = null,
+    bool InMaintenance = false,
+    [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] LeaseExpiryPolicy? Policy = null,
+    [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] long? CoveredAtNs = null);
 
 /// <summary>The lifecycle state of a hold (one run of a resource).</summary>
 [JsonConverter(typeof(JsonStringEnumConverter<HeldState>))]

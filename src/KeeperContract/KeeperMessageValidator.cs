@@ -19,12 +19,17 @@ internal static class KeeperMessageValidator
         KeeperEvent.TransientAttributes attributes => TransientAttributeLimits.IsValid(attributes.Values),
         KeeperCommand.OrderCopy order => Enum.IsDefined(order.Action) && order.Notification?.Values.Contains(null) != true,
         KeeperEvent.CopyObserved copy => Enum.IsDefined(copy.Data.Activity),
-        KeeperEvent.Inventory holding => holding.Resources.All(static resource => Enum.IsDefined(resource.State)),
+        KeeperEvent.Inventory holding => holding.Resources.All(static each => Enum.IsDefined(each.State) && IsValid(each.Policy)),
+        KeeperCommand.SetExpiryPolicy set => IsValid(set.Policy),
+        KeeperEvent.ExpiryPolicySet set => IsValid(set.Policy),
         KeeperEvent.Readiness readiness => readiness.NotReady.All(static each => Enum.IsDefined(each.Fault)),
         KeeperEvent.Troubled troubled => Enum.IsDefined(troubled.Trouble),
         KeeperEvent.FenceResult powered => Enum.IsDefined(powered.State),
         _ => true,
     };
+
+    private static bool IsValid(LeaseExpiryPolicy? policy) =>
+        policy is null || (Enum.IsDefined(policy.Action) && policy.GraceMs is null or (>= 0 and <= LeaseExpiryPolicy.GraceMsMax));
 
     private static bool IsValid(FenceDeviceSpec device) =>
         device.Parameters.Values.Concat(device.SecretFiles?.Values ?? []).All(static value => value is not null);

@@ -54,6 +54,40 @@ public sealed class ControlGroup
         }
     }
 
+    /// <summary>Whether the cgroup has been told to freeze. False if it no longer exists.</summary>
+    public bool IsFrozen
+    {
+        get
+        {
+            try
+            {
+                return File.ReadAllText(FreezeFilePath) is ['1', ..];
+            }
+            catch (IOException)
+            {
+                return false;
+            }
+        }
+    }
+
+    private string FreezeFilePath => System.IO.Path.Combine(Path, "cgroup.freeze");
+
+    /// <summary>Freezes or thaws the cgroup and its descendants. Returns false if the kernel refuses.</summary>
+    /// <remarks>A process that is in a system call when it is frozen completes that call first, as it would if it were killed.</remarks>
+    public bool TrySetFrozen(bool isFrozen)
+    {
+        try
+        {
+            using var file = File.OpenHandle(FreezeFilePath, FileMode.Open, FileAccess.Write, FileShare.ReadWrite);
+            RandomAccess.Write(file, isFrozen ? "1"u8 : "0"u8, fileOffset: 0);
+            return true;
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            return false;
+        }
+    }
+
     /// <summary>Creates a cgroup below this process's own. Returns null if that is not possible.</summary>
     /// <param name="prefix">The name prefix, which identifies the cgroup's purpose.</param>
     /// <param name="id">An ID that is unique among this process's cgroups with that prefix.</param>

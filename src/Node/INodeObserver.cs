@@ -126,6 +126,16 @@ public interface INodeObserver
     {
     }
 
+    /// <summary>Sets what the keeper does when the lease expires. It answers through <see cref="MembershipNode.OnLapsePolicySet"/>.</summary>
+    void SetLapsePolicy(string name, ulong startNumber, LapsePolicy policy)
+    {
+    }
+
+    /// <inheritdoc cref="IFailoverEffects.ResumeResource"/>
+    void ResumeResource(string name, ulong startNumber)
+    {
+    }
+
     /// <summary>Gives the keeper an order for a local copy. The result goes to <see cref="MembershipNode.OnCopyStatus"/>.</summary>
     /// <param name="name">The name of the resource, without the node.</param>
     /// <param name="startNumber">The start of the copy.</param>

@@ -166,6 +166,9 @@ internal sealed class LayerEffectRouter(
         Promises.StopRequesting();
     }
 
+    /// <inheritdoc cref="TotemNode.EndHoldDown"/>
+    public void EndHoldDown(NodeId node) => totem.EndHoldDown(_now, node);
+
     /// <summary>Handles the renewal of a lease that is in use. The ring then no longer holds an idle token for long.</summary>
     public void LeaseRenewed(Instant until)
     {

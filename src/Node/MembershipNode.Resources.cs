@@ -157,6 +157,28 @@ public sealed partial class MembershipNode
         EndInput();
     }
 
+    /// <inheritdoc cref="RideThrough.SetGrace"/>
+    public void SetGrace(TimeSpan grace) => _resources.Failover.RideThrough.SetGrace(grace);
+
+    /// <inheritdoc cref="RideThrough.OnKeeperConnected"/>
+    public void SetKeeperCanSuspend(bool canSuspend) => _resources.Failover.RideThrough.OnKeeperConnected(canSuspend);
+
+    /// <inheritdoc cref="RideThrough.OnPolicySet"/>
+    public void OnLapsePolicySet(Instant now, string name, ulong startNumber, LapsePolicy policy, INodeEffects effects)
+    {
+        BeginInput(now, effects);
+        _resources.Failover.RideThrough.OnPolicySet(name, startNumber, policy);
+        EndInput();
+    }
+
+    /// <summary>Reports that the keeper has suspended a resource. See <see cref="RideThrough.OnSuspended"/>.</summary>
+    public void OnResourceSuspended(Instant now, string name, ulong startNumber, Instant coveredAt, INodeEffects effects)
+    {
+        BeginInput(now, effects);
+        _resources.Failover.RideThrough.OnSuspended(name, startNumber, coveredAt);
+        EndInput();
+    }
+
     /// <summary>Reports that a resource held by the keeper is not running normally.</summary>
     public void OnResourceTroubled(Instant now, Operation.Troubled troubled, INodeEffects effects)
     {

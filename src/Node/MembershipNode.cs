@@ -43,6 +43,9 @@ public sealed record NodeStartOptions(
     /// <summary>The resources defined in this node's configuration file.</summary>
     public IReadOnlyList<ResourceSpec> Resources { get; init; } = [];
 
+    /// <summary>The value of <c>timing.grace</c>.</summary>
+    public TimeSpan Grace { get; init; }
+
     /// <summary>The approximate size in bytes of each chunk of a large table's snapshot.</summary>
     public int SnapshotChunkBytes { get; init; } = 60_000;
 
@@ -94,6 +97,7 @@ public sealed partial class MembershipNode : IDisposable
         var tables = new ReplicationOptions { Self = start.Totem.Self, SupportedProtocolVersion = start.Quorum.SupportedProtocolVersion };
         _resources = new ResourceReplica(tables, start.Incarnation.ShortId, start.Resources, start.PersistedTables, start.DecisionRecorder);
         _resources.Failover.FileStatus = _quorum;
+        SetGrace(start.Grace);
         _locks = new LockReplica(
             tables with { SnapshotChunkBytes = start.SnapshotChunkBytes, PendingOperationsMax = start.PendingLockOperationsMax },
             start.Incarnation.ShortId, _resources.Failover, start.Totem.MessageBytesMax, start.PersistedTables?.LockRestartLeases);

@@ -8,6 +8,7 @@ namespace Membership.Node;
 internal sealed class ResourceReplica : TableReplica, IFailoverEffects
 {
     private readonly DecisionLog? _decisionLog;
+    private Instant _now;
 
     /// <param name="options">The replication settings.</param>
     /// <param name="incarnation">The short id of this incarnation.</param>
@@ -37,6 +38,7 @@ internal sealed class ResourceReplica : TableReplica, IFailoverEffects
 
     public override void BeginInput(Instant now)
     {
+        _now = now;
         if (_decisionLog is not null) _decisionLog.Now = now;
     }
 
@@ -83,6 +85,7 @@ internal sealed class ResourceReplica : TableReplica, IFailoverEffects
     {
         base.LeaseRenewed(until);
         Router.Observer.LeaseRenewed(until);
+        Failover.RideThrough.OnLeaseRenewed(_now, until);
     }
 
     void IFailoverEffects.StartResource(ResourceSpec spec, ulong startNumber) => Router.Observer.StartResource(spec, startNumber);
@@ -92,6 +95,13 @@ internal sealed class ResourceReplica : TableReplica, IFailoverEffects
 
     void IFailoverEffects.SetResourceHold(string name, ulong startNumber, bool isOnHold) =>
         Router.Observer.SetResourceHold(name, startNumber, isOnHold);
+
+    void IFailoverEffects.SetLapsePolicy(string name, ulong startNumber, LapsePolicy policy) =>
+        Router.Observer.SetLapsePolicy(name, startNumber, policy);
+
+    void IFailoverEffects.ResumeResource(string name, ulong startNumber) => Router.Observer.ResumeResource(name, startNumber);
+
+    void IFailoverEffects.EndHoldDown(NodeId node) => Router.EndHoldDown(node);
 
     void IFailoverEffects.RunActivityProbe(ActivityProbe probe) => Router.Observer.RunActivityProbe(probe);
 

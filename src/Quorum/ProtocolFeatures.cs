@@ -30,4 +30,7 @@ public static class ProtocolFeatures
 {
     /// <summary>A node extends its lease with the promises of a quorum while the token is late.</summary>
     public const uint Promises = ProtocolVersions.V5;
+
+    /// <summary>The end of a lease suspends instances, and fencing and promotion wait for the grace.</summary>
+    public const uint Grace = ProtocolVersions.V5;
 }

@@ -109,6 +109,16 @@ public sealed partial class TotemNode
         _excludedNodes -= flapping;
     }
 
+    /// <summary>Lets a flapping node rejoin as soon as it is reachable. This only moves a timer.</summary>
+    public void EndHoldDown(Instant now, NodeId node)
+    {
+        if (!IsRunning || !_nodes.TryGetPosition(node, out var position) || !_peers[position].FlapDamping.AwaitsStableLinks) return;
+        _peers[position].FlapDamping.OnAdmitted();
+        if (_peers[position].ExcludedUntil <= now) return;
+        _peers[position].ExcludedUntil = now;
+        _timers.Arm(TotemTimer.HoldDown, now);
+    }
+
     /// <summary>Excludes a node from new memberships for the given time.</summary>
     private void ExcludeNodeTemporarily(Instant now, int position, TimeSpan time, ITotemEffects effects)
     {

@@ -77,7 +77,7 @@ internal static class CanonicalConfigurationParser
             .Where(static words => words is ["node", _, _, ..])
             .ToLookup(static words => words[1], static words => words[2]);
         List<YamlEntry> file = [ToYamlEntry("key_file", ToStringScalar("none"))];
-        List<YamlEntry> quorum = [];
+        List<YamlEntry> timing = [], quorum = [];
         List<YamlNode> nodes = [];
         foreach (var line in lines)
         {
@@ -89,11 +89,12 @@ internal static class CanonicalConfigurationParser
                     file.Add(ToYamlEntry("cluster", ToStringScalar(name)));
                     break;
                 case ["timing", var token, var consensus, var linkDown]:
-                    file.Add(ToYamlEntry(
-                        "timing",
-                        ToYamlMap(
-                            ToYamlEntry("token", ToDurationScalar(token)), ToYamlEntry("consensus", ToDurationScalar(consensus)),
-                            ToYamlEntry("link_down", ToDurationScalar(linkDown)))));
+                    timing.AddRange(
+                        ToYamlEntry("token", ToDurationScalar(token)), ToYamlEntry("consensus", ToDurationScalar(consensus)),
+                        ToYamlEntry("link_down", ToDurationScalar(linkDown)));
+                    break;
+                case ["grace", var grace]:
+                    timing.Add(ToYamlEntry("grace", ToDurationScalar(grace)));
                     break;
                 case ["links", var policy, var priorities, var datagram]:
                     file.AddRange(
@@ -143,6 +144,7 @@ internal static class CanonicalConfigurationParser
         }
 
         error = "";
+        file.Add(ToYamlEntry("timing", ToYamlMap([.. timing])));
         return ToYamlMap([.. file, ToYamlEntry("quorum", ToYamlMap([.. quorum])), ToYamlEntry("nodes", ToYamlList(nodes))]);
 
         YamlNode TieBreaker(string kind, string preferred) =>

@@ -162,7 +162,11 @@ internal sealed record ClusterConfiguration
                     new FenceTarget(
                         node.Id, node.MaxFencingTime, node.StaysOffAfterFencing) { Devices = FenceSettingsFormatter.Format(node) }),
         ],
-        Fencing.Delay, Fencing.FencesForBlockedLocks);
+        Fencing.Delay, Fencing.FencesForBlockedLocks)
+    {
+        IsUrgentInPair = Fencing.FencesForBlockedLocks
+            || Resources.Any(static resource => resource is { CopyOf: not null, Capabilities.CopiesShareLocks: true }),
+    };
 
     /// <summary>
     /// Returns a copy with the fence devices, watchdogs, fencing settings and node attributes of another file. These are not part of the
@@ -251,6 +255,18 @@ internal sealed record TimingConfiguration(string Profile, TimeSpan TokenTimeout
     public static readonly TimingConfiguration Lan =
         new("lan", TimeSpan.FromMilliseconds(1000), TimeSpan.FromMilliseconds(1200), TimeSpan.FromMilliseconds(600));
     public static readonly TimingConfiguration Wan = new("wan", TimeSpan.FromSeconds(5), TimeSpan.FromSeconds(6), TimeSpan.FromSeconds(3));
+
+    /// <summary>The value of <c>timing.grace</c> if it differs from the default for these timeouts; otherwise null.</summary>
+    public TimeSpan? CustomGrace { get; init; }
+
+    /// <summary>How long a node may be without its lease before it is fenced, or its suspended resources are stopped.</summary>
+    public TimeSpan Grace => CustomGrace ?? DefaultGrace;
+
+    /// <summary>The grace of the fastest profile that is at least as slow as these timeouts. Slower ones get more.</summary>
+    public TimeSpan DefaultGrace => TimeSpan.FromSeconds(
+        LinkDownTimeout <= Fast.LinkDownTimeout ? 2
+        : LinkDownTimeout <= Lan.LinkDownTimeout ? 8
+        : Math.Max(20, Math.Ceiling(4 * LinkDownTimeout.TotalSeconds)));
 
     /// <summary>The predefined profile that has the same timeouts, or this instance if there is none.</summary>
     public TimingConfiguration MatchingProfile =>

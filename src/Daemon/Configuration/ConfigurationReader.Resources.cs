@@ -19,7 +19,7 @@ internal sealed partial class ConfigurationReader
     [
         "name", "type", .. KeysByResourceType.SelectMany(static each => each.Words).Distinct(),
         "prefer", "only", "with", "after", "apart_from", "failback", "restarts", "stop_timeout", "probes", "exclusive", "split",
-        "on_stop_failure", "copies", "with_copy", "needs",
+        "on_stop_failure", "copies", "with_copy", "needs", "freeze",
     ];
 
     // The line on which each resource name first appears, for reporting duplicates.
@@ -101,6 +101,7 @@ internal sealed partial class ConfigurationReader
                 "stop_timeout", TimeSpan.FromMilliseconds(100), TimeSpan.FromHours(1), ResourceSpec.StopTimeoutDefault),
             Probes = [.. ReadCommandLines(map, "probes").Select(static words => string.Join(' ', words)).Distinct()],
             Exclusive = isExclusive,
+            MustNotFreeze = !map.ReadBool("freeze", true),
             ServesBothPartitions = map.ReadChoice("split", false, ("serve-both", true)),
             FencesOnStopFailure = map.ReadChoice("on_stop_failure", isExclusive, ("fence", true), ("block", false)),
         };

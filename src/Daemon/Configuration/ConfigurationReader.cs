@@ -149,7 +149,7 @@ internal sealed partial class ConfigurationReader
             return file.ReadChoice(
                 "timing", TimingConfiguration.Lan, ("fast", TimingConfiguration.Fast), ("lan", TimingConfiguration.Lan),
                 ("wan", TimingConfiguration.Wan));
-        var map = file.ReadMap("timing", "", "token", "consensus", "link_down")!;   // the check above ensures that timing is a map
+        var map = file.ReadMap("timing", "", "token", "consensus", "link_down", "grace")!;   // not null: timing is a map
         var errorsBefore = _errors.Errors.Count;
         var token = map.ReadDuration(
             "token", TimeSpan.FromMilliseconds(ConfigurationLimits.TokenTimeoutMinMs),
@@ -167,7 +167,10 @@ internal sealed partial class ConfigurationReader
                 "link_down",
                 $"is {Units.Format(linkDown)}, above 0.75 x token ({Units.Format(token * 0.75)}). "
                 + $"Lower it, or delete the line (default 0.6 x token).");
-        return new TimingConfiguration(TimingConfiguration.CustomProfileName, token, consensus, linkDown);
+        var timing = new TimingConfiguration(TimingConfiguration.CustomProfileName, token, consensus, linkDown);
+        var grace = TimeSpan.FromMilliseconds(   // the keeper counts whole milliseconds
+            (long)map.ReadDuration("grace", TimeSpan.Zero, TimeSpan.FromHours(1), timing.DefaultGrace).TotalMilliseconds);
+        return grace == timing.DefaultGrace ? timing : timing with { CustomGrace = grace };
     }
 
     private static int[] ReadLinkPriorities(YamlMapBinder file, int linkCount)

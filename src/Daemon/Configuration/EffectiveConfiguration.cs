@@ -24,6 +24,7 @@ internal static class EffectiveConfiguration
         yield return DurationSetting("timing.token", c.Timing.TokenTimeout);
         yield return DurationSetting("timing.consensus", c.Timing.ConsensusTimeout);
         yield return DurationSetting("timing.link_down", c.Timing.LinkDownTimeout);
+        yield return DurationSetting("timing.grace", c.Timing.Grace);
         yield return DurationSetting("derived.join_pace", c.Timing.JoinInterval);
         yield return DurationSetting("derived.token_retransmit", c.Timing.TokenRetransmitInterval);
         yield return DurationSetting("derived.held_token_pace", c.Timing.TokenRetransmitInterval);

@@ -42,6 +42,7 @@ internal static class ResourceSettingsFormatter
             $" exclusive {(resource.Exclusive ? "true" : "false")}{(resource.ServesBothPartitions ? " split serve-both" : "")}");
         if (resource.FencesOnStopFailure != resource.Exclusive)
             text.Append(CultureInfo.InvariantCulture, $" on_stop_failure {FormatStopFailurePolicy(resource)}");
+        if (resource.MustNotFreeze) text.Append(" freeze false");
         text.Append(CultureInfo.InvariantCulture, $" {resource.Settings}");
         if (resource.Router is { } router) Append("router", [router]);
         return text.ToString();
@@ -76,6 +77,7 @@ internal static class ResourceSettingsFormatter
         ["exclusive"] = resource.Exclusive,
         ["split"] = resource.ServesBothPartitions ? "serve-both" : null,
         ["on_stop_failure"] = FormatStopFailurePolicy(resource),
+        ["freeze"] = !resource.MustNotFreeze,
     };
 
     private static ResourceSpec Redact(ResourceSpec resource) =>

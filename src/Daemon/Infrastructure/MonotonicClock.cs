@@ -26,4 +26,7 @@ internal sealed class MonotonicClock
     /// on the same host.
     /// </summary>
     public long ToMonotonicNanoseconds(Instant instant) => instant.Nanoseconds + _origin;
+
+    /// <summary>Converts CLOCK_MONOTONIC nanoseconds to an instant, which is negative for a time before this clock was created.</summary>
+    public Instant ToInstant(long nanoseconds) => new(nanoseconds - _origin);
 }

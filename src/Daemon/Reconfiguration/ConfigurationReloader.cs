@@ -269,19 +269,15 @@ internal sealed class ConfigurationReloader(
         var isKnown = resources.IsPrimary || resources.ConfigurationDigest != 0;
         return ConfigurationDifferences.Compare(
             file,
-            isKnown ? [.. resources.Resources.Select(resource => WithLocalStopFailurePolicy(resource.Spec))] : LastValidFile.Resources,
+            isKnown ? [.. resources.Resources.Select(resource => WithLocalSettings(resource.Spec))] : LastValidFile.Resources,
             file.Resources);
     }
 
-    /// <summary>
-    /// Fills in whether a failed stop triggers fencing. That setting is not replicated; each node takes it from its own file.
-    /// </summary>
-    private ResourceSpec WithLocalStopFailurePolicy(ResourceSpec spec) =>
-        spec with
-        {
-            FencesOnStopFailure = LastValidFile.Resources.FirstOrDefault(own => own.Name == spec.Name)?.FencesOnStopFailure
-                ?? spec.Exclusive,
-        };
+    /// <summary>Fills in the settings that are not replicated, which each node takes from its own file.</summary>
+    private ResourceSpec WithLocalSettings(ResourceSpec spec) =>
+        LastValidFile.Resources.FirstOrDefault(each => each.Name == spec.Name) is { } own
+            ? spec with { FencesOnStopFailure = own.FencesOnStopFailure, MustNotFreeze = own.MustNotFreeze }
+            : spec with { FencesOnStopFailure = spec.Exclusive };
 
     /// <summary>Returns true if a setting takes effect without a restart, either by cluster-wide agreement or on each reload.</summary>
     private static bool IsReloadable(string setting) => setting.Split('.')[0] is "nodes" or "quorum" or "timing" or "fencing";

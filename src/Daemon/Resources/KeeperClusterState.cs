@@ -29,7 +29,9 @@ internal static class KeeperClusterState
     /// <summary>Returns a member's transient attributes. Outside a primary view they are out of date, so there are none.</summary>
     public static Dictionary<string, string> GetTransientAttributes(FailoverState state, NodeId node) =>
         state.IsPrimary && state.Attributes.TryGetValue(node, out var attributes)
-            ? attributes.DistinctBy(static each => each.Name).ToDictionary(static each => each.Name, static each => each.Value)
+            ? attributes.DistinctBy(static each => each.Name)
+                .TakeLast(TransientAttributeLimits.CountMax)   // the daemon's own mark may exceed the limit
+                .ToDictionary(static each => each.Name, static each => each.Value)
             : [];
 
     public static NodeAttribute[] Convert(KeeperEvent.TransientAttributes attributes) =>

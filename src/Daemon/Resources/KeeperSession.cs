@@ -117,7 +117,8 @@ internal sealed class KeeperSession(
         {
             var commands = feed.ResetCommandQueue();
             var hello =
-                new KeeperCommand.Hello(node, incarnationId, DaemonVersion.Text, SupportsMaintenance: true, SupportsAttributes: true);
+                new KeeperCommand.Hello(
+                node, incarnationId, DaemonVersion.Text, SupportsMaintenance: true, SupportsAttributes: true, SupportsSuspension: true);
             if (!await link.SendAsync(hello, cancellationToken)) return false;
             using var ended = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
             var clusterState = CreateStatePublisher?.Invoke(link);
@@ -183,6 +184,7 @@ internal sealed class KeeperSession(
     private void BeginProbing(RingLoop loop, KeeperEvent.Inventory keeper, TaskCompletionSource firstProbe)
     {
         var scans = feed.OnKeeperConnected(keeper);
+        loop.Node.SetKeeperCanSuspend(keeper.SupportsSuspension);
         if (!keeper.ReportsReadiness) loop.Node.OnReadiness(loop.Now, [], loop);
         if (!keeper.SupportsAttributes) loop.Node.OnAttributes(loop.Now, [], loop);
         loop.Node.OnKeeperConnected(loop.Now, loop);
@@ -343,6 +345,15 @@ internal sealed class KeeperSession(
                     loop => loop.Node.OnResourceTroubled(
                         loop.Now, new Operation.Troubled(troubled.Name, troubled.Hold, ToTrouble(troubled.Trouble), troubled.Reason), loop),
                     cancellationToken);
+            case KeeperEvent.ExpiryPolicySet set:
+                return host.InvokeAsync(
+                    loop => loop.Node.OnLapsePolicySet(loop.Now, set.Name, set.Hold, KeeperLapseMessages.Convert(set.Policy), loop),
+                    cancellationToken);
+            case KeeperEvent.Suspended suspended:
+                return host.InvokeAsync(
+                    loop => ReportSuspension(loop, suspended.Name, suspended.Hold, suspended.CoveredAtNs), cancellationToken);
+            case KeeperEvent.Resumed:
+                return Task.CompletedTask;
             case KeeperEvent.PrerequisitesRestored possible:
                 return host.InvokeAsync(loop => loop.Node.OnResourcePossible(loop.Now, possible.Name, loop), cancellationToken);
             case KeeperEvent.Readiness readiness:
@@ -382,12 +393,20 @@ internal sealed class KeeperSession(
             .Select(resource =>
                 new Failover.HeldResource(
                     self, resource.Name, resource.Hold, resource.State == HeldState.Running)
-                { IsExclusive = resource.Exclusive, IsOnHold = resource.InMaintenance });
+                { IsExclusive = resource.Exclusive, IsOnHold = resource.InMaintenance, Policy = KeeperLapseMessages.Convert(resource.Policy) });
         loop.Node.OnKeeper(loop.Now, [.. held, .. feed.Consumers?.HeldResources ?? []], loop);
+        foreach (var resource in holding.Resources)
+        {
+            if (resource.CoveredAtNs is { } coveredAt) ReportSuspension(loop, resource.Name, resource.Hold, coveredAt);
+        }
+
         foreach (var confirmation in feed.TakeRecoveredConfirmations())
             loop.Node.Operate(loop.Now, ToOperation(confirmation), loop);
         _firstReport.TrySetResult();
     }
+
+    private static void ReportSuspension(RingLoop loop, string name, ulong hold, long coveredAtNs) =>
+        loop.Node.OnResourceSuspended(loop.Now, name, hold, loop.Clock.ToInstant(coveredAtNs), loop);
 
     private static Operation ToOperation(Absence recovered) => recovered.IsDeparture
         ? new Operation.DepartureRecalled(recovered.Node, recovered.Id)

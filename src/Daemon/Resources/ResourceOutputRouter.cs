@@ -228,6 +228,16 @@ internal sealed class ResourceOutputRouter : IDisposable
         if (_keeperSupportsMaintenance) EnqueueCommand(new KeeperCommand.SetMaintenance(name, startNumber, isOnHold));
     }
 
+    /// <summary>Queues what the keeper does with a resource when the lease expires. Called on the ring thread.</summary>
+    public void EnqueueLapsePolicy(string name, ulong hold, LapsePolicy policy) =>
+        EnqueueCommand(new KeeperCommand.SetExpiryPolicy(name, hold, KeeperLapseMessages.Convert(policy)));
+
+    /// <summary>Queues the end of a suspension, which is valid only under the present lease. Called on the ring thread.</summary>
+    public void EnqueueResume(string name, ulong hold)
+    {
+        if (_lease is { } page) EnqueueCommand(new KeeperCommand.Resume(name, hold, page.ExpiryCount));
+    }
+
     /// <summary>Returns the name of a node in the active configuration.</summary>
     public Func<NodeId, string> GetNodeName { get; set; } = static node => $"{node}";
 

@@ -47,7 +47,20 @@ internal static class AbsenceEvidence
 
     /// <summary>Returns true if the node has a lost grant that its watchdog can end.</summary>
     public static bool IsCoveredByWatchdog(InstanceActivity instance, NodeId node) =>
-        instance.Traits.IsRunByKeeper && instance.FindDoubt(node, DoubtCause.LostGrant) is { IsExclusiveInKeeper: true };
+        instance.Traits.IsRunByKeeper && instance.FindDoubt(node, DoubtCause.LostGrant)
+            is { Terms.Kind: LapseKind.Guarded } or { IsExclusiveInKeeper: true, Terms.IsGuarded: false };
+
+    /// <summary>A node has not reported its awaited grants within the grace. They now end with the lease.</summary>
+    public static void OnGraceEnded(ActivityTable table, NodeId node)
+    {
+        foreach (var instance in table.Instances)
+        {
+            if (instance.FindDoubt(node, DoubtCause.LostGrant) is { Terms.Kind: LapseKind.Awaited } doubt)
+                instance.SetDoubt(doubt with { Terms = default });
+        }
+
+        ExpireLeases(table);
+    }
 
     /// <summary>A member's daemon is about to exit, and its keeper gets a longer lease once every disk has this.</summary>
     public static void OnRestartAnnounced(ActivityTable table, NodeId node, uint milliseconds)
@@ -97,7 +110,8 @@ internal static class AbsenceEvidence
         if (instance.Doubts.Count == 0 || instance.Traits.IsExclusive) return;
         if (!nodes.IsClear && !(nodes.IsParted && instance.Traits.ServesBothPartitions)) return;
         instance.EndDoubts(
-            doubt => doubt is { Cause: DoubtCause.LostGrant, IsExclusiveInKeeper: false } && !nodes.RestartLeases.ContainsKey(doubt.Node));
+            doubt => doubt is { Cause: DoubtCause.LostGrant, IsExclusiveInKeeper: false, Terms.Kind: LapseKind.Lease }
+                && !nodes.RestartLeases.ContainsKey(doubt.Node));
     }
 
     private static void ExpireLeases(ActivityTable table)

@@ -5,9 +5,9 @@ namespace Membership.Failover.Activity;
 
 /// <summary>Serializes the activity for the state exchange and for the disk. It decides what survives a restart of all nodes.</summary>
 /// <remarks>
-/// The disk has the grants and doubts of exclusive instances, restart leases and the grants that they extend. Every grant is read back as a
-/// lost grant. Evidence that an absent node is down or has departed is left out, because that node may be started while this one is down.
-/// Neither form has what the start of a view resets.
+/// The disk has the grants and doubts of exclusive instances, guarded grants, restart leases and the grants that they extend. Every grant
+/// is read back as a lost grant. Evidence that an absent node is down or has departed is left out, because that node may be started while
+/// this one is down. Neither form has what the start of a view resets.
 /// </remarks>
 internal static class ActivityCodec
 {
@@ -16,7 +16,8 @@ internal static class ActivityCodec
     /// <summary>Returns the grants and lost grants that must be on disk, all as lost grants, in ascending node order.</summary>
     public static IEnumerable<Doubt> GetDurableGrants(NodeEvidence nodes, InstanceActivity instance) =>
         from doubt in instance.Grants.Select(AsLost).Concat(instance.Doubts.Where(static doubt => doubt.Cause == DoubtCause.LostGrant))
-        where instance.Traits.IsExclusive || doubt.IsExclusiveInKeeper || nodes.RestartLeases.ContainsKey(doubt.Node)
+        where instance.Traits.IsExclusive || doubt.IsExclusiveInKeeper || doubt.Terms.IsGuarded
+            || nodes.RestartLeases.ContainsKey(doubt.Node)
         orderby doubt.Node
         select doubt;
 
@@ -84,7 +85,7 @@ internal static class ActivityCodec
             writer.WriteNodeId(grant.Node);
             writer.WriteUInt64(grant.Number);
             writer.WriteByte((byte)grant.Phase);
-            writer.WriteBoolean(grant.IsExclusiveInKeeper);
+            LapseTermsCodec.Write(writer, grant.IsExclusiveInKeeper ? (byte)1 : (byte)0, grant.Terms);
             writer.WriteBoolean(grant.HasRun);
             writer.WriteBoolean(grant.IsSuperseded);
         }
@@ -100,7 +101,11 @@ internal static class ActivityCodec
             OutdatedThrough = reader.ReadUInt64(),
         };
         for (var left = reader.ReadCount(sizeof(ushort) + 1); left > 0; left--)
-            instance.SetDoubt(new Doubt(reader.ReadNodeId(), DoubtCause.LostGrant, default) { IsExclusiveInKeeper = reader.ReadBoolean() });
+        {
+            var (node, (exclusivity, terms)) = (reader.ReadNodeId(), LapseTermsCodec.Read(ref reader, valueMax: 1));
+            instance.SetDoubt(new Doubt(node, DoubtCause.LostGrant, default) { IsExclusiveInKeeper = exclusivity == 1, Terms = terms });
+        }
+
         foreach (var cause in OtherCauses)
         {
             foreach (var node in reader.ReadNodeIds()) instance.SetDoubt(new Doubt(node, cause, default));
@@ -110,7 +115,9 @@ internal static class ActivityCodec
         instance.LastGrantNumber = reader.ReadUInt64();
         for (var left = reader.ReadCount(sizeof(ushort) + sizeof(ulong) + 4); left > 0; left--)
         {
-            var grant = new Grant(reader.ReadNodeId(), reader.ReadUInt64(), (GrantPhase)reader.ReadByte(), reader.ReadBoolean());
+            var (node, number, phase) = (reader.ReadNodeId(), reader.ReadUInt64(), (GrantPhase)reader.ReadByte());
+            var (exclusivity, terms) = LapseTermsCodec.Read(ref reader, valueMax: 1);
+            var grant = new Grant(node, number, phase, exclusivity == 1) { Terms = terms };
             if (grant.Phase > GrantPhase.StopFailed) reader.MarkFailed();
             instance.SetGrant(grant with { HasRun = reader.ReadBoolean(), IsSuperseded = reader.ReadBoolean() });
         }
@@ -119,7 +126,7 @@ internal static class ActivityCodec
     }
 
     private static Doubt AsLost(Grant grant) =>
-        new(grant.Node, DoubtCause.LostGrant, default) { IsExclusiveInKeeper = grant.IsExclusiveInKeeper };
+        new(grant.Node, DoubtCause.LostGrant, default) { IsExclusiveInKeeper = grant.IsExclusiveInKeeper, Terms = grant.Terms };
 
     private static void WriteLostGrants(StateWriter writer, List<Doubt> lost)
     {
@@ -127,7 +134,7 @@ internal static class ActivityCodec
         foreach (var doubt in lost)
         {
             writer.WriteNodeId(doubt.Node);
-            writer.WriteBoolean(doubt.IsExclusiveInKeeper);
+            LapseTermsCodec.Write(writer, doubt.IsExclusiveInKeeper ? (byte)1 : (byte)0, doubt.Terms);
         }
     }
 

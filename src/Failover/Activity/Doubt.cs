@@ -29,4 +29,7 @@ internal readonly record struct Doubt(NodeId Node, DoubtCause Cause, LogPosition
 {
     /// <summary>For a lost grant, the value of <see cref="Grant.IsExclusiveInKeeper"/> when it was lost.</summary>
     public bool IsExclusiveInKeeper { get; init; }
+
+    /// <summary>For a lost grant, the value of <see cref="Grant.Terms"/> when it was lost.</summary>
+    public LapseTerms Terms { get; init; }
 }

@@ -24,5 +24,8 @@ internal readonly record struct Grant(NodeId Node, ulong Number, GrantPhase Phas
     /// <summary>The stop has failed, and the node's configuration asks for the node to be fenced in that case.</summary>
     public bool RequestsFencing { get; init; }
 
+    /// <summary>How long the keeper may let the instance outlast the lease.</summary>
+    public LapseTerms Terms { get; init; }
+
     public bool IsStopping => Phase is GrantPhase.Stopping or GrantPhase.StopFailed;
 }

@@ -47,6 +47,17 @@ internal static class KeeperEvidence
             instance.SetGrant(grant with { IsExclusiveInKeeper = isExclusive });
     }
 
+    /// <summary>Records a member's new terms. Its keeper gets a guarded policy only once they are on enough disks.</summary>
+    public static void OnTermsChanged(ActivityTable table, NodeId node, IReadOnlyList<GrantTerms> changes)
+    {
+        foreach (var (name, number, terms) in changes)
+        {
+            if (table.Find(name) is not { } instance || instance.FindGrant(node) is not { } grant || grant.Number != number) continue;
+            instance.SetGrant(grant with { Terms = terms });
+            if (terms.IsGuarded) table.Disks.Await(table.Position);
+        }
+    }
+
     /// <summary>
     /// The node refuses a grant because its keeper has seen a higher number, from a history that all state directories have lost. The
     /// next grant gets a number above that one.
@@ -133,6 +144,8 @@ internal static class KeeperEvidence
         }
 
         if (held.IsExclusive is { } isExclusive) OnExclusivityConfirmed(instance, node, number, isExclusive);
+        if (instance.FindGrant(node) is { } restored && restored.Number == number)
+            instance.SetGrant(restored with { Terms = restored.Terms.Union(held.Terms) });
         if (held.Runs) OnRunning(instance, node, number);
 
         // An absent node could have started the instance only after proof that this keeper's host had been off.

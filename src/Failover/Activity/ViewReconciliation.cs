@@ -55,6 +55,7 @@ internal sealed class ViewReconciliation
             ReconcileGrants(instance, [.. held[instance.Name]], complete, started);
             DoubtNodesThatMayHaveActed(instance);
             RequireProbes(instance, started);
+            if (IsMerge && _view.MayHaveLapseTerms) DistrustTerms(instance);
         }
 
         foreach (var member in _view.Members)
@@ -131,7 +132,7 @@ internal sealed class ViewReconciliation
             }
 
             instance.RemoveGrant(grant.Node);
-            LoseGrant(instance, grant.Node, grant.IsExclusiveInKeeper);
+            LoseGrant(instance, grant.Node, grant.IsExclusiveInKeeper, grant.Terms);
         }
 
         if (instance.Doubts.Count > 0)
@@ -143,10 +144,21 @@ internal sealed class ViewReconciliation
             KeeperEvidence.Restore(_table, instance, resource);
     }
 
-    private void LoseGrant(InstanceActivity instance, NodeId node, bool isExclusiveInKeeper)
+    private void LoseGrant(InstanceActivity instance, NodeId node, bool isExclusiveInKeeper, LapseTerms terms = default)
     {
         if (instance.HasDoubt(node, DoubtCause.LostGrant)) return;
-        instance.SetDoubt(new Doubt(node, DoubtCause.LostGrant, _view.Position) { IsExclusiveInKeeper = isExclusiveInKeeper });
+        instance.SetDoubt(
+            new Doubt(node, DoubtCause.LostGrant, _view.Position) { IsExclusiveInKeeper = isExclusiveInKeeper, Terms = terms });
+    }
+
+    /// <summary>In the other partition, a keeper may have been given a longer grace or a hold, and so go on feeding its watchdog.</summary>
+    private static void DistrustTerms(InstanceActivity instance)
+    {
+        foreach (var node in instance.GetNodesInDoubt(DoubtCause.LostGrant))
+        {
+            if (instance.FindDoubt(node, DoubtCause.LostGrant) is { } doubt && (doubt.IsExclusiveInKeeper || doubt.Terms.IsGuarded))
+                instance.SetDoubt(doubt with { Terms = LapseTerms.Unlimited });
+        }
     }
 
     /// <summary>An absent node may have been primary without this view, unless a member's keeper has held the instance all along.</summary>

@@ -43,6 +43,9 @@ internal sealed class WaitSentences(NodeEvidence nodes, FencingPolicy fencing)
         {
             DoubtCause.LostGrant when nodes.IsRestarting(node) =>
                 new(ReasonCodes.DaemonRestarting, $"it stays on node {node} while the daemon restarts"),
+            DoubtCause.LostGrant when doubt.Terms.Kind == LapseKind.Awaited && !FencingPolicy.NeedsProof(nodes, instance, doubt) => new(
+                ReasonCodes.AwaitsGrace,
+                $"it was on node {node}, which may be back in a moment; {then} when the grace has passed or that node is known to be off"),
             DoubtCause.LostGrant when !FencingPolicy.NeedsProof(nodes, instance, doubt) => DescribeLeaseWait(instance, then),
             DoubtCause.LostGrant when nodes.IsMember(node) => new(
                 ReasonCodes.LostGrant,
@@ -115,6 +118,7 @@ internal sealed class WaitSentences(NodeEvidence nodes, FencingPolicy fencing)
     {
         FencingOutlookKind.InProgress => $"node {outlook.Member} is fencing that node",
         FencingOutlookKind.Watchdog => $"its watchdog resets that node within {outlook.WatchdogWait.TotalSeconds:F0} s of lease expiry",
+        FencingOutlookKind.Grace => "that node may still return within the grace",
         FencingOutlookKind.WillFence => $"node {outlook.Member} will fence that node unless it returns",
         FencingOutlookKind.Querying => $"node {outlook.Member} is querying that node's fence devices",
         FencingOutlookKind.TooManyAttempts =>

@@ -7,6 +7,9 @@ internal enum FencingOutlookKind : byte
 {
     InProgress,
 
+    /// <summary>Only the grace has to pass. The answer "off" would end it early.</summary>
+    Grace,
+
     /// <summary>The node's watchdog will have reset it.</summary>
     Watchdog,
 

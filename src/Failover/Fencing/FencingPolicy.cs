@@ -1,14 +1,15 @@
 using Membership.Failover.Activity;
 using Membership.Links;
 using Membership.Quorum;
+using Membership.Replication;
 
 namespace Membership.Failover.Fencing;
 
 /// <summary>Decides which nodes must be fenced, from the doubts that are in the way. It changes nothing.</summary>
 /// <remarks>
-/// An absent node is fenced only for an exclusive lost grant, an exclusive unmanaged copy, or because it can act alone. It is never fenced
-/// for a missing probe, for an instance on hold, within its restart lease or after a clean departure. A member is fenced only for a failed
-/// stop. An operator can have any node fenced, and so can a client (<see cref="RequestedFencing"/>).
+/// An absent node is fenced only for an exclusive or guarded lost grant, an exclusive unmanaged copy, or because it can act alone. It is
+/// never fenced for a missing probe, for an instance on hold or what that stands on, within its restart lease or after a clean departure.
+/// A member is fenced only for a failed stop. An operator can have any node fenced, and so can a client (<see cref="RequestedFencing"/>).
 /// </remarks>
 internal sealed class FencingPolicy(FencingState state, ActivityTable activity, IFencingDemand demand, QuorumState? quorum)
 {
@@ -34,7 +35,7 @@ internal sealed class FencingPolicy(FencingState state, ActivityTable activity, 
     /// Returns true if the doubt stands until there is proof about its node. The end of the lease is enough for the others.
     /// </summary>
     public static bool NeedsProof(NodeEvidence nodes, InstanceActivity instance, in Doubt doubt) =>
-        instance.Traits.IsExclusive
+        instance.Traits.IsExclusive || doubt.Terms.IsGuarded
         || (doubt.Cause == DoubtCause.LostGrant && (doubt.IsExclusiveInKeeper || nodes.RestartLeases.ContainsKey(doubt.Node)));
 
     public static bool HasAttemptsLeft(NodePowerRecord? record) =>
@@ -65,7 +66,7 @@ internal sealed class FencingPolicy(FencingState state, ActivityTable activity, 
         if (!Nodes.ConfirmedDown.Contains(node))
         {
             if (record is { IsWantedOff: true } || (HasAttemptsLeft(record) && IsFencingJustified(node))) return FencingNeed.Off;
-            if (IsAwaited(node)) return FencingNeed.Status;
+            if (IsAwaited(node) || IsInGrace(node)) return FencingNeed.Status;
         }
 
         return record is { IsPowerOnPending: true, IsWantedOff: false } && Records.FenceOperation is null
@@ -75,6 +76,9 @@ internal sealed class FencingPolicy(FencingState state, ActivityTable activity, 
 
     /// <summary>Returns true if a client's request justifies fencing the node.</summary>
     public bool IsRequested(NodeId node) => Requested.JustifiesFencing(node);
+
+    /// <summary>Returns true if a lock or a client waits for the node to be fenced. Those get no grace.</summary>
+    public bool IsUrgent(NodeId node) => AreLocksWaiting(node) || IsRequested(node);
 
     /// <summary>Returns true if something could start once this absent node is known to be off.</summary>
     public bool IsAwaited(NodeId node) =>
@@ -108,9 +112,11 @@ internal sealed class FencingPolicy(FencingState state, ActivityTable activity, 
 
         // A node that may be quorate without this view keeps its lease, and so keeps feeding its watchdog.
         if (quorum is null || quorum.NodesQuorateAlone.Contains(node) || quorum.PossiblyActiveAbsentNodes.Contains(node)) return null;
-        return demand.Waiting.SelectMany(WithPredecessor).Any(instance => AbsenceEvidence.IsCoveredByWatchdog(instance, node))
-            ? TimeSpan.FromMilliseconds(record.Watchdog * WatchdogFactor)
-            : null;
+        if (!demand.Waiting.SelectMany(WithPredecessor).Any(instance => AbsenceEvidence.IsCoveredByWatchdog(instance, node))) return null;
+
+        // The keeper feeds the watchdog during the grace.
+        var grace = activity.Instances.Max(instance => instance.FindDoubt(node, DoubtCause.LostGrant)?.Terms.Grace ?? TimeSpan.Zero);
+        return ReplicationOptions.GetLeaseExpiryWait(grace) + TimeSpan.FromMilliseconds(record.Watchdog * WatchdogFactor);
     }
 
     /// <summary>Returns true if a waiting instance needs proof about this absent node.</summary>
@@ -125,6 +131,7 @@ internal sealed class FencingPolicy(FencingState state, ActivityTable activity, 
         if (need is not (FencingNeed.Off or FencingNeed.Status)) return null;
         if (Records.FenceOperation is { HasFailed: false } operation && operation.Node == node)
             return new FencingOutlook(FencingOutlookKind.InProgress, operation.Executor);
+        if (need == FencingNeed.Status && !IsAwaited(node)) return new FencingOutlook(FencingOutlookKind.Grace);
         if (GetWatchdogWait(node) is { } wait) return new FencingOutlook(FencingOutlookKind.Watchdog) { WatchdogWait = wait };
         if (!HasAttemptsLeft(Records.Find(node))) return new FencingOutlook(FencingOutlookKind.TooManyAttempts);
         if (GetExecutors(node).FirstOrDefault() is not (var member, { } first)) return null;
@@ -168,10 +175,15 @@ internal sealed class FencingPolicy(FencingState state, ActivityTable activity, 
         // In a partitioned pair the owner fences its peer although nothing is waiting there, or every partition would cost the owner.
         if (Unaccounted.Contains(node) && demand.Managed.Any(instance => instance.Traits.IsExclusive && CanConflict(instance, node)))
             return true;
-        return demand.Waiting.Where(static instance => instance.Traits.IsExclusive)
+        return demand.Waiting
+            .Where(instance => instance.Traits.IsExclusive || instance.FindDoubt(node, DoubtCause.LostGrant) is { Terms.IsGuarded: true })
+            .Where(instance => !demand.IsKeptForHold(instance, node))
             .SelectMany(WithPredecessor)
             .Any(instance => !instance.IsHeld && instance.Doubts.Any(doubt => doubt.Node == node && doubt.Cause != DoubtCause.NotProbed));
     }
+
+    private bool IsInGrace(NodeId node) =>
+        demand.Waiting.Any(instance => instance.FindDoubt(node, DoubtCause.LostGrant) is { Terms.Kind: LapseKind.Awaited });
 
     private bool CanConflict(InstanceActivity instance, NodeId node) =>
         instance.Traits.MayRunOn(node) || (!instance.IsReleasedInView && demand.Waiting.Contains(instance));

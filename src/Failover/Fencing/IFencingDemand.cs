@@ -20,4 +20,7 @@ internal interface IFencingDemand
 
     /// <summary>Returns true if a keeper is starting the instance, and has reported no failure.</summary>
     bool IsStarting(string name);
+
+    /// <summary>Returns true if an absent node keeps the instance running because an instance on hold stands on it.</summary>
+    bool IsKeptForHold(InstanceActivity instance, NodeId node);
 }

@@ -43,6 +43,12 @@ internal sealed class FencingCoordinator(ReplicaContext context, KeeperTracker k
     /// <summary>True if the table's current fence operation is the one that this daemon run decided.</summary>
     public bool OwnsCurrentOperation => IsOwn(Fencing.Records.FenceOperation);
 
+    /// <summary>The absent nodes that this node is to fence, with the start of its turn.</summary>
+    public IEnumerable<KeyValuePair<NodeId, Instant>> Turns =>
+        from tracker in _trackers.Values
+        where tracker is { Need: FencingNeed.Off, AbsenceId: not 0 } && tracker.Turn != FencingTurn.None
+        select KeyValuePair.Create(tracker.Target.Node, tracker.Turn.From);
+
     private FencingPolicy Fencing => context.Table.Fencing;
 
     public void OnResult(Instant now, ulong number, PowerStatus answer, string reason, IFailoverEffects effects)
@@ -150,7 +156,7 @@ internal sealed class FencingCoordinator(ReplicaContext context, KeeperTracker k
         // The node may have joined and left again while the last order was in flight, and a node that was not met may be fenced later.
         var (need, absenceId) = (context.CanDecide ? Fencing.GetNeed(node) : FencingNeed.Nothing, GetAbsenceId(node));
         if (need != tracker.Need || absenceId != tracker.AbsenceId) BeginNeed(now, tracker, need, absenceId);
-        else if (need == FencingNeed.Off && tracker.Turn == FencingTurn.None) tracker.Turn = _permissions.GetTurn(now, target, Plan);
+        else if (need == FencingNeed.Off && now < tracker.Turn.From) BringTurnForward(now, tracker);
 
         if (tracker.IsOn && Fencing.CanFence(node) && _permissions.KeepsQuorumWithout(node) && !_permissions.IsSpared(node)
             && tracker.Turn.LeftAt(now) > TimeSpan.Zero)
@@ -161,6 +167,12 @@ internal sealed class FencingCoordinator(ReplicaContext context, KeeperTracker k
         }
         else if (tracker.Next <= now && keeper.AcceptsCommands) SendOrder(now, tracker, tracker.NextAction, target.OffWithin, effects);
         else if (tracker.Next <= now) RecordAnswer(now, tracker, PowerStatus.Unknown, "the keeper does not answer");
+    }
+
+    /// <summary>A permission may arrive after the need, and a reason that gets no grace after one that does.</summary>
+    private void BringTurnForward(Instant now, FenceTargetTracker tracker)
+    {
+        if (_permissions.GetTurn(now, tracker.Target, Plan) is var turn && turn.From < tracker.Turn.From) tracker.Turn = turn;
     }
 
     private void BeginNeed(Instant now, FenceTargetTracker tracker, FencingNeed need, ulong absenceId)

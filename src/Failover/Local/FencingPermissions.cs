@@ -24,7 +24,7 @@ internal sealed class FencingPermissions(ReplicaContext context)
     {
         _startedAt ??= now;
         if (!context.IsLive || plan == FencingPlan.None) return;
-        foreach (var node in _met.Union(targets)) _partitions.Observe(node, !context.Table.IsMember(node), now, plan);
+        foreach (var node in _met.Union(targets)) _partitions.Observe(node, !context.Table.IsMember(node), now, plan, context.Grace);
     }
 
     public bool MayFence(Instant now, NodeId node) =>
@@ -65,7 +65,9 @@ internal sealed class FencingPermissions(ReplicaContext context)
             return _partitions.GetTurnOfPair(node, context.Table.Fencing.GetTurnOfPair(context.Self, node), target.OffWithin);
 
         // A node that may have had a primary view of its own may have decided to fence this one.
-        return quorum.PossiblyActiveAbsentNodes.Contains(node) ? unlimited with { From = now + plan.Delay } : unlimited;
+        var from = quorum.PossiblyActiveAbsentNodes.Contains(node) ? now + plan.Delay : now;
+        var graceEnd = context.Table.Fencing.IsUrgent(node) ? now : _partitions.GetGraceEnd(node);
+        return unlimited with { From = from > graceEnd ? from : graceEnd };
     }
 
     private bool HasMajority()

@@ -29,4 +29,7 @@ internal sealed class KeeperEntry(ulong startNumber, bool? isExclusive)
 
     /// <summary>Records the keeper's answer to a start command, which also confirms that command's exclusivity.</summary>
     public void ConfirmRunning() => (Runs, _confirmedExclusivity) = (true, RequestedExclusivity);
+
+    /// <summary>How the resource rides through an expiry of the lease.</summary>
+    public EntryLapse Lapse { get; init; } = new();
 }

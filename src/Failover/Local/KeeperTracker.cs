@@ -1,3 +1,5 @@
+using Membership.Links;
+
 namespace Membership.Failover.Local;
 
 /// <summary>Tracks the local keeper's state and the resources that it holds, and passes its reports on to the table.</summary>
@@ -27,6 +29,10 @@ internal sealed class KeeperTracker(ReplicaContext context, KeeperState initialS
     /// <summary>The resources that the keeper holds or has been told to start, in name order.</summary>
     public IReadOnlyDictionary<string, KeeperEntry> Entries => _entries;
 
+    /// <summary>Returns the entry of a start, or null if the keeper no longer has it.</summary>
+    public KeeperEntry? Find(string name, ulong startNumber) =>
+        _entries.GetValueOrDefault(name) is { } entry && entry.StartNumber == startNumber ? entry : null;
+
     public ulong GetLastStartNumber(string name) => _lastStartNumbers.GetValueOrDefault(name);
 
     /// <summary>Records that the keeper holds a resource or is being given it.</summary>
@@ -42,6 +48,7 @@ internal sealed class KeeperTracker(ReplicaContext context, KeeperState initialS
         .. _entries.Select(pair => new HeldResource(context.Self, pair.Key, pair.Value.StartNumber, pair.Value.Runs)
         {
             IsExclusive = pair.Value.GetConfirmedExclusivity(context.FindInstance(pair.Key)?.Spec),
+            Terms = pair.Value.Lapse.TermsInKeeper,
         }),
     ];
 
@@ -63,7 +70,16 @@ internal sealed class KeeperTracker(ReplicaContext context, KeeperState initialS
 
         foreach (var resource in held)
         {
-            var entry = new KeeperEntry(resource.StartNumber, resource.IsExclusive) { Runs = resource.Runs, IsOnHold = resource.IsOnHold };
+            // Nothing is known of the views in which an earlier daemon run had the resource.
+            var known = Find(resource.Name, resource.StartNumber);
+            var lapse = new EntryLapse
+            {
+                Sent = resource.Policy,
+                Confirmed = resource.Policy,
+                UnprovenAt = known is null ? Instant.Never : known.Lapse.UnprovenAt,
+            };
+            var entry = new KeeperEntry(resource.StartNumber, resource.IsExclusive)
+            { Runs = resource.Runs, IsOnHold = resource.IsOnHold, Lapse = lapse };
             Add(resource.Name, entry);
 
             // The keeper reports a trouble again after its inventory if the trouble persists.

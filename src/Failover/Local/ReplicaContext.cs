@@ -1,5 +1,6 @@
 using Membership.Failover.Table;
 using Membership.Links;
+using Membership.Quorum;
 using Membership.Replication;
 
 namespace Membership.Failover.Local;
@@ -32,6 +33,14 @@ internal sealed class ReplicaContext(NodeId self)
 
     /// <summary>Something has changed since the last call to <see cref="FailoverNode.Settle"/>.</summary>
     public bool HasChanged { get; set; }
+
+    /// <summary>The value of <c>timing.grace</c>.</summary>
+    public TimeSpan ConfiguredGrace { get; set; }
+
+    public bool SupportsGrace => ProtocolVersion >= ProtocolFeatures.Grace;
+
+    /// <summary>The grace that applies under the active protocol version.</summary>
+    public TimeSpan Grace => SupportsGrace ? ConfiguredGrace : TimeSpan.Zero;
 
     public bool CanDecide => IsLive && !IsSuspended;
 

@@ -85,6 +85,12 @@ internal readonly struct OperationDispatcher(TableState state)
                 KeeperEvidence.OnKeeperMissing(Activity, sender);
                 break;
             case Operation.ProbeReport report: ProbeEvidence.OnProbe(Activity, sender, report); break;
+            case Operation.TermsChanged terms:
+                KeeperEvidence.OnTermsChanged(Activity, sender, terms.Changes);
+                break;
+            case Operation.GraceEnded grace:
+                AbsenceEvidence.OnGraceEnded(Activity, grace.Node);
+                break;
             case Operation.Stored stored: Activity.Disks.OnStored(sender, stored.Position); break;
             case Operation.RestartAnnounced restart: AbsenceEvidence.OnRestartAnnounced(Activity, sender, restart.Milliseconds); break;
             case Operation.RestartLeaseEnded ended: EndRestartLease(ended); break;

@@ -87,13 +87,16 @@ internal sealed class ResourceTable(TableState state, Dictionary<ulong, IReadOnl
     public bool HasConfiguration(ulong digest) => configurations.ContainsKey(digest);
 
     /// <summary>Starts a primary view. The members are in ascending order.</summary>
-    public void BeginView(LogPosition position, IReadOnlyList<ReportingMember> members, bool earlierLeasesExpired)
+    public void BeginView(
+        LogPosition position, IReadOnlyList<ReportingMember> members, bool earlierLeasesExpired,
+        uint protocolVersion = ProtocolVersions.Newest)
     {
         var reconciliation = ViewReconciliation.Install(Activity, new ViewStart(position, members, earlierLeasesExpired)
         {
             ConfiguredNodes = [.. Quorum?.Members.Select(static member => member.Node) ?? []],
             NodesQuorateAlone = Quorum?.NodesQuorateAlone ?? [],
             PossiblyActiveAbsentNodes = Quorum?.PossiblyActiveAbsentNodes ?? [],
+            MayHaveLapseTerms = protocolVersion >= ProtocolFeatures.Grace,
         });
         state.Members.Clear();
         foreach (var (node, _, report) in members)
@@ -161,6 +164,24 @@ internal sealed class ResourceTable(TableState state, Dictionary<ulong, IReadOnl
 
     /// <summary>Returns true if every quorum that can form without this node includes a disk that has the given position.</summary>
     public bool IsDurable(NodeId node, LogPosition position) => Activity.Disks.GetAwaitedDisks(Nodes, Quorum, node, position).Count == 0;
+
+    /// <summary>Returns true if every node that could start the instance knows of the terms that were set at this position.</summary>
+    /// <remarks>A partition that does not know an exclusive grant waits for its node anyway, and so does the other node of a pair.</remarks>
+    public bool AreTermsDurable(NodeId node, ResourceSpec spec, LogPosition position) =>
+        IsDurable(node, position) && (spec.Exclusive || Quorum?.Flags.Contains("two-node") == true || !CanAbsentNodesAct);
+
+    /// <summary>Returns the longest grace of each node's lost grants that wait for nothing else.</summary>
+    public SortedDictionary<NodeId, TimeSpan> GetAwaitedGraces()
+    {
+        SortedDictionary<NodeId, TimeSpan> graces = [];
+        foreach (var doubt in Activity.Instances.SelectMany(static instance => instance.Doubts))
+        {
+            if (doubt.Terms.Kind == LapseKind.Awaited && doubt.Terms.Grace >= graces.GetValueOrDefault(doubt.Node))
+                graces[doubt.Node] = doubt.Terms.Grace;
+        }
+
+        return graces;
+    }
 
     /// <summary>Returns true if every node that could start this node's resources has its restart lease on disk.</summary>
     public bool IsRestartAcknowledged(NodeId node) => Activity.Disks.IsRestartLeaseStored(Nodes, Quorum, node);
@@ -233,6 +254,7 @@ internal sealed class ResourceTable(TableState state, Dictionary<ulong, IReadOnl
         {
             Grant = activity.FindGrant(node) is { Phase: not GrantPhase.Reserved } grant
                 ? new LocalGrant(grant.Number, grant.Phase, MustNotStartYet(activity, grant), grant.IsExclusiveInKeeper)
+                { Terms = grant.Terms }
                 : null,
             IsHeld = activity.IsHeld,
             IsRemoved = activity.IsRemoved,

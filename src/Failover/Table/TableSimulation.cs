@@ -32,6 +32,7 @@ internal sealed class TableSimulation(ResourceTable table, QuorumState quorum)
             if (quorum.WitnessGranted) table.Apply(members.Min(), new Operation.WitnessHistory(grant));
         }
 
+        foreach (var node in table.GetAwaitedGraces().Keys) AbsenceEvidence.OnGraceEnded(State.Activity, node);
         AnswerProbes();
         ExpireLeases();
         List<FencingForecast> fenced = [];

@@ -127,6 +127,11 @@ internal sealed class TableState(InstanceCatalog catalog, FencingState fencing) 
     bool IFencingDemand.HasReleasedAllItCan(NodeId node) =>
         catalog.Entries.All(entry => entry.Holder != node || entry.Activity.IsHeld || CannotLeave(entry, node));
 
+    bool IFencingDemand.IsKeptForHold(InstanceActivity instance, NodeId node) =>
+        instance.FindDoubt(node, DoubtCause.LostGrant) is { Terms.Kind: LapseKind.Unlimited }
+        && catalog.Find(instance.Name)?.Instance.CollectDependents(node).Exists(
+            each => catalog[each].Activity is { IsHeld: true } held && held.HasDoubt(node, DoubtCause.LostGrant)) == true;
+
     bool IFencingDemand.IsStarting(string name) => catalog.Find(name) is
     {
         Activity.ActiveGrant.Phase: GrantPhase.Starting, Record.Trouble: null or { Trouble: Trouble.Starting },

@@ -62,6 +62,18 @@ internal sealed partial class ContainerProcesses(Func<IEnumerable<ProcessKey>> f
             return _known = [.. found.Union(_known).Where(IsAlive).OrderBy(static each => each.Start).ThenBy(static each => each.Id)];
     }
 
+    /// <summary>Returns the container's outermost cgroup (v2), or null if it has none.</summary>
+    public ControlGroup? FindCgroupNamedAfter(string id)
+    {
+        const string Unified = "0::";
+        if (!Exist || _known is not [var oldest, ..]) return null;
+        var line = ReadProcFile(oldest.Id, "cgroup").Split('\n')
+            .FirstOrDefault(static each => each.StartsWith(Unified, StringComparison.Ordinal));
+        var names = line?[Unified.Length..].Split('/') ?? [];
+        var own = Array.FindIndex(names, name => name.Contains(id, StringComparison.Ordinal));
+        return own < 0 ? null : ControlGroup.FindByName(string.Join('/', names[..(own + 1)]));
+    }
+
     /// <summary>Asks the container to stop, by sending SIGTERM to its oldest process.</summary>
     public void Terminate()
     {

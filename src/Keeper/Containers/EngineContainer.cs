@@ -137,6 +137,9 @@ internal sealed class EngineContainer : IResource
         _output = null;
     }
 
+    public IReadOnlyList<ControlGroup> FindCgroupsToFreeze() =>
+        _record is { } record && _processes.FindCgroupNamedAfter(record.Id) is { } group ? [group] : [];
+
     public void ForceStop()
     {
         // Cancel asynchronously, so that continuations do not run on the lease monitor's thread.

@@ -77,6 +77,10 @@ internal sealed class NspawnContainer : IResource
         await _supervisor.StopAsync(TimeSpan.Zero);
     }
 
+    public IReadOnlyList<ControlGroup> FindCgroupsToFreeze() => _supervisor.FindCgroupsToFreeze();
+
+    public bool HasEscapedProcesses() => _supervisor.HasEscapedProcesses();
+
     public void ForceStop()
     {
         _isForceStopped = true;

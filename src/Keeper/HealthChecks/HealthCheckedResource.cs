@@ -29,6 +29,7 @@ internal sealed class HealthCheckedResource(
     private bool _hasFailed;   // A failure was reported, and the resource is about to be stopped for it.
     private bool _isHung;
     private bool _isTransitioning;
+    private volatile bool _wasSuspended;
 
     public TimeSpan? HealthCheckInterval => resource.HealthCheckInterval ?? TimeSpan.FromMilliseconds(settings.EveryMs);
 
@@ -60,6 +61,14 @@ internal sealed class HealthCheckedResource(
 
     public async Task<HealthCheckResult> CheckHealthAsync(CancellationToken cancellationToken)
     {
+        if (_wasSuspended)
+        {
+            // Checks that failed while the resource or its address was suspended do not count.
+            _wasSuspended = false;
+            await _monitor.StopAsync();
+            StartMonitor(isPassing: !_isStarting);
+        }
+
         (_hasFailed, _isHung, _verdictChange) = (false, false, _monitor.NextChange);
         var status = await QueryStatusAsync(cancellationToken);
         (var wasTransitioning, _isTransitioning) = (_isTransitioning, status.Health == Health.Transitioning && !_isStarting);
@@ -109,6 +118,16 @@ internal sealed class HealthCheckedResource(
     }
 
     public void ForceStop() => resource.ForceStop();
+
+    public IReadOnlyList<ControlGroup> FindCgroupsToFreeze() => resource.FindCgroupsToFreeze();
+
+    public bool HasEscapedProcesses() => resource.HasEscapedProcesses();
+
+    public void OnLeaseRestored(long expiryCount)
+    {
+        _wasSuspended = true;
+        resource.OnLeaseRestored(expiryCount);
+    }
 
     /// <summary>Runs an operation, and cancels it if the interruption completes first.</summary>
     private static async Task RunUntilAsync(Func<CancellationToken, Task> operation, Task interruption, CancellationToken cancellationToken)

@@ -5,10 +5,15 @@ namespace Membership.Keeper.Processes;
 /// <summary>Spawns child processes and reaps every child that exits, including orphans reparented to the keeper.</summary>
 internal sealed class ChildProcesses
 {
+    /// <summary>How long freezing waits for a program to be spawned in the same cgroup.</summary>
+    private static readonly TimeSpan SpawnWaitMax = TimeSpan.FromMilliseconds(50);
+
     private readonly Lock _gate = new();
+    private readonly Lock _freezeGate = new();
     private readonly Dictionary<int, TaskCompletionSource<ExitStatus>> _exitsByPid = [];
     private readonly WakeSignal _childStarted = new();
     private readonly FileSystemProber _fileSystemProber = new();
+    private volatile string? _enteredCgroup;   // The keeper itself is in this cgroup while it spawns a program there.
 
     public ChildProcesses(TimeProvider time)
     {
@@ -32,7 +37,7 @@ internal sealed class ChildProcesses
         {
             // The lock prevents the child from being reaped before it is registered, so it is always visible in /proc.
             var errno = 0;
-            var process = program.Group is { } group ? group.SpawnInside(() => program.Spawn(out errno)) : program.Spawn(out errno);
+            var process = program.Group is { } group ? SpawnInside(group, () => program.Spawn(out errno)) : program.Spawn(out errno);
             if (process == 0) throw new ResourceException($"cannot start {program.Command[0]}: {DescribeSpawnError(program, errno)}");
             key = ProcessEntry.Read(process)?.Key ?? new ProcessKey(process, 0);
             _exitsByPid.Add(process, exited);
@@ -40,6 +45,31 @@ internal sealed class ChildProcesses
 
         _childStarted.Set();
         return (key, exited.Task);
+    }
+
+    /// <summary>Freezes a cgroup, unless that would freeze the keeper. Returns false if it is not frozen.</summary>
+    public bool TryFreeze(ControlGroup group)
+    {
+        SpinWait.SpinUntil(() => _enteredCgroup != group.Path, SpawnWaitMax);
+        lock (_freezeGate) return _enteredCgroup != group.Path && group.TrySetFrozen(true);
+    }
+
+    private int SpawnInside(ControlGroup group, Func<int> spawn)
+    {
+        lock (_freezeGate)
+        {
+            if (group.IsFrozen) throw new ResourceException("cannot start a program while the resource is frozen");
+            _enteredCgroup = group.Path;
+        }
+
+        try
+        {
+            return group.SpawnInside(spawn);
+        }
+        finally
+        {
+            _enteredCgroup = null;
+        }
     }
 
     private static string DescribeSpawnError(SpawnRequest program, int errno) =>

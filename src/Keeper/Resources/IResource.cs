@@ -5,7 +5,7 @@ namespace Membership.Keeper.Resources;
 /// <summary>
 /// The operations that one resource type performs on the node. <see cref="ResourceSupervisor"/> decides when to call them.
 /// </summary>
-/// <remarks>Calls are sequential, except that <see cref="ForceStop"/> may be called at any time from another thread.</remarks>
+/// <remarks>Calls are sequential, except for <see cref="ForceStop"/>, <see cref="OnLeaseRestored"/> and where noted.</remarks>
 internal interface IResource
 {
     /// <summary>The interval between health checks, or null if the resource has no health check.</summary>
@@ -95,4 +95,15 @@ internal interface IResource
 
     /// <summary>Forces the resource to stop because the lease has expired. Must not block.</summary>
     void ForceStop();
+
+    /// <summary>Returns the cgroups whose freezing halts all work of the running resource. Empty if it must not be frozen.</summary>
+    IReadOnlyList<ControlGroup> FindCgroupsToFreeze() => [];
+
+    /// <summary>Returns whether a process of the resource runs outside the cgroups that were frozen. Thread-safe.</summary>
+    bool HasEscapedProcesses() => false;
+
+    /// <summary>Reports that a suspension has ended under the lease with this expiry count. Must not block.</summary>
+    void OnLeaseRestored(long expiryCount)
+    {
+    }
 }

@@ -246,6 +246,8 @@ internal sealed class IpResource : IResource
     /// <remarks>This only marks the guard as expired. <see cref="StopAsync"/> removes the address.</remarks>
     public void ForceStop() => _guard.MarkExpired();
 
+    public void OnLeaseRestored(long expiryCount) => _guard.Reopen(expiryCount);
+
     private HostInterface GetConnectedInterface()
     {
         var nic = FindInterface();
@@ -298,7 +300,7 @@ internal sealed class IpResource : IResource
 
     /// <param name="takenAt">The timestamp at which the address was added, or null if a previous keeper added it.</param>
     private void StartMonitoring(HostInterface nic, long? takenAt) => _monitoringTask = Task.WhenAll(
-        Task.Run(() => RunAsync(() => _guard.ThrowOnFailureAsync(_stopping.Token))),
+        Task.Run(() => RunAsync(() => _guard.MaintainAsync(AnnounceAddress, _stopping.Token))),
         Task.Run(() => RunAsync(() => WatchInterfaceAsync(nic))),
         Task.Run(() => RunAsync(AnnounceAsync)),
         Task.Run(() => RunAsync(() => WatchConflictsAsync(nic, takenAt))));
@@ -398,7 +400,7 @@ internal sealed class IpResource : IResource
         while (true)
         {
             var claimant = await neighbours.WaitForConflictingMacAsync(_stopping.Token);
-            if (_health.IsStopped || _router.IsYielding) continue;
+            if (_health.IsStopped || _router.IsYielding || _guard.RemainingLeaseMs == 0) continue;
             if (_router.IsDisplacing)
             {
                 // The election ends this conflict.
@@ -429,7 +431,7 @@ internal sealed class IpResource : IResource
             await Task.Delay(
                 _time.GetElapsedTime(startedAt) < FastProbeDuration ? ConflictProbeInterval : ConflictAnnounceInterval, _time,
                 _stopping.Token);
-            if (neighbours.TakeConflictingMac() is not { } again) return hasReplied;
+            if (_guard.RemainingLeaseMs == 0 || neighbours.TakeConflictingMac() is not { } again) return hasReplied;
             claimant = again;
             if (_time.GetElapsedTime(announcedAt) < ConflictAnnounceInterval) continue;
             AnnounceIfLeased();

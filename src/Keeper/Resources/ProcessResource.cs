@@ -111,6 +111,14 @@ internal sealed class ProcessResource : IResource
             _ = ProcessCalls.Kill(-leader.Id, ProcessCalls.SignalKill);
     }
 
+    public IReadOnlyList<ControlGroup> FindCgroupsToFreeze() => _cgroup is null ? [] : [_cgroup];
+
+    public bool HasEscapedProcesses() =>
+        _family.ListRunning().Select(static process => process.Id).Except(_cgroup?.ListProcessIds() ?? []).Any(ProcessIsAlive);
+
+    /// <summary>A process that exits between the two listings has not escaped.</summary>
+    private static bool ProcessIsAlive(int id) => ProcessEntry.Read(id) is { IsZombie: false };
+
     private (ProcessKey Process, Task<ExitStatus> Ended) SpawnCommand(IReadOnlyList<string> command)
     {
         var program = new SpawnRequest(

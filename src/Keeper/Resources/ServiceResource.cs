@@ -256,6 +256,11 @@ internal sealed class ServiceResource : IResource
         KillCgroups();
     }
 
+    public IReadOnlyList<ControlGroup> FindCgroupsToFreeze() =>
+        _configuredService is SystemdService && _unitLookup is { IsCompletedSuccessfully: true } ? _unitStopper.FindCgroupsToFreeze() : [];
+
+    public bool HasEscapedProcesses() => _unitStopper.HasEscapedMainProcess();
+
     private void KillAll()
     {
         ProcessFamily.Signal(_family.ListRunning(), ProcessCalls.SignalKill);

@@ -12,6 +12,7 @@ internal sealed class SystemdUnitSnapshot
     private const string WorkloadVariable = "MEMBERSHIP_WORKLOAD";
 
     private const string QueriedProperties = "ActiveState,Result,Job,Type,RemainAfterExit,Environment,ControlGroup,MainPID,ControlPID,"
+        + "WatchdogUSec,"
         + "ExecStart,ExecStop,ExecStopPost,ExecMainPID,ExecMainCode,ExecMainStatus,ExecMainExitTimestampMonotonic,"
         + "InactiveExitTimestampMonotonic,ActiveEnterTimestampMonotonic,ActiveExitTimestampMonotonic,InactiveEnterTimestampMonotonic";
 
@@ -52,6 +53,9 @@ internal sealed class SystemdUnitSnapshot
     /// <summary>Whether the workload can outlive the unit's processes, as a container, a virtual machine or a mount does.</summary>
     public bool HasExternalWorkload =>
         DeclaresWorkload("external") || (!DeclaresWorkload("internal") && (HasNoMainProcess || CallsWorkloadManager));
+
+    /// <summary>Whether freezing the unit's cgroup halts its workload, and systemd would not kill it for its silence.</summary>
+    public bool MayBeFrozen => !HasExternalWorkload && GetText("WatchdogUSec") is "0" or "infinity";
 
     /// <summary>Whether the unit has stop commands that must run, so that killing all its processes must not abort or skip them.</summary>
     public bool NeedsStopCommands =>

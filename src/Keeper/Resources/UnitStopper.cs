@@ -56,6 +56,18 @@ internal sealed class UnitStopper(Func<IReadOnlyList<string>, CancellationToken,
         }
     }
 
+    /// <summary>Returns the cgroups of the units, or none if freezing would not be right for one of them.</summary>
+    public IReadOnlyList<ControlGroup> FindCgroupsToFreeze()
+    {
+        var groups = _snapshotsByUnit.Values.Select(static report => report is { MayBeFrozen: true } ? FindCgroup(report) : null).ToList();
+        return groups.Contains(null) ? [] : [.. groups.OfType<ControlGroup>()];
+    }
+
+    /// <summary>Returns whether a unit's main process runs outside its cgroup, as in a login session of its own.</summary>
+    public bool HasEscapedMainProcess() =>
+        _snapshotsByUnit.Values.Any(static report => report is { MainPid: not 0 and var main }
+            && FindCgroup(report)?.ListProcessIds().Contains(main) != true && ProcessEntry.Read(main) is { IsZombie: false });
+
     /// <summary>Immediately kills or pauses the units' processes, without querying systemd.</summary>
     public void KillOrPause()
     {

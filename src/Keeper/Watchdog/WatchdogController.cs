@@ -45,7 +45,7 @@ internal sealed class WatchdogController(
 
     /// <summary>Adopts the watchdog that a previous keeper armed, if any, and starts the feeding thread.</summary>
     /// <param name="inherited">The watchdog descriptor inherited from systemd, or null.</param>
-    /// <param name="hasLease">Returns whether this node's lease is valid.</param>
+    /// <param name="hasLease">Returns whether this node's lease is valid, or all exclusive resources are within their grace.</param>
     /// <param name="hasNoExclusive">Returns whether no exclusive resource remains on this node.</param>
     public void Start(int? inherited, Func<bool> hasLease, Func<bool> hasNoExclusive)
     {

@@ -69,6 +69,9 @@ public sealed record SimulatedClusterOptions
     /// <summary>The delays of keepers and resource processes. If null, they execute commands immediately.</summary>
     public KeeperDelays? KeeperTiming { get; init; }
 
+    /// <summary>The value of <c>timing.grace</c>. If null, the keepers are those of the previous release, which suspend nothing.</summary>
+    public TimeSpan? Grace { get; init; }
+
     /// <summary>The fence devices and watchdogs of the hosts, or null if there are none.</summary>
     public VirtualFencingOptions? Fencing { get; init; }
 
@@ -332,6 +335,7 @@ public sealed partial class SimulatedCluster
         {
             Resources = host.ResourceFile,
             FileOrigin = host.Installer?.OriginAtStart ?? FileOrigin.Unmanaged,
+            Grace = Grace ?? TimeSpan.Zero,
             SnapshotChunkBytes = 100,
             PendingLockOperationsMax = _options.LockOperationsMax,
             DecisionRecorder = host.StartDecisionLog(),

@@ -71,6 +71,19 @@ public sealed partial class SimulatedHost
     public bool ServesResource(string resource) =>
         HoldsResource(resource) && Keeper.HeldResources.Any(held => held.Name == resource && held.Runs);
 
+    /// <inheritdoc cref="VirtualKeeper.FindPolicy"/>
+    public LapsePolicy? FindLapsePolicy(string resource) => Keeper.FindPolicy(resource);
+
+    /// <summary>Returns how many times this host's keepers have been told to start the resource.</summary>
+    public int CountStarts(string resource) => Keeper.CountStartCommands(resource);
+
+    /// <summary>Pauses the daemon and the keeper for the given time in nanoseconds, as a snapshot of a virtual machine does.</summary>
+    public void PauseHost(long duration)
+    {
+        PauseDaemon(duration);
+        Keeper.Freeze(duration);
+    }
+
     /// <summary>Returns true if a process of the service really runs on this host, whoever started it.</summary>
     public bool RunsService(string name) => Keeper.Processes.Find(name) is not null || RunsUnmanagedCopy(name);
 
@@ -328,7 +341,9 @@ public sealed partial class SimulatedHost
         if (_world.KeeperTiming is not null) foreach (var ended in Keeper.LastEndReports) node.OnResourceEnded(LocalTime, ended, this);
         _respondedKeeperSession = session;
         ArmAndReportWatchdog(node);
+        node.SetKeeperCanSuspend(_world.Grace is not null);
         node.OnKeeper(LocalTime, Keeper.HeldResources, this);
+        Keeper.RepeatSuspensions();
         Keeper.ReportHungStops();
         Keeper.RepeatTroubles();
         RecallConfirmations(node);
@@ -376,6 +391,16 @@ public sealed partial class SimulatedHost
         AfterInput();
     }
 
+    /// <summary>Delivers an event of the keeper, unless its connection has ended by then.</summary>
+    internal void DeliverFromKeeper(Action<MembershipNode> input)
+    {
+        var session = _keeperSession;
+        DeliverToNode(DaemonGeneration, node =>
+        {
+            if (session == _keeperSession) input(node);
+        });
+    }
+
     /// <summary>
     /// True if commands reach the keeper. They reach only a keeper that has reported its resources; a new keeper is sent the commands that
     /// its report shows to be missing.
@@ -395,6 +420,17 @@ public sealed partial class SimulatedHost
     void INodeObserver.SetResourceHold(string name, ulong startNumber, bool isOnHold)
     {
         if (IsKeeperConnected) Keeper.HandleHoldCommand(name, startNumber, isOnHold);
+    }
+
+    void INodeObserver.SetLapsePolicy(string name, ulong startNumber, LapsePolicy policy)
+    {
+        var session = _keeperSession;
+        if (IsKeeperConnected) Keeper.HandlePolicyCommand(name, startNumber, policy, () => session == _keeperSession);
+    }
+
+    void INodeObserver.ResumeResource(string name, ulong startNumber)
+    {
+        if (IsKeeperConnected) Keeper.HandleResumeCommand(name, startNumber, Keeper.ExpiryCount);
     }
 
     void INodeObserver.RunActivityProbe(ActivityProbe probe)

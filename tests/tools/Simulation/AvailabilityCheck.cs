@@ -36,6 +36,9 @@ internal sealed class AvailabilityCheck(SimulatedCluster world, RandomizedRunSet
     /// <summary>The time for which other nodes leave a keeper's resources in place while its daemon restarts gracefully.</summary>
     private long RestartGraceDuration => swarm.FaultKinds.Contains(StepKind.OrderlyRestart) ? 12 * Second : 0;
 
+    /// <summary>The grace, and the longest time that the others allow for it.</summary>
+    private long GraceDuration => (long)((swarm.ClusterOptions.Grace ?? TimeSpan.Zero).TotalNanoseconds * 1.2 * 1.1);
+
     /// <summary>Whether all tables know that every start is complete. Until then, they may also suspect an unmanaged copy.</summary>
     private bool AreStartsReported =>
         world.Hosts.All(static host => host.Node?.Resources.Resources.All(static each => each.State != ResourceState.Starting) != false);
@@ -76,8 +79,7 @@ internal sealed class AvailabilityCheck(SimulatedCluster world, RandomizedRunSet
         world.RunTo(world.Now + LeaseExpiryDuration + WitnessGrantTime + ExtraTimeAllowance);
         if (survivor.Node is { Quorum.IsQuorate: true })
         {
-            AwaitResourcesRunning(_keeperTiming.MaxResponseTime + ResourceMoveDuration, $"node {lost.Id} lost power", spec =>
-                !spec.Exclusive && (swarm.TwoNodeQuorum != TwoNodeQuorumKind.TwoNode || spec.ServesBothPartitions));
+            AwaitResourcesRunning(_keeperTiming.MaxResponseTime + ResourceMoveDuration, $"node {lost.Id} lost power", spec => !IsInExclusiveGroup(spec) && (swarm.TwoNodeQuorum != TwoNodeQuorumKind.TwoNode || spec.ServesBothPartitions));
             if (GetTimeUntilFenced(lost, survivor.Node) is { } time)
                 AwaitResourcesRunning(time + ResourceMoveDuration, $"node {lost.Id} was fenced", static _ => true);
             else if (_random.Chance(0.5))
@@ -118,7 +120,7 @@ internal sealed class AvailabilityCheck(SimulatedCluster world, RandomizedRunSet
 
     private void AwaitResourcesRunning(long time, string afterEvent, Func<ResourceSpec, bool> mustRun)
     {
-        time += RestartGraceDuration;
+        time += RestartGraceDuration + GraceDuration;
         var (since, check) = (world.Now, 0);
         if (world.RunTo(since + time, () => ++check % 16 == 0 && FindStoppedResource(mustRun) is null)
             || world.History.Violations.Count > 0)
@@ -129,6 +131,15 @@ internal sealed class AvailabilityCheck(SimulatedCluster world, RandomizedRunSet
                 $"node {host.Id}: {string.Join("; ", host.Node!.Resources.Resources.Where(resource => resource.Spec.Name == name).Select(resource => $"{resource.State} on {resource.Owner}, {resource.Reason}"))}");
         throw new InvariantViolationException(
             "I52", $"{name} is not running {time / 1e9:F1} s after {afterEvent} ({string.Join("; ", reportedStates)})");
+    }
+
+    private bool IsInExclusiveGroup(ResourceSpec spec)
+    {
+        var resources = world.Hosts[0].ResourceFile;
+        return spec.Exclusive || (world.Grace is not null && resources.Any(other => other.Exclusive && FindHead(other) == FindHead(spec)));
+
+        string FindHead(ResourceSpec each) =>
+            each.With is { } leader ? FindHead(resources.First(other => other.Name == leader)) : each.Name;
     }
 
     private string? FindStoppedResource(Func<ResourceSpec, bool> mustRun) =>

@@ -28,33 +28,25 @@ internal static class CopySimulator
         Majority(3) with { AllowDownscale = true },
     ];
 
-    public static SimulationRunResult Run(ulong seed, Action<string>? trace)
+    public static SimulationRunResult Run(ulong seed, Action<string>? trace, bool? hasGrace = null)
     {
         var (began, random) = (Stopwatch.GetTimestamp(), new SeededRandom(seed));
         var quorum = Quorums[random.Next(Quorums.Length)];
         var options = CopyScenario.AddDatabase(
-            new SimulatedClusterOptions { NodeCount = quorum.Voters.Count, Quorum = quorum }, random.Next);
+            new SimulatedClusterOptions
+            { NodeCount = quorum.Voters.Count, Quorum = quorum, Grace = RandomizedRunSettings.ChooseGrace(seed, hasGrace) },
+            random.Next);
         var world = new SimulatedCluster(options, seed, new KeyedHashCipherSuite()) { TraceSink = trace };
         foreach (var host in world.Hosts) host.DiskLatency = (long)random.NextLogUniform(1e6, 3e8);
         var scenario = new CopyScenario(world, random.Next, Advance, static action => action()) { IsDestructive = random.Chance(0.4) };
-        List<Violation> violations = [];
-        try
+        var result = SimulationRunResult.Capture(seed, world, began, () =>
         {
             scenario.Boot();
             if (random.Chance(0.6)) scenario.RaceWithRecord();
             for (var i = 0; i < FaultCount; i++) scenario.Disturb();
             scenario.Recover();
-        }
-        catch (Exception thrown)
-        {
-            violations.Add(Simulator.ToViolation(thrown));
-        }
-
-        return new SimulationRunResult(
-            seed, violations.Count > 0 ? RunOutcome.Failed : RunOutcome.Passed, violations, world.TraceHash,
-            TimeSpan.FromMicroseconds(world.Now / 1000), Stopwatch.GetElapsedTime(began), world.EventsProcessed,
-            world.History.RegularViewCount, scenario.Database.AcknowledgedCount, 0, new int[Enum.GetValues<StepKind>().Length],
-            new long[SimulationCampaign.NetworkFaultKindCount], TimeSpan.Zero, default, world.FencingStatistics);
+        });
+        return result with { Sends = scenario.Database.AcknowledgedCount };
 
         void Advance(long duration, Func<bool> until)
         {

@@ -113,7 +113,18 @@ public sealed partial record RandomizedRunSettings
             seed, options.Fencing),
             seed), seed), seed);
         swarm = ReadinessFaults.AddTo(ServiceFaults.AddTo(swarm, seed, options.Services), seed, options.Readiness);
-        return PlacementFaults.AddTo(swarm, seed, options.Placement);
+        swarm = PlacementFaults.AddTo(swarm, seed, options.Placement);
+        return swarm.ClusterOptions.KeeperTiming is null
+            ? swarm
+            : swarm with { ClusterOptions = swarm.ClusterOptions with { Grace = ChooseGrace(seed, options.Grace) } };
+    }
+
+    /// <summary>Returns the value of <see cref="SimulatedClusterOptions.Grace"/> for a seed.</summary>
+    public static TimeSpan? ChooseGrace(ulong seed, bool? isRequested)
+    {
+        var random = new SeededRandom(seed).Fork(64);
+        var (isChosen, milliseconds) = (random.Chance(0.85), random.Chance(0.1) ? 0 : (long)random.NextLogUniform(500, 8000));
+        return isRequested ?? isChosen ? TimeSpan.FromMilliseconds(milliseconds) : null;
     }
 
     private static List<StepKind> PickFaultKinds(SeededRandom random)

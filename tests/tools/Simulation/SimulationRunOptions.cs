@@ -16,6 +16,8 @@ namespace Membership.Simulation;
 /// <param name="Applies">Whether the run is one of <see cref="ApplySimulator"/>, which also ignores the other settings.</param>
 /// <param name="LockRestarts">Whether the run has <see cref="LockRestartFaults"/>, in place of contention and keeper faults.</param>
 /// <param name="RideThrough">Whether the run is one of <see cref="RideThrough.RideThroughSimulator"/>, which ignores the rest.</param>
+/// <param name="Grace">Whether the keepers suspend resources in a run with keeper faults. If null, the seed decides.</param>
+/// <param name="Hiccups">Whether the run is one of <see cref="RideThrough.HiccupSimulator"/>, which ignores the rest.</param>
 public sealed record SimulationRunOptions(
     int Nodes = 5,
     bool? LockContention = null,
@@ -27,14 +29,17 @@ public sealed record SimulationRunOptions(
     bool Copies = false,
     bool Applies = false,
     bool LockRestarts = false,
-    bool RideThrough = false)
+    bool RideThrough = false,
+    bool? Grace = null,
+    bool Hiccups = false)
 {
     /// <summary>These settings as command-line arguments.</summary>
     public string CommandLineArguments =>
         (Nodes == 5 ? "" : $" --nodes {Nodes}") + FormatToggle(LockContention, "contention") + FormatToggle(KeeperFaults, "owners")
         + FormatToggle(Fencing, "fencing") + FormatToggle(Services, "services") + FormatToggle(Readiness, "readiness")
         + (Placement ? " --placement" : "") + (Copies ? " --copies" : "") + (Applies ? " --applies" : "")
-        + (LockRestarts ? " --lock-restarts" : "") + (RideThrough ? " --ride-through" : "");
+        + (LockRestarts ? " --lock-restarts" : "") + (RideThrough ? " --ride-through" : "") + FormatToggle(Grace, "grace")
+        + (Hiccups ? " --hiccups" : "");
 
     private static string FormatToggle(bool? isEnabled, string name) =>
         isEnabled switch { true => $" --{name}", false => $" --no-{name}", null => "" };

@@ -36,7 +36,8 @@ public class SimulationTests(ITestOutputHelper output)
                 seed,
                 new SimulationRunOptions(
                     nodes, fields.Contains("contention"), fields.Contains("owners") ? true : fields.Contains("fencing") ? null : false,
-                    fields.Contains("fencing"), fields.Contains("services"), fields.Contains("readiness"), fields.Contains("placement")),
+                    fields.Contains("fencing"), fields.Contains("services"), fields.Contains("readiness"), fields.Contains("placement"),
+                    Grace: fields.Contains("grace")),
                 keep);
 
             Assert.True(result.Outcome != RunOutcome.Failed, $"seed {seed}: {string.Join('\n', result.Violations)}");
@@ -49,7 +50,7 @@ public class SimulationTests(ITestOutputHelper output)
     [InlineData(54674396652119)]
     [InlineData(133091127688919)]   // a copy crashes while it starts
     public void Regression_seeds_with_replicated_data_lose_no_write(ulong seed) =>
-        Assert.Empty(CopySimulator.Run(seed, trace: null).Violations);
+        Assert.Empty(CopySimulator.Run(seed, trace: null, hasGrace: false).Violations);
 
     [Theory]
     [InlineData(140024190469292)]   // the winner of a pair lost the witness, which then promised to the loser again (I41)

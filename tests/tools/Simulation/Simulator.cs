@@ -38,7 +38,29 @@ public sealed record SimulationRunResult(
     long[] NetworkFaults,
     TimeSpan Convergence,
     GroupStatistics Groups,
-    FencingStatistics Power);
+    FencingStatistics Power)
+{
+    /// <summary>Runs a scenario that has no plan of steps, and returns its result. An exception is a violation.</summary>
+    /// <param name="began">The <see cref="Stopwatch"/> timestamp at which the run began.</param>
+    internal static SimulationRunResult Capture(ulong seed, SimulatedCluster world, long began, Action scenario)
+    {
+        List<Violation> violations = [];
+        try
+        {
+            scenario();
+        }
+        catch (Exception thrown)
+        {
+            violations.Add(Simulator.ToViolation(thrown));
+        }
+
+        return new SimulationRunResult(
+            seed, violations.Count > 0 ? RunOutcome.Failed : RunOutcome.Passed, violations, world.TraceHash,
+            TimeSpan.FromMicroseconds(world.Now / 1000), Stopwatch.GetElapsedTime(began), world.EventsProcessed,
+            world.History.RegularViewCount, 0, 0, new int[Enum.GetValues<StepKind>().Length],
+            new long[SimulationCampaign.NetworkFaultKindCount], TimeSpan.Zero, default, world.FencingStatistics);
+    }
+}
 
 /// <summary>Runs the deterministic cluster simulation for one seed.</summary>
 public static class Simulator
@@ -68,9 +90,10 @@ public static class Simulator
     public static SimulationRunResult Run(
         ulong seed, SimulationRunOptions? options = null, IReadOnlyList<int>? keep = null, Action<string>? trace = null)
     {
-        if (options is { Copies: true }) return CopySimulator.Run(seed, trace);
+        if (options is { Copies: true }) return CopySimulator.Run(seed, trace, options.Grace);
         if (options is { Applies: true }) return ApplySimulator.Run(seed, trace);
         if (options is { RideThrough: true }) return RideThroughSimulator.Run(seed, trace);
+        if (options is { Hiccups: true }) return HiccupSimulator.Run(seed, trace);
         if (options is { LockRestarts: true }) options = options with { LockContention = false, KeeperFaults = false, Fencing = false };
         var swarm = RandomizedRunSettings.Generate(seed, options ?? new SimulationRunOptions());
         var plan = SimulationPlan.Generate(swarm, seed);

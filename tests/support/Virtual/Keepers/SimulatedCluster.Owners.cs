@@ -5,6 +5,11 @@ namespace Membership.Virtual;
 /// <content>Checks the resource ownership invariants with a global view of all hosts at the same instant.</content>
 public sealed partial class SimulatedCluster
 {
+    private readonly Dictionary<string, SimulatedHost> _lastStarters = [];
+
+    /// <inheritdoc cref="SimulatedClusterOptions.Grace"/>
+    public TimeSpan? Grace => _options.Grace;
+
     internal UnmanagedCopyChecker UnmanagedCopyChecker => field ??= new UnmanagedCopyChecker(this);
 
     /// <summary>Operators give quorum to partitions without regard to the others, so a resource may get two owners.</summary>
@@ -15,9 +20,11 @@ public sealed partial class SimulatedCluster
     /// I41: no node starts a resource that a lease still covers on another node, unless the resource may run in both partitions.
     /// I51: an exclusive resource starts only if none of its processes is left on any host, whatever a keeper or a lease claims.
     /// I57: no resource starts on a node that is about to be fenced.
+    /// I79: no resource starts while another keeper lets it run without a lease under a guarded policy.
     /// </summary>
     internal void CheckResourceStart(SimulatedHost host, ResourceSpec spec, ulong startNumber)
     {
+        _lastStarters[spec.Name] = host;
         if (MayForceQuorum) return;
         if (ChecksStartsBeforeFencing && Hosts.FirstOrDefault(other => other.Keeper.IsFencingHost(host)) is { } fencer)
             throw new InvariantViolationException(
@@ -30,11 +37,27 @@ public sealed partial class SimulatedCluster
                     "I41",
                     $"node {host.Id} starts {spec.Name} ({startNumber:x}) while node {other.Id} holds it for another "
                     + $"{(until - Now) / 1e6:F1} ms");
+            if (other != host && !spec.ServesBothPartitions && other.Keeper.RunsGuarded(spec.Name))
+                throw new InvariantViolationException(
+                    "I79", $"node {host.Id} starts {spec.Name} ({startNumber:x}) while node {other.Id} keeps it running");
             if (spec.Exclusive && other.Keeper.Processes.Find(spec.Name) is { } process)
                 throw new InvariantViolationException(
                     "I51",
                     $"node {host.Id} starts the exclusive resource {spec.Name} ({startNumber:x}) while it runs on node {other.Id} "
                     + $"({process.StartNumber:x}){(other.Keeper.IsUnavailable ? ", whose keeper is frozen or dead" : "")}");
         }
+    }
+
+    /// <summary>
+    /// Checks I80: a suspended resource continues only if no lease covers it on another node, and a process only if no other node has
+    /// started the resource since.
+    /// </summary>
+    internal void CheckResourceResumes(SimulatedHost host, ResourceSpec spec, LapseAction action)
+    {
+        if (MayForceQuorum || spec.ServesBothPartitions) return;
+        if (Hosts.FirstOrDefault(other => other != host && other.HoldsResource(spec.Name)) is { } holder)
+            throw new InvariantViolationException("I80", $"node {host.Id} resumes {spec.Name} while node {holder.Id} holds it");
+        if (action != LapseAction.Silence && _lastStarters[spec.Name] is var starter && starter != host)
+            throw new InvariantViolationException("I80", $"node {host.Id} resumes {spec.Name}, which node {starter.Id} has started since");
     }
 }

@@ -117,7 +117,7 @@ internal sealed partial class VirtualKeeper
 
             void Feed()
             {
-                var mayFeed = world.Now < _leaseEnd || !_resourceRuns.Values.Any(static start => start.Spec.Exclusive);
+                var mayFeed = MayFeedWatchdog();
                 if (mayFeed) watchdog.Feed();
                 ScheduleWatchdogFeed(watchdog, generation, mayFeed);
             }

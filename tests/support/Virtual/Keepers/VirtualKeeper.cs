@@ -4,7 +4,7 @@ namespace Membership.Virtual;
 
 /// <summary>
 /// The simulated keeper (privileged resource executor) of a host. Like src/Keeper, it is a separate process that starts and stops resources
-/// for the daemon and stops all of them when the lease expires.
+/// for the daemon, and stops or suspends all of them when the lease expires.
 /// </summary>
 /// <remarks>
 /// The keeper can freeze or die while its resource processes keep running. On waking or restarting, it first stops the resources that the
@@ -68,6 +68,14 @@ internal sealed partial class VirtualKeeper(SimulatedCluster world, SimulatedHos
 
         /// <summary>True if the stop has hung, so that only a power-off is certain to end the resource.</summary>
         public bool IsStopHung { get; set; }
+
+        public LapsePolicy Policy { get; set; } = LapsePolicy.Stop;
+
+        /// <summary>A policy that arrived during the suspension.</summary>
+        public LapsePolicy? NextPolicy { get; set; }
+
+        /// <summary>The expiry of the lease that suspended the run, or null while it is not suspended.</summary>
+        public long? SuspendedAt { get; set; }
     }
 
     /// <summary>The resource processes that really run on this host.</summary>
@@ -93,6 +101,7 @@ internal sealed partial class VirtualKeeper(SimulatedCluster world, SimulatedHos
             {
                 IsExclusive = start.Spec.Exclusive,
                 IsOnHold = start.IsOnHold,
+                Policy = start.Policy,
             }),
     ];
 
@@ -132,7 +141,8 @@ internal sealed partial class VirtualKeeper(SimulatedCluster world, SimulatedHos
         if (world.Now >= _leaseEnd) return null;
         foreach (var start in _resourceRuns.Values)
         {
-            if (start.Spec.Name == name && start is { HasLeaseExpired: false, IsWaitingForEarlierRun: false }) return _leaseEnd;
+            if (start.Spec.Name == name && start is { HasLeaseExpired: false, SuspendedAt: null, IsWaitingForEarlierRun: false })
+                return _leaseEnd;
         }
 
         return null;
@@ -146,6 +156,7 @@ internal sealed partial class VirtualKeeper(SimulatedCluster world, SimulatedHos
     {
         if (world.Now >= _leaseEnd) HandleLeaseExpiry();   // a renewal at the instant of expiry does not save the resources
         if (world.Now >= _leaseEnd) KillFenceAgents(_leaseEnd);
+        if (world.Now >= _leaseEnd) ExpiryCount++;
         _leaseEnd = _isRestartGraceActive ? until : Math.Max(_leaseEnd, until);
         if (!_isRestartGraceActive) return;
         _isRestartGraceActive = _isLeaseWatched = false;   // the lease may now expire earlier than the scheduled check
@@ -314,6 +325,7 @@ internal sealed partial class VirtualKeeper(SimulatedCluster world, SimulatedHos
         if (world.Now >= _leaseEnd) HandleLeaseExpiry();
         foreach (var start in _resourceRuns.Values.ToArray())
         {
+            WatchGrace(start);
             if (start is { IsWaitingForEarlierRun: true, HasLeaseExpired: false } && start.KeeperGeneration == _generation) continue;
             if (start.IsStopHung && Processes.Contains(start.StartNumber)) ReportHungStops(start);
             else if (start.HasLeaseExpired) FinishResourceRun(start, hasFailed: true, leaseEnded: true, "the lease is over");
@@ -333,6 +345,7 @@ internal sealed partial class VirtualKeeper(SimulatedCluster world, SimulatedHos
     {
         if (!IsRunTracked(start) || start is not { IsRunning: true, IsStopping: false, HasLeaseExpired: false, HasFailed: false })
             return;
+        if (start.SuspendedAt is not null) return;
         var wasStopped = start.IsStoppedOnHold;
         start.IsStoppedOnHold = !Processes.Contains(start.StartNumber);
         if (!start.IsStoppedOnHold)
@@ -451,6 +464,12 @@ internal sealed partial class VirtualKeeper(SimulatedCluster world, SimulatedHos
     /// <summary>Asks a resource process to stop. It exits after a random delay, even if the keeper freezes or dies meanwhile.</summary>
     private void Stop(ResourceRun start)
     {
+        if (start is { SuspendedAt: not null, Policy.Action: LapseAction.Freeze })
+        {
+            FinishResourceRun(start, hasFailed: true, leaseEnded: true, "it was killed while it was frozen");
+            return;
+        }
+
         start.IsStopping = true;
         if (TryHangOnDefect(start) || TryHangAtRandom(start)) return;
         // Not null: without configured delays, every stop completes immediately.
@@ -465,7 +484,7 @@ internal sealed partial class VirtualKeeper(SimulatedCluster world, SimulatedHos
     {
         if (_resourceRuns.TryGetValue((name, startNumber), out var start)) RemoveRun(start);
         world.WriteTraceLine(host, $"stopped {name} ({startNumber:x})");
-        ReportEnded(new Operation.Ended(name, startNumber, false, false, "it was stopped"));
+        ReportEnded(new Operation.Ended(name, startNumber, false, start?.SuspendedAt is not null, "it was stopped"));
     }
 
     private void FinishResourceRun(ResourceRun start, bool hasFailed, bool leaseEnded, string reason)
@@ -476,6 +495,7 @@ internal sealed partial class VirtualKeeper(SimulatedCluster world, SimulatedHos
             leaseEnded
                 ? $"stops {start.Spec.Name}: the lease expired"
                 : $"has no process left of {start.Spec.Name} ({start.StartNumber:x}): {reason}");
+        leaseEnded |= start.SuspendedAt is not null;
         ReportEnded(new Operation.Ended(start.Spec.Name, start.StartNumber, hasFailed, leaseEnded, reason));
     }
 
@@ -495,7 +515,8 @@ internal sealed partial class VirtualKeeper(SimulatedCluster world, SimulatedHos
 
     private void WatchLease()
     {
-        if (_isLeaseWatched || _leaseEnd == UnlimitedLease || !_resourceRuns.Values.Any(static start => !start.HasLeaseExpired)) return;
+        if (_isLeaseWatched || _leaseEnd == UnlimitedLease
+            || !_resourceRuns.Values.Any(static start => start is { HasLeaseExpired: false, SuspendedAt: null })) return;
         _isLeaseWatched = true;
         world.ScheduleAt(_leaseEnd, () =>
         {
@@ -512,6 +533,7 @@ internal sealed partial class VirtualKeeper(SimulatedCluster world, SimulatedHos
     {
         foreach (var start in _resourceRuns.Values.ToArray())
         {
+            if (TrySuspend(start)) continue;
             start.HasLeaseExpired = true;
             if (!IsUnavailable && !start.IsStopHung) FinishResourceRun(start, hasFailed: true, leaseEnded: true, "the lease is over");
         }

@@ -129,7 +129,7 @@ public sealed partial class SimulatedHost
                 static resource => resource is
                 {
                     Spec.Exclusive: true, IsHeld: false, State: ResourceState.Blocked or ResourceState.Stopping or ResourceState.Unknown,
-                });
+            } or { IsHeld: false, State: ResourceState.Blocked, Code: ReasonCodes.LostGrant });
         if (isNeeded || state.FencingRequests.Any(static request => request.Proof is null)) _fencingNeededUntil = long.MaxValue;
         else if (_fencingNeededUntil == long.MaxValue) _fencingNeededUntil = _world.Now;
     }

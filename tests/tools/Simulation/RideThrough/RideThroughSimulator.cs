@@ -24,7 +24,7 @@ internal sealed class RideThroughSimulator
     /// <summary>Two clocks with this drift in opposite directions differ by almost the 20 % that leases tolerate.</summary>
     private const long HeavyDriftPpm = 90_000;
 
-    private static readonly QuorumOptions[] QuorumModes =
+    public static readonly QuorumOptions[] QuorumModes =
     [
         .. Quorums,
         Majority(7),
@@ -47,6 +47,7 @@ internal sealed class RideThroughSimulator
             NodeCount = quorum.Voters.Count,
             LinkCount = 1 + _random.Next(2),
             Quorum = quorum,
+            Grace = RandomizedRunSettings.ChooseGrace(seed, isRequested: null),
             Resources =
             [
                 .. quorum.Voters.Select(static voter => new ResourceSpec(ServiceOn(voter.Node), "process", "{}") { Only = [voter.Node] }),
@@ -72,22 +73,7 @@ internal sealed class RideThroughSimulator
     {
         var began = Stopwatch.GetTimestamp();
         var simulator = new RideThroughSimulator(seed, protocolVersion, trace);
-        var world = simulator._world;
-        List<Violation> violations = [];
-        try
-        {
-            simulator.RunPhases();
-        }
-        catch (Exception thrown)
-        {
-            violations.Add(Simulator.ToViolation(thrown));
-        }
-
-        return new SimulationRunResult(
-            seed, violations.Count > 0 ? RunOutcome.Failed : RunOutcome.Passed, violations, world.TraceHash,
-            TimeSpan.FromMicroseconds(world.Now / 1000), Stopwatch.GetElapsedTime(began), world.EventsProcessed,
-            world.History.RegularViewCount, 0, 0, new int[Enum.GetValues<StepKind>().Length],
-            new long[SimulationCampaign.NetworkFaultKindCount], TimeSpan.Zero, default, world.FencingStatistics);
+        return SimulationRunResult.Capture(seed, simulator._world, began, simulator.RunPhases);
     }
 
     /// <summary>Returns the name of the resource that can run only on the given node.</summary>

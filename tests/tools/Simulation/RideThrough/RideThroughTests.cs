@@ -4,7 +4,7 @@ using Xunit;
 
 namespace Membership.Simulation.RideThrough;
 
-/// <summary>Tests that healthy nodes keep their leases through the faults of other nodes (I78).</summary>
+/// <summary>Tests that nodes keep their leases through the faults of other nodes (I78), and that hiccups do no harm (I81).</summary>
 public sealed class RideThroughTests
 {
     [Fact]
@@ -26,5 +26,21 @@ public sealed class RideThroughTests
         var runs = Enumerable.Range(1, 20).Select(static seed => RideThroughSimulator.Run((ulong)seed, trace: null, ProtocolVersions.V4));
 
         Assert.Contains(runs, static run => run.Violations is [{ Id: "I78" }]);
+    }
+
+    [Fact]
+    public void Disturbance_shorter_than_the_grace_does_no_harm()
+    {
+        var runs = Enumerable.Range(1, SeedCount.Choose(8, 200)).Select(static seed => HiccupSimulator.Run((ulong)seed, trace: null));
+
+        Assert.All(runs, static run => Assert.True(run.Outcome == RunOutcome.Passed, $"{run.Seed}: {string.Join('\n', run.Violations)}"));
+    }
+
+    [Fact]
+    public void Check_detects_the_harm_of_a_disturbance_without_the_grace()
+    {
+        var runs = Enumerable.Range(1, 8).Select(static seed => HiccupSimulator.Run((ulong)seed, trace: null, ProtocolVersions.V4));
+
+        Assert.Contains(runs, static run => run.Violations is [{ Id: "I81" }]);
     }
 }

@@ -1,0 +1,58 @@
+using Membership.Quorum;
+
+namespace Membership.Failover;
+
+/// <summary>What ends a lost grant, from the weakest protection to the strongest. The values are replicated.</summary>
+public enum LapseKind : byte
+{
+    /// <summary>The end of the lease, unless the instance is exclusive.</summary>
+    Lease,
+
+    /// <summary>The end of the lease and of the grace. The wait spares a needless failover; safety does not depend on it.</summary>
+    Awaited,
+
+    /// <summary>Proof that the instance has stopped. The keeper feeds the watchdog during the grace.</summary>
+    Guarded,
+
+    /// <summary>Proof other than the watchdog, which the keeper feeds for as long as the instance runs.</summary>
+    Unlimited,
+}
+
+/// <summary>The table's record of how long a grant's instance may outlast the lease of its node.</summary>
+/// <param name="Kind">What ends the grant once it is lost.</param>
+/// <param name="GraceMilliseconds">The grace; 0 for the kinds that have none.</param>
+public readonly record struct LapseTerms(LapseKind Kind, uint GraceMilliseconds)
+{
+    public static LapseTerms Unlimited => new(LapseKind.Unlimited, 0);
+
+    /// <summary>The instance may still run after the lease has expired, and must not start elsewhere meanwhile.</summary>
+    public bool IsGuarded => Kind >= LapseKind.Guarded;
+
+    public TimeSpan Grace => TimeSpan.FromMilliseconds(GraceMilliseconds);
+
+    public static LapseTerms Create(LapseKind kind, TimeSpan grace) => new(kind, (uint)Math.Ceiling(grace.TotalMilliseconds));
+
+    /// <summary>Returns the weakest terms that cover both these and the others.</summary>
+    public LapseTerms Union(LapseTerms other) =>
+        Kind == LapseKind.Unlimited || other.Kind == LapseKind.Unlimited
+            ? Unlimited
+            : new(Kind > other.Kind ? Kind : other.Kind, Math.Max(GraceMilliseconds, other.GraceMilliseconds));
+
+    public bool Covers(LapseTerms other) => Union(other) == this;
+
+    internal void Write(StateWriter writer)
+    {
+        writer.WriteByte((byte)Kind);
+        writer.WriteUInt32(GraceMilliseconds);
+    }
+
+    internal static LapseTerms Read(ref StateReader reader)
+    {
+        var terms = new LapseTerms((LapseKind)reader.ReadByte(), reader.ReadUInt32());
+        if (terms.Kind > LapseKind.Unlimited) reader.MarkFailed();
+        return terms;
+    }
+}
+
+/// <summary>The terms of one grant of the sender.</summary>
+public readonly record struct GrantTerms(string Name, ulong StartNumber, LapseTerms Terms);

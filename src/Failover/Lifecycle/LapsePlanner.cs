@@ -1,0 +1,81 @@
+using Membership.Failover.Placement;
+using Membership.Links;
+
+namespace Membership.Failover.Lifecycle;
+
+/// <summary>The policy that an instance should have in the keeper, and the terms that its grant should have in the table.</summary>
+internal readonly record struct LapsePlan(LapsePolicy Policy, LapseTerms Terms);
+
+/// <summary>Decides how each instance on one node rides through an expiry of that node's lease. It changes nothing.</summary>
+internal sealed class LapsePlanner
+{
+    private readonly InstanceCatalog _catalog;
+    private readonly NodeId _node;
+    private readonly TimeSpan _grace;
+    private readonly IReadOnlySet<string> _neverFrozen;
+    private readonly HashSet<Instance> _keptForHold = [];
+    private readonly HashSet<Instance> _sharingLocks = [];
+    private readonly HashSet<Instance> _exclusiveGroups = [];   // by their heads, as the next
+    private readonly HashSet<Instance> _awaitedGroups = [];
+    private readonly Dictionary<Instance, LapseAction> _actions = [];
+
+    /// <param name="neverFrozen">The instances that opt out of freezing.</param>
+    public LapsePlanner(InstanceCatalog catalog, NodeId node, TimeSpan grace, IReadOnlySet<string> neverFrozen)
+    {
+        (_catalog, _node, _grace, _neverFrozen) = (catalog, node, grace, neverFrozen);
+        foreach (var entry in catalog.Entries.Where(entry => entry.Activity.FindGrant(node) is not null))
+        {
+            var (instance, spec) = (entry.Instance, entry.Spec);
+            if (entry.Activity.IsHeld) AddWithSupports(_keptForHold, instance);
+            if (spec is { CopyOf: not null, Capabilities.CopiesShareLocks: true }) AddWithSupports(_sharingLocks, instance);
+            if (spec is { Exclusive: true, Capabilities.RunsInClient: false }) _exclusiveGroups.Add(instance.FindHead());
+            if (spec is { IsPrimaryRole: true, Capabilities.KeepsInSyncSet: true }) _awaitedGroups.Add(instance.FindHead());
+        }
+
+        _awaitedGroups.UnionWith(_exclusiveGroups);
+    }
+
+    /// <summary>Plans for an instance of the table.</summary>
+    public LapsePlan Plan(Instance instance)
+    {
+        var (spec, action) = (instance.Spec, ChooseAction(instance));
+        if (action == LapseAction.Stop) return new LapsePlan(LapsePolicy.Stop, default);
+
+        // A silenced address serves nobody, and no other node can run this node's copy.
+        var isKept = _keptForHold.Contains(instance);
+        var isGuarded = spec.Exclusive
+            || (action == LapseAction.Run && spec.CopyOf is null && (isKept || _exclusiveGroups.Contains(instance.FindHead())));
+        var policy = new LapsePolicy(action, isKept ? null : _grace, isGuarded, [.. ListSupports(instance).Select(static each => each.Name)]);
+        var isAwaited = !isGuarded && _grace > TimeSpan.Zero && _awaitedGroups.Contains(instance.FindHead());
+        return new LapsePlan(policy, isAwaited ? LapseTerms.Create(LapseKind.Awaited, _grace) : policy.RequiredTerms);
+    }
+
+    private LapseAction ChooseAction(Instance instance)
+    {
+        if (_actions.TryGetValue(instance, out var known)) return known;
+        _actions[instance] = LapseAction.Stop;   // ends a cycle of with_copy, which only damaged bytes can form
+        var (spec, type) = (instance.Spec, instance.Spec.Capabilities);
+        var isKept = _keptForHold.Contains(instance);
+        var mustStop = !isKept && (_grace == TimeSpan.Zero || _sharingLocks.Contains(instance)
+            || ListSupports(instance).Any(support => ChooseAction(support) == LapseAction.Stop));
+        var keepsRunning = isKept || spec.CopyOf is not null || spec.Exclusive || _exclusiveGroups.Contains(instance.FindHead())
+            || (spec.IsPrimaryRole && type.KeepsInSyncSet);
+        return _actions[instance] =
+            mustStop || type.RunsInClient ? LapseAction.Stop
+            : type.IsSilencedByKernel ? LapseAction.Silence
+            : keepsRunning ? LapseAction.Run
+            : type.CanFreeze && !_neverFrozen.Contains(instance.Name) ? LapseAction.Freeze
+            : LapseAction.Stop;
+    }
+
+    private void AddWithSupports(HashSet<Instance> set, Instance instance)
+    {
+        if (!set.Add(instance)) return;
+        foreach (var support in ListSupports(instance)) AddWithSupports(set, support);
+    }
+
+    /// <summary>Returns the instances on this node on which an instance stands directly.</summary>
+    private IEnumerable<Instance> ListSupports(Instance instance) =>
+        instance.RequiredClones.Select(clone => clone.FindCopyOn(_node)).Prepend(instance.Leader).OfType<Instance>()
+            .Where(support => _catalog[support].Activity.FindGrant(_node) is not null);
+}

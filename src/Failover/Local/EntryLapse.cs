@@ -1,0 +1,25 @@
+using Membership.Links;
+using Membership.Replication;
+
+namespace Membership.Failover.Local;
+
+/// <summary>What the keeper and the table have been told about one start's behaviour without a lease, and whether it is suspended.</summary>
+internal sealed class EntryLapse
+{
+    /// <summary>The policy that the keeper was last sent. The next is sent only when the keeper has confirmed this one.</summary>
+    public LapsePolicy Sent { get; set; } = LapsePolicy.Stop;
+
+    public LapsePolicy Confirmed { get; set; } = LapsePolicy.Stop;
+
+    /// <summary>The terms that cover whichever policy the keeper has.</summary>
+    public LapseTerms TermsInKeeper => Sent.RequiredTerms.Union(Confirmed.RequiredTerms);
+
+    /// <summary>The position at which this node set the grant's terms in this view; null if it has not.</summary>
+    public LogPosition? TermsSetAt { get; set; }
+
+    /// <summary>While the start is suspended and its grant unconfirmed, the last time at which the lease certainly covered it.</summary>
+    public Instant? SuspendedAfter { get; set; }
+
+    /// <summary>The start of the last view whose table could not show that no other node has had a grant since this one.</summary>
+    public Instant? UnprovenAt { get; set; }
+}

@@ -1,0 +1,71 @@
+using Membership.Failover.Lifecycle;
+
+namespace Membership.Failover.Local;
+
+/// <summary>Gives the keeper its policy for each instance, and keeps the table's terms ahead of it (invariant I79).</summary>
+/// <remarks>
+/// The keeper gets a policy that needs stronger terms only once those are on enough disks. The terms are weakened only once the keeper has
+/// confirmed a policy that needs no more.
+/// </remarks>
+internal sealed class LapsePolicyCoordinator(ReplicaContext context, KeeperTracker keeper)
+{
+    private bool _isChangeInFlight;
+
+    /// <summary>The connected keeper can suspend resources.</summary>
+    public bool IsSupportedByKeeper { get; set; }
+
+    /// <summary>Starts a view. A change that the previous view did not order is dropped, and made anew.</summary>
+    public void OnView()
+    {
+        _isChangeInFlight = false;
+        foreach (var entry in keeper.Entries.Values) entry.Lapse.TermsSetAt = null;
+    }
+
+    public void OnOwnChangeApplied(Operation.TermsChanged changed)
+    {
+        if (changed.Changes.Count == 0) return;
+        _isChangeInFlight = false;
+        foreach (var (name, startNumber, _) in changed.Changes) keeper.Find(name, startNumber)?.Lapse.TermsSetAt = context.Position;
+    }
+
+    public void OnPolicyConfirmed(string name, ulong startNumber, LapsePolicy policy)
+    {
+        keeper.Find(name, startNumber)?.Lapse.Confirmed = policy;
+        context.HasChanged = true;
+    }
+
+    /// <summary>Takes the next step for each instance. The keeper must be known and connected.</summary>
+    public void Settle(IReadOnlyList<InstanceView> instances, IFailoverEffects effects)
+    {
+        if (!IsSupportedByKeeper || !context.SupportsGrace || !context.CanDecide || context.IsDeparting || keeper.Entries.Count == 0) return;
+        var catalog = context.Table.State.Catalog;
+        var neverFrozen = context.OwnResources.Where(static spec => spec.MustNotFreeze).Select(static spec => spec.Name).ToHashSet();
+        var planner = new LapsePlanner(catalog, context.Self, context.Grace, neverFrozen);
+        List<GrantTerms> changes = [];
+        for (var index = 0; index < instances.Count; index++)
+        {
+            var instance = instances[index];
+            if (instance.Grant is not { } grant || keeper.Find(instance.Name, grant.StartNumber) is not { Lapse: var lapse }) continue;
+            var plan = planner.Plan(catalog.Entries[index].Instance);
+            if (plan.Policy != lapse.Sent && lapse.Sent == lapse.Confirmed && MaySend(instance, grant, lapse, plan.Policy))
+            {
+                lapse.Sent = plan.Policy;
+                effects.SetLapsePolicy(instance.Name, grant.StartNumber, plan.Policy);
+            }
+
+            var terms = plan.Terms.Union(lapse.TermsInKeeper);
+            var awaitsDisks = lapse.TermsSetAt is null && !lapse.TermsInKeeper.Covers(plan.Policy.RequiredTerms);
+            if (terms != grant.Terms || awaitsDisks) changes.Add(new GrantTerms(instance.Name, grant.StartNumber, terms));
+        }
+
+        if (_isChangeInFlight || changes.Count == 0) return;
+        _isChangeInFlight = true;
+        effects.Submit(new Operation.TermsChanged(changes));
+    }
+
+    /// <summary>A change in flight may weaken the terms that the table has now.</summary>
+    private bool MaySend(in InstanceView instance, LocalGrant grant, EntryLapse lapse, LapsePolicy policy) =>
+        lapse.TermsInKeeper.Covers(policy.RequiredTerms)
+        || (!_isChangeInFlight && grant.Terms.Covers(policy.RequiredTerms) && lapse.TermsSetAt is { } position
+            && context.Table.AreTermsDurable(context.Self, instance.Spec, position));
+}

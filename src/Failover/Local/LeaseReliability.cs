@@ -1,0 +1,47 @@
+using Membership.Links;
+
+namespace Membership.Failover.Local;
+
+/// <summary>
+/// Marks this node as unhealthy while it keeps losing its lease, so that its resources move to a node that does not. Without that, riding
+/// through each lapse would leave them suspended most of the time.
+/// </summary>
+internal sealed class LeaseReliability(ReplicaContext context)
+{
+    private static readonly NodeAttribute Unreliable = NodeAttribute.Create(NodeAttribute.LeaseHealthName, "red");
+    private static readonly TimeSpan Window = TimeSpan.FromSeconds(30);
+
+    /// <summary>The time without a lapse after which the node is healthy again.</summary>
+    private static readonly TimeSpan RecoveryTime = TimeSpan.FromMinutes(1);
+
+    private readonly Queue<(Instant From, Instant To)> _lapses = new();   // those that ended within the window
+    private Instant? _leaseEnd;
+
+    /// <summary>The time at which the node is healthy again; <see cref="Instant.Never"/> while it is healthy.</summary>
+    public Instant NextDeadline { get; private set; } = Instant.Never;
+
+    private bool IsUnreliable => NextDeadline != Instant.Never;
+
+    public void OnLeaseRenewed(Instant now, Instant until)
+    {
+        if (until <= now) return;
+        (var expiredAt, _leaseEnd) = (_leaseEnd ?? until, until);
+
+        // After a longer lapse the resources have failed over anyway.
+        if (now < expiredAt || now - expiredAt >= context.Grace) return;
+        _lapses.Enqueue((expiredAt, now));
+        while (now - _lapses.Peek().To >= Window) _lapses.Dequeue();
+        var missing = _lapses.Sum(lapse => Math.Min((lapse.To - lapse.From).Ticks, (Window - (now - lapse.To)).Ticks));
+        if (!IsUnreliable && (_lapses.Count < 2 || missing * 2 < Window.Ticks)) return;
+        (NextDeadline, context.HasChanged) = (now + RecoveryTime, true);
+    }
+
+    /// <summary>Returns the keeper's attributes, and the mark if it applies.</summary>
+    public IReadOnlyList<NodeAttribute> AddMark(Instant now, IReadOnlyList<NodeAttribute> attributes)
+    {
+        if (now >= NextDeadline) NextDeadline = Instant.Never;
+        return IsUnreliable
+            ? [.. attributes.Prepend(Unreliable).DistinctBy(static each => each.Name).OrderBy(static each => each.Name, StringComparer.Ordinal)]
+            : attributes;
+    }
+}

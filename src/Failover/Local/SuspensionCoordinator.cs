@@ -1,0 +1,104 @@
+using Membership.Failover.Activity;
+using Membership.Links;
+
+namespace Membership.Failover.Local;
+
+/// <summary>Confirms the grant of each instance that the keeper has suspended, or has the instance stopped (invariant I80).</summary>
+internal sealed class SuspensionCoordinator(ReplicaContext context, KeeperTracker keeper)
+{
+    private readonly Dictionary<NodeId, ulong> _lastMembers = [];   // of the previous primary view, with their incarnations
+    private Instant _viewBeganAt = Instant.Never;   // also until the first input in a view
+    private Instant _leaseEnd;
+    private bool _awaitsLease;
+
+    public void OnSuspended(string name, ulong startNumber, Instant coveredAt)
+    {
+        keeper.Find(name, startNumber)?.Lapse.SuspendedAfter = coveredAt;
+        context.HasChanged = true;
+    }
+
+    public void OnLeaseRenewed(Instant until)
+    {
+        _leaseEnd = until;
+        context.HasChanged |= _awaitsLease;
+    }
+
+    /// <summary>Notes the grants that may have had a successor. Call it with the adopted table, before the view changes that.</summary>
+    public void BeforeView(IReadOnlyList<ReportingMember> members)
+    {
+        var isComplete = DoMembersRememberEveryView(members);
+        foreach (var (name, entry) in keeper.Entries)
+        {
+            if (!isComplete || context.Table.State.Activity.Find(name)?.LastGrantNumber != entry.StartNumber)
+                entry.Lapse.UnprovenAt = Instant.Never;
+        }
+
+        _viewBeganAt = Instant.Never;
+        _lastMembers.Clear();
+        foreach (var member in members) _lastMembers.Add(member.Node, member.Incarnation);
+    }
+
+    /// <param name="isKeeperReady">The members know what the keeper holds, and it is connected.</param>
+    public void Settle(Instant now, bool isKeeperReady, IFailoverEffects effects)
+    {
+        _awaitsLease = false;
+        if (!context.CanDecide) return;
+        if (_viewBeganAt == Instant.Never) _viewBeganAt = now;
+        foreach (var entry in keeper.Entries.Values.Where(static entry => entry.Lapse.UnprovenAt == Instant.Never))
+            entry.Lapse.UnprovenAt = now;
+        foreach (var (name, entry) in keeper.Entries)
+        {
+            if (!isKeeperReady || entry.IsStopping || entry.Lapse.SuspendedAfter is null) continue;
+            _awaitsLease |= now >= _leaseEnd;
+            if (now < _leaseEnd) Decide(name, effects);
+        }
+    }
+
+    /// <summary>Returns true if the instance stays suspended.</summary>
+    private bool Decide(string name, IFailoverEffects effects)
+    {
+        if (keeper.Entries.GetValueOrDefault(name) is not { IsStopping: false, Lapse.SuspendedAfter: { } coveredAt } entry) return false;
+
+        // The reconciler stops whatever has no grant.
+        if (context.Table.State.Catalog.Find(name) is not { Activity: var activity, Spec: var spec }) return true;
+        if (activity.FindGrant(context.Self) is not { IsStopping: false } grant || grant.Number != entry.StartNumber) return true;
+
+        // No other node can have had a grant meanwhile in these cases.
+        var policy = entry.Lapse.Confirmed;
+        var isUncontested = policy.IsGuarded || spec.CopyOf is not null || _viewBeganAt < coveredAt;
+
+        // A process must not continue with what it knew before another node ran it. An address knows nothing.
+        var mayHaveSuccessor = activity.LastGrantNumber != grant.Number || (spec.Only.Count != 1 && entry.Lapse.UnprovenAt >= coveredAt);
+        if (!isUncontested && mayHaveSuccessor && policy.Action != LapseAction.Silence)
+        {
+            entry.IsStopping = true;
+            effects.StopResource(name, grant.Number, spec.StopTimeout);
+            return false;
+        }
+
+        if (!isUncontested && !SafetyRule.HaveLeasesExpired(context.Table.State.Nodes, activity)) return true;
+
+        // The health checks that resume with the instance may need its address.
+        if (policy.StandsOn.Any(support => Decide(support, effects))) return true;
+        entry.Lapse.SuspendedAfter = null;
+        effects.ResumeResource(name, grant.Number);
+        return false;
+    }
+
+    /// <summary>
+    /// Returns true if each primary view since this node's previous one had a member that is here and has not restarted. A restart loses
+    /// the grants that only a lease protects.
+    /// </summary>
+    private bool DoMembersRememberEveryView(IReadOnlyList<ReportingMember> members)
+    {
+        if (context.Table.Quorum is not { } quorum) return false;
+        List<NodeId> remembering =
+        [
+            .. from member in members
+               where _lastMembers.TryGetValue(member.Node, out var incarnation) && incarnation == member.Incarnation
+               select member.Node,
+        ];
+        return quorum.NodesQuorateAlone.All(remembering.Contains)
+            && (!quorum.IsQuorumWithout(remembering) || (remembering.Count == members.Count && quorum.PossiblyActiveAbsentNodes.Count == 0));
+    }
+}

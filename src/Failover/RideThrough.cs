@@ -1,0 +1,77 @@
+using Membership.Failover.Fencing;
+using Membership.Failover.Local;
+using Membership.Links;
+
+namespace Membership.Failover;
+
+/// <summary>One node's part in riding through a disturbance (docs/protocol/grace.md).</summary>
+/// <remarks>Part of <see cref="FailoverNode"/>, whose <see cref="FailoverNode.Settle"/> acts on these inputs.</remarks>
+public sealed class RideThrough
+{
+    private readonly ReplicaContext _context;
+    private readonly LapsePolicyCoordinator _policies;
+    private readonly SuspensionCoordinator _suspensions;
+    private readonly GraceTimers _graces;
+    private readonly LeaseReliability _reliability;
+
+    internal RideThrough(ReplicaContext context, KeeperTracker keeper)
+    {
+        _context = context;
+        _policies = new LapsePolicyCoordinator(context, keeper);
+        _suspensions = new SuspensionCoordinator(context, keeper);
+        _graces = new GraceTimers(context);
+        _reliability = new LeaseReliability(context);
+    }
+
+    internal Instant NextDeadline => _graces.NextDeadline < _reliability.NextDeadline ? _graces.NextDeadline : _reliability.NextDeadline;
+
+    internal IReadOnlyDictionary<NodeId, Instant> GraceEnds => _graces.Ends;
+
+    /// <summary>Supplies <c>timing.grace</c>. It is zero until then.</summary>
+    public void SetGrace(TimeSpan grace) => (_context.ConfiguredGrace, _context.HasChanged) = (grace, true);
+
+    /// <summary>Reports whether a keeper can suspend resources. Call it before the keeper's inventory is passed on.</summary>
+    public void OnKeeperConnected(bool canSuspend) => _policies.IsSupportedByKeeper = canSuspend;
+
+    /// <summary>Reports that the keeper has stored the policy of <see cref="IFailoverEffects.SetLapsePolicy"/>.</summary>
+    public void OnPolicySet(string name, ulong startNumber, LapsePolicy policy) => _policies.OnPolicyConfirmed(name, startNumber, policy);
+
+    /// <summary>Reports that the keeper has suspended a resource. The keeper repeats this after its inventory.</summary>
+    /// <param name="name">The resource name.</param>
+    /// <param name="startNumber">The number with which the resource was started.</param>
+    /// <param name="coveredAt">A time up to which the lease covered the resource without a break.</param>
+    public void OnSuspended(string name, ulong startNumber, Instant coveredAt) => _suspensions.OnSuspended(name, startNumber, coveredAt);
+
+    /// <summary>Reports a renewal of this node's lease.</summary>
+    public void OnLeaseRenewed(Instant now, Instant until)
+    {
+        _suspensions.OnLeaseRenewed(until);
+        _reliability.OnLeaseRenewed(now, until);
+    }
+
+    internal void BeforeView(IReadOnlyList<ReportingMember> members)
+    {
+        _suspensions.BeforeView(members);
+        _policies.OnView();
+        _graces.OnView();
+    }
+
+    internal void OnOwnOperation(Operation operation)
+    {
+        if (operation is Operation.TermsChanged changed) _policies.OnOwnChangeApplied(changed);
+    }
+
+    internal IReadOnlyList<NodeAttribute> AddHealthMark(Instant now, IReadOnlyList<NodeAttribute> attributes) =>
+        _reliability.AddMark(now, attributes);
+
+    internal void Settle(Instant now, IReadOnlyList<InstanceView> instances, bool isKeeperReady, IFailoverEffects effects)
+    {
+        _suspensions.Settle(now, isKeeperReady, effects);
+        if (isKeeperReady) _policies.Settle(instances, effects);
+        _graces.Settle(now, effects);
+        if (!_context.IsLive || _context.Grace == TimeSpan.Zero) return;
+        var fencing = _context.Table.Fencing;
+        var endangered = fencing.KnownNodes.Where(node => !_context.Table.IsMember(node) && fencing.GetNeed(node) == FencingNeed.Off);
+        foreach (var node in endangered.Union(_graces.Ends.Keys)) effects.EndHoldDown(node);
+    }
+}

@@ -1,0 +1,37 @@
+using System.Text.Json.Serialization;
+
+namespace Membership.KeeperContract;
+
+/// <summary>How the keeper treats a hold from the expiry of the lease until <see cref="KeeperCommand.Resume"/>.</summary>
+/// <param name="Action">What happens at the expiry. A hold that cannot be silenced or frozen then is stopped instead.</param>
+/// <param name="GraceMs">The time in milliseconds from the expiry until the hold is stopped. Null for no limit.</param>
+/// <param name="Guarded">
+/// The other nodes wait for proof that the hold has stopped, and allow for the grace. So the watchdog is fed during the grace, and not
+/// after it while the hold remains.
+/// </param>
+/// <param name="StandsOn">The resources that are stopped only after this one.</param>
+public sealed record LeaseExpiryPolicy(LeaseExpiryAction Action, long? GraceMs, bool Guarded, IReadOnlyList<string> StandsOn)
+{
+    /// <summary>The longest limited grace, in milliseconds.</summary>
+    public const long GraceMsMax = 24 * 60 * 60 * 1000;
+}
+
+/// <summary>What the keeper does with a hold when the lease expires.</summary>
+[JsonConverter(typeof(JsonStringEnumConverter<LeaseExpiryAction>))]
+public enum LeaseExpiryAction
+{
+    [JsonStringEnumMemberName("stop")]
+    Stop,
+
+    /// <summary>The resource stays configured, while the kernel blocks its address.</summary>
+    [JsonStringEnumMemberName("silence")]
+    Silence,
+
+    /// <summary>The resource's cgroups are frozen.</summary>
+    [JsonStringEnumMemberName("freeze")]
+    Freeze,
+
+    /// <summary>The resource keeps running.</summary>
+    [JsonStringEnumMemberName("run")]
+    Run,
+}
