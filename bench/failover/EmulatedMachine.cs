@@ -31,6 +31,7 @@ internal sealed class EmulatedMachine : IDisposable
         done
         mount -t tmpfs -o mode=755 tmpfs /run
         mount -t tmpfs tmpfs /dev/shm
+        mount -t cgroup2 none /sys/fs/cgroup && mkdir -p "/sys/fs/cgroup/$4/$1" && echo 0 > "/sys/fs/cgroup/$4/$1/cgroup.procs"
         ip address replace "$3/24" dev l0
         . "$2/boot"
         while :; do sleep 3600; done
@@ -67,6 +68,9 @@ internal sealed class EmulatedMachine : IDisposable
     /// <summary>The <see cref="Stopwatch"/> timestamp of the last power-on.</summary>
     public long PoweredOnAt { get; private set; }
 
+    /// <summary>Whether the machine is running although its fence device has been told to switch it off.</summary>
+    public bool IsOrderedOff => _launcher is not null && TryReadFile(DiskDirectory + PowerStateFile)?.Trim() == "off";
+
     /// <summary>Writes a file to the machine's disk.</summary>
     public void WriteFile(string path, string text, UnixFileMode mode = UnixFileMode.UserRead | UnixFileMode.UserWrite)
     {
@@ -91,7 +95,7 @@ internal sealed class EmulatedMachine : IDisposable
             "-c", $"exec \"$@\" > '{DiskDirectory}/console' 2>&1", "sh",
             "setpriv", "--bounding-set=-sys_boot,-sys_time", "ip", "netns", "exec", _bed.Network.GetNamespaceName(HostNumber),
             "unshare", "--mount", "--pid", "--fork", "--kill-child", "--uts", "--ipc", "--mount-proc",
-            "sh", "-c", InitScript, "sh", Name, DiskDirectory, VirtualNetwork.Address(HostNumber).ToString(),
+            "sh", "-c", InitScript, "sh", Name, DiskDirectory, VirtualNetwork.Address(HostNumber).ToString(), _bed.ControlGroup,
         ];
         foreach (var argument in arguments) start.ArgumentList.Add(argument);
         WriteFile(PowerStateFile, "on\n");

@@ -24,11 +24,12 @@ internal sealed class FailoverTestBed : IDisposable
 
     /// <summary>Creates the test bed with all machines powered off.</summary>
     /// <param name="addresses">The number of virtual IPs that the machines share.</param>
-    public FailoverTestBed(int machines, int addresses)
+    /// <param name="links">The number of networks between the machines.</param>
+    public FailoverTestBed(int machines, int addresses, int links = 1)
     {
         VirtualIps = [.. Enumerable.Range(FirstAddress, addresses).Select(static last => $"10.98.0.{last}")];
         Folder = Directory.CreateTempSubdirectory("membership-failover.").FullName;
-        Network = new VirtualNetwork(machines, links: 1, externalHosts: 2);
+        Network = new VirtualNetwork(machines, links, externalHosts: 2);
         try
         {
             Machines = [.. Enumerable.Range(1, machines).Select(host => new EmulatedMachine(this, host))];
@@ -50,6 +51,9 @@ internal sealed class FailoverTestBed : IDisposable
     public VirtualNetwork Network { get; }
 
     public string Folder { get; }
+
+    /// <summary>The cgroup that contains one for each machine.</summary>
+    public string ControlGroup => Path.GetFileName(Folder);
 
     public IReadOnlyList<EmulatedMachine> Machines { get; }
 
@@ -112,11 +116,14 @@ internal sealed class FailoverTestBed : IDisposable
     public void Dispose()
     {
         foreach (var machine in Machines) machine.Dispose();
+        ExternalCommand.Execute(
+            "unshare", "--mount", "sh", "-c",
+            "mount -t cgroup2 none /sys/fs/cgroup && find \"/sys/fs/cgroup/$0\" -depth -type d -exec rmdir {} +", ControlGroup);
         Disk?.Dispose();
         IpMonitor.Dispose();
         Network.Dispose();
         Directory.Delete(Folder, recursive: true);
     }
 
-    private void RunNftOnSwitch(string commands) => ExternalCommand.Run("ip", "netns", "exec", Network.BridgeNamespace, "nft", commands);
+    public void RunNftOnSwitch(string commands) => ExternalCommand.Run("ip", "netns", "exec", Network.BridgeNamespace, "nft", commands);
 }

@@ -114,6 +114,7 @@ internal sealed class DaemonProcess
         using var loggers = LogSetup.CreateLoggerFactory(commandLine.LogFormat ?? LogSetup.DefaultFormat, commandLine.LogLevel);
         var daemon = new DaemonProcess(commandLine, loggers, configuration, self);
         foreach (var warning in result.Warnings) Log.ConfigurationWarning(daemon._logger, warning.ToString());
+        if (MemoryLock.LockUsedPages() is { } reason) Log.MemoryNotLocked(daemon._logger, self.Name, reason);
         try
         {
             return await daemon.RunAsync();
@@ -314,6 +315,7 @@ internal sealed class DaemonProcess
             AllowFaultInjection = _commandLine.AllowFaultInjection,
             FaultSeed = seed,
             LinkRates = _startupConfiguration.LinkRates,
+            Dscp = _startupConfiguration.Dscp,
             // The keeper session lifts the limit.
             ProtocolUpgradeLimit = _startupConfiguration.NeedsKeeper ? ProtocolVersions.Oldest : null,
         };

@@ -213,7 +213,7 @@ internal sealed class RingObserver(
         if (resources is null) return;
         if (_unpublishedResources is { } state)
         {
-            resources.StateHistory.Add(state, _nowMonotonicNanoseconds);
+            resources.StateHistory.Add(state, _nowMonotonicNanoseconds, _now);
             resources.StateHistory.WakeWaiters();
             _unpublishedResources = null;
         }

@@ -437,6 +437,7 @@ public sealed class FailoverNode : IInlineReplicatedTable
             Self = _context.Self,
             LocalResources = [.. _keeper.Entries.Keys],
             Applied = [.. _applied],
+            SuspendedResources = _rideThrough.SuspendedResources,
             GraceEnds = _rideThrough.GraceEnds.ToDictionary(),
             FencingTurns = _fencing.Turns.ToDictionary(),
         };

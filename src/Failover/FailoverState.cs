@@ -150,6 +150,9 @@ public sealed record FailoverState(
     /// <summary>The resources that this node's keeper holds, whether or not the view is primary.</summary>
     public IReadOnlyList<string> LocalResources { get; init; } = [];
 
+    /// <summary>Those of <see cref="LocalResources"/> that the keeper has suspended, with the policy that it applied.</summary>
+    public IReadOnlyDictionary<string, LapsePolicy> SuspendedResources { get; init; } = ReadOnlyDictionary<string, LapsePolicy>.Empty;
+
     /// <summary>The digest of the active configuration; 0 if there is none yet.</summary>
     public ulong ConfigurationDigest { get; init; }
 

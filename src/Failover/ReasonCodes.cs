@@ -32,6 +32,9 @@ public static class ReasonCodes
     // Reasons why an instance waits.
     public const string LeasesNotExpired = "leases-not-expired";
     public const string AwaitsGrace = "awaits-grace";
+
+    /// <summary>The node's lease has expired, and its keeper holds the instance until the grant is confirmed or the grace ends.</summary>
+    public const string Suspended = "suspended";
     public const string StillActive = "still-active";
     public const string LostGrant = "lost-grant";
     public const string Unmanaged = "unmanaged";

@@ -23,9 +23,14 @@ public sealed class RideThrough
         _reliability = new LeaseReliability(context);
     }
 
+    /// <summary>The grace in effect, which is zero until all members support it.</summary>
+    public TimeSpan Grace => _context.Grace;
+
     internal Instant NextDeadline => _graces.NextDeadline < _reliability.NextDeadline ? _graces.NextDeadline : _reliability.NextDeadline;
 
     internal IReadOnlyDictionary<NodeId, Instant> GraceEnds => _graces.Ends;
+
+    internal Dictionary<string, LapsePolicy> SuspendedResources => _suspensions.ListSuspended();
 
     /// <summary>Supplies <c>timing.grace</c>. It is zero until then.</summary>
     public void SetGrace(TimeSpan grace) => (_context.ConfiguredGrace, _context.HasChanged) = (grace, true);

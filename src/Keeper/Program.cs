@@ -1,5 +1,6 @@
 using Membership.Keeper;
 using Membership.Keeper.Watchdog;
+using Membership.Linux;
 
 try
 {
@@ -16,6 +17,9 @@ try
         return ExitCode.Ok;
     }
 
+    // Only root can expect the lock to succeed.
+    if (MemoryLock.LockUsedPages() is { } reason && Environment.IsPrivilegedProcess)
+        new KeeperLog(Console.Error).WriteLine($"its memory is not locked ({reason}), so memory pressure can stall it");
     return await KeeperProcess.RunAsync(options, new KernelWatchdogProvider(), TimeProvider.System);
 }
 catch (KeeperStartException startError)

@@ -239,6 +239,24 @@ public abstract record NodeLogEvent
     /// <summary>The token is late, and the promises of a quorum have extended this node's lease.</summary>
     public sealed record LeaseExtended(TimeSpan Remaining) : NodeLogEvent;
 
+    /// <summary>This node's lease was renewed late, but before the end of the grace.</summary>
+    /// <param name="Duration">The time without a renewal.</param>
+    /// <param name="LeaseLeft">What was left of the lease; negative if it had expired.</param>
+    /// <param name="Grace">The value of <c>timing.grace</c>.</param>
+    public sealed record Disturbance(TimeSpan Duration, TimeSpan LeaseLeft, TimeSpan Grace) : NodeLogEvent
+    {
+        /// <summary>How much longer the disturbance could have lasted before the grace would have ended.</summary>
+        public TimeSpan Margin => LeaseLeft + Grace;
+
+        /// <summary>The predicate of a sentence about the node.</summary>
+        public string Summary => FormattableString.Invariant($"rode out a disturbance of {Duration.TotalSeconds:0.0#}s");
+
+        /// <summary>A clause that says how close the disturbance came to doing harm.</summary>
+        public string Closeness => LeaseLeft > TimeSpan.Zero
+            ? FormattableString.Invariant($"its lease had {LeaseLeft.TotalMilliseconds:0}ms left")
+            : FormattableString.Invariant($"its lease had expired, and {Margin.TotalSeconds:0.0}s of the grace were left");
+    }
+
     /// <summary>The locks held by the clients of a lost daemon were released.</summary>
     public sealed record LocksFreed(LocksFreedByDaemonFailure Locks, LogPosition Position) : NodeLogEvent;
 

@@ -84,6 +84,7 @@ public static class NodeEventFormatter
         NodeLogEvent.TablesDiverged other =>
             $"the replicated state of node {other.Node} had diverged at log position {other.Position.Era}.{other.Position.Step}",
         NodeLogEvent.LeaseExtended lease => $"promises have extended the lease, which ends in {(long)lease.Remaining.TotalMilliseconds}ms",
+        NodeLogEvent.Disturbance disturbance => $"{disturbance.Summary}: {disturbance.Closeness}",
         NodeLogEvent.LocksFreed freed => $"released {freed.Locks.Count} locks of clients on node {freed.Locks.Node}",
         _ => fact.ToString(),
     };

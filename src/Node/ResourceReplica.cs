@@ -8,6 +8,7 @@ namespace Membership.Node;
 internal sealed class ResourceReplica : TableReplica, IFailoverEffects
 {
     private readonly DecisionLog? _decisionLog;
+    private readonly DisturbanceMeter _disturbances = new();
     private Instant _now;
 
     /// <param name="options">The replication settings.</param>
@@ -86,6 +87,7 @@ internal sealed class ResourceReplica : TableReplica, IFailoverEffects
         base.LeaseRenewed(until);
         Router.Observer.LeaseRenewed(until);
         Failover.RideThrough.OnLeaseRenewed(_now, until);
+        if (_disturbances.OnLeaseRenewed(_now, until, Failover.RideThrough.Grace) is { } ended) Router.Observer.LogEvent(ended);
     }
 
     void IFailoverEffects.StartResource(ResourceSpec spec, ulong startNumber) => Router.Observer.StartResource(spec, startNumber);

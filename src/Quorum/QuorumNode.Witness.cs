@@ -57,7 +57,8 @@ public sealed partial class QuorumNode
         if (_view is null || (ActiveOptions.Witness == WitnessAlgorithm.None && response is not null)) return;
         var isGranted = response is { IsGranted: true } && response.Ring == _view.Id.Ring && now < response.ExpiresAt;
         _grantExpiresAt = isGranted ? response!.ExpiresAt : Min(_grantExpiresAt, now);   // isGranted implies a response
-        if (isGranted == _hasAnnouncedGrant) return;
+        var isNewHistory = isGranted && _announcedGrant.Own is { } own && own != IdentifyGrant(response!, own.Number);
+        if (isGranted == _hasAnnouncedGrant && !isNewHistory) return;
         _hasAnnouncedGrant = isGranted;
         _grantWithdrawalDeadline = isGranted ? Instant.Never : now + ShortestLeases.LinkDown;
         if (isGranted)

@@ -86,7 +86,7 @@ public sealed record PersistedWitnessGrant(ulong Epoch, RingId Ring, IReadOnlyLi
     public IReadOnlyDictionary<NodeId, ulong> LastGrantWithoutNode { get; init; } = new Dictionary<NodeId, ulong>();
 
     /// <summary>
-    /// Identifies the grant history. A witness that has lost its disk begins another one, and may use the same grant numbers again. 0
+    /// Identifies the grant history. Each start of the witness begins another one, because its disk may have been lost or rolled back. 0
     /// before the first grant, and in records of an older witness.
     /// </summary>
     public ulong HistoryId { get; init; }
@@ -144,8 +144,9 @@ public sealed class WitnessClusterState
         (_startedAt, _promises) = (started, new PromiseLedger(started));
         _record = record;
         if (record is null) return;
-        (_highestGrantNumber, _historyId, _era, _votingNumber, _quietPeriod) =
-            (record.Epoch, record.HistoryId, record.Era, record.VotingNumber, (record.Hold, record.FailureDetectionTime));
+        // The grant history does not continue: the record may come from a snapshot, and lack the later grants.
+        (_highestGrantNumber, _era, _votingNumber, _quietPeriod) =
+            (record.Epoch, record.Era, record.VotingNumber, (record.Hold, record.FailureDetectionTime));
         foreach (var (node, grant) in record.LastGrantWithoutNode) _lastGrantWithoutNode.Add(node, grant);
         if (record.Members.Count == 0) return;
         _currentGrant = new WitnessVoteGrant(record.Ring, record.Members, record.Epoch, record.Era);
@@ -210,8 +211,8 @@ public sealed class WitnessClusterState
         from.Report = report with { Since = from.Report is { } before && before.Ring == report.Ring ? before.Since : now };
         if (report.Era > _era && report.Era <= EraMax) _era = report.Era;
         RecordVotingNumber(report);
-        // A witness that lost its disk continues above its earlier grant numbers.
-        if (grantEpoch > _highestGrantNumber && grantEpoch <= GrantNumberMax) _highestGrantNumber = grantEpoch;
+        // A witness that has forgotten grants continues above their numbers, in a new history.
+        if (grantEpoch > _highestGrantNumber && grantEpoch <= GrantNumberMax) (_highestGrantNumber, _historyId) = (grantEpoch, 0);
         return null;
     }
 

@@ -44,7 +44,7 @@ deep_exhaustive() { explore membership --iterations 1; }
 # The unit tests and the tests of the tools. Those that draw seeds use the fresh one, and some draw more of them in this tier.
 deep_unit-seeds() {
     local projects
-    mapfile -t projects < <(list_projects '^tests/(unit|tools)/')
+    mapfile -t projects < <(list_projects '^tests/(unit|tools|coyote/Cluster)/')
     run_projects 'Depth!=daemons&Depth!=system' "${projects[@]}"
 }
 

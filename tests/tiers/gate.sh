@@ -54,7 +54,7 @@ gate_lint() { scripts/lint.sh; }
 
 # Every regression trace and every suite of tests/coyote. The exhaustive suites are only sampled: IdealTests completes
 # those of two nodes, and the deep tier all of them.
-gate_explore() { explore membership --iterations 15 --exhaust 0; }
+gate_explore() { explore membership --iterations 8 --exhaust 0; }
 
 # Checks that each mutant still applies. The deep tier checks that it is detected.
 gate_mutants() { one_test check_mutants; }

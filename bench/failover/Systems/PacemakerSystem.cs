@@ -18,7 +18,7 @@ internal record PacemakerSystem(bool IsTuned = false)
     private static readonly TimeSpan FirstElectionTimeout = TimeSpan.FromSeconds(60);
 
     /// <summary>Pacemaker finds fence agents only in /usr/sbin.</summary>
-    private static readonly string InstallFenceAgentScript =
+    public static readonly string InstallFenceAgentScript =
         $"mkdir /run/sbin; cp '{EmulatedMachine.FenceAgentPath}' /run/sbin; mount -t overlay -o lowerdir=/run/sbin:/usr/sbin none /usr/sbin";
 
     public override IReadOnlyList<(string File, string Package)> RequiredFiles =>
@@ -109,17 +109,20 @@ internal record PacemakerSystem(bool IsTuned = false)
         corosync -f >> /var/log/corosync.out 2>&1 &
         """;
 
-    /// <summary>Returns a fence device for each machine, and a group of the file system, the virtual IP and the web server.</summary>
-    private static string FormatSharedDiskResources(FailoverTestBed bed, string address) =>
+    public static string FormatFenceDevices(FailoverTestBed bed) =>
         string.Concat(bed.Machines.Select(machine => FormatPrimitive(
             $"fence-{machine.Name}", FenceAgentName, ("pcmk_host_map", $"{machine.Name}:1"), ("ip", machine.Name),
-            ("state_dir", machine.DiskDirectory))))
+            ("state_dir", machine.DiskDirectory))));
+
+    /// <summary>Returns a fence device for each machine, and a group of the file system, the virtual IP and the web server.</summary>
+    private static string FormatSharedDiskResources(FailoverTestBed bed, string address) =>
+        FormatFenceDevices(bed)
         + "<group id=\"site\">"
         + FormatPrimitive("pages", "Filesystem", ("device", SharedDisk.DevicePath), ("directory", SharedDisk.MountPoint), ("fstype", "ext4"))
         + address + FormatPrimitive("web", "nginx", ("configfile", WebServer.GetConfigurationPath(bed))) + "</group>";
 
     /// <summary>Returns the XML of a resource. A fence device is monitored every minute, as is usual, and the others every 10 s.</summary>
-    private static string FormatPrimitive(string name, string agent, params (string Name, string Value)[] parameters)
+    public static string FormatPrimitive(string name, string agent, params (string Name, string Value)[] parameters)
     {
         var (kind, interval) = agent == FenceAgentName ? ("class=\"stonith\"", "60s") : ("class=\"ocf\" provider=\"heartbeat\"", "10s");
         var pairs = parameters.Select(each => $"""<nvpair id="{name}-{each.Name}" name="{each.Name}" value="{each.Value}"/>""");
@@ -131,7 +134,7 @@ internal record PacemakerSystem(bool IsTuned = false)
             """;
     }
 
-    private static bool AreAllNodesOnline(FailoverTestBed bed, EmulatedMachine queriedMachine) =>
+    public static bool AreAllNodesOnline(FailoverTestBed bed, EmulatedMachine queriedMachine) =>
         queriedMachine.RunShellCommand("crm_mon --one-shot")
             .Contains($"Online: [ {string.Join(' ', bed.Machines.Select(node => node.Name))} ]", StringComparison.Ordinal);
 }

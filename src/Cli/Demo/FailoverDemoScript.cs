@@ -17,6 +17,9 @@ internal sealed class FailoverDemoScript(DemoSession session, TimeProvider time)
     /// <summary>How long the active node is frozen. This is longer than the other nodes need for a failover.</summary>
     private static readonly TimeSpan FreezeDuration = TimeSpan.FromSeconds(4);
 
+    /// <summary>How long a passive node is paused. This is longer than a lease.</summary>
+    private static readonly TimeSpan PauseDuration = TimeSpan.FromSeconds(2);
+
     /// <summary>
     /// How long to keep sending requests after each step (50 requests), so that a second running instance would be detected.
     /// </summary>
@@ -35,6 +38,8 @@ internal sealed class FailoverDemoScript(DemoSession session, TimeProvider time)
             ("start it again", "restart the killed daemon",
                 "The node must rejoin. The service must stay where it is, with no failed requests.",
                 RunRestartStepAsync),
+            ("pause a node that owns nothing", "pause a passive node",
+                "The token stops for a while. The active node must keep its lease, and no request may fail.", RunPauseStepAsync),
             ("freeze the owner's daemon", "freeze the active node's daemon",
                 "The service must fail over. When the frozen node resumes, it must not serve requests.",
                 RunFreezeStepAsync),
@@ -84,6 +89,14 @@ internal sealed class FailoverDemoScript(DemoSession session, TimeProvider time)
     {
         var owner = await GetActiveNodeAsync(cancellationToken);
         await session.StartNodesAsync(session.Nodes.Where(node => !session.IsNodeRunning(node)));
+        return await WaitForFullClusterAsync(cancellationToken) ?? await VerifyNoInterruptionAsync(owner, cancellationToken);
+    }
+
+    private async Task<string?> RunPauseStepAsync(CancellationToken cancellationToken)
+    {
+        var owner = await GetActiveNodeAsync(cancellationToken);
+        await session.FreezeNodeAsync(session.Nodes.Last(node => node != owner), PauseDuration, cancellationToken);
+        await Task.Delay(PauseDuration, time, cancellationToken);
         return await WaitForFullClusterAsync(cancellationToken) ?? await VerifyNoInterruptionAsync(owner, cancellationToken);
     }
 

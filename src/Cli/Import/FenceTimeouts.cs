@@ -86,7 +86,7 @@ internal static partial class FenceTimeouts
         // The daemon rejects a delay shorter than off_within plus the partition detection time. Without a token setting, the lan profile
         // applies.
         var token = configuration.TokenTimeoutMs ?? 1000;
-        var minimumDelay = powerOffSeconds + ((token + (configuration.ConsensusTimeoutMs ?? token * 1.2)) / 1000);
+        var minimumDelay = powerOffSeconds + ((token + (token * 1.2)) / 1000);
         return minimumDelay > ConfigurationLimits.FencingDelayMax.TotalSeconds
             ? null
             : TimeSpan.FromSeconds(

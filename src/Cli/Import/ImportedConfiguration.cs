@@ -39,8 +39,11 @@ internal sealed record ImportedConfiguration
     /// <summary>The token timeout in milliseconds, or null to use the <c>lan</c> timing profile.</summary>
     public long? TokenTimeoutMs { get; init; }
 
-    /// <summary>The consensus timeout in milliseconds, or null for the default of 1.2 times the token timeout.</summary>
-    public long? ConsensusTimeoutMs { get; init; }
+    /// <summary>The value of <c>timing.link_down</c> in milliseconds, or null for its default.</summary>
+    public long? LinkDownTimeoutMs { get; init; }
+
+    /// <summary>The value of <c>dscp</c>, or null for its default.</summary>
+    public int? Dscp { get; init; }
 
     /// <summary>The source lines from which the timing settings were derived.</summary>
     public IReadOnlyList<ImportSourceLine> TimingSourceLines { get; init; } = [];
@@ -101,6 +104,8 @@ internal sealed record ImportedConfiguration
         text.Append("timing: ").Append(FormatTiming()).Append('\n');
         if (LinkPolicy is not null)
             text.Append("link_policy: ").Append(LinkPolicy).Append('\n');
+        if (Dscp is { } dscp)
+            text.Append(CultureInfo.InvariantCulture, $"dscp: {dscp}\n");
         if (LinkPriorities.Count > 0)
             text.Append("link_priorities: [").AppendJoin(", ", LinkPriorities).Append("]\n");
         AppendSourceLines(text, "", QuorumSourceLines);
@@ -199,7 +204,7 @@ internal sealed record ImportedConfiguration
     {
         if (TokenTimeoutMs is not { } token)
             return "lan";
-        return ConsensusTimeoutMs is { } consensus ? $"{{ token: {token}ms, consensus: {consensus}ms }}" : $"{{ token: {token}ms }}";
+        return LinkDownTimeoutMs is { } linkDown ? $"{{ token: {token}ms, link_down: {linkDown}ms }}" : $"{{ token: {token}ms }}";
     }
 
     private static string FormatFence(ImportedNode node) =>

@@ -42,6 +42,7 @@ internal static class CanonicalConfigurationParser
         {
             KeyFile = local.KeyFile,
             LinkRates = local.LinkRates,
+            Dscp = local.Dscp,
             Timing = read.Timing.MatchingProfile,
             Quorum = read.Quorum with { Witness = WithLocalWitnessSettings(read.Quorum.Witness, local) },
             Api = local.Api,

@@ -48,6 +48,12 @@ internal sealed record ClusterConfiguration
     /// </summary>
     public IReadOnlyList<int?> LinkRates { get; init; } = [];
 
+    /// <summary>The code point that the type of service "low delay" amounts to.</summary>
+    public const int DscpDefault = 4;
+
+    /// <summary>The differentiated services code point of this node's cluster traffic. Nodes may differ in it.</summary>
+    public int Dscp { get; init; } = DscpDefault;
+
     /// <summary>The largest UDP payload that path MTU probing tries, in bytes.</summary>
     public required int DatagramBytesMax { get; init; }
 

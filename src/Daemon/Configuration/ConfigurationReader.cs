@@ -35,7 +35,7 @@ internal sealed partial class ConfigurationReader
     private static readonly string[] TopLevelKeys =
         [
             "cluster", "key_file", "timing", "link_policy", "link_priorities", "link_rates", "datagram_max", "ring", "quorum", "nodes",
-            "fencing", "api", "telemetry", "resources",
+            "dscp", "fencing", "api", "telemetry", "resources",
         ];
 
     private readonly ConfigurationErrorList _errors;
@@ -109,6 +109,7 @@ internal sealed partial class ConfigurationReader
                 ("round-robin", LinkPolicy.RoundRobin)),
             LinkPriorities = ReadLinkPriorities(file, linkCount),
             DatagramBytesMax = (int)file.ReadSize("datagram_max", 1232, DatagramBytesLimit, 8952),
+            Dscp = (int)file.ReadNumber("dscp", 0, 63, ClusterConfiguration.DscpDefault),
             Ring = ReadRing(file),
             Quorum = quorum,
             Nodes = nodes,
@@ -118,6 +119,7 @@ internal sealed partial class ConfigurationReader
             Fencing = ReadFencingSection(file, nodes, timing),
             NodeTable = new NodeTable(nodes.Count == 0 || !_errors.HasNoErrors ? [new NodeId(1)] : nodes.Select(n => n.Id)),
         };
+        ShortTimingCheck.Warn(file, configuration);
         return configuration with { LinkRates = LinkRateReader.Read(file, configuration, _errors) };
     }
 

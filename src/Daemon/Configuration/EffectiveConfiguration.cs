@@ -35,6 +35,7 @@ internal static class EffectiveConfiguration
             "link_policy", c.LinkPolicy == Links.LinkPolicy.RoundRobin ? "round-robin" : c.LinkPolicy.ToString().ToLowerInvariant());
         yield return StringSetting("link_priorities", c.LinkPriorities.Count == 0 ? "equal" : string.Join(",", c.LinkPriorities));
         yield return StringSetting("link_rates", LinkRateReader.Format(c.LinkRates));
+        yield return NumberSetting("dscp", c.Dscp);
         yield return SizeSetting("datagram_max", c.DatagramBytesMax);
         yield return SizeSetting("ring.message_max", c.Ring.MessageBytesMax);
         yield return SizeSetting("ring.queue", c.Ring.QueueBytesMax);

@@ -77,6 +77,8 @@ internal sealed class HistoryEntryBuilder
             case RingEvent.FromNode { Fact: NodeLogEvent.LeaseExtended lease }:
                 _membership.OnLeaseExtended(at + lease.Remaining);
                 return [];
+            case RingEvent.FromNode { Fact: NodeLogEvent.Disturbance ended }:
+                return [new HistoryEntry(at, "disturbance", $"{NameOf(_self)} {ended.Summary}", [NameOf(_self)]) { Reason = ended.Closeness }];
             case RingEvent.FromNode { Fact: NodeLogEvent.Link { State: not LinkState.OneWay } link }:
                 _pendingLinkChanges[(link.Node, link.LinkId)] = (link.State, at);
                 return [];

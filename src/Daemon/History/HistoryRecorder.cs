@@ -35,7 +35,7 @@ internal sealed class HistoryRecorder(NodeId self, CurrentConfiguration current,
     {
         if (ringEvent is RingEvent.View or RingEvent.Quorum
             or RingEvent.FromNode { Fact: NodeLogEvent.Peer or NodeLogEvent.Link or NodeLogEvent.LocksFreed or NodeLogEvent.LeaseExtended }
-            or RingEvent.FromNode { Fact: NodeLogEvent.Ring { Event: TotemLogEvent.Gathering } })
+            or RingEvent.FromNode { Fact: NodeLogEvent.Disturbance or NodeLogEvent.Ring { Event: TotemLogEvent.Gathering } })
             Enqueue(ringEvent);
     }
 

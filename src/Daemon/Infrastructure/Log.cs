@@ -108,6 +108,14 @@ internal static partial class Log
         + "and after {LinkDownMs} ms they declare this node failed. Send smaller requests, or raise timing.link_down")]
     public static partial void RingThreadBusyTooLong(ILogger logger, string self, string input, long processorMs, long linkDownMs);
 
+    [LoggerMessage(EventId = 1030, Level = LogLevel.Warning, Message = "node {Self}: {What}")]
+    public static partial void DisturbanceRiddenOut(ILogger logger, string self, string what);
+
+    [LoggerMessage(EventId = 1031, Level = LogLevel.Information, Message =
+        "node {Self}: the daemon's memory is not locked ({Reason}), so memory pressure can stall it. "
+        + "Give it LimitMEMLOCK=infinity or CAP_IPC_LOCK")]
+    public static partial void MemoryNotLocked(ILogger logger, string self, string reason);
+
     [LoggerMessage(EventId = 1098, Level = LogLevel.Warning, Message =
         "node {Self}: {Lost} log lines were suppressed because there were more than {Max} in one second")]
     public static partial void LinesSuppressed(ILogger logger, string self, long lost, int max);

@@ -37,6 +37,9 @@ internal sealed class RingMetrics(NodeId self, Func<bool?>? isKeeperResponding =
     /// <summary>The metrics about failover resources.</summary>
     public ResourceMetrics Resources { get; } = new(isKeeperResponding ?? (static () => null));
 
+    /// <summary>The last disturbance that this node rode out, and when it ended; null if there was none.</summary>
+    public (NodeLogEvent.Disturbance Event, Instant At)? LastDisturbance { get; private set; }
+
     /// <summary>The inputs that recently took the most CPU time on the ring thread.</summary>
     public SlowestInputs Inputs { get; } = new();
 
@@ -66,6 +69,7 @@ internal sealed class RingMetrics(NodeId self, Func<bool?>? isKeeperResponding =
     private readonly DurationHistogram _tokenVisitDurations = new();
     private readonly DurationHistogram _viewChangeDurations = new();
     private readonly DurationHistogram _stallDurations = new();
+    private readonly DurationHistogram _disturbanceDurations = new();
     private readonly Dictionary<NodeId, Instant> _leaveAnnouncedAt = [];
     private readonly Dictionary<string, int> _memberCountByGroup = new(StringComparer.Ordinal);
     private readonly Dictionary<NodeId, int> _groupCountByNode = [];
@@ -119,7 +123,7 @@ internal sealed class RingMetrics(NodeId self, Func<bool?>? isKeeperResponding =
         _view = view;
     }
 
-    /// <summary>Updates the metrics from a node event: the start of a view change, a stall or a peer's graceful leave.</summary>
+    /// <summary>Updates the metrics from a node event: the start of a view change, a stall, a disturbance or a leave.</summary>
     public void RecordNodeEvent(NodeLogEvent fact, Instant now)
     {
         switch (fact)
@@ -132,6 +136,10 @@ internal sealed class RingMetrics(NodeId self, Func<bool?>? isKeeperResponding =
                 _lastStallAt = now;
                 _healthScore = Math.Min(HealthScoreMax, GetHealthScore(now) + 1);
                 _healthScoreUpdatedAt = now;
+                break;
+            case NodeLogEvent.Disturbance disturbance:
+                _disturbanceDurations.Add(disturbance.Duration);
+                LastDisturbance = (disturbance, now);
                 break;
             case NodeLogEvent.Peer { Reason: PeerChangeReason.Left } left:
                 _leaveAnnouncedAt[left.Node] = now;
@@ -179,7 +187,7 @@ internal sealed class RingMetrics(NodeId self, Func<bool?>? isKeeperResponding =
         _stallDurations.TakeSnapshot(),
         GetTimeSinceLastStall(now), GetHealthScore(now), _backpressurePauseTime,
         _memberCountByGroup.Count, _groupMemberCount,
-        [.. exportedGroups.Select(group => (group, _memberCountByGroup.GetValueOrDefault(group)))], Inputs.GetPeakCpuTimes(now));
+        [.. exportedGroups.Select(group => (group, _memberCountByGroup.GetValueOrDefault(group)))], Inputs.GetPeakCpuTimes(now), _disturbanceDurations.TakeSnapshot(), LastDisturbance?.Event.Margin);
 
     private static int CountMembersOnNode(NodeId node, IReadOnlyList<GroupMember> members)
     {
@@ -227,4 +235,6 @@ internal sealed record RingMetricsSnapshot(
     int Groups,
     long GroupMembers,
     IReadOnlyList<(string Group, int Members)> ExportedGroups,
-    IReadOnlyList<(string Input, TimeSpan Processor)> SlowestInputs);
+    IReadOnlyList<(string Input, TimeSpan Processor)> SlowestInputs,
+    DurationHistogramSnapshot Disturbances,
+    TimeSpan? LastDisturbanceMargin);

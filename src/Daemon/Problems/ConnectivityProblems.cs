@@ -16,6 +16,8 @@ internal static class ConnectivityProblems
     public static IEnumerable<Problem> Detect(ProblemFacts facts)
     {
         if (facts.Ring is not { } ring || facts.Connectivity is not { } connectivity) return [];
+        var outdated = FindExcludedNodesWithOtherFile(facts, ring, connectivity);
+        if (outdated.Count > 0) return outdated.Select(position => CreateOtherFileProblem(facts, ring, connectivity, position));
         return connectivity.DisconnectedPairs
             .OrderBy(pair => connectivity.ReceivesNothing(pair.Left) || connectivity.ReceivesNothing(pair.Right) ? 0 : 1)
             .Take(ReportedPairsMax)
@@ -24,6 +26,42 @@ internal static class ConnectivityProblems
                     : connectivity.ReceivesNothing(pair.Right) ? CreateReceivesNothingProblem(ring, pair.Right)
                     : CreateDisconnectedPairProblem(facts, ring, connectivity, pair.Left, pair.Right))
             .DistinctBy(static problem => problem.Id);
+    }
+
+    /// <summary>A node ignores the packets of a node that its file does not list. That looks like a broken path, but is none.</summary>
+    private static List<int> FindExcludedNodesWithOtherFile(ProblemFacts facts, RingSnapshot ring, ReportedConnectivity connectivity) =>
+    [
+        .. from position in connectivity.DisconnectedPairs.SelectMany(static pair => new[] { pair.Left, pair.Right }).Distinct()
+           where ring.NodeStates[position].NodeStates != NodeMembershipState.Member
+           from peer in ring.Peers
+           where peer.Node == ring.Configuration.Nodes[position].Id && peer.State == PeerState.Reachable
+           where peer.ConfigurationDigest != 0 && peer.ConfigurationDigest != ring.Configuration.Digest
+           where facts.Quorum is { IsQuorate: true }
+           select position,
+    ];
+
+    private static Problem CreateOtherFileProblem(ProblemFacts facts, RingSnapshot ring, ReportedConnectivity connectivity, int position)
+    {
+        var node = ring.Configuration.Nodes[position].Name;
+        List<string> unheard =
+        [
+            .. from pair in connectivity.DisconnectedPairs
+               where pair.Left == position || pair.Right == position
+               select ring.Configuration.Nodes[pair.Left == position ? pair.Right : pair.Left].Name,
+        ];
+        return new Problem(
+            ProblemKind.NodeFileOutdated, node,
+            $"{node} cannot join: its configuration file differs from the cluster's, and it does not talk to {NameListFormatter.Join(unheard)}.",
+            $"Copy the configuration file from {facts.Self.Name} to {node}, then restart its daemon.")
+        {
+            SuggestedCommand = "systemctl restart membershipd",
+            NodeToRunCommandOn = node,
+            IsObservedLocally = true,
+            Supersedes =
+            [
+                .. unheard.Select(other => ProblemKind.NodePairDisconnected.FormatId(NameListFormatter.FormatUnorderedPair(node, other))),
+            ],
+        };
     }
 
     private static Problem CreateReceivesNothingProblem(RingSnapshot ring, int position)

@@ -88,6 +88,11 @@ internal static class FenceProblems
             return new Problem(
                 ProblemKind.FencingInProgress, name, $"{facts.NameOf(executor)} is fencing {name}.",
                 "Wait. Blocked resources start on other nodes as soon as it is powered off.");
+        if (facts.Resources?.GetSecondsUntilFencing(machine.Node) is { } seconds)
+            return new Problem(
+                ProblemKind.FencingInProgress, name, $"{name} will be fenced in {seconds}s unless it returns.",
+                $"Wait. If you know that {name} is powered off, a confirmation ends the wait.")
+            { SuggestedCommand = $"mbr node confirm-down {name}" };
         if (!IsMissing(facts, machine.Node))
         {
             return machine.IsWantedOff

@@ -20,6 +20,7 @@ internal static class ProblemDetectors
         HostProblems.Detect,
         ClusterProblems.Detect,
         DistributionProblems.Detect,
+        DisturbanceProblems.Detect,
     ];
 
     /// <summary>Runs all detectors and returns their problems without duplicate ids.</summary>

@@ -71,6 +71,10 @@ internal sealed record ProblemKind(string Name, params ProblemLevel[] Levels)
     public static readonly ProblemKind NftToolMissing = new("packet-filter", Warning);
     public static readonly ProblemKind LinkDown = new("link-down", Warning);
     public static readonly ProblemKind LinkLowMtu = new("link-narrow", Note);
+    public static readonly ProblemKind LinkSlow = new("link-slow", Note);
+    public static readonly ProblemKind NodeSlow = new("node-slow", Note);
+    public static readonly ProblemKind Disturbance = new("disturbance", Note);
+    public static readonly ProblemKind NodeFileOutdated = new("node-file-differs", Warning);
     public static readonly ProblemKind NameUnresolved = new("name-unresolved", Warning);
     public static readonly ProblemKind NameMismatch = new("name-mismatch", Note);
     public static readonly ProblemKind Witness = new("witness", Warning);
@@ -116,7 +120,7 @@ internal sealed record ProblemKind(string Name, params ProblemLevel[] Levels)
         NodeLost, NodeFrozen, NodeReceivesNothing, NodePairDisconnected, NodeNotAdmitted, DuplicateNodeId, WrongKey, Standby, KeeperMissing,
         NodeUnhealthy, Partition, KeeperVersion, NftToolMissing, LinkDown, LinkLowMtu, NameUnresolved, NameMismatch, Witness,
         DiskFull, DiskLow, DiskFailing, ConfigurationFileError, ConfigurationNotApplied, ConfigurationNotInstalled, RestartNeeded,
-        JoinUnfinished, ResourcesSectionMismatch,
+        JoinUnfinished, ResourcesSectionMismatch, LinkSlow, NodeSlow, Disturbance, NodeFileOutdated,
         CertificateExpiring, ClockSkew, UpgradeIncomplete, MixedVersions, RingThreadStalls, ClientSlow, FaultInjection, ReportUnreadable,
     ];
 }

@@ -120,6 +120,7 @@ internal sealed class CommittedConfigurationApplier(
         LinkPolicy = _runningConfiguration.LinkPolicy,
         LinkPriorities = _runningConfiguration.LinkPriorities,
         LinkRates = _runningConfiguration.LinkRates,
+        Dscp = _runningConfiguration.Dscp,
         DatagramBytesMax = _runningConfiguration.DatagramBytesMax,
         Nodes =
         [

@@ -1,5 +1,7 @@
+using System.Diagnostics;
 using Membership.Daemon.Streams;
 using Membership.Failover;
+using Membership.Links;
 
 namespace Membership.Daemon.Resources;
 
@@ -16,6 +18,16 @@ internal sealed record ResourceSnapshot(FailoverState State, ulong Revision, lon
     /// For each absent node that the cluster is waiting for, the time at which this daemon began to wait, in CLOCK_MONOTONIC nanoseconds.
     /// </summary>
     public IReadOnlyDictionary<Absence, long> MissingSince { get; init; } = new Dictionary<Absence, long>();
+
+    /// <summary>The zero of the instants in <see cref="State"/>, in CLOCK_MONOTONIC nanoseconds.</summary>
+    public long ClockOrigin { get; init; }
+
+    /// <summary>Returns the whole seconds, rounded up, until an instant of the state; null if it has passed.</summary>
+    public long? GetSecondsUntil(Instant instant) =>
+        instant.Nanoseconds + ClockOrigin - Stopwatch.GetTimestamp() is > 0 and var left ? (long)Math.Ceiling(left / 1e9) : null;
+
+    /// <summary>Returns the seconds for which fencing of a node still waits for the grace or for its turn; null if it does not.</summary>
+    public long? GetSecondsUntilFencing(NodeId node) => State.FencingTurns.TryGetValue(node, out var turn) ? GetSecondsUntil(turn) : null;
 }
 
 /// <summary>Keeps the most recent snapshots of the resource state.</summary>
@@ -27,12 +39,17 @@ internal sealed class ResourceHistory : RevisionHistory<ResourceSnapshot>
     /// <summary>Appends a new resource state. Called on the ring thread.</summary>
     /// <param name="state">The new state.</param>
     /// <param name="time">The current time, in CLOCK_MONOTONIC nanoseconds.</param>
-    public void Add(FailoverState state, long time)
+    /// <param name="now">The same time on the clock of the state.</param>
+    public void Add(FailoverState state, long time, Instant now = default)
     {
         if (!state.IsClear) _earlierLeasesExpiredSince = 0;
         else if (_earlierLeasesExpiredSince == 0) _earlierLeasesExpiredSince = time;
         _missingSince = state.Awaited.ToDictionary(static absence => absence, absence => _missingSince.GetValueOrDefault(absence, time));
-        Append(new ResourceSnapshot(state, NextRevision, _earlierLeasesExpiredSince) { MissingSince = _missingSince });
+        Append(new ResourceSnapshot(state, NextRevision, _earlierLeasesExpiredSince)
+        {
+            MissingSince = _missingSince,
+            ClockOrigin = time - now.Nanoseconds,
+        });
     }
 
     /// <summary>Passes each state to a callback in order, starting with the oldest retained one, until cancelled.</summary>

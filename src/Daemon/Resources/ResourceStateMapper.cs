@@ -20,7 +20,7 @@ internal sealed class ResourceStateMapper(CurrentConfiguration configuration, Qu
         var state = known.State;
         return new Proto.ResourceTable
         {
-            Resources = { state.Resources.Select(resource => ToProto(GetVisibleStatus(state, resource))) },
+            Resources = { state.Resources.Select(resource => ToProto(GetVisibleStatus(known, resource))) },
             Nodes =
             {
                 configuration.Value.Nodes.Select(node => ToProto(known, node.Id, node.Name)),
@@ -39,12 +39,14 @@ internal sealed class ResourceStateMapper(CurrentConfiguration configuration, Qu
 
     /// <summary>
     /// Adjusts a resource's status to what this node can know. Without quorum, another partition may have taken the resource over. A local
-    /// instance ends when the lease expires, and is shown as stopped once the keeper has confirmed that.
+    /// instance is suspended or stopped when the lease expires, and is shown so once the keeper has confirmed that.
     /// </summary>
-    private ResourceStatus GetVisibleStatus(FailoverState state, ResourceStatus resource)
+    private ResourceStatus GetVisibleStatus(ResourceSnapshot known, ResourceStatus resource)
     {
-        if (state.IsPrimary) return resource;
+        var state = known.State;
+        if (state.IsPrimary) return AddTimeLeft(known, resource);
         resource = resource with { Replicas = null };
+        if (state.SuspendedResources.TryGetValue(resource.Spec.Name, out var policy)) return DescribeSuspension(resource, policy);
         if (state.LocalResources.Contains(resource.Spec.Name)) return resource;
         if (IsQuorate)
             return resource with
@@ -72,6 +74,25 @@ internal sealed class ResourceStateMapper(CurrentConfiguration configuration, Qu
                     + $"quorum{(resource.Owner is { } last ? $"; last known on node {last}" : "")}",
                 Code = ReasonCodes.NoQuorum,
             };
+    }
+
+    private static ResourceStatus AddTimeLeft(ResourceSnapshot known, ResourceStatus resource) =>
+        resource.Code == ReasonCodes.AwaitsGrace && known.State.GraceEnds.Values.Max(known.GetSecondsUntil) is { } grace
+            ? resource with { Reason = $"{resource.Reason} ({grace}s left)" }
+            : resource.LostWith is { } node && known.GetSecondsUntilFencing(node) is { } turn
+                ? resource with { Reason = $"{resource.Reason} (fencing begins in {turn}s)" }
+                : resource;
+
+    private static ResourceStatus DescribeSuspension(ResourceStatus resource, LapsePolicy policy)
+    {
+        var treatment = policy.Action switch { LapseAction.Silence => "silenced", LapseAction.Freeze => "frozen", _ => "still running" };
+        var end = policy.Grace is null ? "it is kept because of a hold" : "it is stopped unless quorum returns within the grace";
+        return resource with
+        {
+            State = policy.Action == LapseAction.Run ? resource.State : ResourceState.Blocked,
+            Reason = $"{treatment} on this node, which has no quorum; {end}",
+            Code = ReasonCodes.Suspended,
+        };
     }
 
     /// <summary>Returns the nodes that were removed from the configuration but are still awaited or confirmed down.</summary>
@@ -140,7 +161,7 @@ internal sealed class ResourceStateMapper(CurrentConfiguration configuration, Qu
         if (named[0].Spec.IsPrimaryRole) named = [named[0]];
 
         // A copy that does not run needs the explanation most.
-        var visible = GetVisibleStatus(known.State, named.Find(static each => each.NeedsOperator) ?? named[0]);
+        var visible = GetVisibleStatus(known,  named.Find(static each => each.NeedsOperator) ?? named[0]);
         return new Proto.ExplainResourceResponse
         {
             Resource = ToProto(visible),

@@ -80,7 +80,7 @@ internal sealed partial class DatagramIo : IDisposable
         for (byte i = 0; i < links; i++)
         {
             _addressBooks[i] = new PeerAddressBook(nodes, options.Peers, new LinkId(i));
-            _sockets[i] = new LinkSocket(new LinkId(i), _addressBooks[i], _selfPosition);
+            _sockets[i] = new LinkSocket(new LinkId(i), _addressBooks[i], _selfPosition) { Dscp = options.Dscp };
         }
 
         Counters = [.. _sockets.Select(socket => socket.Counters)];

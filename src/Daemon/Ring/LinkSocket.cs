@@ -18,8 +18,8 @@ internal sealed unsafe partial class LinkSocket : IDisposable
     /// </summary>
     private const int Priority = 6;
 
-    /// <summary>The IP type-of-service value for low delay.</summary>
-    private const int LowDelayTypeOfService = 0x10;
+    /// <summary>The code point is the upper six bits of the type of service.</summary>
+    private const int DscpShift = 2;
 
     /// <summary>The maximum number of entries read from the socket's error queue in one loop iteration.</summary>
     private const int ErrorsPerIteration = 64;
@@ -37,6 +37,9 @@ internal sealed unsafe partial class LinkSocket : IDisposable
         Counters = new LinkCounters(link);
         PrepareSending();
     }
+
+    /// <summary>The differentiated services code point of the datagrams that are sent.</summary>
+    public int Dscp { get; init; }
 
     /// <summary>The traffic and error counters of this socket.</summary>
     public LinkCounters Counters { get; }
@@ -192,13 +195,13 @@ internal sealed unsafe partial class LinkSocket : IDisposable
             Libc.TrySetSocketOption(descriptor, Libc.SolIpv6, Libc.Ipv6V6Only, 1);
             Libc.TrySetSocketOption(descriptor, Libc.SolIpv6, Libc.Ipv6MtuDiscover, Libc.PmtuDiscProbe);
             Libc.TrySetSocketOption(descriptor, Libc.SolIpv6, Libc.Ipv6RecvErr, 1);
-            Libc.TrySetSocketOption(descriptor, Libc.SolIpv6, Libc.Ipv6TrafficClass, LowDelayTypeOfService);
+            Libc.TrySetSocketOption(descriptor, Libc.SolIpv6, Libc.Ipv6TrafficClass, Dscp << DscpShift);
         }
         else
         {
             Libc.TrySetSocketOption(descriptor, Libc.SolIp, Libc.IpMtuDiscover, Libc.PmtuDiscProbe);
             Libc.TrySetSocketOption(descriptor, Libc.SolIp, Libc.IpRecvErr, 1);
-            Libc.TrySetSocketOption(descriptor, Libc.SolIp, Libc.IpTos, LowDelayTypeOfService);
+            Libc.TrySetSocketOption(descriptor, Libc.SolIp, Libc.IpTos, Dscp << DscpShift);
         }
 
         // Must follow the type of service, which also sets the priority.

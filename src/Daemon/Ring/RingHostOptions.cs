@@ -1,4 +1,5 @@
 using System.Net;
+using Membership.Daemon.Configuration;
 using Membership.Links;
 using Membership.Settings;
 
@@ -45,6 +46,9 @@ internal sealed record RingHostOptions
 
     /// <summary>The baud rate of each link, or null for a network link. Empty if there is no serial link.</summary>
     public IReadOnlyList<int?> LinkRates { get; init; } = [];
+
+    /// <inheritdoc cref="ClusterConfiguration.Dscp"/>
+    public int Dscp { get; init; } = ClusterConfiguration.DscpDefault;
 
     /// <summary>The highest protocol version that the node offers for an upgrade at its start, or null if there is no limit.</summary>
     public uint? ProtocolUpgradeLimit { get; init; }

@@ -157,6 +157,14 @@ internal static class MetricTable
             "Duration of stalls in which the ring thread was due to run but was not scheduled.",
             s => [Sample.Create(s.Ring.Metrics.Stall)]),
         new(
+            "membership.disturbance.duration", MetricKind.Histogram, "s",
+            "Time without a renewal of the lease, for each disturbance that this node rode out.",
+            s => [Sample.Create(s.Ring.Metrics.Disturbances)]),
+        new(
+            "membership.disturbance.margin", MetricKind.Gauge, "s",
+            "Time that was left of the lease and the grace when the last disturbance ended.",
+            s => s.Ring.Metrics.LastDisturbanceMargin is { } margin ? [Sample.Create(margin.TotalSeconds)] : []),
+        new(
             "membership.health.score", MetricKind.Gauge, "",
             "Local slowness score: 0 is healthy, and each stall in the last few minutes adds 1, up to 8.",
             s => [Sample.Create(s.Ring.Metrics.GetHealthScore)]),

@@ -136,6 +136,7 @@ internal sealed class RingEventLogger(ILogger logger, string self, CurrentConfig
         NodeLogEvent.Ring { Event: TotemLogEvent.FlappingNodeExcluded } => Log.FlappingNodeExcluded,
         NodeLogEvent.Ring { Event: TotemLogEvent.LocalNodeStalled } => Log.ProcessStalled,
         NodeLogEvent.Ring { Event: TotemLogEvent.FailedToReceive } => Log.FailedToReceive,
+        NodeLogEvent.Disturbance => Log.DisturbanceRiddenOut,
         NodeLogEvent.Peer { Reason: PeerChangeReason.Returned } => Log.DuplicateNode,
         NodeLogEvent.Peer { State: PeerState.Reachable }
             or NodeLogEvent.Peer { Reason: PeerChangeReason.Left or PeerChangeReason.Restarted } => Log.PeerUp,

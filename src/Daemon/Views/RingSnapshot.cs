@@ -2,6 +2,7 @@ using Membership.Daemon.Configuration;
 using Membership.Daemon.Metrics;
 using Membership.Daemon.Ring;
 using Membership.Links;
+using Membership.Node;
 using Membership.Quorum;
 using Membership.Totem;
 
@@ -32,6 +33,9 @@ internal sealed record RingSnapshot(
     /// <summary>The time since the ring thread last stalled (was not scheduled for a while), or null if it never stalled.</summary>
     public TimeSpan? TimeSinceLastStall { get; init; }
 
+    /// <inheritdoc cref="RingMetrics.LastDisturbance"/>
+    public (NodeLogEvent.Disturbance Event, Instant At)? LastDisturbance { get; init; }
+
     /// <summary>The state of the managed configuration, or null if no version was ever applied.</summary>
     public DistributionSnapshot? Distribution { get; init; }
 
@@ -59,6 +63,7 @@ internal sealed record RingSnapshot(
             ConnectedTripwires = ring.Tripwires & configuration.NodeTable.All,
             Distribution = DistributionSnapshot.Capture(ring.Node),
             TimeSinceLastStall = metrics.GetTimeSinceLastStall(ring.Now),
+            LastDisturbance = metrics.LastDisturbance,
         };
 
     // These counter names are documented in docs/operating/status.md and must not change.

@@ -31,8 +31,9 @@ internal sealed record FencingWait(IReadOnlyList<string> Resources, TimeSpan Sho
 
         var offWithin = configuration.FindNode(fencing.Node)?.MaxFencingTime ?? TimeSpan.Zero;
         var fencingDelay = configuration.Fencing.Delay * fencing.Turn;
-        var shortest = hasPower ? Max(expiry, fencingDelay) : expiry;
-        var longest = Max(expiry + offWithin, fencingDelay) + offWithin;   // a status query, then the power-off
+        var grace = configuration.Timing.Grace;
+        var shortest = hasPower ? Max(expiry, grace + fencingDelay) : expiry;
+        var longest = Max(expiry + offWithin, grace + fencingDelay) + offWithin;   // a status query, then the power-off
         var executorName = configuration.NameOf(executor);
         List<string> sentences =
         [
@@ -40,6 +41,7 @@ internal sealed record FencingWait(IReadOnlyList<string> Resources, TimeSpan Sho
                 : $"{name} must be fenced first: {executorName} powers it off, unless its fence devices already report it as off.",
             $"Each request to the devices may take {FormatSeconds(offWithin)} (off_within).",
         ];
+        if (grace > TimeSpan.Zero) sentences.Add($"No power is cut for {FormatSeconds(grace)}, in case {name} returns (timing.grace).");
         if (fencingDelay > TimeSpan.Zero)
             sentences.Add($"{executorName} waits {FormatSeconds(fencingDelay)} for its turn (fencing.delay).");
         if (fencingDelay > TimeSpan.Zero && hasPower)

@@ -69,6 +69,8 @@ internal sealed class WhatIfApi(DaemonContext node, ResourceOutputRouter feed) :
     private Proto.SimulateResponse RunSimulation(
         QuorumInput quorumInput, Forecast? forecast, ResourceSnapshot known, WhatIfScenario scenario)
     {
+        var pauses = PauseForecast.Create(scenario, node.CurrentConfiguration.Value, quorumInput);
+        scenario = pauses.Scenario;
         var currentMembers = quorumInput.Present.Select(static present => present.Node).ToList();
         var left = quorumInput.WithoutMembers(scenario.Lost);
         var simulatedInput = left with
@@ -145,15 +147,19 @@ internal sealed class WhatIfApi(DaemonContext node, ResourceOutputRouter feed) :
             state, simulatedInput, prediction?.Next, nodeId => file?.Configuration.FindNode(nodeId)?.Name ?? NameOf(nodeId),
             simulatedInput.IsWitnessGranted, []);
         if (prediction?.State is not { } after) return response;
+        after = pauses.RestoreKeptResources(known.State, after);
+        scenario = scenario with { Lost = scenario.Lost.Except(pauses.Returning).ToHashSet() };
+        if (pauses.Returning.Count > 0) response.NextFailure = "";   // it was computed without the nodes that return
         response.Resources = _resources.ToProto(known with { State = after });
         foreach (var shown in response.Resources.Nodes) shown.Present = members.Any(member => member.Value == shown.Node);
         var fenced = prediction.Value.Next.Fenced
+            .Where(fencing => !pauses.Returning.Contains(fencing.Node))
             .Select(fencing =>
                 FencingWait.Estimate(
                     fencing, node.CurrentConfiguration.Value, hasPower: !scenario.NodesWithoutPower.Contains(fencing.Node))).ToList();
         response.Notes.Add(fenced.Select(static wait => wait.Note));
         response.Notes.Add(DescribeRefusedMoves(after, scenario).Select(node.QuorumFormatter.ReplaceNodeIdsWithNames));
-        response.Changes.Add(ListPlacementChanges(known.State, after, scenario, fenced));
+        response.Changes.Add(ListPlacementChanges(known.State, after, scenario, fenced, pauses.Returning));
         return response;
     }
 
@@ -217,7 +223,7 @@ internal sealed class WhatIfApi(DaemonContext node, ResourceOutputRouter feed) :
     }
 
     private IEnumerable<Proto.SupposedChange> ListPlacementChanges(
-        FailoverState before, FailoverState after, WhatIfScenario scenario, List<FencingWait> waits)
+        FailoverState before, FailoverState after, WhatIfScenario scenario, List<FencingWait> waits, IReadOnlySet<NodeId> returning)
     {
         var takeover = FencingWait.GetTimeUntilLeasesExpire(node.CurrentConfiguration.Value);
         foreach (var resource in after.Resources)
@@ -228,7 +234,8 @@ internal sealed class WhatIfApi(DaemonContext node, ResourceOutputRouter feed) :
             if (from == resource.Owner && !cannotStart && (from is null || !scenario.Lost.Contains(from.Value))) continue;
             var fencing = waits.FindAll(wait => wait.Resources.Contains(resource.Spec.Name));
             var downtime = fencing.Count > 0 ? fencing.Max(static wait => wait.Shortest)
-                : from is { } gone && scenario.Lost.Contains(gone) ? takeover
+                : from is { } gone && scenario.Lost.Contains(gone) ? GetTakeoverTime(before, resource, gone, scenario)
+                : from is { } paused && returning.Contains(paused) ? takeover
                 : TimeSpan.Zero;
             yield return new Proto.SupposedChange
             {
@@ -248,6 +255,17 @@ internal sealed class WhatIfApi(DaemonContext node, ResourceOutputRouter feed) :
             if (gone.Owner is { } owner)
                 yield return new Proto.SupposedChange { Name = gone.Spec.Name, From = owner.Value, Reason = "it is not in the new file" };
         }
+    }
+
+    /// <summary>Returns the wait for a resource that needs no fencing. A fence device that reports "off" ends the grace.</summary>
+    private TimeSpan GetTakeoverTime(FailoverState before, ResourceStatus resource, NodeId lost, WhatIfScenario scenario)
+    {
+        var configuration = node.CurrentConfiguration.Value;
+        var expiry = FencingWait.GetTimeUntilLeasesExpire(configuration);
+        var isSeenOff = scenario.NodesWithoutPower.Contains(lost) && configuration.FindNode(lost)?.FencingLevels.Count > 0;
+        var waits = !isSeenOff && configuration.Timing.Grace > expiry
+            && before.Resources.Any(each => each.Spec.Name == resource.Spec.Name && PauseForecast.AwaitsGrace(before, each));
+        return waits ? configuration.Timing.Grace : expiry;
     }
 
     /// <summary>

@@ -26,6 +26,9 @@ internal sealed record WhatIfScenario(
     /// <summary>The cables that are pulled from nodes that stay in the cluster.</summary>
     public IReadOnlyList<(NodeId Node, string Link)> PulledCables { get; private init; } = [];
 
+    /// <summary>The nodes that pause, and for how long. <see cref="PauseForecast"/> decides which of them are lost.</summary>
+    public IReadOnlyList<(NodeId Node, TimeSpan Duration)> Pauses { get; private init; } = [];
+
     /// <summary>Builds a scenario from the events in a what-if request.</summary>
     /// <param name="suppositions">The hypothetical events.</param>
     /// <param name="findNode">Resolves a node id, and throws if the node does not exist.</param>
@@ -42,6 +45,7 @@ internal sealed record WhatIfScenario(
         SortedSet<NodeId> lost = [], rejoining = [];
         List<Operation> operations = [];
         List<(NodeId Node, string Link)> failedLinks = [];
+        List<(NodeId Node, TimeSpan Duration)> pauses = [];
         List<string> notes = [];
         var losesWitness = false;
         Proto.SupposedFile? file = null;
@@ -64,6 +68,10 @@ internal sealed record WhatIfScenario(
                 case Proto.Supposition.WhatOneofCase.Cable:
                     failedLinks.Add((findNode(supposition.Cable.Node), supposition.Cable.Link));
                     break;
+                case Proto.Supposition.WhatOneofCase.Pause:
+                    var milliseconds = Math.Min(supposition.Pause.DurationMs, uint.MaxValue);
+                    pauses.Add((findNode(supposition.Pause.Node), TimeSpan.FromMilliseconds(milliseconds)));
+                    break;
                 default: break;   // ignore event types from a newer client
             }
         }
@@ -82,6 +90,7 @@ internal sealed record WhatIfScenario(
         return new WhatIfScenario(lost, rejoining, losesWitness, operations, notes)
         {
             ProposedFile = file,
+            Pauses = pauses,
             NodesWithoutPower = withoutPower,
             PulledCables = [.. failedLinks.Distinct().Where(cable => !lost.Contains(cable.Node))],
         };

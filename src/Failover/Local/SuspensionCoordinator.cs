@@ -11,6 +11,10 @@ internal sealed class SuspensionCoordinator(ReplicaContext context, KeeperTracke
     private Instant _leaseEnd;
     private bool _awaitsLease;
 
+    public Dictionary<string, LapsePolicy> ListSuspended() => keeper.Entries
+        .Where(static entry => entry.Value is { IsStopping: false, Lapse.SuspendedAfter: not null })
+        .ToDictionary(static entry => entry.Key, static entry => entry.Value.Lapse.Confirmed);
+
     public void OnSuspended(string name, ulong startNumber, Instant coveredAt)
     {
         keeper.Find(name, startNumber)?.Lapse.SuspendedAfter = coveredAt;

@@ -1,5 +1,6 @@
 using System.Runtime.CompilerServices;
 using Membership.Explorer;
+using Membership.Tests;
 using Membership.Virtual;
 using Xunit;
 
@@ -17,7 +18,7 @@ public class SuiteTests
     /// <summary>
     /// The number of iterations after which each action of a suite has been available to choose, though it may not have run yet.
     /// </summary>
-    private const int IterationsToOffer = 40;
+    private static readonly int IterationsToOffer = SeedCount.Choose(brief: 12, deep: 40);
 
     public static TheoryData<string> SuiteNames => [.. ClusterSuites.Suites.Select(suite => suite.Name)];
 

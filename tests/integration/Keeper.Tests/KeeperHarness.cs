@@ -171,7 +171,8 @@ internal sealed class KeeperHarness : IAsyncDisposable
     {
         var daemon = new FakeDaemonConnection(await KeeperConnection.ConnectAsync(Directory, CancellationToken.None));
         await daemon.Connection.SendAsync(
-            new KeeperCommand.Hello("n1", "test", version, supportsMaintenance && version is not null, supportsAttributes), CancellationToken.None);
+            new KeeperCommand.Hello("n1", "test", version, supportsMaintenance && version is not null, supportsAttributes, version is not null),
+            CancellationToken.None);
         await daemon.WaitForEventAsync<KeeperEvent.Inventory>();
         return daemon;
     }

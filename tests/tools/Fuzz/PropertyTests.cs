@@ -6,6 +6,7 @@ using Membership.Fuzz.Engine;
 using Membership.Fuzz.Targets;
 using Membership.Links;
 using Membership.Quorum;
+using Membership.Tests;
 using Membership.Text;
 using Membership.Totem;
 using Xunit;
@@ -155,7 +156,7 @@ public sealed class PropertyTests
             var runner = new InputRunner(target);
             foreach (var seed in target.CreateSeedInputs()) runner.WarmUp(seed.Bytes);
             Prop.ForAll(ArbMap.Default.ArbFor<byte[]>(), bytes => runner.Run(bytes, out _) is null)
-                .Check(Config.QuickThrowOnFailure.WithMaxTest(100).WithName(target.Name));
+                .Check(Config.QuickThrowOnFailure.WithMaxTest(SeedCount.Choose(brief: 30, deep: 100)).WithName(target.Name));
         }
     }
 

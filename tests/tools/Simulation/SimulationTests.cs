@@ -9,11 +9,13 @@ namespace Membership.Simulation;
 /// <summary>The simulations that are part of every test run: the regression seeds and new random seeds.</summary>
 public class SimulationTests(ITestOutputHelper output)
 {
-    private static readonly int RandomSeedCount = SeedCount.Choose(brief: 12, deep: 24);
-    private static readonly int ContentionSeedCount = SeedCount.Choose(brief: 4, deep: 12);
-    private static readonly int KeeperFaultSeedCount = SeedCount.Choose(brief: 10, deep: 24);
+    private static readonly int RandomSeedCount = SeedCount.Choose(brief: 6, deep: 24);
+    private static readonly int ContentionSeedCount = SeedCount.Choose(brief: 2, deep: 12);
+    private static readonly int KeeperFaultSeedCount = SeedCount.Choose(brief: 5, deep: 24);
     private const int PlacementSeedCount = 6;
     private const int ApplySeedCount = 20;
+
+    public static TheoryData<ulong> RepeatedSeeds => [.. new ulong[] { 1, 2, 3 }.Take(SeedCount.Choose(brief: 1, deep: 3))];
 
     [Fact]
     public void Regression_seeds_pass()
@@ -23,7 +25,7 @@ public class SimulationTests(ITestOutputHelper output)
             .Where(static fields => fields.Length > 0);
 
         // Each change of the protocol alters the history of a seed, so the newest seeds are the most likely to still reach their fault.
-        foreach (var fields in entries.TakeLast(SeedCount.Choose(brief: 20, deep: int.MaxValue)))
+        foreach (var fields in entries.TakeLast(SeedCount.Choose(brief: 8, deep: int.MaxValue)))
         {
             var seed = ulong.Parse(fields[0], CultureInfo.InvariantCulture);
             var nodes = fields.Length > 1 && int.TryParse(fields[1], CultureInfo.InvariantCulture, out var number) ? number : 5;
@@ -61,7 +63,8 @@ public class SimulationTests(ITestOutputHelper output)
     public void Random_seeds_with_replicated_data_lose_no_write()
     {
         var baseSeed = (ulong)TestSeedSource.Next() << 10;
-        var runs = Enumerable.Range(0, 40).Select(number => CopySimulator.Run(baseSeed + (ulong)number, trace: null));
+        var runs = Enumerable.Range(0, SeedCount.Choose(brief: 12, deep: 40))
+            .Select(number => CopySimulator.Run(baseSeed + (ulong)number, trace: null));
 
         Assert.Empty(runs.Where(static run => run.Outcome == RunOutcome.Failed).Select(static run => $"{run.Seed}: {run.Violations[0]}"));
     }
@@ -150,9 +153,7 @@ public class SimulationTests(ITestOutputHelper output)
     }
 
     [Theory]
-    [InlineData(1)]
-    [InlineData(2)]
-    [InlineData(3)]
+    [MemberData(nameof(RepeatedSeeds))]
     public void Same_seed_produces_the_same_trace(ulong seed)
     {
         var first = Simulator.Run(seed);

@@ -175,4 +175,6 @@ public sealed class FencingPolicyTests : IFencingDemand
         _activity.Position = _activity.Position with { Step = _activity.Position.Step + 1 };
         new FencingSteps(_state, _activity, this).Apply(sender, operation);
     }
+
+    bool IFencingDemand.IsKeptForHold(InstanceActivity instance, NodeId node) => false;
 }

@@ -13,7 +13,7 @@ internal sealed partial class CorosyncImport
 {
     private const int TokenDefaultMs = 3000;
     private const int TokenCoefficientMs = 650;
-    private const int ConsensusMaxMs = 120_000;
+    private const int ToleranceMaxMs = ConfigurationLimits.TokenTimeoutMaxMs * 3 / 4;
     private const int PriorityMax = 255;
 
     private readonly CorosyncSection _root;
@@ -53,14 +53,15 @@ internal sealed partial class CorosyncImport
         var nodes = ReadNodes(interfaces, out var links);
         if (nodes.Count == 0)
             return null; // The missing nodes were already reported as an error, and all other settings depend on them.
-        var (token, consensus) = ReadTiming(nodes.Count);
+        var tolerance = ReadTolerance(nodes.Count);
         var configuration = new ImportedConfiguration
         {
             ClusterName = ReadClusterName(),
             SourceDescription = "a corosync.conf",
             NewKeyReason = "corosync keys are not compatible",
-            TokenTimeoutMs = token,
-            ConsensusTimeoutMs = consensus,
+            TokenTimeoutMs = ((tolerance * 4) + 2) / 3,   // the shortest that allows this link_down
+            LinkDownTimeoutMs = tolerance,
+            Dscp = ReadDscp(),
             LinkPolicy = ReadLinkPolicy(),
             LinkPriorities = ReadLinkPriorities(interfaces, links),
             QuorumSettings = ReadQuorum(nodes),
@@ -84,38 +85,41 @@ internal sealed partial class CorosyncImport
         return Fallback;
     }
 
-    // Corosync adds token_coefficient for each nodelist entry beyond two. The import does the same, so that migration does not make failure
-    // detection more aggressive.
-    private (long? Token, long? Consensus) ReadTiming(int nodes)
+    /// <summary>
+    /// Returns the silence in milliseconds after which corosync drops a member: the token timeout, with token_coefficient for each node
+    /// beyond two, and then the consensus timeout. Its clients get no grace, so <c>link_down</c> must be that long.
+    /// </summary>
+    private long ReadTolerance(int nodes)
     {
         var (token, coefficient, consensus) =
             (ConsumeEntry("totem", "token"), ConsumeEntry("totem", "token_coefficient"), ConsumeEntry("totem", "consensus"));
-        if (token is null && coefficient is null && consensus is null)
-            return (null, null);
-        var errorsBefore = _notes.Count(static note => note.IsError);
         var perNode = ParseNumber(coefficient, "totem.token_coefficient", 0, ConfigurationLimits.TokenTimeoutMaxMs, TokenCoefficientMs);
-        var configured = ParseNumber(token, "totem.token", 1, int.MaxValue, TokenDefaultMs);
-        if (_notes.Count(static note => note.IsError) > errorsBefore)
-            return (null, null); // The timeouts cannot be derived from an invalid value.
         var beyondTwo = _root.DescendantsAndSelf().Any(static section => section.Path == NodePath) ? Math.Max(0, nodes - 2) : 0;
-        var effective = Math.Clamp(
-            configured + (beyondTwo * perNode), ConfigurationLimits.TokenTimeoutMinMs, ConfigurationLimits.TokenTimeoutMaxMs);
-        ReportInformation((token ?? coefficient ?? consensus)!.Line, // At least one of the three entries exists.
-            $"totem.token: {effective}ms, "
-            + $"derived from {configured}ms{(beyondTwo == 0 ? "" : $" plus {perNode}ms for each node beyond two")} (allowed range "
-            + $"{ConfigurationLimits.TokenTimeoutMinMs}ms to {ConfigurationLimits.TokenTimeoutMaxMs}ms); timing: "
-            + $"lan would detect failures sooner");
-        if (consensus is null)
-            return (effective, null);
-        var requested = ParseNumber(consensus, "totem.consensus", 1, int.MaxValue, effective * 6 / 5);
-        var minimumConsensus = ((effective * 6) + 4) / 5;
-        var applied = Math.Clamp(requested, minimumConsensus, ConsensusMaxMs);
-        if (applied != requested)
-            ReportDifference(
-                consensus.Line,
-                $"totem.consensus: {applied}ms instead of {requested}ms, because it must be at least 1.2 x token and at most "
-                + $"{ConsensusMaxMs}ms");
-        return (effective, applied);
+        var tokenMs = ParseNumber(token, "totem.token", 1, int.MaxValue, TokenDefaultMs) + (beyondTwo * perNode);
+        var consensusMs = ParseNumber(consensus, "totem.consensus", 1, int.MaxValue, tokenMs * 6 / 5);
+        var tolerance = Math.Clamp(tokenMs + consensusMs, ConfigurationLimits.TokenTimeoutMinMs, ToleranceMaxMs);
+        var line = (token ?? coefficient ?? consensus)?.Line ?? 0;
+        var before = $"token ({tokenMs}ms) plus consensus ({consensusMs}ms)";
+        if (tolerance < tokenMs + consensusMs)
+            ReportDifference(line, $"timing: a silent node stays a member for {tolerance}ms, the limit, instead of {before}");
+        else
+            ReportInformation(
+                line,
+                $"timing: a silent node stays a member for {tolerance}ms, as before: {before}. Without Pacemaker and dlm, timing: lan "
+                + "fails over in 1.1 s and fences only after 8 s");
+        return tolerance;
+    }
+
+    private int? ReadDscp()
+    {
+        if (ConsumeEntry("totem", "ip_dscp") is not { } entry) return null;
+        return entry.Value.ToUpperInvariant() switch
+        {
+            "EF" => 46,
+            ['C', 'S', >= '0' and <= '7' and var selector] => (selector - '0') * 8,
+            ['A', 'F', >= '1' and <= '4' and var group, >= '1' and <= '3' and var drop] => ((group - '0') * 8) + ((drop - '0') * 2),
+            _ => (int)ParseNumber(entry, "totem.ip_dscp", 0, 63, 0),
+        };
     }
 
     private string? ReadLinkPolicy()

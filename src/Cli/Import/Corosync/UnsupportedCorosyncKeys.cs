@@ -25,7 +25,6 @@ internal static class UnsupportedCorosyncKeys
         ["totem.keyfile"] = EncryptionReason,
         ["totem.key"] = "keys are not stored in the configuration file, and a new key is generated",
         ["totem.ip_version"] = "the IP version is determined by the addresses",
-        ["totem.ip_dscp"] = "packets are not marked with a DSCP value",
         ["totem.netmtu"] = PathMtuReason,
         ["totem.nodeid"] = "the configuration is the same on all nodes; membershipd --node selects the local node",
         ["totem.clear_node_high_bit"] = "node ids are numbers from 1 to 65535",

@@ -123,7 +123,7 @@ public class WitnessClusterTests
     }
 
     [Fact]
-    public void Grant_history_continues_after_a_restart_but_not_after_the_loss_of_the_disk()
+    public void Grant_history_ends_with_a_restart_because_the_disk_may_have_been_lost_or_rolled_back()
     {
         var first = new WitnessClusterState(InstantAtSeconds(0), null);
         Join(first, 20, session: 1, 11);
@@ -134,7 +134,7 @@ public class WitnessClusterTests
         Join(withDisk, 30, session: 1, 11);
         Join(withoutDisk, 30, session: 1, 11);
 
-        Assert.Equal(history, RequestVotes(withDisk, 30, 1, 1, 8, 11).HistoryId);
+        Assert.DoesNotContain(RequestVotes(withDisk, 30, 1, 1, 8, 11).HistoryId, new[] { 0UL, history });
         Assert.DoesNotContain(RequestVotes(withoutDisk, 30, 1, 1, 8, 11).HistoryId, new[] { 0UL, history });
     }
 
