@@ -11,7 +11,8 @@ namespace Membership.Bench.Disturbances;
 /// <param name="RequiredFiles">The files that it needs, each with its Debian package.</param>
 internal abstract record DisturbedSystem(string Name, params (string File, string Package)[] RequiredFiles)
 {
-    public static IReadOnlyList<DisturbedSystem> All { get; } = [new DisturbedMembership(), new DisturbedPacemaker(), new DisturbedKeepalived()];
+    public static IReadOnlyList<DisturbedSystem> All { get; } =
+        [new DisturbedMembership(), new DisturbedPacemaker(), new DisturbedKeepalived()];
 
     /// <summary>Whether the system has fencing, several links, and services that are bound to a node.</summary>
     public virtual bool IsClusterManager => true;

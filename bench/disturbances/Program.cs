@@ -44,7 +44,8 @@ using var interrupted = new CancellationTokenSource();
 using var onInterrupt = PosixSignalRegistration.Create(PosixSignal.SIGINT, Interrupt);
 using var onTerminate = PosixSignalRegistration.Create(PosixSignal.SIGTERM, Interrupt);
 
-var cases = (from row in rows from system in systems where row.Links == 1 || system.IsClusterManager select (Row: row, System: system)).ToList();
+var cases =
+    (from row in rows from system in systems where row.Links == 1 || system.IsClusterManager select (Row: row, System: system)).ToList();
 var results = new ConcurrentDictionary<(Disturbance Row, DisturbedSystem System), Harm>();
 try
 {
@@ -72,7 +73,8 @@ Console.WriteLine(
     "| disturbance | system | fencings | kills | restarts | on healthy nodes | exclusive service | client's longest pause "
     + "| two owners: address / exclusive / ordinary |\n| --- | --- | --- | --- | --- | --- | --- | --- | --- |");
 foreach (var one in cases) Console.WriteLine(FormatRow(one));
-return cases.TrueForAll(one => results.TryGetValue(one, out var harm) && (harm.IsAcceptable || one.System is not DisturbedMembership)) ? 0 : 1;
+var isHarmless = results.All(static each => each.Value.IsAcceptable || each.Key.System is not DisturbedMembership);
+return isHarmless && results.Count == cases.Count ? 0 : 1;
 
 string FormatRow((Disturbance Row, DisturbedSystem System) one) => $"| {one.Row.Name} | {one.System.Name} | "
     + (!results.TryGetValue(one, out var harm) ? "not measured |" : string.Create(

@@ -33,7 +33,8 @@ internal sealed class ServiceLog(FailoverTestBed bed)
 
     /// <summary>Returns how many seconds an older process ran after a newer one had started on another node.</summary>
     public static double MeasureOverlap(IReadOnlyList<ServiceRun> runs) => BeatInterval * runs.Sum(older => older.Beats.Count(
-        beat => runs.Any(newer => newer.Node != older.Node && newer.Beats[0] > older.Beats[0] && newer.Beats[0] < beat && beat < newer.Beats[^1])));
+        beat => runs.Any(newer => newer.Node != older.Node
+            && newer.Beats[0] > older.Beats[0] && newer.Beats[0] < beat && beat < newer.Beats[^1])));
 
     /// <summary>Returns the processes of a service that were running at or after a time, oldest first.</summary>
     public List<ServiceRun> Read(string service, double since) =>

@@ -58,7 +58,7 @@ internal sealed record HoldFile(string Boot, long Breaks, IReadOnlyList<HoldReco
     /// The keeper may exit after a lease expires but before it has stopped that lease's resources. The file stores the oldest expiry count,
     /// so that the next keeper does not treat those resources as covered by the current lease.
     /// </remarks>
-    /// <param name="held">Each hold, with the number of lease expiries that the keeper had handled when the hold started or resumed.</param>
+    /// <param name="held">Each hold, with the number of lease expiries that had been handled when it started or resumed.</param>
     /// <param name="handledExpiries">The number of lease expiries that the keeper has handled so far.</param>
     public static HoldFile Create(IReadOnlyList<(HoldRecord Record, long Breaks)> held, long handledExpiries) =>
         new(

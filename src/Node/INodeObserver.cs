@@ -126,7 +126,7 @@ public interface INodeObserver
     {
     }
 
-    /// <summary>Sets what the keeper does when the lease expires. It answers through <see cref="MembershipNode.OnLapsePolicySet"/>.</summary>
+    /// <summary>Sets what the keeper does when the lease expires. The answer is <see cref="MembershipNode.OnLapsePolicySet"/>.</summary>
     void SetLapsePolicy(string name, ulong startNumber, LapsePolicy policy)
     {
     }

@@ -14,7 +14,7 @@ namespace Membership.Cli.WhatIf;
 internal sealed record WhatIfEvent(Supposition Request, string Title, string? Command = null, string? UndoCommand = null)
 {
     /// <summary>The accepted event syntax, as shown in help and error messages.</summary>
-    public const string Syntax = "power NODE, pause NODE DURATION, cable NODE/LINK, back NODE, witness, standby NODE, online NODE, "
+    public const string Syntax = "power NODE, cable NODE/LINK, pause NODE DURATION, back NODE, witness, standby NODE, online NODE, "
         + "move RESOURCE [NODE], stop RESOURCE, start RESOURCE or file NEW.yaml";
 
     /// <summary>Parses the comma-separated events of a command line.</summary>
@@ -41,7 +41,7 @@ internal sealed record WhatIfEvent(Supposition Request, string Title, string? Co
                     name => $"link {link.ToUpperInvariant()} of {name} fails"),
             ["pause", var node, var time] when DurationAndSizeText.TryParseDuration(time, out var duration) => ForNode(
                 FindNode(node),
-                found => new Supposition { Pause = new SupposedPause { Node = found.Node, DurationMs = (ulong)duration.TotalMilliseconds } },
+                found => new Supposition { Pause = new() { Node = found.Node, DurationMs = (ulong)duration.TotalMilliseconds } },
                 name => $"{name} pauses for {time}"),
             ["witness"] => new WhatIfEvent(new Supposition { Witness = true }, "the witness is lost"),
             ["standby", var node] => ForStandby(FindNode(node), isOn: true),

@@ -187,7 +187,8 @@ internal sealed class RingMetrics(NodeId self, Func<bool?>? isKeeperResponding =
         _stallDurations.TakeSnapshot(),
         GetTimeSinceLastStall(now), GetHealthScore(now), _backpressurePauseTime,
         _memberCountByGroup.Count, _groupMemberCount,
-        [.. exportedGroups.Select(group => (group, _memberCountByGroup.GetValueOrDefault(group)))], Inputs.GetPeakCpuTimes(now), _disturbanceDurations.TakeSnapshot(), LastDisturbance?.Event.Margin);
+        [.. exportedGroups.Select(group => (group, _memberCountByGroup.GetValueOrDefault(group)))], Inputs.GetPeakCpuTimes(now),
+        _disturbanceDurations.TakeSnapshot(), LastDisturbance?.Event.Margin);
 
     private static int CountMembersOnNode(NodeId node, IReadOnlyList<GroupMember> members)
     {

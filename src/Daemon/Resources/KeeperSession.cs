@@ -393,7 +393,11 @@ internal sealed class KeeperSession(
             .Select(resource =>
                 new Failover.HeldResource(
                     self, resource.Name, resource.Hold, resource.State == HeldState.Running)
-                { IsExclusive = resource.Exclusive, IsOnHold = resource.InMaintenance, Policy = KeeperLapseMessages.Convert(resource.Policy) });
+                {
+                    IsExclusive = resource.Exclusive,
+                    IsOnHold = resource.InMaintenance,
+                    Policy = KeeperLapseMessages.Convert(resource.Policy),
+                });
         loop.Node.OnKeeper(loop.Now, [.. held, .. feed.Consumers?.HeldResources ?? []], loop);
         foreach (var resource in holding.Resources)
         {

@@ -161,7 +161,7 @@ internal sealed class ResourceStateMapper(CurrentConfiguration configuration, Qu
         if (named[0].Spec.IsPrimaryRole) named = [named[0]];
 
         // A copy that does not run needs the explanation most.
-        var visible = GetVisibleStatus(known,  named.Find(static each => each.NeedsOperator) ?? named[0]);
+        var visible = GetVisibleStatus(known, named.Find(static each => each.NeedsOperator) ?? named[0]);
         return new Proto.ExplainResourceResponse
         {
             Resource = ToProto(visible),

@@ -3,7 +3,6 @@ using Membership.Failover;
 using Membership.Links;
 using Membership.Quorum;
 using Membership.Requests;
-using Membership.Settings;
 
 namespace Membership.Daemon.WhatIf;
 

@@ -45,7 +45,8 @@ internal sealed class LapsePlanner
         var isKept = _keptForHold.Contains(instance);
         var isGuarded = spec.Exclusive
             || (action == LapseAction.Run && spec.CopyOf is null && (isKept || _exclusiveGroups.Contains(instance.FindHead())));
-        var policy = new LapsePolicy(action, isKept ? null : _grace, isGuarded, [.. ListSupports(instance).Select(static each => each.Name)]);
+        var policy = new LapsePolicy(
+            action, isKept ? null : _grace, isGuarded, [.. ListSupports(instance).Select(static each => each.Name)]);
         var isAwaited = !isGuarded && _grace > TimeSpan.Zero && _awaitedGroups.Contains(instance.FindHead());
         return new LapsePlan(policy, isAwaited ? LapseTerms.Create(LapseKind.Awaited, _grace) : policy.RequiredTerms);
     }

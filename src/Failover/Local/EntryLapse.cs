@@ -3,7 +3,7 @@ using Membership.Replication;
 
 namespace Membership.Failover.Local;
 
-/// <summary>What the keeper and the table have been told about one start's behaviour without a lease, and whether it is suspended.</summary>
+/// <summary>What the keeper and the table know about one start's behaviour without a lease, and whether it is suspended.</summary>
 internal sealed class EntryLapse
 {
     /// <summary>The policy that the keeper was last sent. The next is sent only when the keeper has confirmed this one.</summary>

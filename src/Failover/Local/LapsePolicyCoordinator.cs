@@ -37,7 +37,8 @@ internal sealed class LapsePolicyCoordinator(ReplicaContext context, KeeperTrack
     /// <summary>Takes the next step for each instance. The keeper must be known and connected.</summary>
     public void Settle(IReadOnlyList<InstanceView> instances, IFailoverEffects effects)
     {
-        if (!IsSupportedByKeeper || !context.SupportsGrace || !context.CanDecide || context.IsDeparting || keeper.Entries.Count == 0) return;
+        if (!IsSupportedByKeeper || !context.SupportsGrace || !context.CanDecide || context.IsDeparting || keeper.Entries.Count == 0)
+            return;
         var catalog = context.Table.State.Catalog;
         var neverFrozen = context.OwnResources.Where(static spec => spec.MustNotFreeze).Select(static spec => spec.Name).ToHashSet();
         var planner = new LapsePlanner(catalog, context.Self, context.Grace, neverFrozen);

@@ -41,7 +41,8 @@ internal sealed class LeaseReliability(ReplicaContext context)
     {
         if (now >= NextDeadline) NextDeadline = Instant.Never;
         return IsUnreliable
-            ? [.. attributes.Prepend(Unreliable).DistinctBy(static each => each.Name).OrderBy(static each => each.Name, StringComparer.Ordinal)]
+            ? [.. attributes.Prepend(Unreliable).DistinctBy(static each => each.Name)
+                .OrderBy(static each => each.Name, StringComparer.Ordinal)]
             : attributes;
     }
 }

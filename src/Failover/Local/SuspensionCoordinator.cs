@@ -103,6 +103,7 @@ internal sealed class SuspensionCoordinator(ReplicaContext context, KeeperTracke
                select member.Node,
         ];
         return quorum.NodesQuorateAlone.All(remembering.Contains)
-            && (!quorum.IsQuorumWithout(remembering) || (remembering.Count == members.Count && quorum.PossiblyActiveAbsentNodes.Count == 0));
+            && (!quorum.IsQuorumWithout(remembering)
+                || (remembering.Count == members.Count && quorum.PossiblyActiveAbsentNodes.Count == 0));
     }
 }

@@ -166,7 +166,7 @@ internal sealed class ResourceTable(TableState state, Dictionary<ulong, IReadOnl
     public bool IsDurable(NodeId node, LogPosition position) => Activity.Disks.GetAwaitedDisks(Nodes, Quorum, node, position).Count == 0;
 
     /// <summary>Returns true if every node that could start the instance knows of the terms that were set at this position.</summary>
-    /// <remarks>A partition that does not know an exclusive grant waits for its node anyway, and so does the other node of a pair.</remarks>
+    /// <remarks>A partition that does not know an exclusive grant waits for its node anyway, as does the other node of a pair.</remarks>
     public bool AreTermsDurable(NodeId node, ResourceSpec spec, LogPosition position) =>
         IsDurable(node, position) && (spec.Exclusive || Quorum?.Flags.Contains("two-node") == true || !CanAbsentNodesAct);
 

@@ -97,7 +97,7 @@ public sealed class CorosyncImportTests : IDisposable
 
         Assert.Equal(0, run.ExitCode);
         Assert.Contains("\ncluster: \"web\"\n", run.Output, StringComparison.Ordinal);
-        Assert.Contains("\ntiming: lan\n", run.Output, StringComparison.Ordinal);
+        Assert.Contains("\ntiming: { token: 10707ms, link_down: 8030ms }\n", run.Output, StringComparison.Ordinal);
         Assert.Contains("\nquorum: { mode: majority, wait_for_all: true }\n", run.Output, StringComparison.Ordinal);
         Assert.Contains("""
             nodes:
@@ -127,7 +127,7 @@ public sealed class CorosyncImportTests : IDisposable
         Assert.Equal(
             [_scratch["new/membership.yaml"], _scratch["new/web.key"]],
             run.Json.GetProperty("files").EnumerateArray().Select(static file => file.GetString()));
-        Assert.Equal(2, run.Json.GetProperty("notes")[0].GetProperty("line").GetInt32());
+        Assert.Equal([0, 2], run.Json.GetProperty("notes").EnumerateArray().Take(2).Select(static note => note.GetProperty("line").GetInt32()));
         Assert.Equal(NewFile.SecretMode, File.GetUnixFileMode(_scratch["new/web.key"]));
     }
 
@@ -187,10 +187,11 @@ public sealed class CorosyncImportTests : IDisposable
     }
 
     [Theory]
-    [InlineData("token: 3000", "timing: { token: 3650ms }")]
-    [InlineData("token_coefficient: 0", "timing: { token: 3000ms }")]
-    [InlineData("token: 1000\n  token_coefficient: 0\n  consensus: 1000", "timing: { token: 1000ms, consensus: 1200ms }")]
-    [InlineData("token: 999999", "timing: { token: 60000ms }")]
+    [InlineData("token: 3000", "timing: { token: 10707ms, link_down: 8030ms }")]
+    [InlineData("ip_dscp: af41", "dscp: 34")]
+    [InlineData("token_coefficient: 0", "timing: { token: 8800ms, link_down: 6600ms }")]
+    [InlineData("token: 1000\n  token_coefficient: 0\n  consensus: 1000", "timing: { token: 2667ms, link_down: 2000ms }")]
+    [InlineData("token: 999999", "timing: { token: 60000ms, link_down: 45000ms }")]
     [InlineData("link_mode: rr", "link_policy: round-robin")]
     [InlineData("link_mode: active", "link_policy: active")]
     [InlineData("}\nquorum {\n  last_man_standing: 1\n  allow_downscale: 1", "mode: last-man-standing }")]
@@ -396,7 +397,7 @@ public sealed class CorosyncImportTests : IDisposable
         Assert.DoesNotContain("0 votes", refused.Error, StringComparison.Ordinal);
         Assert.Equal(0, named.ExitCode);
         // Corosync adds token_coefficient only for nodes in a nodelist.
-        Assert.Contains("timing: { token: 1000ms }", named.Output, StringComparison.Ordinal);
+        Assert.Contains("timing: { token: 2934ms, link_down: 2200ms }", named.Output, StringComparison.Ordinal);
         Assert.Contains(
             ":8: totem.interface.bindnetaddr: each node's addresses are listed in the nodes section", named.Error,
             StringComparison.Ordinal);

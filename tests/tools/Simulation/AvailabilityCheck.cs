@@ -79,7 +79,9 @@ internal sealed class AvailabilityCheck(SimulatedCluster world, RandomizedRunSet
         world.RunTo(world.Now + LeaseExpiryDuration + WitnessGrantTime + ExtraTimeAllowance);
         if (survivor.Node is { Quorum.IsQuorate: true })
         {
-            AwaitResourcesRunning(_keeperTiming.MaxResponseTime + ResourceMoveDuration, $"node {lost.Id} lost power", spec => !IsInExclusiveGroup(spec) && (swarm.TwoNodeQuorum != TwoNodeQuorumKind.TwoNode || spec.ServesBothPartitions));
+            AwaitResourcesRunning(
+                _keeperTiming.MaxResponseTime + ResourceMoveDuration, $"node {lost.Id} lost power",
+                spec => !IsInExclusiveGroup(spec) && (swarm.TwoNodeQuorum != TwoNodeQuorumKind.TwoNode || spec.ServesBothPartitions));
             if (GetTimeUntilFenced(lost, survivor.Node) is { } time)
                 AwaitResourcesRunning(time + ResourceMoveDuration, $"node {lost.Id} was fenced", static _ => true);
             else if (_random.Chance(0.5))

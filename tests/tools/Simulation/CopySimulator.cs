@@ -1,5 +1,4 @@
 using System.Diagnostics;
-using Membership.Invariants;
 using Membership.Links;
 using Membership.Quorum;
 using Membership.Virtual;

@@ -70,7 +70,7 @@ public sealed class ConfigurationTests
     }
 
     [Theory]
-    [InlineData("fast", "timing.consensus timing.link_down timing.profile timing.token")]
+    [InlineData("fast", "timing.consensus timing.grace timing.link_down timing.profile timing.token")]
     [InlineData("{ token: 1s, consensus: 1500ms, link_down: 600ms }", "timing.consensus")]
     public void Differences_include_the_timing_profile_only_if_the_file_names_one(string timing, string expectedSettings)
     {

@@ -18,6 +18,7 @@ public sealed class FencingWaitTests
     };
 
     private static readonly FencingForecast ByDevice = new(new NodeId(1), ["db"]) { Executor = new NodeId(2) };
+    private static readonly TimeSpan Grace = TimeSpan.FromSeconds(8);
     private static readonly TimeSpan Expiry = FencingWait.GetTimeUntilLeasesExpire(TwoNodesWithFencing);
 
     private static FenceDevice Device => new("fence_apc", new Dictionary<string, string>(), null, TimeSpan.FromSeconds(10), false);
@@ -27,7 +28,7 @@ public sealed class FencingWaitTests
     {
         var wait = FencingWait.Estimate(ByDevice with { Turn = 1 }, TwoNodesWithFencing, hasPower: true);
 
-        Assert.Equal((TimeSpan.FromSeconds(30), TimeSpan.FromSeconds(40)), (wait.Shortest, wait.Longest));
+        Assert.Equal((Grace + TimeSpan.FromSeconds(30), Grace + TimeSpan.FromSeconds(40)), (wait.Shortest, wait.Longest));
         Assert.Contains("n2 waits 30s for its turn (fencing.delay)", wait.Note, StringComparison.Ordinal);
     }
 
@@ -36,15 +37,15 @@ public sealed class FencingWaitTests
     {
         var wait = FencingWait.Estimate(ByDevice with { Turn = 2 }, TwoNodesWithFencing, hasPower: false);
 
-        Assert.Equal((Expiry, TimeSpan.FromSeconds(70)), (wait.Shortest, wait.Longest));
+        Assert.Equal((Expiry, Grace + TimeSpan.FromSeconds(70)), (wait.Shortest, wait.Longest));
     }
 
     [Fact]
-    public void Majority_waits_for_lease_expiry_and_the_fence_device()
+    public void Majority_waits_for_the_grace_and_the_fence_device()
     {
         var wait = FencingWait.Estimate(ByDevice, TwoNodesWithFencing, hasPower: true);
 
-        Assert.Equal((Expiry, Expiry + TimeSpan.FromSeconds(20)), (wait.Shortest, wait.Longest));
+        Assert.Equal((Grace, Expiry + TimeSpan.FromSeconds(20)), (wait.Shortest, wait.Longest));
         Assert.Contains("must be fenced first: n2 powers it off", wait.Note, StringComparison.Ordinal);
     }
 

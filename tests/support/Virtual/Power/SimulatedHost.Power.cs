@@ -126,10 +126,9 @@ public sealed partial class SimulatedHost
         if (_world.FencingOptions is null) return;
         var isNeeded = state.IsPrimary
             && state.Resources.Any(
-                static resource => resource is
-                {
-                    Spec.Exclusive: true, IsHeld: false, State: ResourceState.Blocked or ResourceState.Stopping or ResourceState.Unknown,
-            } or { IsHeld: false, State: ResourceState.Blocked, Code: ReasonCodes.LostGrant });
+                static resource => !resource.IsHeld
+                    && resource is { Spec.Exclusive: true, State: ResourceState.Blocked or ResourceState.Stopping or ResourceState.Unknown }
+                        or { State: ResourceState.Blocked, Code: ReasonCodes.LostGrant });
         if (isNeeded || state.FencingRequests.Any(static request => request.Proof is null)) _fencingNeededUntil = long.MaxValue;
         else if (_fencingNeededUntil == long.MaxValue) _fencingNeededUntil = _world.Now;
     }

@@ -1,6 +1,5 @@
 using System.Diagnostics;
 using Membership.Failover;
-using Membership.Invariants;
 using Membership.Quorum;
 using Membership.Virtual;
 using Membership.Virtual.Witness;

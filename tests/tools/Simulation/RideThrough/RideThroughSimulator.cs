@@ -1,6 +1,5 @@
 using System.Diagnostics;
 using Membership.Failover;
-using Membership.Invariants;
 using Membership.Links;
 using Membership.Quorum;
 using Membership.Virtual;
