@@ -98,6 +98,7 @@ public sealed unsafe class LeasePage : IDisposable
     public void Dispose()
     {
         _view.SafeMemoryMappedViewHandle.ReleasePointer();
+        _view.SafeMemoryMappedViewHandle.Dispose();   // or the view would be flushed, which fails for locked memory
         _view.Dispose();
         _file.Dispose();
     }

@@ -36,7 +36,7 @@ internal static class DemoService
     {
         var environment = dotnetRoot is null ? "" : $", environment: {{ DOTNET_ROOT: {Quote(dotnetRoot)} }}";
         return $"resources:\n  - {{ name: {ResourceName}, type: process, command: [{Quote(program)}, {CommandName}, --address, "
-            + $"\"{address}\"]{environment}, stop_timeout: 5s }}\n";
+            + $"\"{address}\"]{environment}, stop_timeout: 5s, freeze: false }}\n";   // the nodes share a host, and so the port
     }
 
     /// <summary>Builds the command.</summary>

@@ -83,6 +83,7 @@ internal sealed class ConfirmedDownStore : IDisposable
 
     public void Dispose()
     {
+        _page.SafeMemoryMappedViewHandle.Dispose();   // or the view would be flushed, which fails for locked memory
         _page.Dispose();
         _file.Dispose();
     }
