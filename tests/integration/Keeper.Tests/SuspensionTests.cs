@@ -66,6 +66,8 @@ public class SuspensionTests
         var held = Assert.Single((await daemon.WaitForEventAsync<KeeperEvent.Inventory>()).Resources);
         Assert.True(held is { State: HeldState.Running, Policy: { Action: LeaseExpiryAction.Run, GraceMs: null } });
         Assert.NotEmpty(keeper.ListResourceProcesses());
+        await daemon.StopResourceAsync("web", 1);
+        await daemon.WaitForStoppedAsync(1);
     }
 
     private static async Task SuspendAsync(KeeperHarness keeper, FakeDaemonConnection daemon, LeaseExpiryAction action, long? graceMs)
