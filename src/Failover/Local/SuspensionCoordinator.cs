@@ -6,7 +6,7 @@ namespace Membership.Failover.Local;
 /// <summary>Confirms the grant of each instance that the keeper has suspended, or has the instance stopped (invariant I80).</summary>
 internal sealed class SuspensionCoordinator(ReplicaContext context, KeeperTracker keeper)
 {
-    private readonly Dictionary<NodeId, ulong> _lastMembers = [];   // of the previous primary view, with their incarnations
+    private readonly Dictionary<NodeId, ulong> _lastMembers = [];   // of earlier primary views, with their last incarnations
     private Instant _viewBeganAt = Instant.Never;   // also until the first input in a view
     private Instant _leaseEnd;
     private bool _awaitsLease;
@@ -38,8 +38,7 @@ internal sealed class SuspensionCoordinator(ReplicaContext context, KeeperTracke
         }
 
         _viewBeganAt = Instant.Never;
-        _lastMembers.Clear();
-        foreach (var member in members) _lastMembers.Add(member.Node, member.Incarnation);
+        foreach (var member in members) _lastMembers[member.Node] = member.Incarnation;
     }
 
     /// <param name="isKeeperReady">The members know what the keeper holds, and it is connected.</param>

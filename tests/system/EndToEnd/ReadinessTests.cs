@@ -16,6 +16,7 @@ public sealed class ReadinessTests(ITestOutputHelper output) : ClusterTest(outpu
 
     /// <summary>All faults share one cluster, because starting a cluster takes longer than testing a fault.</summary>
     [RootFact]
+    [Trait("Depth", "system")]
     public async Task Missing_program_pulled_cable_and_frozen_keeper_are_reported_and_end_without_a_command()
     {
         File.CreateSymbolicLink(ProgramPath, "/bin/sleep");

@@ -11,6 +11,7 @@ public sealed class FaultDiagnosisTests(ITestOutputHelper output)
     private const int MillisecondsPerMinute = 60_000;
 
     [RootFact(RequiredTools, Timeout = 4 * MillisecondsPerMinute)]
+    [Trait("Depth", "system")]
     public Task Status_reports_common_faults_and_its_advice_repairs_them() =>
         FaultScenarioRunner.RunAllAsync(ClusterTopology.ThreeNodes, ThreeNodeFaultScenarios.All, output.WriteLine);
 

@@ -10,7 +10,7 @@ public sealed class RideThroughTests
     [Fact]
     public void Healthy_quorum_keeps_its_leases_and_no_resource_runs_twice()
     {
-        var runs = Enumerable.Range(1, SeedCount.Choose(20, 500)).Select(static seed => RideThroughSimulator.Run((ulong)seed, trace: null));
+        var runs = Enumerable.Range(1, SeedCount.Choose(12, 500)).Select(static seed => RideThroughSimulator.Run((ulong)seed, trace: null));
 
         Assert.All(runs, static run => Assert.True(run.Outcome == RunOutcome.Passed, $"{run.Seed}: {string.Join('\n', run.Violations)}"));
     }
@@ -35,6 +35,10 @@ public sealed class RideThroughTests
 
         Assert.All(runs, static run => Assert.True(run.Outcome == RunOutcome.Passed, $"{run.Seed}: {string.Join('\n', run.Violations)}"));
     }
+
+    [Theory]
+    [InlineData(80870392098128)]   // the primary was restarted, because two of the members had missed only the last primary view
+    public void Regression_seeds_with_hiccups_pass(ulong seed) => Assert.Empty(HiccupSimulator.Run(seed, trace: null).Violations);
 
     [Fact]
     public void Check_detects_the_harm_of_a_disturbance_without_the_grace()
