@@ -186,7 +186,7 @@ public sealed record QuorumRecord(
     public IReadOnlyList<NodeId> UnaccountedNodes { get; init; } = [];
 
     /// <summary>The number of the newest voting configuration, committed or pending.</summary>
-    internal ulong NewestVotingNumber => Pending.Count > 0 ? Pending[^1].Number : Voting.Number;
+    public ulong NewestVotingNumber => Pending.Count > 0 ? Pending[^1].Number : Voting.Number;
 
     /// <summary>
     /// The highest protocol version among the committed and pending configurations. A node that does not support it takes part in no

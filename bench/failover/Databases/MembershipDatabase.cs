@@ -15,7 +15,7 @@ internal sealed record MembershipDatabase() : DatabaseSystem("membership", "Memb
         machine.WriteFile("/membership.yaml", $$"""
             cluster: bench
             key_file: cluster.key
-            timing: lan
+            timing: { grace: 0s }
             nodes:
             {{string.Join('\n', nodes)}}
             resources:

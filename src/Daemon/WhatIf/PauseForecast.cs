@@ -6,14 +6,14 @@ using Membership.Requests;
 
 namespace Membership.Daemon.WhatIf;
 
-/// <summary>Predicts what pauses do. A pause is simulated as the loss of the node, except for what the grace protects.</summary>
+/// <summary>Predicts the worst case of a pause: the loss of the node, except for what the grace protects.</summary>
 /// <param name="Scenario">The scenario, in which the nodes whose pause causes a failover are lost.</param>
 /// <param name="Returning">Those of the lost nodes that return within the grace.</param>
 internal sealed record PauseForecast(WhatIfScenario Scenario, IReadOnlySet<NodeId> Returning)
 {
     public static PauseForecast Create(WhatIfScenario scenario, ClusterConfiguration configuration, QuorumInput quorum)
     {
-        var (grace, takeover) = (configuration.Timing.Grace, FencingWait.GetTimeUntilLeasesExpire(configuration));
+        var grace = configuration.Timing.Grace;
         SortedSet<NodeId> lost = [.. scenario.Lost], returning = [];
         List<string> notes = [.. scenario.Notes];
         foreach (var (node, duration) in scenario.Pauses.OrderByDescending(static pause => pause.Duration))
@@ -22,8 +22,6 @@ internal sealed record PauseForecast(WhatIfScenario Scenario, IReadOnlySet<NodeI
             var name = configuration.NameOf(node);
             if (duration < configuration.Timing.LinkDownTimeout)
                 notes.Add($"{name} stays a member: the pause is shorter than link_down ({Units.Format(configuration.Timing.LinkDownTimeout)}).");
-            else if (duration < takeover)
-                notes.Add($"{name} leaves the membership and rejoins before its resources fail over, which takes {Units.Format(takeover)}.");
             else if (duration >= grace)
             {
                 lost.Add(node);

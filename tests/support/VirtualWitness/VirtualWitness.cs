@@ -119,10 +119,7 @@ public sealed class VirtualWitness
     }
 
     /// <summary>Returns the newest voting configuration number on a host's disk.</summary>
-    private static ulong GetVotingNumber(SimulatedHost host) =>
-        host.QuorumRecordOnDisk is { } record
-            ? record.Pending.Aggregate(record.Voting.Number, (newest, pending) => Math.Max(newest, pending.Number))
-            : 0;
+    private static ulong GetVotingNumber(SimulatedHost host) => host.QuorumRecordOnDisk?.NewestVotingNumber ?? 0;
 
     private void NotifyNode(ClientState client, WitnessLease lease)
     {

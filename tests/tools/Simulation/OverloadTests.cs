@@ -1,5 +1,6 @@
 using Membership.Links;
 using Membership.Node;
+using Membership.Tests;
 using Membership.Totem;
 using Membership.Virtual;
 using Xunit;
@@ -10,6 +11,10 @@ namespace Membership.Simulation;
 public sealed class OverloadTests
 {
     private const long Microsecond = 1000, Millisecond = 1000 * Microsecond, Second = 1000 * Millisecond;
+
+    private static readonly int[] Victims = [40, 0, 63];
+
+    public static TheoryData<int> PacedVictims => [.. Victims.Take(SeedCount.Choose(brief: 1, deep: 3))];
 
     [Theory]
     [InlineData(32, 2000)]
@@ -63,9 +68,7 @@ public sealed class OverloadTests
 
     /// <summary>The survivors' leases last 1.5 x link_down from a token that may have been held for a while.</summary>
     [Theory]
-    [InlineData(0)]
-    [InlineData(40)]
-    [InlineData(63)]
+    [MemberData(nameof(PacedVictims))]
     public void Pacing_does_not_delay_the_exclusion_of_a_single_node(int victim)
     {
         var world = FormRing(64, 5 * Microsecond);

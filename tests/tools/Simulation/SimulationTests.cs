@@ -12,10 +12,10 @@ public class SimulationTests(ITestOutputHelper output)
     private static readonly int RandomSeedCount = SeedCount.Choose(brief: 6, deep: 24);
     private static readonly int ContentionSeedCount = SeedCount.Choose(brief: 2, deep: 12);
     private static readonly int KeeperFaultSeedCount = SeedCount.Choose(brief: 5, deep: 24);
-    private const int PlacementSeedCount = 6;
+    private static readonly int PlacementSeedCount = SeedCount.Choose(brief: 3, deep: 6);
     private const int ApplySeedCount = 20;
 
-    public static TheoryData<ulong> RepeatedSeeds => [.. new ulong[] { 1, 2, 3 }.Take(SeedCount.Choose(brief: 1, deep: 3))];
+    public static TheoryData<ulong> FixedSeeds => [.. new ulong[] { 1, 2, 3 }.Take(SeedCount.Choose(brief: 1, deep: 3))];
 
     [Fact]
     public void Regression_seeds_pass()
@@ -88,9 +88,7 @@ public class SimulationTests(ITestOutputHelper output)
     }
 
     [Theory]
-    [InlineData(1)]
-    [InlineData(2)]
-    [InlineData(3)]
+    [MemberData(nameof(FixedSeeds))]
     public void Lock_restarts_under_faults_violate_no_invariant(ulong seed) =>
         Assert.Empty(Simulator.Run(seed, options: new SimulationRunOptions(Nodes: 3, LockRestarts: true)).Violations);
 
@@ -153,7 +151,7 @@ public class SimulationTests(ITestOutputHelper output)
     }
 
     [Theory]
-    [MemberData(nameof(RepeatedSeeds))]
+    [MemberData(nameof(FixedSeeds))]
     public void Same_seed_produces_the_same_trace(ulong seed)
     {
         var first = Simulator.Run(seed);

@@ -63,7 +63,7 @@ internal sealed class WitnessReportSource
     /// <summary>Records that a quorum record has been persisted. Called on the ring thread, or before that thread starts.</summary>
     public void QuorumPersisted(QuorumRecord record)
     {
-        var votingNumber = record.Pending.Aggregate(record.Voting.Number, (newest, pending) => Math.Max(newest, pending.Number));
+        var votingNumber = record.NewestVotingNumber;
         if (votingNumber <= _votingNumber) return;
         _votingNumber = votingNumber;
         if (_latest is not { } latest) return;

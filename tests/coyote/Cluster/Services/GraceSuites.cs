@@ -28,7 +28,7 @@ internal static class GraceSuites
         run.AdvanceTime(Second);
         run.AfterEachStep = () =>
         {
-            if (!owner.HoldsResource(Database)) run.Assert(false, $"I81: node {owner.Id} lost the service within the grace");
+            if (!owner.RunsService(Database)) run.Assert(false, $"I81: node {owner.Id} lost the service within the grace");
         };
         scenario.Interleave(owner, run.Choose() ? () => run.Isolate(owner) : () => owner.PauseDaemon(duration));
         run.AdvanceTime(duration);
@@ -55,7 +55,7 @@ internal static class GraceSuites
         }
 
         run.AdvanceTime(15 * Second);
-        run.Assert(owner.HoldsResource(Database), "I81: the held service did not survive the loss of quorum");
+        run.Assert(owner.RunsService(Database), "I81: the held service did not survive the loss of quorum");
         scenario.AssertNeverFenced(owner, "the service was on hold");
     }
 }
