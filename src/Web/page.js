@@ -235,7 +235,7 @@ function drawPicture(all) {
     : past ? [nowhere.length ? 'Not running, or state unknown:' : 'All services were running.', nowhere.slice(0, 12).map(service => drawService(service)), nowhere.length > 12 && `and ${nowhere.length - 12} more`]
     : !cluster.quorum.quorate && game?.then?.quorate ? ['With quorum, services could run here again.']
     : !cluster.quorum.quorate && partitions().length ? []
-    : !cluster.quorum.quorate ? [icon('bad'), 'This node has no quorum, so it runs no services. The state of the other nodes is unknown.']
+    : !cluster.quorum.quorate ? [icon('bad'), 'This node has no quorum, so it starts no services. The state of the other nodes is unknown.']
     : nowhere.length ? [icon(nowhere.some(service => !['stopped', 'backup'].includes(service.state)) ? 'bad' : 'unknown'), nowhere.every(service => service.state === 'backup') ? 'Backup:' : 'Not running:', nowhere.slice(0, 12).map(service => drawService(service)), nowhere.length > 12 && `and ${nowhere.length - 12} more`]
     : all.some(service => service.state !== 'running') && !game ? [icon('warning'), `${all.filter(service => service.state === 'running').length} of ${many(all.length, 'service')} running.`]
     : all.length ? [icon('good'), all.length === 1 ? 'The service is running.' : all.length === 2 ? 'Both services are running.' : `All ${all.length} services are running.`] : ['No services are configured.'];
@@ -249,7 +249,7 @@ function drawPartition(partition) {
   const votes = `${partition.votes} of ${many(cluster.quorum.expected, 'vote')}, need ${partition.needed}`;
   return h('li', { class: partition.quorate ? '' : 'bad' }, icon(partition.quorate ? 'good' : 'bad'),
     h('div', {}, h('b', {}, list(partition.members.map(nameOf))),
-      h('div', {}, partition.quorate ? 'Has quorum and may run services' : 'No quorum, runs no services'), h('div', { class: 'dim' }, votes)),
+      h('div', {}, partition.quorate ? 'Has quorum and may run services' : 'No quorum, starts no services'), h('div', { class: 'dim' }, votes)),
     partition.members.includes(cluster.via)
       ? h('span', { class: 'dim' }, 'shown above')
       : button(`via ${partition.via}`, { class: 'act', onclick: () => viewFrom(partition.via) }, `View from ${nameOf(partition.via)}`));

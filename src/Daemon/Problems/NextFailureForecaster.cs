@@ -121,7 +121,7 @@ internal sealed class NextFailureForecaster(RingHost host, TimeProvider time)
         IReadOnlyCollection<NodeId> failingNodes)
     {
         if (quorum.IsFirstStart) return "Nothing runs until all nodes have joined for the first time.";
-        if (!quorum.IsQuorate) return "This partition is already inactive, so another failure would change nothing.";
+        if (!quorum.IsQuorate) return "This partition already has no quorum, so another failure would change nothing.";
         if (quorumInput.Present is [var only]) return $"{nameOf(only.Node)} is the only member. If it fails, all services stop.";
         List<(string Who, string What)> losses =
         [

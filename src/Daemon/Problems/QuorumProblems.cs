@@ -1,3 +1,4 @@
+using Membership.Failover;
 using Membership.Totem;
 using Membership.V1;
 using ProtocolVersions = Membership.Quorum.ProtocolVersions;
@@ -55,7 +56,9 @@ internal static class QuorumProblems
                 $"First start: the cluster waits for all nodes, and has no quorum until then "
                 + $"({present} of {quorum.Members.Count} present).",
                 "Start the missing nodes. Only if you are certain that they are down, run `mbr quorum cancel-wait-for-all`.");
-        var consequence = facts.Configuration.Resources.Count > 0 ? "runs no services" : "is inactive";
+        var kept = facts.Resources?.State.SuspendedResources.Where(static each => each.Value.Action == LapseAction.Run).ToList() ?? [];
+        var consequence = kept.Count > 0 ? $"starts no services, but still runs {NameListFormatter.Join([.. kept.Select(static each => each.Key)])}"
+            : facts.Configuration.Resources.Count > 0 ? "runs no services" : "is inactive";
         return new Problem(
             ProblemKind.NoQuorum, cluster, $"This partition has no quorum and {consequence}: {facts.Formatter.FormatReason(quorum)}.",
             "The cluster recovers automatically as soon as enough nodes rejoin.");

@@ -8,8 +8,9 @@ namespace Membership.Daemon.WhatIf;
 
 /// <summary>Predicts the worst case of a pause: the loss of the node, except for what the grace protects.</summary>
 /// <param name="Scenario">The scenario, in which the nodes whose pause causes a failover are lost.</param>
-/// <param name="Returning">Those of the lost nodes that return within the grace.</param>
-internal sealed record PauseForecast(WhatIfScenario Scenario, IReadOnlySet<NodeId> Returning)
+/// <param name="Paused">Those nodes.</param>
+/// <param name="Returning">Those of them that return within the grace.</param>
+internal sealed record PauseForecast(WhatIfScenario Scenario, IReadOnlySet<NodeId> Paused, IReadOnlySet<NodeId> Returning)
 {
     public static PauseForecast Create(WhatIfScenario scenario, ClusterConfiguration configuration, QuorumInput quorum)
     {
@@ -25,7 +26,7 @@ internal sealed record PauseForecast(WhatIfScenario Scenario, IReadOnlySet<NodeI
             else if (duration >= grace)
             {
                 lost.Add(node);
-                notes.Add($"The pause outlasts the grace ({Units.Format(grace)}), so {name} is treated as failed.");
+                notes.Add($"The pause outlasts the grace, so {name} is treated as failed. What cannot fail over waits for it.");
             }
             else if (!QuorumRule.Decide(quorum.WithoutMembers(new SortedSet<NodeId>(lost) { node })).IsQuorate)
                 notes.Add($"No node has quorum while {name} is paused. Resources are suspended, and resume when it continues.");
@@ -34,11 +35,11 @@ internal sealed record PauseForecast(WhatIfScenario Scenario, IReadOnlySet<NodeI
                 lost.Add(node);
                 returning.Add(node);
                 notes.Add($"{name} returns within the grace ({Units.Format(grace)}). It is not fenced, and keeps its exclusive resources, "
-                    + "primaries and copies.");
+                    + "primaries and copies. What cannot fail over continues when it does.");
             }
         }
 
-        return new PauseForecast(scenario with { Lost = lost, Notes = notes }, returning);
+        return new PauseForecast(scenario with { Lost = lost, Notes = notes }, lost.Except(scenario.Lost).ToHashSet(), returning);
     }
 
     /// <summary>Returns true if the failover of a resource waits for the grace.</summary>
@@ -51,12 +52,13 @@ internal sealed record PauseForecast(WhatIfScenario Scenario, IReadOnlySet<NodeI
             && groups.FindHead(other).Spec.Name == head);
     }
 
-    /// <summary>Returns the predicted state, in which the returning nodes still have what they keep during the grace.</summary>
+    /// <summary>Returns the predicted state, in which the paused nodes still have what waits for them.</summary>
     public FailoverState RestoreKeptResources(FailoverState before, FailoverState after)
     {
         var kept = before.Resources
-            .Where(each => each.Owner is { } owner && Returning.Contains(owner))
-            .Where(each => each.IsHeld || each.Spec.CopyOf is not null || AwaitsGrace(before, each))
+            .Where(each => each.Owner is { } owner && Paused.Contains(owner)
+                && (after.Resources.Any(then => then.Spec.Name == each.Spec.Name && then is { Owner: null, IsStopped: false })
+                    || (Returning.Contains(owner) && AwaitsGrace(before, each))))
             .ToDictionary(static each => each.Spec.Name);
         return after with { Resources = [.. after.Resources.Select(each => kept.GetValueOrDefault(each.Spec.Name, each))] };
     }

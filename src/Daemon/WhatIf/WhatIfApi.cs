@@ -148,8 +148,7 @@ internal sealed class WhatIfApi(DaemonContext node, ResourceOutputRouter feed) :
             simulatedInput.IsWitnessGranted, []);
         if (prediction?.State is not { } after) return response;
         after = pauses.RestoreKeptResources(known.State, after);
-        scenario = scenario with { Lost = scenario.Lost.Except(pauses.Returning).ToHashSet() };
-        if (pauses.Returning.Count > 0) response.NextFailure = "";   // it was computed without the nodes that return
+        if (pauses.Paused.Count > 0) response.NextFailure = "";   // it was computed without the nodes that return
         response.Resources = _resources.ToProto(known with { State = after });
         foreach (var shown in response.Resources.Nodes) shown.Present = members.Any(member => member.Value == shown.Node);
         var fenced = prediction.Value.Next.Fenced
@@ -159,7 +158,7 @@ internal sealed class WhatIfApi(DaemonContext node, ResourceOutputRouter feed) :
                     fencing, node.CurrentConfiguration.Value, hasPower: !scenario.NodesWithoutPower.Contains(fencing.Node))).ToList();
         response.Notes.Add(fenced.Select(static wait => wait.Note));
         response.Notes.Add(DescribeRefusedMoves(after, scenario).Select(node.QuorumFormatter.ReplaceNodeIdsWithNames));
-        response.Changes.Add(ListPlacementChanges(known.State, after, scenario, fenced, pauses.Returning));
+        response.Changes.Add(ListPlacementChanges(known.State, after, scenario, fenced, pauses.Paused));
         return response;
     }
 
@@ -223,19 +222,18 @@ internal sealed class WhatIfApi(DaemonContext node, ResourceOutputRouter feed) :
     }
 
     private IEnumerable<Proto.SupposedChange> ListPlacementChanges(
-        FailoverState before, FailoverState after, WhatIfScenario scenario, List<FencingWait> waits, IReadOnlySet<NodeId> returning)
+        FailoverState before, FailoverState after, WhatIfScenario scenario, List<FencingWait> waits, IReadOnlySet<NodeId> paused)
     {
-        var takeover = FencingWait.GetTimeUntilLeasesExpire(node.CurrentConfiguration.Value);
         foreach (var resource in after.Resources)
         {
             var earlier = before.Resources.FirstOrDefault(each => each.Spec.Name == resource.Spec.Name);
             var from = earlier?.Owner;
             var cannotStart = earlier is null or { IsStopped: true } && resource is { IsStopped: false, Owner: null, NeedsOperator: true };
             if (from == resource.Owner && !cannotStart && (from is null || !scenario.Lost.Contains(from.Value))) continue;
+            if (from == resource.Owner && from is { } stays && paused.Contains(stays)) continue;
             var fencing = waits.FindAll(wait => wait.Resources.Contains(resource.Spec.Name));
             var downtime = fencing.Count > 0 ? fencing.Max(static wait => wait.Shortest)
                 : from is { } gone && scenario.Lost.Contains(gone) ? GetTakeoverTime(before, resource, gone, scenario)
-                : from is { } paused && returning.Contains(paused) ? takeover
                 : TimeSpan.Zero;
             yield return new Proto.SupposedChange
             {

@@ -41,9 +41,9 @@ internal sealed class LapsePlanner
         var (spec, action) = (instance.Spec, ChooseAction(instance));
         if (action == LapseAction.Stop) return new LapsePlan(LapsePolicy.Stop, default);
 
-        // A silenced address serves nobody, and no other node can run this node's copy.
+        // A silenced address serves nobody, but must not leave the held service behind it. No other node can run this node's copy.
         var isKept = _keptForHold.Contains(instance);
-        var isGuarded = spec.Exclusive
+        var isGuarded = spec.Exclusive || (isKept && spec.CopyOf is null && !_catalog[instance].Activity.IsHeld)
             || (action == LapseAction.Run && spec.CopyOf is null && (isKept || _exclusiveGroups.Contains(instance.FindHead())));
         var policy = new LapsePolicy(
             action, isKept ? null : _grace, isGuarded, [.. ListSupports(instance).Select(static each => each.Name)]);

@@ -19,7 +19,7 @@ public sealed class NextFailureForecasterTests
     [InlineData(
         4, "1 2 3 4", WitnessAlgorithm.FiftyFiftySplit, "The cluster tolerates the failure of any one node or the witness.", 0, "3 4")]
     [InlineData(3, "1 2", WitnessAlgorithm.None, "If n1 or n2 fails, quorum is lost.")]
-    [InlineData(3, "1", WitnessAlgorithm.None, "This partition is already inactive, so another failure would change nothing.")]
+    [InlineData(3, "1", WitnessAlgorithm.None, "This partition already has no quorum, so another failure would change nothing.")]
     [InlineData(2, "1 2", WitnessAlgorithm.FiftyFiftySplit, "The cluster tolerates the failure of any one node or the witness.")]
     [InlineData(2, "1", WitnessAlgorithm.FiftyFiftySplit, "n1 is the only member. If it fails, all services stop.")]
     [InlineData(4, "1 2 3", WitnessAlgorithm.None, "If n1, n2 or n3 fails, quorum is lost.")]

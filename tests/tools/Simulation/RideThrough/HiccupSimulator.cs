@@ -68,7 +68,8 @@ internal sealed class HiccupSimulator
         new("exclusive-address", "ip", "{}") { Exclusive = _isTwoNode, Prefer = [quorum.Voters[_random.Next(quorum.Voters.Count)].Node] },
         new("disk", "script", "{}") { With = "exclusive-address", Exclusive = _isTwoNode },
         new("exclusive", "script", "{}") { With = "disk", Exclusive = true, FencesOnStopFailure = true },
-        new(Held, "script", "{}") { Exclusive = _isTwoNode },
+        new("held-address", "ip", "{}") { Exclusive = _isTwoNode },
+        new(Held, "script", "{}") { With = "held-address", Exclusive = _isTwoNode },
         .. quorum.Voters.Select(voter =>
             new ResourceSpec(RideThroughSimulator.ServiceOn(voter.Node), "process", "{}") { Only = [voter.Node], Exclusive = _isTwoNode }),
     ];
