@@ -169,7 +169,10 @@ internal sealed class DaemonModules
         var facts = new ProblemFactsCollector(
             Self, CurrentConfiguration, ring, records.QuorumStates, _parts.ResourceFeed, SampleProcess, inspector, node.QuorumFormatter,
             _parts.Problems, reload, _parts.CommandLine.AllowFaultInjection);
-        return new ProblemMonitor(RingHost, _parts.Problems, facts.CollectAsync, TimeProvider.System, hidden, facts.GetLocalStateHash);
+        return new ProblemMonitor(RingHost, _parts.Problems, facts.CollectAsync, TimeProvider.System, hidden, facts.GetLocalStateHash)
+        {
+            WrongKeys = new WrongKeyLog(Logger, Self.Name),
+        };
     }
 
     private KeeperLauncher? CreateKeeperLauncher() =>

@@ -438,6 +438,7 @@ public sealed class FailoverNode : IInlineReplicatedTable
             LocalResources = [.. _keeper.Entries.Keys],
             Applied = [.. _applied],
             SuspendedResources = _rideThrough.SuspendedResources,
+            LeaseEnd = _rideThrough.LeaseEnd,
             GraceEnds = _rideThrough.GraceEnds.ToDictionary(),
             FencingTurns = _fencing.Turns.ToDictionary(),
         };

@@ -138,6 +138,9 @@ public sealed record FailoverState(
     public IReadOnlyDictionary<NodeId, IReadOnlyList<NodeAttribute>> Attributes { get; init; } =
         ReadOnlyDictionary<NodeId, IReadOnlyList<NodeAttribute>>.Empty;
 
+    /// <summary>The end of this node's latest lease, from which the grace of <see cref="SuspendedResources"/> counts.</summary>
+    public Instant LeaseEnd { get; init; }
+
     /// <summary>When the grace ends for each node with awaited grants, by this node's clock.</summary>
     public IReadOnlyDictionary<NodeId, Instant> GraceEnds { get; init; } = ReadOnlyDictionary<NodeId, Instant>.Empty;
 

@@ -1,6 +1,6 @@
 namespace Membership.Failover;
 
-/// <summary>What the keeper does with an instance when the node's lease expires.</summary>
+/// <summary>What the keeper does with an instance during a lapse: a time in which the node's lease has expired.</summary>
 public enum LapseAction : byte
 {
     /// <summary>Stops it at once.</summary>
@@ -19,7 +19,7 @@ public enum LapseAction : byte
 /// <summary>How the keeper treats an instance from the expiry of the lease until the grant is confirmed (docs/protocol/grace.md).</summary>
 /// <param name="Action">What happens at the expiry. Anything but a stop suspends the instance.</param>
 /// <param name="Grace">The time after which a suspended instance is stopped; null for no limit.</param>
-/// <param name="IsGuarded">The table does not accept the end of the lease as proof that the instance has stopped.</param>
+/// <param name="IsGuarded">Other nodes need proof, such as fencing, that the instance has stopped. An expired lease is not enough.</param>
 /// <param name="StandsOn">The local instances that stop only after this one.</param>
 public sealed record LapsePolicy(LapseAction Action, TimeSpan? Grace, bool IsGuarded, IReadOnlyList<string> StandsOn)
 {

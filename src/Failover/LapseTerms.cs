@@ -18,7 +18,7 @@ public enum LapseKind : byte
     Unlimited,
 }
 
-/// <summary>The table's record of how long a grant's instance may outlast the lease of its node.</summary>
+/// <summary>What the other nodes must wait for before they take over an instance from an absent node. Each grant has such terms.</summary>
 /// <param name="Kind">What ends the grant once it is lost.</param>
 /// <param name="GraceMilliseconds">The grace; 0 for the kinds that have none.</param>
 public readonly record struct LapseTerms(LapseKind Kind, uint GraceMilliseconds)

@@ -91,6 +91,14 @@ public sealed record ResourceSpec(string Name, string Type, string Settings)
     /// <summary>The keeper can find this instance although it did not start it. A primary role exists only through its grant.</summary>
     public bool CanProbe => Capabilities.CanProbe && !IsPrimaryRole;
 
+    /// <summary>The other nodes wait for the grace before they take over this instance and its group.</summary>
+    public bool FailsOverAfterGrace => (Exclusive && !Capabilities.RunsInClient) || (IsPrimaryRole && Capabilities.KeepsInSyncSet);
+
+    /// <summary>This is a copy of a cluster file system, whose lock manager waits until the copy of a lost node has stopped.</summary>
+    public bool SharesLocks => CopyOf is not null && Type == "mount"
+        && (Settings.Contains("\"fstype\":\"gfs2\"", StringComparison.Ordinal)
+            || Settings.Contains("\"fstype\":\"ocfs2\"", StringComparison.Ordinal));
+
     /// <summary>The name in the configuration file, which all copies of a clone share.</summary>
     public string ConfiguredName => CopyOf ?? Name;
 

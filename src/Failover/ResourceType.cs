@@ -10,7 +10,7 @@ public sealed record ResourceType
     private static readonly ResourceType Consumer = new() { RunsInClient = true };
     private static readonly ResourceType Process = new() { CanFreeze = true };
     private static readonly ResourceType Plain = new();
-    private static readonly ResourceType Mount = Unit with { AwaitsStopAfterFailure = true, CanFreeze = false, CopiesShareLocks = true };
+    private static readonly ResourceType Mount = Unit with { AwaitsStopAfterFailure = true, CanFreeze = false };
     private static readonly ResourceType Agent = Script with { AwaitsStopAfterFailure = true };
     private static readonly ResourceType Container = Script with { CanFreeze = true };
     private static readonly ResourceType Device = new() { KeepsInSyncSet = true, AwaitsStopAfterFailure = true };
@@ -51,9 +51,6 @@ public sealed record ResourceType
 
     /// <summary>All its work is done by processes that the keeper may be able to freeze.</summary>
     public bool CanFreeze { get; private init; }
-
-    /// <summary>Its copies coordinate through a lock manager, which waits for the copy of a lost node to stop.</summary>
-    public bool CopiesShareLocks { get; private init; }
 
     /// <summary>Returns the capabilities of a type. An unknown type has none.</summary>
     public static ResourceType Named(string type) => type switch

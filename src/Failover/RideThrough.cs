@@ -30,6 +30,8 @@ public sealed class RideThrough
 
     internal IReadOnlyDictionary<NodeId, Instant> GraceEnds => _graces.Ends;
 
+    internal Instant LeaseEnd => _suspensions.LeaseEnd;
+
     internal Dictionary<string, LapsePolicy> SuspendedResources => _suspensions.ListSuspended();
 
     /// <summary>Supplies <c>timing.grace</c>. It is zero until then.</summary>

@@ -27,7 +27,7 @@ internal sealed partial class HeldResources
     {
         if (_supervisors.FirstOrDefault(each => each.Record.Hold == command.Hold) is not { Suspension: var suspension } hold) return;
         var (isCurrent, isResumed, hasNewPolicy) = (false, false, false);
-        var (suspendedMs, graceMs) = (suspension.SuspendedMs ?? 0, suspension.Policy?.GraceMs);
+        var suspendedMs = suspension.SuspendedMs ?? 0;
         lease.HandleExpiry(ExpiryHandler.OnExpired, () =>
         {
             isCurrent = command.Breaks == lease.HandledExpiryCount && lease.IsValidSince(command.Breaks);
@@ -36,7 +36,7 @@ internal sealed partial class HeldResources
         if (!isCurrent) ReportSuspension(hold);
         if (!isResumed) return;
         log.WriteLine($"{hold.Record.Name}: continues after {suspendedMs} ms without a confirmed lease");
-        SendEvent(new KeeperEvent.Resumed(hold.Record.Name, hold.Record.Hold, suspendedMs, graceMs));
+        SendEvent(new KeeperEvent.Resumed(hold.Record.Name, hold.Record.Hold));
         if (hasNewPolicy) ConfirmPolicy(hold);
         else if (!TrySaveState(out var failure)) log.WriteLine(failure);
     }

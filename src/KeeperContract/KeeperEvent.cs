@@ -78,9 +78,7 @@ public abstract record KeeperEvent
     public sealed record Suspended(string Name, ulong Hold, long CoveredAtNs) : KeeperEvent;
 
     /// <summary>Reports that a suspension has ended.</summary>
-    /// <param name="SuspendedMs">The time in milliseconds since the lease expired.</param>
-    /// <param name="GraceMs">The time after which the hold would have been stopped, or null.</param>
-    public sealed record Resumed(string Name, ulong Hold, long SuspendedMs, long? GraceMs) : KeeperEvent;
+    public sealed record Resumed(string Name, ulong Hold) : KeeperEvent;
 
     /// <summary>
     /// The complete set of this node's transient attributes, sent after <see cref="Inventory"/> and after each change. Sent only to a

@@ -170,9 +170,12 @@ internal sealed record ClusterConfiguration
         ],
         Fencing.Delay, Fencing.FencesForBlockedLocks)
     {
-        IsUrgentInPair = Fencing.FencesForBlockedLocks
-            || Resources.Any(static resource => resource is { CopyOf: not null, Capabilities.CopiesShareLocks: true }),
+        IsUrgentInPair = Fencing.FencesForBlockedLocks || MayFenceForLocks,
     };
+
+    /// <summary>True if a lock manager can have a lost node fenced, which does not wait for the grace.</summary>
+    public bool MayFenceForLocks =>
+        (Fencing.FencesForBlockedLocks && Quorum.Mode == QuorumMode.TwoNode) || Resources.Any(static resource => resource.SharesLocks);
 
     /// <summary>
     /// Returns a copy with the fence devices, watchdogs, fencing settings and node attributes of another file. These are not part of the

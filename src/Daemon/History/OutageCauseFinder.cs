@@ -47,8 +47,8 @@ internal sealed class OutageCauseFinder(
         foreach (var (node, report) in Ends[served.Spec.Name])
         {
             if (node != served.Owner || report.StartNumber != served.StartNumber) continue;
-            if (report is { LeaseEnded: true, HasFailed: true }) return DescribeLeaseExpiry(node, cause.Since);
-            if (report.HasFailed || report.LeaseEnded) return DescribeFailure(node, report.Reason) with { Since = cause.Since };
+            if (report.LeaseEnded && (report.HasFailed || cause.Code != OutageCause.Failed)) return DescribeLeaseExpiry(node, cause.Since);
+            if (report.HasFailed) return DescribeFailure(node, report.Reason) with { Since = cause.Since };
         }
 
         return cause;

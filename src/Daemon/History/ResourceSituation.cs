@@ -36,6 +36,7 @@ internal readonly record struct ResourceSituation(ResourceState State, NodeId? O
         ResourceState.Starting => $"{name} is starting on {owner}",
         ResourceState.Stopping => IsTransition ? $"{name} is stopping on {owner}" : $"{name} does not stop on {owner}",
         ResourceState.Blocked when IsTransition => $"{name} is waiting to start",
+        ResourceState.Blocked when Wait == ReasonCodes.LostGrant => $"{name} cannot fail over, because it may still be running",
         ResourceState.Backup => $"{name} is the backup of a router outside the cluster",
         ResourceState.Stopped => $"{name} is stopped",
         ResourceState.Unknown => $"the state of {name} is unknown",

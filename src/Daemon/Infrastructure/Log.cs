@@ -116,6 +116,9 @@ internal static partial class Log
         + "Give it LimitMEMLOCK=infinity or CAP_IPC_LOCK")]
     public static partial void MemoryNotLocked(ILogger logger, string self, string reason);
 
+    [LoggerMessage(EventId = 1032, Level = LogLevel.Error, Message = "node {Self}: {What} {Advice}")]
+    public static partial void WrongKey(ILogger logger, string self, string what, string advice);
+
     [LoggerMessage(EventId = 1098, Level = LogLevel.Warning, Message =
         "node {Self}: {Lost} log lines were suppressed because there were more than {Max} in one second")]
     public static partial void LinesSuppressed(ILogger logger, string self, long lost, int max);

@@ -17,15 +17,16 @@ internal static class ConnectivityProblems
     {
         if (facts.Ring is not { } ring || facts.Connectivity is not { } connectivity) return [];
         var outdated = FindExcludedNodesWithOtherFile(facts, ring, connectivity);
-        if (outdated.Count > 0) return outdated.Select(position => CreateOtherFileProblem(facts, ring, connectivity, position));
         return connectivity.DisconnectedPairs
+            .Where(pair => !outdated.Contains(pair.Left) && !outdated.Contains(pair.Right))
             .OrderBy(pair => connectivity.ReceivesNothing(pair.Left) || connectivity.ReceivesNothing(pair.Right) ? 0 : 1)
             .Take(ReportedPairsMax)
             .Select(pair =>
                 connectivity.ReceivesNothing(pair.Left) ? CreateReceivesNothingProblem(ring, pair.Left)
                     : connectivity.ReceivesNothing(pair.Right) ? CreateReceivesNothingProblem(ring, pair.Right)
                     : CreateDisconnectedPairProblem(facts, ring, connectivity, pair.Left, pair.Right))
-            .DistinctBy(static problem => problem.Id);
+            .DistinctBy(static problem => problem.Id)
+            .Concat(outdated.Select(position => CreateOtherFileProblem(facts, ring, connectivity, position)));
     }
 
     /// <summary>A node ignores the packets of a node that its file does not list. That looks like a broken path, but is none.</summary>

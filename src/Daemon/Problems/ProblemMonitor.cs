@@ -34,6 +34,9 @@ internal sealed class ProblemMonitor(
 
     private readonly NextFailureForecaster _forecaster = new(host, time);
 
+    /// <summary>Logs key mismatches. If null, they are only listed.</summary>
+    public WrongKeyLog? WrongKeys { get; init; }
+
     /// <summary>Returns the current ring snapshot, the problem list (most severe first) and the forecast for the next failure.</summary>
     /// <exception cref="RingStoppedException">The ring thread has ended.</exception>
     public async Task<StatusInputs> GetStatusAsync(CancellationToken cancellationToken)
@@ -83,6 +86,7 @@ internal sealed class ProblemMonitor(
     {
         var facts = await collectFacts(cancellationToken);
         var detected = ProblemDetectors.DetectAll(facts);
+        WrongKeys?.OnProblemsDetected(detected);
         var problems = registry.RebuildProblemList(detected);
         if (registry.BuildReport(detected) is { } report
             && !await host.InvokeAsync(loop => loop.Node.Report(loop.Now, report, loop), cancellationToken))

@@ -29,9 +29,10 @@ internal sealed class ConfigurationProtoMapper(CurrentConfiguration current, Vie
                 resources));
         response.Settled = state.WaitReason.Length == 0 && state.Upcoming.Count == 0
             && response.Files.All(static file => file.State is Proto.NodeFileState.InForce or Proto.NodeFileState.Absent);
-        response.State = response.Settled
-            ? "all configuration files match the active configuration"
-            : DescribePendingChange(state, resources, response);
+        string[] absent = [.. from file in response.Files where file.State is Proto.NodeFileState.Absent select file.Name];
+        response.State = !response.Settled ? DescribePendingChange(state, resources, response)
+            : absent.Length == 0 ? "all configuration files match the active configuration"
+            : $"the members' files match the active configuration; not compared, because absent: {string.Join(", ", absent)}";
         return response;
     }
 

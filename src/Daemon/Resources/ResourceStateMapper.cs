@@ -46,7 +46,7 @@ internal sealed class ResourceStateMapper(CurrentConfiguration configuration, Qu
         var state = known.State;
         if (state.IsPrimary) return AddTimeLeft(known, resource);
         resource = resource with { Replicas = null };
-        if (state.SuspendedResources.TryGetValue(resource.Spec.Name, out var policy)) return DescribeSuspension(resource, policy);
+        if (state.SuspendedResources.TryGetValue(resource.Spec.Name, out var policy)) return DescribeSuspension(known, resource, policy);
         if (state.LocalResources.Contains(resource.Spec.Name)) return resource;
         if (IsQuorate)
             return resource with
@@ -83,10 +83,13 @@ internal sealed class ResourceStateMapper(CurrentConfiguration configuration, Qu
                 ? resource with { Reason = $"{resource.Reason} (fencing begins in {turn}s)" }
                 : resource;
 
-    private static ResourceStatus DescribeSuspension(ResourceStatus resource, LapsePolicy policy)
+    private static ResourceStatus DescribeSuspension(ResourceSnapshot known, ResourceStatus resource, LapsePolicy policy)
     {
         var treatment = policy.Action switch { LapseAction.Silence => "silenced", LapseAction.Freeze => "frozen", _ => "still running" };
-        var end = policy.Grace is null ? "it is kept because of a hold" : "it is stopped unless quorum returns within the grace";
+        var end = policy.Grace is not { } grace ? "it is kept because of a hold"
+            : known.GetSecondsUntil(known.State.LeaseEnd + grace) is { } left
+                ? $"it is stopped unless quorum returns within the grace ({left}s left)"
+            : "it is being stopped, because the grace has passed";
         return resource with
         {
             State = policy.Action == LapseAction.Run ? resource.State : ResourceState.Blocked,

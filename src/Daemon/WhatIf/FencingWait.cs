@@ -31,7 +31,7 @@ internal sealed record FencingWait(IReadOnlyList<string> Resources, TimeSpan Sho
 
         var offWithin = configuration.FindNode(fencing.Node)?.MaxFencingTime ?? TimeSpan.Zero;
         var fencingDelay = configuration.Fencing.Delay * fencing.Turn;
-        var grace = configuration.Timing.Grace;
+        var grace = configuration.MayFenceForLocks ? TimeSpan.Zero : configuration.Timing.Grace;
         var shortest = hasPower ? Max(expiry, grace + fencingDelay) : expiry;
         var longest = Max(expiry + offWithin, grace + fencingDelay) + offWithin;   // a status query, then the power-off
         var executorName = configuration.NameOf(executor);

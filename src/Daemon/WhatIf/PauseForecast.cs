@@ -30,6 +30,11 @@ internal sealed record PauseForecast(WhatIfScenario Scenario, IReadOnlySet<NodeI
             }
             else if (!QuorumRule.Decide(quorum.WithoutMembers(new SortedSet<NodeId>(lost) { node })).IsQuorate)
                 notes.Add($"No node has quorum while {name} is paused. Resources are suspended, and resume when it continues.");
+            else if (configuration.MayFenceForLocks)
+            {
+                lost.Add(node);
+                notes.Add($"A lock manager may have {name} fenced at once, without the grace, so {name} is treated as failed.");
+            }
             else
             {
                 lost.Add(node);
@@ -42,23 +47,23 @@ internal sealed record PauseForecast(WhatIfScenario Scenario, IReadOnlySet<NodeI
         return new PauseForecast(scenario with { Lost = lost, Notes = notes }, lost.Except(scenario.Lost).ToHashSet(), returning);
     }
 
-    /// <summary>Returns true if the failover of a resource waits for the grace.</summary>
-    public static bool AwaitsGrace(FailoverState state, ResourceStatus resource)
+    /// <summary>Returns the names of the resources whose failover waits for the grace.</summary>
+    public static HashSet<string> FindAwaitingGrace(FailoverState state)
     {
         var groups = new ColocationGroups(state.Resources);
-        var head = groups.FindHead(resource).Spec.Name;
-        return state.Resources.Any(other =>
-            other.Spec is { Exclusive: true } or { IsPrimaryRole: true, Capabilities.KeepsInSyncSet: true }
-            && groups.FindHead(other).Spec.Name == head);
+        HashSet<string> heads =
+            [.. from each in state.Resources where each.Spec.FailsOverAfterGrace select groups.FindHead(each).Spec.Name];
+        return [.. from each in state.Resources where heads.Contains(groups.FindHead(each).Spec.Name) select each.Spec.Name];
     }
 
     /// <summary>Returns the predicted state, in which the paused nodes still have what waits for them.</summary>
     public FailoverState RestoreKeptResources(FailoverState before, FailoverState after)
     {
+        var awaitingGrace = FindAwaitingGrace(before);
         var kept = before.Resources
             .Where(each => each.Owner is { } owner && Paused.Contains(owner)
                 && (after.Resources.Any(then => then.Spec.Name == each.Spec.Name && then is { Owner: null, IsStopped: false })
-                    || (Returning.Contains(owner) && AwaitsGrace(before, each))))
+                    || (Returning.Contains(owner) && awaitingGrace.Contains(each.Spec.Name))))
             .ToDictionary(static each => each.Spec.Name);
         return after with { Resources = [.. after.Resources.Select(each => kept.GetValueOrDefault(each.Spec.Name, each))] };
     }

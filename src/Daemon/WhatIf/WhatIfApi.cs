@@ -224,6 +224,7 @@ internal sealed class WhatIfApi(DaemonContext node, ResourceOutputRouter feed) :
     private IEnumerable<Proto.SupposedChange> ListPlacementChanges(
         FailoverState before, FailoverState after, WhatIfScenario scenario, List<FencingWait> waits, IReadOnlySet<NodeId> paused)
     {
+        var awaitingGrace = PauseForecast.FindAwaitingGrace(before);
         foreach (var resource in after.Resources)
         {
             var earlier = before.Resources.FirstOrDefault(each => each.Spec.Name == resource.Spec.Name);
@@ -233,7 +234,8 @@ internal sealed class WhatIfApi(DaemonContext node, ResourceOutputRouter feed) :
             if (from == resource.Owner && from is { } stays && paused.Contains(stays)) continue;
             var fencing = waits.FindAll(wait => wait.Resources.Contains(resource.Spec.Name));
             var downtime = fencing.Count > 0 ? fencing.Max(static wait => wait.Shortest)
-                : from is { } gone && scenario.Lost.Contains(gone) ? GetTakeoverTime(before, resource, gone, scenario)
+                : from is { } gone && scenario.Lost.Contains(gone)
+                    ? GetTakeoverTime(gone, awaitingGrace.Contains(resource.Spec.Name), scenario)
                 : TimeSpan.Zero;
             yield return new Proto.SupposedChange
             {
@@ -256,14 +258,12 @@ internal sealed class WhatIfApi(DaemonContext node, ResourceOutputRouter feed) :
     }
 
     /// <summary>Returns the wait for a resource that needs no fencing. A fence device that reports "off" ends the grace.</summary>
-    private TimeSpan GetTakeoverTime(FailoverState before, ResourceStatus resource, NodeId lost, WhatIfScenario scenario)
+    private TimeSpan GetTakeoverTime(NodeId lost, bool awaitsGrace, WhatIfScenario scenario)
     {
         var configuration = node.CurrentConfiguration.Value;
         var expiry = FencingWait.GetTimeUntilLeasesExpire(configuration);
         var isSeenOff = scenario.NodesWithoutPower.Contains(lost) && configuration.FindNode(lost)?.FencingLevels.Count > 0;
-        var waits = !isSeenOff && configuration.Timing.Grace > expiry
-            && before.Resources.Any(each => each.Spec.Name == resource.Spec.Name && PauseForecast.AwaitsGrace(before, each));
-        return waits ? configuration.Timing.Grace : expiry;
+        return awaitsGrace && !isSeenOff && configuration.Timing.Grace > expiry ? configuration.Timing.Grace : expiry;
     }
 
     /// <summary>

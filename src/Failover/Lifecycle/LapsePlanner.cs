@@ -15,8 +15,8 @@ internal sealed class LapsePlanner
     private readonly IReadOnlySet<string> _neverFrozen;
     private readonly HashSet<Instance> _keptForHold = [];
     private readonly HashSet<Instance> _sharingLocks = [];
-    private readonly HashSet<Instance> _exclusiveGroups = [];   // by their heads, as the next
-    private readonly HashSet<Instance> _awaitedGroups = [];
+    private readonly HashSet<Instance> _exclusiveGroups = [];   // by their heads
+    private readonly HashSet<Instance> _awaitedGroups = [];     // by their heads
     private readonly Dictionary<Instance, LapseAction> _actions = [];
 
     /// <param name="neverFrozen">The instances that opt out of freezing.</param>
@@ -27,12 +27,10 @@ internal sealed class LapsePlanner
         {
             var (instance, spec) = (entry.Instance, entry.Spec);
             if (entry.Activity.IsHeld) AddWithSupports(_keptForHold, instance);
-            if (spec is { CopyOf: not null, Capabilities.CopiesShareLocks: true }) AddWithSupports(_sharingLocks, instance);
+            if (spec.SharesLocks) AddWithSupports(_sharingLocks, instance);
             if (spec is { Exclusive: true, Capabilities.RunsInClient: false }) _exclusiveGroups.Add(instance.FindHead());
-            if (spec is { IsPrimaryRole: true, Capabilities.KeepsInSyncSet: true }) _awaitedGroups.Add(instance.FindHead());
+            if (spec.FailsOverAfterGrace) _awaitedGroups.Add(instance.FindHead());
         }
-
-        _awaitedGroups.UnionWith(_exclusiveGroups);
     }
 
     /// <summary>Plans for an instance of the table.</summary>

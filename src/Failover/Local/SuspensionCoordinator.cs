@@ -8,8 +8,10 @@ internal sealed class SuspensionCoordinator(ReplicaContext context, KeeperTracke
 {
     private readonly Dictionary<NodeId, ulong> _lastMembers = [];   // of earlier primary views, with their last incarnations
     private Instant _viewBeganAt = Instant.Never;   // also until the first input in a view
-    private Instant _leaseEnd;
     private bool _awaitsLease;
+
+    /// <summary>The end of this node's latest lease.</summary>
+    public Instant LeaseEnd { get; private set; }
 
     public Dictionary<string, LapsePolicy> ListSuspended() => keeper.Entries
         .Where(static entry => entry.Value is { IsStopping: false, Lapse.SuspendedAfter: not null })
@@ -23,7 +25,7 @@ internal sealed class SuspensionCoordinator(ReplicaContext context, KeeperTracke
 
     public void OnLeaseRenewed(Instant until)
     {
-        _leaseEnd = until;
+        LeaseEnd = until;
         context.HasChanged |= _awaitsLease;
     }
 
@@ -52,8 +54,8 @@ internal sealed class SuspensionCoordinator(ReplicaContext context, KeeperTracke
         foreach (var (name, entry) in keeper.Entries)
         {
             if (!isKeeperReady || entry.IsStopping || entry.Lapse.SuspendedAfter is null) continue;
-            _awaitsLease |= now >= _leaseEnd;
-            if (now < _leaseEnd) Decide(name, effects);
+            _awaitsLease |= now >= LeaseEnd;
+            if (now < LeaseEnd) Decide(name, effects);
         }
     }
 

@@ -371,7 +371,7 @@ public sealed class CorosyncImportTests : IDisposable
 
         Assert.Contains("MB1606", run.Error, StringComparison.Ordinal);
         Assert.Contains("1 error, the first in line 2: totem.token is \"10000 # ms\"", run.Error, StringComparison.Ordinal);
-        Assert.DoesNotContain("3000ms", run.Error, StringComparison.Ordinal);
+        Assert.DoesNotContain("a silent node stays a member", run.Error, StringComparison.Ordinal);
     }
 
     [Fact]

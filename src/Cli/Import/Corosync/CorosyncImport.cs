@@ -93,11 +93,13 @@ internal sealed partial class CorosyncImport
     {
         var (token, coefficient, consensus) =
             (ConsumeEntry("totem", "token"), ConsumeEntry("totem", "token_coefficient"), ConsumeEntry("totem", "consensus"));
+        var earlierNotes = _notes.Count;
         var perNode = ParseNumber(coefficient, "totem.token_coefficient", 0, ConfigurationLimits.TokenTimeoutMaxMs, TokenCoefficientMs);
         var beyondTwo = _root.DescendantsAndSelf().Any(static section => section.Path == NodePath) ? Math.Max(0, nodes - 2) : 0;
         var tokenMs = ParseNumber(token, "totem.token", 1, int.MaxValue, TokenDefaultMs) + (beyondTwo * perNode);
         var consensusMs = ParseNumber(consensus, "totem.consensus", 1, int.MaxValue, tokenMs * 6 / 5);
         var tolerance = Math.Clamp(tokenMs + consensusMs, ConfigurationLimits.TokenTimeoutMinMs, ToleranceMaxMs);
+        if (_notes.Count > earlierNotes) return tolerance;   // A value is invalid, so a note would describe its default.
         var line = (token ?? coefficient ?? consensus)?.Line ?? 0;
         var before = $"token ({tokenMs}ms) plus consensus ({consensusMs}ms)";
         if (tolerance < tokenMs + consensusMs)

@@ -131,6 +131,30 @@ public sealed class MountConfigurationTests
     public void Option_that_bypasses_the_lock_manager_is_refused(string keys) =>
         Assert.Contains("bypasses the lock manager", Assert.Single(ReadWithLockManager(keys).Errors).ToString(), StringComparison.Ordinal);
 
+    [Theory]
+    [InlineData("fstype: gfs2", true)]
+    [InlineData("fstype: ocfs2", true)]
+    [InlineData("fstype: iso9660, options: [ro]", false)]
+    public void Only_a_cluster_file_system_gives_up_the_grace(string keys, bool sharesLocks)
+    {
+        var configuration = Assert.IsType<ClusterConfiguration>(ReadWithLockManager(keys).Configuration);
+
+        Assert.Equal(sharesLocks, configuration.Resources[0].SharesLocks);
+        Assert.Equal(sharesLocks, configuration.CreateFencingPlan(new(1)).IsUrgentInPair);
+    }
+
+    [Theory]
+    [InlineData("lan", true)]
+    [InlineData("wan", false)]
+    public void Lock_manager_under_short_timeouts_gets_a_warning(string timing, bool isWarned)
+    {
+        var file = $"timing: {timing}\n{Header}  - {{ name: dlm, type: ocf, agent: 'membership:dlm', copies: all }}\n";
+
+        var warnings = ConfigurationReader.Read("m.yaml", Encoding.UTF8.GetBytes(file), null).Warnings;
+
+        Assert.Equal(isWarned, warnings.Any(static warning => warning.ToString().Contains("get no grace", StringComparison.Ordinal)));
+    }
+
     private static ConfigurationResult ReadWithLockManager(string keys) => Read(
         $"device: /dev/sdb, at: /srv, {keys}, copies: all, with_copy: dlm }}\n"
         + "  - { name: dlm, type: ocf, agent: 'membership:dlm', copies: all");

@@ -1,5 +1,8 @@
+using Membership.Daemon.Configuration;
 using Membership.Daemon.History;
+using Membership.Daemon.Tests.Problems;
 using Membership.Failover;
+using Membership.Links;
 using Membership.Tests;
 using Membership.V1;
 using ResourceAction = Membership.Failover.ResourceAction;
@@ -164,6 +167,27 @@ public sealed class OutageHistoryTests
         Assert.Equal(("running", OutageCause.LeaseExpired), (end.State, end.Cause));
         Assert.StartsWith("it was stopped on n3 because that node's lease expired", end.Reason, StringComparison.Ordinal);
         Assert.Equal(expiry, end.At.AddMilliseconds(-end.SilentMs));
+    }
+
+    [Fact]
+    public void Stop_of_a_suspended_resource_is_put_down_to_the_lease_and_is_no_failure()
+    {
+        var n3 = new NodeId(3);
+        var configuration = new CurrentConfiguration(new ProblemFactsBuilder(3).Facts.Configuration);
+        var web = new Failover.ResourceStatus(
+            new("web", "process", "{}"), Failover.ResourceState.Running, n3, n3, "", 1, false, false, null, [], [], null, false);
+        (NodeId Sender, Operation.Ended Report)[] ends =
+            [(n3, new("web", 1, HasFailed: false, LeaseEnded: true, "stopped on request"))];
+        var causes = new OutageCauseFinder(
+            FailoverState.Unknown, RecordingCluster.Start, new Dictionary<string, TrackedResource>(),
+            new(n3, configuration), configuration)
+        {
+            Ends = ends.ToLookup(static end => end.Report.Name),
+            IsConfigurationNew = false,
+            IsNewEra = false,
+        };
+
+        Assert.Equal(OutageCause.LeaseExpired, causes.Refine(OutageCause.None, web).Code);
     }
 
     [Fact]

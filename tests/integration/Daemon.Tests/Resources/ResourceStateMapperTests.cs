@@ -99,6 +99,29 @@ public sealed class ResourceStateMapperTests
         Assert.Equal((expected, "no-quorum"), (table.Resources[0].State, table.Resources[0].Code));
     }
 
+    [Theory]
+    [InlineData(3600, @"^still running on this node, .* within the grace \(\d+s left\)$")]
+    [InlineData(0, "the grace has passed$")]
+    public void Node_without_quorum_shows_what_it_still_runs_and_for_how_long(int graceSeconds, string reason)
+    {
+        var self = new NodeId(1);
+        var state = FailoverState.Unknown with
+        {
+            Self = self,
+            Resources = [CreateStatus(ResourceState.Running) with { Owner = self }],
+            SuspendedResources = new Dictionary<string, LapsePolicy>
+            {
+                ["db"] = new(LapseAction.Run, TimeSpan.FromSeconds(graceSeconds), true, []),
+            },
+        };
+
+        var db = CreateMapper().ToProto(new ResourceSnapshot(state, 1, 0) { ClockOrigin = System.Diagnostics.Stopwatch.GetTimestamp() })
+            .Resources[0];
+
+        Assert.Equal((V1.ResourceState.Running, "suspended"), (db.State, db.Code));
+        Assert.Matches(reason, db.Reason);
+    }
+
     private static ResourceStatus CreateStatus(ResourceState state) =>
         new(new ResourceSpec("db", "systemd", "{}"), state, null, null, "", 1, false, false, null, [], [], null, false);
 

@@ -1,6 +1,7 @@
 using System.Net;
 using Membership.Daemon.Ring;
 using Membership.Links;
+using Membership.Linux;
 
 namespace Membership.Daemon.Tests.Ring;
 
@@ -101,6 +102,20 @@ public sealed class RingSocketsTests
         Assert.Equal([false, false], Enumerable.Range(0, 2).Select(position => faults.ShouldDrop(LinkA, position, FaultDirection.Out)));
         faults.Reconfigure(new NodeTable([new NodeId(5), new NodeId(7)]));
         Assert.True(faults.ShouldDrop(LinkA, 1, FaultDirection.Out));
+    }
+
+    [Theory]
+    [InlineData("127.0.0.1", Libc.SolIp, Libc.IpTos)]
+    [InlineData("::1", Libc.SolIpv6, Libc.Ipv6TrafficClass)]
+    public void Socket_marks_its_datagrams_with_the_code_point(string address, int level, int option)
+    {
+        var self = Peer(5, address);
+        using var book = new PeerAddressBook(new NodeTable([self.Node]), [self], LinkA);
+        using var socket = new LinkSocket(LinkA, book, 0) { Dscp = 46 };
+
+        Assert.Equal(0, socket.Open());
+
+        Assert.Equal(0xB8, Libc.GetSocketOption(socket.Descriptor, level, option));
     }
 
     private static RingPeer Peer(int id, string address) =>
