@@ -26,7 +26,7 @@ usage: ./test.sh [STAGE...]                 one build, the linters and the quick
 "next" runs the part whose last pass is oldest according to $record_file. Without "next" or a part, the tier runs for hours.
 
 END
-    printf '%s\n' "stages: ${gate_stages[*]} fuzz format" "daemons: ${daemons_stages[*]}" "system: ${system_parts[*]}" "deep: ${deep_parts[*]}" |
+    printf '%s\n' "stages: ${gate_stages[*]} fuzz" "daemons: ${daemons_stages[*]}" "system: ${system_parts[*]}" "deep: ${deep_parts[*]}" |
         fmt -s -w 132
 }
 
@@ -70,7 +70,7 @@ case ${1:-} in
         run_slow_tier deep "${@:2}"
         ;;
     *)
-        check_names stage "${gate_stages[*]} fuzz format" "$@"
+        check_names stage "${gate_stages[*]} fuzz" "$@"
         run_gate "$@"
         ;;
 esac

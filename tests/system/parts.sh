@@ -19,7 +19,7 @@ declare -A system_filters=(
     [pacemaker]='EndToEnd.PacemakerMigrationTests Daemon.Tests.Pacemaker.'
     [corosync]='EndToEnd.Corosync.'
     [host-names]='EndToEnd.HostNames.'
-    [install]='Samples.Tests.Installation.'
+    [install]='Samples.Tests.Installation. Packages.Tests.InstallTests'
     [browser]='EndToEnd.Browser.'
     [agents]='EndToEnd.Agents. Cli.Tests.ResourceAgentsTests'
     [network-recipes]='EndToEnd.NetworkRecipes.'
@@ -167,7 +167,7 @@ system_guest-ocfs2() { tests/system/Guests/run.sh ocfs2; }
 system_package() { run_system_part package '^tests/integration/Packages.Tests/'; }
 
 # The development daemon, client credentials, and the README's lock examples with installed packages, also on .NET 8.
-system_install() { run_system_part install '^tests/integration/Samples.Tests/'; }
+system_install() { run_system_part install '^tests/integration/(Samples|Packages).Tests/'; }
 
 # The rpm packages have the files of the Debian packages, and their scriptlets act alike.
 system_rpm() { packaging/debian/build.sh && tests/system/Packages/rpm.sh .build/debian; }

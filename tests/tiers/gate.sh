@@ -4,7 +4,7 @@
 # The stages run side by side and keep all processors busy. No test here may need root, an installed package or a short real timeout.
 
 # shellcheck disable=SC2034  # read by test.sh
-gate_stages=(lint tests explore mutants scripts)
+gate_stages=(lint format tests explore mutants scripts)
 
 run_gate() {
     begin_run commit 1
@@ -16,12 +16,12 @@ run_gate() {
 
 run_gate_stages() {
     local stage
-    [[ $* =~ ^((lint|mutants|scripts)\ ?)+$ ]] || show_stage build uncounted build_solution || return
+    [[ $* =~ ^((lint|format|mutants|scripts)\ ?)+$ ]] || show_stage build uncounted build_solution || return
     for stage; do show_stage "$stage" "gate_$stage"; done
 }
 
 run_whole_gate() {
-    local stage beside=(lint mutants scripts)
+    local stage beside=(format lint mutants scripts)
     run_in_background "${beside[@]}"
     if show_stage build uncounted build_solution; then
         beside+=(explore)
@@ -65,5 +65,5 @@ gate_scripts() { tests/tiers/test-tiers.sh; }
 # Only on request: the tests already run the corpus and the property tests of every parser, and the deep tier a longer campaign.
 gate_fuzz() { fuzz --executions 1000000; }
 
-# Only on request: the build and tests/unit/Repo.Tests already check what the formatter would report.
-gate_format() { uncounted dotnet format Membership.sln --verify-no-changes --no-restore; }
+# The layout of C# code. This needs no build, and takes half as long as the same check by the compiler's analyzer.
+gate_format() { one_test dotnet format whitespace . --folder --verify-no-changes --exclude .build '**/obj'; }

@@ -7,7 +7,7 @@ using Xunit;
 namespace Membership.Packages.Tests;
 
 /// <summary>Tests installing and using the NuGet packages as a user would, starting from an empty folder.</summary>
-[Trait("Depth", "daemons")]
+[Trait("Depth", "system")]
 public sealed class InstallTests(NuGetPackageFixture packages) : IClassFixture<NuGetPackageFixture>
 {
     // The "Embedded Source" kind of the portable PDB format.

@@ -13,6 +13,7 @@ public sealed partial class FailoverDocumentTests(ITestOutputHelper output) : Cl
     private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(20);
 
     [RootFact]
+    [Trait("Depth", "system")]
     public async Task Configuration_and_commands_in_the_failover_manual_work_as_written()
     {
         var document = await File.ReadAllTextAsync(Path.Combine(ExecutablesUnderTest.RepositoryRoot, "docs", "operating", "failover.md"));

@@ -15,6 +15,7 @@ public class FailoverFaultTests(ITestOutputHelper output) : ClusterTest(output)
 
     /// <summary>All faults share one cluster, because starting a cluster takes longer than testing a fault.</summary>
     [RootFact]
+    [Trait("Depth", "system")]
     public async Task Each_resource_fault_is_reported_with_its_reason_and_moves_no_other_resource()
     {
         // This address belongs to a host outside the cluster.

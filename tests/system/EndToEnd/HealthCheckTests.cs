@@ -26,6 +26,7 @@ public class HealthCheckTests(ITestOutputHelper output) : ClusterTest(output)
     private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(30);
 
     [RootFact("perl")]
+    [Trait("Depth", "system")]
     public async Task Hung_web_server_is_restarted_then_moved_and_each_time_reported_without_the_credentials()
     {
         Prepare(NamespaceClusterOptions.Wan with

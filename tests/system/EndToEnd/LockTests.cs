@@ -16,6 +16,7 @@ public class LockTests(ITestOutputHelper output) : ClusterTest(output)
         : TimeSpan.Zero;
 
     [RootFact]
+    [Trait("Depth", "system")]
     public async Task Lock_protected_counter_loses_no_update_when_nodes_freeze_crash_or_are_partitioned()
     {
         await StartAsync();

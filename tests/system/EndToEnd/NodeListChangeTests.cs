@@ -44,6 +44,7 @@ public sealed class NodeListChangeTests
     /// message.
     /// </summary>
     [Fact]
+    [Trait("Depth", "system")]
     public async Task Rolling_restart_adds_a_fourth_node_without_losing_messages()
     {
         await using var cluster = new LoopbackCluster(nodes: 4, timing: "wan");

@@ -127,6 +127,7 @@ public class QuorumPartitionTests(ITestOutputHelper output) : QuorumTest(output)
     }
 
     [RootFact(Timeout = StartupTestTimeoutMilliseconds)]
+    [Trait("Depth", "system")]
     public Task Partition_in_the_first_second_of_startup_never_causes_split_brain() => PartitionDuringStartupAsync(0, 10);
 
     [Trait("Depth", "system")]

@@ -130,6 +130,7 @@ public partial class RemoteAccessTests(ITestOutputHelper output) : ClusterTest(o
     }
 
     [RootFact]
+    [Trait("Depth", "system")]
     public async Task Commands_in_the_security_manual_work_as_written()
     {
         Prepare(NamespaceClusterOptions.Wan with

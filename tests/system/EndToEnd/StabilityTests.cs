@@ -27,6 +27,7 @@ public class StabilityTests(ITestOutputHelper output) : ClusterTest(output)
     }
 
     [RootFact]
+    [Trait("Depth", "system")]
     public async Task Pauses_of_300_ms_on_random_nodes_cause_no_view_change_and_no_message_loss()
     {
         await StartAsync(new NamespaceClusterOptions { NodeCount = 5 });

@@ -18,6 +18,7 @@ public sealed partial class TwoNodeDocumentTests(ITestOutputHelper output) : Clu
     private readonly Dictionary<string, DaemonProcess> _services = [];
 
     [RootFact]
+    [Trait("Depth", "system")]
     public async Task Files_and_commands_in_the_two_node_manual_work_as_written()
     {
         Prepare(new NamespaceClusterOptions { NodeCount = 2, ExternalHostCount = 1, ClusterName = "web" });

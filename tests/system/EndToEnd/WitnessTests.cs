@@ -97,6 +97,7 @@ public partial class WitnessTests(ITestOutputHelper output) : QuorumTest(output)
     }
 
     [RootFact]
+    [Trait("Depth", "system")]
     public async Task Node_that_loses_the_witness_loses_quorum_at_lease_expiry_before_its_peer_gains_it()
     {
         await StartWithWitnessAsync();

@@ -38,7 +38,10 @@ internal static class ExtendedThreeNodeFaultScenarios
             RunOn("n1", "systemctl kill --signal=STOP membership-keeper")) { RecoversAutomatically = true },
         new(
             "a daemon was killed and fails to restart",
-            RunOn("n3", "echo 'nodes: none' >>/etc/membership/membership.yaml; systemctl kill --signal=KILL membershipd"), "n3",
+            RunOn(
+                "n3",
+                "echo 'nodes: none' >>/etc/membership/membership.yaml; systemctl kill --signal=KILL membershipd; "
+                + "timeout 60 sh -c 'until systemctl is-failed --quiet membershipd; do sleep 0.2; done'"), "n3",
             "daemon on n3 is not running")
             {
                 ManualRepair = RunOn("n3", "sed -i '$d' /etc/membership/membership.yaml"),
