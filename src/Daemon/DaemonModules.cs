@@ -10,6 +10,7 @@ using Membership.Daemon.Problems;
 using Membership.Daemon.Reconfiguration;
 using Membership.Daemon.Resources;
 using Membership.Daemon.Ring;
+using Membership.Daemon.State;
 using Membership.Daemon.Streams;
 using Membership.Daemon.Streams.FastPath;
 using Membership.Daemon.Telemetry;
@@ -204,6 +205,7 @@ internal sealed class DaemonModules
             StartupResources = file.Resources,
             GetConfiguredResources = () => CurrentConfiguration.Value.Resources,
             ResolvePath = StartupConfiguration.ResolvePath,
+            GetStateId = () => StateDirectoryId.Read(_parts.DaemonContext.StateDirectory, _parts.DaemonContext.Counters.RecordDiskError),
             CreateStatePublisher = link => new ClusterStatePublisher(
                 link, Self.Name, CurrentConfiguration, _parts.RingRecords.QuorumStates, _parts.ResourceFeed.StateHistory),
         };

@@ -27,7 +27,23 @@ public enum CopyState : byte
     Failed = 6,
 }
 
-/// <summary>How far the log of a copy that follows no primary reaches.</summary>
+/// <summary>Further facts about a copy. They are replicated in the upper bits of its <see cref="CopyState"/>.</summary>
+[Flags]
+public enum CopyConditions : byte
+{
+    None = 0,
+
+    /// <summary>The copy works, but <see cref="CopyReport.Detail"/> names something that an operator should repair.</summary>
+    NeedsAttention = 0x20,
+
+    /// <summary>The primary has seen that commits do not complete.</summary>
+    CommitsWait = 0x40,
+
+    /// <summary>The copy has neither caught up with a primary nor been one since it started, so its data may have been restored.</summary>
+    Cold = 0x80,
+}
+
+/// <summary>How far the log of a copy reaches.</summary>
 /// <param name="Database">Identifies the database. Offsets of different databases or timelines cannot be compared.</param>
 /// <param name="WasReplica">The data came from a primary by replication, so it is a prefix of that timeline.</param>
 public sealed record CopyPosition(ulong Database, uint Timeline, ulong Offset, bool WasReplica)
@@ -45,6 +61,8 @@ public readonly record struct CopyLag(NodeId Node, ulong Bytes);
 /// <param name="StartNumber">The start of the copy to which the report applies.</param>
 public sealed record CopyReport(string Name, ulong StartNumber, CopyState State)
 {
+    private const byte StateMask = 0x1F;
+
     /// <summary>Identifies the content of the copy. It changes before the copy is rewound or overwritten; 0 if there is none.</summary>
     public ulong Identity { get; init; }
 
@@ -54,8 +72,14 @@ public sealed record CopyReport(string Name, ulong StartNumber, CopyState State)
     /// <summary>The data is whole, so the copy can be promoted if it is in the in-sync set.</summary>
     public bool IsUsable { get; init; }
 
-    /// <summary>Null unless the copy is idle and has replayed all of its log.</summary>
+    /// <summary>
+    /// Of an idle copy, the end of its log, once it has replayed all of it. Of a primary, a position that its whole wait set has.
+    /// </summary>
     public CopyPosition? Position { get; init; }
+
+    public CopyConditions Conditions { get; init; }
+
+    public bool IsCold => Conditions.HasFlag(CopyConditions.Cold);
 
     /// <summary>While the copy is <see cref="CopyState.Copying"/>, the percentage done, if it is known.</summary>
     public byte? Progress { get; init; }
@@ -74,7 +98,7 @@ public sealed record CopyReport(string Name, ulong StartNumber, CopyState State)
         && (Name, StartNumber, State, Identity, Branch, IsUsable, Position, Progress, Score, Detail)
             == (other.Name, other.StartNumber, other.State, other.Identity, other.Branch, other.IsUsable, other.Position, other.Progress,
                 other.Score, other.Detail)
-        && Lags.SequenceEqual(other.Lags);
+        && Conditions == other.Conditions && Lags.SequenceEqual(other.Lags);
 
     public override int GetHashCode() => HashCode.Combine(StartNumber, State, Identity);
 
@@ -95,7 +119,7 @@ public sealed record CopyReport(string Name, ulong StartNumber, CopyState State)
     {
         writer.WriteString(Name);
         writer.WriteUInt64(StartNumber);
-        writer.WriteByte((byte)State);
+        writer.WriteByte((byte)((byte)State | (byte)Conditions));
         writer.WriteUInt64(Identity);
         writer.WriteUInt64(Branch);
         writer.WriteBoolean(IsUsable);
@@ -123,8 +147,10 @@ public sealed record CopyReport(string Name, ulong StartNumber, CopyState State)
 
     private static CopyReport Read(ref StateReader reader)
     {
-        var report = new CopyReport(reader.ReadString(), reader.ReadUInt64(), (CopyState)reader.ReadByte())
+        var (name, startNumber, state) = (reader.ReadString(), reader.ReadUInt64(), reader.ReadByte());
+        var report = new CopyReport(name, startNumber, (CopyState)(state & StateMask))
         {
+            Conditions = (CopyConditions)(state & ~StateMask),
             Identity = reader.ReadUInt64(),
             Branch = reader.ReadUInt64(),
             IsUsable = reader.ReadBoolean(),

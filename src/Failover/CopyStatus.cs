@@ -31,6 +31,9 @@ public sealed record CopyStatus(CopyReport Report, ulong LastOrder, bool IsBusy)
     /// <summary>On the primary, the secondaries that replicate.</summary>
     public IReadOnlyList<ConnectedCopy> Connected { get; init; } = [];
 
+    /// <summary>On the primary, the copies of the wait set that may lack an acknowledged write nevertheless.</summary>
+    public IReadOnlyList<CopyId> Unproved { get; init; } = [];
+
     /// <summary>The start number of the primary role that the copy was last ordered to follow; 0 if there is none.</summary>
     public ulong FollowedStart { get; init; }
 

@@ -1,3 +1,4 @@
+using System.Globalization;
 using Membership.Links;
 using Membership.Quorum;
 using Membership.Replication;
@@ -21,6 +22,8 @@ namespace Membership.Failover;
 public sealed record InSyncRecord(
     ulong Branch, IReadOnlyList<CopyId> InSync, IReadOnlyList<NodeId> Authors, IReadOnlyList<RecordVoters> Voters)
 {
+    private const string LogOffsetName = "log-offset";
+
     /// <summary>The position at which the record was ordered.</summary>
     public LogPosition Version { get; init; }
 
@@ -30,8 +33,16 @@ public sealed record InSyncRecord(
     /// <summary>The witness's grant to the view that wrote the record, or an earlier one.</summary>
     public WitnessGrantId WitnessGrant { get; init; }
 
-    /// <summary>The durable attributes of an OCF agent, in the order of their names.</summary>
+    /// <summary>The durable attributes of an OCF agent, in the order of their names. Of a database, <see cref="LogOffset"/>.</summary>
     public IReadOnlyList<NodeAttribute> Attributes { get; init; } = [];
+
+    /// <summary>An offset in the database's log that every in-sync copy has reached; 0 if none was recorded.</summary>
+    /// <remarks>It is stored as an attribute, which earlier protocol versions preserve.</remarks>
+    public ulong LogOffset =>
+        Attributes is [var only] && ulong.TryParse(only.Value, CultureInfo.InvariantCulture, out var offset) ? offset : 0;
+
+    public InSyncRecord WithLogOffset(ulong offset) =>
+        this with { Attributes = [NodeAttribute.Create(LogOffsetName, offset.ToString(CultureInfo.InvariantCulture))] };
 
     public bool IsNewerThan(InSyncRecord? other) =>
         other is null || Branch > other.Branch || (Branch == other.Branch && Version.IsAfter(other.Version));

@@ -81,6 +81,8 @@ public static class ReasonCodes
     public const string CopyNotExamined = "copy-not-examined";
     public const string DataReplaced = "data-replaced";
     public const string DataNotUsable = "data-not-usable";
+    public const string CopyRecovering = "copy-recovering";
+    public const string DataBehind = "data-behind";
     public const string RecordMayBeStale = "record-may-be-stale";
     public const string NoScore = "no-score";
     public const string LowerScore = "lower-score";

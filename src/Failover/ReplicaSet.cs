@@ -31,6 +31,12 @@ public enum PromotionObstacle
 
     /// <summary>The OCF agent has given another copy a higher promotion score.</summary>
     LowerScore,
+
+    /// <summary>The copy was started anew, and it or another in-sync copy is still replaying its log.</summary>
+    Recovering,
+
+    /// <summary>The copy is behind another in-sync copy or the recorded position, so it was probably restored from a backup.</summary>
+    Behind,
 }
 
 /// <summary>How a copy relates to the acknowledged writes.</summary>
@@ -59,7 +65,11 @@ public enum SyncState
 /// <param name="IsReachable">The node is a member, or its daemon is restarting while the copy keeps running.</param>
 /// <param name="IsStopping">The cluster is stopping the copy.</param>
 /// <param name="Report">The report about the copy's current start; null if it is not running.</param>
-public sealed record ReplicaCopy(NodeId Node, bool IsReachable, bool IsStopping, CopyReport? Report);
+public sealed record ReplicaCopy(NodeId Node, bool IsReachable, bool IsStopping, CopyReport? Report)
+{
+    /// <summary>The cluster has started the copy, so a report is there or is coming.</summary>
+    public bool IsStarted { get; init; }
+}
 
 /// <summary>The grant of the primary role.</summary>
 /// <param name="IsRunning">The primary has opened, so secondaries may follow it.</param>
@@ -101,9 +111,15 @@ public sealed record ReplicaSet(ResourceSpec Spec, IReadOnlyList<ReplicaCopy> Co
             if (Primary is null || Record is not { } record || !Spec.Capabilities.KeepsInSyncSet) return false;
             var reachable = Copies.Count(copy => copy.IsReachable && GetSyncState(copy) == SyncState.InSync);
             var needsNewRecord = reachable < record.InSync.Count || record.RoleStart != Primary.StartNumber;
-            return reachable < Replication.MinInSync || (needsNewRecord && !(IsCurrent && CanStoreRecord));
+            return reachable < Replication.MinInSync || (needsNewRecord && !(IsCurrent && CanStoreRecord)) || CommitWait is not null;
         }
     }
+
+    /// <summary>What the primary says about its commits if they do not complete. Otherwise null.</summary>
+    public string? CommitWait =>
+        Primary is { } primary && FindCopy(primary.Node)?.Report is { } report && report.Conditions.HasFlag(CopyConditions.CommitsWait)
+            ? report.Detail
+            : null;
 
     // Not null: only a primary role has a replica set.
     public ReplicationSpec Replication => Spec.Replication!;
@@ -146,7 +162,22 @@ public sealed record ReplicaSet(ResourceSpec Spec, IReadOnlyList<ReplicaCopy> Co
 
         // A primary that keeps its role is safe without a current record, because it still waits for every copy that could be promoted.
         if (isHolder) return null;
+        if (IsRecovering(report)) return PromotionObstacle.Recovering;
         if (!report.IsUsable) return PromotionObstacle.NotUsable;
-        return IsCurrent ? null : PromotionObstacle.RecordMayBeStale;
+        if (!IsCurrent) return PromotionObstacle.RecordMayBeStale;
+        return report.IsCold ? ComparePositions(node, report, record) : null;
+    }
+
+    private static bool IsRecovering(CopyReport report) =>
+        report is { IsCold: true, Position: null, State: CopyState.Idle or CopyState.Following };
+
+    /// <summary>A restored snapshot has the identity that the record names, so only its position can give it away.</summary>
+    private PromotionObstacle? ComparePositions(NodeId node, CopyReport report, InSyncRecord record)
+    {
+        var offset = report.Position?.Offset ?? 0;
+        var others = Copies.Where(copy => copy.Node != node && copy is { IsReachable: true, IsStarted: true, IsStopping: false }
+            && GetSyncState(copy) == SyncState.InSync).ToList();
+        if (offset < record.LogOffset || others.Exists(copy => copy.Report?.Position?.Offset > offset)) return PromotionObstacle.Behind;
+        return others.Exists(static copy => copy.Report is not { } other || IsRecovering(other)) ? PromotionObstacle.Recovering : null;
     }
 }

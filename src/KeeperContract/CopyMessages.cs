@@ -81,7 +81,7 @@ public sealed record CopyWaitSet(IReadOnlyList<CopyReference> Copies, bool MayAc
 /// <param name="IsCaughtUp">Waiting for the secondary would not stall commits.</param>
 public sealed record CopyConnection(uint Node, ulong? Identity, bool IsCaughtUp, ulong LagBytes = 0);
 
-/// <summary>How far the log of an idle copy reaches. Only positions of one database and timeline can be compared.</summary>
+/// <summary>How far the log of an idle copy reaches, or that of all copies for which a primary waits.</summary>
 /// <param name="WasReplica">The data came from a primary by replication.</param>
 public sealed record CopyLogPosition(ulong Database, uint Timeline, ulong Offset, bool WasReplica);
 
@@ -104,4 +104,17 @@ public sealed record CopyObservation(
     int? Score = null,
     string Detail = "",
     IReadOnlyList<CopyConnection>? Connected = null,
-    bool HasReplacedData = false);
+    bool HasReplacedData = false)
+{
+    /// <summary>The copy works, but <see cref="Detail"/> names something that an operator should repair.</summary>
+    public bool NeedsAttention { get; init; }
+
+    /// <summary>On the primary: commits do not complete, and <see cref="Detail"/> says why.</summary>
+    public bool DoCommitsWait { get; init; }
+
+    /// <summary>The copy has neither caught up with a primary nor been one since it started.</summary>
+    public bool IsCold { get; init; }
+
+    /// <summary>On the primary, the copies of the wait set that may lack an acknowledged write nevertheless.</summary>
+    public IReadOnlyList<CopyReference>? Unproved { get; init; }
+}

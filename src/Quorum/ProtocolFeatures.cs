@@ -33,4 +33,7 @@ public static class ProtocolFeatures
 
     /// <summary>The end of a lease suspends instances, and fencing and promotion wait for the grace.</summary>
     public const uint Grace = ProtocolVersions.V5;
+
+    /// <summary>Reports of copies carry their conditions, so that a restarted copy is promoted only if it is not behind.</summary>
+    public const uint CopyConditions = ProtocolVersions.V5;
 }

@@ -35,6 +35,7 @@ internal sealed record ProblemKind(string Name, params ProblemLevel[] Levels)
     public static readonly ProblemKind CopyDiverged = new("copy-diverged", Critical);
     public static readonly ProblemKind CopyFailed = new("copy-failed", Critical);
     public static readonly ProblemKind CopyBehind = new("copy-behind", Warning);
+    public static readonly ProblemKind CopyNeedsAttention = new("copy-needs-attention", Warning);
     public static readonly ProblemKind ReplicationUnsafe = new("replication-unsafe", Warning);
     public static readonly ProblemKind BalancerEmpty = new("balancer-empty", Critical);
     public static readonly ProblemKind BalancerServerDown = new("balancer-server-down", Warning);
@@ -112,7 +113,8 @@ internal sealed record ProblemKind(string Name, params ProblemLevel[] Levels)
         RouterMismatch, RouterPackets,
         ResourceStopped, ResourceOnHold, HeldResourceFaulty, ResourceCannotFailOver, UnmanagedInstance, PossibleSplitBrain,
         ResourceNotReady, ServiceStartsAutomatically, AgentCommandRefused, AgentProbeFailed,
-        WritesBlocked, CopyDiverged, CopyFailed, CopyBehind, ReplicationUnsafe, BalancerEmpty, BalancerServerDown, BalancerServerDrained,
+        WritesBlocked, CopyDiverged, CopyFailed, CopyBehind, CopyNeedsAttention, ReplicationUnsafe,
+        BalancerEmpty, BalancerServerDown, BalancerServerDrained,
         FenceDeviceFaulty, FencingNotConfigured, FencingInProgress, FencingLimitReached, FenceTimeout, FenceUnsafe, FenceDeviceShared,
         FencingRequested,
         FenceSecretExposed, FenceAfter,

@@ -24,7 +24,8 @@ internal static class ReplicaProblems
             if (resource.Code == ReasonCodes.WritesBlocked)
                 yield return new Problem(
                     ProblemKind.WritesBlocked, name, $"{name}: {facts.Formatter.ReplaceNodeIdsWithNames(resource.Reason)}.",
-                    "Bring the other copies back. Clients wait meanwhile, and no acknowledged write is lost.")
+                    $"{(set.CommitWait is null ? "Bring the other copies back" : "Check the disks and the replication link")}. "
+                    + "Clients wait meanwhile, and no acknowledged write is lost.")
                 { SuggestedCommand = $"mbr resource show {name}" };
             foreach (var problem in set.Copies.Select(copy => DetectForCopy(facts, set, copy)).OfType<Problem>()) yield return problem;
         }
@@ -48,6 +49,12 @@ internal static class ReplicaProblems
                 $"The copy of {name} on {node} has diverged from the primary (split brain), and does not replicate{cause}.",
                 $"Save what you need from the data on {node}, then replace it by the primary's.")
             { SuggestedCommand = rebuild };
+        if (report.Conditions.HasFlag(CopyConditions.NeedsAttention))
+            return new Problem(
+                ProblemKind.CopyNeedsAttention, subject,
+                $"The copy of {name} on {node} {(report.IsUsable ? "needs attention" : "cannot take over")}{cause}.",
+                $"Repair this on {node}. The cluster notices the repair by itself.")
+            { SuggestedCommand = $"mbr resource show {name}", ListedAfter = BehindListedAfter };
         if (set.OpenPrimary is not { } primary || sync is SyncState.InSync or SyncState.Async) return null;
         var primaryDetail = facts.Formatter.ReplaceNodeIdsWithNames(set.FindCopy(primary.Node)?.Report?.Detail ?? "").TrimEnd('.');
         var text = sync == SyncState.CatchingUp

@@ -41,6 +41,8 @@ internal static class KeeperCopyMessages
             Position = data.Position is { } position
                 ? new(position.Database, position.Timeline, position.Offset, position.WasReplica)
                 : null,
+            Conditions = (data.NeedsAttention ? CopyConditions.NeedsAttention : 0) | (data.DoCommitsWait ? CopyConditions.CommitsWait : 0)
+                | (data.IsCold ? CopyConditions.Cold : 0),
             Progress = data.Progress,
             Score = data.Score,
             Detail = Printable.Escape(data.Detail, DetailLengthMax),
@@ -55,6 +57,7 @@ internal static class KeeperCopyMessages
                 : null,
             Verified = observed.Verified is { } verified ? Convert(verified) : null,
             Connected = [.. connected.Select(static each => new ConnectedCopy(ToNode(each.Node), each.Identity, each.IsCaughtUp))],
+            Unproved = [.. (data.Unproved ?? []).Select(Convert)],
             FollowedStart = observed.FollowedHold,
             HasReplacedData = data.HasReplacedData,
         };

@@ -59,6 +59,12 @@ internal sealed class KeeperSession(
     /// <summary>Returns the absolute form of a path that may be relative to the configuration file.</summary>
     public Func<string, string> ResolvePath { get; init; } = Path.GetFullPath;
 
+    /// <summary>Returns the id of the state directory, or 0 if there is none.</summary>
+    public Func<ulong> GetStateId { get; init; } = static () => 0;
+
+    /// <summary>The keeper is of this release. An earlier one refuses settings that it does not know.</summary>
+    private bool IsKeeperCurrent { get; set; }
+
     /// <summary>Connects to the keeper, and reconnects after each loss, until cancelled.</summary>
     public async Task RunAsync(CancellationToken cancellationToken)
     {
@@ -184,6 +190,7 @@ internal sealed class KeeperSession(
     private void BeginProbing(RingLoop loop, KeeperEvent.Inventory keeper, TaskCompletionSource firstProbe)
     {
         var scans = feed.OnKeeperConnected(keeper);
+        IsKeeperCurrent = keeper.SupportsSuspension;
         loop.Node.SetKeeperCanSuspend(keeper.SupportsSuspension);
         if (!keeper.ReportsReadiness) loop.Node.OnReadiness(loop.Now, [], loop);
         if (!keeper.SupportsAttributes) loop.Node.OnAttributes(loop.Now, [], loop);
@@ -280,7 +287,7 @@ internal sealed class KeeperSession(
 
     private KeeperCommand AddEnvironment(KeeperCommand command) =>
         command is KeeperCommand.Start { Type: "postgresql" } start
-            ? ResourceEnvironment.AddToDatabase(start, self, ResolvePath)
+            ? ResourceEnvironment.AddToDatabase(start, self, IsKeeperCurrent ? GetStateId() : 0, ResolvePath)
             : ResourceEnvironment.AddTo(command, node, GetConfiguredResources());
 
     /// <summary>

@@ -35,10 +35,12 @@ internal static class ResourceEnvironment
     /// <summary>
     /// Returns the start of a <c>postgresql</c> resource with this node's id, and with the absolute path of its secret file.
     /// </summary>
-    public static KeeperCommand.Start AddToDatabase(KeeperCommand.Start start, NodeId self, Func<string, string> resolvePath)
+    /// <param name="stateId">The id of the state directory, or 0 if the keeper must not get one.</param>
+    public static KeeperCommand.Start AddToDatabase(KeeperCommand.Start start, NodeId self, ulong stateId, Func<string, string> resolvePath)
     {
         if (JsonNode.Parse(start.Settings) is not JsonObject settings) return start;
         settings["node_id"] = self.Value;
+        if (stateId != 0) settings["state_id"] = stateId;
         if (settings["secret_file"]?.GetValue<string>() is { } file) settings["secret_file"] = resolvePath(file);
         return start with { Settings = settings.ToJsonString() };
     }

@@ -17,6 +17,8 @@ internal static class ReplicaSentences
         PromotionObstacle.RecordMayBeStale => ReasonCodes.RecordMayBeStale,
         PromotionObstacle.NoScore => ReasonCodes.NoScore,
         PromotionObstacle.LowerScore => ReasonCodes.LowerScore,
+        PromotionObstacle.Recovering => ReasonCodes.CopyRecovering,
+        PromotionObstacle.Behind => ReasonCodes.DataBehind,
         _ => throw new UnreachableException($"promotion obstacle {cause}"),
     };
 
@@ -27,7 +29,10 @@ internal static class ReplicaSentences
         PromotionObstacle.NotInSync => $"the copy on node {node} is not in sync",
         PromotionObstacle.NotReported => $"the copy on node {node} is not running yet",
         PromotionObstacle.Replaced => $"the data on node {node} was erased or replaced after it was in sync",
-        PromotionObstacle.NotUsable => $"the data on node {node} is incomplete or cannot be read",
+        PromotionObstacle.NotUsable => $"the data on node {node} is incomplete or cannot be opened",
+        PromotionObstacle.Recovering => $"the copy on node {node} is compared with the others when they all have replayed their logs",
+        PromotionObstacle.Behind =>
+            $"the data on node {node} is behind another in-sync copy or the recorded position, as after a restore from a backup",
         PromotionObstacle.RecordMayBeStale =>
             $"the copy on node {node} may lack writes that {WaitSentences.ListNodes(refusal.Unheard)} acknowledged alone",
         PromotionObstacle.NoScore => $"the agent on node {node} has set no positive promotion score",
@@ -56,6 +61,8 @@ internal static class ReplicaSentences
         if (present.Find(static copy => copy.Report is null) is { } starting)
             return (new(
                 ReasonCodes.CopyNotExamined, $"it waits for the in-sync copy on node {starting.Node}, which is not running"), false);
+        if (present.Exists(copy => set.FindObstacle(copy.Node) == PromotionObstacle.Recovering))
+            return (new(ReasonCodes.CopyRecovering, "it waits until the in-sync copies have replayed their logs"), false);
         var causes = record.InSync.Select(copy => present.Exists(each => each.Node == copy.Node) && set.FindObstacle(copy.Node) is { } cause
             ? Describe(copy.Node, new PromotionRefusal(cause, []))
             : $"the in-sync copy is on node {copy.Node}, which is absent");
@@ -67,6 +74,7 @@ internal static class ReplicaSentences
     {
         var inSync = set.Copies.Count(copy => copy.IsReachable && set.GetSyncState(copy) == SyncState.InSync);
         var cause = inSync < set.Replication.MinInSync ? $"min_in_sync is {set.Replication.MinInSync}, and only the primary is in sync"
+            : set is { IsCurrent: true, CanStoreRecord: true, CommitWait: { } wait } ? wait
             : set.IsCurrent ? "the in-sync set cannot be changed until the absent nodes return or, in two-node mode, are confirmed down"
             : $"{WaitSentences.ListNodes(set.Unheard)} may have a newer in-sync record, and is absent or has lost its state directory";
         return new(ReasonCodes.WritesBlocked, $"writes are blocked: {cause}");

@@ -96,7 +96,10 @@ internal static class ReplicaSets
         var grant = copy.Activity.FindGrant(node);
         var report = catalog.Replicas.Reports.GetValueOrDefault(node)
             ?.FirstOrDefault(each => each.Name == copy.Spec.CopyOf && each.StartNumber == grant?.Number);
-        return new ReplicaCopy(node, nodes.IsMember(node) || nodes.IsRestarting(node), grant is { IsStopping: true }, report);
+        return new ReplicaCopy(node, nodes.IsMember(node) || nodes.IsRestarting(node), grant is { IsStopping: true }, report)
+        {
+            IsStarted = grant is not null,
+        };
     }
 
     /// <summary>Incarnations are random, so two partitions get different values even at the same log position.</summary>

@@ -40,6 +40,8 @@ internal sealed class InSyncLoop(NodeId self, RecordWriter writer, CopyChannel c
         if (!EnsureWaitSet(set, record, record.InSync, effects)) return;
         var authors = record.InSync.Concat(joining is { } next ? [next] : []).Select(static each => each.Node).Distinct().Order();
         var settled = writer.WithCurrentVoters(record with { Authors = [.. authors] });
+        if (set.FindCopy(self)?.Report is { State: CopyState.Primary, Position: { Database: not 0 } at } && at.Offset > record.LogOffset)
+            settled = settled.WithLogOffset(at.Offset);
         if (settled != record) writer.Propose(settled, effects);
     }
 
@@ -69,11 +71,13 @@ internal sealed class InSyncLoop(NodeId self, RecordWriter writer, CopyChannel c
         return false;
     }
 
-    /// <summary>If too few copies replicate, none is dropped: commits wait either way, and the others can still be promoted.</summary>
-    private IReadOnlyList<CopyId> SelectCopiesToKeep(ReplicaSet set, InSyncRecord record)
+    /// <summary>
+    /// If too few copies replicate, only the unproved are dropped: commits wait either way, and the others can still be promoted.
+    /// </summary>
+    private List<CopyId> SelectCopiesToKeep(ReplicaSet set, InSyncRecord record)
     {
         List<CopyId> kept = [.. record.InSync.Where(copy => copy.Node == self || FindConnection(set, copy) is not null)];
-        return kept.Count >= set.Replication.MinInSync ? kept : record.InSync;
+        return kept.Count >= set.Replication.MinInSync ? kept : [.. record.InSync.Except(Status.Unproved)];
     }
 
     private CopyId? FindJoiningCopy(ReplicaSet set, InSyncRecord record)
@@ -91,6 +95,7 @@ internal sealed class InSyncLoop(NodeId self, RecordWriter writer, CopyChannel c
     /// <summary>Returns the connection of a secondary that may be in the in-sync set, or null.</summary>
     private ConnectedCopy? FindConnection(ReplicaSet set, CopyId copy)
     {
+        if (Status.Unproved.Contains(copy)) return null;
         if (set.FindCopy(copy.Node) is not { IsReachable: true, IsStopping: false } configured) return null;
         if (set.Replication.Async.Contains(copy.Node) || (configured.Report?.Identity ?? copy.Identity) != copy.Identity) return null;
         foreach (var connection in Status.Connected)

@@ -103,7 +103,7 @@ internal sealed class DrbdData : IReplicatedData
     }
 
     /// <summary>Without its peer, DRBD can be promoted only with the permit, so that is left to <see cref="WaitForAsync"/>.</summary>
-    public async Task PromoteAsync(ulong identity, CancellationToken cancellationToken)
+    public async Task PromoteAsync(ulong identity, Action<CopyObservation> report, CancellationToken cancellationToken)
     {
         var state = await _drbd.ReadStateAsync(cancellationToken);
         if (!state.IsUpToDate || identity != _identity) throw new ResourceException("the disk is no longer the one that was in sync");

@@ -5,27 +5,26 @@ using Membership.Keeper.Resources;
 
 namespace Membership.Keeper.Postgres;
 
-/// <summary>A PostgreSQL data directory: what it contains, its marker, and its replacement by a full copy.</summary>
-internal sealed class DataDirectory(string path, OwnedFiles files, TimeProvider time)
+/// <summary>A PostgreSQL data directory: what it contains, and its marker.</summary>
+/// <param name="stateId">The id of the daemon's state directory, or 0 if it is not known.</param>
+internal sealed class DataDirectory(string path, OwnedFiles files, ulong stateId)
 {
+    /// <summary>Backup programs, <c>pg_basebackup</c> and <c>pg_rewind</c> leave out the names that begin with this.</summary>
+    public const string UncopiedPrefix = "pgsql_tmp.";
+
+    /// <summary>The server's main configuration file, which includes the administrator's.</summary>
+    public const string ManagedFile = $"{UncopiedPrefix}membership.conf";
+
     private const string MarkerName = "membership.json";
+    private const string StateIdName = "membership.state";
     private const string StandbySignal = "standby.signal";
-    private const int TimelineDigits = 8;
-    private const int SegmentNameLength = 24;
 
     /// <summary>Distinguishes the keeper's <c>standby.signal</c> from the empty one of a standby that someone else set up.</summary>
     private const string SignalText = "Written by membership-keeper, so that every start is a start as standby.\n";
 
     public string Path => path;
 
-    /// <summary>The directory that a full copy or <c>initdb</c> fills before it replaces this one.</summary>
-    public DataDirectory Staging => new($"{path}.membership-new", files, time);
-
-    private string ReplacedPath => $"{path}.membership-old";
-
-    public bool IsEmpty => files.Run(() => !Directory.Exists(path) || Directory.EnumerateFileSystemEntries(path).All(IsLostAndFound));
-
-    public bool HasReplacedData => files.Run(() => Directory.Exists(ReplacedPath));
+    public bool IsEmpty => !files.List(path).Any(StorageArea.IsContent);
 
     /// <summary>The major version of the data, or null if this is not a data directory.</summary>
     public string? Version => files.Read(GetPath("PG_VERSION"))?.Trim();
@@ -33,20 +32,32 @@ internal sealed class DataDirectory(string path, OwnedFiles files, TimeProvider 
     /// <summary>The database was a standby when the keeper first saw it.</summary>
     public bool WasReplica => files.Read(GetPath(StandbySignal)) is { } text && text != SignalText;
 
+    /// <summary>No cluster has opened the database, and a start as standby would empty its unlogged tables.</summary>
+    public bool HasUnloggedTablesToLose =>
+        !files.Exists(GetPath(StandbySignal)) && ReadMarker() is null
+        && files.Run(() => Directory.EnumerateFiles(path, "*_init", new EnumerationOptions { RecurseSubdirectories = true }).Any());
+
     /// <summary>PostgreSQL's system identifier, with which its control file begins; 0 if there is none.</summary>
     public ulong Database => files.Read(GetPath("global/pg_control")) is { Length: >= sizeof(ulong) } control
         ? BinaryPrimitives.ReadUInt64LittleEndian([.. control.Take(sizeof(ulong)).Select(static letter => (byte)letter)])
         : 0;
 
+    public IEnumerable<string> Segments => files.List(GetPath("pg_wal")).Where(LogPositions.IsSegment);
+
     /// <summary>The highest timeline of which the directory has WAL.</summary>
-    public uint Timeline => ListWal().Where(static name => name.Length == SegmentNameLength).Select(ParseTimeline).DefaultIfEmpty().Max();
+    public uint Timeline => Segments.Select(LogPositions.GetTimeline).DefaultIfEmpty().Max();
 
     /// <summary>A text that changes while WAL arrives or is replayed.</summary>
     public string WalProgress => files.Run(() => string.Create(
         CultureInfo.InvariantCulture,
         $"{new DirectoryInfo(GetPath("pg_wal")).EnumerateFiles().Append(new(GetPath("global/pg_control"))).Max(static file => file.LastWriteTimeUtc):O}"));
 
+    private string StateIdText => string.Create(CultureInfo.InvariantCulture, $"{stateId}\n");
+
     public string GetPath(string name) => System.IO.Path.Join(path, name);
+
+    /// <summary>Returns the data directory at another path, with the same owner.</summary>
+    public DataDirectory At(string otherPath) => new(otherPath, files, stateId);
 
     /// <summary>Returns the marker, or null if there is none that belongs to this database.</summary>
     public CopyMarker? ReadMarker()
@@ -64,70 +75,48 @@ internal sealed class DataDirectory(string path, OwnedFiles files, TimeProvider 
         }
     }
 
-    public void WriteMarker(CopyMarker marker) =>
+    public void WriteMarker(CopyMarker marker)
+    {
         files.Write(GetPath(MarkerName), JsonSerializer.Serialize(marker, SettingsJsonContext.Default.CopyMarker) + "\n");
+        if (stateId != 0) files.Write(GetPath(StateIdName), StateIdText);
+        else files.Delete(GetPath(StateIdName));
+    }
 
-    /// <summary>Makes the next start a start as standby, whoever starts the server. A running primary ignores the file.</summary>
+    /// <summary>Gives the data a new identity if it was marked under another state directory. Returns true in that case.</summary>
+    public bool RenewIdentityIfStateWasLost()
+    {
+        if (stateId == 0 || ReadMarker() is not { } marker) return false;
+        var isLost = files.Read(GetPath(StateIdName)) is { } known && known != StateIdText;
+        WriteMarker(isLost ? marker with { Identity = CopyMarker.CreateIdentity() } : marker);
+        return isLost;
+    }
+
+    /// <summary>Makes the next start a start as standby, whoever starts the server.</summary>
     public void RequireStandby()
     {
         if (files.Read(GetPath(StandbySignal)) is null) files.Write(GetPath(StandbySignal), SignalText);
     }
+
+    /// <summary>Lets a primary stay one when it restarts itself, as it does after one of its processes has been killed.</summary>
+    public void AllowPrimary() => files.Delete(GetPath(StandbySignal));
 
     /// <summary>Removes what must not outlast a stopped server.</summary>
     /// <remarks>
     /// Without slots, no secondary can stream from this copy before it is an open primary again. The history of a timeline of which there
     /// is no WAL was fetched from a primary that may never have opened.
     /// </remarks>
-    public void PrepareForStart()
+    public void PrepareForStart(bool asPrimary)
     {
-        RequireStandby();
+        if (asPrimary) AllowPrimary();
+        else RequireStandby();
         var timeline = Timeline;
-        var strayHistory = ListWal()
-            .Where(name => name.EndsWith(".history", StringComparison.Ordinal) && timeline > 0 && ParseTimeline(name) > timeline);
-        foreach (var name in strayHistory.Select(static name => $"pg_wal/{name}").Append("recovery.signal"))
-            files.Run(() => File.Delete(GetPath(name)));
-        var slots = GetPath("pg_replslot");
-        foreach (var slot in files.Run(() => Directory.Exists(slots) ? Directory.GetDirectories(slots, $"{ReplicationNames.Prefix}*") : []))
-            files.DeleteDirectory(slot);
+        var strayHistory = files.List(GetPath("pg_wal"))
+            .Where(static name => name.EndsWith(".history", StringComparison.Ordinal))
+            .Where(name => timeline > 0 && LogPositions.GetTimeline(name) > timeline);
+        foreach (var name in strayHistory.Select(static name => $"pg_wal/{name}").Append("recovery.signal")) files.Delete(GetPath(name));
+        foreach (var slot in files.List(GetPath("pg_replslot")))
+        {
+            if (slot.StartsWith(ReplicationNames.Prefix, StringComparison.Ordinal)) files.DeleteDirectory(GetPath($"pg_replslot/{slot}"));
+        }
     }
-
-    /// <summary>Creates the staging directory anew.</summary>
-    public DataDirectory BeginStaging()
-    {
-        if (files.Run(() => Directory.Exists(GetPath("lost+found"))))
-            throw new ResourceException($"{path} is a mount point, which cannot be replaced by a copy. Use a directory below it");
-        files.DeleteDirectory(Staging.Path);
-        files.Run(() => Directory.CreateDirectory(Staging.Path, UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute));
-        return Staging;
-    }
-
-    /// <summary>Puts the complete staging directory in the place of this one.</summary>
-    /// <param name="keepsForGood">The old data is renamed for the operator. Otherwise it stays until the new data is in sync.</param>
-    /// <returns>The new name of the old data, or null if none was kept.</returns>
-    public string? CommitStaging(bool keepsForGood)
-    {
-        var now = time.GetUtcNow().ToString("yyyyMMdd-HHmmss", CultureInfo.InvariantCulture);
-        var kept = IsEmpty ? null
-            : keepsForGood ? $"{path}.replaced-{now}"
-            : HasReplacedData && ReadMarker() is { IsIncomplete: true } ? null
-            : ReplacedPath;
-        if (kept == ReplacedPath) DiscardReplacedData();
-        if (kept is null) files.DeleteDirectory(path);
-        else files.MoveDirectory(path, kept);
-        files.MoveDirectory(Staging.Path, path);
-        return kept;
-    }
-
-    public void DiscardReplacedData() => files.DeleteDirectory(ReplacedPath);
-
-    private string[] ListWal() => files.Run(() => Directory.Exists(GetPath("pg_wal"))
-        ? Array.ConvertAll(Directory.GetFiles(GetPath("pg_wal")), static file => System.IO.Path.GetFileName(file))
-        : []);
-
-    private static uint ParseTimeline(string name) =>
-        name.Length >= TimelineDigits && uint.TryParse(name.AsSpan(0, TimelineDigits), NumberStyles.HexNumber, null, out var timeline)
-            ? timeline
-            : 0;
-
-    private static bool IsLostAndFound(string entry) => System.IO.Path.GetFileName(entry) == "lost+found";
 }

@@ -5,13 +5,17 @@ using Membership.Linux;
 
 namespace Membership.Keeper.Postgres;
 
-/// <summary>Writes the keeper's lines of <c>postgresql.auto.conf</c>, and keeps the lines of <c>ALTER SYSTEM</c>.</summary>
+/// <summary>Writes the keeper's settings to a file that <c>ALTER SYSTEM RESET ALL</c> does not touch and that no backup contains.</summary>
 internal sealed class ManagedSettings(PostgresSettings settings, DataDirectory data, OwnedFiles files, PostgresServer server)
 {
-    private const string FileName = "postgresql.auto.conf";
-    private const string PasswordFileName = "membership.pgpass";
+    private const string Header = "# Written by membership-keeper, which undoes any change. Edit the included file instead.";
+    private const string AutoFile = "postgresql.auto.conf";
+    private const string PasswordFileName = $"{DataDirectory.UncopiedPrefix}membership.pgpass";
+    private const string EarlierPasswordFile = "membership.pgpass";
 
     private static readonly string[] Keys = ["synchronous_standby_names", "primary_conninfo", "primary_slot_name"];
+
+    private string[]? _lines;   // null until this keeper has written them
 
     /// <summary>Sets the wait set of a primary, which has no upstream.</summary>
     public void SetWaitSet(string standbyNames) => Write(standbyNames, "", "");
@@ -32,14 +36,37 @@ internal sealed class ManagedSettings(PostgresSettings settings, DataDirectory d
         Write(ReplicationNames.FormatWaitSet(ReplicationNames.Closed), connection, ReplicationNames.GetSlot(own.Node));
     }
 
+    /// <summary>Returns the wait set that a keeper has last written, or null if there is none.</summary>
+    public string? ReadWaitSet() =>
+        ReadLines(server.ReadsManagedFile ? DataDirectory.ManagedFile : AutoFile).LastOrDefault(static line => GetKey(line) == Keys[0])
+            ?.Split('\'') is [_, var value, ..] ? value : null;
+
+    /// <summary>Restores the keeper's lines if somebody has changed them. The server does not reload.</summary>
+    public void Repair()
+    {
+        if (_lines is not { } lines) return;
+        var mainFile = settings.MainFile.Replace("\\", "\\\\", StringComparison.Ordinal).Replace("'", "''", StringComparison.Ordinal);
+        files.Write(data.GetPath(DataDirectory.ManagedFile), Join([Header, OwnedFiles.Encode($"include '{mainFile}'"), .. lines]));
+
+        // The wait set is in both files, so that it also holds for a primary that somebody starts by hand.
+        var wanted = server.ReadsManagedFile ? lines[..1] : lines;
+        var found = ReadLines(AutoFile).ToLookup(static line => Keys.Contains(GetKey(line)));
+        if (!found[true].SequenceEqual(wanted)) files.Write(data.GetPath(AutoFile), Join([.. found[false], .. wanted]));
+    }
+
     private void Write(params string[] values)
     {
-        var others = (files.Read(data.GetPath(FileName)) ?? "").Split('\n', StringSplitOptions.RemoveEmptyEntries)
-            .Where(static line => !Keys.Contains(line.TrimStart().Split('=', ' ', '\t')[0], StringComparer.OrdinalIgnoreCase));
-        var own = Keys.Zip(values, static (key, value) => $"{key} = '{value}'");
-        files.Write(data.GetPath(FileName), string.Concat(others.Concat(own).Select(static line => $"{line}\n")));
+        _lines = [.. Keys.Zip(values, static (key, value) => $"{key} = '{value}'")];
+        Repair();
+        files.Delete(data.GetPath(EarlierPasswordFile));
 
-        // Also if the file is unchanged: the previous keeper may have died between the two steps.
+        // Also if the files are unchanged: the previous keeper may have died between the two steps.
         server.Signal(ProcessCalls.SignalHangUp);
     }
+
+    private string[] ReadLines(string name) => (files.Read(data.GetPath(name)) ?? "").Split('\n', StringSplitOptions.RemoveEmptyEntries);
+
+    private static string GetKey(string line) => line.TrimStart().Split('=', ' ', '\t')[0].ToLowerInvariant();
+
+    private static string Join(IEnumerable<string> lines) => string.Concat(lines.Select(static line => $"{line}\n"));
 }

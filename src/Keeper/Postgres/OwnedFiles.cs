@@ -11,6 +11,8 @@ internal sealed class OwnedFiles(string user)
     private UserAccount Account =>
         field ??= Accounts.FindUser(user) ?? throw new ResourceException($"user {user} does not exist on this node");
 
+    public string Home => Account.Home;
+
     public T Run<T>(Func<T> work)
     {
         using var identity = new FileSystemIdentity(Account);
@@ -65,7 +67,47 @@ internal sealed class OwnedFiles(string user)
         return true;
     }
 
-    public void MoveDirectory(string from, string to) => Run(() =>
+    /// <summary>Returns the names in a directory, or none if it does not exist.</summary>
+    public string[] List(string directory) => Run(() => Directory.Exists(directory)
+        ? Array.ConvertAll(Directory.GetFileSystemEntries(directory), static each => Path.GetFileName(each))
+        : []);
+
+    public bool Exists(string path) => Run(() => Path.Exists(path));
+
+    public void CreateDirectory(string path) => Run(() => Directory.CreateDirectory(path, OwnerOnly | UnixFileMode.UserExecute));
+
+    /// <summary>Copies a file. The new name appears only when its content is durable.</summary>
+    public void Copy(string from, string to) => Run(() =>
+    {
+        var temporary = $"{to}.new";
+        File.Copy(from, temporary, overwrite: true);
+        using (var file = new FileStream(temporary, FileMode.Open)) file.Flush(flushToDisk: true);
+        File.Move(temporary, to, overwrite: true);
+        FlushParent(to);
+    });
+
+    /// <summary>Returns the directory to which a symbolic link leads, or null if the path is no link.</summary>
+    /// <exception cref="ResourceException">The link leads nowhere.</exception>
+    public string? FollowLink(string path) => Run(() => new FileInfo(path).LinkTarget is not { } target
+        ? null
+        : FileCalls.ResolvePath(path) ?? throw new ResourceException($"{path} is a link to {target}, which does not exist"));
+
+    public void ReplaceLink(string path, string target) => Run(() =>
+    {
+        File.Delete(path);
+        File.CreateSymbolicLink(path, target);
+        FlushParent(path);
+    });
+
+    public void Delete(string path) => Run(() =>
+    {
+        if (!File.Exists(path)) return;
+        File.Delete(path);
+        FlushParent(path);
+    });
+
+    /// <summary>Renames a directory or a file.</summary>
+    public void Move(string from, string to) => Run(() =>
     {
         Directory.Move(from, to);
         FlushParent(to);

@@ -1,3 +1,4 @@
+using System.Diagnostics.CodeAnalysis;
 using System.Globalization;
 using Membership.Keeper.Fencing;
 using Membership.KeeperContract;
@@ -6,14 +7,17 @@ using Membership.Linux;
 namespace Membership.Keeper.Postgres;
 
 /// <summary>
-/// Lets the other copies connect to an open primary: their database role, their lines in <c>pg_hba.conf</c> and their slots.
+/// Keeps the other copies able to connect to an open primary: their database role, their lines in <c>pg_hba.conf</c> and their slots.
 /// </summary>
-internal sealed class PeerAccess(PostgresSettings settings, OwnedFiles files, PostgresServer server)
+[SuppressMessage("Design", "CA1001", Justification = "The cancellation token source has no timer.")]
+internal sealed class PeerAccess(PostgresSettings settings, OwnedFiles files, PostgresServer server, Action<string> log, TimeProvider time)
 {
     private const string BlockStart = "# Begin of the lines that membership-keeper maintains.";
     private const string BlockEnd = "# End of the lines that membership-keeper maintains.";
+    private const string OwnSlots = $"from pg_replication_slots where starts_with(slot_name, '{ReplicationNames.Prefix}')";
 
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan RetryDelay = TimeSpan.FromSeconds(2);
 
     /// <summary>The functions through which <c>pg_rewind</c> reads the primary's files.</summary>
     private static readonly string[] RewindFunctions =
@@ -22,37 +26,104 @@ internal sealed class PeerAccess(PostgresSettings settings, OwnedFiles files, Po
         "pg_read_binary_file(text, bigint, bigint, boolean)",
     ];
 
-    /// <summary>Grants access to the other nodes that have a copy, and drops the slots of all others.</summary>
-    public async Task GrantAsync(IReadOnlyList<ClusterNodeState> peers, CancellationToken cancellationToken)
+    private readonly CancellationTokenSource _ended = new();
+    private Task _granting = Task.CompletedTask;
+    private (string Password, string Verifier)? _granted;
+    private bool _hasCheckpoint;
+
+    /// <summary>Why the secondaries cannot connect, or empty.</summary>
+    public string Problem { get; private set; } = "";
+
+    /// <summary>Compares the role, the rules and the slots with what the peers need, and repairs any difference.</summary>
+    public async Task MaintainAsync(IReadOnlyList<ClusterNodeState> peers, CancellationToken cancellationToken)
     {
-        var role = settings.ReplicationUser;
-        var slots = $"array[{string.Join(',', peers.Select(static peer => $"'{ReplicationNames.GetSlot(peer.Id)}'"))}]::text[]";
-        var verifier = ScramVerifier.Create(SecretFile.Read(settings.SecretFile));
-        var rows = await server.QueryAsync(
-        [
-            "show hba_file",
-            $"select pg_drop_replication_slot(slot_name) from pg_replication_slots where starts_with(slot_name, '{ReplicationNames.Prefix}') "
-            + $"and not active and slot_name <> all ({slots})",
-            $"select 1 from (select pg_create_physical_replication_slot(name, true) from unnest({slots}) name "
-            + "where name not in (select slot_name::text from pg_replication_slots)) created",
-            $"do $$ begin if to_regrole('\"{role}\"') is null then create role \"{role}\"; end if; end $$",
-            $"grant execute on function {string.Join(", ", RewindFunctions)} to \"{role}\"",
-            $"grant connect on database postgres to \"{role}\"",
-            $"do $$ begin execute format('alter role %I login replication password %L', '{role}', current_setting('membership.verifier')); end $$",
-        ], new() { ["PGOPTIONS"] = $"-c membership.verifier={verifier}" }, Timeout, cancellationToken);
-        WriteAccessRules(string.Join('|', rows[0]), peers);
+        if (peers.Count == 0 || !_granting.IsCompleted) return;
+        var rows = await server.Connection.QueryAsync([FormatReading(peers)], cancellationToken);
+        if (rows is not [[var verifier, var hasSlots, var isOverLimit, .. var path]]) return;
+        if (isOverLimit == "t") await RenewOverlongSlotsAsync(cancellationToken);
+        try
+        {
+            var password = SecretFile.Read(settings.SecretFile);
+            WriteAccessRules(string.Join('|', path), peers);
+            if (hasSlots == "t" && _hasCheckpoint && _granted == (password, verifier)) Problem = "";
+            else _granting = GrantAsync(peers, password);
+        }
+        catch (Exception e) when (e is ResourceException or IOException or UnauthorizedAccessException)
+        {
+            Report(e);
+        }
     }
 
-    /// <summary>Replaces the slots whose WAL is gone. A new one reserves nothing until its secondary connects.</summary>
-    public Task RenewLostSlotsAsync(CancellationToken cancellationToken) => server.QueryAsync(
+    public async Task EndAsync()
+    {
+        await _ended.CancelAsync();
+        await _granting;
+    }
+
+    private static string FormatSlots(IReadOnlyList<ClusterNodeState> peers) =>
+        $"array[{string.Join(',', peers.Select(static peer => peer.Id).Order().Select(static id => $"'{ReplicationNames.GetSlot(id)}'"))}]";
+
+    /// <summary>The limit applies to the cluster's slots only, so it is not left to <c>max_slot_wal_keep_size</c>.</summary>
+    private string FormatOverlongSlots() => string.Create(
+        CultureInfo.InvariantCulture,
+        $"{OwnSlots} and (wal_status = 'lost' or pg_current_wal_lsn() - restart_lsn > {settings.MaxRetainedWalMb << 20})");
+
+    private string FormatReading(IReadOnlyList<ClusterNodeState> peers) => $"""
+        select (select rolpassword from pg_authid where rolname = '{settings.ReplicationUser}' and rolcanlogin and rolreplication),
+          (select names @> {FormatSlots(peers)} and unused <@ {FormatSlots(peers)}
+            from (select array(select slot_name::text {OwnSlots}) names, array(select slot_name::text {OwnSlots} and not active) unused) s),
+          exists (select {FormatOverlongSlots()}), current_setting('hba_file')
+        """;
+
+    /// <summary>A new slot reserves nothing until its secondary connects.</summary>
+    private Task<string[][]> RenewOverlongSlotsAsync(CancellationToken cancellationToken) => server.Connection.QueryAsync(
     [
-        "select pg_drop_replication_slot(slot_name), pg_create_physical_replication_slot(slot_name) from pg_replication_slots "
-        + $"where starts_with(slot_name, '{ReplicationNames.Prefix}') and wal_status = 'lost' and not active",
+        $"select pg_terminate_backend(active_pid), pg_sleep(0.1) {FormatOverlongSlots()} and active",
+        "select pg_drop_replication_slot(slot_name), pg_create_physical_replication_slot(slot_name) "
+        + $"{FormatOverlongSlots()} and not active",
     ], cancellationToken);
 
-    /// <summary>Writes the new timeline to the control file, where <c>pg_rewind</c> looks for it.</summary>
-    public Task CheckpointAsync(CancellationToken cancellationToken) =>
-        server.QueryAsync(["checkpoint"], [], System.Threading.Timeout.InfiniteTimeSpan, cancellationToken);
+    /// <summary>Grants access to the other nodes that have a copy, and drops the slots of all others.</summary>
+    private async Task GrantAsync(IReadOnlyList<ClusterNodeState> peers, string password)
+    {
+        await Task.Yield();
+        var (role, slots) = (settings.ReplicationUser, FormatSlots(peers));
+        try
+        {
+            var verifier = ScramVerifier.Create(password);
+            await server.Connection.QuerySeparatelyAsync(
+            [
+                $"select pg_drop_replication_slot(slot_name) {OwnSlots} and not active and slot_name <> all ({slots})",
+                $"select pg_create_physical_replication_slot(name, true) from unnest({slots}) name "
+                + "where name not in (select slot_name::text from pg_replication_slots)",
+                $"do $$ begin if to_regrole('\"{role}\"') is null then create role \"{role}\"; end if; end $$",
+                $"grant execute on function {string.Join(", ", RewindFunctions)} to \"{role}\"",
+                $"grant connect on database postgres to \"{role}\"",
+                $"do $$ begin execute format('alter role %I login replication password %L', '{role}', current_setting('membership.verifier')); end $$",
+            ], new() { ["PGOPTIONS"] = $"-c membership.verifier={verifier}" }, Timeout, _ended.Token);
+
+            // This writes the new timeline to the control file, where pg_rewind looks for it.
+            if (!_hasCheckpoint)
+                await server.Connection.QuerySeparatelyAsync(["checkpoint"], [], System.Threading.Timeout.InfiniteTimeSpan, _ended.Token);
+            (_granted, _hasCheckpoint) = ((password, verifier), true);
+        }
+        catch (OperationCanceledException)
+        {
+            // The role has ended.
+        }
+        catch (Exception e) when (e is ResourceException or IOException or UnauthorizedAccessException)
+        {
+            Report(e);
+            await Task.Delay(RetryDelay, time, _ended.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
+    }
+
+    private void Report(Exception error)
+    {
+        var problem = $"cannot let the other copies connect: {error.Message}";
+        if (problem != Problem) log(problem);
+        Problem = problem;
+    }
 
     private void WriteAccessRules(string path, IReadOnlyList<ClusterNodeState> peers)
     {
@@ -62,10 +133,14 @@ internal sealed class PeerAccess(PostgresSettings settings, OwnedFiles files, Po
             select string.Create(
                 CultureInfo.InvariantCulture,
                 $"host replication,postgres \"{settings.ReplicationUser}\" {address.Split('%')[0]}/{bits} scram-sha-256");
-        var lines = (files.Read(path) ?? "").Split('\n').ToList();
+        // An editor or cp may have emptied the file for a moment.
+        if (files.Read(path) is not [_, ..] text) return;
+        var lines = text.Split('\n').ToList();
         if ((lines.IndexOf(BlockStart), lines.IndexOf(BlockEnd)) is ( >= 0 and var start, var end) && end > start)
             lines.RemoveRange(start, end - start + 1);
-        files.Write(path, string.Join('\n', [BlockStart, .. rules, BlockEnd, .. lines]));
-        server.Signal(ProcessCalls.SignalHangUp);
+        var isChanged = files.Write(path, string.Join('\n', [BlockStart, .. rules, BlockEnd, .. lines]));
+
+        // The previous keeper may have died between writing and reloading.
+        if (isChanged || _granted is null) server.Signal(ProcessCalls.SignalHangUp);
     }
 }

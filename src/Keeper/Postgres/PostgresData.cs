@@ -2,85 +2,99 @@ using Membership.Keeper.Processes;
 using Membership.Keeper.Replicas;
 using Membership.Keeper.Resources;
 using Membership.KeeperContract;
-using Membership.Linux;
 
 namespace Membership.Keeper.Postgres;
 
-/// <summary>One node's copy of a <c>postgresql</c> resource. Every start is a start as standby that would acknowledge nothing.</summary>
-internal sealed class PostgresData : IReplicatedData
+/// <summary>One node's copy of a <c>postgresql</c> resource. It starts as a standby that would acknowledge nothing.</summary>
+/// <exception cref="ResourceException">The settings are invalid.</exception>
+internal sealed class PostgresData(HoldContext hold, ChildProcesses children, Func<KeeperCommand.SetClusterState> getCluster)
+    : IReplicatedData
 {
+    /// <summary>No shutdown checkpoint is longer, even if it crosses into another segment. Nothing follows it.</summary>
+    private const int CheckpointBytesMax = 256;
+
     private static readonly TimeSpan SteadyInterval = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan ChangingInterval = TimeSpan.FromMilliseconds(200);
     private static readonly TimeSpan StartRetryDelay = TimeSpan.FromSeconds(5);
 
-    private readonly HoldContext _hold;
-    private readonly Func<KeeperCommand.SetClusterState> _getCluster;
-    private readonly PostgresSettings _settings;
-    private readonly OwnedFiles _files;
-    private readonly DataDirectory _data;
-    private readonly PostgresPrograms _programs;
-    private readonly PostgresServer _server;
-    private readonly ManagedSettings _managed;
-    private readonly PostgresObserver _observer;
+    private readonly PostgresParts _parts = new(hold, children);
     private (string Error, long At)? _failedStart;
+    private bool _isStarting;   // launched by an observation, and not yet seen to be ready
 
-    /// <exception cref="ResourceException">The settings are invalid.</exception>
-    public PostgresData(HoldContext hold, ChildProcesses children, Func<KeeperCommand.SetClusterState> getCluster)
-    {
-        (_hold, _getCluster, _settings) = (hold, getCluster, PostgresSettings.Parse(hold.Record.Settings));
-        _files = new OwnedFiles(_settings.User);
-        _data = new DataDirectory(_settings.Data, _files, _hold.Time);
-        _programs = new PostgresPrograms(_settings, _data, hold, children);
-        _server = new PostgresServer(_settings, _data, _files, _programs, hold, children);
-        _managed = new ManagedSettings(_settings, _data, _files, _server);
-        _observer = new PostgresObserver(_settings, _data, _server, _hold.Time);
-    }
+    /// <summary>The end of a database that stays shut down until it is promoted, so that it keeps its unlogged tables.</summary>
+    private CopyLogPosition? _unopened;
 
-    private TimeSpan StopTimeout => TimeSpan.FromMilliseconds(_hold.Record.StopTimeoutMs);
+    private DataDirectory Data => _parts.Data;
+
+    private PostgresServer Server => _parts.Server;
+
+    private PostgresObserver Observer => _parts.Observer;
+
+    private TimeSpan StopTimeout => TimeSpan.FromMilliseconds(hold.Record.StopTimeoutMs);
 
     private PostgresPrimary? Primary { get; set; }
 
     public async Task StartAsync(CancellationToken cancellationToken)
     {
-        _ = _programs.Find("postgres");
-        _ = ScramVerifier.Create(Fencing.SecretFile.Read(_settings.SecretFile));
-        if (!_server.Find()) return;
-        _hold.Log("PostgreSQL was started outside the cluster, and is restarted as a standby");
-        await _server.StopAsync(StopTimeout);
+        _ = _parts.Programs.Find("postgres");
+        _ = ScramVerifier.Create(Fencing.SecretFile.Read(_parts.Settings.SecretFile));
+        if (Server.Find())
+        {
+            hold.Log("PostgreSQL was started outside the cluster, and is restarted as a standby");
+            await Server.StopAsync(StopTimeout);
+        }
+
+        if (Data.RenewIdentityIfStateWasLost())
+            hold.Log("the node has lost its state directory, so this data may be a restored backup; it no longer counts as in sync");
+        await FindUnopenedDataAsync(cancellationToken);
     }
 
     /// <summary>A rewind or a copy that the previous keeper began cannot be awaited, so it is killed.</summary>
-    public Task AdoptAsync(CancellationToken cancellationToken) => _server.Find() ? Task.CompletedTask : _server.StopAsync(TimeSpan.Zero);
+    public async Task AdoptAsync(CancellationToken cancellationToken)
+    {
+        if (Server.Find()) return;
+        await Server.StopAsync(TimeSpan.Zero);
+        await FindUnopenedDataAsync(cancellationToken);
+    }
 
     public async Task<CopyObservation> ObserveAsync(CancellationToken cancellationToken)
     {
-        if (_server.IsExpected && !_server.IsRunning && !_server.Find())
-            throw new ResourceException($"PostgreSQL has exited{_server.ErrorSuffix}");
-        if (_observer.ObserveFiles() is { } unopened && Primary is null)
+        await NoticeExitAsync();
+        if (Observer.ObserveFiles() is { } unusable && Primary is null)
         {
-            if (_server.IsExpected) await _server.StopAsync(TimeSpan.Zero);
-            return unopened;
+            if (Server.IsExpected) await Server.StopAsync(TimeSpan.Zero);
+            return unusable;
         }
 
-        if (!_server.IsExpected && await TryStartAsync(cancellationToken) is { } error)
-            return _observer.Describe(CopyActivity.Failed, error);
-        return await _observer.ObserveServerAsync(() => Primary ??= CreatePrimary(), cancellationToken);
+        if (_unopened is { } end) return Observer.Describe(CopyActivity.Idle) with { IsUsable = true, Position = end };
+        if (Observer.IsPaused && await MustRestartWithHigherLimitsAsync(cancellationToken)) await StopServerAsync(StopTimeout);
+        if (!Server.IsExpected) await TryStartAsync(cancellationToken);
+        if (Server.IsReady) (_isStarting, _failedStart) = (false, null);
+
+        // A start that fails again and again stays failed while it is retried.
+        if (_failedStart is var (error, at) && (!Server.IsExpected || hold.Time.GetElapsedTime(at) < 2 * StartRetryDelay))
+            return Observer.Describe(CopyActivity.Failed, error);
+        var observation = await Observer.ObserveServerAsync(() => Primary ??= CreatePrimary(), cancellationToken);
+        _parts.KeptWal.ArchiveInBackground();
+        return observation.Detail.Length == 0 && _parts.KeptWal.Problem is [_, ..] problem
+            ? observation with { NeedsAttention = true, Detail = problem }
+            : observation;
     }
 
     public async Task WaitForChangeAsync(CancellationToken cancellationToken)
     {
-        var pause = Task.Delay(_observer.IsChanging ? ChangingInterval : SteadyInterval, _hold.Time, cancellationToken);
-        await (_server.Exited.IsCompleted ? pause : await Task.WhenAny(pause, _server.Exited));
+        var pause = Task.Delay(Observer.IsChanging ? ChangingInterval : SteadyInterval, hold.Time, cancellationToken);
+        await (Server.Exited.IsCompleted ? pause : await Task.WhenAny(pause, Server.Exited));
     }
 
     public async Task ClaimAsync(ulong branch, CancellationToken cancellationToken)
     {
-        var isNew = _data.IsEmpty;
-        var target = isNew ? _data.BeginStaging() : _data;
-        if (isNew)
+        var replacement = Data.IsEmpty ? new DataReplacement(Data, _parts.Files, []) : null;
+        var target = replacement?.Staging ?? Data;
+        if (replacement is not null)
         {
-            _hold.Log($"creating a database in {_data.Path}");
-            await _programs.RunAsync(
+            hold.Log($"creating a database in {Data.Path}");
+            await _parts.Programs.RunAsync(
                 "initdb",
                 ["-D", target.Path, "--data-checksums", "--encoding=UTF8", "--locale=C.UTF-8", "--auth-local=peer",
                     "--auth-host=scram-sha-256"],
@@ -89,35 +103,26 @@ internal sealed class PostgresData : IReplicatedData
 
         if (target.Database == 0) throw new ResourceException($"{target.Path} is not a PostgreSQL data directory");
         target.WriteMarker(new CopyMarker(
-            _settings.NodeId, target.Database, branch, CopyMarker.CreateIdentity(), target.ReadMarker() is { IsPromoting: true }));
-        if (isNew) _data.CommitStaging(keepsForGood: false);
-        _managed.Close();
+            _parts.Settings.NodeId, target.Database, branch, CopyMarker.CreateIdentity(), target.ReadMarker() is { IsPromoting: true }));
+        replacement?.Commit(keepsForGood: false, hold.Time.GetUtcNow());
+        _parts.Managed.Close();
     }
 
-    public async Task PromoteAsync(ulong identity, CancellationToken cancellationToken)
+    public async Task PromoteAsync(ulong identity, Action<CopyObservation> report, CancellationToken cancellationToken)
     {
-        if (_data.ReadMarker() is not { IsIncomplete: false } marker || (marker.Node, marker.Identity) != (_settings.NodeId, identity))
+        if (Data.ReadMarker() is not { IsIncomplete: false } marker || (marker.Node, marker.Identity) != (_parts.Settings.NodeId, identity))
             throw new ResourceException("the data is no longer the one that was in sync");
-        _data.WriteMarker(marker with { IsPromoting = true });
-        _managed.Close();
-        if (!_server.IsExpected) await _server.StartAsync(cancellationToken);
-        _files.Run(() => File.WriteAllBytes(_data.GetPath("promote"), []));
-        _server.Signal(ProcessCalls.SignalUser1);
-
-        // The server replays all of its WAL first, however long that takes.
-        while (!await _observer.IsPrimaryAsync(cancellationToken))
-        {
-            if (!_server.IsRunning) throw new ResourceException($"PostgreSQL has exited{_server.ErrorSuffix}");
-            await Task.Delay(PostgresServer.PollInterval, _hold.Time, cancellationToken);
-        }
-
-        _data.RequireStandby();
+        var (promoter, isUnopened) = (new PostgresPromoter(_parts, report), _unopened is not null);
+        (_unopened, _isStarting, _failedStart) = (null, false, null);
+        await (isUnopened ? promoter.OpenAsync(cancellationToken) : promoter.PromoteAsync(marker, StopTimeout, cancellationToken));
+        Observer.OnPromoted();
     }
 
     public async Task WaitForAsync(CopyWaitSet waitSet, CancellationToken cancellationToken)
     {
         await (Primary ??= CreatePrimary()).WaitForAsync(waitSet, cancellationToken);
-        if (_data.ReadMarker() is { IsPromoting: true } marker) _data.WriteMarker(marker with { IsPromoting = false });
+        if (Data.ReadMarker() is { IsPromoting: true } marker) Data.WriteMarker(marker with { IsPromoting = false });
+        Data.AllowPrimary();
     }
 
     public Task VerifyAsync(CopyWaitSet waitSet, CopyReference copy, CancellationToken cancellationToken) =>
@@ -126,56 +131,106 @@ internal sealed class PostgresData : IReplicatedData
     public Task FollowAsync(
         CopyAction action, uint primary, ulong branch, Action<CopyObservation> report, CancellationToken cancellationToken)
     {
-        if (_getCluster().Nodes.FirstOrDefault(node => node.Id == primary)?.Addresses is not { Count: > 0 } addresses)
+        if (getCluster().Nodes.FirstOrDefault(node => node.Id == primary)?.Addresses is not { Count: > 0 } addresses)
             throw new ResourceException($"the address of node {primary} is not known");
-        void ReportProgress(string activity, byte? progress) =>
-            report(_observer.Describe(CopyActivity.Copying, activity) with { Progress = progress });
-        _failedStart = null;
-        return new PostgresFollower(_settings, _data, _server, _programs, _managed, addresses, ReportProgress, _hold.Log, _hold.Time)
+        (_unopened, _failedStart, _isStarting) = (null, null, !Server.IsReady);
+        return new PostgresFollower(_parts, new Upstream(_parts.Settings, addresses, _parts.Programs, hold.Time), report)
             .FollowAsync(action, branch, cancellationToken);
     }
 
-    public Task DiscardReplacedAsync(CancellationToken cancellationToken) => Task.Run(_data.DiscardReplacedData, cancellationToken);
+    public Task DiscardReplacedAsync(CancellationToken cancellationToken) =>
+        Task.Run(() => DataReplacement.DiscardReplacedData(Data, _parts.Files), cancellationToken);
 
     /// <summary>PostgreSQL cannot be demoted, so it is shut down. The next observation starts it as a standby.</summary>
     public async Task DemoteAsync(TimeSpan timeout)
     {
         if (Primary is { } primary) await primary.EndAsync();
+        var wasPrimary = Primary is not null;
         Primary = null;
-        await _server.StopAsync(timeout);
-        _observer.OnStopped();
+        await StopServerAsync(Observer.HasGivenUp ? TimeSpan.Zero : timeout);
+        try
+        {
+            if (wasPrimary && !Data.IsEmpty) Data.RequireStandby();
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            hold.Log($"cannot mark the stopped primary as a standby, which its next start does: {e.Message}");
+        }
     }
 
     public async Task StopAsync(TimeSpan timeout)
     {
+        await _parts.KeptWal.EndAsync();
         await DemoteAsync(timeout);
-        _server.CloseOutput();
+        Server.CloseOutput();
     }
 
-    public void ForceStop() => _server.Kill();
+    public void ForceStop() => Server.Kill();
 
-    /// <summary>
-    /// Returns the error if the server does not start. The hold continues then, so that an operator can rebuild the copy.
-    /// </summary>
-    private async Task<string?> TryStartAsync(CancellationToken cancellationToken)
+    private async Task StopServerAsync(TimeSpan timeout)
     {
-        if (_failedStart is var (error, at) && _hold.Time.GetElapsedTime(at) < StartRetryDelay) return error;
+        await Server.StopAsync(timeout);
+        Observer.OnStopped();
+    }
+
+    /// <summary>A server that does not start leaves the hold running, so that an operator can rebuild the copy.</summary>
+    /// <exception cref="ResourceException">A server that had been working has exited.</exception>
+    private async Task NoticeExitAsync()
+    {
+        if (!Server.IsExpected || Server.IsRunning) return;
+        Observer.IsCold = true;
+        if (Server.Find()) return;
+        if (!_isStarting) throw new ResourceException($"PostgreSQL has exited{Server.ErrorSuffix}");
+        await StopServerAsync(TimeSpan.Zero);
+        OnStartFailed($"PostgreSQL does not start{Server.ErrorSuffix}");
+    }
+
+    private async Task TryStartAsync(CancellationToken cancellationToken)
+    {
+        if (_failedStart is var (_, at) && hold.Time.GetElapsedTime(at) < StartRetryDelay) return;
         try
         {
-            _managed.Close();
-            await _server.StartAsync(cancellationToken);
-            _failedStart = null;
+            _isStarting = true;
+            _parts.Managed.Close();
+            await Server.LaunchAsync(asPrimary: false, cancellationToken);
         }
         catch (ResourceException e)
         {
-            if (_failedStart is null) _hold.Log(e.Message);
-            _failedStart = (e.Message, _hold.Time.GetTimestamp());
+            OnStartFailed($"PostgreSQL does not start: {e.Message}");
+        }
+    }
+
+    private void OnStartFailed(string error)
+    {
+        if (error != _failedStart?.Error) hold.Log(error);
+        (_failedStart, Observer.IsCold) = ((error, hold.Time.GetTimestamp()), true);
+    }
+
+    private async Task<bool> MustRestartWithHigherLimitsAsync(CancellationToken cancellationToken)
+    {
+        try
+        {
+            if (!await new StandbyLimits(_parts.Programs).AreExceededAsync(Server.Connection, cancellationToken)) return false;
+        }
+        catch (ResourceException)
+        {
+            return false;   // The observation that follows reports a server that cannot be asked.
         }
 
-        return _failedStart?.Error;
+        hold.Log("restarting the standby, because the primary has raised a setting that a standby must match");
+        return true;
+    }
+
+    private async Task FindUnopenedDataAsync(CancellationToken cancellationToken)
+    {
+        if (Observer.ObserveFiles() is not null || !Data.HasUnloggedTablesToLose) return;
+        var control = await _parts.Programs.ReadControlFileAsync(cancellationToken);
+        if (control.GetValueOrDefault("Database cluster state") != "shut down") return;
+        var end = LogPositions.ParseLsn(control.GetValueOrDefault("Latest checkpoint location", "")) + CheckpointBytesMax;
+        _unopened = new CopyLogPosition(Data.Database, Data.Timeline, end, WasReplica: false);
     }
 
     private PostgresPrimary CreatePrimary() => new(
-        _settings, _server, _managed, new PeerAccess(_settings, _files, _server),
-        () => CopyRegistry.ListPeers(_getCluster(), _hold.Record.Name), _hold.Log, _hold.Time);
+        _parts.Settings, Server, _parts.Managed, new PeerAccess(_parts.Settings, _parts.Files, Server, hold.Log, hold.Time),
+        () => CopyRegistry.ListPeers(getCluster(), hold.Record.Name), hold.Log, hold.Time);
 }

@@ -1,155 +1,133 @@
 using System.Globalization;
 using System.Text.RegularExpressions;
-using Membership.Keeper.Fencing;
 using Membership.KeeperContract;
 
 namespace Membership.Keeper.Postgres;
 
 /// <summary>Makes a copy stream from one primary: as it is, after a rewind, or after a full copy.</summary>
-/// <param name="addresses">The primary's addresses.</param>
 /// <param name="report">Reports the progress of a rewind or a full copy.</param>
-internal sealed partial class PostgresFollower(
-    PostgresSettings settings, DataDirectory data, PostgresServer server, PostgresPrograms programs, ManagedSettings managed,
-    IReadOnlyList<string> addresses, Action<string, byte?> report, Action<string> log, TimeProvider time)
+internal sealed partial class PostgresFollower(PostgresParts parts, Upstream upstream, Action<CopyObservation> report)
 {
-    private static readonly TimeSpan ConnectTimeout = TimeSpan.FromSeconds(10);
     private static readonly TimeSpan ShutdownTimeout = TimeSpan.FromMinutes(5);
-    private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(100);
+    private static readonly TimeSpan RecoveryPollInterval = TimeSpan.FromMilliseconds(200);
 
-    /// <summary>A standby that makes no progress for this long cannot get the WAL that it needs. It exceeds the senders' timeout.</summary>
-    private static readonly TimeSpan StreamingTimeout = TimeSpan.FromSeconds(15);
+    private DataDirectory Data => parts.Data;
 
-    private Dictionary<string, string> Connection => field ??= new()
-    {
-        ["PGHOST"] = string.Join(',', addresses),
-        ["PGPORT"] = settings.Port.ToString(CultureInfo.InvariantCulture),
-        ["PGUSER"] = settings.ReplicationUser,
-        ["PGPASSWORD"] = SecretFile.Read(settings.SecretFile),
-        ["PGCONNECT_TIMEOUT"] = "3",
-        ["PGAPPNAME"] = "membership-keeper",
-    };
+    private PostgresServer Server => parts.Server;
 
     public async Task FollowAsync(CopyAction action, ulong branch, CancellationToken cancellationToken)
     {
-        var marker = data.ReadMarker();
-        if (action != CopyAction.Rebuild && !data.IsEmpty && marker?.Branch != branch)
+        var marker = Data.ReadMarker();
+        if (action != CopyAction.Rebuild && !Data.IsEmpty && marker?.Branch != branch)
             throw new ResourceException("the data belongs to another branch or database, and is left as it is");
-        var timeline = await WaitForPrimaryAsync(cancellationToken);
-        if (action != CopyAction.Rebuild && marker is { IsIncomplete: false, IsPromoting: false } && marker.Node == settings.NodeId)
+        var primary = await upstream.ReadLogAsync(cancellationToken);
+        parts.Observer.CatchUpGoal = primary.Flushed;
+        var isOwn = action != CopyAction.Rebuild && marker?.Node == parts.Settings.NodeId;
+        if (isOwn && marker is { IsIncomplete: false, IsPromoting: false })
         {
-            if (!server.IsRunning) throw new ResourceException($"PostgreSQL does not start{server.ErrorSuffix}");
-            var isOnTimeline = data.Timeline == timeline;
-            if (isOnTimeline && await TryStreamAsync(marker, cancellationToken)) return;
-            if (!isOnTimeline && action == CopyAction.Follow && await TryRewindAsync(marker, cancellationToken)) return;
+            if (!Server.IsRunning) throw new ResourceException($"PostgreSQL does not start{Server.ErrorSuffix}");
+            var evidence = Data.Timeline == primary.Timeline ? await StreamAsync(marker, cancellationToken)
+                : action == CopyAction.Follow ? await RewindAsync(marker, primary, cancellationToken)
+                : "it is on another timeline";
+            if (evidence is null) return;
+            if (action == CopyAction.Resume) throw new ResourceException($"cannot stream from the primary: {evidence}");
 
-            // The failure may only mean that the primary has gone, and then the data must stay.
-            await WaitForPrimaryAsync(cancellationToken);
+            // A rewind also fails if the primary has gone, and then the data must stay.
+            await upstream.ReadLogAsync(cancellationToken);
+            parts.Hold.Log($"a full copy is needed: {evidence}");
         }
 
-        if (action == CopyAction.Resume) throw new ResourceException($"cannot stream from the primary{server.ErrorSuffix}");
+        if (action == CopyAction.Resume) throw new ResourceException($"cannot stream from the primary{Server.ErrorSuffix}");
+        if (isOwn && Data.ReadMarker() is { IsIncomplete: false }) parts.KeptWal.KeepUnarchived();
         await CopyAsync(branch, keepsOldData: action == CopyAction.Rebuild, cancellationToken);
     }
 
-    /// <summary>Waits until the primary has this copy's slot and a checkpoint on its timeline. Returns that timeline.</summary>
-    private async Task<uint> WaitForPrimaryAsync(CancellationToken cancellationToken)
+    private Task<string?> StreamAsync(CopyMarker marker, CancellationToken cancellationToken) =>
+        new StreamingStarter(Data, Server, parts.Managed, upstream, wait => Report(wait, null), parts.Hold.Time)
+            .RunAsync(marker, cancellationToken);
+
+    /// <summary>Returns null when the copy streams. Otherwise returns the evidence that it needs a full copy.</summary>
+    private async Task<string?> RewindAsync(CopyMarker marker, UpstreamLog primary, CancellationToken cancellationToken)
     {
-        var query = "select ('x' || left(pg_walfile_name(pg_current_wal_lsn()), 8))::bit(32)::int, timeline_id, "
-            + $"exists (select from pg_replication_slots where slot_name = '{ReplicationNames.GetSlot(settings.NodeId)}') from pg_control_checkpoint()";
-        while (true)
+        // pg_rewind needs data whose crash recovery is complete.
+        while (!Server.IsReady)
         {
-            string[][] rows;
-            try
-            {
-                rows = await programs.QueryAsync(Connection, [query], ConnectTimeout, cancellationToken);
-            }
-            catch (ResourceException e)
-            {
-                throw new ResourceException($"cannot connect to the primary: {e.Message}");
-            }
-
-            if (rows is [[var current, var checkpointed, "t"]] && current == checkpointed)
-                return (uint)SenderSnapshot.ParsePosition(current);
-            await Task.Delay(PollInterval * 2, time, cancellationToken);
-        }
-    }
-
-    private async Task<bool> TryStreamAsync(CopyMarker marker, CancellationToken cancellationToken)
-    {
-        managed.SetUpstream(addresses, new CopyReference(marker.Node, marker.Identity));
-        if (!server.IsRunning) server.Launch();
-        var (position, since) = ("", time.GetTimestamp());
-        while (server.IsRunning && time.GetElapsedTime(since) < StreamingTimeout)
-        {
-            // Until the server is consistent it answers no query, and it may have much WAL to fetch first.
-            var now = data.WalProgress;
-            if (server.IsReady && await server.QueryAsync([StandbySnapshot.Query], cancellationToken) is var rows
-                && StandbySnapshot.Parse(rows) is { } standby)
-            {
-                if (standby.IsStreaming) return true;
-                now = $"{standby.Replayed}";
-            }
-
-            if (now != position) (position, since) = (now, time.GetTimestamp());
-            await Task.Delay(PollInterval, time, cancellationToken);
+            var recovery = parts.Observer.ObserveRecovery();
+            if (recovery.Activity == CopyActivity.Failed) return recovery.Detail;
+            if (!Server.IsRunning) throw new ResourceException($"PostgreSQL does not start{Server.ErrorSuffix}");
+            report(recovery);
+            await Task.Delay(RecoveryPollInterval, parts.Hold.Time, cancellationToken);
         }
 
-        log($"the copy cannot stream from the primary{server.ErrorSuffix}");
-        return false;
-    }
-
-    private async Task<bool> TryRewindAsync(CopyMarker marker, CancellationToken cancellationToken)
-    {
-        await server.StopAsync(ShutdownTimeout);
+        var end = StandbySnapshot.Parse(await Server.Connection.QueryAsync([StandbySnapshot.Query], cancellationToken))?.Received ?? 0;
+        if (await upstream.FindForkAsync(primary, Data.Timeline, cancellationToken) is { } fork)
+            parts.KeptWal.KeepDiverged(fork, end, primary.SegmentBytes);
+        parts.KeptWal.KeepUnarchived();
+        await StopAsync();
         cancellationToken.ThrowIfCancellationRequested();
-        data.PrepareForStart();
+        Data.PrepareForStart(asPrimary: false);
         marker = marker with { Identity = CopyMarker.CreateIdentity(), IsIncomplete = true };
-        data.WriteMarker(marker);
+        Data.WriteMarker(marker);
         try
         {
             await RunWithProgressAsync(
-                "rewinding to the primary's timeline", "pg_rewind", ["-D", data.Path, "--source-server=dbname=postgres", "--progress"],
+                "rewinding to the primary's timeline", "pg_rewind", ["-D", Data.Path, "--source-server=dbname=postgres", "--progress"],
                 cancellationToken);
         }
         catch (ResourceException e)
         {
-            log($"the rewind has failed, so a full copy is needed: {e.Message}");
-            return false;
+            return $"the rewind has failed: {e.Message}";
         }
 
         // The rewind has brought the primary's marker.
-        data.WriteMarker(marker);
-        if (!await TryStreamAsync(marker, cancellationToken)) return false;
-        data.WriteMarker(marker with { IsIncomplete = false });
-        return true;
+        Data.WriteMarker(marker);
+        var evidence = await StreamAsync(marker, cancellationToken);
+        if (evidence is null) Data.WriteMarker(marker with { IsIncomplete = false });
+        return evidence;
     }
 
     private async Task CopyAsync(ulong branch, bool keepsOldData, CancellationToken cancellationToken)
     {
-        await server.StopAsync(ShutdownTimeout);
-        var staging = data.BeginStaging();
+        var (settings, tablespaces) = (parts.Settings, await upstream.ListTablespacesAsync(cancellationToken));
+        var replacement = new DataReplacement(Data, parts.Files, tablespaces);
+        await StopAsync();
+        string[] rate = settings.MaxCopyRateKb > 0 ? [string.Create(CultureInfo.InvariantCulture, $"-r{settings.MaxCopyRateKb}k")] : [];
         await RunWithProgressAsync(
             "copying the primary's data", "pg_basebackup",
-            ["-D", staging.Path, "--wal-method=stream", $"--slot={ReplicationNames.GetSlot(settings.NodeId)}", "--checkpoint=fast",
-                "--progress", "-w"],
+            [
+                .. replacement.Arguments, .. rate, "--wal-method=stream", $"--slot={ReplicationNames.GetSlot(settings.NodeId)}",
+                "--checkpoint=fast", "--progress", "-w",
+            ],
             cancellationToken);
+        var staging = replacement.Staging;
         var marker = new CopyMarker(settings.NodeId, staging.Database, branch, CopyMarker.CreateIdentity());
         staging.WriteMarker(marker);
         staging.RequireStandby();
-        if (data.CommitStaging(keepsOldData) is { } kept) log($"the earlier data is now in {kept}");
-        if (!await TryStreamAsync(marker, cancellationToken))
-            throw new ResourceException($"the new copy does not stream{server.ErrorSuffix}");
+        if (replacement.Commit(keepsOldData, parts.Hold.Time.GetUtcNow()) is [_, ..] kept)
+            parts.Hold.Log($"the earlier data is now in {string.Join(" and ", kept)}");
+        if (await StreamAsync(marker, cancellationToken) is { } evidence)
+            throw new ResourceException($"the new copy does not stream: {evidence}");
+    }
+
+    private async Task StopAsync()
+    {
+        await Server.StopAsync(ShutdownTimeout);
+        parts.Observer.OnStopped();
     }
 
     private Task<string> RunWithProgressAsync(string activity, string program, string[] arguments, CancellationToken cancellationToken)
     {
-        log(activity);
-        report(activity, null);
-        return programs.RunAsync(program, arguments, Connection, Timeout.InfiniteTimeSpan, cancellationToken, output =>
+        parts.Hold.Log(activity);
+        Report(activity, null);
+        return parts.Programs.RunAsync(program, arguments, upstream.Connection, Timeout.InfiniteTimeSpan, cancellationToken, output =>
         {
             if (Percentage().Matches(output) is [.., var last])
-                report(activity, byte.Parse(last.Groups[1].Value, CultureInfo.InvariantCulture));
+                Report(activity, byte.Parse(last.Groups[1].Value, CultureInfo.InvariantCulture));
         });
     }
+
+    private void Report(string activity, byte? progress) =>
+        report(parts.Observer.Describe(CopyActivity.Copying, activity) with { Progress = progress });
 
     [GeneratedRegex(@"kB \((100|[0-9]{1,2})%\)")]
     private static partial Regex Percentage();

@@ -3,13 +3,37 @@ using Membership.KeeperContract;
 namespace Membership.Keeper.Postgres;
 
 /// <summary>Describes a PostgreSQL copy, from its files and from its server's answers.</summary>
-internal sealed class PostgresObserver(PostgresSettings settings, DataDirectory data, PostgresServer server, TimeProvider time)
+internal sealed class PostgresObserver(
+    PostgresSettings settings, DataDirectory data, OwnedFiles files, PostgresServer server, TimeProvider time)
 {
+    private static readonly TimeSpan PostmasterCheckInterval = TimeSpan.FromSeconds(3);
+
+    /// <summary>A recovery that has waited this long for a segment that the copy lacks will not end by itself.</summary>
+    private static readonly TimeSpan MissingSegmentWait = TimeSpan.FromSeconds(5);
+
     private CopyObservation? _lastAnswer;
     private long? _silentSince;
+    private long? _postmasterAnsweredAt;
+    private (string? Segment, long Since)? _recovery;
+    private ulong? _replayedAllAt;
 
     /// <summary>The next observation is likely to differ in a way that the daemon is waiting for.</summary>
     public bool IsChanging { get; private set; }
+
+    /// <inheritdoc cref="CopyObservation.IsCold"/>
+    public bool IsCold { get; set; } = true;
+
+    /// <summary>The position of the primary when the copy began to follow it. A copy that has reached it is no longer cold.</summary>
+    public ulong CatchUpGoal { get; set; }
+
+    /// <summary>The server is a standby whose replay is paused.</summary>
+    public bool IsPaused { get; private set; }
+
+    /// <summary>The server has streamed from a primary since it was started.</summary>
+    public bool HasStreamed { get; private set; }
+
+    /// <summary>The server has been silent for the check timeout, so it would not shut down either.</summary>
+    public bool HasGivenUp => _silentSince is { } since && time.GetElapsedTime(since).TotalMilliseconds >= settings.CheckTimeoutMs;
 
     /// <summary>Returns an observation with the marker's facts, of data that cannot be promoted.</summary>
     public CopyObservation Describe(CopyActivity activity, string detail = "")
@@ -17,7 +41,8 @@ internal sealed class PostgresObserver(PostgresSettings settings, DataDirectory 
         var marker = data.ReadMarker();
         return new CopyObservation(
             activity, marker?.Node == settings.NodeId ? marker.Identity : 0, marker?.Branch ?? 0, Detail: detail,
-            HasReplacedData: data.HasReplacedData);
+            HasReplacedData: DataReplacement.HasReplacedData(data, files))
+        { IsCold = IsCold };
     }
 
     /// <summary>Describes data on which no server may run. Returns null for any other.</summary>
@@ -37,73 +62,109 @@ internal sealed class PostgresObserver(PostgresSettings settings, DataDirectory 
         };
     }
 
+    /// <summary>Describes a server that accepts no connection yet. That may last for hours.</summary>
+    public CopyObservation ObserveRecovery()
+    {
+        var segment = server.FindReplayedSegment();
+        if (_recovery is not var (known, since) || known != segment) _recovery = (segment, since = time.GetTimestamp());
+        IsChanging = time.GetElapsedTime(since) < MissingSegmentWait;
+        return segment is null ? Describe(CopyActivity.Idle, "PostgreSQL is starting")
+            : IsChanging || data.Segments.Contains(segment)
+                ? Describe(CopyActivity.Idle, $"PostgreSQL is replaying the WAL segment {segment}")
+            : Describe(CopyActivity.Failed, $"PostgreSQL waits for the WAL segment {segment}, which this copy lacks");
+    }
+
+    /// <summary>A failed check is reported. Only a server that stays silent has failed.</summary>
     /// <exception cref="ResourceException">The server has not answered for the check timeout.</exception>
     public async Task<CopyObservation> ObserveServerAsync(Func<PostgresPrimary> getPrimary, CancellationToken cancellationToken)
     {
-        // Recovery may take any time, and the server refuses queries meanwhile.
-        if (!server.IsReady && _lastAnswer is not { Activity: CopyActivity.Primary })
-        {
-            IsChanging = true;
-            return Describe(CopyActivity.Idle, "PostgreSQL is recovering");
-        }
-
+        var wasPrimary = _lastAnswer is { Activity: CopyActivity.Primary };
+        if (!server.IsReady && !wasPrimary && !server.IsShuttingDown) return ObserveRecovery();
+        string? error = null;
         try
         {
-            var rows = await server.QueryAsync([SenderSnapshot.Query, StandbySnapshot.Query], cancellationToken);
-            _lastAnswer = SenderSnapshot.Parse(rows) is { } senders
-                ? await DescribePrimaryAsync(getPrimary(), senders, cancellationToken)
-                : DescribeStandby(
-                    StandbySnapshot.Parse(rows) ?? throw new ResourceException("PostgreSQL changed its role during the query"));
-            _silentSince = null;
-            return _lastAnswer;
+            _lastAnswer = await AskAsync(getPrimary, cancellationToken);
         }
         catch (ResourceException e)
         {
-            _silentSince ??= time.GetTimestamp();
-            if (time.GetElapsedTime(_silentSince.Value).TotalMilliseconds >= settings.CheckTimeoutMs)
-                throw new ResourceException($"PostgreSQL does not answer: {e.Message}");
-
-            // No answer does not mean that the primary is lost, or that its secondaries are.
-            return _lastAnswer is { Activity: CopyActivity.Primary } ? _lastAnswer : Describe(CopyActivity.Idle, e.Message);
+            error = e.Message;
         }
+
+        var silence = await FindSilenceAsync(mustCheck: error is not null, cancellationToken);
+        _silentSince = silence is null ? null : _silentSince ?? time.GetTimestamp();
+        if (HasGivenUp) throw new ResourceException($"PostgreSQL does not answer: {silence}");
+        if (_lastAnswer is null || (silence is not null && !wasPrimary)) return Describe(CopyActivity.Idle, silence ?? error ?? "");
+        if (silence is null && error is null) return _lastAnswer;
+
+        // No answer does not mean that the primary is lost, or that its secondaries are.
+        var blockage = silence ?? (wasPrimary && server.FindReplayedSegment() is not null ? "PostgreSQL is recovering from a crash" : null);
+        return blockage is not null
+            ? _lastAnswer with { DoCommitsWait = true, Detail = blockage }
+            : _lastAnswer with { NeedsAttention = true, Detail = $"it cannot be checked: {error}" };
     }
 
-    /// <summary>Returns false if the server is in recovery or does not answer.</summary>
-    public async Task<bool> IsPrimaryAsync(CancellationToken cancellationToken)
+    public void OnPromoted()
     {
-        try
-        {
-            if (await server.QueryAsync(["select pg_is_in_recovery()"], cancellationToken) is not [["f"]]) return false;
-            (_lastAnswer, _silentSince) = (Describe(CopyActivity.Primary) with { IsUsable = true }, null);
-            return true;
-        }
-        catch (ResourceException)
-        {
-            return false;   // The caller repeats the query for as long as the server runs.
-        }
+        (IsCold, _silentSince) = (false, null);
+        _lastAnswer = Describe(CopyActivity.Primary) with { IsUsable = true };
     }
 
     /// <summary>Forgets the answers of a server that has been stopped.</summary>
-    public void OnStopped() => (_lastAnswer, _silentSince) = (null, null);
+    public void OnStopped() =>
+        (_lastAnswer, _silentSince, _recovery, _replayedAllAt, IsPaused, HasStreamed) = (null, null, null, null, false, false);
 
-    private async Task<CopyObservation> DescribePrimaryAsync(
-        PostgresPrimary primary, SenderSnapshot senders, CancellationToken cancellationToken)
+    private async Task<string?> FindSilenceAsync(bool mustCheck, CancellationToken cancellationToken)
     {
-        var connected = await primary.ObserveAsync(senders, cancellationToken);
-        IsChanging = connected.Exists(static each => !each.IsCaughtUp);
-        var observation = Describe(CopyActivity.Primary, primary.Problem);
-        return observation with { IsUsable = observation.Identity != 0, Connected = connected };
+        if (server.Connection.IsSilent) return "a query or a commit does not complete; the disk may hang";
+        if (server.IsShuttingDown) return "PostgreSQL is being shut down outside the cluster";
+        if (!mustCheck && _postmasterAnsweredAt is { } at && time.GetElapsedTime(at) < PostmasterCheckInterval) return null;
+        _postmasterAnsweredAt = await server.Connection.DoesPostmasterAnswerAsync(cancellationToken) ? time.GetTimestamp() : null;
+        return _postmasterAnsweredAt is null ? "the postmaster does not react to new connections" : null;
+    }
+
+    private async Task<CopyObservation> AskAsync(Func<PostgresPrimary> getPrimary, CancellationToken cancellationToken)
+    {
+        var rows = await server.Connection.QueryAsync([SenderSnapshot.Query, StandbySnapshot.Query], cancellationToken);
+        var observation = StandbySnapshot.Parse(rows) is { } standby
+            ? DescribeStandby(standby)
+            : await DescribePrimaryAsync(getPrimary(), rows, cancellationToken);
+        if (await ServerFileError.FindAsync(server.Connection, cancellationToken) is not { } error) return observation;
+        return observation with
+        {
+            NeedsAttention = true,
+            Detail = observation.Detail.Length > 0 ? $"{observation.Detail}; {error.Text}" : error.Text,
+            IsUsable = observation.IsUsable && (observation.Activity == CopyActivity.Primary || !error.BlocksReload),
+        };
+    }
+
+    private async Task<CopyObservation> DescribePrimaryAsync(PostgresPrimary primary, string[][] rows, CancellationToken cancellationToken)
+    {
+        var senders = primary.Examine(rows) ?? throw new ResourceException("PostgreSQL changed its role during the query");
+        IsCold = false;
+        var observation = await primary.ObserveAsync(Describe(CopyActivity.Primary), senders, cancellationToken);
+        IsChanging = observation.Connected?.Any(static each => !each.IsCaughtUp) == true;
+        return observation with
+        {
+            IsUsable = observation.Identity != 0,
+            Position = primary.Secured == 0 ? null : new CopyLogPosition(data.Database, data.Timeline, primary.Secured, WasReplica: false),
+        };
     }
 
     private CopyObservation DescribeStandby(StandbySnapshot standby)
     {
-        IsChanging = !standby.IsStreaming && !standby.HasReplayedAll;
-        return Describe(standby.IsStreaming ? CopyActivity.Following : CopyActivity.Idle) with
+        IsCold &= !standby.IsStreaming || standby.Received < CatchUpGoal;
+        (IsPaused, HasStreamed) = (standby.IsPaused, HasStreamed || standby.IsStreaming);
+
+        // A standby that tries to reconnect shows only between its attempts that it has replayed everything.
+        if (standby.HasReplayedAll) _replayedAllAt = standby.Replayed;
+        var isAtEnd = !standby.IsStreaming && _replayedAllAt == standby.Replayed;
+        IsChanging = !standby.IsStreaming && !isAtEnd && !IsPaused;
+        var detail = IsPaused ? "its replay is paused, so it serves old data and takes over slowly; run pg_wal_replay_resume()" : "";
+        return Describe(standby.IsStreaming ? CopyActivity.Following : CopyActivity.Idle, detail) with
         {
             IsUsable = true,
-            Position = standby is { IsStreaming: false, HasReplayedAll: true }
-                ? new CopyLogPosition(data.Database, data.Timeline, standby.Replayed, data.WasReplica)
-                : null,
+            NeedsAttention = IsPaused,
+            Position = isAtEnd ? new CopyLogPosition(data.Database, data.Timeline, standby.Replayed, data.WasReplica) : null,
         };
     }
 }

@@ -10,6 +10,8 @@ internal sealed class PostgresPrograms(PostgresSettings settings, DataDirectory 
 {
     private const string DebianRoot = "/usr/lib/postgresql";
 
+    private static readonly TimeSpan ReadTimeout = TimeSpan.FromSeconds(30);
+
     private readonly ProgramAccount _account = new(settings.User, group: null, environment: null);
     private readonly ControlGroup? _cgroup = ControlGroup.Find(hold.Record.Group);
     private int _lastPipe;
@@ -19,14 +21,43 @@ internal sealed class PostgresPrograms(PostgresSettings settings, DataDirectory 
     public SpawnRequest CreateRequest(string program, IEnumerable<string> arguments, Dictionary<string, string>? environment = null) => new(
         _account.Wrap([Find(program), .. arguments]), "/", ProgramEnvironment.Build(environment, hold.MarkerVariable), Group: _cgroup);
 
+    /// <summary>Returns the request for a <c>psql</c> that reads statements from its input, and continues after an error.</summary>
+    public SpawnRequest CreateSessionRequest(Dictionary<string, string> connection) => CreateRequest(
+        "psql", ["-XAtqw"], new(AddSessionOptions(connection, "-c lock_timeout=2s -c log_statement=none")) { ["LC_ALL"] = "C" });
+
     /// <summary>Runs a program to its end and returns its output.</summary>
     /// <exception cref="ResourceException">The program has failed or timed out. The message quotes its error.</exception>
-    public async Task<string> RunAsync(
+    public Task<string> RunAsync(
         string program, IEnumerable<string> arguments, Dictionary<string, string> environment, TimeSpan timeout,
-        CancellationToken cancellationToken, Action<string>? onOutput = null)
+        CancellationToken cancellationToken, Action<string>? onOutput = null) =>
+        RunAsync(program, CreateRequest(program, arguments, new(environment) { ["LC_ALL"] = "C" }), timeout, onOutput, cancellationToken);
+
+    /// <summary>Runs a shell command in the data directory, as the server runs its <c>archive_command</c>.</summary>
+    /// <exception cref="ResourceException">The command has failed or timed out.</exception>
+    public Task<string> RunArchiveCommandAsync(string command, TimeSpan timeout, CancellationToken cancellationToken)
+    {
+        var request = CreateRequest("postgres", []) with { Command = _account.Wrap(["/bin/sh", "-c", command]), Directory = data.Path };
+        return RunAsync("archive_command", request, timeout, null, cancellationToken);
+    }
+
+    /// <summary>Returns the value that the configuration files give a setting. The server need not run.</summary>
+    /// <exception cref="ResourceException">The files have an error.</exception>
+    public async Task<string> ReadSettingAsync(string name, CancellationToken cancellationToken)
+    {
+        string[] arguments = ["-C", name, "-D", data.Path, "-c", $"config_file={settings.MainFile}", "-c", $"data_directory={data.Path}"];
+        return (await RunAsync("postgres", arguments, [], ReadTimeout, cancellationToken)).Split('\n') is [.., var value, _] ? value : "";
+    }
+
+    /// <summary>Returns the lines of <c>pg_controldata</c> by their labels.</summary>
+    public async Task<Dictionary<string, string>> ReadControlFileAsync(CancellationToken cancellationToken) =>
+        (await RunAsync("pg_controldata", ["-D", data.Path], [], ReadTimeout, cancellationToken)).Split('\n')
+        .Select(static line => line.Split(':', 2, StringSplitOptions.TrimEntries)).Where(static parts => parts.Length == 2)
+        .DistinctBy(static parts => parts[0]).ToDictionary(static parts => parts[0], static parts => parts[1]);
+
+    private async Task<string> RunAsync(
+        string program, SpawnRequest request, TimeSpan timeout, Action<string>? onOutput, CancellationToken cancellationToken)
     {
         cancellationToken.ThrowIfCancellationRequested();
-        var request = CreateRequest(program, arguments, new(environment) { ["LC_ALL"] = "C" });
         using var pipe = hold.OpenCommandOutput(
             string.Create(CultureInfo.InvariantCulture, $"{program}-{Interlocked.Increment(ref _lastPipe)}"));
         pipe.OnOutput = onOutput;
@@ -46,12 +77,7 @@ internal sealed class PostgresPrograms(PostgresSettings settings, DataDirectory 
     public async Task<string[][]> QueryAsync(
         Dictionary<string, string> connection, IEnumerable<string> statements, TimeSpan timeout, CancellationToken cancellationToken)
     {
-        var environment = new Dictionary<string, string>(connection)
-        {
-            ["PGDATABASE"] = "postgres",
-            ["PGOPTIONS"] = "-c synchronous_commit=local -c client_min_messages=error -c statement_timeout=0 -c search_path=pg_catalog "
-                + connection.GetValueOrDefault("PGOPTIONS"),
-        };
+        var environment = AddSessionOptions(connection, "-c synchronous_commit=local");
         string[] arguments = ["-XAtqw", "-v", "ON_ERROR_STOP=1", .. statements.SelectMany(static statement => new[] { "-c", statement })];
         var output = await RunAsync("psql", arguments, environment, timeout, cancellationToken);
         return [.. output.Split('\n', StringSplitOptions.RemoveEmptyEntries).Select(static line => line.Split('|'))];
@@ -72,6 +98,13 @@ internal sealed class PostgresPrograms(PostgresSettings settings, DataDirectory 
             ?? throw new ResourceException(
                 $"PostgreSQL's {program} is not installed in {places[0]}. Install the package postgresql, or set bin to its directory");
     }
+
+    private static Dictionary<string, string> AddSessionOptions(Dictionary<string, string> connection, string options) => new(connection)
+    {
+        ["PGDATABASE"] = "postgres",
+        ["PGOPTIONS"] = "-c client_min_messages=error -c statement_timeout=0 -c search_path=pg_catalog "
+            + $"{options} {connection.GetValueOrDefault("PGOPTIONS")}",
+    };
 
     private static bool IsVersion(string? text) => text is { Length: 1 or 2 or 3 } && text.All(char.IsAsciiDigit);
 }

@@ -6,7 +6,7 @@ using Membership.Linux;
 
 namespace Membership.Keeper.Postgres;
 
-/// <summary>The postmaster of one copy: starts it as a standby, signals it, queries it and stops it.</summary>
+/// <summary>The postmaster of one copy: starts it, signals it and stops it.</summary>
 [SuppressMessage("Design", "CA1001", Justification = "CloseOutput disposes of the output when the hold ends.")]
 internal sealed class PostgresServer(
     PostgresSettings settings, DataDirectory data, OwnedFiles files, PostgresPrograms programs, HoldContext hold, ChildProcesses children)
@@ -16,14 +16,21 @@ internal sealed class PostgresServer(
     private const int SocketDirectoryLine = 4;
     private const int StatusLine = 7;
 
-    private static readonly TimeSpan QueryTimeout = TimeSpan.FromSeconds(5);
-
     private readonly ControlGroup? _cgroup = ControlGroup.Find(hold.Record.Group);
     private readonly Lock _gate = new();
     private ServiceOutput? _output;
     private ProcessKey? _process;
     private bool _isKilled;
     private string _lastError = "";
+
+    public ServerConnection Connection => field ??= new ServerConnection(settings.Port, GetSocketDirectory, programs, children, hold.Time);
+
+    /// <summary>The server runs with higher <see cref="StandbyLimits"/> than its configuration files give.</summary>
+    public bool HasRaisedLimits { get; private set; }
+
+    /// <summary>The server reads <see cref="DataDirectory.ManagedFile"/>. One that an earlier release has started does not.</summary>
+    public bool ReadsManagedFile =>
+        !IsRunning || files.Read(data.GetPath("postmaster.opts"))?.Contains(DataDirectory.ManagedFile, StringComparison.Ordinal) == true;
 
     /// <summary>Completes when a postmaster that this keeper has started exits.</summary>
     public Task Exited { get; private set; } = new TaskCompletionSource().Task;
@@ -34,9 +41,12 @@ internal sealed class PostgresServer(
     public bool IsRunning => _process is { } process && ProcessEntry.Read(process.Id) is { IsZombie: false } entry && entry.Key == process;
 
     /// <summary>The postmaster accepts connections, so its data is consistent.</summary>
-    public bool IsReady =>
-        IsRunning && ReadLockFile() is { Length: > StatusLine } lines && lines[0] == Format(_process?.Id)
-            && lines[StatusLine].Trim() == "ready";
+    public bool IsReady => Status == "ready";
+
+    public bool IsShuttingDown => Status == "stopping";
+
+    private string Status =>
+        IsRunning && ReadLockFile() is { Length: > StatusLine } lines && lines[0] == Format(_process?.Id) ? lines[StatusLine].Trim() : "";
 
     /// <summary>The last fatal error in the server's output, as a suffix for a message.</summary>
     public string ErrorSuffix
@@ -53,44 +63,41 @@ internal sealed class PostgresServer(
     {
         if (ReadLockFile() is not [var line, ..] || !int.TryParse(line, CultureInfo.InvariantCulture, out var id)
             || ProcessEntry.Read(id) is not { IsZombie: false } entry
-            || FileCalls.ReadLink($"/proc/{line}/cwd") != FileCalls.ResolvePath(data.Path))
+            || !WorksInDataDirectory(line))
             return false;
         OpenOutput();
         (_process, Exited) = (entry.Key, new TaskCompletionSource().Task);
         return true;
     }
 
-    /// <summary>Starts the server as a standby, and waits until it accepts connections.</summary>
-    /// <exception cref="ResourceException">The server has exited.</exception>
-    public async Task StartAsync(CancellationToken cancellationToken)
+    /// <summary>Starts the server, and waits until it handles signals or has exited. It may then recover for hours.</summary>
+    /// <param name="asPrimary">Only for data that has just been promoted, or that no cluster has opened yet.</param>
+    /// <exception cref="ResourceException">The server cannot be started.</exception>
+    public async Task LaunchAsync(bool asPrimary, CancellationToken cancellationToken)
     {
-        Launch();
-        while (!IsReady)
-        {
-            if (Exited.IsCompleted)
-            {
-                await StopAsync(TimeSpan.Zero);
-                throw new ResourceException($"PostgreSQL does not start{ErrorSuffix}");
-            }
-
-            await Task.Delay(PollInterval, hold.Time, cancellationToken);
-        }
-    }
-
-    /// <summary>Starts the server as a standby.</summary>
-    public void Launch()
-    {
-        data.PrepareForStart();
+        var raised = asPrimary ? [] : await new StandbyLimits(programs).ListRaisedAsync(cancellationToken);
+        if (raised.Count > 0) hold.Log($"starting with {string.Join(", ", raised)}, as the WAL requires of a standby");
+        await CreateStatisticsDirectoryAsync(cancellationToken);
+        data.PrepareForStart(asPrimary);
         var request = programs.CreateRequest(
-            "postgres", ["-D", data.Path, .. ListFixedSettings().SelectMany(static each => new[] { "-c", each })]);
+            "postgres", ["-D", data.Path, .. ListFixedSettings().Concat(raised).SelectMany(static each => new[] { "-c", each })]);
         var pipe = OpenOutput();
+        Connection.Close();
         lock (_gate)
         {
             if (_isKilled) throw new ResourceException("the lease expired before PostgreSQL could be started");
-            _lastError = "";
+            (_lastError, HasRaisedLimits) = ("", raised.Count > 0);
             (_process, Exited) = children.Start(request with { Output = pipe.Path });
         }
+
+        // The postmaster enters its directory after it has set up its signals. An earlier reload would kill it.
+        while (IsRunning && !WorksInDataDirectory(Format(_process?.Id))) await Task.Delay(PollInterval, hold.Time, cancellationToken);
     }
+
+    /// <summary>Returns the WAL segment that the server replays or waits for. Null if it does not recover, or does not show that.</summary>
+    public string? FindReplayedSegment() => ProcessEntry.EnumerateAll().Where(entry => entry.Parent == _process?.Id)
+        .Select(static entry => ReadTitle(entry.Key.Id).Split([' ', '\0']))
+        .Where(static words => words.Contains("startup")).SelectMany(static words => words).FirstOrDefault(LogPositions.IsSegment);
 
     public void Signal(int signal) => ProcessFamily.Signal(_process is { } process ? [process] : [], signal);
 
@@ -98,6 +105,7 @@ internal sealed class PostgresServer(
     public async Task StopAsync(TimeSpan timeout)
     {
         if (!IsRunning) Find();
+        Connection.Close();
         var family = new ProcessFamily(hold.MarkerVariable, _process, _cgroup, hold.Time);
         Signal(ProcessCalls.SignalInterrupt);
         await hold.Time.PollUntilAsync(() => !IsRunning, PollInterval, timeout, CancellationToken.None);
@@ -123,37 +131,44 @@ internal sealed class PostgresServer(
         _output = null;
     }
 
-    /// <summary>Runs statements as the superuser. Their commits wait for no secondary unless they ask to.</summary>
-    public Task<string[][]> QueryAsync(IEnumerable<string> statements, CancellationToken cancellationToken) =>
-        QueryAsync(statements, [], QueryTimeout, cancellationToken);
+    private string GetSocketDirectory() =>
+        ReadLockFile() is { Length: > SocketDirectoryLine } lines && lines[SocketDirectoryLine] is [_, ..] directory
+            ? directory
+            : throw new ResourceException("PostgreSQL has no Unix socket; check unix_socket_directories");
 
-    /// <inheritdoc cref="QueryAsync(IEnumerable{string}, CancellationToken)"/>
-    public Task<string[][]> QueryAsync(
-        IEnumerable<string> statements, Dictionary<string, string> environment, TimeSpan timeout, CancellationToken cancellationToken)
+    private bool WorksInDataDirectory(string process) => FileCalls.ReadLink($"/proc/{process}/cwd") == FileCalls.ResolvePath(data.Path);
+
+    /// <summary>Up to version 14, Debian puts this directory below /run, and only its own tools create it.</summary>
+    private async Task CreateStatisticsDirectoryAsync(CancellationToken cancellationToken)
     {
-        if (ReadLockFile() is not { Length: > SocketDirectoryLine } lines || lines[SocketDirectoryLine].Length == 0)
-            throw new ResourceException("PostgreSQL has no Unix socket; check unix_socket_directories");
-        var connection = new Dictionary<string, string>(environment)
+        if (LogPositions.Parse(data.Version ?? "") >= 15) return;
+        var directory = await programs.ReadSettingAsync("stats_temp_directory", cancellationToken);
+        if (directory is ['/', ..]) files.CreateDirectory(directory);
+    }
+
+    private static string ReadTitle(int process)
+    {
+        try
         {
-            ["PGHOST"] = lines[SocketDirectoryLine],
-            ["PGPORT"] = Format(settings.Port),
-        };
-        connection.TryAdd("PGAPPNAME", "membership-keeper");
-        return programs.QueryAsync(connection, statements, timeout, cancellationToken);
+            return File.ReadAllText($"/proc/{Format(process)}/cmdline");
+        }
+        catch (IOException)
+        {
+            return "";   // The process has ended.
+        }
     }
 
     /// <summary>The settings on which the promise about data depends. No file overrides the command line.</summary>
     private IEnumerable<string> ListFixedSettings() =>
     [
-        .. settings.Config is { } config ? [$"config_file={config}"] : Array.Empty<string>(),
+        $"config_file={data.GetPath(DataDirectory.ManagedFile)}",
         $"data_directory={data.Path}", $"port={Format(settings.Port)}", $"listen_addresses={settings.Listen}",
         "fsync=on", "full_page_writes=on", "wal_log_hints=on", "hot_standby=on",
 
         // Each of these could end the replay before the last acknowledged write.
         "restore_command=", "recovery_target=", "recovery_target_lsn=", "recovery_target_name=", "recovery_target_time=",
         "recovery_target_xid=", "recovery_target_timeline=latest", "recovery_min_apply_delay=0",
-        $"max_slot_wal_keep_size={Format(settings.MaxRetainedWalMb)}MB", "wal_retrieve_retry_interval=500ms",
-        "wal_receiver_status_interval=1s", "wal_receiver_timeout=10s", "wal_sender_timeout=10s",
+        "wal_retrieve_retry_interval=500ms", "wal_receiver_status_interval=1s", "wal_receiver_timeout=10s", "wal_sender_timeout=10s",
     ];
 
     private ResourceOutputPipe OpenOutput()

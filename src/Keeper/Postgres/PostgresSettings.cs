@@ -1,3 +1,4 @@
+using System.Text.Json.Serialization;
 using Membership.Keeper.Resources;
 
 namespace Membership.Keeper.Postgres;
@@ -13,6 +14,8 @@ namespace Membership.Keeper.Postgres;
 /// <param name="MaxStallMs">A secondary that holds commits up for this long leaves the in-sync set.</param>
 /// <param name="MaxRetainedWalMb">The most WAL that the primary keeps for an absent secondary.</param>
 /// <param name="CheckTimeoutMs">The copy has failed if it answers no query for this long.</param>
+/// <param name="MaxCopyRateKb">The most kibibytes per second of a full copy; 0 for no limit.</param>
+/// <param name="StateId">The id of the daemon's state directory, which the daemon adds; 0 if it is not known.</param>
 internal sealed record PostgresSettings(
     string Data,
     string ReplicationUser,
@@ -25,9 +28,15 @@ internal sealed record PostgresSettings(
     string Listen = "*",
     int MaxStallMs = 5000,
     long MaxRetainedWalMb = 4096,
-    int CheckTimeoutMs = 30_000)
+    int CheckTimeoutMs = 30_000,
+    long MaxCopyRateKb = 0,
+    ulong StateId = 0)
 {
     private static readonly SettingsReader Reader = new("postgresql");
+
+    /// <summary>The administrator's <c>postgresql.conf</c>.</summary>
+    [JsonIgnore]
+    public string MainFile => Config ?? Path.Join(Data, "postgresql.conf");
 
     /// <exception cref="ResourceException">The settings are invalid. The message describes the first error.</exception>
     public static PostgresSettings Parse(string text)

@@ -1,45 +1,6 @@
-using System.Globalization;
 using Membership.KeeperContract;
 
 namespace Membership.Keeper.Postgres;
-
-/// <summary>One reading of a primary's WAL senders.</summary>
-/// <param name="Flushed">The end of the primary's flushed WAL.</param>
-/// <param name="Secondaries">The end of the flushed WAL of each streaming secondary.</param>
-/// <param name="WaitingSessions">The application names of the keeper's own sessions that wait for secondaries.</param>
-internal sealed record SenderSnapshot(
-    ulong Flushed, Dictionary<CopyReference, ulong> Secondaries, HashSet<string> WaitingSessions, bool HasLostSlot)
-{
-    /// <summary>Returns no rows on a standby.</summary>
-    public const string Query = $"""
-        select * from (
-          select 'waiting', application_name, 0 from pg_stat_activity
-            where wait_event = 'SyncRep' and starts_with(application_name, '{ReplicationNames.Prefix}')
-          union all select 'primary', '', case when pg_is_in_recovery() then 0 else pg_current_wal_flush_lsn() - '0/0' end
-          union all select 'sender', application_name, flush_lsn - '0/0' from pg_stat_replication
-            where state = 'streaming' and flush_lsn is not null
-          union all select 'lost', '', 0 from pg_replication_slots
-            where wal_status = 'lost' and starts_with(slot_name, '{ReplicationNames.Prefix}')
-        ) facts where not pg_is_in_recovery()
-        """;
-
-    /// <summary>Returns null if the rows are those of a standby.</summary>
-    public static SenderSnapshot? Parse(string[][] rows)
-    {
-        if (Array.Find(rows, static row => row is ["primary", _, _]) is not { } primary) return null;
-        Dictionary<CopyReference, ulong> secondaries = [];
-        foreach (var row in rows.Where(static row => row is ["sender", _, _]))
-        {
-            if (ReplicationNames.Parse(row[1]) is { } copy) secondaries[copy] = ParsePosition(row[2]);
-        }
-
-        return new SenderSnapshot(
-            ParsePosition(primary[2]), secondaries, [.. rows.Where(static row => row is ["waiting", _, _]).Select(static row => row[1])],
-            rows.Any(static row => row is ["lost", _, _]));
-    }
-
-    public static ulong ParsePosition(string text) => ulong.TryParse(text, CultureInfo.InvariantCulture, out var position) ? position : 0;
-}
 
 /// <summary>Judges from successive readings which secondaries keep up with the primary.</summary>
 /// <param name="maxStall">A secondary that has not flushed a position within this time holds commits up.</param>

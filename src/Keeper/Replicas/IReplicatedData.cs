@@ -28,7 +28,8 @@ internal interface IReplicatedData
     Task ClaimAsync(ulong branch, CancellationToken cancellationToken);
 
     /// <inheritdoc cref="CopyAction.Promote"/>
-    Task PromoteAsync(ulong identity, CancellationToken cancellationToken);
+    /// <param name="report">Reports why the promotion takes long.</param>
+    Task PromoteAsync(ulong identity, Action<CopyObservation> report, CancellationToken cancellationToken);
 
     /// <inheritdoc cref="CopyAction.WaitFor"/>
     Task WaitForAsync(CopyWaitSet waitSet, CancellationToken cancellationToken);

@@ -14,6 +14,7 @@ internal sealed class ReplicatedCopy : IResource, IRoleCopy
 {
     private static readonly TimeSpan FirstRetryDelay = TimeSpan.FromMilliseconds(250);
     private static readonly TimeSpan RetryDelayMax = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan RetryObservationInterval = TimeSpan.FromSeconds(1);
 
     private readonly HoldContext _hold;
     private readonly IReplicatedData _data;
@@ -217,9 +218,20 @@ internal sealed class ReplicatedCopy : IResource, IRoleCopy
             // The daemon repeats an order as soon as it has ended. A primary must not pause for long, because commits may be waiting.
             if (role is not null || _failingOrder != (order.Action, order.RoleHold)) _retryDelay = FirstRetryDelay;
             _failingOrder = (order.Action, order.RoleHold);
-            _status.Publish(await _data.ObserveAsync(cancellationToken));
-            await Task.Delay(_retryDelay, _hold.Time, cancellationToken);
+            await ObserveUntilRetryAsync(cancellationToken);
             _retryDelay = _retryDelay * 2 < RetryDelayMax ? _retryDelay * 2 : RetryDelayMax;
+        }
+    }
+
+    /// <summary>A secondary may begin to follow by itself, which ends a long delay.</summary>
+    private async Task ObserveUntilRetryAsync(CancellationToken cancellationToken)
+    {
+        for (var left = _retryDelay; left > TimeSpan.Zero; left -= RetryObservationInterval)
+        {
+            var observation = await _data.ObserveAsync(cancellationToken);
+            _status.Publish(observation);
+            if (observation.Activity == CopyActivity.Following && left < _retryDelay) return;
+            await Task.Delay(left < RetryObservationInterval ? left : RetryObservationInterval, _hold.Time, cancellationToken);
         }
     }
 
@@ -228,7 +240,7 @@ internal sealed class ReplicatedCopy : IResource, IRoleCopy
         switch (order)
         {
             case { Action: CopyAction.Promote, Copy: { } own } when !role.Opened.Task.IsCompleted:
-                await _data.PromoteAsync(own.Identity, cancellationToken);
+                await _data.PromoteAsync(own.Identity, _status.Publish, cancellationToken);
                 _status.Update(status => status with { RoleHold = role.Id, IsPromoted = true, FollowedHold = 0 });
                 break;
             case { Action: CopyAction.WaitFor, WaitSet: { } waitSet }:

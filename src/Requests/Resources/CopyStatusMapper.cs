@@ -33,7 +33,7 @@ public static class CopyStatusMapper
     public static string FormatPosition(CopyReport? report) => report switch
     {
         { State: CopyState.Empty } => "no data",
-        { Position: { Database: not 0 } at } =>
+        { State: not CopyState.Primary, Position: { Database: not 0 } at } =>
             string.Create(CultureInfo.InvariantCulture, $"timeline {at.Timeline} at {at.Offset >> 32:X}/{at.Offset & uint.MaxValue:X}"),
         _ => "",
     };

@@ -9,9 +9,10 @@ internal static class PostgresSettingsReader
     public static readonly string[] Keys =
     [
         "data", "config", "bin", "user", "port", "listen", "replication", "max_stall", "max_retained_wal", "check_timeout", "min_in_sync",
-        "async",
+        "async", "max_copy_rate",
     ];
 
+    private const long Kibibyte = 1 << 10;
     private const long Mebibyte = 1 << 20;
     private const int RoleLengthMax = 63;
 
@@ -35,6 +36,8 @@ internal static class PostgresSettingsReader
         if (map.Find("max_retained_wal") is not null)
             settings["max_retained_wal_mb"] =
                 map.ReadSize("max_retained_wal", 32 * Mebibyte, Mebibyte * Mebibyte, DefaultRetainedBytes) / Mebibyte;
+        if (map.Find("max_copy_rate") is not null)
+            settings["max_copy_rate_kb"] = map.ReadSize("max_copy_rate", 32 * Kibibyte, 1024 * Mebibyte, 1024 * Mebibyte) / Kibibyte;
         return settings;
     }
 

@@ -32,11 +32,73 @@ public class SenderMonitorTests
     {
         var snapshot = SenderSnapshot.Parse(
         [
-            ["primary", "", "900"], ["sender", "membership_2_b2", "800"], ["sender", "pg_basebackup", "900"],
-            ["sender", "membership_nobody", "900"], ["sender", "membership_x_1", "900"],
-        ]);
+            ["primary", "", "900", "on"], ["sender", "membership_2_b2", "800", "membership_2 10.0.0.2"],
+            ["sender", "pg_basebackup", "900", " 10.0.0.9"], ["sender", "membership_nobody", "900", " 10.0.0.9"],
+            ["sender", "membership_x_1", "900", " 10.0.0.9"],
+        ], []);
 
         Assert.Equal([KeyValuePair.Create(Second, 800UL)], snapshot?.Secondaries.ToList());
+    }
+
+    [Theory]
+    [InlineData(" 10.0.0.2")]
+    [InlineData("membership_2 10.0.0.9")]
+    public void Standby_with_the_name_of_a_copy_but_another_slot_or_address_is_an_impostor(string slotAndAddress)
+    {
+        Dictionary<string, string> none = [];
+        var snapshot = SenderSnapshot.Parse(
+            [["primary", "", "900", "on"], ["sender", "membership_2_b2", "900", slotAndAddress]],
+            [new ClusterNodeState(2, "n2", true, none, none, ["10.0.0.2"])]);
+
+        Assert.NotNull(snapshot);
+        Assert.Empty(snapshot.Secondaries);
+        Assert.Equal(Second, Assert.Single(snapshot.Impostors).Key);
+    }
+
+    [Fact]
+    public void Copy_stays_untrusted_for_a_while_after_an_impostor_has_gone()
+    {
+        var proofs = new ProofMonitor(static _ => { }, _clock);
+        proofs.Observe(CreateSnapshot(900, 900) with { Impostors = new() { [Second] = "10.0.0.9" } }, [Second]);
+        Assert.Equal([Second], proofs.Unproved);
+
+        proofs.OnWaitSetApplied([]);
+        proofs.Observe(CreateSnapshot(900, 900), []);
+        Assert.Contains("10.0.0.9", proofs.Problem, StringComparison.Ordinal);
+        Assert.False(proofs.IsTrusted(Second));
+
+        _clock.Advance(TimeSpan.FromMinutes(1));
+        proofs.Observe(CreateSnapshot(900, 900), []);
+        Assert.True(proofs.IsTrusted(Second));
+    }
+
+    [Fact]
+    public void Copy_that_has_less_than_it_confirmed_loses_its_proof()
+    {
+        var proofs = new ProofMonitor(static _ => { }, _clock);
+        proofs.Observe(CreateSnapshot(900, 900), [Second]);
+        Assert.Empty(proofs.Unproved);
+
+        proofs.Observe(CreateSnapshot(900, 500), [Second]);
+
+        Assert.Equal([Second], proofs.Unproved);
+    }
+
+    [Fact]
+    public void Commit_that_a_secondary_does_not_confirm_is_reported_and_is_not_secured()
+    {
+        var (commits, waitSet) = (new CommitMonitor(MaxStall, _clock), new CopyWaitSet([Second], false));
+        commits.OnCommitted(1000);
+        _clock.Advance(MaxStall);
+        commits.Observe(CreateSnapshot(1000, 900), waitSet);
+        Assert.Null(commits.Blockage);
+
+        _clock.Advance(MaxStall);
+        commits.Observe(CreateSnapshot(1000, 900), waitSet);
+        Assert.Equal(("commits wait for the copy on node 2, which does not confirm them", 0UL), (commits.Blockage, commits.Secured));
+
+        commits.Observe(CreateSnapshot(1000, 1000), waitSet);
+        Assert.Equal((null, 1000UL), (commits.Blockage, commits.Secured));
     }
 
     [Fact]
@@ -75,5 +137,7 @@ public class SenderMonitorTests
     }
 
     private List<CopyConnection> Read(ulong primary, ulong secondary, params CopyReference[] waitSet) =>
-        _monitor.Judge(new SenderSnapshot(primary, new() { [Second] = secondary }, [], HasLostSlot: false), waitSet);
+        _monitor.Judge(CreateSnapshot(primary, secondary), waitSet);
+
+    private static SenderSnapshot CreateSnapshot(ulong primary, ulong secondary) => new(primary, new() { [Second] = secondary });
 }

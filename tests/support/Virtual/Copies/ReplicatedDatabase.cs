@@ -13,6 +13,7 @@ public sealed class ReplicatedDatabase
     private readonly SimulatedCluster _world;
     private readonly SeededRandom _random;
     private readonly Dictionary<ulong, List<long>> _acknowledgedByBranch = [];
+    private readonly Dictionary<ulong, (ulong Latest, ulong Durable)> _recordedOffsetsByBranch = [];
     private long _lastWrite;
     private ulong _lastIdentity;
 
@@ -61,6 +62,9 @@ public sealed class ReplicatedDatabase
 
     internal void OnStep() => StepCount++;
 
+    /// <summary>Returns the offset in a durable record of the branch: the last but one that was recorded.</summary>
+    internal int GetRecordedOffset(ulong branch) => (int)_recordedOffsetsByBranch.GetValueOrDefault(branch).Durable;
+
     /// <summary>A branch that an operator begins without <c>--lose-writes</c> must keep the writes that any disk still has.</summary>
     internal void OnClaim(VirtualCopy copy, ulong branch)
     {
@@ -95,6 +99,8 @@ public sealed class ReplicatedDatabase
         if (primary.Host.Node?.Resources is not { IsPrimary: true, Resources: [{ Replicas: { IsCurrent: true, Record: { } record } }, ..] }
             || record.Branch != primary.Data.Branch)
             return;
+        if (_recordedOffsetsByBranch.GetValueOrDefault(record.Branch).Latest is var latest && record.LogOffset > latest)
+            _recordedOffsetsByBranch[record.Branch] = (record.LogOffset, latest);
         foreach (var (node, identity) in record.InSync)
         {
             if (GetCopy(node).Data is var data && data.Identity == identity && data.Log.Count < acknowledgedCount)

@@ -12,6 +12,7 @@ namespace Membership.Virtual;
 internal sealed class VirtualCopy(ReplicatedDatabase database, SimulatedCluster world, SimulatedHost host)
 {
     private const long Millisecond = 1_000_000;
+    private const long PositionInterval = 3000 * Millisecond;
 
     private readonly Dictionary<CopyId, int> _flushed = [];   // the log length that each secondary has confirmed to this primary
     private ulong _copyStart;
@@ -38,6 +39,16 @@ internal sealed class VirtualCopy(ReplicatedDatabase database, SimulatedCluster 
         public CopyId? Verified { get; set; }
 
         public ulong FollowedStart { get; set; }
+
+        public bool IsCold { get; set; } = true;
+
+        /// <summary>The length of the primary's log when this copy began to follow it.</summary>
+        public int CatchUpGoal { get; set; }
+
+        /// <summary>A length of the log that the whole wait set has, and when it was taken.</summary>
+        public (int Length, long At) Secured { get; set; }
+
+        public CopyId[] Unproved { get; set; } = [];
     }
 
     public VirtualData Data { get; private set; } = new();
@@ -60,6 +71,9 @@ internal sealed class VirtualCopy(ReplicatedDatabase database, SimulatedCluster 
         Data = new VirtualData();
     }
 
+    /// <summary>Makes the keeper of a primary doubt its wait set, as after a change of the database's settings.</summary>
+    public void WithdrawProofs() => _memory.Unproved = [.. _memory.WaitSet?.Copies ?? []];
+
     public void Crash()
     {
         host.Keeper.SetRunningByHand(ReplicatedDatabase.Name, isRunning: false);
@@ -77,6 +91,8 @@ internal sealed class VirtualCopy(ReplicatedDatabase database, SimulatedCluster 
             Data.Log.Add(database.NextWrite());
             foreach (var secondary in ListStreaming()) Replicate(secondary);
             Acknowledge();
+            if (_memory.WaitSet is { } wait && world.Now - _memory.Secured.At >= PositionInterval)
+                _memory.Secured = (CountFlushedBy(wait), world.Now);
         }
 
         SendStatus();
@@ -104,6 +120,7 @@ internal sealed class VirtualCopy(ReplicatedDatabase database, SimulatedCluster 
                 (_promotedUnder, _upstream, _writtenWaitSet, _effectiveWaitSet, _memory.WaitSet) =
                     (promote.RoleStart, null, null, null, null);
                 _flushed.Clear();
+                _memory.Secured = default;
                 break;
             case CopyOrder.WaitFor wait when wait.RoleStart == RoleStart && IsPrimary:
                 ApplyWaitSet(wait);
@@ -124,7 +141,7 @@ internal sealed class VirtualCopy(ReplicatedDatabase database, SimulatedCluster 
     {
         database.CheckHasAllWrites(this, "opens");
         var isWider = _effectiveWaitSet is { } before && wait.Copies.Except(before.Copies).Any();
-        (_writtenWaitSet, _memory.WaitSet) = (wait, wait);
+        (_writtenWaitSet, _memory.WaitSet, _memory.Unproved) = (wait, wait, [.. _memory.Unproved.Intersect(wait.Copies)]);
         _waitSetEffectiveAt = world.Now + (isWider ? database.DrawDelay() : 0);
         if (!isWider) _effectiveWaitSet = wait;
         host.Keeper.CompleteStart(ReplicatedDatabase.Name, wait.RoleStart);
@@ -149,6 +166,7 @@ internal sealed class VirtualCopy(ReplicatedDatabase database, SimulatedCluster 
     {
         var primary = database.GetCopy(order.Primary);
         (_upstream, _memory.FollowedStart, _memory.IsCopying) = (null, order.RoleStart, false);
+        _memory.CatchUpGoal = primary.Data.Log.Count;
         var isOwnBranch = Data.Branch == order.Branch || Data.Branch == 0 || order.Permission == FollowPermission.Rebuild;
         if (!isOwnBranch || !CanReach(primary, order.RoleStart))
         {
@@ -196,8 +214,11 @@ internal sealed class VirtualCopy(ReplicatedDatabase database, SimulatedCluster 
     private void Acknowledge()
     {
         if (_effectiveWaitSet is not { } wait || (wait.Copies.Count == 0 && !wait.MayAcknowledgeAlone)) return;
-        database.OnAcknowledged(this, wait.Copies.Select(copy => _flushed.GetValueOrDefault(copy)).Append(Data.Log.Count).Min());
+        database.OnAcknowledged(this, CountFlushedBy(wait));
     }
+
+    private int CountFlushedBy(CopyOrder.WaitFor wait) =>
+        wait.Copies.Select(copy => _flushed.GetValueOrDefault(copy)).Append(Data.Log.Count).Min();
 
     private void Finish()
     {
@@ -233,11 +254,15 @@ internal sealed class VirtualCopy(ReplicatedDatabase database, SimulatedCluster 
             : IsStreaming ? CopyState.Following
             : Data.Branch == 0 ? CopyState.Empty
             : CopyState.Idle;
+        _memory.IsCold &= !IsPrimary && !(IsStreaming && Data.Log.Count >= _memory.CatchUpGoal);
+        var length = state switch { CopyState.Primary => _memory.Secured.Length, CopyState.Idle => Data.Log.Count, _ => (int?)null };
         var report = new CopyReport(ReplicatedDatabase.Name, _copyStart, state)
         {
             Identity = Data.Identity,
             Branch = Data.Branch,
             IsUsable = Data.Branch != 0,
+            Conditions = _memory.IsCold ? CopyConditions.Cold : CopyConditions.None,
+            Position = length is { } offset ? new CopyPosition(1, 1, (ulong)offset, WasReplica: false) : null,
         };
         ConnectedCopy[] connected = IsPrimary
             ? [.. ListStreaming().Select(static each => new ConnectedCopy(each.Host.Id, each.Data.Identity, true))]
@@ -249,6 +274,7 @@ internal sealed class VirtualCopy(ReplicatedDatabase database, SimulatedCluster 
             WaitSet = IsPrimary ? _memory.WaitSet : null,
             Verified = _memory.Verified,
             Connected = _lastSent.Status?.Connected is { } before && before.SequenceEqual(connected) ? before : connected,
+            Unproved = _memory.Unproved,
             FollowedStart = _memory.FollowedStart,
         };
         if (_lastSent == (status, session)) return;

@@ -42,6 +42,7 @@ internal sealed class CopyFaults(SimulatedCluster world, ReplicatedDatabase data
             () => copy.DisconnectedUntil = world.Now + (duration / 4),
             () => copy.DisconnectedUntil = world.Now + (duration / 40),
             copy.Crash,
+            primary.WithdrawProofs,
             () => host.SubmitOperatorCommand(new Operation.ResourceCommand(ReplicatedDatabase.Name, ResourceAction.Move, copy.Host.Id)),
             () => host.SubmitOperatorCommand(new Operation.Promote(ReplicatedDatabase.Name, copy.Host.Id, MayLoseWrites: false)),
             () => host.SubmitOperatorCommand(new Operation.Rebuild(ReplicatedDatabase.Name, copy.Host.Id)),
@@ -60,6 +61,7 @@ internal sealed class CopyFaults(SimulatedCluster world, ReplicatedDatabase data
         Action[] actions =
         [
             copy.Erase,
+            () => RestoreSnapshot(copy),
             () => LoseStateDirectory(host),
             () => LoseStateDirectory(copy.Host),
             () => ForceQuorum(host),
@@ -117,6 +119,17 @@ internal sealed class CopyFaults(SimulatedCluster world, ReplicatedDatabase data
     {
         foreach (var host in world.Hosts) host.LosePower();
         foreach (var host in world.Hosts.Where(host => host != missing || host == copy)) PowerOn(host);
+    }
+
+    /// <summary>After a power cut, one copy gets back a snapshot from before the recorded offset, with the same identity.</summary>
+    private void RestoreSnapshot(VirtualCopy copy)
+    {
+        foreach (var host in world.Hosts) host.LosePower();
+        var (log, recorded) = (copy.Data.Log, database.GetRecordedOffset(copy.Data.Branch));
+        var length = recorded == 0 ? log.Count : Math.Min(log.Count, choose(recorded));
+        world.WriteTraceLine(copy.Host, $"its data is restored to {length} of {log.Count} writes");
+        log.RemoveRange(length, log.Count - length);
+        foreach (var host in world.Hosts) PowerOn(host);
     }
 
     private static void Restart(SimulatedHost host)

@@ -5,6 +5,8 @@ namespace Membership.EndToEnd.Databases;
 /// <summary>The faults that a PostgreSQL cluster must survive. Each one is injected, endured while clients write, and repaired.</summary>
 internal sealed class PostgresFaults(PostgresCluster cluster)
 {
+    private const string Psql = "runuser -u postgres -- psql -XAtq -c";
+
     /// <summary>Each fault by its name. Its argument is the node that it hits.</summary>
     public IReadOnlyList<(string Name, Func<string, Task> Run)> All =>
     [
@@ -21,6 +23,11 @@ internal sealed class PostgresFaults(PostgresCluster cluster)
         ("killed postmaster", node => Hosts.RunAsync(node, $"kill -KILL $(head -n 1 {DataDirectory}/postmaster.pid)")),
         ("killed keeper", node => Hosts.RunAsync(node, "pkill -KILL -f 'membership-[k]eeper(.dll)? '")),
         ("return of an outdated copy", ReturnOutdatedAsync),
+        ("killed backend", node => Hosts.RunAsync(
+            node, $"kill -KILL $({Psql} \"select pid from pg_stat_activity where backend_type = 'checkpointer'\")")),
+        ("reset of all settings", node => Hosts.RunAsync(node, $"{Psql} 'alter system reset all' -c 'select pg_reload_conf()'")),
+        ("changed wait set", _ => ChangeWaitSetAsync()),
+        ("changed replication password", _ => ChangePasswordAsync()),
     ];
 
     private DocumentationTestHosts Hosts => cluster.Hosts;
@@ -78,6 +85,20 @@ internal sealed class PostgresFaults(PostgresCluster cluster)
         await cluster.PowerOnAsync(node);
         await Hosts.RunAsync(node, "(mbr resource list || true) | grep '^ *db .* blocked'", isRepeated: true);
         await cluster.PowerOnAsync(GetPeer(node));
+    }
+
+    private async Task ChangeWaitSetAsync()
+    {
+        var primary = await cluster.WaitForSyncAsync();
+        await Hosts.RunAsync(primary, $"{Psql} \"alter system set synchronous_standby_names = ''\" -c 'select pg_reload_conf()'");
+        await Hosts.RunAsync(primary, $"{Psql} 'select sync_state from pg_stat_replication' | grep -x sync", isRepeated: true);
+    }
+
+    private async Task ChangePasswordAsync()
+    {
+        var primary = await cluster.WaitForSyncAsync();
+        await Hosts.RunAsync(
+            primary, $"{Psql} \"alter role replicator password 'other'\" -c 'select pg_terminate_backend(pid) from pg_stat_replication'");
     }
 
     private Task<string> AddRulesAsync(string node, string rules) =>

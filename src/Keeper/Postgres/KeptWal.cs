@@ -1,0 +1,98 @@
+using System.Diagnostics.CodeAnalysis;
+using System.Globalization;
+
+namespace Membership.Keeper.Postgres;
+
+/// <summary>Saves the WAL that a rewind or a full copy would discard, and archives the segments that a former primary had not.</summary>
+[SuppressMessage("Design", "CA1001", Justification = "The cancellation token source has no timer.")]
+internal sealed class KeptWal(
+    string copyName, DataDirectory data, OwnedFiles files, PostgresPrograms programs, Action<string> log, TimeProvider time)
+{
+    private const string ReadySuffix = ".ready";
+    private const string RewoundPrefix = "rewound-";
+    private const int RewindsKept = 3;
+
+    private static readonly TimeSpan ArchiveTimeout = TimeSpan.FromMinutes(5);
+    private static readonly TimeSpan RetryDelay = TimeSpan.FromSeconds(10);
+
+    private readonly CancellationTokenSource _ended = new();
+    private Task _archiving = Task.CompletedTask;
+
+    /// <summary>Why segments are missing from the archive, or empty.</summary>
+    public string Problem { get; private set; } = "";
+
+    /// <summary>It lies in the account's home directory, because a rewind deletes what the primary's data directory lacks.</summary>
+    private string Home => Path.Join(files.Home, $"membership-wal-{copyName}");
+
+    private string Unarchived => Path.Join(Home, "unarchived");
+
+    /// <summary>A standby archives nothing, so these segments would leave a gap in the archive.</summary>
+    public void KeepUnarchived()
+    {
+        var ready = files.List(data.GetPath("pg_wal/archive_status"))
+            .Where(static name => name.EndsWith(ReadySuffix, StringComparison.Ordinal)).Select(static name => name[..^ReadySuffix.Length]);
+        Keep([.. ready.Where(name => files.Exists(data.GetPath($"pg_wal/{name}")))], Unarchived);
+    }
+
+    /// <summary>Keeps the segments with the writes that the new primary lacks. No client was told that those were committed.</summary>
+    public void KeepDiverged(ulong fork, ulong end, ulong segmentBytes)
+    {
+        if (end <= fork) return;
+        var target = string.Create(CultureInfo.InvariantCulture, $"{Home}/{RewoundPrefix}{time.GetUtcNow():yyyyMMdd-HHmmss}");
+        var diverged = data.Segments
+            .Where(name => LogPositions.GetStart(name, segmentBytes) is var at && at < end && at + segmentBytes > fork);
+        Keep([.. diverged], target);
+        log($"{end - fork} bytes of WAL that the primary does not have are kept in {target}");
+        var earlier = files.List(Home).Where(static name => name.StartsWith(RewoundPrefix, StringComparison.Ordinal));
+        foreach (var name in earlier.Order(StringComparer.Ordinal).SkipLast(RewindsKept)) files.DeleteDirectory(Path.Join(Home, name));
+    }
+
+    /// <summary>Begins to archive the kept segments, unless that is in progress.</summary>
+    public void ArchiveInBackground()
+    {
+        if (!_archiving.IsCompleted) return;
+        var names = files.List(Unarchived).Where(static name => !name.EndsWith(".new", StringComparison.Ordinal));
+        if (names.Order(StringComparer.Ordinal).ToList() is [_, ..] waiting) _archiving = ArchiveAsync(waiting);
+        else Problem = "";
+    }
+
+    public async Task EndAsync()
+    {
+        await _ended.CancelAsync();
+        await _archiving;
+    }
+
+    private void Keep(List<string> names, string target)
+    {
+        if (names.Count > 0) files.CreateDirectory(target);
+        foreach (var name in names) files.Copy(data.GetPath($"pg_wal/{name}"), Path.Join(target, name));
+    }
+
+    private async Task ArchiveAsync(List<string> names)
+    {
+        try
+        {
+            var command = await programs.ReadSettingAsync("archive_command", _ended.Token);
+            if (command is "" or "(disabled)") throw new ResourceException("archive_command is not set");
+            foreach (var name in names)
+            {
+                var path = Path.Join(Unarchived, name);
+                var parts = command.Split("%%").Select(part => part.Replace("%p", path, StringComparison.Ordinal)
+                    .Replace("%f", name, StringComparison.Ordinal));
+                await programs.RunArchiveCommandAsync(string.Join('%', parts), ArchiveTimeout, _ended.Token);
+                files.Delete(path);
+            }
+
+            log($"archived {names.Count} WAL files of its time as the primary");
+        }
+        catch (OperationCanceledException)
+        {
+            // The hold has ended. The next one continues.
+        }
+        catch (Exception e) when (e is ResourceException or IOException or UnauthorizedAccessException)
+        {
+            Problem = $"the WAL archive lacks the files in {Unarchived}: {e.Message}";
+            await Task.Delay(RetryDelay, time, _ended.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
+    }
+}

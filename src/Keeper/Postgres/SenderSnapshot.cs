@@ -1,0 +1,58 @@
+using Membership.KeeperContract;
+
+namespace Membership.Keeper.Postgres;
+
+/// <summary>One reading of a primary and its WAL senders.</summary>
+/// <param name="Flushed">The end of the primary's flushed WAL.</param>
+/// <param name="Secondaries">The end of the flushed WAL of each streaming secondary.</param>
+internal sealed record SenderSnapshot(ulong Flushed, Dictionary<CopyReference, ulong> Secondaries)
+{
+    /// <summary>Returns no rows on a standby.</summary>
+    public const string Query = $"""
+        select * from (
+          select 'waiting', application_name, 0, '' from pg_stat_activity
+            where wait_event = 'SyncRep' and starts_with(application_name, '{ReplicationNames.Prefix}')
+          union all select 'primary', current_setting('synchronous_standby_names'),
+            case when pg_is_in_recovery() then 0 else pg_current_wal_flush_lsn() - '0/0' end, current_setting('synchronous_commit')
+          union all select 'sender', application_name, case when state = 'streaming' then flush_lsn - '0/0' end,
+              concat(slot_name, ' ', host(client_addr))
+            from pg_stat_replication left join pg_replication_slots on active_pid = pid
+            where state in ('catchup', 'streaming') and flush_lsn is not null
+        ) facts where not pg_is_in_recovery()
+        """;
+
+    /// <summary>The value of <c>synchronous_standby_names</c> that is in effect.</summary>
+    public string StandbyNames { get; init; } = "";
+
+    /// <summary>The value of <c>synchronous_commit</c> that a new session gets.</summary>
+    public string CommitLevel { get; init; } = "on";
+
+    /// <summary>The application names of the keeper's own sessions that wait for secondaries.</summary>
+    public HashSet<string> WaitingSessions { get; init; } = [];
+
+    /// <summary>The addresses of the standbys that use a copy's name, but not its slot or its node's address.</summary>
+    public Dictionary<CopyReference, string> Impostors { get; init; } = [];
+
+    /// <summary>Returns null if the rows are those of a standby.</summary>
+    /// <param name="peers">The other nodes that have a copy. The address of a node that is not listed is not checked.</param>
+    public static SenderSnapshot? Parse(string[][] rows, IReadOnlyList<ClusterNodeState> peers)
+    {
+        if (Array.Find(rows, static row => row is ["primary", _, _, _]) is not { } primary) return null;
+        var snapshot = new SenderSnapshot(LogPositions.Parse(primary[2]), [])
+        {
+            StandbyNames = primary[1],
+            CommitLevel = primary[3],
+            WaitingSessions = [.. rows.Where(static row => row is ["waiting", _, _, _]).Select(static row => row[1])],
+        };
+        foreach (var row in rows.Where(static row => row is ["sender", _, _, _]))
+        {
+            if (ReplicationNames.Parse(row[1]) is not { } copy || row[3].Split(' ') is not [var slot, var address]) continue;
+            var addresses = peers.FirstOrDefault(peer => peer.Id == copy.Node)?.Addresses;
+            var isElsewhere = addresses is [_, ..] && addresses.All(each => each.Split('%')[0] != address);
+            if (isElsewhere || slot != ReplicationNames.GetSlot(copy.Node)) snapshot.Impostors[copy] = address;
+            else if (row[2].Length > 0) snapshot.Secondaries[copy] = LogPositions.Parse(row[2]);
+        }
+
+        return snapshot;
+    }
+}

@@ -1,0 +1,75 @@
+using Membership.Links;
+using Membership.Quorum;
+
+namespace Membership.Failover.Tests;
+
+/// <summary>Tests that a copy which was started anew is promoted for its content, and not for its identity alone.</summary>
+public sealed class ColdCopyTests
+{
+    private const ulong Recorded = 100;
+
+    private static readonly NodeId First = new(1), Second = new(2);
+
+    [Theory]
+    [InlineData(200, 200, null)]
+    [InlineData(201, 200, null)]
+    [InlineData(199, 200, PromotionObstacle.Behind)]
+    [InlineData(200, null, PromotionObstacle.Recovering)]
+    [InlineData(null, 200, PromotionObstacle.Recovering)]
+    public void Cold_copy_is_compared_with_the_other_in_sync_copy(int? own, int? other, PromotionObstacle? expected) =>
+        Assert.Equal(expected, CreateSet(Report(First, own), Started(Report(Second, other))).FindObstacle(First));
+
+    [Theory]
+    [InlineData(99, PromotionObstacle.Behind)]
+    [InlineData(100, null)]
+    public void Cold_copy_without_its_peer_is_compared_with_the_recorded_offset(int own, PromotionObstacle? expected) =>
+        Assert.Equal(expected, CreateSet(Report(First, own), new ReplicaCopy(Second, false, false, null)).FindObstacle(First));
+
+    [Fact]
+    public void Cold_copy_waits_for_a_peer_that_is_starting_but_not_for_one_that_is_stopped()
+    {
+        Assert.Equal(PromotionObstacle.Recovering, CreateSet(Report(First, 200), Started(null)).FindObstacle(First));
+        Assert.Null(CreateSet(Report(First, 200), Started(null) with { IsStarted = false }).FindObstacle(First));
+    }
+
+    [Fact]
+    public void Cold_copy_ignores_a_peer_that_has_failed_or_is_not_in_sync()
+    {
+        Assert.Null(CreateSet(Report(First, 200), Started(Report(Second, null) with { State = CopyState.Failed })).FindObstacle(First));
+        Assert.Null(CreateSet(Report(First, 200), Started(Report(Second, 900) with { Identity = 77 })).FindObstacle(First));
+    }
+
+    [Fact]
+    public void Copy_that_has_been_streaming_takes_over_without_waiting_for_the_former_primary()
+    {
+        var warm = Report(First, null) with { Conditions = CopyConditions.None };
+
+        Assert.Null(CreateSet(warm, Started(Report(Second, null))).FindObstacle(First));
+    }
+
+    [Fact]
+    public void Conditions_survive_the_wire_format()
+    {
+        CopyReport[] reports = [Report(First, 5) with { Conditions = CopyConditions.Cold | CopyConditions.NeedsAttention }];
+        var writer = new StateWriter();
+        CopyReport.WriteAll(writer, reports);
+        var reader = new StateReader(writer.ToArray());
+
+        Assert.Equal(reports, CopyReport.ReadAll(ref reader));
+    }
+
+    private static CopyReport Report(NodeId node, int? offset) => new("db", 1, CopyState.Idle)
+    {
+        Identity = node.Value,
+        Branch = 1,
+        IsUsable = true,
+        Conditions = CopyConditions.Cold,
+        Position = offset is { } end ? new CopyPosition(1, 1, (ulong)end, false) : null,
+    };
+
+    private static ReplicaCopy Started(CopyReport? report) => new(Second, true, false, report) { IsStarted = true };
+
+    private static ReplicaSet CreateSet(CopyReport own, ReplicaCopy other) => new(
+        new ResourceSpec("db", "postgresql", "{}") { Replication = new() }, [Started(own) with { Node = First }, other],
+        new InSyncRecord(1, [new(First, 1), new(Second, 2)], [First, Second], []).WithLogOffset(Recorded), IsCurrent: true);
+}
