@@ -9,6 +9,7 @@ internal sealed class KeptWal(
     string copyName, DataDirectory data, OwnedFiles files, PostgresPrograms programs, Action<string> log, TimeProvider time)
 {
     private const string ReadySuffix = ".ready";
+    private const string UnarchivedName = "unarchived";
     private const string RewoundPrefix = "rewound-";
     private const int RewindsKept = 3;
 
@@ -21,28 +22,30 @@ internal sealed class KeptWal(
     /// <summary>Why segments are missing from the archive, or empty.</summary>
     public string Problem { get; private set; } = "";
 
-    /// <summary>It lies in the account's home directory, because a rewind deletes what the primary's data directory lacks.</summary>
-    private string Home => Path.Join(files.Home, $"membership-wal-{copyName}");
+    /// <summary>It lies outside the data directory, because a rewind deletes there what the primary lacks.</summary>
+    private string Home => files.Exists(InAccountHome) ? InAccountHome : $"{data.Path}.membership-wal";
 
-    private string Unarchived => Path.Join(Home, "unarchived");
+    private string InAccountHome => Path.Join(files.Home, $"membership-wal-{copyName}");
+
+    private string Unarchived => Path.Join(Home, UnarchivedName);
 
     /// <summary>A standby archives nothing, so these segments would leave a gap in the archive.</summary>
     public void KeepUnarchived()
     {
         var ready = files.List(data.GetPath("pg_wal/archive_status"))
             .Where(static name => name.EndsWith(ReadySuffix, StringComparison.Ordinal)).Select(static name => name[..^ReadySuffix.Length]);
-        Keep([.. ready.Where(name => files.Exists(data.GetPath($"pg_wal/{name}")))], Unarchived);
+        Keep([.. ready.Where(name => files.Exists(data.GetPath($"pg_wal/{name}")))], UnarchivedName);
     }
 
     /// <summary>Keeps the segments with the writes that the new primary lacks. No client was told that those were committed.</summary>
     public void KeepDiverged(ulong fork, ulong end, ulong segmentBytes)
     {
         if (end <= fork) return;
-        var target = string.Create(CultureInfo.InvariantCulture, $"{Home}/{RewoundPrefix}{time.GetUtcNow():yyyyMMdd-HHmmss}");
+        var target = string.Create(CultureInfo.InvariantCulture, $"{RewoundPrefix}{time.GetUtcNow():yyyyMMdd-HHmmss}");
         var diverged = data.Segments
             .Where(name => LogPositions.GetStart(name, segmentBytes) is var at && at < end && at + segmentBytes > fork);
         Keep([.. diverged], target);
-        log($"{end - fork} bytes of WAL that the primary does not have are kept in {target}");
+        log($"{end - fork} bytes of WAL that the primary does not have are kept in {Home}/{target}");
         var earlier = files.List(Home).Where(static name => name.StartsWith(RewoundPrefix, StringComparison.Ordinal));
         foreach (var name in earlier.Order(StringComparer.Ordinal).SkipLast(RewindsKept)) files.DeleteDirectory(Path.Join(Home, name));
     }
@@ -64,8 +67,17 @@ internal sealed class KeptWal(
 
     private void Keep(List<string> names, string target)
     {
-        if (names.Count > 0) files.CreateDirectory(target);
-        foreach (var name in names) files.Copy(data.GetPath($"pg_wal/{name}"), Path.Join(target, name));
+        if (names.Count == 0) return;
+        try
+        {
+            files.CreateDirectory(Path.Join(Home, target));
+        }
+        catch (UnauthorizedAccessException)
+        {
+            files.CreateDirectory(Path.Join(InAccountHome, target));
+        }
+
+        foreach (var name in names) files.Copy(data.GetPath($"pg_wal/{name}"), Path.Join(Home, target, name));
     }
 
     private async Task ArchiveAsync(List<string> names)

@@ -30,6 +30,7 @@ internal sealed class PeerAccess(PostgresSettings settings, OwnedFiles files, Po
     private Task _granting = Task.CompletedTask;
     private (string Password, string Verifier)? _granted;
     private bool _hasCheckpoint;
+    private bool _hasReloaded;
 
     /// <summary>Why the secondaries cannot connect, or empty.</summary>
     public string Problem { get; private set; } = "";
@@ -44,9 +45,10 @@ internal sealed class PeerAccess(PostgresSettings settings, OwnedFiles files, Po
         try
         {
             var password = SecretFile.Read(settings.SecretFile);
+            var isGranted = hasSlots == "t" && _hasCheckpoint && _granted == (password, verifier);
+            if (!isGranted) _granting = GrantAsync(peers, password);
             WriteAccessRules(string.Join('|', path), peers);
-            if (hasSlots == "t" && _hasCheckpoint && _granted == (password, verifier)) Problem = "";
-            else _granting = GrantAsync(peers, password);
+            if (isGranted) Problem = "";
         }
         catch (Exception e) when (e is ResourceException or IOException or UnauthorizedAccessException)
         {
@@ -141,6 +143,7 @@ internal sealed class PeerAccess(PostgresSettings settings, OwnedFiles files, Po
         var isChanged = files.Write(path, string.Join('\n', [BlockStart, .. rules, BlockEnd, .. lines]));
 
         // The previous keeper may have died between writing and reloading.
-        if (isChanged || _granted is null) server.Signal(ProcessCalls.SignalHangUp);
+        if (isChanged || !_hasReloaded) server.Signal(ProcessCalls.SignalHangUp);
+        _hasReloaded = true;
     }
 }

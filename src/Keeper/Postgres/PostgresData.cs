@@ -145,12 +145,12 @@ internal sealed class PostgresData(HoldContext hold, ChildProcesses children, Fu
     public async Task DemoteAsync(TimeSpan timeout)
     {
         if (Primary is { } primary) await primary.EndAsync();
-        var wasPrimary = Primary is not null;
+        var (wasPrimary, isHung) = (Primary is not null, Observer.HasGivenUp);
         Primary = null;
-        await StopServerAsync(Observer.HasGivenUp ? TimeSpan.Zero : timeout);
+        await StopServerAsync(isHung ? TimeSpan.Zero : timeout);
         try
         {
-            if (wasPrimary && !Data.IsEmpty) Data.RequireStandby();
+            if (wasPrimary && !isHung && !Data.IsEmpty) Data.RequireStandby();
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {

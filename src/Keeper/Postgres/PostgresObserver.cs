@@ -79,7 +79,9 @@ internal sealed class PostgresObserver(
     public async Task<CopyObservation> ObserveServerAsync(Func<PostgresPrimary> getPrimary, CancellationToken cancellationToken)
     {
         var wasPrimary = _lastAnswer is { Activity: CopyActivity.Primary };
-        if (!server.IsReady && !wasPrimary && !server.IsShuttingDown) return ObserveRecovery();
+
+        // A cold copy without a position is waited for. Any other that cannot be promoted calls for an operator.
+        if (!server.IsReady && !wasPrimary && !server.IsShuttingDown) return ObserveRecovery() with { IsCold = true };
         string? error = null;
         try
         {

@@ -64,6 +64,7 @@ public sealed class PostgresTests(ITestOutputHelper output)
         await cluster.WaitForWritesAsync("n1");
         await cluster.PowerOnAsync("n2");
         await hosts.RunAsync("n1", "(mbr status || true) | grep 'mbr resource rebuild db n2'", isRepeated: true);
+        await hosts.RunAsync("n2", "pg_isready", isRepeated: true);
         Assert.Contains("only on n2", await cluster.QueryAsync("n2", "select * from orders"), StringComparison.Ordinal);
 
         foreach (var block in page.Where(static block => block.Section == "Rebuild a diverged copy")) await hosts.RunBlockAsync(block);
