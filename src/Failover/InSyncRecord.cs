@@ -1,4 +1,3 @@
-using System.Globalization;
 using Membership.Links;
 using Membership.Quorum;
 using Membership.Replication;
@@ -22,8 +21,6 @@ namespace Membership.Failover;
 public sealed record InSyncRecord(
     ulong Branch, IReadOnlyList<CopyId> InSync, IReadOnlyList<NodeId> Authors, IReadOnlyList<RecordVoters> Voters)
 {
-    private const string LogOffsetName = "log-offset";
-
     /// <summary>The position at which the record was ordered.</summary>
     public LogPosition Version { get; init; }
 
@@ -33,16 +30,11 @@ public sealed record InSyncRecord(
     /// <summary>The witness's grant to the view that wrote the record, or an earlier one.</summary>
     public WitnessGrantId WitnessGrant { get; init; }
 
-    /// <summary>The durable attributes of an OCF agent, in the order of their names. Of a database, <see cref="LogOffset"/>.</summary>
+    /// <summary>The durable attributes of an OCF agent, in the order of their names.</summary>
     public IReadOnlyList<NodeAttribute> Attributes { get; init; } = [];
 
     /// <summary>An offset in the database's log that every in-sync copy has reached; 0 if none was recorded.</summary>
-    /// <remarks>It is stored as an attribute, which earlier protocol versions preserve.</remarks>
-    public ulong LogOffset =>
-        Attributes is [var only] && ulong.TryParse(only.Value, CultureInfo.InvariantCulture, out var offset) ? offset : 0;
-
-    public InSyncRecord WithLogOffset(ulong offset) =>
-        this with { Attributes = [NodeAttribute.Create(LogOffsetName, offset.ToString(CultureInfo.InvariantCulture))] };
+    public ulong LogOffset { get; init; }
 
     public bool IsNewerThan(InSyncRecord? other) =>
         other is null || Branch > other.Branch || (Branch == other.Branch && Version.IsAfter(other.Version));
@@ -52,6 +44,7 @@ public sealed record InSyncRecord(
     public bool Equals(InSyncRecord? other) =>
         other is not null
         && (Branch, Version, RoleStart, WitnessGrant) == (other.Branch, other.Version, other.RoleStart, other.WitnessGrant)
+        && LogOffset == other.LogOffset
         && InSync.SequenceEqual(other.InSync) && Authors.SequenceEqual(other.Authors) && Voters.SequenceEqual(other.Voters)
         && Attributes.SequenceEqual(other.Attributes);
 
@@ -65,6 +58,13 @@ public sealed record InSyncRecord(
         {
             writer.WriteNodeId(copy.Node);
             writer.WriteUInt64(copy.Identity);
+        }
+
+        // A record always has voters, so a count of 0 announces the offset. Protocol version 4 records none.
+        if (LogOffset != 0)
+        {
+            writer.WriteUInt16(0);
+            writer.WriteUInt64(LogOffset);
         }
 
         writer.WriteUInt16((ushort)Voters.Count);
@@ -81,11 +81,14 @@ public sealed record InSyncRecord(
         var branch = reader.ReadUInt64();
         var inSync = new CopyId[reader.ReadCount(sizeof(ushort) + sizeof(ulong))];
         for (var i = 0; i < inSync.Length; i++) inSync[i] = new CopyId(reader.ReadNodeId(), reader.ReadUInt64());
-        var voters = new RecordVoters[reader.ReadCount(sizeof(ulong))];
+        var count = reader.ReadCount(sizeof(ulong));
+        var logOffset = count == 0 ? reader.ReadUInt64() : 0;
+        var voters = new RecordVoters[logOffset == 0 ? count : reader.ReadCount(sizeof(ulong))];
         for (var i = 0; i < voters.Length; i++) voters[i] = RecordVoters.Read(ref reader);
         if (voters.Length == 0) reader.MarkFailed();
         return new InSyncRecord(branch, inSync, reader.ReadNodeIds(), voters)
         {
+            LogOffset = logOffset,
             Version = reader.ReadPosition(),
             RoleStart = reader.ReadUInt64(),
             WitnessGrant = WitnessGrantId.Read(ref reader),

@@ -34,6 +34,6 @@ public static class ProtocolFeatures
     /// <summary>The end of a lease suspends instances, and fencing and promotion wait for the grace.</summary>
     public const uint Grace = ProtocolVersions.V5;
 
-    /// <summary>Reports of copies carry their conditions, so that a restarted copy is promoted only if it is not behind.</summary>
+    /// <summary>Reports of copies carry conditions and records an offset, so that a restored copy is not promoted.</summary>
     public const uint CopyConditions = ProtocolVersions.V5;
 }

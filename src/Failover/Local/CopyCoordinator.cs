@@ -102,7 +102,12 @@ internal sealed class CopyCoordinator(ReplicaContext context, KeeperTracker keep
     /// <summary>The next view may have a later version, in which a cold copy must not pass for one that needs no comparison.</summary>
     private CopyReport AdaptToProtocolVersion(CopyReport report) => context.ProtocolVersion >= ProtocolFeatures.CopyConditions
         ? report
-        : report with { Conditions = CopyConditions.None, IsUsable = report.IsUsable && (context.IsLive || !report.IsCold) };
+        : report with
+        {
+            Conditions = CopyConditions.None,
+            IsUsable = report.IsUsable && (context.IsLive || !report.IsCold),
+            Position = report is { State: CopyState.Primary, Position.Database: not 0 } ? null : report.Position,
+        };
 
     private (RecordWriter Writer, DurableAttributes Attributes) GetRecord(string name)
     {

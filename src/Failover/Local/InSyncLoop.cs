@@ -41,7 +41,7 @@ internal sealed class InSyncLoop(NodeId self, RecordWriter writer, CopyChannel c
         var authors = record.InSync.Concat(joining is { } next ? [next] : []).Select(static each => each.Node).Distinct().Order();
         var settled = writer.WithCurrentVoters(record with { Authors = [.. authors] });
         if (set.FindCopy(self)?.Report is { State: CopyState.Primary, Position: { Database: not 0 } at } && at.Offset > record.LogOffset)
-            settled = settled.WithLogOffset(at.Offset);
+            settled = settled with { LogOffset = at.Offset };
         if (settled != record) writer.Propose(settled, effects);
     }
 

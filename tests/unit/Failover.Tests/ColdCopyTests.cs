@@ -71,5 +71,5 @@ public sealed class ColdCopyTests
 
     private static ReplicaSet CreateSet(CopyReport own, ReplicaCopy other) => new(
         new ResourceSpec("db", "postgresql", "{}") { Replication = new() }, [Started(own) with { Node = First }, other],
-        new InSyncRecord(1, [new(First, 1), new(Second, 2)], [First, Second], []).WithLogOffset(Recorded), IsCurrent: true);
+        new InSyncRecord(1, [new(First, 1), new(Second, 2)], [First, Second], []) { LogOffset = Recorded }, IsCurrent: true);
 }
