@@ -40,7 +40,7 @@ public sealed partial class ContainerTests(ITestOutputHelper output)
         await hosts.RunAsync("n2", "mbr resource show wiki | grep running; busybox wget -qO- http://10.0.0.2/", isRepeated: true);
         await hosts.RunAsync("n2", $"server=$({Server} -o); mbr resource release wiki; test $server = $({Server} -o)");
         await AssertKilledServerIsRestartedAsync(hosts, "n2", "container wiki exited with code 137");
-        await AssertLeaseExpiryKillsTheServerAsync(hosts, "n2", successor: "n1");
+        await AssertLeaseExpiryEndsTheServiceAsync(hosts, "n2", successor: "n1");
 
         hosts.Network.SetAllLinksPlugged(2, plugged: true);
         await MoveToAsync(hosts, "n2");
@@ -74,7 +74,7 @@ public sealed partial class ContainerTests(ITestOutputHelper output)
         await hosts.RunAsync("n1", $"pgrep -x sleep; kill -9 $({Keeper})", isRepeated: true);   // A new keeper scans at once.
         await hosts.RunAsync("n3", "(mbr status --json || true) | grep resource-beside", isRepeated: true);
         await hosts.RunAsync("n1", "kill $(pgrep -x systemd-nspawn)");
-        await AssertLeaseExpiryKillsTheServerAsync(hosts, "n2", successor: "n1");
+        await AssertLeaseExpiryEndsTheServiceAsync(hosts, "n2", successor: "n1");
     }
 
     [PackagedHostFact("containers")]
@@ -158,12 +158,15 @@ public sealed partial class ContainerTests(ITestOutputHelper output)
         await WaitForPageAsync(hosts, node);
     }
 
-    private static async Task AssertLeaseExpiryKillsTheServerAsync(DocumentationTestHosts hosts, string node, string successor)
+    private static async Task AssertLeaseExpiryEndsTheServiceAsync(DocumentationTestHosts hosts, string node, string successor)
     {
         hosts.Network.SetAllLinksPlugged(hosts.GetHostNumber(node), plugged: false);
 
         await WaitForPageAsync(hosts, successor);
-        await hosts.RunAsync(node, $"if {Server}; then exit 1; fi");
+
+        // The server is frozen for the grace if it can be, and is killed after that.
+        await hosts.RunAsync(node, "if timeout 2 busybox wget -qO- http://127.0.0.1/; then exit 1; fi");
+        await hosts.RunAsync(node, $"if {Server}; then exit 1; fi", isRepeated: true);
     }
 
     /// <summary>Moves the container to a node that is rejoining the cluster.</summary>
