@@ -8,7 +8,7 @@
 
 system_parts=(owners python-faults cluster fencing diagnosis migration routers pacemaker corosync browser agents containers databases
     balancer install upgrade package native network-recipes guests guest-storage guest-nfs guest-drbd guest-drbd-witness
-    guest-drbd-procedures guest-gfs2 guest-ocfs2 guest-serial-ipvs rpm distributed-lock host-names scale)
+    guest-drbd-procedures guest-drbd-settings guest-gfs2 guest-ocfs2 guest-serial-ipvs rpm distributed-lock host-names scale)
 
 # A part selects the tests whose full name contains one of these strings.
 declare -A system_filters=(
@@ -158,6 +158,9 @@ system_guest-drbd-witness() { tests/system/Guests/run.sh drbd-witness; }
 
 # The manual's repairs of a failed disk and of a split brain, and its container on DRBD.
 system_guest-drbd-procedures() { tests/system/Guests/run.sh drbd-procedures; }
+
+# DRBD after a live change of its protocol, with options that differ, and with unrelated data.
+system_guest-drbd-settings() { tests/system/Guests/run.sh drbd-settings; }
 
 # Cluster file systems on the kernel's lock manager.
 system_guest-gfs2() { tests/system/Guests/run.sh gfs2; }

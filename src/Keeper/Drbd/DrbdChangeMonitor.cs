@@ -21,13 +21,14 @@ internal sealed class DrbdChangeMonitor(TimeProvider time, string path = "/proc/
         await time.PollUntilAsync(() => ReadStates() != _marked, ReadInterval, interval, cancellationToken);
     }
 
-    /// <summary>Returns the connection state, the roles and the disk states of all devices, or null if the module is not loaded.</summary>
+    /// <summary>Returns the line of each device with its states and its protocol, or null if the module is not loaded.</summary>
     private string? ReadStates()
     {
         try
         {
             return string.Join(
-                ' ', File.ReadAllText(path).Split(' ', '\n').Where(static word => word.Split(':') is ["cs" or "ro" or "ds", _]));
+                ' ', File.ReadAllText(path).Split(' ', '\n')
+                    .Where(static word => word.Split(':') is ["cs" or "ro" or "ds", _] or ["A" or "B" or "C"]));
         }
         catch (FileNotFoundException)
         {

@@ -12,16 +12,16 @@ internal sealed class DrbdCommands(string resource, MountCommandRunner runner)
 
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(60);
 
-    private List<DrbdVolume> _volumes = [];
+    /// <summary>This host's volumes, as of the last reading of the configuration.</summary>
+    public IReadOnlyList<DrbdVolume> Volumes { get; private set; } = [];
 
-    /// <summary>Reads the resource's configuration, and refuses it unless it is safe.</summary>
-    /// <exception cref="ResourceException">The message lists the lines to change.</exception>
-    public async Task RequireSafeConfigurationAsync(string keeperDirectory, CancellationToken cancellationToken)
+    /// <summary>Loads the kernel module, which brings no resource up, and checks its version.</summary>
+    /// <exception cref="ResourceException">The version is not supported.</exception>
+    public async Task RequireSupportedVersionAsync(CancellationToken cancellationToken)
     {
-        var file = await ReadConfigurationAsync(cancellationToken);
-        if (file.ListRequiredChanges(keeperDirectory) is { Count: > 0 } changes)
-            throw new ResourceException(
-                $"DRBD could lose acknowledged writes with its current settings. Change resource {resource} on both nodes: {string.Join(" ", changes)}");
+        // If this fails, the start of the resource fails too, with DRBD's own message.
+        if (!File.Exists(ModuleVersionPath) && MountCommandRunner.FindProgram("modprobe") is not null)
+            _ = await runner.RunAsync(["modprobe", "drbd"], Timeout, cancellationToken);
         if (File.Exists(ModuleVersionPath) && (await File.ReadAllTextAsync(ModuleVersionPath, cancellationToken)).Trim() is var version
             && !version.StartsWith("8.4", StringComparison.Ordinal))
             throw new ResourceException($"the kernel has DRBD {version}, and type drbd supports only DRBD 8.4, which is part of Linux");
@@ -32,7 +32,7 @@ internal sealed class DrbdCommands(string resource, MountCommandRunner runner)
         var dump = await runner.RunAsync(["drbdadm", "dump-xml", "all"], Timeout, cancellationToken);
         var file = DrbdResourceFile.Parse(dump.Output, resource)
             ?? throw new ResourceException($"cannot read DRBD's resource {resource}: {dump}");
-        _volumes = file.ListVolumes(Dns.GetHostName());
+        Volumes = file.ListVolumes(Dns.GetHostName());
         return file;
     }
 
@@ -42,11 +42,29 @@ internal sealed class DrbdCommands(string resource, MountCommandRunner runner)
         return result.IsSuccess ? DrbdState.Parse(result.Output) : throw new ResourceException($"cannot read DRBD's state: {result}");
     }
 
+    /// <summary>Returns the values that the kernel uses, by option. It has no network options while the resource stands alone.</summary>
+    public async Task<ILookup<string, string>> ReadLiveOptionsAsync(CancellationToken cancellationToken)
+    {
+        var result = await runner.RunAsync(["drbdsetup", "show", resource, "--show-defaults"], Timeout, cancellationToken);
+        if (!result.IsSuccess) throw new ResourceException($"cannot read DRBD's live settings: {result}");
+        return result.Output.Split('\n').Select(static line => line.Split(';')[0].Split([' ', '\t'], StringSplitOptions.RemoveEmptyEntries))
+            .Where(static words => words.Length == 2).ToLookup(static words => words[0], static words => words[1]);
+    }
+
+    /// <summary>Returns why DRBD ended the last connection, or null if it has logged no objection.</summary>
+    public async Task<DrbdRefusal?> FindRefusalAsync(CancellationToken cancellationToken)
+    {
+        var log = MountCommandRunner.FindProgram("dmesg") is null
+            ? null
+            : await runner.RunAsync(["dmesg", "--raw"], Timeout, cancellationToken);
+        return DrbdRefusal.Find(log?.Output ?? "", resource, Volumes.Select(static volume => volume.Minor));
+    }
+
     /// <summary>Returns a number that differs between devices whose metadata was created separately.</summary>
     public async Task<ulong> ReadIdentityAsync(CancellationToken cancellationToken)
     {
         var identity = 0UL;
-        foreach (var volume in _volumes)
+        foreach (var volume in Volumes)
         {
             var minor = volume.Minor.ToString(CultureInfo.InvariantCulture);
 

@@ -2,7 +2,7 @@ namespace Membership.Keeper.Drbd;
 
 /// <summary>Reconnects a DRBD resource that stands alone, and notices when DRBD itself refuses the peer.</summary>
 /// <remarks>DRBD reports a split brain only once, by dropping the connection. Afterwards both copies look healthy.</remarks>
-internal sealed class DrbdConnectionKeeper(DrbdCommands drbd, Action<string> log, TimeProvider time)
+internal sealed class DrbdConnectionKeeper(DrbdCommands drbd, DrbdSettingsGuard settings, Action<string> log, TimeProvider time)
 {
     /// <summary>One dropped connection may be an operator's <c>disconnect</c>.</summary>
     private const int RefusalsNeeded = 2;
@@ -12,22 +12,29 @@ internal sealed class DrbdConnectionKeeper(DrbdCommands drbd, Action<string> log
     private int _attempts;
     private long? _lastAttemptAt;
 
-    /// <summary>DRBD has dropped each of the last connections by itself.</summary>
-    public bool IsRefused { get; private set; }
+    /// <summary>Why DRBD has dropped the last connections by itself, or null.</summary>
+    public DrbdRefusal? Refusal { get; private set; }
 
-    public void Reset() => (_attempts, _lastAttemptAt, IsRefused) = (0, null, false);
+    public void Reset() => (_attempts, _lastAttemptAt, Refusal) = (0, null, null);
 
-    public async Task KeepUpAsync(DrbdState state)
+    public async Task KeepUpAsync(DrbdState state, CancellationToken cancellationToken)
     {
         if (state.IsPeerInSync || state.IsSyncTarget || state.Replication.Contains("SyncSource")) Reset();
-        if (!state.IsStandAlone) return;
-        if (_attempts >= RefusalsNeeded && !IsRefused) log("DRBD refuses its peer, probably after a split brain; see the kernel log");
-        IsRefused = _attempts >= RefusalsNeeded;
+        if (!state.IsStandAlone || IsWaitingForRebuild(state)) return;
+        if (_lastAttemptAt is { } last && time.GetElapsedTime(last) < ReconnectInterval) return;
+        if (_attempts >= RefusalsNeeded)
+        {
+            var refusal = await drbd.FindRefusalAsync(cancellationToken);
+            if (refusal is not null && refusal != Refusal) log(refusal.Text);
+            Refusal = refusal;
+            if (IsWaitingForRebuild(state)) return;
+        }
 
-        // The primary keeps listening, so that the secondary connects as soon as it has been rebuilt.
-        if ((IsRefused && !state.IsPrimary) || (_lastAttemptAt is { } last && time.GetElapsedTime(last) < ReconnectInterval)) return;
         _lastAttemptAt = time.GetTimestamp();
-        if (await drbd.TryAsync("connect") is { } error) log(error);
+        if (await drbd.TryAsync(["connect", .. settings.NetworkOverrides]) is { } error) log(error);
         else _attempts++;
     }
+
+    /// <summary>The primary keeps listening, so that the secondary connects as soon as it has been rebuilt.</summary>
+    private bool IsWaitingForRebuild(DrbdState state) => Refusal is { IsAboutData: true } && !state.IsPrimary;
 }

@@ -15,13 +15,14 @@ namespace Membership.Keeper.Drbd;
 internal sealed class DrbdData : IReplicatedData
 {
     private static readonly TimeSpan FollowPause = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan HandlerAllowance = TimeSpan.FromSeconds(2);
     private static readonly TimeSpan RetryInterval = TimeSpan.FromMilliseconds(250);
 
     private readonly HoldContext _hold;
-    private readonly string _keeperDirectory;
     private readonly Func<KeeperCommand.SetClusterState> _getCluster;
     private readonly DrbdCommands _drbd;
     private readonly FencePeerPermit _permit;
+    private readonly DrbdSettingsGuard _settings;
     private readonly DrbdConnectionKeeper _connection;
     private readonly DrbdChangeMonitor _changes;
     private ulong _identity;
@@ -29,25 +30,28 @@ internal sealed class DrbdData : IReplicatedData
     private string? _attachError;
     private bool _wasBroughtUp;
     private bool _isSteady;
+    private long? _frozenSince;
     private volatile bool _hasLeaseEnded;
 
     /// <exception cref="ResourceException">The settings are invalid.</exception>
     public DrbdData(HoldContext hold, string keeperDirectory, ChildProcesses children, Func<KeeperCommand.SetClusterState> getCluster)
     {
         var resource = DrbdSettings.Parse(hold.Record.Settings).Resource;
-        (_hold, _keeperDirectory, _getCluster) = (hold, keeperDirectory, getCluster);
+        (_hold, _getCluster) = (hold, getCluster);
         var runner = new MountCommandRunner(
             children, () => hold.OpenCommandOutput("drbd"), hold.MarkerVariable, ControlGroup.Find(hold.Record.Group), _hold.Time);
         _drbd = new DrbdCommands(resource, runner);
         _changes = new DrbdChangeMonitor(_hold.Time);
         _permit = new FencePeerPermit(keeperDirectory, resource);
-        _connection = new DrbdConnectionKeeper(_drbd, hold.Log, _hold.Time);
+        _settings = new DrbdSettingsGuard(_drbd, keeperDirectory, hold.Log, _hold.Time);
+        _connection = new DrbdConnectionKeeper(_drbd, _settings, hold.Log, _hold.Time);
         _wasBroughtUp = hold.Record.State is not HeldState.Starting;
     }
 
     public async Task StartAsync(CancellationToken cancellationToken)
     {
-        await _drbd.RequireSafeConfigurationAsync(_keeperDirectory, cancellationToken);
+        await _drbd.RequireSupportedVersionAsync(cancellationToken);
+        await _settings.RequireSafeFilesAsync(cancellationToken);
         _permit.Remove();
         _wasBroughtUp = true;
 
@@ -64,7 +68,8 @@ internal sealed class DrbdData : IReplicatedData
     {
         _changes.Mark();
         var state = await _drbd.ReadStateAsync(cancellationToken);
-        _isSteady = (state.IsUpToDate && state.IsPeerInSync && FindPeer() is not null) || state.Connection == "Connecting";
+        _isSteady = (state.IsUpToDate && state.IsPeerInSync && FindPeer() is not null)
+            || (state is { Connection: "Connecting", IsFrozen: false } && _connection.Refusal is null);
         if (state.Role is null && _attachError is null) throw new ResourceException("the DRBD resource was taken down outside the cluster");
         if (state.HasFailedDisk)
         {
@@ -75,14 +80,18 @@ internal sealed class DrbdData : IReplicatedData
 
         if (_identity == 0) (_identity, _attachError) = (await _drbd.ReadIdentityAsync(cancellationToken), null);
 
+        if (await _settings.CheckAsync(mayRepair: !_hold.Maintenance.IsSet, cancellationToken))
+            (state, _isSteady) = (await _drbd.ReadStateAsync(cancellationToken), false);
+        await ResumeAbandonedWritesAsync(state);
+
         // A closed primary must not connect, because the peer could be the old primary.
         var isClosed = _permit.HasRole && !state.IsPrimary;
-        if (!isClosed && !_hold.Maintenance.IsSet) await _connection.KeepUpAsync(state);
-        return DrbdObservations.Describe(state, isClosed && state.IsStandAlone, _connection.IsRefused, FindPeer()) with
-        {
-            Identity = _identity,
-            Branch = _claimedBranch,
-        };
+        if (!isClosed && !_hold.Maintenance.IsSet) await _connection.KeepUpAsync(state, cancellationToken);
+        var observation = DrbdObservations.Describe(
+            state, isClosed && state.IsStandAlone, _connection.Refusal, _settings.IsSynchronous ? FindPeer() : null);
+        if (_settings.Problem is [_, ..] problem && observation.Activity != CopyActivity.Diverged)
+            observation = observation with { NeedsAttention = true, Detail = problem };
+        return observation with { Identity = _identity, Branch = _claimedBranch };
     }
 
     public Task WaitForChangeAsync(CancellationToken cancellationToken) => _changes.WaitAsync(_isSteady, cancellationToken);
@@ -125,6 +134,8 @@ internal sealed class DrbdData : IReplicatedData
     /// <summary>The permit is gone by now, and DRBD ignores a handler that began before the current connection.</summary>
     public async Task VerifyAsync(CopyWaitSet waitSet, CopyReference copy, CancellationToken cancellationToken)
     {
+        await _settings.CheckAsync(mayRepair: !_hold.Maintenance.IsSet, cancellationToken);
+        if (!_settings.IsSynchronous) throw new ResourceException("DRBD does not wait for the peer with its live settings");
         if (await _drbd.ReadStateAsync(cancellationToken) is not { IsPrimary: true, IsUpToDate: true, IsPeerInSync: true })
             throw new ResourceException("the peer fell behind while it was joining the in-sync set");
     }
@@ -177,23 +188,38 @@ internal sealed class DrbdData : IReplicatedData
         if (state.HasFailedDisk)
         {
             // Existing metadata is kept, so that only the changed blocks are copied.
-            if (await _drbd.TryAsync("adjust") is not null)
-            {
-                await _drbd.RunAsync("down");
-                _attachError = "the metadata is being created";
-                await _drbd.RunAsync("create-md", "--force");
-                await _drbd.RunAsync("adjust");
-            }
-
+            if (await _drbd.TryAsync("adjust") is not null) await RecreateMetadataAsync();
             _identity = 0;
+        }
+        else if (_connection.Refusal is { Kind: DrbdRefusalKind.UnrelatedData })
+        {
+            // DRBD aborts this handshake before it looks at --discard-my-data.
+            await RecreateMetadataAsync();
         }
         else
         {
             if (!state.IsStandAlone) await _drbd.RunAsync("disconnect", "--force");
-            await _drbd.RunAsync("connect", "--discard-my-data");
+            await _drbd.RunAsync(["connect", "--discard-my-data", .. _settings.NetworkOverrides]);
         }
 
         _connection.Reset();
+    }
+
+    private async Task RecreateMetadataAsync()
+    {
+        await _drbd.RunAsync("down");
+        (_attachError, _identity) = ("the metadata is being created", 0);
+        await _drbd.RunAsync("create-md", "--force");
+        await _drbd.RunAsync("adjust");
+    }
+
+    /// <summary>Writes stay frozen for good if the handler has not answered, for example because <c>drbdadm</c> has timed it out.</summary>
+    private async Task ResumeAbandonedWritesAsync(DrbdState state)
+    {
+        var isDue = state is { IsPrimary: true, IsFrozen: true, IsConnected: false } && _permit.MayWriteAlone;
+        _frozenSince = isDue ? _frozenSince ?? _hold.Time.GetTimestamp() : null;
+        if (_frozenSince is not { } since || _hold.Time.GetElapsedTime(since) < HandlerAllowance) return;
+        _hold.Log(await _drbd.TryAsync("resume-io") ?? "resumed the writes, which the fence-peer handler had left frozen");
     }
 
     private uint? FindPeer() => CopyRegistry.ListPeers(_getCluster(), _hold.Record.Name) is [var peer] ? peer.Id : null;

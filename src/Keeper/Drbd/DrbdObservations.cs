@@ -8,20 +8,19 @@ internal static class DrbdObservations
     private const ulong BytesPerKib = 1024;
 
     /// <param name="isClosedPrimary">The copy has been chosen as the primary, and DRBD is promoted when it opens.</param>
-    /// <param name="isRefused">DRBD refuses the connection to the peer.</param>
-    /// <param name="peer">The id of the other node, if it is known.</param>
-    public static CopyObservation Describe(DrbdState state, bool isClosedPrimary, bool isRefused, uint? peer)
+    /// <param name="refusal">Why DRBD refuses the connection to the peer, or null.</param>
+    /// <param name="peer">The id of the other node, or null if it is not known or must not count as connected.</param>
+    public static CopyObservation Describe(DrbdState state, bool isClosedPrimary, DrbdRefusal? refusal, uint? peer)
     {
         var (activity, detail) = state switch
         {
-            _ when state.IsPrimary || isClosedPrimary => (CopyActivity.Primary, ""),
+            _ when state.IsPrimary || isClosedPrimary => (CopyActivity.Primary, refusal?.Text ?? ""),
             { IsSyncTarget: true } => (CopyActivity.Copying, "resynchronizing"),
-            { IsStandAlone: true } when isRefused =>
-                (CopyActivity.Diverged, "DRBD refuses the connection because of a split brain or unrelated data; see the kernel log"),
+            { IsStandAlone: true } when refusal is { IsAboutData: true } => (CopyActivity.Diverged, refusal.Text),
             _ when state.Disks.Contains("Inconsistent") => (CopyActivity.Empty, "the disk is Inconsistent"),
             { IsUpToDate: true, IsConnected: true, PeerRole: "Primary" } => (CopyActivity.Following, ""),
             { IsConnected: true } => (CopyActivity.Idle, ""),
-            _ => (CopyActivity.Idle, $"DRBD is not connected to its peer, and the disk is {state.Disks[0]}"),
+            _ => (CopyActivity.Idle, refusal?.Text ?? $"DRBD is not connected to its peer, and the disk is {state.Disks[0]}"),
         };
 
         // Only UpToDate counts. A disk that is merely Consistent may have missed writes without any call of the fence-peer handler.

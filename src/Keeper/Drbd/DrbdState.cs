@@ -14,6 +14,9 @@ internal sealed record DrbdState(
 {
     private const string UpToDate = "UpToDate";
 
+    /// <summary>Writes are suspended until the fence-peer handler has answered.</summary>
+    public bool IsFrozen { get; private init; }
+
     public bool IsPrimary => Role == "Primary";
 
     public bool IsConnected => Connection == "Connected";
@@ -42,7 +45,10 @@ internal sealed record DrbdState(
             Get("resource", "role").FirstOrDefault(), Get("connection", "connection").FirstOrDefault() ?? "StandAlone",
             Get("connection", "role").FirstOrDefault(), Get("device", "disk"), Get("peer-device", "peer-disk"),
             Get("peer-device", "replication"),
-            Sum("device", "size"), Sum("peer-device", "out-of-sync"));
+            Sum("device", "size"), Sum("peer-device", "out-of-sync"))
+        {
+            IsFrozen = Get("resource", "suspended").Exists(static causes => causes.Split(',').Contains("fencing")),
+        };
 
         List<string> Get(string kind, string field) =>
         [

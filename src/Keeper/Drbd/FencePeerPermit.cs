@@ -12,6 +12,9 @@ internal sealed class FencePeerPermit(string keeperDirectory, string resource)
     /// <summary>The copy has the primary role. DRBD may not know that yet, if it is disconnected and the primary is closed.</summary>
     public bool HasRole => File.Exists(_path);
 
+    /// <summary>The cluster has recorded that the peer must not be promoted.</summary>
+    public bool MayWriteAlone => HasRole && File.ReadAllText(_path).Trim() == Alone;
+
     /// <param name="mayWriteAlone">Writes go on without the peer. Otherwise they stay frozen while it is disconnected.</param>
     public void Set(bool mayWriteAlone)
     {

@@ -4,9 +4,6 @@ using System.Xml.Linq;
 
 namespace Membership.Settings.Drbd;
 
-/// <summary>Where one volume of a DRBD resource keeps its metadata on a host, as the arguments of <c>drbdmeta</c>.</summary>
-public sealed record DrbdVolume(int Minor, string MetadataDevice, string MetadataIndex);
-
 /// <summary>The configuration of one DRBD resource, as <c>drbdadm dump-xml</c> prints it.</summary>
 public sealed class DrbdResourceFile
 {
@@ -14,19 +11,6 @@ public sealed class DrbdResourceFile
 
     /// <summary>The keeper's directory under systemd, in which the handler looks unless it is given another.</summary>
     public const string DefaultKeeperDirectory = "/run/membership-keeper";
-
-    /// <summary>Options that have one safe value, with DRBD 8.4's default.</summary>
-    private static readonly (string Section, string Option, string Safe, string Default)[] Rules =
-    [
-        ("net", "protocol", "C", "C"),
-        ("disk", "fencing", "resource-and-stonith", "dont-care"),
-        ("net", "allow-two-primaries", "no", "no"),
-        ("net", "on-congestion", "block", "block"),
-        ("net", "after-sb-0pri", "disconnect", "disconnect"),
-        ("net", "after-sb-1pri", "disconnect", "disconnect"),
-        ("net", "after-sb-2pri", "disconnect", "disconnect"),
-        ("options", "auto-promote", "no", "no"),
-    ];
 
     private readonly XElement _resource;
     private readonly XElement? _common;
@@ -55,17 +39,19 @@ public sealed class DrbdResourceFile
         }
     }
 
+    /// <summary>Returns the options that lack their safe value.</summary>
+    public List<DrbdOption> ListUnsafeOptions() =>
+        [.. DrbdOption.Required.Where(option => !FindValues(option.Name).DefaultIfEmpty(option.Default).All(option.IsSafe))];
+
+    /// <summary>Returns the options that switch off flushes although a disk of the host has a volatile write cache.</summary>
+    public List<DrbdOption> ListSkippedFlushes(string host) =>
+        DrbdOption.ListSkippedFlushes(FindValues, ListVolumes(host));
+
     /// <summary>Returns the changes without which DRBD could lose an acknowledged write, as lines of its configuration.</summary>
     /// <param name="keeperDirectory">The directory in which the handler must look, or null if it is not known.</param>
     public List<string> ListRequiredChanges(string? keeperDirectory)
     {
-        List<string> changes =
-        [
-            .. from rule in Rules
-               where FindValues(rule.Option).DefaultIfEmpty(rule.Default)
-                   .Any(value => !value.Equals(rule.Safe, StringComparison.OrdinalIgnoreCase))
-               select $"{rule.Section} {{ {rule.Option} {rule.Safe}; }}",
-        ];
+        var changes = ListUnsafeOptions().ConvertAll(static option => option.Line);
         var handler = FindValues("fence-peer").FirstOrDefault()?.Split(' ', StringSplitOptions.RemoveEmptyEntries);
         var isOwnHandler = handler is [var program, .. var rest]
             && Path.GetFileName(program) == HandlerName
@@ -87,6 +73,7 @@ public sealed class DrbdResourceFile
            let isInternal = metadata?.Value is null or "internal"
            select new DrbdVolume(
                int.TryParse(volume.Element("device")?.Attribute("minor")?.Value, CultureInfo.InvariantCulture, out var minor) ? minor : 0,
+               volume.Element("disk")?.Value ?? "",
                (isInternal ? volume.Element("disk") : metadata)?.Value ?? "",
                isInternal ? "internal" : metadata?.Attribute("index")?.Value ?? "flex-external"),
     ];

@@ -1,5 +1,6 @@
 using System.ComponentModel;
 using System.Diagnostics;
+using System.Net;
 using System.Text.Json.Nodes;
 using Membership.Failover;
 using Membership.Settings.Drbd;
@@ -50,6 +51,11 @@ internal static class ReplicationReview
             errors.Add(
                 at, path,
                 $"is {name}, which could lose acknowledged writes with its DRBD settings. Change them on both nodes: {string.Join(" ", changes)}");
+        else if (resource.ListSkippedFlushes(Dns.GetHostName()) is { Count: > 0 } flushes)
+            errors.AddWarning(
+                at, path,
+                $"is {name}, whose disk has a volatile write cache that DRBD does not flush, so a power cut can lose acknowledged writes. "
+                + $"Change its DRBD settings: {string.Join(" ", flushes.Select(static option => option.Line))}");
     }
 
     /// <summary>Returns the output of <c>drbdadm dump-xml</c>, and the reason to report if it is not usable.</summary>

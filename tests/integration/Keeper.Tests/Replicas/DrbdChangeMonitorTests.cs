@@ -17,6 +17,7 @@ public sealed class DrbdChangeMonitorTests : IDisposable
     [InlineData("cs:Connected", "cs:WFConnection", true)]
     [InlineData("ro:Primary", "ro:Secondary", true)]
     [InlineData("UpToDate C", "Diskless C", true)]
+    [InlineData("UpToDate C", "UpToDate B", true)]
     [InlineData("ns:33054", "ns:40000", false)]
     public async Task Change_since_the_mark_ends_the_wait_at_once_unless_it_is_only_traffic(string before, string after, bool isNoticed)
     {

@@ -34,7 +34,7 @@ internal sealed class DrbdStandIn : IAsyncDisposable
     public static async Task<DrbdStandIn> StartAsync()
     {
         var drbd = new DrbdStandIn();
-        foreach (var program in new[] { "drbdadm", "drbdsetup", "drbdmeta" })
+        foreach (var program in new[] { "drbdadm", "drbdsetup", "drbdmeta", "dmesg", "modprobe" })
         {
             var script = Path.Combine(AppContext.BaseDirectory, "drbd_standin");
             drbd[program] = $"#!/bin/sh\nexec /usr/bin/python3 -S '{script}' '{drbd._directory}' {program} \"$@\"\n";

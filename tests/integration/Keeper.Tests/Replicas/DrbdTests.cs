@@ -1,4 +1,5 @@
 using Membership.KeeperContract;
+using Membership.Namespaces;
 using static Membership.Keeper.Tests.Replicas.DrbdStandIn;
 
 namespace Membership.Keeper.Tests.Replicas;
@@ -149,17 +150,74 @@ public class DrbdTests
     }
 
     [Fact]
-    public async Task Split_brain_is_reported_and_only_a_rebuild_discards_the_data()
+    public async Task Unsafe_live_settings_are_restored_and_the_peer_is_verified_only_over_a_new_connection()
+    {
+        await using var drbd = await StartPrimaryAsync();
+        await drbd.WaitForCopiesAsync(Peer);
+        (drbd["protocol"], drbd["fencing"], drbd["calls"]) = ("A", "dont-care", "");
+
+        Assert.Null((await drbd.OrderAsync(CopyAction.Verify, Peer)).Verified);
+
+        Assert.Equal(("C", "resource-and-stonith"), (drbd["protocol"], drbd["fencing"]));
+        Assert.Matches("^net-options .*\ndisk-options .*\ndisconnect --force\nconnect\n", drbd["calls"]);
+    }
+
+    [Fact]
+    public async Task Skipped_flushes_are_reported_and_the_copy_still_starts()
     {
         await using var drbd = await StartAsync();
-        (drbd["split-brain"], drbd["peer"]) = ("", "Primary UpToDate Established");
+        drbd["disk-flushes"] = "no";
+
+        await drbd.StartCopyAsync();
+
+        var copy = await drbd.ObserveAsync(static _ => true);
+        Assert.Equal((true, true), (copy.IsUsable, copy.NeedsAttention));
+        Assert.EndsWith("disk { disk-flushes yes; }", copy.Detail, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task Writes_that_a_dead_handler_left_frozen_are_resumed_only_when_the_peer_has_left_the_wait_set()
+    {
+        await using var drbd = await StartPrimaryAsync();
+        await drbd.WaitForCopiesAsync(Peer);
+        (drbd["connection"], drbd["peer"], drbd["frozen"]) = ("Connecting", null, "");
+        await drbd.WaitForCopiesAsync(Peer);
+        Assert.NotNull(drbd["frozen"]);
+
+        await drbd.WaitForCopiesAsync();
+
+        await Eventually.HoldsAsync("the writes are resumed", () => drbd["frozen"] is null);
+    }
+
+    [Fact]
+    public async Task Connection_that_is_refused_for_its_options_is_no_split_brain_and_is_tried_again()
+    {
+        await using var drbd = await StartAsync();
+        (drbd["refusal"], drbd["peer"]) = ("incompatible after-sb-0pri settings", "Primary UpToDate Established");
+        await drbd.StartCopyAsync();
+
+        var refused = await drbd.ObserveAsync(static copy => copy.Detail.EndsWith("after-sb-0pri settings", StringComparison.Ordinal));
+        drbd["refusal"] = null;
+
+        Assert.Equal(CopyActivity.Idle, refused.Activity);
+        await drbd.ObserveAsync(static copy => copy.Activity == CopyActivity.Following);
+    }
+
+    [Theory]
+    [InlineData("Split-Brain detected but unresolved, dropping connection!", true)]
+    [InlineData("Unrelated data, aborting!", false)]
+    public async Task Diverged_data_is_reported_and_only_a_rebuild_discards_it(string refusal, bool keepsMetadata)
+    {
+        await using var drbd = await StartAsync();
+        (drbd["refusal"], drbd["peer"]) = (refusal, "Primary UpToDate Established");
         await drbd.StartCopyAsync();
         await drbd.ObserveAsync(static copy => copy.Activity == CopyActivity.Diverged);
 
         Assert.Equal(CopyActivity.Diverged, (await drbd.OrderAsync(CopyAction.Follow, Peer)).Data.Activity);
         Assert.DoesNotContain("discard", drbd["calls"], StringComparison.Ordinal);
 
-        Assert.Equal(CopyActivity.Following, (await drbd.OrderAsync(CopyAction.Rebuild, Peer)).Data.Activity);
+        var rebuilt = (await drbd.OrderAsync(CopyAction.Rebuild, Peer)).Data;
+        Assert.Equal(("Connected", keepsMetadata), (drbd["connection"], rebuilt.Identity == Identity));
     }
 
     [Fact]
