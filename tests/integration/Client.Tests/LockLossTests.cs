@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using Membership.Namespaces;
 using Membership.V1;
 using Microsoft.Extensions.Time.Testing;
 using Xunit;
@@ -204,17 +205,23 @@ public sealed class LockLossTests
     }
 
     [Fact]
-    [Trait("Depth", "daemons")]
     public async Task Disposing_a_client_does_not_release_its_locks_while_a_Lost_callback_is_still_running()
     {
+        var time = new FakeTimeProvider();
         await using var daemon = await FakeDaemon.StartAsync();
-        var client = daemon.CreateClient(options => options with { CallTimeout = TimeSpan.FromSeconds(1) });
+        var client = daemon.CreateClient(options => options with { TimeProvider = time });
         var call = await OpenSessionAsync(daemon, client);
         var held = await AcquireAsync(client, call, "orders", 7);
         using var isDone = new ManualResetEventSlim();
         await using var working = held.Lost.Register(() => isDone.Wait(TestTimeout));
 
-        await client.DisposeAsync();
+        var disposing = client.DisposeAsync().AsTask();
+        await Eventually.HoldsAsync("the disposal gives up on the callback", TestTimeout, () =>
+        {
+            time.Advance(daemon.Locks.LeaseDuration);
+            return disposing.IsCompleted;
+        }, static () => "");
+        await disposing;
         var wasGraceful = await call.WaitForCloseAsync();
         isDone.Set();
 
