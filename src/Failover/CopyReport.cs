@@ -33,6 +33,12 @@ public enum CopyConditions : byte
 {
     None = 0,
 
+    /// <summary>The secondary runs, but its last attempt to connect to the primary has failed.</summary>
+    CannotConnect = 0x08,
+
+    /// <summary>A changed parameter takes effect only when the copy restarts.</summary>
+    PendingRestart = 0x10,
+
     /// <summary>The copy works, but <see cref="CopyReport.Detail"/> names something that an operator should repair.</summary>
     NeedsAttention = 0x20,
 
@@ -61,7 +67,7 @@ public readonly record struct CopyLag(NodeId Node, ulong Bytes);
 /// <param name="StartNumber">The start of the copy to which the report applies.</param>
 public sealed record CopyReport(string Name, ulong StartNumber, CopyState State)
 {
-    private const byte StateMask = 0x1F;
+    private const byte StateMask = 0x07;
 
     /// <summary>Identifies the content of the copy. It changes before the copy is rewound or overwritten; 0 if there is none.</summary>
     public ulong Identity { get; init; }

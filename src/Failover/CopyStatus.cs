@@ -34,6 +34,9 @@ public sealed record CopyStatus(CopyReport Report, ulong LastOrder, bool IsBusy)
     /// <summary>On the primary, the copies of the wait set that may lack an acknowledged write nevertheless.</summary>
     public IReadOnlyList<CopyId> Unproved { get; init; } = [];
 
+    /// <summary>On the primary, its own position and those of the secondaries that replicate.</summary>
+    public IReadOnlyList<ReplayPosition> Positions { get; init; } = [];
+
     /// <summary>The start number of the primary role that the copy was last ordered to follow; 0 if there is none.</summary>
     public ulong FollowedStart { get; init; }
 

@@ -292,7 +292,11 @@ public sealed class FailoverNode : IInlineReplicatedTable
         _shutdown.ContinueDeparture(now, effects);
     }
 
-    void IReplicatedTable.SetProtocolVersion(uint protocolVersion) => _context.ProtocolVersion = protocolVersion;
+    void IReplicatedTable.SetProtocolVersion(uint protocolVersion)
+    {
+        _context.ProtocolVersion = protocolVersion;
+        Table.SetProtocolVersion(protocolVersion);
+    }
 
     byte[] IReplicatedTable.Rewrite(ReadOnlySpan<byte> operation, uint encodedVersion) => Operation.Read(operation) switch
     {

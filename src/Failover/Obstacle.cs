@@ -21,6 +21,7 @@ internal enum ObstacleKind : byte
     NoCapacity,
     Unhealthy,
     NotPromotable,
+    NoReadableSecondary,
 }
 
 /// <summary>Why a copy cannot be promoted, with the nodes that may have a newer in-sync record.</summary>
@@ -52,7 +53,7 @@ public readonly record struct Obstacle
         ObstacleKind.WorseConnected => ReasonCodes.WorseConnected,
         ObstacleKind.Going => ReasonCodes.BeingFenced,
         ObstacleKind.NotReady => ReasonCodes.NotReady,
-        ObstacleKind.NoCopy => ReasonCodes.NoCopy,
+        ObstacleKind.NoCopy or ObstacleKind.NoReadableSecondary => ReasonCodes.NoCopy,
         ObstacleKind.NoCapacity => ReasonCodes.NoCapacity,
         ObstacleKind.Unhealthy => ReasonCodes.Unhealthy,
         ObstacleKind.NotPromotable when Detail is PromotionRefusal refusal => ReplicaSentences.GetCode(refusal.Cause),

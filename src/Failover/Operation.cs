@@ -198,6 +198,9 @@ public abstract partial record Operation
     /// <summary>The complete list of the sender's reports about its copies of resources with roles.</summary>
     public sealed record CopiesReported(IReadOnlyList<CopyReport> Reports) : Operation;
 
+    /// <summary>The positions of the copies of all resources whose primary the sender has.</summary>
+    public sealed record ReplayReported(IReadOnlyList<ReplayPosition> Positions) : Operation;
+
     /// <summary>Replaces the record of a resource with roles, unless it has changed since the sender read it.</summary>
     /// <param name="Number">Identifies the proposal within the sender's daemon run.</param>
     /// <param name="Record">The new record. Its version is that of the record which it replaces.</param>

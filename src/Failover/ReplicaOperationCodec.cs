@@ -6,6 +6,7 @@ namespace Membership.Failover;
 internal static class ReplicaOperationCodec
 {
     public const byte FirstKind = 80;
+    public const byte ReplayReportKind = 87;
 
     /// <summary>Writes the operation, or returns false if it is of another kind.</summary>
     public static bool TryWrite(StateWriter writer, Operation operation)
@@ -43,6 +44,10 @@ internal static class ReplicaOperationCodec
                 writer.WriteUInt64(notified.Transition);
                 writer.WriteByte((byte)notified.Phase);
                 return true;
+            case Operation.ReplayReported replay:
+                writer.WriteByte(ReplayReportKind);
+                ReplayPosition.WriteAll(writer, replay.Positions);
+                return true;
             default: return false;
         }
     }
@@ -57,6 +62,7 @@ internal static class ReplicaOperationCodec
         84 => new Operation.ClaimFailed(reader.ReadString(), reader.ReadUInt64()),
         85 => new Operation.Rebuild(reader.ReadString(), reader.ReadNodeId()),
         86 => new Operation.Notified(reader.ReadString(), reader.ReadUInt64(), (TransitionPhase)reader.ReadByte()),
+        ReplayReportKind => new Operation.ReplayReported(ReplayPosition.ReadAll(ref reader)),
         _ => null,
     };
 

@@ -32,7 +32,7 @@ public enum PromotionObstacle
     /// <summary>The OCF agent has given another copy a higher promotion score.</summary>
     LowerScore,
 
-    /// <summary>The copy was started anew, and it or another in-sync copy is still replaying its log.</summary>
+    /// <summary>The copy has restarted, and it or another in-sync copy is still replaying its log.</summary>
     Recovering,
 
     /// <summary>The copy is behind another in-sync copy or the recorded position, so it was probably restored from a backup.</summary>
@@ -89,6 +89,9 @@ public sealed record ReplicaSet(ResourceSpec Spec, IReadOnlyList<ReplicaCopy> Co
 {
     public PrimaryGrant? Primary { get; init; }
 
+    /// <summary>The positions that the primary's node has reported, also those of other resources.</summary>
+    internal IReadOnlyList<ReplayPosition> Positions { get; init; } = [];
+
     public BranchRequest? Request { get; init; }
 
     public RoleTransition? Transition { get; init; }
@@ -115,7 +118,7 @@ public sealed record ReplicaSet(ResourceSpec Spec, IReadOnlyList<ReplicaCopy> Co
         }
     }
 
-    /// <summary>What the primary says about its commits if they do not complete. Otherwise null.</summary>
+    /// <summary>The primary's reason why its commits do not complete, or null if they do.</summary>
     public string? CommitWait =>
         Primary is { } primary && FindCopy(primary.Node)?.Report is { } report && report.Conditions.HasFlag(CopyConditions.CommitsWait)
             ? report.Detail
@@ -147,6 +150,17 @@ public sealed record ReplicaSet(ResourceSpec Spec, IReadOnlyList<ReplicaCopy> Co
         OpenPrimary is { } primary && FindCopy(primary.Node)?.Report?.Lags.Where(lag => lag.Node == node).ToList() is [var found]
             ? found.Bytes
             : null;
+
+    /// <summary>Returns the position of the primary or of a secondary that replicates, or null.</summary>
+    public ReplayPosition? FindPosition(NodeId node) =>
+        OpenPrimary is not null && Positions.Where(each => (each.Name, each.Node) == (Spec.Name, node)).ToList() is [var found]
+            ? found
+            : null;
+
+    /// <summary>Returns true for a secondary that replicates from the open primary, and has caught up as far as it is meant to.</summary>
+    public bool IsReplicating(ReplicaCopy copy) =>
+        OpenPrimary is not null && copy is { IsReachable: true, IsStopping: false, Report.State: CopyState.Following }
+        && GetSyncState(copy) is SyncState.InSync or SyncState.Async;
 
     /// <summary>Returns why the copy on a node cannot have the primary role, or null if it can.</summary>
     public PromotionObstacle? FindObstacle(NodeId node)

@@ -47,6 +47,14 @@ public sealed record ResourceSpec(string Name, string Type, string Settings)
     /// <summary>The resource runs on a node on which a copy of each of these clones runs. It starts after them and stops before.</summary>
     public IReadOnlyList<string> WithCopy { get; init; } = [];
 
+    /// <summary>One of <see cref="WithCopy"/>. The resource runs with a readable secondary of it, or else with its primary.</summary>
+    public string? WithSecondary { get; init; }
+
+    /// <summary>
+    /// A database's parameters, as a JSON object. A change restarts nothing. Each node reads this from its own file; it is not replicated.
+    /// </summary>
+    public string? Parameters { get; init; }
+
     /// <summary>The amounts of a node's capacities that the resource uses.</summary>
     public IReadOnlyList<CapacityNeed> Needs { get; init; } = [];
 

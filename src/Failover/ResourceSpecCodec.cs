@@ -20,6 +20,7 @@ public static class ResourceSpecCodec
         // Only non-default values are appended, so files without them keep the digest that older releases compute.
         foreach (var spec in specs.Where(static spec => spec.FencesOnStopFailure != spec.Exclusive)) writer.WriteString(spec.Name);
         foreach (var spec in specs.Where(static spec => spec.MustNotFreeze)) writer.WriteString($"{spec.Name} is not frozen");
+        foreach (var spec in specs.Where(static spec => spec.Parameters is not null)) writer.WriteString($"{spec.Name} {spec.Parameters}");
         var digest = FnvOffset;
         foreach (var value in writer.ToArray()) digest = (digest ^ value) * FnvPrime;
         return digest == 0 ? 1 : digest;
@@ -47,7 +48,9 @@ public static class ResourceSpecCodec
         writer.WriteString(spec.OnlyAttributes ?? "");
         writer.WriteString(spec.CopyOf ?? "");
         writer.WriteString(spec.Router ?? "");
-        writer.WriteStrings(spec.WithCopy);
+
+        // The previous release ignores the empty name, and passes it on.
+        writer.WriteStrings(spec.WithSecondary is { } name ? [.. spec.WithCopy.Where(each => each != name), "", name] : spec.WithCopy);
         CapacityNeed.WriteAll(writer, spec.Needs);
         writer.WriteByte((byte)(spec.Replication?.MinInSync ?? 0));
         if (spec.Replication is { } replication) writer.WriteNodeIds(replication.Async);
@@ -92,7 +95,9 @@ public static class ResourceSpecCodec
                 : null,
         };
         if (spec is { CopyOf: not null } and ({ Only.Count: not 1 } or { With: not null })) reader.MarkFailed();
-        return spec;
+        return spec.WithCopy is [.., "", var followed]
+            ? spec with { WithCopy = [.. spec.WithCopy.SkipLast(2), followed], WithSecondary = followed }
+            : spec;
     }
 
     private static string? ReadOptionalString(ref StateReader reader) => reader.ReadString() is { Length: > 0 } text ? text : null;

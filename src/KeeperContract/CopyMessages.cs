@@ -85,6 +85,10 @@ public sealed record CopyConnection(uint Node, ulong? Identity, bool IsCaughtUp,
 /// <param name="WasReplica">The data came from a primary by replication.</param>
 public sealed record CopyLogPosition(ulong Database, uint Timeline, ulong Offset, bool WasReplica);
 
+/// <summary>How far a primary has written its log, or one of its secondaries has replayed it.</summary>
+/// <param name="LagBytes">How far the replay is behind the primary; 0 while it keeps up.</param>
+public sealed record CopyReplay(uint Node, uint Timeline, ulong Offset, ulong LagBytes);
+
 /// <summary>The state of a copy's data.</summary>
 /// <param name="Identity">Changes before the data is rewound or overwritten; 0 if the data has none.</param>
 /// <param name="Branch">The branch to which the data belongs; 0 if it was never claimed.</param>
@@ -108,6 +112,15 @@ public sealed record CopyObservation(
 {
     /// <summary>The copy works, but <see cref="Detail"/> names something that an operator should repair.</summary>
     public bool NeedsAttention { get; init; }
+
+    /// <summary>A changed parameter takes effect only when the copy restarts.</summary>
+    public bool IsRestartPending { get; init; }
+
+    /// <summary>The secondary's last attempt to connect to the primary has failed.</summary>
+    public bool CannotConnect { get; init; }
+
+    /// <summary>On the primary, its own position and those of the secondaries that replicate.</summary>
+    public IReadOnlyList<CopyReplay>? Replay { get; init; }
 
     /// <summary>On the primary: commits do not complete, and <see cref="Detail"/> says why.</summary>
     public bool DoCommitsWait { get; init; }

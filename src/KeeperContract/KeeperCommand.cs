@@ -230,8 +230,10 @@ public abstract record KeeperCommand
     /// </summary>
     /// <param name="Node">The name of this node.</param>
     /// <param name="Nodes">All configured nodes, including those that are not members.</param>
+    /// <param name="Parameters">The parameters of each database in this node's configuration file, by the name of its resource.</param>
     public sealed record SetClusterState(
-        string Node, bool IsQuorate, IReadOnlyList<ClusterNodeState> Nodes, IReadOnlyList<ClusterResourceState> Resources) : KeeperCommand;
+        string Node, bool IsQuorate, IReadOnlyList<ClusterNodeState> Nodes, IReadOnlyList<ClusterResourceState> Resources,
+        IReadOnlyDictionary<string, IReadOnlyDictionary<string, string>>? Parameters = null) : KeeperCommand;
 
     /// <summary>Replaces the virtual routers for which the keeper listens, and advertises while it holds their addresses.</summary>
     /// <param name="Ending">The names of the routers that no node is going to take over. These resign when they are stopped.</param>

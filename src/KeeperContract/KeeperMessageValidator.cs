@@ -14,7 +14,8 @@ internal static class KeeperMessageValidator
             && router.Addresses.Select(static each => each?.Address).Concat(router.Peers)
                 .All(static address => System.Net.IPAddress.TryParse(address, out _))),
         KeeperCommand.SetClusterState cluster => cluster.Nodes.All(static node =>
-            TransientAttributeLimits.IsValid(node.Transient) && node.Configured.Values.All(static value => value is not null)),
+            TransientAttributeLimits.IsValid(node.Transient) && node.Configured.Values.All(static value => value is not null))
+            && cluster.Parameters?.Values.All(static each => each?.Values.Contains(null) == false) != false,
         KeeperCommand.Install install => install.Secrets.Values.All(static content => content is not null),
         KeeperEvent.TransientAttributes attributes => TransientAttributeLimits.IsValid(attributes.Values),
         KeeperCommand.OrderCopy order => Enum.IsDefined(order.Action) && order.Notification?.Values.Contains(null) != true,

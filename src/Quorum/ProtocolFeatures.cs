@@ -36,4 +36,10 @@ public static class ProtocolFeatures
 
     /// <summary>Reports of copies carry conditions and records an offset, so that a restored copy is not promoted.</summary>
     public const uint CopyConditions = ProtocolVersions.V5;
+
+    /// <summary>Copies of replicated data restart one at a time, and a resource can follow a readable secondary.</summary>
+    public const uint RollingRestart = ProtocolVersions.V5;
+
+    /// <summary>A primary reports the replay positions of its copies.</summary>
+    public const uint ReplayPositions = ProtocolVersions.V5;
 }

@@ -206,6 +206,9 @@ public sealed class WebPageJsonSerializer(bool showsReasons)
             : JsonNamingPolicy.KebabCaseLower.ConvertName($"{copy.SyncState}"),
         ["lag_bytes"] = copy.HasLagBytes ? copy.LagBytes : null,
         ["progress"] = copy.HasProgress ? copy.Progress : null,
+        ["replay_lag_bytes"] = copy.HasReplayLagBytes ? copy.ReplayLagBytes : null,
+        ["position"] = copy.Position,
+        ["pending_restart"] = copy.PendingRestart,
     };
 
     private static JsonObject ToJson(Problem problem) => new()

@@ -7,7 +7,7 @@
 # the part "cluster" runs every test with [Trait("Depth", "system")] that no other part selects, so no such test is left out.
 
 system_parts=(owners python-faults cluster fencing diagnosis migration routers pacemaker corosync browser agents containers databases
-    balancer install upgrade package native network-recipes guests guest-storage guest-nfs guest-drbd guest-drbd-witness
+    postgresql-manual balancer install upgrade package native network-recipes guests guest-storage guest-nfs guest-drbd guest-drbd-witness
     guest-drbd-procedures guest-drbd-settings guest-gfs2 guest-ocfs2 guest-serial-ipvs rpm distributed-lock host-names scale)
 
 # A part selects the tests whose full name contains one of these strings.
@@ -24,7 +24,8 @@ declare -A system_filters=(
     [agents]='EndToEnd.Agents. Cli.Tests.ResourceAgentsTests'
     [network-recipes]='EndToEnd.NetworkRecipes.'
     [containers]='EndToEnd.Containers.'
-    [databases]='EndToEnd.Databases.'
+    [databases]='EndToEnd.Databases.PostgresTests EndToEnd.Databases.RedisTests'
+    [postgresql-manual]='EndToEnd.Databases.PostgresManualTests'
     [distributed-lock]='DistributedLock.Tests.'
     [upgrade]='EndToEnd.RollingUpgradeTests'
     [package]='Packages.Tests.Debian.'
@@ -124,6 +125,13 @@ system_containers() {
 system_databases() {
     tests/system/unpack-packages.sh agents databases || echo "could not unpack PostgreSQL and Redis: their tests are skipped"
     run_system_part databases '^tests/system/EndToEnd/'
+}
+
+# PostgreSQL's settings, backups and upgrades as the manual describes them, also with the oldest and the newest supported version.
+system_postgresql-manual() {
+    tests/system/unpack-packages.sh databases || echo "could not unpack PostgreSQL: its tests are skipped"
+    tests/system/unpack-postgresql.sh 14 newest || echo "could not install the other versions of PostgreSQL: their tests are skipped"
+    run_system_part postgresql-manual '^tests/system/EndToEnd/'
 }
 
 # DistributedLock's documented behaviour on real daemons and, as a control, on its own provider with Debian's Redis.

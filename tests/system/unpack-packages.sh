@@ -13,7 +13,7 @@ declare -A sets=(
     [containers]='podman runc systemd-container busybox-static'
     [haproxy]='haproxy apache2-utils'
     [corosync]='libcpg-dev libquorum-dev libvotequorum-dev libcmap-dev libcfg-dev libcorosync-common-dev libqb-dev dlm-controld sbd'
-    [databases]='postgresql redis-server redis-tools'
+    [databases]='postgresql pgbackrest redis-server redis-tools'
     [pacemaker]='pacemaker pacemaker-cli-utils corosync crmsh resource-agents'
 )
 base=$(dirname "$(readlink -f "${BASH_SOURCE[0]}")")/../../.build/debian

@@ -65,5 +65,5 @@ gate_scripts() { tests/tiers/test-tiers.sh; }
 # Only on request: the tests already run the corpus and the property tests of every parser, and the deep tier a longer campaign.
 gate_fuzz() { fuzz --executions 1000000; }
 
-# The layout of C# code. This needs no build, and takes half as long as the same check by the compiler's analyzer.
+# The layout of C# code. This needs no build, so it runs beside that.
 gate_format() { one_test dotnet format whitespace . --folder --verify-no-changes --exclude .build '**/obj'; }

@@ -15,6 +15,12 @@ internal abstract record DatabaseSystem(string Name, string Title)
     /// <summary>The line of <c>pg_hba.conf</c> that admits the client.</summary>
     protected static string ClientAccess => $"host postgres postgres {VirtualNetwork.Address(FailoverTestBed.ClientHost)}/32 trust";
 
+    /// <summary>The shell commands that create a database which admits the client.</summary>
+    protected static string CreateDatabase => $"""
+        {AsPostgres} {Programs}/initdb --data-checksums --auth-host=scram-sha-256 {DataDirectory}
+        echo '{ClientAccess}' >>{DataDirectory}/pg_hba.conf
+        """;
+
     /// <summary>The files that the system requires, each with the Debian package that provides it.</summary>
     public virtual IReadOnlyList<(string File, string Package)> RequiredFiles => [($"{Programs}/postgres", "postgresql-15")];
 

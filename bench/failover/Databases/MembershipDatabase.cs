@@ -5,7 +5,8 @@ using Membership.Namespaces;
 namespace Membership.Bench.Failover.Databases;
 
 /// <summary>Membership with <c>type: postgresql</c>.</summary>
-internal sealed record MembershipDatabase() : DatabaseSystem("membership", "Membership, profile lan, majority of three machines")
+internal sealed record MembershipDatabase(bool HasGrace) : DatabaseSystem(
+    HasGrace ? "membership" : "membership-no-grace", $"Membership, profile lan{(HasGrace ? "" : " with grace: 0s")}, majority of three")
 {
     public override void WriteConfiguration(FailoverTestBed bed, EmulatedMachine machine)
     {
@@ -15,7 +16,7 @@ internal sealed record MembershipDatabase() : DatabaseSystem("membership", "Memb
         machine.WriteFile("/membership.yaml", $$"""
             cluster: bench
             key_file: cluster.key
-            timing: { grace: 0s }
+            timing: {{(HasGrace ? "lan" : "{ grace: 0s }")}}
             nodes:
             {{string.Join('\n', nodes)}}
             resources:
@@ -48,8 +49,7 @@ internal sealed record MembershipDatabase() : DatabaseSystem("membership", "Memb
 
     protected override string GetBootScript(FailoverTestBed bed, EmulatedMachine machine) => $"""
         if [ {machine.Name} = n1 ] && [ ! -e {DataDirectory} ]; then
-            {AsPostgres} {Programs}/initdb --data-checksums --auth-host=scram-sha-256 {DataDirectory}
-            echo '{ClientAccess}' >>{DataDirectory}/pg_hba.conf
+            {CreateDatabase}
         fi
         '{BuildExecutables.Current.DaemonPath}' --config '{machine.DiskDirectory}/membership.yaml' --node {machine.Name} \
             --state-dir '{machine.DiskDirectory}/state' --socket '{machine.DiskDirectory}/api.sock' >>/var/log/membershipd.log 2>&1 &

@@ -20,6 +20,7 @@ internal static class CopyCommands
             {
                 var (name, node, resources) = (request.Name, request.Node, request.Daemon.Resources);
                 var mayLoseWrites = request.Parse.GetValue(loseWrites);
+                request = request with { Table = await request.Waiter.WaitForStartingCopiesAsync(request.Table, name, token) };
                 if (mayLoseWrites) await ShowCopiesAsync(host, request);
                 var change = await request.Context.WithinTimeoutAsync(
                     "promoting the copy",

@@ -18,6 +18,8 @@ internal static class CopyFormatter
             copy.SyncState == CopySyncState.Unspecified ? "" : KebabCaseEnumNames.Format(copy.SyncState).Replace('-', ' '),
             copy.HasProgress ? string.Create(CultureInfo.InvariantCulture, $"{copy.Progress} %") : "",
             copy.LagBytes > 0 && !copy.HasProgress ? $"{FormatSize(copy.LagBytes)} behind" : "",
+            copy.ReplayLagBytes > copy.LagBytes ? $"replay {FormatSize(copy.ReplayLagBytes)} behind" : "",
+            copy.PendingRestart ? "pending restart" : "",
             copy.HasScore ? string.Create(CultureInfo.InvariantCulture, $"score {copy.Score}") : "",
         ];
         return string.Join(", ", parts.Where(static part => part.Length > 0));
@@ -42,6 +44,8 @@ internal static class CopyFormatter
         if (copy.Role != CopyRole.Unspecified) json.WriteString("role", KebabCaseEnumNames.Format(copy.Role));
         if (copy.SyncState != CopySyncState.Unspecified) json.WriteString("sync_state", KebabCaseEnumNames.Format(copy.SyncState));
         if (copy.HasLagBytes) json.WriteNumber("lag_bytes", copy.LagBytes);
+        if (copy.HasReplayLagBytes) json.WriteNumber("replay_lag_bytes", copy.ReplayLagBytes);
+        if (copy.PendingRestart) json.WriteBoolean("pending_restart", true);
         if (copy.HasProgress) json.WriteNumber("progress", copy.Progress);
         if (copy.HasScore) json.WriteNumber("score", copy.Score);
         json.WriteString("position", copy.Position);

@@ -90,6 +90,18 @@ internal sealed class ResourceWaiter(CommandContext context, MembershipClient da
             role, detail is { Length: > 0 } ? $"{copy} reports: {detail}" : new ResourceFormatter(table).Describe(role));
     }
 
+    /// <summary>Waits until each copy of a resource that is about to run has been examined by its keeper.</summary>
+    public async Task<ResourceTable> WaitForStartingCopiesAsync(ResourceTable table, string name, CancellationToken cancellationToken)
+    {
+        var starting = table.Resources.Where(each => each.CopyOf == name && IsStarting(each)).Select(static each => each.Name).ToList();
+        return timeout == TimeSpan.Zero || !table.Quorate || starting.Count == 0
+            ? table
+            : await WaitUntilSettledAsync(table, starting, static copy => !IsStarting(copy), cancellationToken);
+
+        static bool IsStarting(ResourceStatus copy) =>
+            copy is { Copy.Role: CopyRole.Unspecified, Wanted: not 0, Held: false, NeedsOperator: false, Failures.Count: 0 };
+    }
+
     /// <summary>Waits until the copy that a change names replicates without lag or, if it is asynchronous, at all.</summary>
     public async Task<ResourceStatus> WaitForSyncAsync(
         ResourceTable before, ActOnResourceResponse change, CancellationToken cancellationToken)

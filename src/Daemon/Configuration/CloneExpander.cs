@@ -123,7 +123,7 @@ internal sealed class CloneExpander
             map.AddError("with", $"is {leader}, which has copies on several nodes. Use with_copy: {leader} instead.");
         foreach (var other in spec.ApartFrom.Where(IsPlainClone))
             map.AddError("apart_from", $"names {other}, which has copies on several nodes. List the other nodes under only instead.");
-        foreach (var other in spec.WithCopy.Where(name => !_nodesByClone.ContainsKey(name)))
+        foreach (var other in spec.WithCopy.Where(name => !_nodesByClone.ContainsKey(name) && name != spec.WithSecondary))
             map.AddError("with_copy", $"names {other}, which has no copies. Use with: {other} instead.");
         if (spec is { WithCopy.Count: 0, Only.Count: 0 }) return;
         var allowed = _nodes.Select(static node => node.Id).Where(spec.MayRunOn);

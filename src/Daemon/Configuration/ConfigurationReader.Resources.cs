@@ -19,7 +19,7 @@ internal sealed partial class ConfigurationReader
     [
         "name", "type", .. KeysByResourceType.SelectMany(static each => each.Words).Distinct(),
         "prefer", "only", "with", "after", "apart_from", "failback", "restarts", "stop_timeout", "probes", "exclusive", "split",
-        "on_stop_failure", "copies", "with_copy", "needs", "freeze",
+        "on_stop_failure", "copies", "with_copy", "with_secondary", "needs", "freeze",
     ];
 
     // The line on which each resource name first appears, for reporting duplicates.
@@ -82,6 +82,7 @@ internal sealed partial class ConfigurationReader
             "exclusive",
             (type is "mount" or "ocf" or "drbd" && !isClone) || (replication is not null && quorum.Mode == QuorumMode.TwoNode));
         var allowed = hasCopies ? ReadCopyNodes(map, nodes, only) : only;
+        var withSecondary = ReadResourceReferences(map, "with_secondary", name).FirstOrDefault();
         var resource = new ResourceSpec(name, type, settings)
         {
             Prefer = ReadPreferredNodes(map, nodes, isClone ? only : allowed),
@@ -89,7 +90,11 @@ internal sealed partial class ConfigurationReader
             Replication = hasCopies ? replication : null,
             OnlyAttributes = onlyAttributes,
             CopyOf = isClone ? name : null,
-            WithCopy = ReadResourceReferences(map, "with_copy", name),
+            WithCopy = withSecondary is null
+                ? ReadResourceReferences(map, "with_copy", name)
+                : [.. ReadResourceReferences(map, "with_copy", name).Where(each => each != withSecondary), withSecondary],
+            WithSecondary = withSecondary,
+            Parameters = type == "postgresql" ? ResourceTypes.PostgresParameterReader.Read(_errors, map)?.ToJsonString(CompactJson) : null,
             Needs = NodeAttributeReader.ReadNeeds(_errors, map, nodes),
             With = ReadColocation(map, name),
             After = ReadResourceReferences(map, "after", name),

@@ -8,9 +8,16 @@ namespace Membership.Daemon.Configuration;
 internal static class ResourceSecretRedactor
 {
     /// <summary>Returns a copy for display.</summary>
-    public static ResourceSpec Redact(ResourceSpec resource)
+    public static ResourceSpec Redact(ResourceSpec resource) => resource with
     {
-        var settings = resource.Settings is ['{', ..] ? JsonNode.Parse(resource.Settings) : null;
+        Settings = RedactJson(resource.Settings),
+        Parameters = resource.Parameters is { } parameters ? RedactJson(parameters) : null,
+        Probes = [.. resource.Probes.Select(InlineSecrets.Redact)],
+    };
+
+    private static string RedactJson(string json)
+    {
+        var settings = json is ['{', ..] ? JsonNode.Parse(json) : null;
         var secrets = FindSecrets(settings, isSecret: false).ToList();
         foreach (var secret in secrets)
         {
@@ -18,11 +25,7 @@ internal static class ResourceSecretRedactor
             else if (secret.Parent is JsonObject map) map[secret.GetPropertyName()] = InlineSecrets.Placeholder;
         }
 
-        return resource with
-        {
-            Settings = settings is not null && secrets.Count > 0 ? settings.ToJsonString() : resource.Settings,
-            Probes = [.. resource.Probes.Select(InlineSecrets.Redact)],
-        };
+        return settings is not null && secrets.Count > 0 ? settings.ToJsonString() : json;
     }
 
     private static IEnumerable<JsonNode> FindSecrets(JsonNode? node, bool isSecret) => node switch

@@ -18,7 +18,8 @@ internal static class ResourceSettingsFormatter
         resource = Redact(resource);
         var text = new StringBuilder(resource.Type);
         if (resource.With is { } with) Append("with", [with]);
-        Append("with_copy", resource.WithCopy);
+        Append("with_copy", [.. resource.WithCopy.Where(name => name != resource.WithSecondary)]);
+        if (resource.WithSecondary is { } followed) Append("with_secondary", [followed]);
         Append("after", resource.After);
         Append("apart_from", resource.ApartFrom);
         Append("prefer", GetNodeNames(configuration, resource.Prefer));
@@ -45,6 +46,7 @@ internal static class ResourceSettingsFormatter
         if (resource.MustNotFreeze) text.Append(" freeze false");
         text.Append(CultureInfo.InvariantCulture, $" {resource.Settings}");
         if (resource.Router is { } router) Append("router", [router]);
+        if (resource.Parameters is { } parameters) Append("parameters", [parameters]);
         return text.ToString();
 
         void Append(string word, IReadOnlyList<string> values)
@@ -65,6 +67,8 @@ internal static class ResourceSettingsFormatter
         ["min_in_sync"] = resource.Capabilities.KeepsInSyncSet ? resource.Replication?.MinInSync : null,
         ["async"] = ToJsonArray(GetNodeNames(configuration, resource.Replication?.Async ?? [])),
         ["with_copy"] = ToJsonArray(resource.WithCopy),
+        ["with_secondary"] = resource.WithSecondary,
+        ["parameters"] = Redact(resource).Parameters is { } parameters ? JsonNode.Parse(parameters) : null,
         ["needs"] = new JsonObject(resource.Needs.Select(static need => KeyValuePair.Create<string, JsonNode?>(need.Name, need.Amount))),
         ["after"] = ToJsonArray(resource.After),
         ["apart_from"] = ToJsonArray(resource.ApartFrom),
@@ -80,8 +84,12 @@ internal static class ResourceSettingsFormatter
         ["freeze"] = !resource.MustNotFreeze,
     };
 
-    private static ResourceSpec Redact(ResourceSpec resource) =>
-        resource with { Settings = UrlRedactor.Redact(resource.Settings), Probes = [.. resource.Probes.Select(UrlRedactor.Redact)] };
+    private static ResourceSpec Redact(ResourceSpec resource) => resource with
+    {
+        Settings = UrlRedactor.Redact(resource.Settings),
+        Parameters = resource.Parameters is { } parameters ? UrlRedactor.Redact(parameters) : null,
+        Probes = [.. resource.Probes.Select(UrlRedactor.Redact)],
+    };
 
     private static string FormatCapacities(ClusterConfiguration configuration, CapacityNeed need) =>
         string.Join(' ', need.Capacities.OrderBy(static each => each.Key).Select(each => $"{configuration.NameOf(each.Key)}={each.Value}"));

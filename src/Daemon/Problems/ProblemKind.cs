@@ -36,6 +36,7 @@ internal sealed record ProblemKind(string Name, params ProblemLevel[] Levels)
     public static readonly ProblemKind CopyFailed = new("copy-failed", Critical);
     public static readonly ProblemKind CopyBehind = new("copy-behind", Warning);
     public static readonly ProblemKind CopyNeedsAttention = new("copy-needs-attention", Warning);
+    public static readonly ProblemKind RestartPending = new("resource-restart-pending", Warning);
     public static readonly ProblemKind ReplicationUnsafe = new("replication-unsafe", Warning);
     public static readonly ProblemKind BalancerEmpty = new("balancer-empty", Critical);
     public static readonly ProblemKind BalancerServerDown = new("balancer-server-down", Warning);
@@ -113,7 +114,7 @@ internal sealed record ProblemKind(string Name, params ProblemLevel[] Levels)
         RouterMismatch, RouterPackets,
         ResourceStopped, ResourceOnHold, HeldResourceFaulty, ResourceCannotFailOver, UnmanagedInstance, PossibleSplitBrain,
         ResourceNotReady, ServiceStartsAutomatically, AgentCommandRefused, AgentProbeFailed,
-        WritesBlocked, CopyDiverged, CopyFailed, CopyBehind, CopyNeedsAttention, ReplicationUnsafe,
+        WritesBlocked, CopyDiverged, CopyFailed, CopyBehind, CopyNeedsAttention, RestartPending, ReplicationUnsafe,
         BalancerEmpty, BalancerServerDown, BalancerServerDrained,
         FenceDeviceFaulty, FencingNotConfigured, FencingInProgress, FencingLimitReached, FenceTimeout, FenceUnsafe, FenceDeviceShared,
         FencingRequested,

@@ -28,7 +28,20 @@ internal static class ReplicaProblems
                     + "Clients wait meanwhile, and no acknowledged write is lost.")
                 { SuggestedCommand = $"mbr resource show {name}" };
             foreach (var problem in set.Copies.Select(copy => DetectForCopy(facts, set, copy)).OfType<Problem>()) yield return problem;
+            if (DetectPendingRestart(facts, set) is { } pending) yield return pending;
         }
+    }
+
+    private static Problem? DetectPendingRestart(ProblemFacts facts, ReplicaSet set)
+    {
+        var (name, pending) = (set.Spec.Name, set.Copies.Where(IsRestartPending).Select(copy => facts.NameOf(copy.Node)).ToList());
+        return pending.Count == 0 ? null : new Problem(
+            ProblemKind.RestartPending, name,
+            $"{name} has a pending restart on {string.Join(", ", pending)}: a changed parameter takes effect only then.",
+            "Restart it when a switchover suits you. The copies restart one at a time.")
+        { SuggestedCommand = $"mbr resource restart {name}" };
+
+        static bool IsRestartPending(ReplicaCopy copy) => copy.Report?.Conditions.HasFlag(CopyConditions.PendingRestart) == true;
     }
 
     /// <summary>A copy that is not running is covered by its own problem, or by its node's.</summary>

@@ -276,7 +276,7 @@ internal sealed class ConfigurationReloader(
     /// <summary>Fills in the settings that are not replicated, which each node takes from its own file.</summary>
     private ResourceSpec WithLocalSettings(ResourceSpec spec) =>
         LastValidFile.Resources.FirstOrDefault(each => each.Name == spec.Name) is { } own
-            ? spec with { FencesOnStopFailure = own.FencesOnStopFailure, MustNotFreeze = own.MustNotFreeze }
+            ? spec with { FencesOnStopFailure = own.FencesOnStopFailure, MustNotFreeze = own.MustNotFreeze, Parameters = own.Parameters }
             : spec with { FencesOnStopFailure = spec.Exclusive };
 
     /// <summary>Returns true if a setting takes effect without a restart, either by cluster-wide agreement or on each reload.</summary>

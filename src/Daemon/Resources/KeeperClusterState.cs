@@ -24,7 +24,9 @@ internal static class KeeperClusterState
                 resource.Spec.Type == "ocf" ? JsonNode.Parse(resource.Spec.Settings)?["agent"]?.GetValue<string>() : null,
                 resource.Owner is { } owner ? configuration.NameOf(owner) : null, resource.State == ResourceState.Running,
                 resource.State == ResourceState.Failed, resource.Spec.IsPrimaryRole)),
-        ]);
+        ],
+        configuration.Resources.Where(static spec => spec is { Type: "postgresql", IsPrimaryRole: true })
+            .ToDictionary(static spec => spec.Name, ReadParameters));
 
     /// <summary>Returns a member's transient attributes. Outside a primary view they are out of date, so there are none.</summary>
     public static Dictionary<string, string> GetTransientAttributes(FailoverState state, NodeId node) =>
@@ -39,4 +41,7 @@ internal static class KeeperClusterState
         .. attributes.Values.OrderBy(static each => each.Key, StringComparer.Ordinal)
             .Select(static each => NodeAttribute.Create(each.Key, each.Value)),
     ];
+
+    private static IReadOnlyDictionary<string, string> ReadParameters(ResourceSpec spec) =>
+        (JsonNode.Parse(spec.Parameters ?? "{}") as JsonObject ?? []).ToDictionary(static each => each.Key, static each => $"{each.Value}");
 }

@@ -42,7 +42,8 @@ internal static class KeeperCopyMessages
                 ? new(position.Database, position.Timeline, position.Offset, position.WasReplica)
                 : null,
             Conditions = (data.NeedsAttention ? CopyConditions.NeedsAttention : 0) | (data.DoCommitsWait ? CopyConditions.CommitsWait : 0)
-                | (data.IsCold ? CopyConditions.Cold : 0),
+                | (data.IsCold ? CopyConditions.Cold : 0) | (data.IsRestartPending ? CopyConditions.PendingRestart : 0)
+                | (data.CannotConnect ? CopyConditions.CannotConnect : 0),
             Progress = data.Progress,
             Score = data.Score,
             Detail = Printable.Escape(data.Detail, DetailLengthMax),
@@ -58,6 +59,11 @@ internal static class KeeperCopyMessages
             Verified = observed.Verified is { } verified ? Convert(verified) : null,
             Connected = [.. connected.Select(static each => new ConnectedCopy(ToNode(each.Node), each.Identity, each.IsCaughtUp))],
             Unproved = [.. (data.Unproved ?? []).Select(Convert)],
+            Positions =
+            [
+                .. from each in data.Replay ?? []
+                   select new ReplayPosition(observed.Name, ToNode(each.Node), each.Timeline, each.Offset, each.LagBytes),
+            ],
             FollowedStart = observed.FollowedHold,
             HasReplacedData = data.HasReplacedData,
         };

@@ -17,9 +17,13 @@ internal static class StateDirectoryId
         {
             if (File.Exists(path) && ulong.TryParse(File.ReadAllText(path), CultureInfo.InvariantCulture, out var known)) return known;
             var id = (ulong)Random.Shared.NextInt64(1, long.MaxValue);
-            using var file = File.Create(path);
-            file.Write(Encoding.ASCII.GetBytes(string.Create(CultureInfo.InvariantCulture, $"{id}\n")));
-            file.Flush(flushToDisk: true);
+            using (var file = File.Create($"{path}.new"))
+            {
+                file.Write(Encoding.ASCII.GetBytes(string.Create(CultureInfo.InvariantCulture, $"{id}\n")));
+                file.Flush(flushToDisk: true);
+            }
+
+            File.Move($"{path}.new", path, overwrite: true);
             return id;
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)

@@ -110,6 +110,15 @@ internal static class MetricTable
             "membership.resource.copy.lag", MetricKind.Gauge, "By", "How far a replicating secondary is behind its primary.",
             ResourceSamples.CopyLagSamples),
         new(
+            "membership.resource.copy.replay_lag", MetricKind.Gauge, "By", "How far a secondary's replay is behind its primary.",
+            ResourceSamples.CopyReplayLagSamples),
+        new(
+            "membership.resource.copy.position", MetricKind.Gauge, "By",
+            "How far a primary has written its log, or a secondary has replayed it.", ResourceSamples.CopyPositionSamples),
+        new(
+            "membership.resource.copy.pending_restart", MetricKind.Gauge, "", "1 while a changed parameter waits for the copy's restart.",
+            ResourceSamples.CopyPendingRestartSamples),
+        new(
             "membership.balancer.server.up", MetricKind.Gauge, "", "1 while a balancer's server passes its health check.",
             BalancerSamples.HealthSamples),
         new(

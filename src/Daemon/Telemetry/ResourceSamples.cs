@@ -52,6 +52,18 @@ internal static class ResourceSamples
     /// <summary>Returns the lag of each secondary that replicates.</summary>
     public static IEnumerable<Sample> CopyLagSamples(TelemetrySnapshot s) => CopySamples(s, static (set, copy) => set.FindLag(copy.Node));
 
+    /// <summary>Returns how far the replay of each secondary is behind its primary.</summary>
+    public static IEnumerable<Sample> CopyReplayLagSamples(TelemetrySnapshot s) =>
+        CopySamples(s, static (set, copy) => set.Primary?.Node == copy.Node ? null : set.FindPosition(copy.Node)?.LagBytes);
+
+    /// <summary>Returns how far each primary has written its log, and each secondary has replayed it.</summary>
+    public static IEnumerable<Sample> CopyPositionSamples(TelemetrySnapshot s) =>
+        CopySamples(s, static (set, copy) => set.FindPosition(copy.Node)?.Offset);
+
+    /// <summary>Returns for each running copy whether a changed parameter waits for its restart.</summary>
+    public static IEnumerable<Sample> CopyPendingRestartSamples(TelemetrySnapshot s) =>
+        CopySamples(s, static (_, copy) => copy.Report is { } own ? own.Conditions.HasFlag(CopyConditions.PendingRestart) ? 1 : 0 : null);
+
     /// <summary>Returns whether the resources section of this node's configuration file differs from the active one.</summary>
     public static Sample[] ConfigurationDiffersSamples(TelemetrySnapshot s) =>
         s.Ring.Resources.State is { IsPrimary: true } state

@@ -143,7 +143,7 @@ internal sealed class ActivityTable(NodeEvidence nodes)
         return copy;
     }
 
-    /// <summary>The disks did not get the grants of an instance that was not exclusive, so those not yet carried out wait anew.</summary>
+    /// <summary>The disks did not get the grants of an instance that was not exclusive, so those not yet carried out wait again.</summary>
     private void AwaitDisksAgain(InstanceActivity instance)
     {
         foreach (var grant in instance.Grants.Where(static grant => grant.GrantedAt is not null).ToList())

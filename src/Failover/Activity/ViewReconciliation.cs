@@ -124,7 +124,7 @@ internal sealed class ViewReconciliation
         {
             if (held.Exists(resource => resource.Node == grant.Node && resource.StartNumber == grant.Number))
             {
-                // Each view hears anew whether a stop has failed.
+                // Each view hears again whether a stop has failed.
                 var phase = grant.IsStopping ? GrantPhase.Stopping : GrantPhase.Starting;
                 var hasRun = grant.HasRun && !started.Contains(grant.Node);
                 instance.SetGrant(grant with { Phase = phase, GrantedAt = null, HasRun = hasRun, RequestsFencing = false });

@@ -46,8 +46,9 @@ public sealed class RecordedTable(FailoverNode table, DecisionLog log) : IInline
         writer.WriteNodeId(sender);
         writer.WriteBlob(operation);
 
-        // Connection counts arrive every few seconds, and would fill the log.
-        if (operation is not [ActivityOperationCodec.ServerReportKind, ..]) log.RecordInput(DecisionInput.Operation, writer.ToArray());
+        // Connection counts and replay positions arrive every few seconds, and would fill the log.
+        if (operation is not [ActivityOperationCodec.ServerReportKind or ReplicaOperationCodec.ReplayReportKind, ..])
+            log.RecordInput(DecisionInput.Operation, writer.ToArray());
         _table.Apply(position, sender, operation);
     }
 

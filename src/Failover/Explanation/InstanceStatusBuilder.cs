@@ -99,10 +99,15 @@ internal sealed class InstanceStatusBuilder(
     {
         var target = entry.Wish.DeferredTarget;
         if (grant.IsStopping || entry.Activity.IsHeld || (target is null && !entry.IsRestartDue(grant))) return null;
-        if (StartConditions.FindDoubtAfterStop(catalog, entry, target ?? grant.Node) is not var (other, doubt)) return null;
         var change = target is not null ? $"the move to node {target}"
             : entry.Activity.IsOutdated(grant) ? "the restart with its new settings"
             : "the restart";
+        if (target is null && RollingRestart.FindAwaitedCopy(catalog, entry) is { } awaited)
+            return new(
+                ReasonCodes.ChangeDeferred,
+                $"{change} waits until the copy on node {awaited} has restarted and replicates; to restart all copies at once, stop and "
+                + $"start {entry.Spec.ConfiguredName}");
+        if (StartConditions.FindDoubtAfterStop(catalog, entry, target ?? grant.Node) is not var (other, doubt)) return null;
         var cause = waits.Describe(other.Activity, doubt, "it goes ahead").Text;
         return new(ReasonCodes.ChangeDeferred, $"{change} is deferred, because {other.Name} could not start again: {cause}");
     }

@@ -1,6 +1,7 @@
 using Membership.Failover.Activity;
 using Membership.Failover.Placement;
 using Membership.Links;
+using Membership.Quorum;
 
 namespace Membership.Failover.Lifecycle;
 
@@ -31,6 +32,9 @@ internal static class ActivitySummary
             RestartingOn = FindRestartingNode(catalog.Activity.Nodes, activity),
             IsBlocked = grant is null && IsBlocked(catalog, entry, adoptableOn),
             Replicas = ReplicaSets.Describe(catalog, entry),
+            FollowedCopies = entry.Spec.WithSecondary is { } name && catalog.ProtocolVersion >= ProtocolFeatures.RollingRestart
+                ? ReplicaSets.Describe(catalog, catalog.Find(name))
+                : null,
         };
     }
 

@@ -2,6 +2,7 @@ using Membership.Failover.Activity;
 using Membership.Failover.Placement;
 using Membership.Failover.Replicas;
 using Membership.Links;
+using Membership.Quorum;
 
 namespace Membership.Failover.Lifecycle;
 
@@ -58,6 +59,9 @@ internal sealed class InstanceCatalog(ActivityTable activity)
     public IReadOnlyList<InstanceEntry> Entries => _entries;
 
     public ReplicaTable Replicas { get; init; } = new();
+
+    /// <summary>The version by which the table decides. It is not stored, because each view sets it.</summary>
+    public uint ProtocolVersion { get; set; } = ProtocolVersions.Newest;
 
     public InstanceEntry this[Instance instance] => _entries[instance.Index];
 
@@ -122,7 +126,12 @@ internal sealed class InstanceCatalog(ActivityTable activity)
 
     public InstanceCatalog Copy()
     {
-        var copy = new InstanceCatalog(activity.Copy()) { _indexes = _indexes, Replicas = Replicas.Copy() };
+        var copy = new InstanceCatalog(activity.Copy())
+        {
+            _indexes = _indexes,
+            Replicas = Replicas.Copy(),
+            ProtocolVersion = ProtocolVersion,
+        };
 
         // Not null: the copy has the same instances.
         copy._entries = Array.ConvertAll(

@@ -16,7 +16,7 @@ internal static class InstanceEvents
                 foreach (var instance in entry.Instance.CollectGroup()) catalog[instance].Record.Failures.Remove(command.Node);
                 break;
             case ResourceAction.Restart when entry.Activity is { IsHeld: false, ActiveGrant: { IsStopping: false } grant }:
-                record.Restart = (grant.Node, grant.Number);
+                if (RollingRestart.MayAwaitCopies(catalog, entry)) record.Restart = (grant.Node, grant.Number);
                 break;
             case ResourceAction.Start: record.IsStopped = false; break;
             case ResourceAction.Stop: (record.IsStopped, record.Restart) = (true, null); break;

@@ -22,6 +22,7 @@ internal static class ReplicaSets
             Primary = role.Activity.ActiveGrant is { } grant
                 ? new PrimaryGrant(grant.Node, grant.Number, role.IsRunning, grant.IsStopping)
                 : null,
+            Positions = role.Holder is { } holder ? table.Positions.GetValueOrDefault(holder, []) : [],
             Request = table.Requests.GetValueOrDefault(role.Name),
             Transition = table.Transitions.GetValueOrDefault(role.Name),
             Unheard = entry is { IsCurrent: false }
@@ -45,6 +46,7 @@ internal static class ReplicaSets
         switch (operation)
         {
             case Operation.CopiesReported copies: table.Reports[sender] = copies.Reports; break;
+            case Operation.ReplayReported replay: table.Positions[sender] = replay.Positions; break;
             case Operation.WitnessHistory history: table.OnWitnessHistory(sender, history.LastGrantWithoutSender); break;
             case Operation.RecordProposed proposal when Describe(catalog, catalog.Find(proposal.Name)) is { } set:
                 if (!MayReplaceRecord(set, sender, proposal.Record)) break;

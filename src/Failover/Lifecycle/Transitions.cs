@@ -155,7 +155,8 @@ internal sealed class Transitions
 
     private bool MustRestart(InstanceEntry entry) =>
         entry.Activity.ActiveGrant is { } grant && entry.IsRestartDue(grant)
-        && (grant.Phase == GrantPhase.Starting || StartConditions.FindDoubtAfterStop(_catalog, entry, grant.Node) is null);
+        && (grant.Phase == GrantPhase.Starting || StartConditions.FindDoubtAfterStop(_catalog, entry, grant.Node) is null)
+        && RollingRestart.FindAwaitedCopy(_catalog, entry) is null;
 
     /// <summary>Returns true if the instance's leader, or a copy that it needs, is not on the node or is about to stop there.</summary>
     private bool IsLosingPrerequisite(InstanceEntry entry, NodeId? node)

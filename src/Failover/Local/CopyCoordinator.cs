@@ -7,6 +7,7 @@ namespace Membership.Failover.Local;
 internal sealed class CopyCoordinator(ReplicaContext context, KeeperTracker keeper)
 {
     private readonly ListReporter<CopyReport> _reports = new(context, static reports => new Operation.CopiesReported(reports));
+    private readonly ListReporter<ReplayPosition> _positions = new(context, static positions => new Operation.ReplayReported(positions));
     private readonly SortedDictionary<string, LocalCopy> _copies = new(StringComparer.Ordinal);
     private readonly SortedDictionary<string, (RecordWriter Writer, DurableAttributes Attributes)> _records = new(StringComparer.Ordinal);
     private WitnessGrantId? _reportedWitnessHistory;
@@ -50,6 +51,7 @@ internal sealed class CopyCoordinator(ReplicaContext context, KeeperTracker keep
     public void OnView(MemberReport ownReport)
     {
         _reports.OnApplied(ownReport.Copies);
+        _positions.OnApplied([]);
         _reportedWitnessHistory = null;
         foreach (var (writer, _) in _records.Values) writer.OnView();
         foreach (var copy in _copies.Values) copy.OnView();
@@ -60,6 +62,7 @@ internal sealed class CopyCoordinator(ReplicaContext context, KeeperTracker keep
         switch (operation)
         {
             case Operation.CopiesReported copies when sender == context.Self: _reports.OnApplied(copies.Reports); break;
+            case Operation.ReplayReported replay when sender == context.Self: _positions.OnApplied(replay.Positions); break;
             case Operation.RecordProposed proposal when sender == context.Self: GetRecord(proposal.Name).Writer.OnApplied(proposal); break;
             case Operation.Promote promote when promote.Node == context.Self: _ = GetRecord(promote.Name); break;
             case Operation.Rebuild rebuild when rebuild.Node == context.Self && _copies.TryGetValue(rebuild.Name, out var copy):
@@ -74,6 +77,7 @@ internal sealed class CopyCoordinator(ReplicaContext context, KeeperTracker keep
     {
         if (_reportedUnder != (context.IsLive, context.ProtocolVersion) && _copies.Count > 0) UpdateReports();
         _reports.Settle(effects);
+        if (context.ProtocolVersion >= ProtocolFeatures.ReplayPositions) _positions.Settle(effects);
         if (!context.CanDecide || context.IsDeparting) return;
         if (context.Table.Quorum?.LastWitnessGrantWithoutSelf is { } grant && grant != _reportedWitnessHistory
             && context.Table.IsAnyRecordInDoubt)
@@ -97,6 +101,7 @@ internal sealed class CopyCoordinator(ReplicaContext context, KeeperTracker keep
     {
         _reportedUnder = (context.IsLive, context.ProtocolVersion);
         _reports.OnChanged([.. _copies.Values.Select(copy => AdaptToProtocolVersion(copy.Channel.Status.Report))]);
+        _positions.OnChanged([.. _copies.Values.SelectMany(static copy => copy.Channel.Status.Positions)]);
     }
 
     /// <summary>The next view may have a later version, in which a cold copy must not pass for one that needs no comparison.</summary>

@@ -14,7 +14,7 @@ internal sealed class LapsePolicyCoordinator(ReplicaContext context, KeeperTrack
     /// <summary>The connected keeper can suspend resources.</summary>
     public bool IsSupportedByKeeper { get; set; }
 
-    /// <summary>Starts a view. A change that the previous view did not order is dropped, and made anew.</summary>
+    /// <summary>Starts a view. A change that the previous view did not order is dropped, and made again.</summary>
     public void OnView()
     {
         _isChangeInFlight = false;

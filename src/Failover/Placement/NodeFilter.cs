@@ -147,6 +147,25 @@ internal sealed class NodeFilter(
         int GetScore(int member) => replicas.FindCopy(members[member].Node)?.Report?.Score ?? 0;
     }
 
+    /// <summary>Keeps only the members with a readable secondary, or else the primary's, and the one that an operator chose.</summary>
+    public void DropWithoutReadableCopy(Instance head, List<int> eligible, List<Obstacle> obstacles)
+    {
+        if (facts[head.Index] is not { FollowedCopies: { } set } own) return;
+        var best = eligible.Max(Rank);
+        foreach (var member in eligible.FindAll(member => Rank(member) < best && members[member].Node != own.MovedTo))
+        {
+            eligible.Remove(member);
+            obstacles.Add(new Obstacle(members[member].Node, ObstacleKind.NoReadableSecondary, head.Name, set.Spec.Name));
+        }
+
+        int Rank(int member) => set.FindCopy(members[member].Node) switch
+        {
+            { Report: { } report } copy when set.IsReplicating(copy) && !report.Conditions.HasFlag(CopyConditions.NeedsAttention) => 2,
+            { } copy when copy.Node == set.OpenPrimary?.Node => 1,
+            _ => 0,
+        };
+    }
+
     /// <summary>Keeps only the members with the fewest failing connectivity probes of the group and red health attributes.</summary>
     public void DropWorseConnected(List<Instance> group, List<int> eligible, List<Obstacle> obstacles)
     {

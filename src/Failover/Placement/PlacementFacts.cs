@@ -66,6 +66,9 @@ internal sealed record PlacementFacts
     /// <summary>For a primary role, the state of its copies.</summary>
     public ReplicaSet? Replicas { get; init; }
 
+    /// <summary>For an instance with <see cref="ResourceSpec.WithSecondary"/>, the state of those copies.</summary>
+    public ReplicaSet? FollowedCopies { get; init; }
+
     public bool IsWanted => !IsStopped && !IsRemoved;
 
     /// <summary>The node whose capacity the instance uses now, or keeps during a restart.</summary>

@@ -18,6 +18,9 @@ internal sealed class ReplicaTable
     /// <summary>Each member's reports about its copies in this view.</summary>
     public SortedDictionary<NodeId, IReadOnlyList<CopyReport>> Reports { get; private init; } = [];
 
+    /// <summary>The positions that each member has reported in this view.</summary>
+    public SortedDictionary<NodeId, IReadOnlyList<ReplayPosition>> Positions { get; } = [];
+
     /// <summary>The number of the latest transition of any resource. Not stored on disk.</summary>
     public ulong LastTransition { get; set; }
 
@@ -40,6 +43,7 @@ internal sealed class ReplicaTable
             Records[each.Key] = RecordEntry.Merge(byNode, nodes, position);
         }
 
+        Positions.Clear();
         Reports.Clear();
         foreach (var member in members) Reports[member.Node] = member.Report.Copies;
     }

@@ -98,6 +98,7 @@ internal sealed class ResourceTable(TableState state, Dictionary<ulong, IReadOnl
             PossiblyActiveAbsentNodes = Quorum?.PossiblyActiveAbsentNodes ?? [],
             MayHaveLapseTerms = protocolVersion >= ProtocolFeatures.Grace,
         });
+        SetProtocolVersion(protocolVersion);
         state.Members.Clear();
         foreach (var (node, _, report) in members)
             state.Members[node] = new MemberStatus(report.Digest, report.IsLeaving, report.FailedProbes) { Attributes = report.Attributes }
@@ -112,6 +113,9 @@ internal sealed class ResourceTable(TableState state, Dictionary<ulong, IReadOnl
         foreach (var entry in Catalog.Entries) InstanceEvents.OnViewBegan(Nodes, entry);
         Advance();
     }
+
+    /// <summary>All members call this at the same position, which may be within a view.</summary>
+    public void SetProtocolVersion(uint protocolVersion) => Catalog.ProtocolVersion = protocolVersion;
 
     public void OnEarlierLeasesExpired()
     {
@@ -130,7 +134,7 @@ internal sealed class ResourceTable(TableState state, Dictionary<ulong, IReadOnl
     {
         if (!Nodes.IsMember(sender)) return;
         new OperationDispatcher(state).Apply(sender, operation);
-        if (operation is Operation.ServerReport) return;
+        if (operation is Operation.ServerReport or Operation.ReplayReported) return;
         if (operation is Operation.ConfigurationRead) ActivateAgreedConfiguration();
         Advance();
     }

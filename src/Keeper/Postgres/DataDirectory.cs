@@ -15,6 +15,9 @@ internal sealed class DataDirectory(string path, OwnedFiles files, ulong stateId
     /// <summary>The server's main configuration file, which includes the administrator's.</summary>
     public const string ManagedFile = $"{UncopiedPrefix}membership.conf";
 
+    /// <summary>The resource's <c>parameters</c>, which <see cref="ManagedFile"/> includes.</summary>
+    public const string ParametersFile = $"{UncopiedPrefix}membership.parameters.conf";
+
     private const string MarkerName = "membership.json";
     private const string StateIdName = "membership.state";
     private const string StandbySignal = "standby.signal";
@@ -26,8 +29,13 @@ internal sealed class DataDirectory(string path, OwnedFiles files, ulong stateId
 
     public bool IsEmpty => !files.List(path).Any(StorageArea.IsContent);
 
+    public bool HasManagedFile => files.Exists(GetPath(ManagedFile));
+
     /// <summary>The major version of the data, or null if this is not a data directory.</summary>
     public string? Version => files.Read(GetPath("PG_VERSION"))?.Trim();
+
+    /// <summary>The major version as a number, or 0.</summary>
+    public int MajorVersion => int.TryParse(Version, CultureInfo.InvariantCulture, out var version) ? version : 0;
 
     /// <summary>The database was a standby when the keeper first saw it.</summary>
     public bool WasReplica => files.Read(GetPath(StandbySignal)) is { } text && text != SignalText;
@@ -44,17 +52,31 @@ internal sealed class DataDirectory(string path, OwnedFiles files, ulong stateId
 
     public IEnumerable<string> Segments => files.List(GetPath("pg_wal")).Where(LogPositions.IsSegment);
 
+    /// <exception cref="IOException">There is no segment.</exception>
+    public ulong SegmentBytes
+    {
+        get
+        {
+            var newest = GetPath($"pg_wal/{Segments.Max(StringComparer.Ordinal)}");
+            return files.Run(() => (ulong)new FileInfo(newest).Length);
+        }
+    }
+
     /// <summary>The highest timeline of which the directory has WAL.</summary>
     public uint Timeline => Segments.Select(LogPositions.GetTimeline).DefaultIfEmpty().Max();
 
     /// <summary>A text that changes while WAL arrives or is replayed.</summary>
-    public string WalProgress => files.Run(() => string.Create(
-        CultureInfo.InvariantCulture,
-        $"{new DirectoryInfo(GetPath("pg_wal")).EnumerateFiles().Append(new(GetPath("global/pg_control"))).Max(static file => file.LastWriteTimeUtc):O}"));
+    public string WalProgress => files.Run(() => new DirectoryInfo(GetPath("pg_wal")).EnumerateFiles()
+        .Append(new(GetPath("global/pg_control"))).Max(static file => file.LastWriteTimeUtc).ToString("O", CultureInfo.InvariantCulture));
 
     private string StateIdText => string.Create(CultureInfo.InvariantCulture, $"{stateId}\n");
 
     public string GetPath(string name) => System.IO.Path.Join(path, name);
+
+    /// <summary>Returns a timeline and those of its ancestors that its history file names, newest first.</summary>
+    public IEnumerable<uint> ListAncestry(uint timeline) =>
+        (files.Read(GetPath(string.Create(CultureInfo.InvariantCulture, $"pg_wal/{timeline:X8}.history"))) ?? "").Split('\n')
+        .Select(static line => (uint)LogPositions.Parse(line.Split('\t')[0])).Where(static each => each > 0).Append(timeline).Reverse();
 
     /// <summary>Returns the data directory at another path, with the same owner.</summary>
     public DataDirectory At(string otherPath) => new(otherPath, files, stateId);

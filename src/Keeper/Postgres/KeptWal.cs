@@ -6,18 +6,18 @@ namespace Membership.Keeper.Postgres;
 /// <summary>Saves the WAL that a rewind or a full copy would discard, and archives the segments that a former primary had not.</summary>
 [SuppressMessage("Design", "CA1001", Justification = "The cancellation token source has no timer.")]
 internal sealed class KeptWal(
-    string copyName, DataDirectory data, OwnedFiles files, PostgresPrograms programs, Action<string> log, TimeProvider time)
+    string copyName, DataDirectory data, OwnedFiles files, WalArchive archive, Action<string> log, TimeProvider time)
 {
     private const string ReadySuffix = ".ready";
     private const string UnarchivedName = "unarchived";
     private const string RewoundPrefix = "rewound-";
     private const int RewindsKept = 3;
 
-    private static readonly TimeSpan ArchiveTimeout = TimeSpan.FromMinutes(5);
     private static readonly TimeSpan RetryDelay = TimeSpan.FromSeconds(10);
 
     private readonly CancellationTokenSource _ended = new();
     private Task _archiving = Task.CompletedTask;
+    private ulong? _promotedAt;
 
     /// <summary>Why segments are missing from the archive, or empty.</summary>
     public string Problem { get; private set; } = "";
@@ -50,12 +50,22 @@ internal sealed class KeptWal(
         foreach (var name in earlier.Order(StringComparer.Ordinal).SkipLast(RewindsKept)) files.DeleteDirectory(Path.Join(Home, name));
     }
 
+    /// <summary>The former primary may never return with the segments that it had not archived.</summary>
+    /// <param name="fork">The position at which the copy's own timeline begins.</param>
+    public void OnPromoted(ulong fork) => _promotedAt = fork;
+
     /// <summary>Begins to archive the kept segments, unless that is in progress.</summary>
     public void ArchiveInBackground()
     {
         if (!_archiving.IsCompleted) return;
+        if (_promotedAt is { } fork)
+        {
+            (_archiving, _promotedAt) = (RunAsync(() => KeepMissingAsync(fork)), null);
+            return;
+        }
+
         var names = files.List(Unarchived).Where(static name => !name.EndsWith(".new", StringComparison.Ordinal));
-        if (names.Order(StringComparer.Ordinal).ToList() is [_, ..] waiting) _archiving = ArchiveAsync(waiting);
+        if (names.Order(StringComparer.Ordinal).ToList() is [_, ..] waiting) _archiving = RunAsync(() => ArchiveAsync(waiting));
         else Problem = "";
     }
 
@@ -80,22 +90,51 @@ internal sealed class KeptWal(
         foreach (var name in names) files.Copy(data.GetPath($"pg_wal/{name}"), Path.Join(Home, target, name));
     }
 
+    /// <summary>Keeps the received segments after the last one that the archive has. Only a restore can show which that is.</summary>
+    private async Task KeepMissingAsync(ulong fork)
+    {
+        if (await archive.ReadRestoreCommandAsync(_ended.Token) is not { } restore
+            || await archive.ReadArchiveCommandAsync(_ended.Token) is null)
+            return;
+        var (bytes, timelines) = (data.SegmentBytes, data.ListAncestry(data.Timeline).ToList());
+        for (var end = fork - (fork % bytes); end >= bytes; end -= bytes)
+        {
+            var name = timelines.Select(timeline => LogPositions.GetSegment(timeline, end - 1, bytes))
+                .FirstOrDefault(each => files.Exists(data.GetPath($"pg_wal/{each}")));
+            if (name is null || await archive.ContainsAsync(restore, name, _ended.Token)) return;
+            try
+            {
+                Keep([name], UnarchivedName);
+            }
+            catch (FileNotFoundException)
+            {
+                return;   // A checkpoint has recycled it, and the earlier ones.
+            }
+
+            if (!files.Exists(data.GetPath($"pg_wal/{name}"))) files.Delete(Path.Join(Unarchived, name));
+        }
+    }
+
     private async Task ArchiveAsync(List<string> names)
+    {
+        var command = await archive.ReadArchiveCommandAsync(_ended.Token) ?? throw new ResourceException("archive_command is not set");
+        var restore = await archive.ReadRestoreCommandAsync(_ended.Token);
+        foreach (var name in names)
+        {
+            // The other copy may have archived it, and many commands refuse a file that exists.
+            if (restore is null || !await archive.ContainsAsync(restore, name, _ended.Token))
+                await archive.StoreAsync(command, Path.Join(Unarchived, name), _ended.Token);
+            files.Delete(Path.Join(Unarchived, name));
+        }
+
+        log($"archived {names.Count} WAL files from before a promotion");
+    }
+
+    private async Task RunAsync(Func<Task> work)
     {
         try
         {
-            var command = await programs.ReadSettingAsync("archive_command", _ended.Token);
-            if (command is "" or "(disabled)") throw new ResourceException("archive_command is not set");
-            foreach (var name in names)
-            {
-                var path = Path.Join(Unarchived, name);
-                var parts = command.Split("%%").Select(part => part.Replace("%p", path, StringComparison.Ordinal)
-                    .Replace("%f", name, StringComparison.Ordinal));
-                await programs.RunArchiveCommandAsync(string.Join('%', parts), ArchiveTimeout, _ended.Token);
-                files.Delete(path);
-            }
-
-            log($"archived {names.Count} WAL files of its time as the primary");
+            await work();
         }
         catch (OperationCanceledException)
         {

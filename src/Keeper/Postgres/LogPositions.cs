@@ -22,5 +22,9 @@ internal static class LogPositions
     public static ulong GetStart(string segment, ulong segmentBytes) =>
         (ParseHex(segment.AsSpan(FieldDigits, FieldDigits)) << 32) + (ParseHex(segment.AsSpan(2 * FieldDigits)) * segmentBytes);
 
+    /// <summary>Returns the name of the segment that contains a position.</summary>
+    public static string GetSegment(uint timeline, ulong position, ulong segmentBytes) =>
+        string.Create(CultureInfo.InvariantCulture, $"{timeline:X8}{position >> 32:X8}{(position & uint.MaxValue) / segmentBytes:X8}");
+
     private static ulong ParseHex(ReadOnlySpan<char> text) => uint.TryParse(text, NumberStyles.HexNumber, null, out var value) ? value : 0;
 }

@@ -6,7 +6,8 @@ using Membership.Linux;
 namespace Membership.Keeper.Postgres;
 
 /// <summary>Writes the keeper's settings to a file that <c>ALTER SYSTEM RESET ALL</c> does not touch and that no backup contains.</summary>
-internal sealed class ManagedSettings(PostgresSettings settings, DataDirectory data, OwnedFiles files, PostgresServer server)
+internal sealed class ManagedSettings(
+    PostgresSettings settings, DataDirectory data, OwnedFiles files, PostgresServer server, ClusterParameters parameters)
 {
     private const string Header = "# Written by membership-keeper, which undoes any change. Edit the included file instead.";
     private const string AutoFile = "postgresql.auto.conf";
@@ -15,13 +16,25 @@ internal sealed class ManagedSettings(PostgresSettings settings, DataDirectory d
 
     private static readonly string[] Keys = ["synchronous_standby_names", "primary_conninfo", "primary_slot_name"];
 
+    /// <summary>They precede the administrator's file, which may therefore switch them off.</summary>
+    private static readonly string[] SlotSynchronization = ["sync_replication_slots = on", "hot_standby_feedback = on"];
+
     private string[]? _lines;   // null until this keeper has written them
+    private IReadOnlyList<CopyReference> _awaited = [];
+
+    /// <summary>The server can copy logical slots from its primary. It takes effect with the next <see cref="Repair"/>.</summary>
+    public bool SynchronizesSlots { get; set; }
 
     /// <summary>Sets the wait set of a primary, which has no upstream.</summary>
-    public void SetWaitSet(string standbyNames) => Write(standbyNames, "", "");
+    /// <param name="holdsCommits">No commit is acknowledged.</param>
+    public void SetWaitSet(CopyWaitSet waitSet, bool holdsCommits = false)
+    {
+        _awaited = waitSet.Copies;
+        Write(ReplicationNames.FormatWaitSet(waitSet, holdsCommits), "", "");
+    }
 
     /// <summary>Makes the copy follow nobody. If it is promoted, it acknowledges nothing.</summary>
-    public void Close() => SetWaitSet(ReplicationNames.FormatWaitSet(ReplicationNames.Closed));
+    public void Close() => SetWaitSet(ReplicationNames.Closed);
 
     public void SetUpstream(IReadOnlyList<string> addresses, CopyReference own)
     {
@@ -32,7 +45,8 @@ internal sealed class ManagedSettings(PostgresSettings settings, DataDirectory d
         var connection = string.Create(
             CultureInfo.InvariantCulture,
             $"host={string.Join(',', addresses)} port={settings.Port} user={settings.ReplicationUser} passfile={PasswordFileName} "
-            + $"application_name={ReplicationNames.GetApplicationName(own)} connect_timeout=3");
+            + $"application_name={ReplicationNames.GetApplicationName(own)} connect_timeout=3 dbname=postgres");
+        _awaited = [];
         Write(ReplicationNames.FormatWaitSet(ReplicationNames.Closed), connection, ReplicationNames.GetSlot(own.Node));
     }
 
@@ -41,28 +55,61 @@ internal sealed class ManagedSettings(PostgresSettings settings, DataDirectory d
         ReadLines(server.ReadsManagedFile ? DataDirectory.ManagedFile : AutoFile).LastOrDefault(static line => GetKey(line) == Keys[0])
             ?.Split('\'') is [_, var value, ..] ? value : null;
 
-    /// <summary>Restores the keeper's lines if somebody has changed them. The server does not reload.</summary>
+    /// <summary>Brings the files up to date, or restores them if somebody has changed them. The server then reloads.</summary>
     public void Repair()
     {
-        if (_lines is not { } lines) return;
-        var mainFile = settings.MainFile.Replace("\\", "\\\\", StringComparison.Ordinal).Replace("'", "''", StringComparison.Ordinal);
-        files.Write(data.GetPath(DataDirectory.ManagedFile), Join([Header, OwnedFiles.Encode($"include '{mainFile}'"), .. lines]));
-
-        // The wait set is in both files, so that it also holds for a primary that somebody starts by hand.
-        var wanted = server.ReadsManagedFile ? lines[..1] : lines;
-        var found = ReadLines(AutoFile).ToLookup(static line => Keys.Contains(GetKey(line)));
-        if (!found[true].SequenceEqual(wanted)) files.Write(data.GetPath(AutoFile), Join([.. found[false], .. wanted]));
+        if (WriteFiles()) server.Signal(ProcessCalls.SignalHangUp);
     }
 
     private void Write(params string[] values)
     {
-        _lines = [.. Keys.Zip(values, static (key, value) => $"{key} = '{value}'")];
-        Repair();
+        _lines = [.. Keys.Zip(values, FormatLine)];
+        WriteFiles();
         files.Delete(data.GetPath(EarlierPasswordFile));
 
         // Also if the files are unchanged: the previous keeper may have died between the two steps.
         server.Signal(ProcessCalls.SignalHangUp);
     }
+
+    /// <summary>Returns true if a file has changed.</summary>
+    private bool WriteFiles()
+    {
+        if (_lines is not { } lines) return false;
+        var hasChanged = WriteParameters() | files.Write(data.GetPath(DataDirectory.ManagedFile), Join(ListManagedLines(lines)));
+
+        // The wait set is in both files, so that it also holds for a primary that somebody starts by hand.
+        var (wanted, overridden) = server.ReadsManagedFile ? (lines[..1], parameters.Values) : (lines, null);
+        var found = ReadLines(AutoFile)
+            .ToLookup(line => Keys.Contains(GetKey(line)) || overridden?.GetValueOrDefault(GetKey(line)) is not null);
+        return hasChanged | (!found[true].SequenceEqual(wanted) && files.Write(data.GetPath(AutoFile), Join([.. found[false], .. wanted])));
+    }
+
+    private IEnumerable<string> ListManagedLines(string[] lines)
+    {
+        // A logical consumer must not get a change that a copy which may be promoted lacks.
+        var slots = string.Join(',', _awaited.Select(static copy => ReplicationNames.GetSlot(copy.Node)).Distinct());
+        string[] all =
+        [
+            Header, .. SynchronizesSlots ? SlotSynchronization : [], $"include {Quote(settings.MainFile)}",
+            $"include_if_exists {Quote(DataDirectory.ParametersFile)}", .. lines,
+        ];
+        return SynchronizesSlots ? all.Append(FormatLine("synchronized_standby_slots", slots)) : all;
+    }
+
+    /// <summary>A parameter whose new value is refused keeps its line.</summary>
+    private bool WriteParameters()
+    {
+        if (parameters.Values is not { } values) return false;
+        var lines = values.Select(each => each.Value is { } value
+            ? FormatLine(each.Key, value)
+            : ReadLines(DataDirectory.ParametersFile).LastOrDefault(line => GetKey(line) == each.Key));
+        return files.Write(data.GetPath(DataDirectory.ParametersFile), Join(lines.OfType<string>()));
+    }
+
+    private static string FormatLine(string key, string value) => $"{key} = {Quote(value)}";
+
+    private static string Quote(string value) => OwnedFiles.Encode(
+        $"'{value.Replace("\\", "\\\\", StringComparison.Ordinal).Replace("'", "''", StringComparison.Ordinal)}'");
 
     private string[] ReadLines(string name) => (files.Read(data.GetPath(name)) ?? "").Split('\n', StringSplitOptions.RemoveEmptyEntries);
 

@@ -77,10 +77,15 @@ internal sealed class OwnedFiles(string user)
     public void CreateDirectory(string path) => Run(() => Directory.CreateDirectory(path, OwnerOnly | UnixFileMode.UserExecute));
 
     /// <summary>Copies a file. The new name appears only when its content is durable.</summary>
-    public void Copy(string from, string to) => Run(() =>
+    public void Copy(string from, string to)
     {
-        var temporary = $"{to}.new";
-        File.Copy(from, temporary, overwrite: true);
+        Run(() => File.Copy(from, $"{to}.new", overwrite: true));
+        Install($"{to}.new", to);
+    }
+
+    /// <summary>Makes a file durable, and then gives it its name.</summary>
+    public void Install(string temporary, string to) => Run(() =>
+    {
         using (var file = new FileStream(temporary, FileMode.Open)) file.Flush(flushToDisk: true);
         File.Move(temporary, to, overwrite: true);
         FlushParent(to);

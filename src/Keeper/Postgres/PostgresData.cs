@@ -60,6 +60,7 @@ internal sealed class PostgresData(HoldContext hold, ChildProcesses children, Fu
     public async Task<CopyObservation> ObserveAsync(CancellationToken cancellationToken)
     {
         await NoticeExitAsync();
+        await _parts.Parameters.UpdateAsync(FindParameters(), cancellationToken);
         if (Observer.ObserveFiles() is { } unusable && Primary is null)
         {
             if (Server.IsExpected) await Server.StopAsync(TimeSpan.Zero);
@@ -67,7 +68,7 @@ internal sealed class PostgresData(HoldContext hold, ChildProcesses children, Fu
         }
 
         if (_unopened is { } end) return Observer.Describe(CopyActivity.Idle) with { IsUsable = true, Position = end };
-        if (Observer.IsPaused && await MustRestartWithHigherLimitsAsync(cancellationToken)) await StopServerAsync(StopTimeout);
+        if (Primary is null && await MustRestartForLimitsAsync(cancellationToken)) await _parts.StopServerAsync(StopTimeout);
         if (!Server.IsExpected) await TryStartAsync(cancellationToken);
         if (Server.IsReady) (_isStarting, _failedStart) = (false, null);
 
@@ -75,10 +76,10 @@ internal sealed class PostgresData(HoldContext hold, ChildProcesses children, Fu
         if (_failedStart is var (error, at) && (!Server.IsExpected || hold.Time.GetElapsedTime(at) < 2 * StartRetryDelay))
             return Observer.Describe(CopyActivity.Failed, error);
         var observation = await Observer.ObserveServerAsync(() => Primary ??= CreatePrimary(), cancellationToken);
+        await _parts.Slots.MaintainAsync(observation, cancellationToken);
+        if (Primary is null) _parts.Managed.Repair();
         _parts.KeptWal.ArchiveInBackground();
-        return observation.Detail.Length == 0 && _parts.KeptWal.Problem is [_, ..] problem
-            ? observation with { NeedsAttention = true, Detail = problem }
-            : observation;
+        return AddProblems(observation);
     }
 
     public async Task WaitForChangeAsync(CancellationToken cancellationToken)
@@ -147,7 +148,7 @@ internal sealed class PostgresData(HoldContext hold, ChildProcesses children, Fu
         if (Primary is { } primary) await primary.EndAsync();
         var (wasPrimary, isHung) = (Primary is not null, Observer.HasGivenUp);
         Primary = null;
-        await StopServerAsync(isHung ? TimeSpan.Zero : timeout);
+        await _parts.StopServerAsync(isHung ? TimeSpan.Zero : timeout);
         try
         {
             if (wasPrimary && !isHung && !Data.IsEmpty) Data.RequireStandby();
@@ -162,15 +163,23 @@ internal sealed class PostgresData(HoldContext hold, ChildProcesses children, Fu
     {
         await _parts.KeptWal.EndAsync();
         await DemoteAsync(timeout);
-        Server.CloseOutput();
+        Server.Log.Close();
     }
 
     public void ForceStop() => Server.Kill();
 
-    private async Task StopServerAsync(TimeSpan timeout)
+    private IReadOnlyDictionary<string, string>? FindParameters() =>
+        getCluster().Parameters?.GetValueOrDefault(CopyRegistry.GetResourceName(hold.Record.Name));
+
+    /// <summary>Adds the findings that do not come from the server.</summary>
+    private CopyObservation AddProblems(CopyObservation observation)
     {
-        await Server.StopAsync(timeout);
-        Observer.OnStopped();
+        if (_parts.Parameters.Values is { Count: > 0 } && !Server.ReadsManagedFile)
+            observation = observation with { IsRestartPending = true };
+        return observation is { NeedsAttention: false, DoCommitsWait: false }
+            && Array.Find([_parts.Parameters.Problem, _parts.KeptWal.Problem], static each => each.Length > 0) is { } problem
+                ? observation with { NeedsAttention = true, Detail = problem }
+                : observation;
     }
 
     /// <summary>A server that does not start leaves the hold running, so that an operator can rebuild the copy.</summary>
@@ -180,9 +189,9 @@ internal sealed class PostgresData(HoldContext hold, ChildProcesses children, Fu
         if (!Server.IsExpected || Server.IsRunning) return;
         Observer.IsCold = true;
         if (Server.Find()) return;
-        if (!_isStarting) throw new ResourceException($"PostgreSQL has exited{Server.ErrorSuffix}");
-        await StopServerAsync(TimeSpan.Zero);
-        OnStartFailed($"PostgreSQL does not start{Server.ErrorSuffix}");
+        if (!_isStarting) throw new ResourceException($"PostgreSQL has exited{Server.Log.ErrorSuffix}");
+        await _parts.StopServerAsync(TimeSpan.Zero);
+        OnStartFailed($"PostgreSQL does not start{Server.Log.ErrorSuffix}");
     }
 
     private async Task TryStartAsync(CancellationToken cancellationToken)
@@ -206,19 +215,21 @@ internal sealed class PostgresData(HoldContext hold, ChildProcesses children, Fu
         (_failedStart, Observer.IsCold) = ((error, hold.Time.GetTimestamp()), true);
     }
 
-    private async Task<bool> MustRestartWithHigherLimitsAsync(CancellationToken cancellationToken)
+    private async Task<bool> MustRestartForLimitsAsync(CancellationToken cancellationToken)
     {
+        var limits = new StandbyLimits(_parts.Programs);
         try
         {
-            if (!await new StandbyLimits(_parts.Programs).AreExceededAsync(Server.Connection, cancellationToken)) return false;
+            var mustRestart = Observer.IsPaused
+                ? await limits.AreExceededAsync(Server.Connection, cancellationToken)
+                : Server is { RaisedLimits: [_, ..] raised, IsReady: true } && await limits.AreLoweredAsync(raised, cancellationToken);
+            if (mustRestart) hold.Log("restarting the standby, because the primary has changed a limit that a standby must match");
+            return mustRestart;
         }
         catch (ResourceException)
         {
             return false;   // The observation that follows reports a server that cannot be asked.
         }
-
-        hold.Log("restarting the standby, because the primary has raised a setting that a standby must match");
-        return true;
     }
 
     private async Task FindUnopenedDataAsync(CancellationToken cancellationToken)

@@ -20,12 +20,12 @@ internal sealed partial class PostgresFollower(PostgresParts parts, Upstream ups
         var marker = Data.ReadMarker();
         if (action != CopyAction.Rebuild && !Data.IsEmpty && marker?.Branch != branch)
             throw new ResourceException("the data belongs to another branch or database, and is left as it is");
-        var primary = await upstream.ReadLogAsync(cancellationToken);
+        var primary = await ConnectAsync(cancellationToken);
         parts.Observer.CatchUpGoal = primary.Flushed;
         var isOwn = action != CopyAction.Rebuild && marker?.Node == parts.Settings.NodeId;
         if (isOwn && marker is { IsIncomplete: false, IsPromoting: false })
         {
-            if (!Server.IsRunning) throw new ResourceException($"PostgreSQL does not start{Server.ErrorSuffix}");
+            if (!Server.IsRunning) throw new ResourceException($"PostgreSQL does not start{Server.Log.ErrorSuffix}");
             var evidence = Data.Timeline == primary.Timeline ? await StreamAsync(marker, cancellationToken)
                 : action == CopyAction.Follow ? await RewindAsync(marker, primary, cancellationToken)
                 : "it is on another timeline";
@@ -37,13 +37,29 @@ internal sealed partial class PostgresFollower(PostgresParts parts, Upstream ups
             parts.Hold.Log($"a full copy is needed: {evidence}");
         }
 
-        if (action == CopyAction.Resume) throw new ResourceException($"cannot stream from the primary{Server.ErrorSuffix}");
+        if (action == CopyAction.Resume) throw new ResourceException($"cannot stream from the primary{Server.Log.ErrorSuffix}");
         if (isOwn && Data.ReadMarker() is { IsIncomplete: false }) parts.KeptWal.KeepUnarchived();
         await CopyAsync(branch, keepsOldData: action == CopyAction.Rebuild, cancellationToken);
     }
 
+    private async Task<UpstreamLog> ConnectAsync(CancellationToken cancellationToken)
+    {
+        try
+        {
+            var primary = await upstream.ReadLogAsync(cancellationToken);
+            parts.Observer.CannotConnect = false;
+            return primary;
+        }
+        catch (ResourceException)
+        {
+            parts.Observer.CannotConnect = true;
+            throw;
+        }
+    }
+
     private Task<string?> StreamAsync(CopyMarker marker, CancellationToken cancellationToken) =>
-        new StreamingStarter(Data, Server, parts.Managed, upstream, wait => Report(wait, null), parts.Hold.Time)
+        new StreamingStarter(
+            Data, Server, parts.Managed, upstream, new ArchiveCatchUp(Data, parts.Archive), wait => Report(wait, null), parts.Hold.Time)
             .RunAsync(marker, cancellationToken);
 
     /// <summary>Returns null when the copy streams. Otherwise returns the evidence that it needs a full copy.</summary>
@@ -54,7 +70,7 @@ internal sealed partial class PostgresFollower(PostgresParts parts, Upstream ups
         {
             var recovery = parts.Observer.ObserveRecovery();
             if (recovery.Activity == CopyActivity.Failed) return recovery.Detail;
-            if (!Server.IsRunning) throw new ResourceException($"PostgreSQL does not start{Server.ErrorSuffix}");
+            if (!Server.IsRunning) throw new ResourceException($"PostgreSQL does not start{Server.Log.ErrorSuffix}");
             report(recovery);
             await Task.Delay(RecoveryPollInterval, parts.Hold.Time, cancellationToken);
         }
@@ -63,7 +79,10 @@ internal sealed partial class PostgresFollower(PostgresParts parts, Upstream ups
         if (await upstream.FindForkAsync(primary, Data.Timeline, cancellationToken) is { } fork)
             parts.KeptWal.KeepDiverged(fork, end, primary.SegmentBytes);
         parts.KeptWal.KeepUnarchived();
-        await StopAsync();
+        string[] restore = Data.MajorVersion >= 15 && await parts.Archive.ReadRestoreCommandAsync(cancellationToken) is not null
+            ? ["--restore-target-wal", $"--config-file={parts.Programs.ConfigurationFile}"]
+            : [];
+        await parts.StopServerAsync(ShutdownTimeout);
         cancellationToken.ThrowIfCancellationRequested();
         Data.PrepareForStart(asPrimary: false);
         marker = marker with { Identity = CopyMarker.CreateIdentity(), IsIncomplete = true };
@@ -71,8 +90,8 @@ internal sealed partial class PostgresFollower(PostgresParts parts, Upstream ups
         try
         {
             await RunWithProgressAsync(
-                "rewinding to the primary's timeline", "pg_rewind", ["-D", Data.Path, "--source-server=dbname=postgres", "--progress"],
-                cancellationToken);
+                "rewinding to the primary's timeline", "pg_rewind",
+                ["-D", Data.Path, "--source-server=dbname=postgres", "--progress", .. restore], cancellationToken);
         }
         catch (ResourceException e)
         {
@@ -90,7 +109,7 @@ internal sealed partial class PostgresFollower(PostgresParts parts, Upstream ups
     {
         var (settings, tablespaces) = (parts.Settings, await upstream.ListTablespacesAsync(cancellationToken));
         var replacement = new DataReplacement(Data, parts.Files, tablespaces);
-        await StopAsync();
+        await parts.StopServerAsync(ShutdownTimeout);
         string[] rate = settings.MaxCopyRateKb > 0 ? [string.Create(CultureInfo.InvariantCulture, $"-r{settings.MaxCopyRateKb}k")] : [];
         await RunWithProgressAsync(
             "copying the primary's data", "pg_basebackup",
@@ -107,12 +126,6 @@ internal sealed partial class PostgresFollower(PostgresParts parts, Upstream ups
             parts.Hold.Log($"the earlier data is now in {string.Join(" and ", kept)}");
         if (await StreamAsync(marker, cancellationToken) is { } evidence)
             throw new ResourceException($"the new copy does not stream: {evidence}");
-    }
-
-    private async Task StopAsync()
-    {
-        await Server.StopAsync(ShutdownTimeout);
-        parts.Observer.OnStopped();
     }
 
     private Task<string> RunWithProgressAsync(string activity, string program, string[] arguments, CancellationToken cancellationToken)

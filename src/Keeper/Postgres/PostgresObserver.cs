@@ -26,11 +26,11 @@ internal sealed class PostgresObserver(
     /// <summary>The position of the primary when the copy began to follow it. A copy that has reached it is no longer cold.</summary>
     public ulong CatchUpGoal { get; set; }
 
+    /// <inheritdoc cref="CopyObservation.CannotConnect"/>
+    public bool CannotConnect { get; set; }
+
     /// <summary>The server is a standby whose replay is paused.</summary>
     public bool IsPaused { get; private set; }
-
-    /// <summary>The server has streamed from a primary since it was started.</summary>
-    public bool HasStreamed { get; private set; }
 
     /// <summary>The server has been silent for the check timeout, so it would not shut down either.</summary>
     public bool HasGivenUp => _silentSince is { } since && time.GetElapsedTime(since).TotalMilliseconds >= settings.CheckTimeoutMs;
@@ -112,8 +112,7 @@ internal sealed class PostgresObserver(
     }
 
     /// <summary>Forgets the answers of a server that has been stopped.</summary>
-    public void OnStopped() =>
-        (_lastAnswer, _silentSince, _recovery, _replayedAllAt, IsPaused, HasStreamed) = (null, null, null, null, false, false);
+    public void OnStopped() => (_lastAnswer, _silentSince, _recovery, _replayedAllAt, IsPaused) = (null, null, null, null, false);
 
     private async Task<string?> FindSilenceAsync(bool mustCheck, CancellationToken cancellationToken)
     {
@@ -130,7 +129,12 @@ internal sealed class PostgresObserver(
         var observation = StandbySnapshot.Parse(rows) is { } standby
             ? DescribeStandby(standby)
             : await DescribePrimaryAsync(getPrimary(), rows, cancellationToken);
-        if (await ServerFileError.FindAsync(server.Connection, cancellationToken) is not { } error) return observation;
+        var (error, pending) = await ServerFiles.ReadAsync(server.Connection, cancellationToken);
+        if (pending.Count > 0) observation = observation with { IsRestartPending = true };
+        if (error is null)
+            return pending.Count == 0 || observation.Detail.Length > 0
+                ? observation
+                : observation with { Detail = $"the restart is needed for {string.Join(", ", pending)}" };
         return observation with
         {
             NeedsAttention = true,
@@ -155,7 +159,7 @@ internal sealed class PostgresObserver(
     private CopyObservation DescribeStandby(StandbySnapshot standby)
     {
         IsCold &= !standby.IsStreaming || standby.Received < CatchUpGoal;
-        (IsPaused, HasStreamed) = (standby.IsPaused, HasStreamed || standby.IsStreaming);
+        IsPaused = standby.IsPaused;
 
         // A standby that tries to reconnect shows only between its attempts that it has replayed everything.
         if (standby.HasReplayedAll) _replayedAllAt = standby.Replayed;
@@ -166,6 +170,7 @@ internal sealed class PostgresObserver(
         {
             IsUsable = true,
             NeedsAttention = IsPaused,
+            CannotConnect = CannotConnect &= !standby.IsStreaming,
             Position = isAtEnd ? new CopyLogPosition(data.Database, data.Timeline, standby.Replayed, data.WasReplica) : null,
         };
     }

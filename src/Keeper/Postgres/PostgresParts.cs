@@ -14,9 +14,12 @@ internal sealed class PostgresParts
         Data = new DataDirectory(Settings.Data, Files, Settings.StateId);
         Programs = new PostgresPrograms(Settings, Data, hold, children);
         Server = new PostgresServer(Settings, Data, Files, Programs, hold, children);
-        Managed = new ManagedSettings(Settings, Data, Files, Server);
+        Parameters = new ClusterParameters(Programs, hold.Log, hold.Time);
+        Managed = new ManagedSettings(Settings, Data, Files, Server, Parameters);
+        Slots = new LogicalSlots(Data, Server, Managed, hold.Log);
+        Archive = new WalArchive(Data, Files, Programs);
         Observer = new PostgresObserver(Settings, Data, Files, Server, hold.Time);
-        KeptWal = new KeptWal(hold.Record.Name, Data, Files, Programs, hold.Log, hold.Time);
+        KeptWal = new KeptWal(hold.Record.Name, Data, Files, Archive, hold.Log, hold.Time);
     }
 
     public HoldContext Hold { get; }
@@ -35,5 +38,17 @@ internal sealed class PostgresParts
 
     public PostgresObserver Observer { get; }
 
+    public ClusterParameters Parameters { get; }
+
+    public LogicalSlots Slots { get; }
+
+    public WalArchive Archive { get; }
+
     public KeptWal KeptWal { get; }
+
+    public async Task StopServerAsync(TimeSpan timeout)
+    {
+        await Server.StopAsync(timeout);
+        Observer.OnStopped();
+    }
 }

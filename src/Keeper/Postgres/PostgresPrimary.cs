@@ -14,6 +14,7 @@ internal sealed class PostgresPrimary(
     private readonly SenderMonitor _senders = new(TimeSpan.FromMilliseconds(settings.MaxStallMs), time);
     private readonly CommitMonitor _commits = new(TimeSpan.FromMilliseconds(settings.MaxStallMs), time);
     private readonly ProofMonitor _proofs = new(log, time);
+    private readonly ReplayMonitor _replay = new(settings.NodeId, time);
     private CopyWaitSet? _waitSet;   // null until this keeper has set it
 
     /// <summary>A position that every in-sync copy has; 0 if none is known yet.</summary>
@@ -46,6 +47,7 @@ internal sealed class PostgresPrimary(
         {
             Connected = connected.FindAll(each => _proofs.IsTrusted(new CopyReference(each.Node, each.Identity ?? 0))),
             Unproved = _proofs.Unproved,
+            Replay = _replay.Observe(snapshot),
             DoCommitsWait = _commits.Blockage is not null,
             NeedsAttention = problem is not null,
             Detail = _commits.Blockage ?? problem ?? "",
@@ -67,7 +69,7 @@ internal sealed class PostgresPrimary(
         var before = await ReadAsync([], cancellationToken);
         if (_waitSet is null && before.StandbyNames != managed.ReadWaitSet())
             _proofs.Doubt(waitSet.Copies, "synchronous_standby_names was changed while no keeper was running");
-        await ApplyAsync(ReplicationNames.FormatWaitSet(waitSet), cancellationToken);
+        await ApplyAsync(waitSet, cancellationToken);
         _waitSet = waitSet;
         _proofs.OnWaitSetApplied(waitSet.Copies);
     }
@@ -81,7 +83,7 @@ internal sealed class PostgresPrimary(
         try
         {
             await ReadAsync([], limit.Token);
-            managed.SetWaitSet(ReplicationNames.FormatWaitSet(waitSet, holdsCommits: true));
+            managed.SetWaitSet(waitSet, holdsCommits: true);
             while (!await probe.RunAsync(waitSet, copy, limit.Token)) await Task.Delay(PostgresServer.PollInterval, time, limit.Token);
         }
         catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
@@ -91,7 +93,7 @@ internal sealed class PostgresPrimary(
         }
         finally
         {
-            managed.SetWaitSet(ReplicationNames.FormatWaitSet(waitSet));
+            managed.SetWaitSet(waitSet);
         }
 
         await WaitForAsync(waitSet, cancellationToken);
@@ -108,9 +110,10 @@ internal sealed class PostgresPrimary(
         Examine(await server.Connection.QueryAsync([.. first, SenderSnapshot.Query], cancellationToken))
         ?? throw new ResourceException("PostgreSQL is no longer a primary");
 
-    private async Task ApplyAsync(string standbyNames, CancellationToken cancellationToken)
+    private async Task ApplyAsync(CopyWaitSet waitSet, CancellationToken cancellationToken)
     {
-        managed.SetWaitSet(standbyNames);
+        var standbyNames = ReplicationNames.FormatWaitSet(waitSet);
+        managed.SetWaitSet(waitSet);
 
         // A sender releases the commits that are waiting only when its secondary reports progress.
         string[] statements = ["select 'names', current_setting('synchronous_standby_names')", CommitMonitor.Commit];

@@ -16,10 +16,19 @@ internal sealed class PostgresPrograms(PostgresSettings settings, DataDirectory 
     private readonly ControlGroup? _cgroup = ControlGroup.Find(hold.Record.Group);
     private int _lastPipe;
 
+    /// <summary>The file that includes all others: the keeper's, or the administrator's until that has been written.</summary>
+    public string ConfigurationFile => data.HasManagedFile ? data.GetPath(DataDirectory.ManagedFile) : settings.MainFile;
+
     /// <summary>Returns the request that runs a program.</summary>
     /// <exception cref="ResourceException">The program is not installed, or the account does not exist.</exception>
     public SpawnRequest CreateRequest(string program, IEnumerable<string> arguments, Dictionary<string, string>? environment = null) => new(
         _account.Wrap([Find(program), .. arguments]), "/", ProgramEnvironment.Build(environment, hold.MarkerVariable), Group: _cgroup);
+
+    /// <summary>Returns the request that runs the server.</summary>
+    /// <param name="log">The file to which the server appends its output, or null. Only the database's account opens it.</param>
+    public SpawnRequest CreateServerRequest(string[] arguments, string? log) => log is null
+        ? CreateRequest("postgres", arguments)
+        : CreateShellRequest(["exec \"$@\" >>\"$0\" 2>&1", log, Find("postgres"), .. arguments]);
 
     /// <summary>Returns the request for a <c>psql</c> that reads statements from its input, and continues after an error.</summary>
     public SpawnRequest CreateSessionRequest(Dictionary<string, string> connection) => CreateRequest(
@@ -34,17 +43,21 @@ internal sealed class PostgresPrograms(PostgresSettings settings, DataDirectory 
 
     /// <summary>Runs a shell command in the data directory, as the server runs its <c>archive_command</c>.</summary>
     /// <exception cref="ResourceException">The command has failed or timed out.</exception>
-    public Task<string> RunArchiveCommandAsync(string command, TimeSpan timeout, CancellationToken cancellationToken)
-    {
-        var request = CreateRequest("postgres", []) with { Command = _account.Wrap(["/bin/sh", "-c", command]), Directory = data.Path };
-        return RunAsync("archive_command", request, timeout, null, cancellationToken);
-    }
+    public Task<string> RunShellCommandAsync(string name, string command, TimeSpan timeout, CancellationToken cancellationToken) =>
+        RunAsync(name, CreateShellRequest([command]) with { Directory = data.Path }, timeout, null, cancellationToken);
+
+    /// <summary>Has PostgreSQL check parameters by themselves. The data need not exist.</summary>
+    /// <exception cref="ResourceException">A parameter is unknown, or has an invalid value.</exception>
+    public Task CheckParametersAsync(IEnumerable<KeyValuePair<string, string>> parameters, CancellationToken cancellationToken) => RunAsync(
+        "postgres",
+        ["-C", "port", "-D", "/", "--config_file=/dev/null", .. parameters.Select(static each => $"--{each.Key}={each.Value}")],
+        [], ReadTimeout, cancellationToken);
 
     /// <summary>Returns the value that the configuration files give a setting. The server need not run.</summary>
     /// <exception cref="ResourceException">The files have an error.</exception>
     public async Task<string> ReadSettingAsync(string name, CancellationToken cancellationToken)
     {
-        string[] arguments = ["-C", name, "-D", data.Path, "-c", $"config_file={settings.MainFile}", "-c", $"data_directory={data.Path}"];
+        string[] arguments = ["-C", name, "-D", data.Path, "-c", $"config_file={ConfigurationFile}", "-c", $"data_directory={data.Path}"];
         return (await RunAsync("postgres", arguments, [], ReadTimeout, cancellationToken)).Split('\n') is [.., var value, _] ? value : "";
     }
 
@@ -98,6 +111,9 @@ internal sealed class PostgresPrograms(PostgresSettings settings, DataDirectory 
             ?? throw new ResourceException(
                 $"PostgreSQL's {program} is not installed in {places[0]}. Install the package postgresql, or set bin to its directory");
     }
+
+    private SpawnRequest CreateShellRequest(string[] arguments) =>
+        CreateRequest("postgres", []) with { Command = _account.Wrap(["/bin/sh", "-c", .. arguments]) };
 
     private static Dictionary<string, string> AddSessionOptions(Dictionary<string, string> connection, string options) => new(connection)
     {

@@ -39,14 +39,19 @@ internal sealed class PostgresPromoter(PostgresParts parts, Action<CopyObservati
         }
 
         await WaitUntilReadyAsync(cancellationToken);
-        if (await ServerFileError.FindAsync(Server.Connection, cancellationToken) is { BlocksReload: true } error)
+        if (await ServerFiles.ReadAsync(Server.Connection, cancellationToken) is { Error: { BlocksReload: true } error })
             throw new ResourceException(error.Text);
         parts.Data.WriteMarker(marker with { IsPromoting = true });
         parts.Managed.Close();
         await EndRecoveryAsync(cancellationToken);
+        if (await Server.Connection.QueryAsync(["select pg_last_wal_replay_lsn()"], cancellationToken) is [[var end]])
+        {
+            parts.Hold.Log($"promoted at {end}");
+            parts.KeptWal.OnPromoted(LogPositions.ParseLsn(end));
+        }
 
-        // Only a primary can lower the limits. A failover or a switchover does not wait for that.
-        if (!Server.HasRaisedLimits || parts.Observer.HasStreamed) return;
+        // Only a primary can lower the limits.
+        if (Server.RaisedLimits.Count == 0) return;
         await Server.StopAsync(stopTimeout);
         await OpenAsync(cancellationToken);
     }
@@ -100,5 +105,5 @@ internal sealed class PostgresPromoter(PostgresParts parts, Action<CopyObservati
 
     private Task PauseAsync(CancellationToken cancellationToken) => Server.IsRunning
         ? Task.Delay(PostgresServer.PollInterval, Time, cancellationToken)
-        : throw new ResourceException($"PostgreSQL has exited{Server.ErrorSuffix}");
+        : throw new ResourceException($"PostgreSQL has exited{Server.Log.ErrorSuffix}");
 }

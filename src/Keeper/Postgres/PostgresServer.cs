@@ -1,4 +1,3 @@
-using System.Diagnostics.CodeAnalysis;
 using System.Globalization;
 using Membership.Keeper.Processes;
 using Membership.Keeper.Resources;
@@ -7,7 +6,6 @@ using Membership.Linux;
 namespace Membership.Keeper.Postgres;
 
 /// <summary>The postmaster of one copy: starts it, signals it and stops it.</summary>
-[SuppressMessage("Design", "CA1001", Justification = "CloseOutput disposes of the output when the hold ends.")]
 internal sealed class PostgresServer(
     PostgresSettings settings, DataDirectory data, OwnedFiles files, PostgresPrograms programs, HoldContext hold, ChildProcesses children)
 {
@@ -18,15 +16,15 @@ internal sealed class PostgresServer(
 
     private readonly ControlGroup? _cgroup = ControlGroup.Find(hold.Record.Group);
     private readonly Lock _gate = new();
-    private ServiceOutput? _output;
     private ProcessKey? _process;
     private bool _isKilled;
-    private string _lastError = "";
 
     public ServerConnection Connection => field ??= new ServerConnection(settings.Port, GetSocketDirectory, programs, children, hold.Time);
 
-    /// <summary>The server runs with higher <see cref="StandbyLimits"/> than its configuration files give.</summary>
-    public bool HasRaisedLimits { get; private set; }
+    public ServerLog Log { get; } = new(settings, files, hold);
+
+    /// <summary>The <see cref="StandbyLimits"/> that are higher than the configuration files gave at the start.</summary>
+    public IReadOnlyList<RaisedLimit> RaisedLimits { get; private set; } = [];
 
     /// <summary>The server reads <see cref="DataDirectory.ManagedFile"/>. One that an earlier release has started does not.</summary>
     public bool ReadsManagedFile =>
@@ -48,16 +46,6 @@ internal sealed class PostgresServer(
     private string Status =>
         IsRunning && ReadLockFile() is { Length: > StatusLine } lines && lines[0] == Format(_process?.Id) ? lines[StatusLine].Trim() : "";
 
-    /// <summary>The last fatal error in the server's output, as a suffix for a message.</summary>
-    public string ErrorSuffix
-    {
-        get
-        {
-            _output?.LogPipe.Flush();
-            return _lastError.Length > 0 ? $": {ProgramOutput.Quote(_lastError)}" : "";
-        }
-    }
-
     /// <summary>Looks for a postmaster that works in the data directory, whoever has started it. Returns true if there is one.</summary>
     public bool Find()
     {
@@ -65,7 +53,7 @@ internal sealed class PostgresServer(
             || ProcessEntry.Read(id) is not { IsZombie: false } entry
             || !WorksInDataDirectory(line))
             return false;
-        OpenOutput();
+        Log.Open();
         (_process, Exited) = (entry.Key, new TaskCompletionSource().Task);
         return true;
     }
@@ -79,15 +67,15 @@ internal sealed class PostgresServer(
         if (raised.Count > 0) hold.Log($"starting with {string.Join(", ", raised)}, as the WAL requires of a standby");
         await CreateStatisticsDirectoryAsync(cancellationToken);
         data.PrepareForStart(asPrimary);
-        var request = programs.CreateRequest(
-            "postgres", ["-D", data.Path, .. ListFixedSettings().Concat(raised).SelectMany(static each => new[] { "-c", each })]);
-        var pipe = OpenOutput();
+        var options = ListFixedSettings().Concat(raised.Select(static limit => $"{limit}")).SelectMany(static each => new[] { "-c", each });
+        var (pipe, file) = Log.Open();
+        var request = programs.CreateServerRequest(["-D", data.Path, .. options], file);
         Connection.Close();
         lock (_gate)
         {
             if (_isKilled) throw new ResourceException("the lease expired before PostgreSQL could be started");
-            (_lastError, HasRaisedLimits) = ("", raised.Count > 0);
-            (_process, Exited) = children.Start(request with { Output = pipe.Path });
+            RaisedLimits = raised;
+            (_process, Exited) = children.Start(request with { Output = pipe });
         }
 
         // The postmaster enters its directory after it has set up its signals. An earlier reload would kill it.
@@ -125,12 +113,6 @@ internal sealed class PostgresServer(
         Signal(ProcessCalls.SignalKill);
     }
 
-    public void CloseOutput()
-    {
-        _output?.Dispose();
-        _output = null;
-    }
-
     private string GetSocketDirectory() =>
         ReadLockFile() is { Length: > SocketDirectoryLine } lines && lines[SocketDirectoryLine] is [_, ..] directory
             ? directory
@@ -141,7 +123,7 @@ internal sealed class PostgresServer(
     /// <summary>Up to version 14, Debian puts this directory below /run, and only its own tools create it.</summary>
     private async Task CreateStatisticsDirectoryAsync(CancellationToken cancellationToken)
     {
-        if (LogPositions.Parse(data.Version ?? "") >= 15) return;
+        if (data.MajorVersion >= 15) return;
         var directory = await programs.ReadSettingAsync("stats_temp_directory", cancellationToken);
         if (directory is ['/', ..]) files.CreateDirectory(directory);
     }
@@ -165,27 +147,11 @@ internal sealed class PostgresServer(
         $"data_directory={data.Path}", $"port={Format(settings.Port)}", $"listen_addresses={settings.Listen}",
         "fsync=on", "full_page_writes=on", "wal_log_hints=on", "hot_standby=on",
 
-        // Each of these could end the replay before the last acknowledged write.
+        // Each of these could end the replay before the last acknowledged write, or lead it to a timeline of the archive.
         "restore_command=", "recovery_target=", "recovery_target_lsn=", "recovery_target_name=", "recovery_target_time=",
         "recovery_target_xid=", "recovery_target_timeline=latest", "recovery_min_apply_delay=0",
         "wal_retrieve_retry_interval=500ms", "wal_receiver_status_interval=1s", "wal_receiver_timeout=10s", "wal_sender_timeout=10s",
     ];
-
-    private ResourceOutputPipe OpenOutput()
-    {
-        if (_output is not null) return _output.LogPipe;
-        var pipe = hold.OpenOutput();
-        pipe.FilterLines(line =>
-        {
-            var isFatal = line.Contains("FATAL:", StringComparison.Ordinal) || line.Contains("PANIC:", StringComparison.Ordinal);
-            if (isFatal && !line.Contains("the database system is", StringComparison.Ordinal)
-                || line.StartsWith("postgres: ", StringComparison.Ordinal))
-                _lastError = line.Trim();
-            return line;
-        });
-        _output = new ServiceOutput(pipe);
-        return pipe;
-    }
 
     private string[]? ReadLockFile() => files.Read(data.GetPath("postmaster.pid"))?.Split('\n');
 

@@ -16,6 +16,7 @@ namespace Membership.Keeper.Postgres;
 /// <param name="CheckTimeoutMs">The copy has failed if it answers no query for this long.</param>
 /// <param name="MaxCopyRateKb">The most kibibytes per second of a full copy; 0 for no limit.</param>
 /// <param name="StateId">The id of the daemon's state directory, which the daemon adds; 0 if it is not known.</param>
+/// <param name="Log">The file for the server's output, or null for the default.</param>
 internal sealed record PostgresSettings(
     string Data,
     string ReplicationUser,
@@ -30,7 +31,8 @@ internal sealed record PostgresSettings(
     long MaxRetainedWalMb = 4096,
     int CheckTimeoutMs = 30_000,
     long MaxCopyRateKb = 0,
-    ulong StateId = 0)
+    ulong StateId = 0,
+    string? Log = null)
 {
     private static readonly SettingsReader Reader = new("postgresql");
 
@@ -42,8 +44,9 @@ internal sealed record PostgresSettings(
     public static PostgresSettings Parse(string text)
     {
         var settings = Reader.Read(text, SettingsJsonContext.Default.PostgresSettings);
-        string[] paths = [settings.Data, settings.SecretFile, settings.Config ?? "/-", settings.Bin ?? "/-"];
-        Reader.Require(paths.All(static path => path is ['/', .., not '/']), "data, secret_file, config and bin must be absolute paths");
+        string[] paths = [settings.Data, settings.SecretFile, settings.Config ?? "/-", settings.Bin ?? "/-", settings.Log ?? "/-"];
+        Reader.Require(
+            paths.All(static path => path is ['/', .., not '/']), "data, secret_file, config, bin and log must be absolute paths");
         Reader.Require(
             settings.ReplicationUser.Length > 0
                 && settings.ReplicationUser.All(static c => char.IsAsciiLetterLower(c) || char.IsAsciiDigit(c) || c == '_'),

@@ -14,12 +14,18 @@ internal sealed record SenderSnapshot(ulong Flushed, Dictionary<CopyReference, u
             where wait_event = 'SyncRep' and starts_with(application_name, '{ReplicationNames.Prefix}')
           union all select 'primary', current_setting('synchronous_standby_names'),
             case when pg_is_in_recovery() then 0 else pg_current_wal_flush_lsn() - '0/0' end, current_setting('synchronous_commit')
+          union all select 'segment', case when not pg_is_in_recovery() then pg_walfile_name(pg_current_wal_lsn()) end, 0, ''
           union all select 'sender', application_name, case when state = 'streaming' then flush_lsn - '0/0' end,
-              concat(slot_name, ' ', host(client_addr))
+              concat(slot_name, ' ', host(client_addr), ' ', replay_lsn - '0/0')
             from pg_stat_replication left join pg_replication_slots on active_pid = pid
             where state in ('catchup', 'streaming') and flush_lsn is not null
         ) facts where not pg_is_in_recovery()
         """;
+
+    public uint Timeline { get; init; }
+
+    /// <summary>The end of the replayed WAL of each secondary, by its node.</summary>
+    public Dictionary<uint, ulong> Replayed { get; } = [];
 
     /// <summary>The value of <c>synchronous_standby_names</c> that is in effect.</summary>
     public string StandbyNames { get; init; } = "";
@@ -42,15 +48,22 @@ internal sealed record SenderSnapshot(ulong Flushed, Dictionary<CopyReference, u
         {
             StandbyNames = primary[1],
             CommitLevel = primary[3],
+            Timeline = LogPositions.GetTimeline(Array.Find(rows, static row => row is ["segment", _, _, _])?[1] ?? ""),
             WaitingSessions = [.. rows.Where(static row => row is ["waiting", _, _, _]).Select(static row => row[1])],
         };
         foreach (var row in rows.Where(static row => row is ["sender", _, _, _]))
         {
-            if (ReplicationNames.Parse(row[1]) is not { } copy || row[3].Split(' ') is not [var slot, var address]) continue;
+            if (ReplicationNames.Parse(row[1]) is not { } copy || row[3].Split(' ') is not [var slot, var address, .. var rest]) continue;
             var addresses = peers.FirstOrDefault(peer => peer.Id == copy.Node)?.Addresses;
             var isElsewhere = addresses is [_, ..] && addresses.All(each => each.Split('%')[0] != address);
-            if (isElsewhere || slot != ReplicationNames.GetSlot(copy.Node)) snapshot.Impostors[copy] = address;
-            else if (row[2].Length > 0) snapshot.Secondaries[copy] = LogPositions.Parse(row[2]);
+            if (isElsewhere || slot != ReplicationNames.GetSlot(copy.Node))
+            {
+                snapshot.Impostors[copy] = address;
+                continue;
+            }
+
+            if (row[2].Length > 0) snapshot.Secondaries[copy] = LogPositions.Parse(row[2]);
+            if (rest is [[_, ..] replayed]) snapshot.Replayed[copy.Node] = LogPositions.Parse(replayed);
         }
 
         return snapshot;

@@ -2,6 +2,12 @@ using System.Globalization;
 
 namespace Membership.Keeper.Postgres;
 
+/// <summary>A setting that the configuration files give a lower value than a standby needs.</summary>
+internal sealed record RaisedLimit(string Setting, ulong Configured, ulong Needed)
+{
+    public override string ToString() => string.Create(CultureInfo.InvariantCulture, $"{Setting}={Needed}");
+}
+
 /// <summary>The settings that a standby must have at least as high as the primary that wrote its WAL. The control file has those.</summary>
 internal sealed class StandbyLimits(PostgresPrograms programs)
 {
@@ -12,8 +18,8 @@ internal sealed class StandbyLimits(PostgresPrograms programs)
         ("max_locks_per_transaction", "max_locks_per_xact setting"),
     ];
 
-    /// <summary>Returns <c>NAME=VALUE</c> for each setting that the configuration files set too low.</summary>
-    public async Task<List<string>> ListRaisedAsync(CancellationToken cancellationToken) =>
+    /// <summary>Returns the settings that the configuration files set too low.</summary>
+    public async Task<List<RaisedLimit>> ListRaisedAsync(CancellationToken cancellationToken) =>
         await CompareAsync(
             await Task.WhenAll(All.Select(each => programs.ReadSettingAsync(each.Setting, cancellationToken))), cancellationToken);
 
@@ -24,15 +30,26 @@ internal sealed class StandbyLimits(PostgresPrograms programs)
         return await connection.QueryAsync([query], cancellationToken) is [var row] && await CompareAsync(row, cancellationToken) is not [];
     }
 
-    private async Task<List<string>> CompareAsync(string[] values, CancellationToken cancellationToken)
+    /// <summary>Returns whether a standby that was started with raised limits has replayed their change to its own values.</summary>
+    public async Task<bool> AreLoweredAsync(IReadOnlyList<RaisedLimit> raised, CancellationToken cancellationToken)
+    {
+        var control = await programs.ReadControlFileAsync(cancellationToken);
+        return raised.All(limit => ReadNeeded(control, Array.Find(All, each => each.Setting == limit.Setting).Label) <= limit.Configured);
+    }
+
+    private async Task<List<RaisedLimit>> CompareAsync(string[] values, CancellationToken cancellationToken)
     {
         var control = await programs.ReadControlFileAsync(cancellationToken);
         return
         [
             .. from pair in All.Zip(values)
-               let needed = LogPositions.Parse(control.GetValueOrDefault(pair.First.Label, ""))
-               where needed > LogPositions.Parse(pair.Second)
-               select string.Create(CultureInfo.InvariantCulture, $"{pair.First.Setting}={needed}"),
+               let limit = new RaisedLimit(pair.First.Setting, ParseNumber(pair.Second), ReadNeeded(control, pair.First.Label))
+               where limit.Needed > limit.Configured
+               select limit,
         ];
     }
+
+    private static ulong ReadNeeded(Dictionary<string, string> control, string label) => ParseNumber(control.GetValueOrDefault(label));
+
+    private static ulong ParseNumber(string? text) => ulong.TryParse(text, CultureInfo.InvariantCulture, out var number) ? number : 0;
 }

@@ -32,7 +32,7 @@ internal sealed class StorageArea(string path, OwnedFiles files, bool isShared =
         files.DeleteDirectory(GetHome(suffix, isInside: true));
     }
 
-    /// <summary>Creates the staging directory anew.</summary>
+    /// <summary>Creates an empty staging directory.</summary>
     public void BeginStaging()
     {
         Discard(StagingSuffix);

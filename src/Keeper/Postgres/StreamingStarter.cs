@@ -3,9 +3,10 @@ using Membership.KeeperContract;
 namespace Membership.Keeper.Postgres;
 
 /// <summary>Points a standby at the primary, and waits until it streams or there is evidence that it never will.</summary>
-/// <param name="report">Reports why a rewound copy does not stream yet.</param>
+/// <param name="report">Reports why a rewound copy, or one that uses the archive, does not stream yet.</param>
 internal sealed class StreamingStarter(
-    DataDirectory data, PostgresServer server, ManagedSettings managed, Upstream upstream, Action<string> report, TimeProvider time)
+    DataDirectory data, PostgresServer server, ManagedSettings managed, Upstream upstream, ArchiveCatchUp archive, Action<string> report,
+    TimeProvider time)
 {
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(100);
     private static readonly TimeSpan EvidenceInterval = TimeSpan.FromSeconds(2);
@@ -31,7 +32,14 @@ internal sealed class StreamingStarter(
             try
             {
                 if (await DoesStreamSoonAsync(cancellationToken)) return null;
-                if (FindEvidence(await upstream.ReadLogAsync(cancellationToken)) is { } evidence) return evidence;
+                var primary = await upstream.ReadLogAsync(cancellationToken);
+                if (_standby?.Replayed > primary.Flushed) return "it is ahead of the primary";
+                if (FindAwaitedPosition(primary) is { } awaited && awaited < primary.Oldest)
+                {
+                    if (!await archive.RestoreAsync(awaited, primary, cancellationToken))
+                        return "neither the primary nor an archive has the WAL that it needs";
+                    (_wait, _replayedAllAt) = ("restoring WAL from the archive", null);
+                }
             }
             catch (ResourceException e)
             {
@@ -40,11 +48,11 @@ internal sealed class StreamingStarter(
             }
 
             // An intact copy may be in sync, so its order ends and it is observed again. A rewound one has to become consistent first.
-            if (server.IsReady && !marker.IsIncomplete) throw new ResourceException(_wait);
+            if (server.IsReady && !marker.IsIncomplete && !archive.HasBegun) throw new ResourceException(_wait);
             report(_wait);
         }
 
-        var exit = $"PostgreSQL has exited{server.ErrorSuffix}";
+        var exit = $"PostgreSQL has exited{server.Log.ErrorSuffix}";
         return marker.IsIncomplete ? exit : throw new ResourceException(exit);
     }
 
@@ -63,23 +71,22 @@ internal sealed class StreamingStarter(
         return false;
     }
 
-    private string? FindEvidence(UpstreamLog primary)
+    /// <summary>Returns the position from which the server needs WAL, or null while it still replays its own.</summary>
+    private ulong? FindAwaitedPosition(UpstreamLog primary)
     {
-        const string Gone = "the primary no longer has the WAL that it needs";
         if (_standby is { } standby)
         {
             var isAtEnd = _replayedAllAt == standby.Replayed;
             _wait = standby.IsHeldUp ? "a query holds up its replay, and it reconnects after that"
-                : isAtEnd ? $"cannot stream from the primary{server.ErrorSuffix}"
+                : isAtEnd ? $"cannot stream from the primary{server.Log.ErrorSuffix}"
                 : "it replays its own WAL, and reconnects after that";
-            if (standby.Replayed > primary.Flushed) return "it is ahead of the primary";
-            return isAtEnd && standby.Replayed < primary.Oldest ? Gone : null;
+            return isAtEnd ? standby.Replayed : null;
         }
 
         var segment = server.FindReplayedSegment();
         _wait = segment is null ? "PostgreSQL is starting" : $"PostgreSQL is replaying the WAL segment {segment}";
         if ($"{segment} {data.WalProgress}" is var progress && progress != _recovery.Progress) _recovery = (progress, time.GetTimestamp());
         var isStuck = time.GetElapsedTime(_recovery.Since) >= StuckAfter;
-        return isStuck && segment is not null && LogPositions.GetStart(segment, primary.SegmentBytes) < primary.Oldest ? Gone : null;
+        return isStuck && segment is not null ? LogPositions.GetStart(segment, primary.SegmentBytes) : null;
     }
 }

@@ -71,6 +71,7 @@ internal sealed class CopyStatusPublisher(string name, ulong hold, Action notify
         Data = status.Data with
         {
             Progress = null,
+            Replay = null,
             Connected = status.Data.Connected?.Select(static each => each with { LagBytes = 0 }).ToList(),
         },
     };

@@ -20,10 +20,12 @@ public static class CopyStatusMapper
                 : copy.Report is null ? Proto.CopyRole.Unspecified
                 : Proto.CopyRole.Secondary,
             SyncState = ToProto(set.GetSyncState(copy)),
-            Position = FormatPosition(copy.Report),
+            Position = set.FindPosition(node) is { } at ? FormatPosition(at.Timeline, at.Offset) : FormatPosition(copy.Report),
+            PendingRestart = copy.Report?.Conditions.HasFlag(CopyConditions.PendingRestart) == true,
             Detail = replaceNodeIds(copy.Report?.Detail ?? ""),
         };
         if (set.FindLag(node) is { } lag) status.LagBytes = lag;
+        if (set.FindPosition(node) is { } replay && set.Primary?.Node != node) status.ReplayLagBytes = replay.LagBytes;
         if (copy.Report?.Progress is { } progress) status.Progress = progress;
         if (copy.Report?.Score is { } score) status.Score = score;
         return status;
@@ -33,10 +35,12 @@ public static class CopyStatusMapper
     public static string FormatPosition(CopyReport? report) => report switch
     {
         { State: CopyState.Empty } => "no data",
-        { State: not CopyState.Primary, Position: { Database: not 0 } at } =>
-            string.Create(CultureInfo.InvariantCulture, $"timeline {at.Timeline} at {at.Offset >> 32:X}/{at.Offset & uint.MaxValue:X}"),
+        { State: not CopyState.Primary, Position: { Database: not 0 } at } => FormatPosition(at.Timeline, at.Offset),
         _ => "",
     };
+
+    private static string FormatPosition(uint timeline, ulong offset) =>
+        string.Create(CultureInfo.InvariantCulture, $"timeline {timeline} at {offset >> 32:X}/{offset & uint.MaxValue:X}");
 
     private static Proto.CopySyncState ToProto(SyncState state) => state switch
     {

@@ -83,6 +83,13 @@ internal sealed partial class DocumentationTestHosts : IDisposable
     private const string HeartbeatExecutablePath = "/usr/libexec/heartbeat/heartbeat";
 
     private static string SystemctlScript => $$"""
+        if [[ $1 == --quiet ]]; then    # mbr cluster init and join enable a unit, and then start it and wait until it is ready
+            [[ $2 != enable ]] || exit 0
+            [[ $2 != restart || ! -e /run/$3.pid ]] || while kill "$(cat "/run/$3.pid")" 2>/dev/null; do sleep 0.05; done
+            "$0" start "$3"
+            until [[ $3 != membershipd ]] || mbr node list &>/dev/null; do sleep 0.1; done
+            exit 0
+        fi
         verb=$1; shift; [[ $1 != --now ]] || shift
         if [[ $1 == heartbeat && -x {{HeartbeatExecutablePath}} ]]; then
             [[ $verb == enable ]] && how= || how=-k    # with -k, the command returns once the running heartbeat has exited
@@ -168,16 +175,16 @@ internal sealed partial class DocumentationTestHosts : IDisposable
     public IReadOnlyList<string> ReadLines(string machine, string path) =>
         Path.Combine(_rootDirectory, machine, path.TrimStart('/')) is var file && File.Exists(file) ? File.ReadAllLines(file) : [];
 
-    /// <summary>Simulates a power loss. The host loses its processes, <c>/run</c>, its virtual IP and its nftables rules.</summary>
+    /// <summary>Simulates a power loss. The host loses its processes, <c>/run</c>, its virtual IPs and its nftables rules.</summary>
     public void PowerOff(string machine)
     {
         Network.PowerOff(GetHostNumber(machine));
         _packagedHosts.GetValueOrDefault(machine)?.PowerOff();
         Directory.Delete(Path.Combine(_rootDirectory, machine, "run"), recursive: true);
         Directory.CreateDirectory(Path.Combine(_rootDirectory, machine, "run"));
-        if (Network.HasAddress(GetHostNumber(machine), MapToTestNetwork("10.0.0.100")))
+        foreach (var address in ((string[])["10.0.0.100", "10.0.0.101"]).Where(each => HasAddress(machine, each)))
             ExternalCommand.Run(
-                "ip", "-n", Network.GetNamespaceName(GetHostNumber(machine)), "address", "delete", $"{MapToTestNetwork("10.0.0.100")}/24",
+                "ip", "-n", Network.GetNamespaceName(GetHostNumber(machine)), "address", "delete", $"{MapToTestNetwork(address)}/24",
                 "dev", "l0");
         ExternalCommand.Execute("ip", "netns", "exec", Network.GetNamespaceName(GetHostNumber(machine)), "nft", "flush", "ruleset");
     }

@@ -3,7 +3,7 @@ using Membership.Quorum;
 
 namespace Membership.Failover.Tests;
 
-/// <summary>Tests that a copy which was started anew is promoted for its content, and not for its identity alone.</summary>
+/// <summary>Tests that a copy which has restarted is promoted for its content, and not for its identity alone.</summary>
 public sealed class ColdCopyTests
 {
     private const ulong Recorded = 100;

@@ -51,6 +51,7 @@ public sealed class SerializationTests
         new Operation.AttributeReport([NodeAttribute.Create("#health-smart", "red")]),
         new Operation.FencingRequests([new FencingRequest(1, new NodeId(2), "dlm@n2")]),
         new Operation.ServerCommand("db", new("10.0.0.11", ServerMode.Drained, 3), SetsWeight: true),
+        new Operation.ReplayReported([new("db", new NodeId(2), 3, 4096, 512)]),
         new Operation.ServerReport("db", 1, [new(new("10.0.0.11"), "refused", 7), new(new("10.0.0.12"), null, 0)]),
         new Operation.CopiesReported([new CopyReport("db@n1", 7, CopyState.Following) { Identity = 9 }]),
         new Operation.RecordProposed(

@@ -9,7 +9,7 @@ internal static class PostgresSettingsReader
     public static readonly string[] Keys =
     [
         "data", "config", "bin", "user", "port", "listen", "replication", "max_stall", "max_retained_wal", "check_timeout", "min_in_sync",
-        "async", "max_copy_rate",
+        "async", "max_copy_rate", "parameters", "log",
     ];
 
     private const long Kibibyte = 1 << 10;
@@ -27,6 +27,7 @@ internal static class PostgresSettingsReader
         var settings = new JsonObject { ["data"] = ReadPath(map, "data", DataExample) ?? "" };
         if (ReadPath(map, "config", "config: /etc/postgresql/15/main/postgresql.conf") is { } config) settings["config"] = config;
         if (ReadPath(map, "bin", "bin: /usr/pgsql-16/bin") is { } bin) settings["bin"] = bin;
+        if (ReadPath(map, "log", "log: /var/log/postgresql/main.log") is { } log) settings["log"] = log;
         ReadReplication(map, settings);
         if (map.Find("port") is not null) settings["port"] = map.ReadNumber("port", 1, ushort.MaxValue, 5432);
         if (ReadListen(map) is { } listen) settings["listen"] = listen;

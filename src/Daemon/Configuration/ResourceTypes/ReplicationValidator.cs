@@ -22,6 +22,7 @@ internal static class ReplicationValidator
                 map.AddWarning(
                     "split",
                     "is serve-both, so a network partition promotes DRBD on both nodes and splits the data. Replace the script by type: drbd.");
+            if (spec.WithSecondary is { } followed) CheckWithSecondary(resources.First(other => other.Spec.Name == followed).Spec, map);
             if (spec.Replication is not { } replication) continue;
             CheckCopies(spec, replication, map);
             if (spec.ServesBothPartitions) map.AddError("split", "would allow two primaries, which split the data. Delete it.");
@@ -35,6 +36,14 @@ internal static class ReplicationValidator
             if (resources.FirstOrDefault(other => other.Spec.Name != spec.Name && SharesData(spec, other.Spec)).Spec is { } same)
                 map.AddError(GetDataKey(spec), $"is also used by {same.Name} on the same node. Give each resource its own.");
         }
+    }
+
+    private static void CheckWithSecondary(ResourceSpec followed, YamlMapBinder map)
+    {
+        if (followed.Type != "postgresql" || map.Find("with_secondary") is YamlList { Items.Count: > 1 })
+            map.AddError("with_secondary", "must name one resource of type postgresql, whose secondaries answer queries.");
+        foreach (var key in ((string[])["with", "copies"]).Where(key => map.Find(key) is not null))
+            map.AddError(key, "conflicts with with_secondary, which chooses the node. Delete one of them.");
     }
 
     private static void CheckCopies(ResourceSpec spec, ReplicationSpec replication, YamlMapBinder map)

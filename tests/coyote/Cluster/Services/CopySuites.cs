@@ -17,6 +17,8 @@ internal static class CopySuites
     [
         new("in-sync-failover", Safety, Liveness, CreateState, run =>
             Play(run, isDestructive: false, static scenario => scenario.ExpectFailover())),
+        new("in-sync-restart", "I82: a restart stops one copy at a time, the primary last", Liveness, CreateState, run =>
+            Play(run, isDestructive: false, static scenario => scenario.ExpectRollingRestart())),
         new("in-sync-faults", Safety, Liveness, CreateState, run => Play(run, run.Choose(), scenario =>
         {
             for (var i = 0; i < FaultCount; i++)

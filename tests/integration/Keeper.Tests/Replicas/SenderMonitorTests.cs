@@ -56,6 +56,22 @@ public class SenderMonitorTests
     }
 
     [Fact]
+    public void Replay_lags_only_if_it_has_not_reached_the_end_of_the_reading_before()
+    {
+        var replay = new ReplayMonitor(1, _clock);
+
+        Assert.Equal(0UL, Observe(flushed: 1000, replayed: 900).LagBytes);
+        Assert.Equal(0UL, Observe(flushed: 2000, replayed: 1500).LagBytes);
+        Assert.Equal(new CopyReplay(2, 3, 1500, 1500), Observe(flushed: 3000, replayed: 1500));
+
+        CopyReplay Observe(int flushed, int replayed) => replay.Observe(SenderSnapshot.Parse(
+        [
+            ["primary", "", $"{flushed}", "on"], ["segment", "000000030000000000000001", "0", ""],
+            ["sender", "membership_2_b2", $"{flushed}", $"membership_2 10.0.0.2 {replayed}"],
+        ], [])!)[1];
+    }
+
+    [Fact]
     public void Copy_stays_untrusted_for_a_while_after_an_impostor_has_gone()
     {
         var proofs = new ProofMonitor(static _ => { }, _clock);

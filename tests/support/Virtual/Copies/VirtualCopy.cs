@@ -60,6 +60,9 @@ internal sealed class VirtualCopy(ReplicatedDatabase database, SimulatedCluster 
 
     public bool IsPrimary => IsRunning && _promotedUnder != 0 && host.Keeper.Processes.Contains(_promotedUnder);
 
+    /// <summary>The start under which the database runs, or 0.</summary>
+    public ulong StartNumber => IsRunning ? _copyStart : 0;
+
     private bool IsRunning => _copyStart != 0 && host.Keeper.Processes.Contains(_copyStart);
 
     private CopyId Id => new(host.Id, Data.Identity);

@@ -46,6 +46,7 @@ internal sealed class CopyFaults(SimulatedCluster world, ReplicatedDatabase data
             () => host.SubmitOperatorCommand(new Operation.ResourceCommand(ReplicatedDatabase.Name, ResourceAction.Move, copy.Host.Id)),
             () => host.SubmitOperatorCommand(new Operation.Promote(ReplicatedDatabase.Name, copy.Host.Id, MayLoseWrites: false)),
             () => host.SubmitOperatorCommand(new Operation.Rebuild(ReplicatedDatabase.Name, copy.Host.Id)),
+            () => host.SubmitOperatorCommand(new Operation.ResourceCommand(ReplicatedDatabase.Name, ResourceAction.Restart, default)),
             () => ConfirmDown(host),
             () => witness?.SetReachable(host.NodeIndex, canReach: false),
         ];

@@ -111,6 +111,23 @@ public sealed class CopyScenario(SimulatedCluster world, Func<int, int> choose, 
             || GetSet(host) is { Replication.MinInSync: 2, Copies.Count: 2, OpenPrimary: not null, AreWritesBlocked: true };
     }
 
+    /// <summary>Restarts the resource, and checks that its copies restart one at a time, the primary last (I82).</summary>
+    public void ExpectRollingRestart()
+    {
+        var primary = Database.Copies.Single(static copy => copy.IsPrimary);
+        var before = Database.Copies.ToDictionary(static copy => copy, static copy => copy.StartNumber);
+        act(() => Hosts[0].SubmitOperatorCommand(new Operation.ResourceCommand(ReplicatedDatabase.Name, ResourceAction.Restart, default)));
+        Expect("the restart does not complete", () =>
+        {
+            var waiting = Database.Copies.Where(copy => copy.StartNumber == before[copy]).ToList();
+            if (Database.Copies.Count(static copy => copy.StartNumber == 0) > 1)
+                throw new InvariantViolationException("I82", "a restart has stopped two copies at once");
+            if (waiting.Count > 0 && !waiting.Contains(primary))
+                throw new InvariantViolationException("I82", "the primary has restarted before a secondary");
+            return waiting.Count == 0 && IsHealthy();
+        });
+    }
+
     /// <summary>Ends all faults, and checks that all copies get in sync and that writes are acknowledged.</summary>
     public void Recover()
     {

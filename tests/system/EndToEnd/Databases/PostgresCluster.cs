@@ -1,26 +1,24 @@
 using System.Globalization;
+using System.Text.RegularExpressions;
 using Xunit;
 
 namespace Membership.EndToEnd.Databases;
 
 /// <summary>The cluster of docs/operating/postgresql.md, with one client for each node that keeps writing numbered records.</summary>
-internal sealed class PostgresCluster(Action<string> output) : IDisposable
+/// <param name="otherVersion">A set of <c>tests/system/unpack-postgresql.sh</c>, whose version replaces Debian's.</param>
+internal sealed partial class PostgresCluster(Action<string> output, string? otherVersion = null) : IDisposable
 {
     public const string DataDirectory = "/var/lib/postgresql/15/main";
     public const string Witness = "witness";
+    public const string Psql = "runuser -u postgres -- psql -XAtq";
 
-    private const string AcknowledgedFile = "/var/lib/acknowledged";
     private const string CreateSocketDirectory = "install -d -o postgres /run/postgresql";
+    private const string Invite = "mbr cluster invite";
 
-    /// <summary>Does what the package's installation scripts do.</summary>
-    private const string AptGet = $"""
-        #!/bin/sh -e
-        id postgres || useradd --system --user-group --home-dir /var/lib/postgresql postgres
-        rm -rf /etc/postgresql
-        install -d -o postgres /var/lib/postgresql /etc/postgresql
-        {CreateSocketDirectory}
-        pg_createcluster 15 main --locale C.UTF-8 --start -o ssl=off -o shared_buffers=16MB -- --no-sync
-        """;
+    /// <summary>A directory that all hosts share.</summary>
+    private readonly string _shared = Directory.CreateTempSubdirectory("membership-shared.").FullName;
+
+    private string _token = "";
 
     /// <summary>Stays with one node, so that a former primary is still asked to commit. Prints each acknowledged number.</summary>
     private const string Client = """
@@ -34,29 +32,95 @@ internal sealed class PostgresCluster(Action<string> output) : IDisposable
 
     public static IReadOnlyList<string> Nodes { get; } = ["n1", "n2"];
 
-    public DocumentationTestHosts Hosts { get; } = new([.. Nodes, Witness], output, packageSets: ["databases"]);
+    public DocumentationTestHosts Hosts { get; } =
+        new([.. Nodes, Witness], output, packageSets: otherVersion is null ? ["databases"] : ["databases", otherVersion]);
+
+    /// <summary>The major version that stands for the manual's 15.</summary>
+    public string Version { get; set; } =
+        otherVersion is null ? "15" : File.ReadAllText(Path.Join(PackagedHost.GetSetDirectory(otherVersion), "packages")).Trim();
+
+    /// <summary>The file with one line for each acknowledged record.</summary>
+    public string AcknowledgedFile => Path.Join(_shared, "acknowledged");
+
+    /// <summary>A command that each node runs whenever it has been powered on.</summary>
+    public string BootCommand { get; set; } = "true";
+
+    /// <summary>Does what the installation scripts of the packages do.</summary>
+    private string AptGet => $"""
+        #!/bin/sh -e
+        if [ "$3" = pgbackrest ]; then
+            install -d -o postgres /var/log/pgbackrest /etc/pgbackrest/conf.d {_shared}/backup
+            printf '[global]\\nlock-path=/run/postgresql\\nlog-level-file=off\\n' >/etc/pgbackrest/conf.d/host.conf
+            ln -s {_shared}/backup /srv/backup
+            chmod 755 {_shared}
+        fi
+        [ "$3" = postgresql ] || exit 0
+        id postgres || useradd --system --user-group --home-dir /var/lib/postgresql postgres
+        rm -rf /etc/postgresql
+        install -d -o postgres /var/lib/postgresql /etc/postgresql /var/log/postgresql
+        {CreateSocketDirectory}
+        pg_createcluster {Version} main --locale C.UTF-8 -s /var/run/postgresql --start -o ssl=off -o shared_buffers=16MB -- --no-sync
+        """;
 
     public static string GetPeer(string node) => node == "n1" ? "n2" : "n1";
 
-    /// <summary>Types the page, and starts the clients.</summary>
+    /// <summary>Types the page up to its switchover, and starts the clients.</summary>
     public async Task SetUpAsync()
     {
-        foreach (var host in Nodes.Append(Witness))
-        {
-            Hosts.WriteFile(host, "/usr/local/sbin/apt-get", AptGet);
+        foreach (var host in Nodes) Hosts.WriteFile(host, "/usr/local/sbin/apt-get", AptGet);
+        await TypeAsync(
+            "postgresql.md", "Install PostgreSQL", "Create the cluster", "Add the resources", "Promote the first primary", "Connect",
+            "Switch over");
+        await QueryAsync("n2", "create table records (n bigint primary key)");
+        await File.WriteAllTextAsync(AcknowledgedFile, "");
+        Hosts.WriteFile(Witness, "/usr/local/sbin/client", Client);
+        await StartClientsAsync();
+    }
 
-            // The files in /var/log are shown if the test fails.
-            await Hosts.RunAsync(
-                host, "install -d -m 700 /etc/membership /var/lib/membership/keeper; ln -s /var/log /var/lib/membership/keeper/log");
+    /// <summary>Runs the commands of some sections of a page.</summary>
+    public Task TypeAsync(string page, params string[] sections) => TypeAsync(page, static text => text, sections);
+
+    /// <param name="adapt">Replaces an example value in the commands.</param>
+    public async Task TypeAsync(string page, Func<string, string> adapt, params string[] sections)
+    {
+        foreach (var section in sections)
+        {
+            var blocks = DocumentationTestHosts.ReadCodeBlocks(page).Where(block => block.Section == section).ToList();
+            Assert.NotEmpty(blocks);
+            foreach (var block in blocks)
+            {
+                var text = adapt(ManualVersion().Replace(block.Text, Version)).Replace("TOKEN", _token, StringComparison.Ordinal);
+                if (text.Contains(Invite, StringComparison.Ordinal)) await InviteAsync(text);
+                else await Hosts.RunBlockAsync(block with { Text = text });
+            }
+        }
+    }
+
+    /// <summary>Serves the web page and the metrics on port 7800 of each node, which needs a restart of the daemons.</summary>
+    public async Task EnableWebPageAsync()
+    {
+        await Hosts.RunAsync(
+            "n1",
+            """sed -i '1i api: { page: "127.0.0.1:7800", page_shows: names }' /etc/membership/membership.yaml; mbr config apply --yes""");
+        foreach (var node in Nodes)
+        {
+            await WaitForSyncAsync();
+            await Hosts.RunAsync(node, "systemctl stop membershipd; systemctl start membershipd");
         }
 
-        foreach (var block in DocumentationTestHosts.ReadCodeBlocks("postgresql.md")) await Hosts.RunBlockAsync(block);
-        await QueryAsync("n2", "create table records (n bigint primary key)");
-        Hosts.WriteFile(Witness, "/usr/local/sbin/client", Client);
+        await WaitForSyncAsync();
+    }
+
+    public async Task StartClientsAsync()
+    {
         foreach (var node in Nodes)
             await Hosts.RunAsync(
                 Witness, $"setsid client {node} {Hosts.GetHostNumber(node)} >>{AcknowledgedFile} 2>/dev/null </dev/null &");
     }
+
+    /// <summary>Stops the clients, and forgets the records that were acknowledged after the given number of them.</summary>
+    public Task StopClientsAsync(int keptRecords) =>
+        Hosts.RunAsync(Witness, $"pkill -x client; pkill -x psql || true; sed -i '{keptRecords + 1},$d' {AcknowledgedFile}");
 
     /// <summary>Waits until both copies are in sync, and returns the node of the primary.</summary>
     public async Task<string> WaitForSyncAsync()
@@ -100,6 +164,7 @@ internal sealed class PostgresCluster(Action<string> output) : IDisposable
     {
         await Hosts.RunAsync(node, CreateSocketDirectory);
         await Hosts.PowerOnAsync(node);
+        await Hosts.RunAsync(node, BootCommand);
     }
 
     /// <summary>Shows each running node's view of the cluster, to explain a failure.</summary>
@@ -108,9 +173,30 @@ internal sealed class PostgresCluster(Action<string> output) : IDisposable
         foreach (var node in Nodes) await Hosts.RunAsync(node, "mbr status || true; mbr resource show db || true");
     }
 
-    public void Dispose() => Hosts.Dispose();
+    public void Dispose()
+    {
+        try
+        {
+            Hosts.Dispose();
+        }
+        finally
+        {
+            Directory.Delete(_shared, recursive: true);
+        }
+    }
 
-    private IReadOnlyList<string> ReadAcknowledged() => Hosts.ReadLines(Witness, AcknowledgedFile);
+    /// <summary>An invitation waits for the other host, so it is left running. The one before it must have ended.</summary>
+    private async Task InviteAsync(string commands)
+    {
+        await Hosts.RunAsync("n1", "if pgrep -f 'cluster [i]nvite'; then exit 1; fi", isRepeated: true);
+        await Hosts.RunAsync("n1", $"{commands.TrimEnd()} >/var/log/invitation 2>&1 </dev/null &");
+        _token = (await Hosts.RunAsync("n1", "grep -oP 'cluster join \\K[^ ]{30,}' /var/log/invitation", isRepeated: true)).Trim();
+    }
+
+    private string[] ReadAcknowledged() => File.ReadAllLines(AcknowledgedFile);
+
+    [GeneratedRegex(@"\b15\b")]
+    private static partial Regex ManualVersion();
 
     private static string FormatQuery(string node, string query) => $"PGPASSWORD=change-me psql -XAtq -h {node} -U app -c \"{query}\"";
 }

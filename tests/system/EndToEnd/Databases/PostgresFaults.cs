@@ -1,3 +1,4 @@
+using Xunit;
 using static Membership.EndToEnd.Databases.PostgresCluster;
 
 namespace Membership.EndToEnd.Databases;
@@ -5,15 +6,19 @@ namespace Membership.EndToEnd.Databases;
 /// <summary>The faults that a PostgreSQL cluster must survive. Each one is injected, endured while clients write, and repaired.</summary>
 internal sealed class PostgresFaults(PostgresCluster cluster)
 {
-    private const string Psql = "runuser -u postgres -- psql -XAtq -c";
+    private const string Psql = $"{PostgresCluster.Psql} -c";
+    private const string Snapshot = "/var/lib/postgresql/snapshot";
+    private const string LoseState = "find /var/lib/membership -type f -delete";
+
+    private int _limitChanges;
 
     /// <summary>Each fault by its name. Its argument is the node that it hits.</summary>
     public IReadOnlyList<(string Name, Func<string, Task> Run)> All =>
     [
         ("power loss", node => PowerCycleAsync(node, whileOff: "true")),
         ("wiped data directory", node => PowerCycleAsync(node, $"rm -r {DataDirectory}")),
-        ("wiped disk", node => PowerCycleAsync(node, $"rm -r {DataDirectory}; find /var/lib/membership -type f -delete")),
-        ("power cut of both nodes", CutAllPowerAsync),
+        ("wiped disk", node => PowerCycleAsync(node, $"rm -r {DataDirectory}; {LoseState}")),
+        ("power cut of both nodes", node => CutAllPowerAsync(node, whileOff: "true")),
         ("ring partition", node => DropAsync(node, "udp dport 5405")),
         ("replication partition", node => DropAsync(node, "meta l4proto tcp")),
         ("partition of both", node => DropAsync(node, "")),
@@ -28,6 +33,10 @@ internal sealed class PostgresFaults(PostgresCluster cluster)
         ("reset of all settings", node => Hosts.RunAsync(node, $"{Psql} 'alter system reset all' -c 'select pg_reload_conf()'")),
         ("changed wait set", _ => ChangeWaitSetAsync()),
         ("changed replication password", _ => ChangePasswordAsync()),
+        ("restored node", node => RestoreAsync(node, isPowerCut: false)),
+        ("restored snapshot after a power cut", node => RestoreAsync(node, isPowerCut: true)),
+        ("long query on the secondary", _ => HoldUpReplayAsync()),
+        ("changed max_connections", ChangeLimitAsync),
     ];
 
     private DocumentationTestHosts Hosts => cluster.Hosts;
@@ -40,9 +49,10 @@ internal sealed class PostgresFaults(PostgresCluster cluster)
         await cluster.PowerOnAsync(node);
     }
 
-    private async Task CutAllPowerAsync(string first)
+    private async Task CutAllPowerAsync(string first, string whileOff)
     {
         foreach (var node in Nodes) Hosts.PowerOff(node);
+        await Hosts.RunAsync(first, whileOff);
         await cluster.PowerOnAsync(first);
         await cluster.PowerOnAsync(GetPeer(first));
     }
@@ -100,6 +110,35 @@ internal sealed class PostgresFaults(PostgresCluster cluster)
         await Hosts.RunAsync(
             primary, $"{Psql} \"alter role replicator password 'other'\" -c 'select pg_terminate_backend(pid) from pg_stat_replication'");
     }
+
+    /// <summary>The node gets back data that is older than acknowledged writes, with the identity that the cluster knows.</summary>
+    private async Task RestoreAsync(string node, bool isPowerCut)
+    {
+        await CutAllPowerAsync(node, $"cp -a {DataDirectory} {Snapshot}");
+        await cluster.WaitForSyncAsync();
+        await cluster.WaitForWritesAsync();
+        var restore = $"rm -r {DataDirectory}; mv {Snapshot} {DataDirectory}";
+        await (isPowerCut ? CutAllPowerAsync(node, restore) : PowerCycleAsync(node, $"{restore}; {LoseState}"));
+    }
+
+    /// <summary>The query keeps a lock that the replay needs, and the secondary's connection ends meanwhile.</summary>
+    private async Task HoldUpReplayAsync()
+    {
+        var primary = await cluster.WaitForSyncAsync();
+        var (secondary, marker) = (GetPeer(primary), $"cat {DataDirectory}/membership.json");
+        var before = await Hosts.RunAsync(secondary, marker);
+        await Hosts.RunAsync(secondary, $"{Psql} 'select pg_sleep(20), count(*) from orders' app &>/dev/null </dev/null &");
+        await Hosts.RunAsync(secondary, $"{Psql} 'select wait_event from pg_stat_activity' | grep PgSleep", isRepeated: true);
+        await Hosts.RunAsync(
+            primary, $"{Psql} 'begin; lock orders; commit' -c 'select pg_terminate_backend(pid) from pg_stat_replication' app");
+        await Hosts.RunAsync(
+            secondary, $"if {Psql} 'select wait_event from pg_stat_activity' | grep PgSleep; then exit 1; fi", isRepeated: true);
+        await cluster.WaitForSyncAsync();
+        Assert.Equal(before, await Hosts.RunAsync(secondary, marker));
+    }
+
+    private async Task ChangeLimitAsync(string node) => await Hosts.RunAsync(
+        node, $"{Psql} 'alter system set max_connections = {(++_limitChanges % 2 == 0 ? 60 : 140)}'; mbr resource restart db");
 
     private Task<string> AddRulesAsync(string node, string rules) =>
         Hosts.RunAsync(node, $"nft 'table ip fault {{ chain in {{ type filter hook input priority 0; {rules}; }}; }}'");

@@ -16,6 +16,8 @@ public sealed class PostgresTests(ITestOutputHelper output)
     {
         using var cluster = new PostgresCluster(output.WriteLine);
         await cluster.SetUpAsync();
+        var claims = new SyncClaimWatcher(cluster);
+        await claims.StartAsync();
         var faults = new PostgresFaults(cluster).All.ToArray();
         var (seed, rounds) = (ReadNumber("MEMBERSHIP_TEST_SEED") ?? 1, ReadNumber("MEMBERSHIP_FAULT_ROUNDS") ?? faults.Length);
         var random = new Random(seed);
@@ -38,6 +40,7 @@ public sealed class PostgresTests(ITestOutputHelper output)
             }
 
             output.WriteLine($"== both copies have all {await cluster.AssertNothingLostAsync()} acknowledged records");
+            output.WriteLine($"== {claims.AssertClaimsWereTrue()} samples of \"in sync\" have been checked");
             primary = await cluster.WaitForSyncAsync();
         }
     }
@@ -80,10 +83,7 @@ public sealed class PostgresTests(ITestOutputHelper output)
         using var cluster = new PostgresCluster(output.WriteLine);
         var hosts = cluster.Hosts;
         await cluster.SetUpAsync();
-        await hosts.RunAsync("n2", """echo 'api: { page: "127.0.0.1:7800", page_shows: names }' >>/etc/membership/membership.yaml""");
-        hosts.PowerOff("n2");
-        await cluster.PowerOnAsync("n2");
-        await cluster.WaitForSyncAsync();
+        await cluster.EnableWebPageAsync();
         await hosts.RunAsync("n2", "mbr resource move db n2", isRepeated: true);
         Assert.Equal("n2", await cluster.WaitForSyncAsync());
         await hosts.RunAsync("n2", "mbr whatif power n2");
@@ -91,6 +91,13 @@ public sealed class PostgresTests(ITestOutputHelper output)
         Assert.Contains("copy_primary{resource=\"db\",node=\"n2\"} 1\n", healthy, StringComparison.Ordinal);
         Assert.Contains("copy_in_sync{resource=\"db\",node=\"n1\"} 1\n", healthy, StringComparison.Ordinal);
         Assert.Contains("copy_lag_bytes{resource=\"db\",node=\"n1\"} 0\n", healthy, StringComparison.Ordinal);
+
+        await hosts.RunAsync("n1", $"{Psql} -c 'select pg_wal_replay_pause()'");
+        await hosts.RunAsync("n2", "mbr resource show db | grep 'db@n1.* replay .* behind.* timeline . at '", isRepeated: true);
+        await hosts.RunAsync("n2", $$"""{{Fetch}} metrics >&3; grep 'copy_replay_lag_bytes{resource="db",node="n1"} [1-9]' <&3""");
+        await hosts.RunAsync("n2", "mbr resource list | grep 'db-read .* running .* n2'", isRepeated: true);
+        await hosts.RunAsync("n1", $"{Psql} -c 'select pg_wal_replay_resume()'");
+        await hosts.RunAsync("n2", "mbr resource list | grep 'db-read .* running .* n1'", isRepeated: true);
 
         await hosts.RunAsync("n1", "nft 'table ip fault { chain in { type filter hook input priority 0; tcp sport 5432 drop; }; }'");
 

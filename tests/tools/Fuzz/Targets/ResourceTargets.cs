@@ -59,6 +59,7 @@ internal sealed class ResourceTableHarness : IFailoverEffects
         new Operation.AttributeReport([NodeAttribute.Create("#health-smart", "red")]),
         new Operation.FencingRequests([new FencingRequest(1, Two, "fs@n2")]),
         new Operation.ServerCommand("ip", new("10.0.0.11", ServerMode.Drained, 3), SetsWeight: true),
+        new Operation.ReplayReported([new("db", new NodeId(2), 3, 4096, 512)]),
         new Operation.ServerReport("ip", 1, [new(new("10.0.0.11"), "refused", 7), new(new("10.0.0.12"), null, 0)]),
         new Operation.Departure(["db"], new Operation.ProbeReport(new LogPosition(1, 37), ["ip"], [])),
     ];

@@ -1,0 +1,43 @@
+namespace Membership.Keeper.Postgres;
+
+/// <summary>Gives a standby the segments from the archive that its primary no longer has, which spares it a full copy.</summary>
+/// <remarks>The server's own <c>restore_command</c> stays off, because it would also follow the timeline of a restored backup.</remarks>
+internal sealed class ArchiveCatchUp(DataDirectory data, WalArchive archive)
+{
+    /// <summary>Limits the WAL that lies on the disk unreplayed.</summary>
+    private const int SegmentsPerBatch = 32;
+
+    /// <summary>A standby that ignores the same segments this often cannot use them.</summary>
+    private const int AttemptsMax = 3;
+
+    private (ulong Position, int Attempts) _last;
+
+    public bool HasBegun => _last.Attempts > 0;
+
+    /// <summary>Restores the next segments. Returns false if the archive cannot help.</summary>
+    /// <param name="position">The position at which the standby waits.</param>
+    public async Task<bool> RestoreAsync(ulong position, UpstreamLog primary, CancellationToken cancellationToken)
+    {
+        _last = (position, _last.Position == position ? _last.Attempts + 1 : 1);
+        if (_last.Attempts > AttemptsMax || await archive.ReadRestoreCommandAsync(cancellationToken) is not { } command) return false;
+        var (count, timelines) = (0, data.ListAncestry(primary.Timeline).ToList());
+        for (var next = position - (position % primary.SegmentBytes); next < primary.Oldest; next += primary.SegmentBytes)
+        {
+            var names = timelines.Select(timeline => LogPositions.GetSegment(timeline, next, primary.SegmentBytes));
+            if (count == SegmentsPerBatch || !await RestoreFirstAsync(command, names, cancellationToken)) break;
+            count++;
+        }
+
+        return count > 0;
+    }
+
+    private async Task<bool> RestoreFirstAsync(string command, IEnumerable<string> names, CancellationToken cancellationToken)
+    {
+        foreach (var name in names)
+        {
+            if (await archive.RestoreAsync(command, name, cancellationToken)) return true;
+        }
+
+        return false;
+    }
+}

@@ -1,0 +1,104 @@
+using System.Diagnostics.CodeAnalysis;
+using System.Text;
+using Membership.Keeper.Processes;
+using Membership.Keeper.Resources;
+
+namespace Membership.Keeper.Postgres;
+
+/// <summary>The output of a server: the administrator's log file if there is one, or else the keeper's log of the resource.</summary>
+[SuppressMessage("Design", "CA1001", Justification = "Close disposes of the output when the hold ends.")]
+internal sealed class ServerLog(PostgresSettings settings, OwnedFiles files, HoldContext hold)
+{
+    private const int TailBytes = 32 * 1024;
+    private const UnixFileMode DebianMode = UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.GroupRead;
+
+    private ServiceOutput? _output;
+    private (string Path, long Start)? _file;
+    private string _lastError = "";
+
+    /// <summary>The last fatal error of the current server, as a suffix for a message.</summary>
+    public string ErrorSuffix
+    {
+        get
+        {
+            _output?.LogPipe.Flush();
+            var error = ReadTail().LastOrDefault(IsFatal)?.Trim() ?? _lastError;
+            return error.Length > 0 ? $": {ProgramOutput.Quote(error)}" : "";
+        }
+    }
+
+    /// <summary>Begins to follow the output of a server. Returns the keeper's pipe, and the file that takes its place, if any.</summary>
+    public (string Pipe, string? File) Open()
+    {
+        (_lastError, _file) = ("", OpenFile());
+        if (_output is null)
+        {
+            var pipe = hold.OpenOutput();
+            pipe.FilterLines(line =>
+            {
+                if (IsFatal(line)) _lastError = line.Trim();
+                return line;
+            });
+            _output = new ServiceOutput(pipe);
+        }
+
+        return (_output.LogPipe.Path, _file?.Path);
+    }
+
+    public void Close()
+    {
+        _output?.Dispose();
+        _output = null;
+    }
+
+    private (string Path, long Start)? OpenFile()
+    {
+        if ((settings.Log ?? FindDebianFile()) is not { } path) return null;
+        try
+        {
+            var options = new FileStreamOptions
+            {
+                Mode = FileMode.Append,
+                Access = FileAccess.Write,
+                Share = FileShare.ReadWrite,
+                UnixCreateMode = DebianMode,
+            };
+            using var file = files.Run(() => new FileStream(path, options));
+            return (path, file.CanSeek ? file.Length : 0);
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            hold.Log($"the server's output goes to this log, because {path} cannot be written: {e.Message}");
+            return null;
+        }
+    }
+
+    /// <summary>Returns the file to which <c>pg_ctlcluster</c> would send the output, or null for another layout.</summary>
+    private string? FindDebianFile()
+    {
+        if (settings.Config?.Split('/') is not ["", "etc", "postgresql", var version, var name, _]) return null;
+        var link = $"/etc/postgresql/{version}/{name}/log";
+        return files.Exists(link) ? link : $"/var/log/postgresql/postgresql-{version}-{name}.log";
+    }
+
+    private string[] ReadTail()
+    {
+        if (_file is not var (path, start)) return [];
+        try
+        {
+            using var file = files.Run(() => File.OpenHandle(path, share: FileShare.ReadWrite));
+            var (length, tail) = (RandomAccess.GetLength(file), new byte[TailBytes]);
+            var from = Math.Max(length - TailBytes, length < start ? 0 : start);   // A rotation may have truncated the file.
+            return Encoding.UTF8.GetString(tail, 0, RandomAccess.Read(file, tail, from)).Split('\n');
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException or NotSupportedException)
+        {
+            return [];   // The message that wanted the error is reported without it.
+        }
+    }
+
+    private static bool IsFatal(string line) =>
+        line.StartsWith("postgres: ", StringComparison.Ordinal)
+        || ((line.Contains("FATAL:", StringComparison.Ordinal) || line.Contains("PANIC:", StringComparison.Ordinal))
+            && !line.Contains("the database system is", StringComparison.Ordinal));
+}

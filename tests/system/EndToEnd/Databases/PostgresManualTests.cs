@@ -1,0 +1,179 @@
+using Xunit;
+using Xunit.Abstractions;
+using static Membership.EndToEnd.Databases.PostgresCluster;
+
+namespace Membership.EndToEnd.Databases;
+
+/// <summary>Types the rest of docs/operating/postgresql.md and postgresql-maintenance.md while clients write.</summary>
+[Trait("Depth", "system")]
+public sealed class PostgresManualTests(ITestOutputHelper output)
+{
+    private const string Maintenance = "postgresql-maintenance.md";
+    private const string TakeOut = "Take the database out of the cluster", RunAlone = "Run it without the cluster", PutBack = "Put it back";
+    private const string Configuration = "/etc/membership/membership.yaml";
+
+    [PackagedHostFact("databases")]
+    public Task Parameters_reach_all_copies_and_no_change_stops_them_all() => RunAsync(null, async (cluster, hosts) =>
+    {
+        await cluster.TypeAsync("postgresql.md", "Change PostgreSQL's settings");
+        Assert.Equal("n1", await cluster.WaitForSyncAsync());
+        await ExpectSettingAsync(hosts, "max_connections", "80");
+        await hosts.RunAsync("n1", "mbr status", isRepeated: true);
+        await hosts.RunAsync("n1", "grep 'received promote request' /var/log/postgresql/postgresql-15-main.log");
+
+        await hosts.RunAsync("n1", $"{Psql} -c 'alter system set log_connections = on' -c 'select pg_reload_conf()'");
+        await ApplyAsync(hosts, "$a \\      work_mem: 9MB\\n      wrok_mem: 1MB");
+        await hosts.RunAsync("n1", "(mbr status || true) | grep 'wrok_mem is not applied'", isRepeated: true);
+        await ExpectSettingAsync(hosts, "work_mem", "9MB");
+        await ExpectSettingAsync(hosts, "log_connections", "off");
+
+        await ApplyAsync(hosts, "s/wrok_mem: 1MB/shared_preload_libraries: missing/");
+        await hosts.RunAsync("n1", "mbr resource restart db --wait 0");
+        await hosts.RunAsync("n1", "(mbr status || true) | grep 'n2 has failed.*missing'", isRepeated: true);
+        await hosts.RunAsync("n1", "mbr why db | grep 'restart waits until the copy on n2'");
+        await cluster.WaitForWritesAsync("n1");
+        await ApplyAsync(hosts, "/shared_preload_libraries/d");
+        await hosts.RunAsync("n1", "mbr resource list | grep 'db@n2 .* primary'; mbr status", isRepeated: true);
+        await cluster.AssertNothingLostAsync();
+
+        await ApplyAsync(hosts, "s/user: replicator/user: copier/");
+        await hosts.RunAsync("n2", $"{Psql} -c 'select usename from pg_stat_replication' | grep copier; mbr status", isRepeated: true);
+    });
+
+    [PackagedHostFact("databases")]
+    public Task Archive_has_no_gap_spares_a_full_copy_and_allows_a_recovery_to_a_point_in_time() => RunAsync(null, async (cluster, hosts) =>
+    {
+        const string Switch = $"{Psql} -c \"select pg_logical_emit_message(true, 'a', '')\" -c 'select pg_switch_wal()'";
+        await cluster.TypeAsync(Maintenance, "Set up pgBackRest", "Take a backup", "Minor upgrade");
+        Assert.Equal("n2", await cluster.WaitForSyncAsync());
+
+        // The primary cannot archive, and does not return before its successor has closed the gap.
+        await hosts.RunAsync("n2", $"rm /srv/backup; {Switch}; {Switch}");
+        var unarchived = (await hosts.RunAsync("n2", $"cd {DataDirectory}/pg_wal/archive_status; basename -s .ready *.ready")).Split();
+        await cluster.WaitForWritesAsync();
+        hosts.PowerOff("n2");
+        foreach (var segment in unarchived.SkipLast(1))
+            await hosts.RunAsync("n1", $"find /srv/backup/ -name '{segment}-*' | grep .", isRepeated: true);
+        await hosts.RunAsync("n2", $"ln -s {(await hosts.RunAsync("n1", "readlink /srv/backup")).Trim()} /srv/backup");
+        await cluster.PowerOnAsync("n2");
+        await cluster.WaitForSyncAsync();
+
+        // The primary drops WAL that the absent secondary needs.
+        var marker = await hosts.RunAsync("n2", $"cat {DataDirectory}/membership.json");
+        await hosts.RunAsync("n1", "mbr resource stop db@n2");
+        await hosts.RunAsync("n1", $"{Switch}; {Switch}; {Psql} -c \"select pg_drop_replication_slot('membership_2')\" -c checkpoint");
+        await hosts.RunAsync("n1", $"{Switch}; {Psql} -c checkpoint -c \"select pg_drop_replication_slot('membership_2')\" || true");
+        await hosts.RunAsync("n1", "mbr resource start db@n2");
+        await cluster.WaitForSyncAsync();
+        Assert.Equal(marker, await hosts.RunAsync("n2", $"cat {DataDirectory}/membership.json"));
+        await hosts.RunAsync("n2", "grep 'has already been removed' /var/log/postgresql/*.log");
+
+        var kept = await cluster.AssertNothingLostAsync();
+        var target = (await cluster.QueryAsync("n1", "select now()")).Trim();
+        await cluster.QueryAsync("n1", "drop table orders");
+        await cluster.StopClientsAsync(kept);
+        await cluster.TypeAsync(Maintenance, TakeOut);
+        await cluster.TypeAsync(
+            Maintenance, text => text.Replace("2030-01-31 12:00:00+00", target, StringComparison.Ordinal), "Recover to a point in time",
+            RunAlone);
+        await hosts.RunAsync("n1", $"{Psql} -c 'create table written_alone ()'", isRepeated: true);
+        await cluster.TypeAsync(Maintenance, PutBack, "Take a backup");
+        await cluster.StartClientsAsync();
+        await cluster.WaitForSyncAsync();
+        Assert.Equal("first\n", await cluster.QueryAsync("n2", "select * from orders"));
+    });
+
+    [PackagedHostFact("databases")]
+    public Task Full_copy_keeps_a_mount_point_and_a_linked_WAL_directory_under_a_rate_limit() => RunAsync(null, async (cluster, hosts) =>
+    {
+        await hosts.RunAsync("n1", "mbr resource stop db@n1");
+        await hosts.RunAsync("n1", $"""
+            mv {DataDirectory} /srv/old; mkdir {DataDirectory}
+            mount -t tmpfs tmpfs {DataDirectory}; cp -a /srv/old/. {DataDirectory}
+            install -d -o postgres /srv/wal; mv {DataDirectory}/pg_wal /srv/wal/main; ln -s /srv/wal/main {DataDirectory}/pg_wal
+            sed -i 's/"node":1/"node":2/' {DataDirectory}/membership.json
+            """);
+        await ApplyAsync(hosts, "/copies:/a \\    max_copy_rate: 8MiB");
+
+        await hosts.RunAsync("n1", "mbr resource start db@n1 --wait 0");
+
+        await hosts.RunAsync("n1", "pgrep -af 'pg_[b]asebackup.* -r8192k'", isRepeated: true);
+        await hosts.RunAsync("n1", "mbr resource list | grep 'db@n1 .* primary'; mbr status", isRepeated: true);
+        await hosts.RunAsync("n1", $"mountpoint {DataDirectory}; test $(readlink {DataDirectory}/pg_wal) = /srv/wal/main");
+    });
+
+    [PackagedHostFact("databases", "postgresql-14")]
+    public Task Oldest_version_survives_a_power_loss_and_is_upgraded() => RunAsync("postgresql-14", async (cluster, hosts) =>
+    {
+        await CyclePowerOfPrimaryAsync(cluster);
+
+        await cluster.TypeAsync(Maintenance, TakeOut, RunAlone);
+        await cluster.TypeAsync(Maintenance, static text => text.Replace("16", "15", StringComparison.Ordinal), "Major upgrade");
+        cluster.Version = "15";
+        await cluster.TypeAsync(Maintenance, PutBack);
+
+        await cluster.WaitForSyncAsync();
+        await hosts.RunAsync("n2", $"{Psql} -p 5432 -h /run/postgresql -c 'show server_version' | grep '^15'");
+    });
+
+    [PackagedHostFact("databases", "postgresql-newest")]
+    public Task Newest_version_survives_a_power_loss_with_its_logical_slots() => RunAsync("postgresql-newest", async (cluster, hosts) =>
+    {
+        const string Consume = $"{Psql} app -c \"select count(*) from pg_logical_slot_get_changes('feed', null, null)\"";
+        const string IsSynced = $"{Psql} -c 'select slot_name from pg_replication_slots where synced and not temporary' | grep feed";
+        await ApplyAsync(hosts, "$a \\      wal_level: logical");
+        await hosts.RunAsync("n1", "mbr resource restart db; mbr resource list");
+        Assert.Equal("n1", await cluster.WaitForSyncAsync());
+        await hosts.RunAsync(
+            "n1", $"{Psql} app -c \"select pg_create_logical_replication_slot('feed', 'test_decoding', failover => true)\"");
+        await WaitForSlotAsync("n1");
+
+        await CyclePowerOfPrimaryAsync(cluster);
+        await WaitForSlotAsync("n2");
+        await hosts.RunAsync("n1", "mbr resource move db n1");
+        await cluster.WaitForSyncAsync();
+        await WaitForSlotAsync("n1");
+
+        // A slot is copied once its consumer has passed what the secondary had when it first saw it.
+        async Task WaitForSlotAsync(string primary)
+        {
+            await hosts.RunAsync(primary, Consume);
+            await hosts.RunAsync(primary, $"(while sleep 1 && {Consume}; do :; done) &>/dev/null </dev/null &");
+            await hosts.RunAsync(GetPeer(primary), IsSynced, isRepeated: true);
+        }
+    });
+
+    private static async Task CyclePowerOfPrimaryAsync(PostgresCluster cluster)
+    {
+        var primary = await cluster.WaitForSyncAsync();
+        cluster.Hosts.PowerOff(primary);
+        await cluster.WaitForWritesAsync(GetPeer(primary));
+        await cluster.PowerOnAsync(primary);
+        Assert.Equal(GetPeer(primary), await cluster.WaitForSyncAsync());
+    }
+
+    /// <summary>Edits the configuration with a script for <c>sed</c>, and applies it.</summary>
+    private static Task<string> ApplyAsync(DocumentationTestHosts hosts, string edit) =>
+        hosts.RunAsync("n1", $"sed -i '{edit}' {Configuration}; mbr config apply --yes");
+
+    private static async Task ExpectSettingAsync(DocumentationTestHosts hosts, string name, string value)
+    {
+        foreach (var node in Nodes) await hosts.RunAsync(node, $"{Psql} -c 'show {name}' | grep -x {value}", isRepeated: true);
+    }
+
+    /// <summary>Sets the cluster up, whose primary is then n2, runs the steps, and checks that no acknowledged record is lost.</summary>
+    private async Task RunAsync(string? otherVersion, Func<PostgresCluster, DocumentationTestHosts, Task> steps)
+    {
+        using var cluster = new PostgresCluster(output.WriteLine, otherVersion);
+        try
+        {
+            await cluster.SetUpAsync();
+            await steps(cluster, cluster.Hosts);
+            await cluster.AssertNothingLostAsync();
+        }
+        finally
+        {
+            await cluster.ShowStatusAsync();
+        }
+    }
+}

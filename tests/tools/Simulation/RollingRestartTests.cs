@@ -1,0 +1,110 @@
+using Membership.Failover;
+using Membership.Links;
+using Membership.Quorum;
+using Membership.Virtual;
+using Membership.Virtual.Witness;
+using Xunit;
+
+namespace Membership.Simulation;
+
+/// <summary>Tests the restart of a replicated database, and an address that follows its secondary, in a cluster of three nodes.</summary>
+public class RollingRestartTests
+{
+    private const long Second = 1_000_000_000;
+    private const string Name = ReplicatedDatabase.Name, Reader = "reader";
+
+    [Theory]
+    [InlineData(2, 1)]
+    [InlineData(2, 2)]
+    [InlineData(3, 1)]
+    [InlineData(3, 2)]
+    public void Copies_restart_one_at_a_time_and_the_primary_last(int copies, int minInSync)
+    {
+        var (world, scenario) = Boot(copies, minInSync);
+        var primary = GetStatus(world, Name).Owner;
+
+        scenario.ExpectRollingRestart();
+
+        Assert.NotEqual(primary, GetStatus(world, Name).Owner);
+    }
+
+    [Fact]
+    public void Primary_keeps_running_while_a_restarted_secondary_does_not_replicate()
+    {
+        var (world, scenario) = Boot(2);
+        var before = GetStatus(world, Name);
+
+        Restart(world);
+        scenario.Database.Copies[1].DisconnectedUntil = world.Now + (60 * Second);
+        Wait(world);
+
+        var after = GetStatus(world, Name);
+        Assert.Equal((before.StartNumber, ReasonCodes.ChangeDeferred), (after.StartNumber, after.Code));
+        Assert.Contains("the copy on node 2", after.Reason, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void Primary_without_a_secondary_restarts_in_place()
+    {
+        var (world, _) = Boot(2);
+        var before = GetStatus(world, Name);
+        world.Hosts[1].LosePower();
+        Wait(world);
+
+        Restart(world);
+        Wait(world);
+
+        var after = GetStatus(world, Name);
+        Assert.Equal((before.Owner, ResourceState.Running), (after.Owner, after.State));
+        Assert.NotEqual(before.StartNumber, after.StartNumber);
+    }
+
+    [Fact]
+    public void Address_runs_with_the_secondary_while_that_replicates_and_otherwise_with_the_primary()
+    {
+        var (world, scenario) = Boot(2);
+        Wait(world);
+        Assert.Equal(new NodeId(2), GetStatus(world, Reader).Owner);
+
+        scenario.Database.Copies[1].DisconnectedUntil = world.Now + (40 * Second);
+        Wait(world);
+        Assert.Equal(new NodeId(1), GetStatus(world, Reader).Owner);
+
+        Wait(world);
+        Assert.Equal(new NodeId(2), GetStatus(world, Reader).Owner);
+    }
+
+    private static (SimulatedCluster World, CopyScenario Scenario) Boot(int copies, int minInSync = 1)
+    {
+        var quorum = new QuorumOptions
+        {
+            Self = new NodeId(1),
+            Voters = [.. Enumerable.Range(1, 3).Select(static id => new Voter(new NodeId((ushort)id), 1))],
+        };
+        var options = CopyScenario.AddDatabase(new SimulatedClusterOptions { NodeCount = 3, Quorum = quorum }, static _ => 1) with
+        {
+            Resources =
+            [
+                .. ReplicatedDatabase.CreateResources(copies, isExclusive: false, new ReplicationSpec { MinInSync = minInSync }),
+                new ResourceSpec(Reader, "ip", "{}") { WithCopy = [Name], WithSecondary = Name },
+            ],
+        };
+        var world = new SimulatedCluster(options, 1, new KeyedHashCipherSuite());
+        var scenario =
+            new CopyScenario(world, static _ => 0, (time, until) => world.RunTo(world.Now + time, until), static action => action());
+        scenario.Boot();
+        return (world, scenario);
+    }
+
+    private static void Restart(SimulatedCluster world)
+    {
+        var before = GetStatus(world, $"{Name}@n2");
+        world.Hosts[0].SubmitOperatorCommand(new Operation.ResourceCommand(Name, ResourceAction.Restart, default));
+        world.RunTo(world.Now + Second, () => GetStatus(world, $"{Name}@n2").State != before.State);
+    }
+
+    private static void Wait(SimulatedCluster world) => world.RunTo(world.Now + (30 * Second), static () => false);
+
+    private static ResourceStatus GetStatus(SimulatedCluster world, string name) =>
+        Assert.Single(world.Hosts[^1].Node?.Resources.Resources ?? [], each => each.Spec.Name == name);
+}
