@@ -18,9 +18,9 @@ unpack() {
     mkdir -p "$bin"
     ln -s "$prefix"/bin/{initdb,postgres,pg_*} "$bin/"
 
-    # Debian's server has its socket there, and this client would look in /tmp.
+    # Debian's server has its socket there, and this client would look in /tmp. Debian's tools change only their effective user.
     # shellcheck disable=SC2016  # the script expands the variable
-    printf '#!/bin/sh\nPGHOST=${PGHOST:-/var/run/postgresql} exec %q "$@"\n' "$prefix/bin/psql" >"$bin/psql"
+    printf '#!/bin/sh -p\nPGHOST=${PGHOST:-/var/run/postgresql} exec %q "$@"\n' "$prefix/bin/psql" >"$bin/psql"
     chmod +x "$bin/psql"
     echo "$major" >"$set/packages"
 }

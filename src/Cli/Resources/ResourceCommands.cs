@@ -106,7 +106,7 @@ internal static class ResourceCommands
 
     /// <summary>Builds <c>resource restart</c>.</summary>
     public static Command CreateRestartCommand(CliHost host) => CreateChangeCommand(
-        host, "restart", "Restart a resource and those that run with it on the same node, and wait until they are running again.", [],
+        host, "restart", "Restart a resource and those that run with it, and wait until they are running again.", [],
         async (resources, _, name, _, token) =>
         {
             try

@@ -24,9 +24,11 @@ internal static class RollingRestart
         return set.FindCopy(node) is { } secondary && set.IsReplicating(secondary) ? FindAwaitedBySecondary(set, others, node) : null;
     }
 
-    /// <summary>Returns false for a primary role that an operator's restart must not hold back, because no other copy replicates.</summary>
+    /// <summary>Returns false for a primary role that an operator's restart must not hold back, because no other copy works.</summary>
     public static bool MayAwaitCopies(InstanceCatalog catalog, InstanceEntry entry) =>
-        !entry.Spec.IsPrimaryRole || FindSet(catalog, entry) is not var (_, set) || set.Copies.Any(set.IsReplicating);
+        !entry.Spec.IsPrimaryRole || FindSet(catalog, entry) is not var (_, set)
+        || set.Copies.Any(copy => copy.Node != set.Primary?.Node && copy is { IsReachable: true, IsStarted: true, IsStopping: false }
+            && (copy.Report is not { } report || (report.State != CopyState.Failed && !set.IsDiverged(report))));
 
     private static NodeId? FindAwaitedByPrimary(ReplicaSet set, List<InstanceEntry> secondaries)
     {
@@ -43,11 +45,12 @@ internal static class RollingRestart
     private static bool IsOnItsWay(ReplicaSet set, InstanceEntry copy) =>
         (copy.Wish.Target is not null || copy.Wish.HasFailed) && !HasSettled(set, copy);
 
-    /// <summary>A secondary with a new port or replication user runs, but cannot connect until the primary has restarted too.</summary>
+    /// <summary>
+    /// A cold copy could not take over at once. One with a new port or replication user cannot connect until the primary has restarted.
+    /// </summary>
     private static bool HasSettled(ReplicaSet set, InstanceEntry entry) =>
-        set.FindCopy(entry.Spec.Only[0]) is { } copy
-        && (set.IsReplicating(copy)
-            || (copy is { IsStopping: false, Report: { IsUsable: true } own } && own.Conditions.HasFlag(CopyConditions.CannotConnect)));
+        set.FindCopy(entry.Spec.Only[0]) is { IsStopping: false, Report: { IsUsable: true } report } copy
+        && ((set.IsReplicating(copy) && !report.IsCold) || report.Conditions.HasFlag(CopyConditions.CannotConnect));
 
     private static bool IsDue(InstanceEntry entry) =>
         entry.Activity is { IsHeld: false, ActiveGrant: { IsStopping: false } grant } && entry.IsRestartDue(grant);

@@ -89,8 +89,8 @@ internal sealed class DrbdData : IReplicatedData
         if (!isClosed && !_hold.Maintenance.IsSet) await _connection.KeepUpAsync(state, cancellationToken);
         var observation = DrbdObservations.Describe(
             state, isClosed && state.IsStandAlone, _connection.Refusal, _settings.IsSynchronous ? FindPeer() : null);
-        if (_settings.Problem is [_, ..] problem && observation.Activity != CopyActivity.Diverged)
-            observation = observation with { NeedsAttention = true, Detail = problem };
+        if (_settings.Problem is [_, ..] problem)
+            observation = observation with { NeedsAttention = true, Detail = $"{observation.Detail}; {problem}".TrimStart(';', ' ') };
         return observation with { Identity = _identity, Branch = _claimedBranch };
     }
 

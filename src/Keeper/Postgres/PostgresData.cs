@@ -15,10 +15,12 @@ internal sealed class PostgresData(HoldContext hold, ChildProcesses children, Fu
 
     private static readonly TimeSpan SteadyInterval = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan ChangingInterval = TimeSpan.FromMilliseconds(200);
+    private static readonly TimeSpan LimitsInterval = TimeSpan.FromSeconds(3);
     private static readonly TimeSpan StartRetryDelay = TimeSpan.FromSeconds(5);
 
     private readonly PostgresParts _parts = new(hold, children);
     private (string Error, long At)? _failedStart;
+    private long _limitsComparedAt;
     private bool _isStarting;   // launched by an observation, and not yet seen to be ready
 
     /// <summary>The end of a database that stays shut down until it is promoted, so that it keeps its unlogged tables.</summary>
@@ -59,6 +61,7 @@ internal sealed class PostgresData(HoldContext hold, ChildProcesses children, Fu
 
     public async Task<CopyObservation> ObserveAsync(CancellationToken cancellationToken)
     {
+        if (Server.IsKilled) throw new ResourceException("PostgreSQL has been killed, because it did not answer or the lease expired");
         await NoticeExitAsync();
         await _parts.Parameters.UpdateAsync(FindParameters(), cancellationToken);
         if (Observer.ObserveFiles() is { } unusable && Primary is null)
@@ -146,12 +149,19 @@ internal sealed class PostgresData(HoldContext hold, ChildProcesses children, Fu
     public async Task DemoteAsync(TimeSpan timeout)
     {
         if (Primary is { } primary) await primary.EndAsync();
-        var (wasPrimary, isHung) = (Primary is not null, Observer.HasGivenUp);
+        var wasPrimary = Primary is not null;
         Primary = null;
-        await _parts.StopServerAsync(isHung ? TimeSpan.Zero : timeout);
+        if (Observer.HasGivenUp)
+        {
+            // A killed process acknowledges nothing, even if a hung disk keeps it from ending. The stop of the copy waits for that.
+            Server.Kill();
+            return;
+        }
+
+        await _parts.StopServerAsync(timeout);
         try
         {
-            if (wasPrimary && !isHung && !Data.IsEmpty) Data.RequireStandby();
+            if (wasPrimary && !Data.IsEmpty) Data.RequireStandby();
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
@@ -163,6 +173,7 @@ internal sealed class PostgresData(HoldContext hold, ChildProcesses children, Fu
     {
         await _parts.KeptWal.EndAsync();
         await DemoteAsync(timeout);
+        if (Observer.HasGivenUp) await _parts.StopServerAsync(TimeSpan.Zero);
         Server.Log.Close();
     }
 
@@ -217,7 +228,9 @@ internal sealed class PostgresData(HoldContext hold, ChildProcesses children, Fu
 
     private async Task<bool> MustRestartForLimitsAsync(CancellationToken cancellationToken)
     {
+        if (!Observer.IsPaused && hold.Time.GetElapsedTime(_limitsComparedAt) < LimitsInterval) return false;
         var limits = new StandbyLimits(_parts.Programs);
+        _limitsComparedAt = hold.Time.GetTimestamp();
         try
         {
             var mustRestart = Observer.IsPaused

@@ -164,7 +164,7 @@ internal sealed class PostgresObserver(
         // A standby that tries to reconnect shows only between its attempts that it has replayed everything.
         if (standby.HasReplayedAll) _replayedAllAt = standby.Replayed;
         var isAtEnd = !standby.IsStreaming && _replayedAllAt == standby.Replayed;
-        IsChanging = !standby.IsStreaming && !isAtEnd && !IsPaused;
+        IsChanging = (standby.IsStreaming ? IsCold : !isAtEnd) && !IsPaused;
         var detail = IsPaused ? "its replay is paused, so it serves old data and takes over slowly; run pg_wal_replay_resume()" : "";
         return Describe(standby.IsStreaming ? CopyActivity.Following : CopyActivity.Idle, detail) with
         {

@@ -17,7 +17,7 @@ internal sealed class PostgresServer(
     private readonly ControlGroup? _cgroup = ControlGroup.Find(hold.Record.Group);
     private readonly Lock _gate = new();
     private ProcessKey? _process;
-    private bool _isKilled;
+    private volatile bool _isKilled;
 
     public ServerConnection Connection => field ??= new ServerConnection(settings.Port, GetSocketDirectory, programs, children, hold.Time);
 
@@ -40,6 +40,8 @@ internal sealed class PostgresServer(
 
     /// <summary>The postmaster accepts connections, so its data is consistent.</summary>
     public bool IsReady => Status == "ready";
+
+    public bool IsKilled => _isKilled;
 
     public bool IsShuttingDown => Status == "stopping";
 

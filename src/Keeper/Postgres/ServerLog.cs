@@ -23,7 +23,10 @@ internal sealed class ServerLog(PostgresSettings settings, OwnedFiles files, Hol
         {
             _output?.LogPipe.Flush();
             var error = ReadTail().LastOrDefault(IsFatal)?.Trim() ?? _lastError;
-            return error.Length > 0 ? $": {ProgramOutput.Quote(error)}" : "";
+
+            // Without the time stamp, so that the same error is the same text.
+            var start = Math.Max(error.IndexOf("FATAL:", StringComparison.Ordinal), error.IndexOf("PANIC:", StringComparison.Ordinal));
+            return error.Length > 0 ? $": {ProgramOutput.Quote(error[Math.Max(start, 0)..])}" : "";
         }
     }
 

@@ -24,6 +24,7 @@ internal sealed class ReplicatedCopy : IResource, IRoleCopy
     private readonly SemaphoreSlim _turn = new(1);   // held while the data is changed or observed
     private readonly CancellationTokenSource _stopping = new();
     private readonly Condition _condition = new();
+    private readonly TaskCompletionSource _demotedForGood = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly CopyStatusPublisher _status;
     private CancellationTokenSource _interrupt = new();   // cancels the current order or pause
     private KeeperCommand.OrderCopy? _nextOrder;
@@ -81,6 +82,12 @@ internal sealed class ReplicatedCopy : IResource, IRoleCopy
         await _loop;
         await InTurnAsync(async () =>
         {
+            if (_status.Current.RoleHold != 0)
+            {
+                await _data.DemoteAsync(timeout);
+                _demotedForGood.TrySetResult();
+            }
+
             await _data.StopAsync(timeout);
             _isStopped = true;
         });
@@ -121,11 +128,14 @@ internal sealed class ReplicatedCopy : IResource, IRoleCopy
     {
         lock (_gate) _role = null;
         Interrupt();
-        await InTurnAsync(async () =>
+        var demoting = InTurnAsync(async () =>
         {
             _status.Update(static status => status with { RoleHold = 0, IsPromoted = false, WaitSet = null, Verified = null });
-            if (!_isStopped) await _data.DemoteAsync(timeout);
+            if (!_isStopped && !_demotedForGood.Task.IsCompleted) await _data.DemoteAsync(timeout);
         });
+
+        // On a hung disk, the stop of the copy keeps the turn for ever.
+        await await Task.WhenAny(demoting, _demotedForGood.Task);
         Interrupt();
     }
 

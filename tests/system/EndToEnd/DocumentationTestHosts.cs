@@ -84,6 +84,7 @@ internal sealed partial class DocumentationTestHosts : IDisposable
 
     private static string SystemctlScript => $$"""
         if [[ $1 == --quiet ]]; then    # mbr cluster init and join enable a unit, and then start it and wait until it is ready
+            rm -rf /run/systemd    # they look for systemd, and no other program must find it
             [[ $2 != enable ]] || exit 0
             [[ $2 != restart || ! -e /run/$3.pid ]] || while kill "$(cat "/run/$3.pid")" 2>/dev/null; do sleep 0.05; done
             "$0" start "$3"

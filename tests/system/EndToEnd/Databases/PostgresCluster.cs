@@ -50,7 +50,7 @@ internal sealed partial class PostgresCluster(Action<string> output, string? oth
         #!/bin/sh -e
         if [ "$3" = pgbackrest ]; then
             install -d -o postgres /var/log/pgbackrest /etc/pgbackrest/conf.d {_shared}/backup
-            printf '[global]\\nlock-path=/run/postgresql\\nlog-level-file=off\\n' >/etc/pgbackrest/conf.d/host.conf
+            printf '[global]\nlock-path=/run/postgresql\nlog-level-file=off\n' >/etc/pgbackrest/conf.d/host.conf
             ln -s {_shared}/backup /srv/backup
             chmod 755 {_shared}
         fi
@@ -68,9 +68,9 @@ internal sealed partial class PostgresCluster(Action<string> output, string? oth
     public async Task SetUpAsync()
     {
         foreach (var host in Nodes) Hosts.WriteFile(host, "/usr/local/sbin/apt-get", AptGet);
-        await TypeAsync(
-            "postgresql.md", "Install PostgreSQL", "Create the cluster", "Add the resources", "Promote the first primary", "Connect",
-            "Switch over");
+        await TypeAsync("postgresql.md", "Install PostgreSQL");
+        foreach (var host in Nodes.Append(Witness)) await Hosts.RunAsync(host, "install -D /dev/null /run/systemd/private");
+        await TypeAsync("postgresql.md", "Create the cluster", "Add the resources", "Promote the first primary", "Connect", "Switch over");
         await QueryAsync("n2", "create table records (n bigint primary key)");
         await File.WriteAllTextAsync(AcknowledgedFile, "");
         Hosts.WriteFile(Witness, "/usr/local/sbin/client", Client);
@@ -190,7 +190,7 @@ internal sealed partial class PostgresCluster(Action<string> output, string? oth
     {
         await Hosts.RunAsync("n1", "if pgrep -f 'cluster [i]nvite'; then exit 1; fi", isRepeated: true);
         await Hosts.RunAsync("n1", $"{commands.TrimEnd()} >/var/log/invitation 2>&1 </dev/null &");
-        _token = (await Hosts.RunAsync("n1", "grep -oP 'cluster join \\K[^ ]{30,}' /var/log/invitation", isRepeated: true)).Trim();
+        _token = (await Hosts.RunAsync("n1", "grep ^mbr1_ /var/log/invitation", isRepeated: true)).Trim();
     }
 
     private string[] ReadAcknowledged() => File.ReadAllLines(AcknowledgedFile);

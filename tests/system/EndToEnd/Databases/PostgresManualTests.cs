@@ -30,7 +30,7 @@ public sealed class PostgresManualTests(ITestOutputHelper output)
         await ApplyAsync(hosts, "s/wrok_mem: 1MB/shared_preload_libraries: missing/");
         await hosts.RunAsync("n1", "mbr resource restart db --wait 0");
         await hosts.RunAsync("n1", "(mbr status || true) | grep 'n2 has failed.*missing'", isRepeated: true);
-        await hosts.RunAsync("n1", "mbr why db | grep 'restart waits until the copy on n2'");
+        await hosts.RunAsync("n1", "mbr why db | grep 'restart waits until the copy on node n2'");
         await cluster.WaitForWritesAsync("n1");
         await ApplyAsync(hosts, "/shared_preload_libraries/d");
         await hosts.RunAsync("n1", "mbr resource list | grep 'db@n2 .* primary'; mbr status", isRepeated: true);
