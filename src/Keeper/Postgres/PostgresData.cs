@@ -229,7 +229,7 @@ internal sealed class PostgresData(HoldContext hold, ChildProcesses children, Fu
     private async Task<bool> MustRestartForLimitsAsync(CancellationToken cancellationToken)
     {
         if (!Observer.IsPaused && hold.Time.GetElapsedTime(_limitsComparedAt) < LimitsInterval) return false;
-        var limits = new StandbyLimits(_parts.Programs);
+        var limits = _parts.Limits;
         _limitsComparedAt = hold.Time.GetTimestamp();
         try
         {

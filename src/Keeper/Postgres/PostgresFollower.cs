@@ -58,9 +58,7 @@ internal sealed partial class PostgresFollower(PostgresParts parts, Upstream ups
     }
 
     private Task<string?> StreamAsync(CopyMarker marker, CancellationToken cancellationToken) =>
-        new StreamingStarter(
-            Data, Server, parts.Managed, upstream, new ArchiveCatchUp(Data, parts.Archive), wait => Report(wait, null), parts.Hold.Time)
-            .RunAsync(marker, cancellationToken);
+        new StreamingStarter(parts, upstream, wait => Report(wait, null)).RunAsync(marker, cancellationToken);
 
     /// <summary>Returns null when the copy streams. Otherwise returns the evidence that it needs a full copy.</summary>
     private async Task<string?> RewindAsync(CopyMarker marker, UpstreamLog primary, CancellationToken cancellationToken)

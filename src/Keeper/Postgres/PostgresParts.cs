@@ -14,6 +14,7 @@ internal sealed class PostgresParts
         Data = new DataDirectory(Settings.Data, Files, Settings.StateId);
         Programs = new PostgresPrograms(Settings, Data, hold, children);
         Server = new PostgresServer(Settings, Data, Files, Programs, hold, children);
+        Limits = new StandbyLimits(Programs);
         Parameters = new ClusterParameters(Programs, hold.Log, hold.Time);
         Managed = new ManagedSettings(Settings, Data, Files, Server, Parameters);
         Slots = new LogicalSlots(Data, Server, Managed, hold.Log);
@@ -37,6 +38,8 @@ internal sealed class PostgresParts
     public ManagedSettings Managed { get; }
 
     public PostgresObserver Observer { get; }
+
+    public StandbyLimits Limits { get; }
 
     public ClusterParameters Parameters { get; }
 

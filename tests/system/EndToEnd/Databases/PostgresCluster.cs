@@ -162,7 +162,9 @@ internal sealed partial class PostgresCluster(Action<string> output, string? oth
 
     public async Task PowerOnAsync(string node)
     {
-        await Hosts.RunAsync(node, CreateSocketDirectory);
+        // Under the same boot id, the keeper would adopt what it ran before.
+        await Hosts.RunAsync(
+            node, $"{CreateSocketDirectory}; cd /proc/sys/kernel/random; cat uuid >/run/boot-id; mount --bind /run/boot-id boot_id");
         await Hosts.PowerOnAsync(node);
         await Hosts.RunAsync(node, BootCommand);
     }

@@ -115,6 +115,7 @@ internal sealed class PostgresFaults(PostgresCluster cluster)
     private async Task RestoreAsync(string node, bool isPowerCut)
     {
         await CutAllPowerAsync(node, $"cp -a {DataDirectory} {Snapshot}");
+        await cluster.WaitForWritesAsync();
         await cluster.WaitForSyncAsync();
         await cluster.WaitForWritesAsync();
         var restore = $"rm -r {DataDirectory}; mv {Snapshot} {DataDirectory}";
