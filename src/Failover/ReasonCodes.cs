@@ -71,6 +71,7 @@ public static class ReasonCodes
     public const string BeingFenced = "being-fenced";
     public const string NotReady = "not-ready";
     public const string NoCopy = "no-copy";
+    public const string NoSecondary = "no-secondary";
     public const string NoCapacity = "no-capacity";
     public const string Unhealthy = "unhealthy";
 

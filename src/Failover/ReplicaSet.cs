@@ -69,6 +69,9 @@ public sealed record ReplicaCopy(NodeId Node, bool IsReachable, bool IsStopping,
 {
     /// <summary>The cluster has started the copy, so a report is there or is coming.</summary>
     public bool IsStarted { get; init; }
+
+    /// <summary>The copy is stopping, on command or after a failure, so its report is out of date. A hung disk may keep it there.</summary>
+    public bool IsGoingDown { get; init; }
 }
 
 /// <summary>The grant of the primary role.</summary>
@@ -176,6 +179,7 @@ public sealed record ReplicaSet(ResourceSpec Spec, IReadOnlyList<ReplicaCopy> Co
 
         // A primary that keeps its role is safe without a current record, because it still waits for every copy that could be promoted.
         if (isHolder) return null;
+        if (FindCopy(node) is { IsGoingDown: true }) return PromotionObstacle.NotReported;
         if (IsRecovering(report)) return PromotionObstacle.Recovering;
         if (!report.IsUsable) return PromotionObstacle.NotUsable;
         if (!IsCurrent) return PromotionObstacle.RecordMayBeStale;

@@ -38,7 +38,7 @@ internal static class ReplicaProblems
         return pending.Count == 0 ? null : new Problem(
             ProblemKind.RestartPending, name,
             $"{name} has a pending restart on {string.Join(", ", pending)}: a changed parameter takes effect only then.",
-            "Restart it when a switchover suits you. The copies restart one at a time.")
+            "Restart it when a switchover suits you. ALTER SYSTEM changes only one copy; to change all, use parameters.")
         { SuggestedCommand = $"mbr resource restart {name}" };
 
         static bool IsRestartPending(ReplicaCopy copy) => copy.Report?.Conditions.HasFlag(CopyConditions.PendingRestart) == true;

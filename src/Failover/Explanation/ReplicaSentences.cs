@@ -27,7 +27,7 @@ internal static class ReplicaSentences
         PromotionObstacle.NoRecord => $"the copy on node {node} has not been promoted yet",
         PromotionObstacle.BranchPending => $"the copy on node {node} waits for an operator's promotion to complete",
         PromotionObstacle.NotInSync => $"the copy on node {node} is not in sync",
-        PromotionObstacle.NotReported => $"the copy on node {node} is not running yet",
+        PromotionObstacle.NotReported => $"the copy on node {node} is not running",
         PromotionObstacle.Replaced => $"the data on node {node} was erased or replaced after it was in sync",
         PromotionObstacle.NotUsable => $"the data on node {node} is incomplete or cannot be opened",
         PromotionObstacle.Recovering => $"the copy on node {node} is compared with the others when they all have replayed their logs",

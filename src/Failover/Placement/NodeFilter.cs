@@ -152,18 +152,18 @@ internal sealed class NodeFilter(
     {
         if (facts[head.Index] is not { FollowedCopies: { } set } own) return;
         var best = eligible.Max(Rank);
-        foreach (var member in eligible.FindAll(member => Rank(member) < best && members[member].Node != own.MovedTo))
+        foreach (var member in eligible.FindAll(member => Rank(member) != best && members[member].Node != own.MovedTo))
         {
             eligible.Remove(member);
             obstacles.Add(new Obstacle(members[member].Node, ObstacleKind.NoReadableSecondary, head.Name, set.Spec.Name));
         }
 
-        int Rank(int member) => set.FindCopy(members[member].Node) switch
-        {
-            { Report: { } report } copy when set.IsReplicating(copy) && !report.Conditions.HasFlag(CopyConditions.NeedsAttention) => 2,
-            { } copy when copy.Node == set.OpenPrimary?.Node => 1,
-            _ => 0,
-        };
+        // A problem that the primary has too, such as a refused parameter, is no reason to go there.
+        (bool IsReadable, bool HasNoProblem, bool IsSecondary) Rank(int member) =>
+            set.FindCopy(members[member].Node) is { Report: { } report } copy
+            && (set.IsReplicating(copy) || copy.Node == set.OpenPrimary?.Node)
+                ? (true, !report.Conditions.HasFlag(CopyConditions.NeedsAttention), set.IsReplicating(copy))
+                : default;
     }
 
     /// <summary>Keeps only the members with the fewest failing connectivity probes of the group and red health attributes.</summary>

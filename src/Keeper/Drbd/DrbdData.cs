@@ -16,6 +16,7 @@ internal sealed class DrbdData : IReplicatedData
 {
     private static readonly TimeSpan FollowPause = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan HandlerAllowance = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan AttachRetryDelay = TimeSpan.FromSeconds(10);
     private static readonly TimeSpan RetryInterval = TimeSpan.FromMilliseconds(250);
 
     private readonly HoldContext _hold;
@@ -28,6 +29,7 @@ internal sealed class DrbdData : IReplicatedData
     private ulong _identity;
     private ulong _claimedBranch;
     private string? _attachError;
+    private long _attachTriedAt;
     private bool _wasBroughtUp;
     private bool _isSteady;
     private long? _frozenSince;
@@ -56,7 +58,7 @@ internal sealed class DrbdData : IReplicatedData
         _wasBroughtUp = true;
 
         // Without metadata the hold continues, so that an operator can rebuild the copy.
-        _attachError = await _drbd.TryAsync("adjust");
+        await AttachAsync();
 
         // A device that is in use stays primary, and the operator can promote this copy to take it over.
         if ((await _drbd.ReadStateAsync(cancellationToken)).IsPrimary) _ = await _drbd.TryAsync("secondary");
@@ -66,6 +68,9 @@ internal sealed class DrbdData : IReplicatedData
 
     public async Task<CopyObservation> ObserveAsync(CancellationToken cancellationToken)
     {
+        // drbdadm gives each step five seconds, so a failure to attach proves nothing about the disk.
+        if (_attachError is not null && _hold.Time.GetElapsedTime(_attachTriedAt) >= AttachRetryDelay && !_hold.Maintenance.IsSet)
+            await AttachAsync();
         _changes.Mark();
         var state = await _drbd.ReadStateAsync(cancellationToken);
         _isSteady = (state.IsUpToDate && state.IsPeerInSync && FindPeer() is not null)
@@ -182,6 +187,8 @@ internal sealed class DrbdData : IReplicatedData
     }
 
     public void ForceStop() => _hasLeaseEnded = true;
+
+    private async Task AttachAsync() => (_attachError, _attachTriedAt) = (await _drbd.TryAsync("adjust"), _hold.Time.GetTimestamp());
 
     private async Task RebuildAsync(DrbdState state)
     {

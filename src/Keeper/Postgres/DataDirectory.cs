@@ -18,6 +18,7 @@ internal sealed class DataDirectory(string path, OwnedFiles files, ulong stateId
     /// <summary>The resource's <c>parameters</c>, which <see cref="ManagedFile"/> includes.</summary>
     public const string ParametersFile = $"{UncopiedPrefix}membership.parameters.conf";
 
+    private const int StateOffset = 16;
     private const string MarkerName = "membership.json";
     private const string StateIdName = "membership.state";
     private const string StandbySignal = "standby.signal";
@@ -49,6 +50,9 @@ internal sealed class DataDirectory(string path, OwnedFiles files, ulong stateId
     public ulong Database => files.Read(GetPath("global/pg_control")) is { Length: >= sizeof(ulong) } control
         ? BinaryPrimitives.ReadUInt64LittleEndian([.. control.Take(sizeof(ulong)).Select(static letter => (byte)letter)])
         : 0;
+
+    /// <summary>The control file has the state "shut down", which a primary sets after its last checkpoint.</summary>
+    public bool IsShutDown => files.Read(GetPath("global/pg_control")) is { Length: > StateOffset } control && control[StateOffset] == 1;
 
     public IEnumerable<string> Segments => files.List(GetPath("pg_wal")).Where(LogPositions.IsSegment);
 

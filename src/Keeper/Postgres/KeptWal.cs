@@ -117,7 +117,8 @@ internal sealed class KeptWal(
 
     private async Task ArchiveAsync(List<string> names)
     {
-        var command = await archive.ReadArchiveCommandAsync(_ended.Token) ?? throw new ResourceException("archive_command is not set");
+        var command = await archive.ReadArchiveCommandAsync(_ended.Token)
+            ?? throw new ResourceException("archiving is off; delete them if that is intended");
         var restore = await archive.ReadRestoreCommandAsync(_ended.Token);
         foreach (var name in names)
         {

@@ -21,6 +21,7 @@ internal sealed class PostgresData(HoldContext hold, ChildProcesses children, Fu
     private readonly PostgresParts _parts = new(hold, children);
     private (string Error, long At)? _failedStart;
     private long _limitsComparedAt;
+    private long? _archivingSince;   // a demoted server has shut down, except for its archiver
     private bool _isStarting;   // launched by an observation, and not yet seen to be ready
 
     /// <summary>The end of a database that stays shut down until it is promoted, so that it keeps its unlogged tables.</summary>
@@ -62,6 +63,9 @@ internal sealed class PostgresData(HoldContext hold, ChildProcesses children, Fu
     public async Task<CopyObservation> ObserveAsync(CancellationToken cancellationToken)
     {
         if (Server.IsKilled) throw new ResourceException("PostgreSQL has been killed, because it did not answer or the lease expired");
+        if (_archivingSince is { } since && Server.IsRunning && hold.Time.GetElapsedTime(since) < StopTimeout)
+            return Observer.Describe(CopyActivity.Idle, "the former primary is archiving its last WAL") with { IsUsable = true };
+        await EndArchivingAsync();
         await NoticeExitAsync();
         await _parts.Parameters.UpdateAsync(FindParameters(), cancellationToken);
         if (Observer.ObserveFiles() is { } unusable && Primary is null)
@@ -116,6 +120,7 @@ internal sealed class PostgresData(HoldContext hold, ChildProcesses children, Fu
     {
         if (Data.ReadMarker() is not { IsIncomplete: false } marker || (marker.Node, marker.Identity) != (_parts.Settings.NodeId, identity))
             throw new ResourceException("the data is no longer the one that was in sync");
+        await EndArchivingAsync();
         var (promoter, isUnopened) = (new PostgresPromoter(_parts, report), _unopened is not null);
         (_unopened, _isStarting, _failedStart) = (null, false, null);
         await (isUnopened ? promoter.OpenAsync(cancellationToken) : promoter.PromoteAsync(marker, StopTimeout, cancellationToken));
@@ -137,6 +142,7 @@ internal sealed class PostgresData(HoldContext hold, ChildProcesses children, Fu
     {
         if (getCluster().Nodes.FirstOrDefault(node => node.Id == primary)?.Addresses is not { Count: > 0 } addresses)
             throw new ResourceException($"the address of node {primary} is not known");
+        if (_archivingSince is not null) throw new ResourceException("the former primary is archiving its last WAL");
         (_unopened, _failedStart, _isStarting) = (null, null, !Server.IsReady);
         return new PostgresFollower(_parts, new Upstream(_parts.Settings, addresses, _parts.Programs, hold.Time), report)
             .FollowAsync(action, branch, cancellationToken);
@@ -158,7 +164,10 @@ internal sealed class PostgresData(HoldContext hold, ChildProcesses children, Fu
             return;
         }
 
-        await _parts.StopServerAsync(timeout);
+        // The next primary must not wait for a slow archive.
+        var began = hold.Time.GetTimestamp();
+        if (wasPrimary && await Server.ShutDownExceptArchiverAsync(timeout)) _archivingSince = began;
+        else if (_archivingSince is null) await _parts.StopServerAsync(wasPrimary ? TimeSpan.Zero : timeout);
         try
         {
             if (wasPrimary && !Data.IsEmpty) Data.RequireStandby();
@@ -173,11 +182,19 @@ internal sealed class PostgresData(HoldContext hold, ChildProcesses children, Fu
     {
         await _parts.KeptWal.EndAsync();
         await DemoteAsync(timeout);
-        if (Observer.HasGivenUp) await _parts.StopServerAsync(TimeSpan.Zero);
+        await _parts.StopServerAsync(Observer.HasGivenUp ? TimeSpan.Zero : timeout);
         Server.Log.Close();
     }
 
     public void ForceStop() => Server.Kill();
+
+    /// <summary>What the server has not archived by now is archived before its rewind, or by its next promotion.</summary>
+    private async Task EndArchivingAsync()
+    {
+        if (_archivingSince is null) return;
+        await _parts.StopServerAsync(TimeSpan.Zero);
+        _archivingSince = null;
+    }
 
     private IReadOnlyDictionary<string, string>? FindParameters() =>
         getCluster().Parameters?.GetValueOrDefault(CopyRegistry.GetResourceName(hold.Record.Name));
@@ -187,8 +204,9 @@ internal sealed class PostgresData(HoldContext hold, ChildProcesses children, Fu
     {
         if (_parts.Parameters.Values is { Count: > 0 } && !Server.ReadsManagedFile)
             observation = observation with { IsRestartPending = true };
+        string[] problems = [_parts.Parameters.Problem, _parts.KeptWal.Problem, Server.Log.Problem];
         return observation is { NeedsAttention: false, DoCommitsWait: false }
-            && Array.Find([_parts.Parameters.Problem, _parts.KeptWal.Problem], static each => each.Length > 0) is { } problem
+            && Array.Find(problems, static each => each.Length > 0) is { } problem
                 ? observation with { NeedsAttention = true, Detail = problem }
                 : observation;
     }

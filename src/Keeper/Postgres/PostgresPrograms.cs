@@ -78,7 +78,8 @@ internal sealed class PostgresPrograms(PostgresSettings settings, DataDirectory 
         cancellationToken.ThrowIfCancellationRequested();
         if (exit is { IsSuccess: true }) return output;
         var lines = output.Split('\n', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries);
-        var error = Array.Find(lines, static line => line.Contains("error:", StringComparison.OrdinalIgnoreCase)) ?? lines.LastOrDefault();
+        var error = Array.Find(lines, static line => line.Contains("error:", StringComparison.OrdinalIgnoreCase))
+            ?? Array.Find(lines, static line => line.Contains("FATAL:", StringComparison.Ordinal)) ?? lines.LastOrDefault();
         throw new ResourceException(exit is null
             ? string.Create(CultureInfo.InvariantCulture, $"{program} did not finish within {timeout.TotalSeconds:0.#} s")
             : $"{program} {exit}: {ProgramOutput.Quote(error ?? "no output")}");

@@ -21,7 +21,7 @@ internal sealed class PostgresServer(
 
     public ServerConnection Connection => field ??= new ServerConnection(settings.Port, GetSocketDirectory, programs, children, hold.Time);
 
-    public ServerLog Log { get; } = new(settings, files, hold);
+    public ServerOutput Log { get; } = new(settings, files, hold);
 
     /// <summary>The <see cref="StandbyLimits"/> that are higher than the configuration files gave at the start.</summary>
     public IReadOnlyList<RaisedLimit> RaisedLimits { get; private set; } = [];
@@ -85,11 +85,21 @@ internal sealed class PostgresServer(
     }
 
     /// <summary>Returns the WAL segment that the server replays or waits for. Null if it does not recover, or does not show that.</summary>
-    public string? FindReplayedSegment() => ProcessEntry.EnumerateAll().Where(entry => entry.Parent == _process?.Id)
-        .Select(static entry => ReadTitle(entry.Key.Id).Split([' ', '\0']))
-        .Where(static words => words.Contains("startup")).SelectMany(static words => words).FirstOrDefault(LogPositions.IsSegment);
+    public string? FindReplayedSegment() => ListTitles("startup").SelectMany(static words => words).FirstOrDefault(LogPositions.IsSegment);
 
     public void Signal(int signal) => ProcessFamily.Signal(_process is { } process ? [process] : [], signal);
+
+    /// <summary>Begins the shutdown of a primary, and waits until its secondaries have its last WAL.</summary>
+    /// <returns>True if it still runs for its archiver, which may take long. Otherwise it has exited, or the time is up.</returns>
+    public async Task<bool> ShutDownExceptArchiverAsync(TimeSpan timeout)
+    {
+        Connection.Close();
+        Signal(ProcessCalls.SignalInterrupt);
+        await hold.Time.PollUntilAsync(() => !IsRunning || HasOnlyArchiver(), PollInterval, timeout, CancellationToken.None);
+        return IsRunning && HasOnlyArchiver();
+
+        bool HasOnlyArchiver() => data.IsShutDown && ListTitles("archiver").Any() && !ListTitles("walsender").Any();
+    }
 
     /// <summary>Shuts the server down, and kills what is left of it after the timeout.</summary>
     public async Task StopAsync(TimeSpan timeout)
@@ -129,6 +139,10 @@ internal sealed class PostgresServer(
         var directory = await programs.ReadSettingAsync("stats_temp_directory", cancellationToken);
         if (directory is ['/', ..]) files.CreateDirectory(directory);
     }
+
+    /// <summary>Returns the words in the titles of the server's processes of one kind.</summary>
+    private IEnumerable<string[]> ListTitles(string kind) => ProcessEntry.EnumerateAll().Where(entry => entry.Parent == _process?.Id)
+        .Select(static entry => ReadTitle(entry.Key.Id).Split([' ', '\0'])).Where(words => words.Contains(kind));
 
     private static string ReadTitle(int process)
     {

@@ -15,6 +15,9 @@ internal sealed record SenderSnapshot(ulong Flushed, Dictionary<CopyReference, u
           union all select 'primary', current_setting('synchronous_standby_names'),
             case when pg_is_in_recovery() then 0 else pg_current_wal_flush_lsn() - '0/0' end, current_setting('synchronous_commit')
           union all select 'segment', case when not pg_is_in_recovery() then pg_walfile_name(pg_current_wal_lsn()) end, 0, ''
+          union all select 'unarchived', last_failed_wal, 0, '' from pg_stat_archiver
+            where failed_count >= 3 and current_setting('archive_mode') <> 'off'
+              and (pg_stat_file('pg_wal/archive_status/' || last_failed_wal || '.ready', true)).size is not null
           union all select 'sender', application_name, case when state = 'streaming' then flush_lsn - '0/0' end,
               concat(slot_name, ' ', host(client_addr), ' ', replay_lsn - '0/0')
             from pg_stat_replication left join pg_replication_slots on active_pid = pid
@@ -23,6 +26,9 @@ internal sealed record SenderSnapshot(ulong Flushed, Dictionary<CopyReference, u
         """;
 
     public uint Timeline { get; init; }
+
+    /// <summary>The segment for which <c>archive_command</c> keeps failing, or null.</summary>
+    public string? Unarchived { get; init; }
 
     /// <summary>The end of the replayed WAL of each secondary, by its node.</summary>
     public Dictionary<uint, ulong> Replayed { get; } = [];
@@ -48,6 +54,7 @@ internal sealed record SenderSnapshot(ulong Flushed, Dictionary<CopyReference, u
         {
             StandbyNames = primary[1],
             CommitLevel = primary[3],
+            Unarchived = Array.Find(rows, static row => row is ["unarchived", _, _, _])?[1],
             Timeline = LogPositions.GetTimeline(Array.Find(rows, static row => row is ["segment", _, _, _])?[1] ?? ""),
             WaitingSessions = [.. rows.Where(static row => row is ["waiting", _, _, _]).Select(static row => row[1])],
         };

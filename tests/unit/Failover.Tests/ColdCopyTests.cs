@@ -48,6 +48,14 @@ public sealed class ColdCopyTests
     }
 
     [Fact]
+    public void Copy_that_is_going_down_is_not_promoted_on_its_last_report()
+    {
+        var stuck = Started(Report(Second, 200) with { Conditions = CopyConditions.None }) with { IsGoingDown = true };
+
+        Assert.Equal(PromotionObstacle.NotReported, CreateSet(Report(First, 200), stuck).FindObstacle(Second));
+    }
+
+    [Fact]
     public void Conditions_survive_the_wire_format()
     {
         CopyReport[] reports = [Report(First, 5) with { Conditions = CopyConditions.Cold | CopyConditions.NeedsAttention }];

@@ -1,3 +1,4 @@
+using System.Net;
 using System.Text.Json.Nodes;
 using Membership.Failover;
 
@@ -25,6 +26,7 @@ internal static class ReplicationValidator
             if (spec.WithSecondary is { } followed) CheckWithSecondary(resources.First(other => other.Spec.Name == followed).Spec, map);
             if (spec.Replication is not { } replication) continue;
             CheckCopies(spec, replication, map);
+            if (spec.Type == "postgresql") CheckListen(spec, map, resources.Select(static each => each.Spec));
             if (spec.ServesBothPartitions) map.AddError("split", "would allow two primaries, which split the data. Delete it.");
             if (spec is { Type: "drbd", Exclusive: false })
                 map.AddError("exclusive", "is false, but DRBD cannot be promoted while its old primary may be running. Delete the line.");
@@ -36,6 +38,19 @@ internal static class ReplicationValidator
             if (resources.FirstOrDefault(other => other.Spec.Name != spec.Name && SharesData(spec, other.Spec)).Spec is { } same)
                 map.AddError(GetDataKey(spec), $"is also used by {same.Name} on the same node. Give each resource its own.");
         }
+    }
+
+    private static void CheckListen(ResourceSpec database, YamlMapBinder map, IEnumerable<ResourceSpec> resources)
+    {
+        var addresses = (map.Find("listen") as YamlScalar)?.Text.Split(',', StringSplitOptions.TrimEntries) ?? ["*"];
+        if (addresses.Any(static each => each is "*" or "0.0.0.0" or "::")) return;
+        if (addresses.All(static each => each == "localhost" || (IPAddress.TryParse(each, out var ip) && IPAddress.IsLoopback(ip))))
+            map.AddWarning("listen", "has only loopback addresses, so the other copies cannot replicate. Delete the line.");
+        else if (resources.FirstOrDefault(each => each.Type == "ip" && (each.With ?? each.WithSecondary) == database.Name) is { } address)
+            map.AddWarning(
+                "listen",
+                $"is a list of addresses, but PostgreSQL starts before {address.Name} is on its node, and then refuses that address's "
+                + "clients. Delete the line, or list the address and set the sysctl ip_nonlocal_bind on the nodes.");
     }
 
     private static void CheckWithSecondary(ResourceSpec followed, YamlMapBinder map)

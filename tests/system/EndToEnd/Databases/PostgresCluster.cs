@@ -122,12 +122,17 @@ internal sealed partial class PostgresCluster(Action<string> output, string? oth
     public Task StopClientsAsync(int keptRecords) =>
         Hosts.RunAsync(Witness, $"pkill -x client; pkill -x psql || true; sed -i '{keptRecords + 1},$d' {AcknowledgedFile}");
 
-    /// <summary>Waits until both copies are in sync, and returns the node of the primary.</summary>
+    /// <summary>Waits until both copies are in sync, and no changed limit restarts the secondary. Returns the primary.</summary>
     public async Task<string> WaitForSyncAsync()
     {
         var primary = await Hosts.RunAsync(
             "n1",
             """
+            export PGPASSWORD=change-me PGUSER=app PGCONNECT_TIMEOUT=2
+            query="select setting || ' ' || source from pg_settings where name = 'max_connections'"
+            read -r needed _ < <(psql -XAtc "$query" 'host=n1,n2 target_session_attrs=primary')
+            read -r limit source < <(psql -XAtc "$query" 'host=n1,n2 target_session_attrs=standby')
+            [[ $limit -eq $needed || ($limit -gt $needed && $source != 'command line') ]]
             list=$(mbr resource list || true); echo "$list" >&2
             grep -q 'db@n. .* secondary, in sync' <<<"$list"
             grep -o 'db@n. .* primary, in sync' <<<"$list"

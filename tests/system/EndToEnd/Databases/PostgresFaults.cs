@@ -139,7 +139,7 @@ internal sealed class PostgresFaults(PostgresCluster cluster)
     }
 
     private async Task ChangeLimitAsync(string node) => await Hosts.RunAsync(
-        node, $"{Psql} 'alter system set max_connections = {(++_limitChanges % 2 == 0 ? 60 : 140)}'; mbr resource restart db");
+        node, $"{Psql} 'alter system set max_connections = {(++_limitChanges % 2 == 0 ? 100 : 140)}'; mbr resource restart db");
 
     private Task<string> AddRulesAsync(string node, string rules) =>
         Hosts.RunAsync(node, $"nft 'table ip fault {{ chain in {{ type filter hook input priority 0; {rules}; }}; }}'");

@@ -84,6 +84,21 @@ public sealed class PostgresManualTests(ITestOutputHelper output)
     });
 
     [PackagedHostFact("databases")]
+    public Task Switchover_does_not_wait_for_a_hung_archive() => RunAsync(null, async (cluster, hosts) =>
+    {
+        await ApplyAsync(hosts, "$a \\      archive_mode: on\\n      archive_command: until test -e /run/archive-answers; do sleep 1; done");
+        await hosts.RunAsync("n1", "mbr resource restart db");
+        Assert.Equal("n1", await cluster.WaitForSyncAsync());
+
+        await hosts.RunAsync("n1", "mbr resource move db n2");
+
+        await cluster.WaitForWritesAsync("n2");
+        await hosts.RunAsync("n1", "mbr resource show db | grep 'archiving its last WAL'; pgrep -f 'postgres: .*[a]rchiver'");
+        foreach (var node in Nodes) await hosts.RunAsync(node, "touch /run/archive-answers");
+        await cluster.WaitForSyncAsync();
+    });
+
+    [PackagedHostFact("databases")]
     public Task Full_copy_keeps_a_mount_point_and_a_linked_WAL_directory_under_a_rate_limit() => RunAsync(null, async (cluster, hosts) =>
     {
         await hosts.RunAsync("n1", "mbr resource stop db@n1");

@@ -36,7 +36,7 @@ live_change_of_protocol_is_undone() {
 
 # The handler is broken too, so that only the keeper can resume the writes when the connection ends.
 refused_options_are_no_split_brain() {
-    on n1 "cp $settings /root/settings
+    on n1 "cp $settings /run/settings
         sed -i 's/protocol C;/& data-integrity-alg crc32c; cram-hmac-alg sha1; shared-secret a;/; s,/usr/lib/.*-peer,/bin/false,' $settings
         drbdadm disconnect --force r0"
 
@@ -44,7 +44,7 @@ refused_options_are_no_split_brain() {
     await "the handler is reported" has_text 'handlers { fence-peer'
     await_writes n1
     refute "the refusal is taken for a split brain" has_problem copy-diverged n1
-    on n1 "cp /root/settings $settings; drbdadm disconnect --force r0"
+    on n1 "cp /run/settings $settings; drbdadm disconnect --force r0"
     await_whole_pair n1
 }
 

@@ -7,7 +7,7 @@ namespace Membership.Keeper.Postgres;
 
 /// <summary>The output of a server: the administrator's log file if there is one, or else the keeper's log of the resource.</summary>
 [SuppressMessage("Design", "CA1001", Justification = "Close disposes of the output when the hold ends.")]
-internal sealed class ServerLog(PostgresSettings settings, OwnedFiles files, HoldContext hold)
+internal sealed class ServerOutput(PostgresSettings settings, OwnedFiles files, HoldContext hold)
 {
     private const int TailBytes = 32 * 1024;
     private const UnixFileMode DebianMode = UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.GroupRead;
@@ -30,10 +30,14 @@ internal sealed class ServerLog(PostgresSettings settings, OwnedFiles files, Hol
         }
     }
 
+    /// <summary>Why the configured file is not used, or empty.</summary>
+    public string Problem { get; private set; } = "";
+
     /// <summary>Begins to follow the output of a server. Returns the keeper's pipe, and the file that takes its place, if any.</summary>
     public (string Pipe, string? File) Open()
     {
-        (_lastError, _file) = ("", OpenFile());
+        (_lastError, Problem) = ("", "");
+        _file = OpenFile();
         if (_output is null)
         {
             var pipe = hold.OpenOutput();
@@ -71,7 +75,9 @@ internal sealed class ServerLog(PostgresSettings settings, OwnedFiles files, Hol
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            hold.Log($"the server's output goes to this log, because {path} cannot be written: {e.Message}");
+            var problem = $"until its next start, the server logs to the keeper's log, because {path} cannot be written: {e.Message}";
+            hold.Log(problem);
+            Problem = settings.Log is null ? "" : problem;
             return null;
         }
     }
