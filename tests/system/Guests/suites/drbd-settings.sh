@@ -44,7 +44,7 @@ refused_options_are_no_split_brain() {
     await "the handler is reported" has_text 'handlers { fence-peer'
     await_writes n1
     refute "the refusal is taken for a split brain" has_problem copy-diverged n1
-    on n1 "cp /run/settings $settings; drbdadm disconnect --force r0"
+    on n1 "cp /run/settings $settings"
     await_whole_pair n1
 }
 
