@@ -85,8 +85,7 @@ internal sealed class DrbdData : IReplicatedData
 
         if (_identity == 0) (_identity, _attachError) = (await _drbd.ReadIdentityAsync(cancellationToken), null);
 
-        if (await _settings.CheckAsync(mayRepair: !_hold.Maintenance.IsSet, cancellationToken))
-            (state, _isSteady) = (await _drbd.ReadStateAsync(cancellationToken), false);
+        state = await GuardSettingsAsync(state, cancellationToken);
         await ResumeAbandonedWritesAsync(state);
 
         // A closed primary must not connect, because the peer could be the old primary.
@@ -139,9 +138,10 @@ internal sealed class DrbdData : IReplicatedData
     /// <summary>The permit is gone by now, and DRBD ignores a handler that began before the current connection.</summary>
     public async Task VerifyAsync(CopyWaitSet waitSet, CopyReference copy, CancellationToken cancellationToken)
     {
-        await _settings.CheckAsync(mayRepair: !_hold.Maintenance.IsSet, cancellationToken);
+        var state = await _drbd.ReadStateAsync(cancellationToken);
+        await _settings.CheckAsync(state, mayRepair: !_hold.Maintenance.IsSet, cancellationToken);
         if (!_settings.IsSynchronous) throw new ResourceException("DRBD does not wait for the peer with its live settings");
-        if (await _drbd.ReadStateAsync(cancellationToken) is not { IsPrimary: true, IsUpToDate: true, IsPeerInSync: true })
+        if (state is not { IsPrimary: true, IsUpToDate: true, IsPeerInSync: true })
             throw new ResourceException("the peer fell behind while it was joining the in-sync set");
     }
 
@@ -187,6 +187,18 @@ internal sealed class DrbdData : IReplicatedData
     }
 
     public void ForceStop() => _hasLeaseEnded = true;
+
+    /// <summary>Returns the state afterwards. Nothing delays the report of a lost peer, for which frozen writes are waiting.</summary>
+    private async Task<DrbdState> GuardSettingsAsync(DrbdState state, CancellationToken cancellationToken)
+    {
+        if (state.IsFrozen) return state;
+        await _settings.CheckAsync(state, mayRepair: !_hold.Maintenance.IsSet, cancellationToken);
+        _isSteady &= _settings.IsSynchronous;
+
+        // Once the peer has left the wait set, losing it freezes no write.
+        var mayDisconnect = !_hold.Maintenance.IsSet && (!state.IsPrimary || _permit.MayWriteAlone);
+        return mayDisconnect && await _settings.EndUnsafeConnectionAsync(state) ? await _drbd.ReadStateAsync(cancellationToken) : state;
+    }
 
     private async Task AttachAsync() => (_attachError, _attachTriedAt) = (await _drbd.TryAsync("adjust"), _hold.Time.GetTimestamp());
 

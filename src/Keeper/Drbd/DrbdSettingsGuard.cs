@@ -10,12 +10,14 @@ internal sealed class DrbdSettingsGuard(DrbdCommands drbd, string keeperDirector
     private long? _fileReadAt;
     private string _fileProblem = "";
     private string _liveProblem = "";
+    private bool _isAsynchronous;
+    private bool _needsNewConnection;
 
     /// <summary>What an operator has to repair, or empty.</summary>
     public string Problem => _liveProblem.Length > 0 ? _liveProblem : _fileProblem;
 
-    /// <summary>At the last check, a write completed only when the connected peer had it.</summary>
-    public bool IsSynchronous { get; private set; } = true;
+    /// <summary>No check has seen that a write over the current connection could complete before the peer had it.</summary>
+    public bool IsSynchronous => !_isAsynchronous && !_needsNewConnection;
 
     /// <summary>The arguments that give a new connection safe values, although the files have others.</summary>
     public IReadOnlyList<string> NetworkOverrides { get; private set; } = [];
@@ -27,23 +29,35 @@ internal sealed class DrbdSettingsGuard(DrbdCommands drbd, string keeperDirector
         if (_fileProblem.Length > 0) throw new ResourceException(_fileProblem);
     }
 
-    /// <summary>Returns true if it has changed the connection.</summary>
     /// <param name="mayRepair">False while the resource is on hold.</param>
-    public async Task<bool> CheckAsync(bool mayRepair, CancellationToken cancellationToken)
+    public async Task CheckAsync(DrbdState state, bool mayRepair, CancellationToken cancellationToken)
     {
         var live = await drbd.ReadLiveOptionsAsync(cancellationToken);
         var changed = DrbdOption.Required.Where(option => !live[option.Name].All(option.IsSafe)).ToList();
         if (changed.Count > 0 || _fileReadAt is not { } at || time.GetElapsedTime(at) >= FileInterval)
             await CheckFilesAsync(cancellationToken);
         var skipped = DrbdOption.ListSkippedFlushes(name => live[name], drbd.Volumes);
-        IsSynchronous = !changed.Exists(static option => option.Name is "protocol" or "on-congestion");
+        _isAsynchronous = changed.Exists(static option => option.Name is "protocol" or "on-congestion");
         _liveProblem = changed.Count > 0 ? $"DRBD could lose acknowledged writes with its live settings; it needs {Format(changed)}"
             : skipped.Count > 0 ? $"DRBD does not flush the disk's volatile write cache; it needs {Format(skipped)}"
             : "";
-        return changed.Count > 0 && mayRepair && await RepairAsync(changed);
+
+        // A primary passes its network options on to its peer, and it must be the one that notices.
+        if (state is { IsConnected: true, PeerRole: "Primary" }) changed.RemoveAll(static option => option.Section == "net");
+        else _needsNewConnection |= _isAsynchronous;
+        if (changed.Count > 0 && mayRepair) await RepairAsync(changed);
     }
 
-    private async Task<bool> RepairAsync(List<DrbdOption> changed)
+    /// <summary>Ends a connection on which acknowledged writes may still be under way. The next one resynchronizes them.</summary>
+    /// <returns>True if the state has changed.</returns>
+    public async Task<bool> EndUnsafeConnectionAsync(DrbdState state)
+    {
+        if (!_needsNewConnection || _isAsynchronous) return false;
+        _needsNewConnection = state.IsConnected && await drbd.TryAsync("disconnect", "--force") is not null;
+        return state.IsConnected;
+    }
+
+    private async Task RepairAsync(List<DrbdOption> changed)
     {
         log($"DRBD's live settings were changed outside the cluster; restoring {Format(changed)}");
 
@@ -54,9 +68,6 @@ internal sealed class DrbdSettingsGuard(DrbdCommands drbd, string keeperDirector
                 && await drbd.TryAsync([$"{section}-options", .. ListArguments(DrbdOption.Required, section)]) is { } error)
                 log(error);
         }
-
-        // Acknowledged writes may still be on their way. A new connection resynchronizes them before the peer is up to date again.
-        return !IsSynchronous && await drbd.TryAsync("disconnect", "--force") is null;
     }
 
     private async Task CheckFilesAsync(CancellationToken cancellationToken)

@@ -156,10 +156,15 @@ public class DrbdTests
         await drbd.WaitForCopiesAsync(Peer);
         (drbd["protocol"], drbd["fencing"], drbd["calls"]) = ("A", "dont-care", "");
 
-        Assert.Null((await drbd.OrderAsync(CopyAction.Verify, Peer)).Verified);
-
+        var refused = await drbd.OrderAsync(CopyAction.Verify, Peer);
+        Assert.Equal((null, 0), (refused.Verified, refused.Data.Connected?.Count));
         Assert.Equal(("C", "resource-and-stonith"), (drbd["protocol"], drbd["fencing"]));
-        Assert.Matches("^net-options .*\ndisk-options .*\ndisconnect --force\nconnect\n", drbd["calls"]);
+        Assert.DoesNotContain("disconnect", drbd["calls"], StringComparison.Ordinal);
+
+        await drbd.WaitForCopiesAsync();
+        Assert.Contains("disconnect --force\nconnect\n", drbd["calls"], StringComparison.Ordinal);
+        await drbd.WaitForCopiesAsync(Peer);
+        Assert.Equal(Peer, (await drbd.OrderAsync(CopyAction.Verify, Peer)).Verified);
     }
 
     [Fact]

@@ -93,7 +93,8 @@ public sealed class PostgresTests(ITestOutputHelper output)
         Assert.Contains("copy_lag_bytes{resource=\"db\",node=\"n1\"} 0\n", healthy, StringComparison.Ordinal);
 
         await hosts.RunAsync("n1", $"{Psql} -c 'select pg_wal_replay_pause()'");
-        await hosts.RunAsync("n2", "mbr resource show db | grep 'db@n1.* replay .* behind.* timeline . at '", isRepeated: true);
+        await hosts.RunAsync("n2", "mbr resource list | grep 'db@n1 .* in sync, replay .* behind'", isRepeated: true);
+        Assert.Matches("timeline [0-9]+ at 0/", await hosts.RunAsync("n2", "mbr resource show db@n1"));
         await hosts.RunAsync("n2", $$"""{{Fetch}} metrics >&3; grep 'copy_replay_lag_bytes{resource="db",node="n1"} [1-9]' <&3""");
         await hosts.RunAsync("n2", "mbr resource list | grep 'db-read .* running .* n2'", isRepeated: true);
         await hosts.RunAsync("n1", $"{Psql} -c 'select pg_wal_replay_resume()'");
