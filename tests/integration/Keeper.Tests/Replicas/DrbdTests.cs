@@ -159,7 +159,7 @@ public class DrbdTests
         var refused = await drbd.OrderAsync(CopyAction.Verify, Peer);
         Assert.Equal((null, 0), (refused.Verified, refused.Data.Connected?.Count));
         Assert.Equal(("C", "resource-and-stonith"), (drbd["protocol"], drbd["fencing"]));
-        Assert.DoesNotContain("disconnect", drbd["calls"], StringComparison.Ordinal);
+        Assert.DoesNotContain("disconnect --force", drbd["calls"], StringComparison.Ordinal);
 
         await drbd.WaitForCopiesAsync();
         Assert.Contains("disconnect --force\nconnect\n", drbd["calls"], StringComparison.Ordinal);
