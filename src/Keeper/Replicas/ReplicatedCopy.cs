@@ -32,6 +32,7 @@ internal sealed class ReplicatedCopy : IResource, IRoleCopy
     private Task _loop = Task.CompletedTask;
     private TimeSpan _retryDelay = FirstRetryDelay;
     private (CopyAction, ulong) _failingOrder;
+    private bool _isDemoted;   // and has not led since
     private bool _isStopped;
 
     public ReplicatedCopy(HoldContext hold, IReplicatedData data, CopyRegistry registry)
@@ -82,12 +83,8 @@ internal sealed class ReplicatedCopy : IResource, IRoleCopy
         await _loop;
         await InTurnAsync(async () =>
         {
-            if (_status.Current.RoleHold != 0)
-            {
-                await _data.DemoteAsync(timeout);
-                _demotedForGood.TrySetResult();
-            }
-
+            if (_status.Current.RoleHold != 0) await DemoteAsync(timeout);
+            if (_isDemoted) _demotedForGood.TrySetResult();
             await _data.StopAsync(timeout);
             _isStopped = true;
         });
@@ -131,12 +128,18 @@ internal sealed class ReplicatedCopy : IResource, IRoleCopy
         var demoting = InTurnAsync(async () =>
         {
             _status.Update(static status => status with { RoleHold = 0, IsPromoted = false, WaitSet = null, Verified = null });
-            if (!_isStopped && !_demotedForGood.Task.IsCompleted) await _data.DemoteAsync(timeout);
+            if (!_isStopped && !_demotedForGood.Task.IsCompleted) await DemoteAsync(timeout);
         });
 
         // On a hung disk, the stop of the copy keeps the turn for ever.
         await await Task.WhenAny(demoting, _demotedForGood.Task);
         Interrupt();
+    }
+
+    private async Task DemoteAsync(TimeSpan timeout)
+    {
+        await _data.DemoteAsync(timeout);
+        _isDemoted = true;
     }
 
     private void BeginLoop(bool mustAdopt)
@@ -247,6 +250,7 @@ internal sealed class ReplicatedCopy : IResource, IRoleCopy
 
     private async Task LeadAsync(KeeperCommand.OrderCopy order, RoleHold role, CancellationToken cancellationToken)
     {
+        _isDemoted = false;
         switch (order)
         {
             case { Action: CopyAction.Promote, Copy: { } own } when !role.Opened.Task.IsCompleted:
