@@ -32,7 +32,7 @@ internal sealed record HoldRecord(
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public bool InMaintenance { get; init; }
 
-    /// <summary>What happens when the lease expires; null if the hold is stopped then.</summary>
+    /// <summary>The action when the lease expires; null if the hold is stopped then.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public LeaseExpiryPolicy? ExpiryPolicy { get; init; }
 

@@ -2,7 +2,7 @@ using System.Globalization;
 
 namespace Membership.Keeper.Drbd;
 
-/// <summary>What DRBD objects to when it drops a connection during the handshake.</summary>
+/// <summary>The reason for which DRBD drops a connection during the handshake.</summary>
 internal enum DrbdRefusalKind
 {
     /// <summary>Anything but the data, such as network options that differ.</summary>

@@ -13,7 +13,7 @@ internal sealed class DrbdSettingsGuard(DrbdCommands drbd, string keeperDirector
     private bool _isAsynchronous;
     private bool _needsNewConnection;
 
-    /// <summary>What an operator has to repair, or empty.</summary>
+    /// <summary>A description of the fault that an operator has to repair; empty if there is none.</summary>
     public string Problem => _liveProblem.Length > 0 ? _liveProblem : _fileProblem;
 
     /// <summary>No check has seen that a write over the current connection could complete before the peer had it.</summary>

@@ -16,10 +16,11 @@ internal sealed class ArchiveCatchUp(DataDirectory data, WalArchive archive)
 
     /// <summary>Restores the next segments. Returns false if the archive cannot help.</summary>
     /// <param name="position">The position at which the standby waits.</param>
+    /// <exception cref="ResourceException">The archive gave no answer, which is no reason for a full copy.</exception>
     public async Task<bool> RestoreAsync(ulong position, UpstreamLog primary, CancellationToken cancellationToken)
     {
-        _last = (position, _last.Position == position ? _last.Attempts + 1 : 1);
-        if (_last.Attempts > AttemptsMax || await archive.ReadRestoreCommandAsync(cancellationToken) is not { } command) return false;
+        var attempt = _last.Position == position ? _last.Attempts + 1 : 1;
+        if (attempt > AttemptsMax || await archive.ReadRestoreCommandAsync(cancellationToken) is not { } command) return false;
         var (count, timelines) = (0, data.ListAncestry(primary.Timeline).ToList());
         for (var next = position - (position % primary.SegmentBytes); next < primary.Oldest; next += primary.SegmentBytes)
         {
@@ -28,6 +29,7 @@ internal sealed class ArchiveCatchUp(DataDirectory data, WalArchive archive)
             count++;
         }
 
+        _last = (position, attempt);
         return count > 0;
     }
 

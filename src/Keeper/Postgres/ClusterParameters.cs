@@ -11,7 +11,7 @@ internal sealed class ClusterParameters(PostgresPrograms programs, Action<string
     /// <summary>The values by name, with null for one that is refused. Null until the daemon has sent them.</summary>
     public SortedDictionary<string, string?>? Values { get; private set; }
 
-    /// <summary>What an operator has to repair, or empty.</summary>
+    /// <summary>A description of the fault that an operator has to repair; empty if there is none.</summary>
     public string Problem { get; private set; } = "";
 
     /// <param name="wanted">Null if the daemon has not sent any, which changes nothing.</param>

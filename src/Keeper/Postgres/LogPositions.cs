@@ -8,7 +8,7 @@ internal static class LogPositions
     private const int FieldDigits = 8;
 
     /// <summary>Parses a decimal number. Returns 0 for anything else, such as a null.</summary>
-    public static ulong Parse(string text) => ulong.TryParse(text, CultureInfo.InvariantCulture, out var position) ? position : 0;
+    public static ulong Parse(string? text) => ulong.TryParse(text, CultureInfo.InvariantCulture, out var position) ? position : 0;
 
     /// <summary>Parses the form <c>0/3000148</c>.</summary>
     public static ulong ParseLsn(string text) => text.Split('/') is [var high, var low] ? (ParseHex(high) << 32) | ParseHex(low) : 0;

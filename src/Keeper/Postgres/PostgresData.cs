@@ -188,7 +188,7 @@ internal sealed class PostgresData(HoldContext hold, ChildProcesses children, Fu
 
     public void ForceStop() => Server.Kill();
 
-    /// <summary>What the server has not archived by now is archived before its rewind, or by its next promotion.</summary>
+    /// <summary>WAL that is not archived by now is archived before the rewind, or after the next promotion.</summary>
     private async Task EndArchivingAsync()
     {
         if (_archivingSince is null) return;

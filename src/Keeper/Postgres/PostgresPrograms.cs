@@ -10,6 +10,9 @@ internal sealed class PostgresPrograms(PostgresSettings settings, DataDirectory 
 {
     private const string DebianRoot = "/usr/lib/postgresql";
 
+    /// <summary>A shell uses higher exit codes for a command that it cannot run or that a signal has killed.</summary>
+    private const int OrdinaryExitCodeMax = 125;
+
     private static readonly TimeSpan ReadTimeout = TimeSpan.FromSeconds(30);
 
     private readonly ProgramAccount _account = new(settings.User, group: null, environment: null);
@@ -46,6 +49,16 @@ internal sealed class PostgresPrograms(PostgresSettings settings, DataDirectory 
     public Task<string> RunShellCommandAsync(string name, string command, TimeSpan timeout, CancellationToken cancellationToken) =>
         RunAsync(name, CreateShellRequest([command]) with { Directory = data.Path }, timeout, null, cancellationToken);
 
+    /// <summary>Runs a <c>restore_command</c>. Returns false if its exit code means, by PostgreSQL's rule, "no such file".</summary>
+    /// <exception cref="ResourceException">The command timed out, was killed or could not be run, which proves nothing.</exception>
+    public async Task<bool> TryRestoreAsync(string command, TimeSpan timeout, CancellationToken cancellationToken)
+    {
+        const string Name = "restore_command";
+        var request = CreateShellRequest([command]) with { Directory = data.Path };
+        var (exit, output) = await RunToEndAsync(Name, request, timeout, null, cancellationToken);
+        return exit is { ExitCode: <= OrdinaryExitCodeMax and var code } ? code == 0 : throw CreateError(Name, exit, output, timeout);
+    }
+
     /// <summary>Has PostgreSQL check parameters by themselves. The data need not exist.</summary>
     /// <exception cref="ResourceException">A parameter is unknown, or has an invalid value.</exception>
     public Task CheckParametersAsync(IEnumerable<KeyValuePair<string, string>> parameters, CancellationToken cancellationToken) => RunAsync(
@@ -70,17 +83,28 @@ internal sealed class PostgresPrograms(PostgresSettings settings, DataDirectory 
     private async Task<string> RunAsync(
         string program, SpawnRequest request, TimeSpan timeout, Action<string>? onOutput, CancellationToken cancellationToken)
     {
+        var (exit, output) = await RunToEndAsync(program, request, timeout, onOutput, cancellationToken);
+        return exit is { IsSuccess: true } ? output : throw CreateError(program, exit, output, timeout);
+    }
+
+    private async Task<(ExitStatus? Exit, string Output)> RunToEndAsync(
+        string program, SpawnRequest request, TimeSpan timeout, Action<string>? onOutput, CancellationToken cancellationToken)
+    {
         cancellationToken.ThrowIfCancellationRequested();
         using var pipe = hold.OpenCommandOutput(
             string.Create(CultureInfo.InvariantCulture, $"{program}-{Interlocked.Increment(ref _lastPipe)}"));
         pipe.OnOutput = onOutput;
         var (exit, output) = await pipe.RunAndEndGroupAsync(children, request, timeout, cancellationToken);
         cancellationToken.ThrowIfCancellationRequested();
-        if (exit is { IsSuccess: true }) return output;
+        return (exit, output);
+    }
+
+    private static ResourceException CreateError(string program, ExitStatus? exit, string output, TimeSpan timeout)
+    {
         var lines = output.Split('\n', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries);
         var error = Array.Find(lines, static line => line.Contains("error:", StringComparison.OrdinalIgnoreCase))
             ?? Array.Find(lines, static line => line.Contains("FATAL:", StringComparison.Ordinal)) ?? lines.LastOrDefault();
-        throw new ResourceException(exit is null
+        return new ResourceException(exit is null
             ? string.Create(CultureInfo.InvariantCulture, $"{program} did not finish within {timeout.TotalSeconds:0.#} s")
             : $"{program} {exit}: {ProgramOutput.Quote(error ?? "no output")}");
     }

@@ -14,7 +14,7 @@ internal sealed class ProofMonitor(Action<string> log, TimeProvider time)
 
     public IReadOnlyList<CopyReference> Unproved => [.. _unproved.OrderBy(static copy => copy.Node)];
 
-    /// <summary>What an operator has to repair, or empty.</summary>
+    /// <summary>A description of the fault that an operator has to repair; empty if there is none.</summary>
     public string Problem => _impostors.Count == 0 ? "" : _impostors.Select(static each =>
         $"a standby at {each.Value.Address} replicates in the name of the copy on node {each.Key.Node}, which cannot be in sync "
         + "meanwhile; stop that standby, or give it another application_name").First();

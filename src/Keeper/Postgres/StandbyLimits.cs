@@ -43,13 +43,12 @@ internal sealed class StandbyLimits(PostgresPrograms programs)
         return
         [
             .. from pair in All.Zip(values)
-               let limit = new RaisedLimit(pair.First.Setting, ParseNumber(pair.Second), ReadNeeded(control, pair.First.Label))
+               let limit = new RaisedLimit(pair.First.Setting, LogPositions.Parse(pair.Second), ReadNeeded(control, pair.First.Label))
                where limit.Needed > limit.Configured
                select limit,
         ];
     }
 
-    private static ulong ReadNeeded(Dictionary<string, string> control, string label) => ParseNumber(control.GetValueOrDefault(label));
-
-    private static ulong ParseNumber(string? text) => ulong.TryParse(text, CultureInfo.InvariantCulture, out var number) ? number : 0;
+    private static ulong ReadNeeded(Dictionary<string, string> control, string label) =>
+        LogPositions.Parse(control.GetValueOrDefault(label));
 }

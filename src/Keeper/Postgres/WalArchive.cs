@@ -15,11 +15,21 @@ internal sealed class WalArchive(DataDirectory data, OwnedFiles files, PostgresP
     public Task StoreAsync(string command, string path, CancellationToken cancellationToken) =>
         programs.RunShellCommandAsync("archive_command", Expand(command, Path.GetFileName(path), path), Timeout, cancellationToken);
 
-    /// <summary>Returns whether a file can be restored.</summary>
-    public Task<bool> ContainsAsync(string command, string name, CancellationToken cancellationToken) =>
-        FetchAsync(command, name, files.Delete, cancellationToken);
+    /// <summary>Returns true if the file is known to be in the archive.</summary>
+    public async Task<bool> ContainsAsync(string command, string name, CancellationToken cancellationToken)
+    {
+        try
+        {
+            return await FetchAsync(command, name, files.Delete, cancellationToken);
+        }
+        catch (ResourceException)
+        {
+            return false;   // The callers then keep or archive the file, and report a failure of that.
+        }
+    }
 
-    /// <summary>Puts a segment into <c>pg_wal</c>, where a standby finds it. Returns false if it cannot be restored.</summary>
+    /// <summary>Puts a segment into <c>pg_wal</c>, where a standby finds it. Returns false if the archive lacks it.</summary>
+    /// <exception cref="ResourceException">The command gave no answer.</exception>
     public Task<bool> RestoreAsync(string command, string name, CancellationToken cancellationToken) => FetchAsync(command, name, path =>
     {
         files.Write(data.GetPath($"pg_wal/archive_status/{name}.done"), "");
@@ -31,14 +41,10 @@ internal sealed class WalArchive(DataDirectory data, OwnedFiles files, PostgresP
         var target = $"pg_wal/{DataDirectory.UncopiedPrefix}{name}";
         try
         {
-            await programs.RunShellCommandAsync("restore_command", Expand(command, name, target), Timeout, cancellationToken);
-            if (!files.Exists(data.GetPath(target))) return false;
+            var isRestored = await programs.TryRestoreAsync(Expand(command, name, target), Timeout, cancellationToken);
+            if (!isRestored || !files.Exists(data.GetPath(target))) return false;
             use(data.GetPath(target));
             return true;
-        }
-        catch (ResourceException)
-        {
-            return false;   // This is how a restore_command reports a file that the archive lacks.
         }
         finally
         {
