@@ -90,12 +90,8 @@ internal sealed record HoldFile(string Boot, long Breaks, IReadOnlyList<HoldReco
     }
 
     /// <summary>Replaces the file atomically. There is no fsync, because the contents are obsolete after a host crash.</summary>
-    public void Write(string path)
-    {
-        var temporary = path + ".new";
-        File.WriteAllBytes(temporary, JsonSerializer.SerializeToUtf8Bytes(this, HoldJsonContext.Default.HoldFile));
-        File.Move(temporary, path, overwrite: true);
-    }
+    public void Write(string path) =>
+        new AtomicFile(path, Durability.ProcessCrash).Write(JsonSerializer.SerializeToUtf8Bytes(this, HoldJsonContext.Default.HoldFile));
 }
 
 [JsonSourceGenerationOptions(

@@ -74,17 +74,12 @@ internal sealed class AtomicallyEditedFile
             $".{Path.GetFileName(_resolvedPath)}.{RandomNumberGenerator.GetHexString(8, lowercase: true)}");
         try
         {
-            try
+            new AtomicFile(_resolvedPath, Durability.PowerLoss)
             {
-                Write(temporaryPath, Encode(text));
-                if (!ReadBytes(_resolvedPath).AsSpan().SequenceEqual(_bytes))
-                    throw new CliException(ErrorCatalogue.FileChangedConcurrently, ("file", _name));
-                File.Move(temporaryPath, _resolvedPath, overwrite: true);
-            }
-            finally
-            {
-                File.Delete(temporaryPath);
-            }
+                TemporaryPath = temporaryPath,
+                Mode = AtomicFile.OwnerOnly,
+                BeforeRename = PrepareReplacement,
+            }.Write(Encode(text));
         }
         catch (Exception error) when (error is IOException or UnauthorizedAccessException)
         {
@@ -93,22 +88,17 @@ internal sealed class AtomicallyEditedFile
     }
 
     // The temporary file has mode 0600 until it is given the owner and mode of the file that it replaces.
-    private void Write(string file, byte[] bytes)
+    private void PrepareReplacement(FileStream stream)
     {
-        using var stream = new FileStream(file, new FileStreamOptions
-        {
-            Mode = FileMode.CreateNew,
-            Access = FileAccess.Write,
-            Share = FileShare.None,
-            UnixCreateMode = UnixFileMode.UserRead | UnixFileMode.UserWrite,
-        });
-        stream.Write(bytes);
+        var file = stream.Name;
         var (owner, temporaryOwner) = (GetOwner(_resolvedPath), GetOwner(file));
         if (owner != temporaryOwner && FileCalls.ChangeOwner(file, owner.User, owner.Group) != 0)
             throw new UnauthorizedAccessException(
                 $"it is owned by user {owner.User} and group {owner.Group}, and only root can preserve that ownership");
         File.SetUnixFileMode(stream.SafeFileHandle, File.GetUnixFileMode(_resolvedPath));
-        stream.Flush(flushToDisk: true);
+        stream.Flush(flushToDisk: true);   // keeps the time between the comparison and the rename short
+        if (!ReadBytes(_resolvedPath).AsSpan().SequenceEqual(_bytes))
+            throw new CliException(ErrorCatalogue.FileChangedConcurrently, ("file", _name));
     }
 
     private static byte[] ReadBytes(string resolvedPath)

@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using Membership.Settings.Agents;
 
 namespace Membership.Cli.Import;
@@ -6,8 +5,7 @@ namespace Membership.Cli.Import;
 /// <summary>Queries the locally installed OCF agents for their metadata. That action touches no resource.</summary>
 internal static class InstalledOcfAgents
 {
-    private static readonly AgentMetadataQuery Query =
-        new(OcfTimes.MetadataTimeout, static (program, _) => Task.FromResult(Process.Start(program)));
+    private static readonly AgentMetadataQuery Query = new(OcfTimes.MetadataTimeout);
 
     /// <summary>Returns the metadata of those agents that are installed and print it. <c>mbr config check</c> reports the others.</summary>
     public static async Task<IReadOnlyDictionary<OcfAgentName, AgentMetadata>> QueryAsync(

@@ -1,5 +1,4 @@
 using System.CommandLine;
-using System.Diagnostics;
 using Membership.Settings.Agents;
 using Membership.Text;
 
@@ -8,8 +7,7 @@ namespace Membership.Cli.Resources;
 /// <summary><c>mbr resource agents</c>: lists and explains the OCF agents on this host. Works without a daemon.</summary>
 internal static class ResourceAgentsCommand
 {
-    private static readonly AgentMetadataQuery Query =
-        new(OcfTimes.MetadataTimeout, static (program, _) => Task.FromResult(Process.Start(program)));
+    private static readonly AgentMetadataQuery Query = new(OcfTimes.MetadataTimeout);
 
     /// <summary>Builds <c>resource agents</c>.</summary>
     public static Command Create(CliHost host)

@@ -31,24 +31,11 @@ internal static class DurableFile
     public static void Write(string file, string text, UnixFileMode mode) => Write(file, Encoding.UTF8.GetBytes(text), mode);
 
     public static void Write(string file, byte[] content, UnixFileMode mode) => Change(file, directory =>
-    {
-        var temporary = Path.Combine(directory, $".{Path.GetFileName(file)}.setup");
-        File.Delete(temporary);
-        try
+        new AtomicFile(file, Durability.PowerLoss)
         {
-            var options = new FileStreamOptions { Mode = FileMode.CreateNew, Access = FileAccess.Write, UnixCreateMode = mode };
-            using (var stream = new FileStream(temporary, options))
-            {
-                stream.Write(content);
-                stream.Flush(flushToDisk: true);
-            }
-            File.Move(temporary, file, overwrite: true);
-        }
-        finally
-        {
-            File.Delete(temporary);
-        }
-    });
+            Mode = mode,
+            TemporaryPath = Path.Combine(directory, $".{Path.GetFileName(file)}.setup"),
+        }.Write(content));
 
     /// <summary>Writes a file with mode 0600. A different earlier content is kept with the suffix <c>.old</c>.</summary>
     public static void WriteSecret(string file, byte[] content)

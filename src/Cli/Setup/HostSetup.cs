@@ -1,5 +1,3 @@
-using System.ComponentModel;
-using System.Diagnostics;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using Membership.Cli.Configuration;
@@ -17,6 +15,9 @@ namespace Membership.Cli.Setup;
 /// </remarks>
 internal sealed class HostSetup : IDisposable
 {
+    /// <summary>A restart may wait for resources to stop, and their longest stop timeout is this.</summary>
+    private static readonly TimeSpan SystemctlTimeout = TimeSpan.FromHours(1);
+
     private readonly CommandContext _context;
     private readonly string? _unit;
     private readonly SafeFileHandle _lock;
@@ -135,20 +136,12 @@ internal sealed class HostSetup : IDisposable
 
     private static async Task RunSystemctlAsync(string verb, string unit, CancellationToken cancellationToken)
     {
-        using var process = new Process { StartInfo = new("systemctl", ["--quiet", verb, unit]) { RedirectStandardError = true } };
-        try
-        {
-            process.Start();
-        }
-        catch (Win32Exception error)
-        {
-            throw SetupReports.Fail($"cannot run systemctl: {error.Message}", "repeat the command with --no-start");
-        }
-        var errors = await process.StandardError.ReadToEndAsync(cancellationToken);
-        await process.WaitForExitAsync(cancellationToken);
-        if (process.ExitCode != 0)
+        var run = await new CapturedProgram(["systemctl", "--quiet", verb, unit], SystemctlTimeout).RunAsync(cancellationToken);
+        if (run.End == ProgramEnd.CannotStart)
+            throw SetupReports.Fail($"cannot run systemctl: {run.Errors}", "repeat the command with --no-start");
+        if (run.ExitCode != 0)
             throw SetupReports.Fail(
-                $"systemctl {verb} {unit} failed: {errors.Split('\n')[0]}",
+                $"systemctl {verb} {unit} {(run.ExitCode is null ? "has not finished" : $"failed: {run.Errors.Split('\n')[0]}")}",
                 $"see journalctl -u {unit}, remove the cause, then repeat the command");
     }
 }

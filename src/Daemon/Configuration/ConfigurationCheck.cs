@@ -38,8 +38,8 @@ internal static class ConfigurationCheck
     public static async Task<ConfigurationResult> CheckAsync(string file, byte[] content, string? self)
     {
         var result = await OcfConfigurationReview.ReviewAsync(await ReadWithAgentsAsync(file, content, self), file, OcfAgentName.Root);
-        result = VirtualRouterReview.Review(result, file);
-        return CheckLinkNetworks(CheckCertificates(CheckSecretFiles(CheckKeyFile(ReplicationReview.Review(result, file)))));
+        result = await ReplicationReview.ReviewAsync(VirtualRouterReview.Review(result, file), file);
+        return CheckLinkNetworks(CheckCertificates(CheckSecretFiles(CheckKeyFile(result))));
     }
 
     // A file that uses fence agents is parsed a second time with the agents' metadata, so that parameter errors get a source location.

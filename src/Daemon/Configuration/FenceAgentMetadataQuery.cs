@@ -36,11 +36,7 @@ internal static class FenceAgentMetadataQuery
     /// <summary>Queries one agent, and kills it if it runs longer than <paramref name="timeout"/>.</summary>
     public static async Task<FenceAgentQueryResult> QueryAsync(string agent, TimeSpan timeout)
     {
-        var (isInstalled, metadata, problem) = await Create(timeout).QueryFenceAgentAsync(agent);
+        var (isInstalled, metadata, problem) = await new AgentMetadataQuery(timeout).QueryFenceAgentAsync(agent);
         return new FenceAgentQueryResult(isInstalled, metadata is null ? null : FenceAgentMetadata.From(metadata), problem);
     }
-
-    /// <summary>Creates a query that an agent on a hung disk cannot block.</summary>
-    public static AgentMetadataQuery Create(TimeSpan timeout) =>
-        new(timeout, static (program, token) => BackgroundProcessStarter.StartProcessAsync(program, static each => each.Start(), token));
 }

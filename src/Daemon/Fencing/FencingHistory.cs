@@ -1,7 +1,9 @@
+using System.Text;
 using System.Text.Json;
 using Membership.Daemon.Resources;
 using Membership.Failover;
 using Membership.Links;
+using Membership.Linux;
 using Membership.Replication;
 
 namespace Membership.Daemon.Fencing;
@@ -146,20 +148,8 @@ internal sealed class FencingHistory(
     {
         try
         {
-            File.Delete($"{Path}.new");
-            using (var file = new StreamWriter(new FileStream(
-                $"{Path}.new",
-                new FileStreamOptions
-                {
-                    Mode = FileMode.CreateNew,
-                    Access = FileAccess.Write,
-                    UnixCreateMode = UnixFileMode.UserRead | UnixFileMode.UserWrite,
-                })))
-            {
-                foreach (var record in _records) file.WriteLine(JsonSerializer.Serialize(record, FencingRecordJson.Default.FencingRecord));
-            }
-
-            File.Move($"{Path}.new", Path, overwrite: true);
+            var lines = _records.Select(static record => JsonSerializer.Serialize(record, FencingRecordJson.Default.FencingRecord) + "\n");
+            new AtomicFile(Path, Durability.ProcessCrash) { Mode = AtomicFile.OwnerOnly }.Write(Encoding.UTF8.GetBytes(string.Concat(lines)));
         }
         catch (Exception unwritable) when (unwritable is IOException or UnauthorizedAccessException)
         {

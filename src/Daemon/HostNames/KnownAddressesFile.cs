@@ -1,5 +1,6 @@
 using System.Net;
 using System.Text;
+using Membership.Linux;
 using Membership.Settings;
 using Microsoft.Extensions.Logging;
 
@@ -56,22 +57,6 @@ internal sealed class KnownAddressesFile(string directory, ILogger logger)
         }
     }
 
-    private void Write(string text)
-    {
-        var temporary = $"{_path}.new";
-        var options = new FileStreamOptions
-        {
-            Mode = FileMode.CreateNew,
-            Access = FileAccess.Write,
-            UnixCreateMode = UnixFileMode.UserRead | UnixFileMode.UserWrite,
-        };
-        File.Delete(temporary);
-        using (var file = new FileStream(temporary, options))
-        {
-            file.Write(Encoding.UTF8.GetBytes(text));
-            file.Flush(flushToDisk: true);
-        }
-
-        File.Move(temporary, _path, overwrite: true);
-    }
+    private void Write(string text) =>
+        new AtomicFile(_path, Durability.PowerLoss) { Mode = AtomicFile.OwnerOnly }.Write(Encoding.UTF8.GetBytes(text));
 }

@@ -1,4 +1,5 @@
 using Google.Protobuf;
+using Membership.Linux;
 using Membership.V1;
 
 namespace Membership.Daemon.Problems;
@@ -41,9 +42,8 @@ internal sealed class HiddenProblemsFile(string directory, Action onDiskError)
         _savedFingerprint = fingerprint;
         try
         {
-            File.WriteAllBytes($"{Path}.new", new ProblemReport { Hidden = { entries } }.ToByteArray());
-            File.SetUnixFileMode($"{Path}.new", UnixFileMode.UserRead | UnixFileMode.UserWrite);
-            File.Move($"{Path}.new", Path, overwrite: true);
+            new AtomicFile(Path, Durability.ProcessCrash) { Mode = AtomicFile.OwnerOnly }
+                .Write(new ProblemReport { Hidden = { entries } }.ToByteArray());
         }
         catch (Exception unwritable) when (unwritable is IOException or UnauthorizedAccessException)
         {

@@ -1,6 +1,6 @@
-using System.Diagnostics;
 using Membership.Daemon.Ring;
 using Membership.KeeperContract;
+using Membership.Linux;
 using Microsoft.Extensions.Logging;
 
 namespace Membership.Daemon.Resources;
@@ -118,24 +118,10 @@ internal sealed class ShutdownHandover(
         _ => null,
     };
 
-    private static async Task<string?> RunCommandAsync(IReadOnlyList<string> command)
-    {
-        // Null only with UseShellExecute.
-        using var process = Process.Start(
-            new ProcessStartInfo(command[0], command.Skip(1)) { RedirectStandardOutput = true, RedirectStandardError = true })!;
-        using var limit = new CancellationTokenSource(UnitJobQuery.CommandTimeout);
-        try
-        {
-            var output = await process.StandardOutput.ReadToEndAsync(limit.Token);
-            await process.WaitForExitAsync(limit.Token);
-            return process.ExitCode == 0 ? output : null;
-        }
-        catch (OperationCanceledException)
-        {
-            process.Kill();
-            return null;
-        }
-    }
+    private static async Task<string?> RunCommandAsync(IReadOnlyList<string> command) =>
+        await new CapturedProgram(command, UnitJobQuery.CommandTimeout).RunAsync(CancellationToken.None) is { ExitCode: 0 } run
+            ? run.Output
+            : null;
 
     /// <summary>Lets the keeper run the resources without a daemon for the given time, or indefinitely if it is null.</summary>
     /// <returns>False if that is unsafe, because other nodes might start the same resources meanwhile.</returns>

@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Text;
+using Membership.Linux;
 
 namespace Membership.Daemon.State;
 
@@ -17,13 +18,8 @@ internal static class StateDirectoryId
         {
             if (File.Exists(path) && ulong.TryParse(File.ReadAllText(path), CultureInfo.InvariantCulture, out var known)) return known;
             var id = (ulong)Random.Shared.NextInt64(1, long.MaxValue);
-            using (var file = File.Create($"{path}.new"))
-            {
-                file.Write(Encoding.ASCII.GetBytes(string.Create(CultureInfo.InvariantCulture, $"{id}\n")));
-                file.Flush(flushToDisk: true);
-            }
-
-            File.Move($"{path}.new", path, overwrite: true);
+            var text = string.Create(CultureInfo.InvariantCulture, $"{id}\n");
+            new AtomicFile(path, Durability.PowerLoss).Write(Encoding.ASCII.GetBytes(text));
             return id;
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)

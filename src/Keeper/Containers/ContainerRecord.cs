@@ -37,8 +37,8 @@ internal sealed record ContainerRecord(string Id, bool MayStart, ProcessKey? Cli
     {
         try
         {
-            File.WriteAllBytes($"{path}.new", JsonSerializer.SerializeToUtf8Bytes(this, ContainerJsonContext.Default.ContainerRecord));
-            File.Move($"{path}.new", path, overwrite: true);
+            new AtomicFile(path, Durability.ProcessCrash)
+                .Write(JsonSerializer.SerializeToUtf8Bytes(this, ContainerJsonContext.Default.ContainerRecord));
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {

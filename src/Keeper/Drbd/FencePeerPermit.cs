@@ -1,3 +1,6 @@
+using System.Text;
+using Membership.Linux;
+
 namespace Membership.Keeper.Drbd;
 
 /// <summary>
@@ -19,8 +22,8 @@ internal sealed class FencePeerPermit(string keeperDirectory, string resource)
     public void Set(bool mayWriteAlone)
     {
         Directory.CreateDirectory(Path.Join(keeperDirectory, "drbd"));
-        File.WriteAllText($"{_path}~", $"{(mayWriteAlone ? Alone : "waiting")}\n");
-        File.Move($"{_path}~", _path, overwrite: true);
+        new AtomicFile(_path, Durability.ProcessCrash) { TemporaryPath = $"{_path}~" }
+            .Write(Encoding.ASCII.GetBytes($"{(mayWriteAlone ? Alone : "waiting")}\n"));
     }
 
     public void Remove()

@@ -31,8 +31,8 @@ internal sealed class MountClaimFile(string path)
     public void Save(MountClaim claim) => Access(() =>
     {
         Claim = claim;
-        File.WriteAllBytes($"{path}.new", JsonSerializer.SerializeToUtf8Bytes(claim, SettingsJsonContext.Default.MountClaim));
-        File.Move($"{path}.new", path, overwrite: true);
+        new AtomicFile(path, Durability.ProcessCrash)
+            .Write(JsonSerializer.SerializeToUtf8Bytes(claim, SettingsJsonContext.Default.MountClaim));
     });
 
     /// <exception cref="ResourceException">The file cannot be deleted.</exception>

@@ -2,6 +2,7 @@ using System.Text.Json;
 using System.Text.Json.Serialization;
 using System.Text.Json.Serialization.Metadata;
 using Membership.KeeperContract;
+using Membership.Linux;
 
 namespace Membership.Keeper.Ocf;
 
@@ -33,8 +34,7 @@ internal sealed class BootScopedFile<T>(string path, Func<JsonTypeInfo<BootScope
         try
         {
             var bytes = JsonSerializer.SerializeToUtf8Bytes(new BootScoped<T>(HoldFile.CurrentBootId, content), getType());
-            File.WriteAllBytes(path + ".new", bytes);
-            File.Move(path + ".new", path, overwrite: true);
+            new AtomicFile(path, Durability.ProcessCrash).Write(bytes);
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {

@@ -6,8 +6,6 @@ namespace Membership.Keeper.Postgres;
 /// <summary>Accesses files with the rights of the database's account, and makes each change durable.</summary>
 internal sealed class OwnedFiles(string user)
 {
-    private const UnixFileMode OwnerOnly = UnixFileMode.UserRead | UnixFileMode.UserWrite;
-
     private UserAccount Account =>
         field ??= Accounts.FindUser(user) ?? throw new ResourceException($"user {user} does not exist on this node");
 
@@ -45,25 +43,12 @@ internal sealed class OwnedFiles(string user)
     public bool Write(string path, string content)
     {
         if (Read(path) == content) return false;
-        Run(() =>
+        Run(() => new AtomicFile(path, Durability.PowerLoss)
         {
             // The prefix makes pg_basebackup and pg_rewind skip the file.
-            var temporary = Path.Join(Path.GetDirectoryName(path), $"pgsql_tmp.{Path.GetFileName(path)}");
-            var options = new FileStreamOptions
-            {
-                Mode = FileMode.Create,
-                Access = FileAccess.Write,
-                UnixCreateMode = File.Exists(path) ? File.GetUnixFileMode(path) : OwnerOnly,
-            };
-            using (var file = new FileStream(temporary, options))
-            {
-                file.Write(Encoding.Latin1.GetBytes(content));
-                file.Flush(flushToDisk: true);
-            }
-
-            File.Move(temporary, path, overwrite: true);
-            FlushParent(path);
-        });
+            TemporaryPath = Path.Join(Path.GetDirectoryName(path), $"pgsql_tmp.{Path.GetFileName(path)}"),
+            Mode = File.Exists(path) ? File.GetUnixFileMode(path) : AtomicFile.OwnerOnly,
+        }.Write(Encoding.Latin1.GetBytes(content)));
         return true;
     }
 
@@ -74,7 +59,8 @@ internal sealed class OwnedFiles(string user)
 
     public bool Exists(string path) => Run(() => Path.Exists(path));
 
-    public void CreateDirectory(string path) => Run(() => Directory.CreateDirectory(path, OwnerOnly | UnixFileMode.UserExecute));
+    public void CreateDirectory(string path) =>
+        Run(() => Directory.CreateDirectory(path, AtomicFile.OwnerOnly | UnixFileMode.UserExecute));
 
     /// <summary>Copies a file. The new name appears only when its content is durable.</summary>
     public void Copy(string from, string to)
@@ -84,12 +70,8 @@ internal sealed class OwnedFiles(string user)
     }
 
     /// <summary>Makes a file durable, and then gives it its name.</summary>
-    public void Install(string temporary, string to) => Run(() =>
-    {
-        using (var file = new FileStream(temporary, FileMode.Open)) file.Flush(flushToDisk: true);
-        File.Move(temporary, to, overwrite: true);
-        FlushParent(to);
-    });
+    public void Install(string temporary, string to) =>
+        Run(() => new AtomicFile(to, Durability.PowerLoss) { TemporaryPath = temporary }.Install());
 
     /// <summary>Returns the directory to which a symbolic link leads, or null if the path is no link.</summary>
     /// <exception cref="ResourceException">The link leads nowhere.</exception>
@@ -101,34 +83,25 @@ internal sealed class OwnedFiles(string user)
     {
         File.Delete(path);
         File.CreateSymbolicLink(path, target);
-        FlushParent(path);
+        AtomicFile.FlushParentDirectory(path);
     });
 
     public void Delete(string path) => Run(() =>
     {
         if (!File.Exists(path)) return;
         File.Delete(path);
-        FlushParent(path);
+        AtomicFile.FlushParentDirectory(path);
     });
 
     /// <summary>Renames a directory or a file.</summary>
     public void Move(string from, string to) => Run(() =>
     {
         Directory.Move(from, to);
-        FlushParent(to);
+        AtomicFile.FlushParentDirectory(to);
     });
 
     public void DeleteDirectory(string path) => Run(() =>
     {
         if (Directory.Exists(path)) Directory.Delete(path, recursive: true);
     });
-
-    private static void FlushParent(string path)
-    {
-        var parent = Path.GetDirectoryName(path) ?? "/";
-        var descriptor = FileCalls.Open(parent, FileCalls.ReadOnly | FileCalls.CloseOnExec, 0);
-        var errno = descriptor >= 0 && FileCalls.Sync(descriptor) == 0 ? 0 : Libc.Errno;
-        if (descriptor >= 0) _ = Libc.Close(descriptor);
-        if (errno != 0) throw new IOException($"cannot flush {parent}: {Libc.Describe(errno)}");
-    }
 }

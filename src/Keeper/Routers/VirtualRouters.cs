@@ -1,5 +1,6 @@
 using Membership.Keeper.Addresses;
 using Membership.KeeperContract;
+using Membership.Linux;
 
 namespace Membership.Keeper.Routers;
 
@@ -59,8 +60,7 @@ internal sealed class VirtualRouters(string directory, InterfaceMonitor interfac
 
         try
         {
-            File.WriteAllBytes($"{_file}.new", KeeperJson.SerializeLine(command));
-            File.Move($"{_file}.new", _file, overwrite: true);
+            new AtomicFile(_file, Durability.ProcessCrash).Write(KeeperJson.SerializeLine(command));
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {

@@ -1,5 +1,6 @@
 using System.Text.Json;
 using System.Text.Json.Serialization;
+using Membership.Linux;
 
 namespace Membership.Keeper.Watchdog;
 
@@ -25,12 +26,8 @@ internal sealed record ArmedWatchdog(string Device, bool IsProof)
 
     /// <summary>Replaces the state file atomically.</summary>
     /// <exception cref="IOException">The file cannot be written, for example because the disk is full.</exception>
-    public void Write(string path)
-    {
-        var temporary = path + ".new";
-        File.WriteAllBytes(temporary, JsonSerializer.SerializeToUtf8Bytes(this, ArmedJsonContext.Default.ArmedWatchdog));
-        File.Move(temporary, path, overwrite: true);
-    }
+    public void Write(string path) =>
+        new AtomicFile(path, Durability.ProcessCrash).Write(JsonSerializer.SerializeToUtf8Bytes(this, ArmedJsonContext.Default.ArmedWatchdog));
 }
 
 [JsonSourceGenerationOptions(

@@ -1,6 +1,4 @@
-using System.ComponentModel;
-using System.Diagnostics;
-using System.Text;
+using Membership.Linux;
 using Membership.Text;
 
 namespace Membership.Settings.Agents;
@@ -13,16 +11,14 @@ public sealed record AgentQueryResult(bool IsInstalled, AgentMetadata? Metadata,
 
 /// <summary>Runs the metadata action of a fence agent or an OCF agent. The action touches no device and no resource.</summary>
 /// <param name="timeout">An agent that takes longer is killed.</param>
-/// <param name="start">Starts a process. Returns null if it gave up.</param>
-public sealed class AgentMetadataQuery(TimeSpan timeout, Func<ProcessStartInfo, CancellationToken, Task<Process?>> start)
+public sealed class AgentMetadataQuery(TimeSpan timeout)
 {
-    private static readonly string[] SearchPath = ["/usr/local/sbin", "/usr/local/bin", "/usr/sbin", "/usr/bin", "/sbin", "/bin"];
     private static readonly AgentQueryResult NotInstalled = new(false, null, "is not installed");
 
     /// <summary>Queries a fence agent, given by its name or its absolute path.</summary>
     public async Task<AgentQueryResult> QueryFenceAgentAsync(string agent) =>
-        SearchPath.Select(folder => Path.Combine(folder, agent)).FirstOrDefault(File.Exists) is { } program
-            ? await QueryAsync(new ProcessStartInfo(program, ["-o", "metadata"]), [])
+        CapturedProgram.SystemPath.Split(':').Select(folder => Path.Combine(folder, agent)).FirstOrDefault(File.Exists) is { } program
+            ? await QueryAsync([program, "-o", "metadata"], [])
             : NotInstalled;
 
     /// <summary>Queries OCF agents, a few at a time. Returns the results in the same order.</summary>
@@ -33,64 +29,31 @@ public sealed class AgentMetadataQuery(TimeSpan timeout, Func<ProcessStartInfo, 
         var results = new AgentQueryResult[agents.Count];
         await Parallel.ForAsync(0, agents.Count, async (index, _) =>
             results[index] = agents[index].GetPath(root) is var program && File.Exists(program)
-                ? await QueryAsync(new ProcessStartInfo(program, ["meta-data"]), agents[index].CreateEnvironment(root))
+                ? await QueryAsync([program, "meta-data"], agents[index].CreateEnvironment(root))
                 : NotInstalled);
         return results;
     }
 
-    private async Task<AgentQueryResult> QueryAsync(ProcessStartInfo program, Dictionary<string, string> environment)
+    private async Task<AgentQueryResult> QueryAsync(string[] command, Dictionary<string, string> environment)
     {
-        program.RedirectStandardInput = program.RedirectStandardOutput = program.RedirectStandardError = true;
-        program.WorkingDirectory = "/";
-        program.Environment.Clear();
-        program.Environment["PATH"] = string.Join(':', SearchPath);
-        program.Environment["LC_ALL"] = "C.UTF-8";
-        program.Environment["PYTHONWARNINGS"] = "ignore";   // the last line of standard error is quoted as the reason for a failure
-        foreach (var (name, value) in environment) program.Environment[name] = value;
-        using var limit = new CancellationTokenSource(timeout);
-        try
+        environment.TryAdd("PATH", CapturedProgram.SystemPath);
+        environment.TryAdd("LC_ALL", "C.UTF-8");
+        environment.TryAdd("PYTHONWARNINGS", "ignore");   // the last line of standard error is quoted as the reason for a failure
+        var run = await new CapturedProgram(command, timeout)
         {
-            using var process = await start(program, limit.Token);
-            return process is null ? Fail($"did not start within {Units.Format(timeout)}") : await ReadAsync(process, limit.Token);
-        }
-        catch (Exception error) when (error is Win32Exception or IOException or AggregateException)   // Kill may throw AggregateException
+            Environment = environment,
+            OutputLengthMax = AgentMetadataParser.XmlLengthMax,
+        }.RunAsync(CancellationToken.None);
+        if (AgentMetadataParser.TryParse(run.Output, out var metadata, out var problem)) return new AgentQueryResult(true, metadata, "");
+        return Fail(run.End switch
         {
-            return Fail($"cannot be started: {error.Message}");
-        }
-    }
-
-    private async Task<AgentQueryResult> ReadAsync(Process process, CancellationToken cancellationToken)
-    {
-        try
-        {
-            process.StandardInput.Close();
-            var errorOutput = ReadAsync(process.StandardError, cancellationToken);
-            var text = await ReadAsync(process.StandardOutput, cancellationToken);
-            if (AgentMetadataParser.TryParse(text, out var metadata, out var problem)) return new AgentQueryResult(true, metadata, "");
-            if (problem != AgentMetadataParser.NoMetadata) return Fail(problem);
-            var last = (await errorOutput)
-                .Split('\n', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries)
-                .LastOrDefault("");
-            return Fail(last.Length == 0 ? problem : $"{problem}, only {Printable.Quote(Printable.Escape(last, 200))}");
-        }
-        catch (OperationCanceledException)
-        {
-            return Fail($"did not respond within {Units.Format(timeout)}");
-        }
-        finally
-        {
-            process.Kill(entireProcessTree: true);   // also kills an agent that is still printing, and its children
-        }
-    }
-
-    /// <summary>Reads to the end of the stream, but stops as soon as the metadata length limit is exceeded.</summary>
-    private static async Task<string> ReadAsync(StreamReader from, CancellationToken cancellationToken)
-    {
-        var text = new StringBuilder();
-        var buffer = new char[4096];
-        for (int count; text.Length <= AgentMetadataParser.XmlLengthMax && (count = await from.ReadAsync(buffer, cancellationToken)) > 0;)
-            text.Append(buffer, 0, count);
-        return text.ToString();
+            ProgramEnd.CannotStart => $"cannot be started: {run.Errors}",
+            ProgramEnd.StartTimedOut => $"did not start within {Units.Format(timeout)}",
+            ProgramEnd.TimedOut => $"did not respond within {Units.Format(timeout)}",
+            _ when problem == AgentMetadataParser.NoMetadata && run.LastError.Length > 0 =>
+                $"{problem}, only {Printable.Quote(Printable.Escape(run.LastError, 200))}",
+            _ => problem,
+        });
     }
 
     private static AgentQueryResult Fail(string problem) => new(true, null, problem);

@@ -21,7 +21,7 @@ public class ProjectReferenceTests
         ["KeeperContract"] = [],
         ["Linux"] = [],
         ["Text"] = [],
-        ["Settings"] = ["Text"],
+        ["Settings"] = ["Linux", "Text"],
         ["Keeper"] = ["KeeperContract", "Linux", "Settings", "Text"],
         ["Grpc"] = [],
         ["Grpc.Server"] = ["Grpc"],

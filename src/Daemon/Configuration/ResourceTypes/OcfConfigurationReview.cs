@@ -19,7 +19,7 @@ internal static class OcfConfigurationReview
         var entries = OcfResourceEntry.ReadAll(YamlReader.Read(configuration.FileContent, errors));
         OcfAgentName[] agents = [.. entries.Select(static entry => entry.Agent).Distinct()];
         var answers = agents
-            .Zip(await FenceAgentMetadataQuery.Create(OcfTimes.MetadataTimeout).QueryOcfAgentsAsync(agents, root))
+            .Zip(await new AgentMetadataQuery(OcfTimes.MetadataTimeout).QueryOcfAgentsAsync(agents, root))
             .ToDictionary();
         foreach (var entry in entries.DistinctBy(static entry => entry.Agent)) CheckAgent(errors, entry, answers[entry.Agent]);
         foreach (var entry in entries)

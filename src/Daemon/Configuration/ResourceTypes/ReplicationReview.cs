@@ -1,8 +1,7 @@
-using System.ComponentModel;
-using System.Diagnostics;
 using System.Net;
 using System.Text.Json.Nodes;
 using Membership.Failover;
+using Membership.Linux;
 using Membership.Settings.Drbd;
 using static Membership.Daemon.Configuration.ResourceTypes.YamlLookup;
 
@@ -16,7 +15,7 @@ internal static class ReplicationReview
 
     /// <summary>Returns the result with the findings added.</summary>
     /// <param name="file">The path of the file as the operator gave it.</param>
-    public static ConfigurationResult Review(ConfigurationResult result, string file)
+    public static async Task<ConfigurationResult> ReviewAsync(ConfigurationResult result, string file)
     {
         if (result.Configuration is not { } configuration) return result;
         var roles = configuration.Resources.Where(static spec => spec is { IsPrimaryRole: true, Capabilities.KeepsInSyncSet: true })
@@ -24,11 +23,12 @@ internal static class ReplicationReview
         if (roles.Count == 0) return result;
         var errors = new ConfigurationErrorList(file);
         var items = (Find(YamlReader.Read(configuration.FileContent, errors), "resources") as YamlList)?.Items ?? [];
-        var dump = new Lazy<(string Output, string Problem)>(Dump);
+        var dump = new Lazy<Task<(string Output, string Problem)>>(DumpAsync);
         foreach (var (index, item) in items.Index())
         {
             if (roles.Find(role => role.Name == (Find(item, "name") as YamlScalar)?.Text) is not { } spec) continue;
-            if (spec.Type == "drbd") CheckDrbd(errors, spec, dump.Value, Find(item, "resource") ?? item, $"resources[{index}].resource");
+            if (spec.Type == "drbd")
+                CheckDrbd(errors, spec, await dump.Value, Find(item, "resource") ?? item, $"resources[{index}].resource");
             else if (Find(Find(item, "replication"), "secret_file") is YamlScalar secret)
                 SecretFileReview.Check(
                     errors, configuration.ResolvePath(secret.Text), secret, $"resources[{index}].replication.secret_file");
@@ -59,37 +59,19 @@ internal static class ReplicationReview
     }
 
     /// <summary>Returns the output of <c>drbdadm dump-xml</c>, and the reason to report if it is not usable.</summary>
-    private static (string Output, string Problem) Dump()
+    private static async Task<(string Output, string Problem)> DumpAsync()
     {
         var program = $"{Environment.GetEnvironmentVariable("PATH")}:/usr/sbin:/sbin".Split(':').Where(Path.IsPathRooted)
             .Select(static directory => Path.Join(directory, "drbdadm"))
             .FirstOrDefault(File.Exists);
         if (program is null) return ("", "drbdadm is not installed (package drbd-utils)");
-        List<string> output = [], errors = [];
-        try
+        var run = await new CapturedProgram([program, "dump-xml", "all"], DumpTimeout).RunAsync(CancellationToken.None);
+        var reason = run.LastError.Length > 0 ? run.LastError : "no such resource";
+        return (run.Output, run.End switch
         {
-            using var process = new Process();
-            process.StartInfo = new ProcessStartInfo(program, ["dump-xml", "all"])
-            {
-                RedirectStandardOutput = true,
-                RedirectStandardError = true,
-            };
-            process.OutputDataReceived += (_, line) => output.Add(line.Data ?? "");
-            process.ErrorDataReceived += (_, line) => errors.Add(line.Data ?? "");
-            process.Start();
-            process.BeginOutputReadLine();
-            process.BeginErrorReadLine();
-            var hasEnded = process.WaitForExit(DumpTimeout);
-            if (!hasEnded) process.Kill(entireProcessTree: true);
-            process.WaitForExit();
-            var reason = errors.FindLast(static line => line.Length > 0) ?? "no such resource";
-            return (string.Join('\n', output), hasEnded
-                ? $"drbdadm reports {Printable.Escape(reason.TrimEnd('.'), 200)}"
-                : "drbdadm does not answer");
-        }
-        catch (Win32Exception failed)
-        {
-            return ("", $"drbdadm cannot be started: {failed.Message}");
-        }
+            ProgramEnd.Exited => $"drbdadm reports {Printable.Escape(reason.TrimEnd('.'), 200)}",
+            ProgramEnd.CannotStart => $"drbdadm cannot be started: {run.Errors}",
+            _ => "drbdadm does not answer",
+        });
     }
 }

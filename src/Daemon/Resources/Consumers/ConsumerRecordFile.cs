@@ -1,5 +1,6 @@
 using System.Text.Json;
 using System.Text.Json.Serialization;
+using Membership.Linux;
 using Membership.Requests;
 
 namespace Membership.Daemon.Resources.Consumers;
@@ -32,13 +33,9 @@ internal static class ConsumerRecordFile
     }
 
     /// <summary>Replaces the file atomically. It is not synced to disk, because its content is obsolete after a host crash.</summary>
-    public static void Write(string path, IReadOnlyList<ConsumerRecord> records)
-    {
-        var temporary = path + ".new";
-        File.WriteAllBytes(
-            temporary, JsonSerializer.SerializeToUtf8Bytes(records, ConsumerJsonContext.Default.IReadOnlyListConsumerRecord));
-        File.Move(temporary, path, overwrite: true);
-    }
+    public static void Write(string path, IReadOnlyList<ConsumerRecord> records) =>
+        new AtomicFile(path, Durability.ProcessCrash)
+            .Write(JsonSerializer.SerializeToUtf8Bytes(records, ConsumerJsonContext.Default.IReadOnlyListConsumerRecord));
 }
 
 [JsonSourceGenerationOptions(

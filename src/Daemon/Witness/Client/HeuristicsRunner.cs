@@ -1,15 +1,13 @@
-using System.ComponentModel;
-using System.Diagnostics;
 using System.Globalization;
 using Membership.Daemon.Configuration;
+using Membership.Linux;
 
 namespace Membership.Daemon.Witness.Client;
 
 /// <summary>Runs the heuristics commands in parallel. Each is executed directly, without a shell, in a minimal environment.</summary>
 internal static class HeuristicsRunner
 {
-    /// <summary>The PATH for the commands, independent of the daemon's own.</summary>
-    private const string SearchPath = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin";
+    private static readonly Dictionary<string, string> Environment = new() { ["PATH"] = CapturedProgram.SystemPath, ["LC_ALL"] = "C" };
 
     /// <summary>
     /// Returns null if every command exited with code 0 in time. Otherwise returns the first failed command and its outcome.
@@ -32,59 +30,14 @@ internal static class HeuristicsRunner
     private static async Task<string?> RunAsync(
         IReadOnlyList<string> command, TimeSpan timeout, TimeProvider time, CancellationToken cancellationToken)
     {
-        var start = new ProcessStartInfo(command[0])
+        var run = await new CapturedProgram(command, timeout) { Environment = Environment, OutputLengthMax = 0, Time = time }
+            .RunAsync(cancellationToken);
+        return run.End switch
         {
-            UseShellExecute = false,
-            RedirectStandardInput = true,
-            RedirectStandardOutput = true,
-            RedirectStandardError = true,
-            WorkingDirectory = "/",
+            ProgramEnd.Exited => run.ExitCode == 0 ? null : string.Create(CultureInfo.InvariantCulture, $"exited with code {run.ExitCode}"),
+            ProgramEnd.CannotStart => $"cannot be started: {run.Errors}",
+            ProgramEnd.StartTimedOut => $"did not start within {Units.Format(timeout)}: the disk that holds it is not responding",
+            _ => $"timed out after {Units.Format(timeout)} and was killed",
         };
-        foreach (var argument in command.Skip(1)) start.ArgumentList.Add(argument);
-        start.Environment.Clear();
-        start.Environment["PATH"] = SearchPath;
-        start.Environment["LC_ALL"] = "C";
-        using var timeoutSource = new CancellationTokenSource(timeout, time);
-        using var limit = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, timeoutSource.Token);
-        Process? started;
-        try
-        {
-            started = await BackgroundProcessStarter.StartProcessAsync(start, static process => process.Start(), limit.Token);
-        }
-        catch (Win32Exception startFailure)
-        {
-            return $"cannot be started: {startFailure.Message}";
-        }
-
-        if (started is not { } process)
-        {
-            cancellationToken.ThrowIfCancellationRequested();
-            return $"did not start within {Units.Format(timeout)}: the disk that holds it is not responding";
-        }
-
-        using var disposeProcess = process;
-        process.StandardInput.Close();
-        try
-        {
-            // The output is discarded, but it must be drained so that a full pipe cannot block the command.
-            await Task.WhenAll(
-                DrainAsync(process.StandardOutput, limit.Token), DrainAsync(process.StandardError, limit.Token),
-                process.WaitForExitAsync(limit.Token));
-            return process.ExitCode == 0 ? null : string.Create(CultureInfo.InvariantCulture, $"exited with code {process.ExitCode}");
-        }
-        catch (OperationCanceledException)
-        {
-            BackgroundProcessStarter.KillProcessTree(process);
-            cancellationToken.ThrowIfCancellationRequested();
-            return $"timed out after {Units.Format(timeout)} and was killed";
-        }
-    }
-
-    private static async Task DrainAsync(StreamReader from, CancellationToken cancellationToken)
-    {
-        var buffer = new char[1024];
-        while (await from.ReadAsync(buffer, cancellationToken) > 0)
-        {
-        }
     }
 }

@@ -2,6 +2,7 @@ using System.Diagnostics;
 using Membership.Daemon.Configuration;
 using Membership.Daemon.Infrastructure;
 using Membership.Daemon.Witness.Client;
+using Membership.Linux;
 using Microsoft.Extensions.Time.Testing;
 
 namespace Membership.Daemon.Tests.Witness;

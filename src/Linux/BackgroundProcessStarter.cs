@@ -1,13 +1,13 @@
 using System.Collections.Concurrent;
 using System.Diagnostics;
 
-namespace Membership.Daemon.Infrastructure;
+namespace Membership.Linux;
 
 /// <summary>
 /// Starts a child process on a dedicated thread. Starting a process blocks until its executable is loaded, which may take forever on a hung
 /// disk.
 /// </summary>
-internal sealed class BackgroundProcessStarter
+public sealed class BackgroundProcessStarter
 {
     /// <summary>
     /// The executables whose start is still blocked. They are not started again, because each attempt would block one more thread.
@@ -61,6 +61,10 @@ internal sealed class BackgroundProcessStarter
         catch (InvalidOperationException)
         {
             // The process has just exited by itself.
+        }
+        catch (AggregateException)
+        {
+            // A descendant runs as another user. All others have been killed.
         }
     }
 
