@@ -2,6 +2,7 @@ using System.Diagnostics;
 using System.Net;
 using System.Runtime.InteropServices;
 using System.Security.Cryptography;
+using Membership.Configuration;
 using Membership.Daemon.Access;
 using Membership.Daemon.Configuration;
 using Membership.Daemon.Groups;

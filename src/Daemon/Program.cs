@@ -1,5 +1,5 @@
+using Membership.Configuration;
 using Membership.Daemon;
-using Membership.Daemon.Configuration;
 using Membership.Daemon.History;
 using Membership.Daemon.Witness.Server;
 using Membership.KeeperContract;
@@ -21,7 +21,13 @@ try
     if (line.IsDevelopment) return await DevelopmentProcess.RunAsync(line);
     if (line.RunAsWitness)
         return line.CheckConfig ? WitnessProcess.ValidateConfiguration(line, Console.Out) : await WitnessProcess.RunAsync(line);
-    return line.CheckConfig ? await ConfigurationCheck.RunAsync(line, Console.Out, Console.Error) : await DaemonProcess.RunAsync(line);
+    if (!line.CheckConfig) return await DaemonProcess.RunAsync(line);
+    var check = new ConfigurationCheckPrinter(line.ConfigFile, line.NodeName)
+    {
+        ShowsEffectiveValues = line.ShowEffectiveConfiguration,
+        IsJson = line.JsonOutput,
+    };
+    return await check.RunAsync(Console.Out, Console.Error) ? ExitCode.Ok : ExitCode.Configuration;
 }
 catch (DaemonStartException startError)
 {

@@ -1,6 +1,6 @@
 using System.Collections.Concurrent;
 using Grpc.Core;
-using Membership.Daemon.Configuration;
+using Membership.Configuration;
 using Membership.Grpc.Errors;
 using Membership.Grpc.Server;
 using Membership.V1;

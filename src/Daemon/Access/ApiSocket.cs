@@ -1,5 +1,5 @@
 using System.Net.Sockets;
-using Membership.Daemon.Configuration;
+using Membership.Configuration;
 using Membership.Grpc.Unix;
 
 namespace Membership.Daemon.Access;

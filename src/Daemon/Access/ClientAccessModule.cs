@@ -2,6 +2,7 @@ using System.Globalization;
 using System.Net;
 using System.Net.Sockets;
 using System.Text;
+using Membership.Configuration;
 using Membership.Daemon.Configuration;
 using Membership.Daemon.Metrics;
 using Membership.Daemon.Ring;

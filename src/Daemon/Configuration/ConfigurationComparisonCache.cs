@@ -1,3 +1,5 @@
+using Membership.Configuration;
+
 namespace Membership.Daemon.Configuration;
 
 /// <summary>Remembers the result of comparing two immutable configurations until one of them is replaced. Thread-safe.</summary>

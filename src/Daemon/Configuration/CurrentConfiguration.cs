@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using Membership.Configuration;
 using Membership.Links;
 
 namespace Membership.Daemon.Configuration;

@@ -1,4 +1,5 @@
 using System.Net;
+using Membership.Configuration;
 using Membership.Settings;
 
 namespace Membership.Daemon.Configuration;

@@ -1,5 +1,4 @@
-using Membership.Daemon.Configuration;
-using Membership.Daemon.Configuration.ResourceTypes;
+using Membership.Configuration;
 using Membership.Links;
 using Membership.Node.Distribution;
 using Membership.Settings;

@@ -1,5 +1,5 @@
 using Grpc.Core;
-using Membership.Daemon.Configuration;
+using Membership.Configuration;
 using Membership.Daemon.Reconfiguration;
 using Membership.Daemon.Streams;
 using Membership.Daemon.Views;

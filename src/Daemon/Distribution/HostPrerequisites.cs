@@ -1,5 +1,5 @@
 using System.Text.Json.Nodes;
-using Membership.Daemon.Configuration;
+using Membership.Configuration;
 using Membership.Failover;
 using Membership.Links;
 using Membership.Settings.Agents;

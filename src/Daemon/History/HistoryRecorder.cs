@@ -1,4 +1,5 @@
 using System.Threading.Channels;
+using Membership.Configuration;
 using Membership.Daemon.Access;
 using Membership.Daemon.Configuration;
 using Membership.Failover;

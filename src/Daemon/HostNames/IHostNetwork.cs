@@ -1,6 +1,6 @@
 using System.Net;
 using System.Net.Sockets;
-using Membership.Daemon.Configuration;
+using Membership.Configuration;
 using Membership.Linux;
 
 namespace Membership.Daemon.HostNames;

@@ -1,5 +1,5 @@
 using System.Diagnostics;
-using Membership.Daemon.Configuration;
+using Membership.Configuration;
 
 namespace Membership.Daemon.Problems;
 

@@ -1,4 +1,4 @@
-using Membership.Daemon.Configuration;
+using Membership.Configuration;
 using Membership.Daemon.Metrics;
 using Membership.Grpc.Tls;
 
@@ -62,7 +62,7 @@ internal sealed class HostInspector(string file, string stateDirectory, TimeProv
         var fileInfo = new FileInfo(file);
         var stamp = fileInfo.Exists ? (fileInfo.LastWriteTimeUtc, fileInfo.Length) : default;
         if (_parsedConfiguration is not null && stamp == _fileStamp) return;
-        (_fileStamp, _parsedConfiguration) = (stamp, ConfigurationCheck.Reload(file));
+        (_fileStamp, _parsedConfiguration) = (stamp, ConfigurationCheck.Read(file));
         _configurationText = _parsedConfiguration.Configuration is { } configuration ? EffectiveConfiguration.Format(configuration) : null;
     }
 

@@ -1,4 +1,4 @@
-using Membership.Daemon.Configuration.ResourceTypes;
+using Membership.Configuration;
 using Membership.Failover;
 
 namespace Membership.Daemon.Problems;

@@ -1,4 +1,5 @@
 using System.Security.Cryptography;
+using Membership.Configuration;
 using Membership.Daemon.Configuration;
 using Membership.Daemon.Ring;
 using Membership.Failover;
@@ -187,7 +188,7 @@ internal sealed class ConfigurationReloader(
 
     private ConfigurationResult ReadFile()
     {
-        var result = ConfigurationCheck.Reload(running.FilePath);
+        var result = ConfigurationCheck.Read(running.FilePath);
         if (result.Configuration is not { } file) return result;
         var origin = FileOriginReader.Read(file, out var objection);
         return objection is null ? result with { Origin = origin } : new ConfigurationResult(null, [objection], result.Warnings);

@@ -1,4 +1,4 @@
-using Membership.Daemon.Configuration;
+using Membership.Configuration;
 
 namespace Membership.Daemon.Reconfiguration;
 

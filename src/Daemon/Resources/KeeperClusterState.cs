@@ -1,4 +1,5 @@
 using System.Text.Json.Nodes;
+using Membership.Configuration;
 using Membership.Daemon.Configuration;
 using Membership.Failover;
 using Membership.KeeperContract;

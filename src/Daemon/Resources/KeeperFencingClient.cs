@@ -1,5 +1,5 @@
 using System.Collections.Concurrent;
-using Membership.Daemon.Configuration;
+using Membership.Configuration;
 using Membership.Failover;
 using Membership.KeeperContract;
 using Membership.Settings;

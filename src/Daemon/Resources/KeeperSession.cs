@@ -1,6 +1,6 @@
 using System.Net.Sockets;
 using System.Threading.Channels;
-using Membership.Daemon.Configuration;
+using Membership.Configuration;
 using Membership.Daemon.Ring;
 using Membership.Failover;
 using Membership.KeeperContract;

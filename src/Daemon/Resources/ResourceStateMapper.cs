@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using System.Globalization;
+using Membership.Configuration;
 using Membership.Daemon.Balancing;
 using Membership.Daemon.Configuration;
 using Membership.Daemon.Views;

@@ -1,5 +1,5 @@
 using System.Net;
-using Membership.Daemon.Configuration;
+using Membership.Configuration;
 using Membership.Links;
 using Membership.Settings;
 

@@ -1,6 +1,6 @@
 using System.Globalization;
 using Grpc.Core;
-using Membership.Daemon.Configuration;
+using Membership.Configuration;
 using Membership.Daemon.Ring;
 using Membership.Grpc.Errors;
 using Membership.Links;

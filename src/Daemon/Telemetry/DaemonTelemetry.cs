@@ -1,5 +1,5 @@
 using System.Net;
-using Membership.Daemon.Configuration;
+using Membership.Configuration;
 using Membership.Daemon.Ring;
 using Membership.Daemon.Views;
 using Membership.Grpc.Server;

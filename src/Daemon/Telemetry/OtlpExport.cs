@@ -1,4 +1,4 @@
-using Membership.Daemon.Configuration;
+using Membership.Configuration;
 using Membership.Daemon.Views;
 using OpenTelemetry;
 using OpenTelemetry.Exporter;

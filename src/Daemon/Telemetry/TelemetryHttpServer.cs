@@ -1,5 +1,6 @@
 using System.Net;
 using System.Text;
+using Membership.Configuration;
 using Membership.Daemon.Configuration;
 using Membership.Grpc.Server;
 using Membership.Web;

@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using Membership.Configuration;
 using Membership.Daemon.Configuration;
 using Membership.KeeperContract;
 using Membership.Quorum;

@@ -1,4 +1,4 @@
-using Membership.Daemon.Configuration;
+using Membership.Configuration;
 using Membership.Links;
 using Membership.Quorum;
 using Membership.Totem;

@@ -3,6 +3,7 @@ using System.Net;
 using System.Security.Cryptography;
 using System.Text;
 using Grpc.Net.Client;
+using Membership.Configuration;
 using Membership.Daemon.Access;
 using Membership.Daemon.Configuration;
 using Membership.Daemon.Groups;

@@ -1,5 +1,6 @@
 using System.Text;
 using Google.Protobuf;
+using Membership.Configuration;
 using Membership.Daemon.Configuration;
 using Membership.Daemon.Views;
 using Membership.Links;

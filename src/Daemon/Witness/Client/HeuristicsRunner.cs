@@ -1,5 +1,5 @@
 using System.Globalization;
-using Membership.Daemon.Configuration;
+using Membership.Configuration;
 using Membership.Linux;
 
 namespace Membership.Daemon.Witness.Client;

@@ -1,6 +1,6 @@
 using System.Net.Security;
 using Grpc.Net.Client;
-using Membership.Daemon.Configuration;
+using Membership.Configuration;
 using Membership.Grpc.Tls;
 using Membership.Settings.Enrollment;
 

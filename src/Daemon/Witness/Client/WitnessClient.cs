@@ -1,7 +1,7 @@
 using System.Diagnostics.CodeAnalysis;
 using System.Threading.Channels;
 using Grpc.Core;
-using Membership.Daemon.Configuration;
+using Membership.Configuration;
 using Membership.Daemon.Ring;
 using Membership.KeeperContract;
 using Membership.Links;

@@ -1,5 +1,5 @@
 using System.Threading.Channels;
-using Membership.Daemon.Configuration;
+using Membership.Configuration;
 using Membership.Daemon.Ring;
 using Membership.Links;
 using Membership.V1;

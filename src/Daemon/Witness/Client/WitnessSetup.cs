@@ -1,5 +1,5 @@
 using System.Globalization;
-using Membership.Daemon.Configuration;
+using Membership.Configuration;
 using Membership.Daemon.Ring;
 using Membership.Grpc.Tls;
 using Membership.Links;

@@ -1,7 +1,7 @@
 using System.Diagnostics.CodeAnalysis;
 using System.Text;
+using Membership.Configuration;
 using Membership.Daemon;
-using Membership.Daemon.Configuration;
 using Membership.Daemon.Groups;
 using Membership.Daemon.Ring;
 using Membership.Daemon.State;

@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Security.Cryptography;
+using Membership.Configuration;
 using Membership.Daemon.Configuration;
 using Membership.Daemon.Reconfiguration;
 using Membership.Exploration.Hosts.Daemons;

@@ -1,5 +1,5 @@
+using Membership.Configuration;
 using Membership.Daemon.Access;
-using Membership.Daemon.Configuration;
 using Membership.Grpc.Unix;
 using Membership.V1;
 

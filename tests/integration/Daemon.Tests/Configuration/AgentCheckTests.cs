@@ -1,5 +1,5 @@
 using System.Runtime.CompilerServices;
-using Membership.Daemon.Configuration;
+using Membership.Configuration;
 using Membership.Daemon.Infrastructure;
 
 namespace Membership.Daemon.Tests.Configuration;
@@ -111,7 +111,7 @@ public sealed class AgentCheckTests : IDisposable
         var file = Path.Combine(_folder, "m.yaml");
         File.WriteAllText(file, BuildConfiguration(agent, parameters));
         using var errors = new StringWriter();
-        var code = await ConfigurationCheck.RunAsync(CommandLine.Parse(["--check-config", file]), TextWriter.Null, errors);
+        var code = await new ConfigurationCheckPrinter(file, null).RunAsync(TextWriter.Null, errors) ? 0 : ExitCode.Configuration;
         return (code,
             string.Concat(
                 errors.ToString()

@@ -1,5 +1,5 @@
 using System.Text;
-using Membership.Daemon.Configuration;
+using Membership.Configuration;
 using Membership.KeeperContract;
 
 namespace Membership.Daemon.Tests.Configuration;

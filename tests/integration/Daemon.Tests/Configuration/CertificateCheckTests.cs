@@ -1,5 +1,4 @@
-using Membership.Daemon.Configuration;
-using Membership.Daemon.Infrastructure;
+using Membership.Configuration;
 using Membership.Grpc.Tls;
 
 namespace Membership.Daemon.Tests.Configuration;
@@ -38,9 +37,7 @@ public sealed class CertificateCheckTests : IDisposable
     private async Task<string> CheckAsync()
     {
         using var errors = new StringWriter();
-        var code = await ConfigurationCheck.RunAsync(
-            CommandLine.Parse(["--check-config", Path.Combine(_folder, "m.yaml")]), TextWriter.Null, errors);
-        Assert.Equal(0, code);
+        Assert.True(await new ConfigurationCheckPrinter(Path.Combine(_folder, "m.yaml"), null).RunAsync(TextWriter.Null, errors));
         return errors.ToString();
     }
 

@@ -1,6 +1,6 @@
 using System.Globalization;
 using System.Text;
-using Membership.Daemon.Configuration;
+using Membership.Configuration;
 using Membership.Namespaces;
 using Yaml = YamlDotNet.RepresentationModel;
 

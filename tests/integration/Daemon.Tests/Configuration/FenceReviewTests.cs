@@ -1,5 +1,5 @@
 using System.Text.RegularExpressions;
-using Membership.Daemon.Configuration;
+using Membership.Configuration;
 using Membership.Daemon.Infrastructure;
 using Membership.Daemon.Problems;
 using Membership.Daemon.Resources;
@@ -247,7 +247,7 @@ public sealed partial class FenceReviewTests : IDisposable
     {
         WriteConfiguration(Enumerable.Repeat(fence, nodes), extraYaml);
         using var errors = new StringWriter();
-        var code = await ConfigurationCheck.RunAsync(CommandLine.Parse(["--check-config", YamlFile]), TextWriter.Null, errors);
+        var code = await new ConfigurationCheckPrinter(YamlFile, null).RunAsync(TextWriter.Null, errors) ? 0 : ExitCode.Configuration;
         var lines = errors.ToString().Replace($"{_folder}/", "", StringComparison.Ordinal).Split('\n');
         var agents = await FenceAgentMetadataQuery.QueryAsync(LoadConfiguration(), FenceAgentMetadataQuery.Timeout);
         return (code, [.. lines.Where(static line => line.Contains("].fence", StringComparison.Ordinal))], DetectProblems(agents));
@@ -275,7 +275,7 @@ public sealed partial class FenceReviewTests : IDisposable
     /// <summary>Reads the configuration file as the daemon does at startup or on reload.</summary>
     private ClusterConfiguration LoadConfiguration()
     {
-        var result = ConfigurationCheck.Reload(YamlFile);
+        var result = ConfigurationCheck.Read(YamlFile);
         Assert.Empty(result.Errors);
         return Assert.IsType<ClusterConfiguration>(result.Configuration);
     }

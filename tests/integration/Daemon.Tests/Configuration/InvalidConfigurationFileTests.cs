@@ -1,5 +1,5 @@
 using System.Text;
-using Membership.Daemon.Configuration;
+using Membership.Configuration;
 
 namespace Membership.Daemon.Tests.Configuration;
 

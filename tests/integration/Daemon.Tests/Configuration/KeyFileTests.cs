@@ -1,6 +1,6 @@
 using System.Security.Cryptography;
 using System.Text;
-using Membership.Daemon.Configuration;
+using Membership.Configuration;
 using Membership.Grpc.Unix;
 
 namespace Membership.Daemon.Tests.Configuration;

@@ -1,6 +1,6 @@
 using System.Net;
 using System.Text;
-using Membership.Daemon.Configuration;
+using Membership.Configuration;
 
 namespace Membership.Daemon.Tests.Configuration;
 

@@ -1,5 +1,4 @@
-using Membership.Daemon.Configuration;
-using Membership.Daemon.Configuration.ResourceTypes;
+using Membership.Configuration;
 
 namespace Membership.Daemon.Tests.Configuration;
 

@@ -1,5 +1,5 @@
 using System.Text;
-using Membership.Daemon.Configuration;
+using Membership.Configuration;
 using Membership.Failover;
 using Membership.Links;
 using Membership.Quorum;

@@ -1,6 +1,6 @@
 using System.Text;
 using System.Text.Json;
-using Membership.Daemon.Configuration;
+using Membership.Configuration;
 using Membership.Failover;
 using Membership.Links;
 using Membership.Settings;

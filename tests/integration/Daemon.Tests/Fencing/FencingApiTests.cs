@@ -1,4 +1,5 @@
 using Grpc.Core;
+using Membership.Configuration;
 using Membership.Daemon.Configuration;
 using Membership.Daemon.Fencing;
 using Membership.Daemon.Resources;

@@ -1,6 +1,6 @@
 using System.Net;
 using System.Text;
-using Membership.Daemon.Configuration;
+using Membership.Configuration;
 using Membership.Linux;
 using Membership.Settings;
 

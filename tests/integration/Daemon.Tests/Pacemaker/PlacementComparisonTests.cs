@@ -1,7 +1,7 @@
 using System.Text.Json.Nodes;
 using System.Text.RegularExpressions;
 using System.Xml.Linq;
-using Membership.Daemon.Configuration;
+using Membership.Configuration;
 using Membership.Namespaces;
 using Xunit.Abstractions;
 

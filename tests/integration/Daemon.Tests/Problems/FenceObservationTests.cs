@@ -1,4 +1,4 @@
-using Membership.Daemon.Configuration;
+using Membership.Configuration;
 using Membership.Daemon.Problems;
 using Membership.Daemon.Resources;
 using Membership.KeeperContract;

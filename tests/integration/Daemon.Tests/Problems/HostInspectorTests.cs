@@ -1,4 +1,4 @@
-using Membership.Daemon.Configuration;
+using Membership.Configuration;
 using Membership.Daemon.Problems;
 using Membership.Grpc.Tls;
 using Microsoft.Extensions.Time.Testing;

@@ -1,4 +1,4 @@
-using Membership.Daemon.Configuration;
+using Membership.Configuration;
 using Membership.Daemon.Infrastructure;
 using Membership.Daemon.Problems;
 using Membership.Daemon.Views;

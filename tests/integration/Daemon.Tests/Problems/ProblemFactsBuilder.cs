@@ -1,4 +1,5 @@
 using System.Text;
+using Membership.Configuration;
 using Membership.Daemon.Configuration;
 using Membership.Daemon.Infrastructure;
 using Membership.Daemon.Metrics;

@@ -1,4 +1,5 @@
 using System.Security.Cryptography;
+using Membership.Configuration;
 using Membership.Daemon.Configuration;
 using Membership.Daemon.Groups;
 using Membership.Daemon.HostNames;

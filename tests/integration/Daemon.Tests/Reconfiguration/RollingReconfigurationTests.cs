@@ -1,6 +1,6 @@
 using System.Globalization;
 using System.Net;
-using Membership.Daemon.Configuration;
+using Membership.Configuration;
 using Membership.Namespaces;
 
 namespace Membership.Daemon.Tests.Reconfiguration;

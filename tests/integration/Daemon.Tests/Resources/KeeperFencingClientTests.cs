@@ -1,5 +1,5 @@
 using System.Threading.Channels;
-using Membership.Daemon.Configuration;
+using Membership.Configuration;
 using Membership.Daemon.Resources;
 using Membership.KeeperContract;
 using Membership.Links;

@@ -1,6 +1,6 @@
 using System.Net;
 using System.Net.Sockets;
-using Membership.Daemon.Configuration;
+using Membership.Configuration;
 using Membership.Daemon.Groups;
 using Membership.Daemon.Resources;
 using Membership.Daemon.Ring;

@@ -4,6 +4,7 @@ using System.Text;
 using Google.Protobuf;
 using Grpc.Core;
 using Grpc.Net.Client;
+using Membership.Configuration;
 using Membership.Daemon.Configuration;
 using Membership.Daemon.Groups;
 using Membership.Daemon.Metrics;

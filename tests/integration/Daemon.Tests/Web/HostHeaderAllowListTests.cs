@@ -1,5 +1,6 @@
 using System.Net.Sockets;
 using System.Text;
+using Membership.Configuration;
 using Membership.Daemon.Configuration;
 using Membership.Daemon.Telemetry;
 

@@ -1,4 +1,4 @@
-using Membership.Daemon.Configuration;
+using Membership.Configuration;
 using Membership.Daemon.Tests.Problems;
 using Membership.Daemon.WhatIf;
 using Membership.Failover;

@@ -1,6 +1,6 @@
 using System.Text;
 using Grpc.Core;
-using Membership.Daemon.Configuration;
+using Membership.Configuration;
 using Membership.Daemon.WhatIf;
 using Membership.Links;
 using Proto = Membership.V1;

@@ -1,5 +1,5 @@
 using System.Diagnostics;
-using Membership.Daemon.Configuration;
+using Membership.Configuration;
 using Membership.Daemon.Infrastructure;
 using Membership.Daemon.Witness.Client;
 using Membership.Linux;

@@ -1,5 +1,5 @@
 using System.Text;
-using Membership.Daemon.Configuration;
+using Membership.Configuration;
 using Membership.Daemon.Infrastructure;
 using Membership.Daemon.Witness.Server;
 using Membership.Quorum;

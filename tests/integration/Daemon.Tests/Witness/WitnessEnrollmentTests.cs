@@ -1,6 +1,6 @@
 using System.Security.Cryptography.X509Certificates;
 using System.Text;
-using Membership.Daemon.Configuration;
+using Membership.Configuration;
 using Membership.Daemon.Witness;
 using Membership.Settings.Enrollment;
 

@@ -1,7 +1,7 @@
 using System.Text;
 using Google.Protobuf;
+using Membership.Configuration;
 using Membership.Daemon.Access;
-using Membership.Daemon.Configuration;
 using Membership.Daemon.Witness;
 using Membership.Fuzz.Engine;
 using Membership.Grpc.Unix;

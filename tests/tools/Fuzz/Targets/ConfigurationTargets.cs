@@ -1,7 +1,7 @@
 using System.Text;
 using Membership.Cli.Import;
 using Membership.Cli.Import.Corosync;
-using Membership.Daemon.Configuration;
+using Membership.Configuration;
 using Membership.Daemon.Witness.Server;
 using Membership.Fuzz.Engine;
 

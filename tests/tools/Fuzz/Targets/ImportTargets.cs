@@ -5,7 +5,7 @@ using Membership.Cli.Import.Balancers;
 using Membership.Cli.Import.Heartbeat;
 using Membership.Cli.Import.Routers;
 using Membership.Cli.Text;
-using Membership.Daemon.Configuration;
+using Membership.Configuration;
 using Membership.Fuzz.Engine;
 
 namespace Membership.Fuzz.Targets;

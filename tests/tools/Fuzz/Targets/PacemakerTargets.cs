@@ -1,7 +1,7 @@
 using System.Text;
 using Membership.Cli.Import;
 using Membership.Cli.Run;
-using Membership.Daemon.Configuration;
+using Membership.Configuration;
 using Membership.Fuzz.Engine;
 
 namespace Membership.Fuzz.Targets;

@@ -1,5 +1,5 @@
 using System.Security.Cryptography;
-using Membership.Daemon.Configuration;
+using Membership.Configuration;
 using Membership.Daemon.State;
 using Membership.Fuzz.Engine;
 using Membership.Links;

@@ -1,6 +1,6 @@
 using System.Text.Json.Nodes;
 using System.Text.RegularExpressions;
-using Membership.Daemon.Configuration;
+using Membership.Configuration;
 
 namespace Membership.Daemon.Tests.Configuration.Schema;
 

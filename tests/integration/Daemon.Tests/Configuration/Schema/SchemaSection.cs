@@ -1,6 +1,6 @@
 using System.Text;
 using System.Text.Json.Nodes;
-using Membership.Daemon.Configuration;
+using Membership.Configuration;
 using Membership.Namespaces;
 
 namespace Membership.Daemon.Tests.Configuration.Schema;

@@ -2,7 +2,7 @@ using System.Globalization;
 using System.Text;
 using System.Text.Json.Nodes;
 using System.Text.RegularExpressions;
-using Membership.Daemon.Configuration;
+using Membership.Configuration;
 using Membership.Namespaces;
 
 namespace Membership.Daemon.Tests.Configuration.Schema;

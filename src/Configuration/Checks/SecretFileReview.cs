@@ -1,0 +1,25 @@
+namespace Membership.Configuration;
+
+/// <summary>Checks on this host a file from which the keeper reads a resource's secret.</summary>
+internal static class SecretFileReview
+{
+    /// <param name="file">The absolute path of the file.</param>
+    /// <param name="at">Where the configuration names it.</param>
+    /// <param name="path">The key path of that place.</param>
+    public static void Check(ConfigurationErrorList errors, string file, YamlNode at, string path)
+    {
+        try
+        {
+            if (SecretFilePermissions.CheckPermissions(file, "is a file that") is { } reason) errors.Add(at, path, reason);
+        }
+        catch (Exception failed) when (failed is IOException or UnauthorizedAccessException)
+        {
+            errors.AddWarning(
+                at, path,
+                failed is FileNotFoundException or DirectoryNotFoundException
+                    ? "does not exist on this host, so the resource cannot start here. "
+                      + $"Copy the file from another node, or create it: (umask 077; cat > {Printable.Escape(file, 200)})"
+                    : $"cannot be checked: {failed.Message} Run the check as root.");
+        }
+    }
+}

@@ -1,0 +1,188 @@
+using System.Globalization;
+using System.Text.Json.Nodes;
+
+namespace Membership.Configuration;
+
+/// <summary>Parses the <c>health</c> key of a resource into the JSON that the keeper reads.</summary>
+/// <remarks>No error quotes a URL, because it may contain credentials that are too malformed to be recognized and hidden.</remarks>
+internal sealed class HealthSettingsReader(ConfigurationErrorList errors)
+{
+    private const string Remedy = "Example: health: { http: \"http://127.0.0.1/\" }.";
+    private const int CountMax = 100;
+    private const int DefaultFall = 3;
+    private const int UrlLengthMax = 2000;
+
+    private static readonly TimeSpan DefaultEvery = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan DefaultKillAfter = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan DurationMin = TimeSpan.FromMilliseconds(100);
+    private static readonly TimeSpan DurationMax = TimeSpan.FromHours(1);
+
+    public static readonly string[] Kinds = ["http", "https", "tcp", "command"];
+
+    public static readonly (string Key, string[] Kinds)[] KindsByKey =
+    [
+        ("status", ["http", "https"]), ("host", ["http", "https"]), ("ca_file", ["https"]), ("verify", ["https"]),
+        ("user", ["command"]), ("group", ["command"]),
+    ];
+
+    private static readonly string[] Keys =
+        [.. Kinds, "every", "timeout", "fall", "rise", "kill_after", .. KindsByKey.Select(static each => each.Key)];
+
+    /// <summary>Returns the settings of the resource's health check. Returns null if it has none, or after reporting an error.</summary>
+    /// <param name="resource">The map of the resource.</param>
+    /// <param name="startTimeout">The time within which the check must pass.</param>
+    public JsonObject? Read(YamlMapBinder resource, TimeSpan startTimeout)
+    {
+        if (Bind(resource) is not { } map) return null;
+        if (Kinds.Where(key => map.Find(key) is not null).ToList() is not [var kind])
+        {
+            resource.AddError("health", $"must have exactly one of {YamlMapBinder.JoinWithOr(Kinds)}. {Remedy}");
+            return null;
+        }
+
+        var settings = new JsonObject();
+        if (kind == "command") ReadCommandCheck(map, settings);
+        else if (kind == "tcp") ReadTcpCheck(map, settings);
+        else kind = ReadHttpCheck(map, kind, settings);
+        foreach (var (key, kinds) in KindsByKey.Where(each => !each.Kinds.Contains(kind) && map.Find(each.Key) is not null))
+            map.AddError(key, $"is valid only with {YamlMapBinder.JoinWithOr(kinds)}, not with {kind}. Delete it.");
+        ReadSchedule(map, startTimeout, settings);
+        ReadKillAfter(map, resource, settings);
+        return settings;
+    }
+
+    /// <summary>Returns the health check that <c>check_command</c> stands for, in which a single failure fails the resource.</summary>
+    public static JsonObject FromCheckCommand(JsonArray command, TimeSpan every, TimeSpan timeout) => new()
+    {
+        ["command"] = command,
+        ["every_ms"] = (long)every.TotalMilliseconds,
+        ["timeout_ms"] = (long)timeout.TotalMilliseconds,
+        ["fall"] = 1,
+        ["rise"] = 1,
+    };
+
+    private YamlMapBinder? Bind(YamlMapBinder resource)
+    {
+        if (resource.Find("health") is not { } node) return null;
+        if (node is not YamlMap map)
+        {
+            resource.AddError("health", $"is {node.Kind}, but must be a map. {Remedy}");
+            return null;
+        }
+
+        // Between braces, a comma splits an unquoted URL, and the rest of the URL becomes a key without a value.
+        var isFragment = map.Entries.ToLookup(static entry =>
+            !Keys.Contains(entry.Key.Text) && entry.Value is YamlScalar { Text: "", IsQuoted: false });
+        foreach (var (key, _) in isFragment[true])
+            errors.Add(key, resource.PathOf("health"), $"has an entry without a value. Put URLs in double quotes. {Remedy}");
+        return new YamlMapBinder(map with { Entries = [.. isFragment[false]] }, resource.PathOf("health"), errors, Keys);
+    }
+
+    public void ReadCommandCheck(YamlMapBinder map, JsonObject settings)
+    {
+        settings["command"] = SharedResourceKeys.ReadCommand(errors, map, "command", "[/usr/bin/pg_isready, -q]");
+        AccountSettingsReader.Read(map, settings);
+    }
+
+    private static void ReadTcpCheck(YamlMapBinder map, JsonObject settings)
+    {
+        const string Example = "Examples: tcp: \"127.0.0.1:5432\" or tcp: \"[::1]:5432\".";
+        if (map.ReadString("tcp", "HOST:PORT", Example) is not { } text) return;
+        if (!text.All(IsUrlCharacter) || text.AsSpan().ContainsAny("/@?#") || !Uri.TryCreate($"tcp://{text}", UriKind.Absolute, out var url)
+            || url is not { Port: > 0, Host.Length: > 0 })
+            map.AddError("tcp", $"must be HOST:PORT, with a port from 1 to 65535. {Example}");
+        settings["tcp"] = text;
+    }
+
+    /// <summary>Returns the kind of the check. The key <c>http</c> also takes an https URL, but not the other way round.</summary>
+    private string ReadHttpCheck(YamlMapBinder map, string key, JsonObject settings)
+    {
+        var example = $"Example: {key}: \"{key}://127.0.0.1/health\".";
+        if (map.ReadString(key, "a URL", example) is not { } url) return key;
+        var scheme = url.StartsWith("https://", StringComparison.OrdinalIgnoreCase) ? "https" : key;
+        if (FindUrlError(url, scheme) is { } error) map.AddError(key, $"{error}. {example}");
+        settings[scheme] = url;
+        ReadHttpOptions(map, scheme, settings);
+        return scheme;
+    }
+
+    public void ReadHttpOptions(YamlMapBinder map, string scheme, JsonObject settings)
+    {
+        if (map.Find("status") is not null) settings["status"] = ReadStatusCodes(map);
+        if (map.ReadString("host", "a host name", "Example: host: www.example.com.") is { } host)
+        {
+            if (!host.All(IsUrlCharacter) || Uri.CheckHostName(host) != UriHostNameType.Dns)
+                map.AddError("host", "must be a host name without a port. Example: host: www.example.com.");
+            settings["host"] = host;
+        }
+
+        if (scheme == "https") ReadVerification(map, settings);
+    }
+
+    private static string? FindUrlError(string text, string scheme)
+    {
+        if (!text.StartsWith($"{scheme}://", StringComparison.OrdinalIgnoreCase)) return $"must be a URL that starts with {scheme}://";
+        if (text.Length > UrlLengthMax) return $"has {text.Length} characters, above the maximum of {UrlLengthMax}";
+        if (!text.All(IsUrlCharacter) || text.Contains('#', StringComparison.Ordinal))
+            return "contains a space, #, \", \\ or a character that is not printable ASCII. Percent-encode it, such as %20 for a space";
+        // Otherwise a part of a password could pass for the host or the path, which messages show.
+        var rest = text.AsSpan($"{scheme}://".Length);
+        if (rest.LastIndexOf('@') is >= 0 and var at && rest[..at].ContainsAny("/?@"))
+            return "is ambiguous. Write @ as %40 except before the host, and write / and ? in a password as %2F and %3F";
+        return Uri.TryCreate(text, UriKind.Absolute, out var url) && url.Port > 0 ? null : "has no valid host and port";
+    }
+
+    public static bool IsUrlCharacter(char character) => character is > ' ' and <= '~' and not ('"' or '\\');
+
+    private JsonArray ReadStatusCodes(YamlMapBinder map)
+    {
+        const string Form = "an HTTP status code from 200 to 599, or a class such as 2xx";
+        const string Example = "Examples: status: 200 or status: [2xx, 401].";
+        SortedSet<string> codes = new(StringComparer.Ordinal);
+        foreach (var (text, at, path) in map.ReadStringOrStrings("status", Form, Example))
+        {
+            if (text is [>= '2' and <= '5', >= '0' and <= '9', >= '0' and <= '9'] or [>= '2' and <= '5', 'x', 'x']) codes.Add(text);
+            else errors.Add(at, path, () => $"is {Printable.Quote(text)}, but must be {Form}. {Example}");
+        }
+
+        if (map.Find("status") is YamlList { Items.Count: 0 })
+            map.AddError("status", "is an empty list. List status codes, or delete the line to accept 2xx.");
+        return new JsonArray([.. codes.Select(static code => JsonValue.Create(code))]);
+    }
+
+    private static void ReadVerification(YamlMapBinder map, JsonObject settings)
+    {
+        const string Example = "Example: ca_file: /etc/ssl/web-ca.pem.";
+        var verifies = map.ReadBool("verify", true);
+        if (!verifies) settings["verify"] = false;
+        if (map.ReadString("ca_file", "an absolute path", Example) is not { } file) return;
+        if (!Path.IsPathRooted(file) || file.Any(char.IsControl))
+            map.AddError("ca_file", $"is {Printable.Quote(file)}, but must be an absolute path. {Example}");
+        else if (!verifies) map.AddError("ca_file", "has no effect with verify: false. Delete one of them.");
+        settings["ca_file"] = file;
+    }
+
+    public static void ReadSchedule(YamlMapBinder map, TimeSpan startTimeout, JsonObject settings)
+    {
+        var every = map.ReadDuration("every", DurationMin, DurationMax, DefaultEvery);
+        var rise = map.ReadNumber("rise", 1, CountMax, 1);
+        settings["every_ms"] = (long)every.TotalMilliseconds;
+        settings["timeout_ms"] = (long)map.ReadDuration("timeout", DurationMin, DurationMax, every).TotalMilliseconds;
+        settings["fall"] = map.ReadNumber("fall", 1, CountMax, DefaultFall);
+        settings["rise"] = rise;
+        if (every * (rise - 1) >= startTimeout)
+            map.AddError(
+                "rise",
+                string.Create(CultureInfo.InvariantCulture, $"is {rise}, which takes {Units.Format(every * (rise - 1))}, ")
+                + $"so no start can complete within start_timeout ({Units.Format(startTimeout)}). Lower it, or raise start_timeout.");
+    }
+
+    private static void ReadKillAfter(YamlMapBinder map, YamlMapBinder resource, JsonObject settings)
+    {
+        // An exclusive resource, a mount or an agent usually holds data, and an explicit stop_timeout is the operator's own estimate.
+        var keepsStopTimeout = resource.Find("stop_timeout") is not null || resource.Find("exclusive") is YamlScalar { Text: "true" }
+            || resource.Find("type") is YamlScalar { Text: "mount" or "ocf" };
+        if (map.Find("kill_after") is not null || !keepsStopTimeout)
+            settings["kill_after_ms"] = (long)map.ReadDuration("kill_after", DurationMin, DurationMax, DefaultKillAfter).TotalMilliseconds;
+    }
+}
