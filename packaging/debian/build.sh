@@ -43,7 +43,7 @@ install -D -m 644 -t "$files/usr/lib/systemd/system" packaging/systemd/*.service
 install -d "$files/etc/membership"
 install -D -m 644 -t "$files/usr/share/membership" packaging/schema/membership.schema.json
 "$work/mbr/mbr" man --out "$work/man" >/dev/null
-for section in 1 8; do install -D -m 644 -t "$files/usr/share/man/man$section" "$work/man/"*."$section"; done
+for section in 1 5 8; do install -D -m 644 -t "$files/usr/share/man/man$section" "$work/man/"*."$section"; done
 gzip -9n "$files"/usr/share/man/man?/*
 install -d "$files/usr/share/bash-completion/completions" "$files/usr/share/zsh/vendor-completions" "$files/usr/share/fish/vendor_completions.d"
 "$work/mbr/mbr" completion bash >"$files/usr/share/bash-completion/completions/mbr"

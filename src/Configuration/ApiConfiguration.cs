@@ -9,6 +9,8 @@ namespace Membership.Configuration;
 /// <param name="PageEndpoint">The HTTP address for metrics and health checks, or null for no HTTP listener.</param>
 public sealed record ApiConfiguration(string? Socket, string? Tcp, IPEndPoint? PageEndpoint)
 {
+    public const string DefaultSocket = "/run/membership/api.sock";
+
     /// <summary>How much cluster detail the web page shows to anyone who can reach it.</summary>
     public PageDetailLevel PageDetailLevel { get; init; }
 

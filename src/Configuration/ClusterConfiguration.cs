@@ -270,6 +270,8 @@ public sealed record TimingConfiguration(string Profile, TimeSpan TokenTimeout, 
         new("lan", TimeSpan.FromMilliseconds(1000), TimeSpan.FromMilliseconds(1200), TimeSpan.FromMilliseconds(600));
     public static readonly TimingConfiguration Wan = new("wan", TimeSpan.FromSeconds(5), TimeSpan.FromSeconds(6), TimeSpan.FromSeconds(3));
 
+    public static IReadOnlyList<TimingConfiguration> Profiles { get; } = [Fast, Lan, Wan];
+
     /// <summary>The value of <c>timing.grace</c> if it differs from the default for these timeouts; otherwise null.</summary>
     public TimeSpan? CustomGrace { get; init; }
 
@@ -284,7 +286,7 @@ public sealed record TimingConfiguration(string Profile, TimeSpan TokenTimeout, 
 
     /// <summary>The predefined profile that has the same timeouts, or this instance if there is none.</summary>
     public TimingConfiguration MatchingProfile =>
-        new[] { Fast, Lan, Wan }.FirstOrDefault(profile => profile == this with { Profile = profile.Profile }) ?? this;
+        Profiles.FirstOrDefault(profile => profile == this with { Profile = profile.Profile }) ?? this;
 
     private static readonly TimeSpan MaxJoinInterval = TimeSpan.FromMilliseconds(50);
 

@@ -10,6 +10,9 @@ namespace Membership.Configuration;
 /// <param name="Text">The message: the invalid value, the limit and the remedy.</param>
 public sealed record ConfigurationError(string File, int Line, int Column, string Path, string Text)
 {
+    /// <summary>A shorter location for a summary: the file, the line and the key path, or only the file if the line is unknown.</summary>
+    public string Location => Line > 0 ? string.Create(CultureInfo.InvariantCulture, $"{File}:{Line}: {Path}") : File;
+
     /// <summary>
     /// Formats the error as <c>file:line:column: path text</c>. The result is one line, regardless of the file's content.
     /// </summary>

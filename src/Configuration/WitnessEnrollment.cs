@@ -26,7 +26,7 @@ public sealed record WitnessEnrollment(string Fingerprint, byte KeyId)
         var fingerprint = witness.ReadString("fingerprint", Form, Remedy);
         if (fingerprint is not null && !PinnedTls.IsFingerprint(fingerprint))
             witness.AddError("fingerprint", $"is {Printable.Quote(fingerprint)}, but must be {Form}. {Remedy}");
-        return new WitnessEnrollment(fingerprint ?? "", (byte)witness.ReadNumber("key_id", 1, byte.MaxValue, 1));
+        return new WitnessEnrollment(fingerprint ?? "", (byte)witness.ReadNumber("key_id", 1));
     }
 
     /// <summary>Returns an error if the content of a key file lacks the key that the witness depends on; otherwise null.</summary>

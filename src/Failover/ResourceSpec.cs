@@ -1,4 +1,5 @@
 using Membership.Links;
+using Membership.ResourceTypes;
 
 namespace Membership.Failover;
 
@@ -19,7 +20,7 @@ public enum Failback
 /// <param name="Name">
 /// A unique name of 1 to 64 characters from a-z, A-Z, 0-9, '-', '_' and '.'. The name of a copy is <c>CLONE@NODE</c>.
 /// </param>
-/// <param name="Type">The resource type: one of <see cref="ResourceType.Names"/>.</param>
+/// <param name="Type">The resource type: the name of a <see cref="ResourceDescriptor"/>.</param>
 /// <param name="Settings">The settings of that type, as a canonical JSON object on one line.</param>
 public sealed record ResourceSpec(string Name, string Type, string Settings)
 {
@@ -94,7 +95,7 @@ public sealed record ResourceSpec(string Name, string Type, string Settings)
     public IReadOnlyList<string> Probes { get; init; } = [];
 
     /// <summary>The capabilities of <see cref="Type"/>.</summary>
-    public ResourceType Capabilities => ResourceType.Named(Type);
+    public ResourceDescriptor Capabilities => ResourceDescriptor.Named(Type);
 
     /// <summary>The keeper can find this instance although it did not start it. A primary role exists only through its grant.</summary>
     public bool CanProbe => Capabilities.CanProbe && !IsPrimaryRole;
@@ -103,9 +104,7 @@ public sealed record ResourceSpec(string Name, string Type, string Settings)
     public bool FailsOverAfterGrace => (Exclusive && !Capabilities.RunsInClient) || (IsPrimaryRole && Capabilities.KeepsInSyncSet);
 
     /// <summary>This is a copy of a cluster file system, whose lock manager waits until the copy of a lost node has stopped.</summary>
-    public bool SharesLocks => CopyOf is not null && Type == "mount"
-        && (Settings.Contains("\"fstype\":\"gfs2\"", StringComparison.Ordinal)
-            || Settings.Contains("\"fstype\":\"ocfs2\"", StringComparison.Ordinal));
+    public bool SharesLocks => CopyOf is not null && Capabilities.SharesLocks(Settings);
 
     /// <summary>The name in the configuration file, which all copies of a clone share.</summary>
     public string ConfiguredName => CopyOf ?? Name;
@@ -113,6 +112,10 @@ public sealed record ResourceSpec(string Name, string Type, string Settings)
     internal bool HasVersion4Settings =>
         CopyOf is not null || OnlyAttributes is not null || Replication is not null || Router is not null
         || WithCopy.Count + Needs.Count > 0;
+
+    /// <summary>Parses <see cref="Settings"/>. Returns null if the resource is of a type with other settings.</summary>
+    public TSettings? FindSettings<TSettings>()
+        where TSettings : class => Capabilities is ResourceDescriptor<TSettings> ? SettingsJson.TryRead<TSettings>(Settings) : null;
 
     /// <summary>Returns true if <see cref="Only"/> admits the node.</summary>
     public bool MayRunOn(NodeId node) => Only.Count == 0 || Only.Contains(node);

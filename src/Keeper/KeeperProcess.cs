@@ -5,18 +5,11 @@ using System.Runtime.InteropServices;
 using Membership.Keeper.Addresses;
 using Membership.Keeper.Balancing;
 using Membership.Keeper.Commands;
-using Membership.Keeper.Containers;
-using Membership.Keeper.Drbd;
 using Membership.Keeper.Fencing;
-using Membership.Keeper.Mounts;
-using Membership.Keeper.Ocf;
-using Membership.Keeper.Postgres;
 using Membership.Keeper.Processes;
 using Membership.Keeper.Readiness;
-using Membership.Keeper.Replicas;
 using Membership.Keeper.Resources;
 using Membership.Keeper.Routers;
-using Membership.Keeper.Routes;
 using Membership.Keeper.Watchdog;
 using Membership.KeeperContract;
 using Membership.Linux;
@@ -116,32 +109,26 @@ internal static class KeeperProcess
         var watchdog = new WatchdogController(
             watchdogs, new SystemdDescriptorStore(manager, hostQueries.CountStoredDescriptorsAsync, time),
             hostQueries.DetectHypervisorAsync, Path.Combine(options.RuntimeDirectory, WatchdogFileName), log, time);
-        var copies = new CopyRegistry();
-        var ocf = new OcfType(options.RuntimeDirectory, children, copies, log, time);
-        var balancers = new BalancerType(options.RuntimeDirectory, children, log, time);
-        IResourceType[] types =
-        [
-            new MountType(options.RuntimeDirectory, children, log, time), ocf,
-            new ContainerType(options.RuntimeDirectory, children, log, time), new RouteType(interfaces),
-            new ReplicatedType("postgresql", copies, hold => new PostgresData(hold, children, () => ocf.Node.Cluster)),
-            new ReplicatedType("drbd", copies, hold => new DrbdData(hold, options.RuntimeDirectory, children, () => ocf.Node.Cluster)),
-            balancers,
-        ];
-        var routers = new VirtualRouters(options.RuntimeDirectory, interfaces, log.WriteLine, time);
-        var scanner = new UnmanagedResourceScanner(options.RuntimeDirectory, interfaces, children, log, types, routers, time);
-        var resources = new HeldResources(
-            stateFile, lease, new ResourceFactory(options.RuntimeDirectory, page, lease, interfaces, children, log, types, routers, time),
-            scanner, watchdog, ocf.Node, copies, routers, balancers, children, log, time);
+        var services = new KeeperServices(options.RuntimeDirectory, page, lease, log, time)
+        {
+            Children = children,
+            Interfaces = interfaces,
+            Routers = new VirtualRouters(options.RuntimeDirectory, interfaces, log.WriteLine, time),
+        };
+        var types = RegisteredTypes.Create(services);
+        var balancers = types.OfType<BalancerType>().Single();
+        var resources = new HeldResources(stateFile, services, types, watchdog);
+        var holds = resources.Table;
 
         // With an unlimited lease an operator has pinned the resources here. No other node takes them over, so no reset is needed.
         watchdog.Start(
-            SystemdDescriptorStore.GetInheritedDescriptor(), () => !lease.IsExpired || resources.AreExclusiveResourcesWithinGrace,
-            () => !resources.HasExclusiveResource || lease.IsUnlimited);
+            SystemdDescriptorStore.GetInheritedDescriptor(), () => !lease.IsExpired || holds.AreExclusiveResourcesWithinGrace,
+            () => !holds.HasExclusiveResource || lease.IsUnlimited);
         var fencing = new FenceExecutor(options.RuntimeDirectory, lease, children, log, time);
         await fencing.KillOrphanedAgentsAsync();
         await resources.AdoptAsync(previousState.Holds);
         lease.Start(
-            () => !resources.IsEmpty || fencing.DependsOnLease, resources.ExpiryHandler.OnExpired,
+            () => !holds.IsEmpty || fencing.DependsOnLease, resources.ExpiryHandler.OnExpired,
             resources.ExpiryHandler.StopOverdueHolds);
 
         using var listener = Listen(KeeperDirectory.GetSocketPath(options.RuntimeDirectory), OwnerOnlyFileMode);
@@ -151,10 +138,10 @@ internal static class KeeperProcess
         log.WriteLine($"listening in {options.RuntimeDirectory}");
         var server = new DaemonCommandServer(
             listener, resources, new ProbeRunner(children, time), fencing,
-            new PrerequisiteChecker(interfaces, scanner.GetUnitLoadState, types), log, time);
+            new PrerequisiteChecker(types), log, time);
         var serving = server.RunAsync(shutdown.Token);
         var idle = options.ExitWhenIdle
-            ? WaitUntilIdleAsync(() => resources.IsEmpty && !fencing.DependsOnLease && !server.IsConnected, time, shutdown.Token)
+            ? WaitUntilIdleAsync(() => holds.IsEmpty && !fencing.DependsOnLease && !server.IsConnected, time, shutdown.Token)
             : Task.Delay(Timeout.InfiniteTimeSpan, time, shutdown.Token);
         idle.StopProcessOnFailure("waiting for the keeper to become idle");
         if (await Task.WhenAny(serving, idle, stopRequested.Task) == serving) await serving;
@@ -164,7 +151,7 @@ internal static class KeeperProcess
         {
             log.WriteLine("stopping: resources are being handed over to other nodes");
             await resources.HandOverForShutdownAsync();
-            await resources.RemoveDropInsAsync();
+            await resources.RestoreHostAsync();
         }
 
         await balancers.Settled;
@@ -174,7 +161,7 @@ internal static class KeeperProcess
         await Task.WhenAny(serving, Task.Delay(FinalFlushTimeout, time));
         await feeding;
         log.WriteLine(
-            resources.IsEmpty ? "exiting; no resources are held" : "exiting; resources keep running and the next keeper adopts them");
+            holds.IsEmpty ? "exiting; no resources are held" : "exiting; resources keep running and the next keeper adopts them");
         return ExitCode.Ok;
     }
 

@@ -50,6 +50,8 @@ internal sealed partial class ResourceSupervisor
 
     public HoldSuspension Suspension { get; }
 
+    public ResourceDescriptor Descriptor => ResourceDescriptor.Named(Record.Type);
+
     public bool IsStopRequested => _stopRequested.Task.IsCompleted;
 
     /// <summary>The state to persist, so that a restarted keeper can adopt the resource.</summary>
@@ -185,7 +187,7 @@ internal sealed partial class ResourceSupervisor
         var cause = first == _resource.Ended
             ? new StopCause(await _resource.Ended, Failed: !_resource.HasYielded, LeaseEnded: false, LeftoverStopTimeout)
             : new StopCause(failure, Failed: true, LeaseEnded: false, StopTimeout);
-        return Record is { State: HeldState.Running, Type: "ocf" or "mount" or "drbd" } ? await WaitForStopCommandAsync(cause) : cause;
+        return Record.State is HeldState.Running && Descriptor.AwaitsStopAfterFailure ? await WaitForStopCommandAsync(cause) : cause;
     }
 
     /// <summary>

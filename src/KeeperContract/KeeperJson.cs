@@ -52,7 +52,6 @@ public static class KeeperJson
     RespectRequiredConstructorParameters = true)]
 [JsonSerializable(typeof(KeeperCommand))]
 [JsonSerializable(typeof(KeeperEvent))]
-[JsonSerializable(typeof(BalancerSettings))]
 internal sealed partial class KeeperJsonContext : JsonSerializerContext;
 
 /// <summary>Serializes a string that contains a JSON object as that object, instead of as a quoted string.</summary>

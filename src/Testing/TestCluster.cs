@@ -2,6 +2,7 @@ using System.Diagnostics;
 using Membership.Client;
 using Membership.Failover;
 using Membership.Links;
+using Membership.ResourceTypes;
 
 namespace Membership.Testing;
 
@@ -44,7 +45,8 @@ public sealed class TestCluster : IAsyncDisposable
 
     private TestCluster(int nodes, int seed, IEnumerable<string> consumers)
     {
-        _world = new TestClusterEnvironment { Resources = [.. consumers.Select(static name => new ResourceSpec(name, "consumer", "{}"))] };
+        var type = ResourceDescriptor.For<ConsumerSettings>().Name;
+        _world = new TestClusterEnvironment { Resources = [.. consumers.Select(name => new ResourceSpec(name, type, "{}"))] };
         _seed = seed;
         var table = new NodeTable(Enumerable.Range(1, nodes).Select(number => new NodeId((ushort)number)));
         for (int position = 0; position < nodes; position++) _world.Nodes.Add(new TestNode(_world, table, position, seed));

@@ -1,5 +1,5 @@
-using Membership.Cli.Configuration;
 using Membership.Client;
+using Membership.Configuration;
 using Membership.Text;
 using Membership.V1;
 
@@ -21,16 +21,16 @@ internal sealed class Doctor(CommandContext context, DoctorOptions options)
     public async Task<IReadOnlyList<DoctorFinding>> RunChecksAsync(bool isSocketSpecified, CancellationToken cancellationToken)
     {
         var configuration = await CheckConfigurationAsync(cancellationToken);
-        var daemonContext = isSocketSpecified || configuration is not { Socket.Length: > 0 }
+        var daemonContext = isSocketSpecified || configuration is null
             ? context
-            : context with { Socket = configuration.Socket };
+            : context with { Socket = configuration.Api.Socket ?? ApiConfiguration.DefaultSocket };
         await using var daemon = await TryConnectAsync(daemonContext, cancellationToken);
         var status = daemon is null ? null : await TryReadStatusAsync(daemonContext, daemon, cancellationToken);
         var isDaemonRunning = status is not null || _unresponsiveDaemon is not null;
         var lookups = await HostNameChecks.ResolveAsync(
             configuration?.Nodes.SelectMany(static each => each.Links) ?? [], cancellationToken);
         _findings.AddRange(lookups.Select(static each => HostNameChecks.Evaluate(each.Key, each.Value)));
-        var nodeName = options.Node ?? status?.NodeName ?? configuration?.Self;
+        var nodeName = options.Node ?? status?.NodeName ?? LocalNodeDetector.Detect(configuration?.Nodes ?? [])?.Name;
         if (configuration?.Nodes.FirstOrDefault(node => node.Name == nodeName) is { } node)
             _findings.AddRange(HostChecks.CheckPorts(node, lookups, isDaemonRunning));
         else if (nodeName is null && configuration is { Nodes.Count: > 0 })
@@ -48,14 +48,14 @@ internal sealed class Doctor(CommandContext context, DoctorOptions options)
                     + $"--config FILE, --node NAME)"));
         _findings.Add(HostChecks.CheckStateDirectory(options.StateDirectory, isDaemonRunning));
         _findings.Add(HostChecks.CheckClockSource());
-        _findings.Add(
-            await HostChecks.MeasureSchedulingStallsAsync(TimeProvider.System, configuration?.LinkDownMs ?? 0, cancellationToken));
+        _findings.Add(await HostChecks.MeasureSchedulingStallsAsync(
+            TimeProvider.System, configuration?.Timing.LinkDownTimeout.TotalMilliseconds ?? 0, cancellationToken));
         if (daemon is not null && status is not null)
             await CheckClusterAsync(daemonContext, daemon, status, cancellationToken);
         return _findings;
     }
 
-    private async Task<ConfigurationCheckOutput?> CheckConfigurationAsync(CancellationToken cancellationToken)
+    private async Task<ClusterConfiguration?> CheckConfigurationAsync(CancellationToken cancellationToken)
     {
         var file = options.ConfigurationFile;
         if (!File.Exists(file))
@@ -66,36 +66,29 @@ internal sealed class Doctor(CommandContext context, DoctorOptions options)
                     "copy it from another node, create it with mbr config init, or specify its path with --config FILE"));
             return null;
         }
-        try
+        var result = await ConfigurationCheck.CheckFileAsync(file, options.Node).WaitAsync(cancellationToken);
+        if (result.IsUnreadable)
         {
-            var configuration = await ConfigurationCheckOutput.ReadAsync(context.Host, file, options.Node, cancellationToken);
-            foreach (var configurationError in configuration.Errors)
-                _findings.Add(
-                    DoctorFinding.Critical(
-                        configurationError.File == file ? "configuration" : "key",
-                        $"{configurationError.Location} {configurationError.Text}", "fix the error, then run mbr config check"));
-            _findings.AddRange(configuration.Warnings.Select(warning => FromConfigurationWarning(warning, file)));
-            if (configuration.Errors.Count > 0)
-                return null;
-            _findings.Add(
-                DoctorFinding.Ok(
-                    "configuration", $"{file}: {Plural.Format(configuration.Nodes.Count, "node")}, digest {configuration.Digest}"));
-            if (File.Exists(configuration.KeyFile))
-                _findings.Add(DoctorFinding.Ok("key", $"{configuration.KeyFile} is not accessible to other users and has an active key"));
-            return configuration;
-        }
-        catch (CliException error)
-        {
-            _findings.Add(DoctorFinding.Skipped("configuration", $"{error.Entry.Code} {error.Message}"));
+            _findings.Add(DoctorFinding.Skipped("configuration", $"{result.Errors[0]}"));
             return null;
         }
+
+        _findings.AddRange(result.Errors.Select(error => DoctorFinding.Critical(
+            error.File == file ? "configuration" : "key", $"{error.Location} {error.Text}", "fix the error, then run mbr config check")));
+        _findings.AddRange(result.Warnings.Select(warning => FromConfigurationWarning(warning, file)));
+        if (result.Configuration is not { } configuration) return null;
+        _findings.Add(DoctorFinding.Ok(
+            "configuration", $"{file}: {Plural.Format(configuration.Nodes.Count, "node")}, digest {configuration.Digest:x16}"));
+        if (File.Exists(configuration.KeyFile))
+            _findings.Add(DoctorFinding.Ok("key", $"{configuration.KeyFile} is not accessible to other users and has an active key"));
+        return configuration;
     }
 
     /// <summary>Converts a warning from the configuration check into a finding.</summary>
     /// <remarks>
     /// An exclusive resource without fencing is a valid choice, so that warning is only a note here, as in <c>mbr status</c>.
     /// </remarks>
-    public static DoctorFinding FromConfigurationWarning(ConfigurationDiagnostic warning, string file) => new(
+    public static DoctorFinding FromConfigurationWarning(ConfigurationError warning, string file) => new(
         warning.File == file ? "configuration" : "key",
         warning.Path.Split('.') is [var section, .., "exclusive"] && section.StartsWith("resources", StringComparison.Ordinal)
             ? CheckState.Ok

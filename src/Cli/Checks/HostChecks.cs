@@ -1,9 +1,8 @@
 using System.Globalization;
 using System.Net;
 using System.Net.Sockets;
-using Membership.Cli.Configuration;
+using Membership.Configuration;
 using Membership.Linux;
-using Membership.Settings;
 
 namespace Membership.Cli.Checks;
 
@@ -25,14 +24,12 @@ internal static class HostChecks
     /// Checks for each link of the node that this host has its address, and that its port is free or bound by the running daemon.
     /// </summary>
     public static IEnumerable<DoctorFinding> CheckPorts(
-        ConfiguredNode node, IReadOnlyDictionary<string, HostLookup> lookups, bool isDaemonRunning)
+        NodeConfiguration node, IReadOnlyDictionary<string, HostLookup> lookups, bool isDaemonRunning)
     {
-        for (var index = 0; index < node.Links.Count; index++)
+        foreach (var (index, link) in node.Links.Index())
         {
-            var name = $"link {(char)('A' + index)} {node.Links[index]}";
-            if (!LinkAddress.TryParse(node.Links[index], out var link))
-                yield return DoctorFinding.Skipped("port", $"{name} is not a valid address");
-            else if ((link.Address ?? HostNameChecks.FindLocalAddress(lookups[link.Host])) is { } address)
+            var name = $"link {(char)('A' + index)} {link}";
+            if ((link.Address ?? HostNameChecks.FindLocalAddress(lookups[link.Host])) is { } address)
                 yield return CheckPort(name, new IPEndPoint(address, link.Port), isDaemonRunning);
             else yield return DoctorFinding.Skipped("port", $"{name} does not resolve to exactly one network address of this host");
         }

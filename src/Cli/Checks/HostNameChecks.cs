@@ -8,10 +8,10 @@ namespace Membership.Cli.Checks;
 internal static class HostNameChecks
 {
     /// <summary>Resolves all host names in the links at the same time.</summary>
-    public static async Task<Dictionary<string, HostLookup>> ResolveAsync(IEnumerable<string> links, CancellationToken cancellationToken)
+    public static async Task<Dictionary<string, HostLookup>> ResolveAsync(
+        IEnumerable<LinkAddress> links, CancellationToken cancellationToken)
     {
-        var names = links.Select(static text => LinkAddress.TryParse(text, out var link) && link.Address is null ? link.Host : null)
-            .OfType<string>().Distinct().ToList();
+        var names = links.Where(static link => link.Address is null).Select(static link => link.Host).Distinct().ToList();
         return names.Zip(await Task.WhenAll(names.Select(HostLookup.ResolveAsync)).WaitAsync(cancellationToken)).ToDictionary();
     }
 

@@ -1,5 +1,6 @@
 using System.Text.Json;
 using Membership.Cli.Resources;
+using Membership.Configuration;
 using Membership.V1;
 
 namespace Membership.Cli.Configuration;
@@ -59,7 +60,7 @@ internal sealed class ApplyWorkflow(ManagedConfigurationClient client, ApplyOpti
         {
             // The daemon quotes the values that it rejects.
             var file = TextFileDecoder.Decode(change.File.ToByteArray());
-            throw error.With(ConfigurationRedactor.RedactMessage(error.Message, file), error.Fix);
+            throw error.With(SecretRedactor.RedactMessage(error.Message, file), error.Fix);
         }
     }
 

@@ -29,7 +29,7 @@ internal sealed class ChangePreview(
         }
 
         simulation.Changes.Add(FindRestarts(table, simulation.Resources ?? table));
-        var lines = ConfigurationRedactor.Diff(
+        var lines = RedactedDiff.Compare(
             TextFileDecoder.Decode(dryRun.PreviousFile.ToByteArray()), TextFileDecoder.Decode(file.ToByteArray()));
         return new ChangePreview(dryRun, lines, simulation, new ResourceFormatter(table));
     }

@@ -1,10 +1,11 @@
 using System.CommandLine;
-using Membership.Text;
+using Membership.Configuration;
+using Membership.Settings;
 
 namespace Membership.Cli.Configuration;
 
 /// <summary>
-/// Implements <c>mbr config check</c> and <c>mbr config show</c>, which use the daemon's own validation without starting a node.
+/// Implements <c>mbr config check</c> and <c>mbr config show</c>, which use the same parser as the daemon.
 /// </summary>
 internal static class ConfigCommands
 {
@@ -22,7 +23,7 @@ internal static class ConfigCommands
             "Validate a configuration file. Reports each error with its line, the allowed values and a fix. "
             + "Exits 78 if there are errors.") { file, node, json };
         command.SetAction((parse, cancellationToken) =>
-            RunAsync(host, parse.GetRequiredValue(file), parse.GetValue(node), parse.GetValue(json) ? ["--json"] : [], cancellationToken));
+            RunAsync(host, new(parse.GetRequiredValue(file), parse.GetValue(node)) { IsJson = parse.GetValue(json) }, cancellationToken));
         return command;
     }
 
@@ -35,7 +36,7 @@ internal static class ConfigCommands
         var effective =
             new Option<bool>("--effective") { Description = "Show every effective value, including defaults and derived values." };
         var command = new Command(
-            "show", "Show a configuration file, or its effective values with --effective. Credentials in URLs are hidden.")
+            "show", "Show a configuration file, or its effective values with --effective. Passwords are hidden.")
         { file, effective, node, json };
         command.SetAction(async (parse, cancellationToken) =>
         {
@@ -43,7 +44,7 @@ internal static class ConfigCommands
             var isJson = parse.GetValue(json);
             if (parse.GetValue(effective) || isJson)
                 return await RunAsync(
-                    host, path, parse.GetValue(node), isJson ? ["--effective", "--json"] : ["--effective"], cancellationToken);
+                    host, new(path, parse.GetValue(node)) { ShowsEffectiveValues = true, IsJson = isJson }, cancellationToken);
             await host.Out.WriteAsync(await ReadAsync(path, cancellationToken));
             return ExitCode.Ok;
         });
@@ -61,11 +62,14 @@ internal static class ConfigCommands
     private static Option<string?> CreateNodeOption() =>
         new("--node") { Description = "The node to evaluate the configuration for.", HelpName = "NAME" };
 
-    private static Task<int> RunAsync(
-        CliHost host, string file, string? node, string[] extraArguments, CancellationToken cancellationToken) =>
-        DaemonExecutable.RunAsync(
-            host, [$"--check-config={file}", .. node is null ? Array.Empty<string>() : [$"--node={node}"], .. extraArguments],
-            cancellationToken);
+    private static async Task<int> RunAsync(CliHost host, ConfigurationCheckPrinter check, CancellationToken cancellationToken) =>
+        await check.RunAsync(host.Out, host.Error).WaitAsync(cancellationToken) ? ExitCode.Ok : ExitCode.Configuration;
+
+    /// <summary>Hides what can be recognized without the file's structure, so that a syntax error can still be found.</summary>
+    private static IEnumerable<string> RedactMalformed(string[] lines) => lines.Select((line, index) =>
+        index > 0 && InlineSecrets.IsSecretOption(lines[index - 1].Split(' ')[^1].Trim('"', '\'', ',', '['))
+            ? SecretRedactor.HideLines(line)
+            : InlineSecrets.Redact(line));
 
     private static async Task<string> ReadAsync(string file, CancellationToken cancellationToken)
     {
@@ -73,7 +77,7 @@ internal static class ConfigCommands
         {
             var lines = await System.IO.File.ReadAllLinesAsync(file, cancellationToken);
             return string.Concat(
-                lines.Select(UrlRedactor.Redact)
+                (SecretRedactor.RedactFile(string.Join('\n', lines))?.Split('\n') ?? RedactMalformed(lines))
                     .Select(static line => Escape.ForTerminal(line.Replace("\t", "  ", StringComparison.Ordinal)) + "\n"));
         }
         catch (Exception error) when (error is IOException or UnauthorizedAccessException)

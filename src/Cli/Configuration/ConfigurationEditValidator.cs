@@ -1,17 +1,18 @@
+using Membership.Configuration;
+
 namespace Membership.Cli.Configuration;
 
-/// <summary>Validates an edited configuration with the daemon's own check before the file is written.</summary>
+/// <summary>Validates an edited configuration before the file is written.</summary>
 internal static class ConfigurationEditValidator
 {
     /// <summary>
     /// Throws if the edited text has errors. If the original file was already invalid, reports the original's errors instead.
     /// </summary>
-    public static async Task ValidateAsync(
-        CliHost host, string file, AtomicallyEditedFile before, string after, CancellationToken cancellationToken)
+    public static async Task ValidateAsync(string file, AtomicallyEditedFile before, string after, CancellationToken cancellationToken)
     {
-        if (await FindErrorsAsync(host, before.Encode(after), cancellationToken) is not { Count: > 0 } errors)
+        if (await FindErrorsAsync(before.Encode(after), cancellationToken) is not { Count: > 0 } errors)
             return;
-        if (await FindErrorsAsync(host, before.Encode(before.Text), cancellationToken) is { Count: > 0 } existingErrors)
+        if (await FindErrorsAsync(before.Encode(before.Text), cancellationToken) is { Count: > 0 } existingErrors)
             throw new CliException(
                 ErrorCatalogue.CannotEditConfiguration, ("file", file),
                 ("problem", $"it already has errors: {FormatErrors(existingErrors)}"));
@@ -20,15 +21,14 @@ internal static class ConfigurationEditValidator
 
     // Checks a copy in a temporary directory. Errors in referenced files, such as the key file, are ignored, because editing the node list
     // neither causes nor fixes them.
-    private static async Task<List<ConfigurationDiagnostic>> FindErrorsAsync(
-        CliHost host, byte[] bytes, CancellationToken cancellationToken)
+    private static async Task<List<ConfigurationError>> FindErrorsAsync(byte[] bytes, CancellationToken cancellationToken)
     {
         var folder = Directory.CreateTempSubdirectory("mbr-");
         try
         {
             var candidate = Path.Combine(folder.FullName, "membership.yaml");
             await File.WriteAllBytesAsync(candidate, bytes, cancellationToken);
-            var checkedFile = await ConfigurationCheckOutput.ReadAsync(host, candidate, null, cancellationToken);
+            var checkedFile = await ConfigurationCheck.CheckFileAsync(candidate, null).WaitAsync(cancellationToken);
             return [.. checkedFile.Errors.Where(error => error.File == candidate)];
         }
         finally
@@ -37,6 +37,6 @@ internal static class ConfigurationEditValidator
         }
     }
 
-    private static string FormatErrors(List<ConfigurationDiagnostic> errors) =>
+    private static string FormatErrors(List<ConfigurationError> errors) =>
         string.Join(" ", errors.Select(static error => $"{error.Path} {error.Text}")).TrimEnd('.');
 }

@@ -110,7 +110,7 @@ internal static class NodeChangeCommands
         CancellationToken cancellationToken)
     {
         var host = context.Host;
-        await ConfigurationEditValidator.ValidateAsync(host, file, before, change.Text, cancellationToken);
+        await ConfigurationEditValidator.ValidateAsync(file, before, change.Text, cancellationToken);
         if (!isDryRun)
             before.Replace(change.Text);
         var lines = LineChange.Diff(before.Text, change.Text);

@@ -1,3 +1,5 @@
+using Membership.Configuration;
+
 namespace Membership.Cli.Configuration;
 
 /// <summary>Builds the ordered list of steps that an operator must take after changing the node list. Does no I/O.</summary>

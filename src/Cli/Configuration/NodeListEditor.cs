@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.Text;
 using System.Text.RegularExpressions;
+using Membership.Configuration;
 using YamlDotNet.Core;
 
 namespace Membership.Cli.Configuration;

@@ -1,4 +1,5 @@
 using System.Globalization;
+using Membership.Configuration;
 using Membership.Settings;
 
 namespace Membership.Cli.Configuration;

@@ -1,4 +1,5 @@
 using System.CommandLine;
+using Membership.ResourceTypes;
 
 namespace Membership.Cli.Configuration;
 
@@ -28,7 +29,7 @@ internal static class ResourceChangeCommands
             var change = new ConfigurationChange(new ResourceListEditor(start.File, start.Text).WithResource(resource), start)
             {
                 // A consumer starts only when its application connects.
-                AddedResource = resourceType == "consumer" ? null : resourceName,
+                AddedResource = ResourceDescriptor.Named(resourceType).RunsInClient ? null : resourceName,
             };
             await new ApplyWorkflow(client, options, change).RunAsync(cancellationToken);
         });

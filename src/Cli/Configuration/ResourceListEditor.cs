@@ -1,4 +1,5 @@
 using System.Text.RegularExpressions;
+using Membership.Configuration;
 using YamlDotNet.Core;
 
 namespace Membership.Cli.Configuration;

@@ -1,3 +1,4 @@
+using Membership.Configuration;
 using Membership.Settings;
 using Membership.V1;
 
@@ -36,6 +37,6 @@ internal static class RestartAdvice
 
     // A changed node address needs a full cluster restart only with an older daemon, which does not report which node must restart.
     private static bool NeedsClusterRestart(ConfigurationDifference difference) =>
-        RestartScope.RequiresFullClusterRestart(difference.What)
+        ConfigurationKeys.FindScope(difference.What) == KeyScope.FullRestart
         || (difference.RestartOf.Length == 0 && difference.What.StartsWith("nodes.", StringComparison.Ordinal));
 }

@@ -6,8 +6,8 @@ using Membership.Grpc.Tls;
 namespace Membership.Cli.Help;
 
 /// <summary>
-/// Generates mbr(1), one manual page per top-level command, and membershipd(8). The mbr pages come from the command tree, so they always
-/// match the program.
+/// Generates mbr(1), one manual page per top-level command, membership.yaml(5) and membershipd(8). The mbr pages come from the command
+/// tree, so they always match the program.
 /// </summary>
 internal static class ManPages
 {
@@ -21,7 +21,7 @@ internal static class ManPages
         (TlsFiles.CertificateVariable,
             $"PEM file of your client certificate for a remote daemon. Overridden by {TlsOptions.CertificateOptionName}."),
         (TlsFiles.KeyVariable, $"PEM file of the client certificate's private key. Overridden by {TlsOptions.KeyOptionName}."),
-        ("MBR_DAEMON", "Path of the membershipd executable for config check and config show, if it is not in the same directory as mbr."),
+        ("MBR_DAEMON", "Path of the membershipd executable for mbr demo and mbr replay, if it is not in the same directory as mbr."),
         ("MBR_DAEMON_UID", "An additional user ID that the daemon is trusted to run as. Root and your own user are always trusted."),
         ("MBR_DEBUG", "If set, print the underlying exception after an error."),
         ("NO_COLOR", "If set, disable colour. TERM=dumb disables both colour and redrawing."),
@@ -39,6 +39,7 @@ internal static class ManPages
     [
         ("mbr.1", RenderRootPage(root)),
         .. root.Subcommands.Select(command => ($"mbr-{command.Name}.1", RenderCommandPage(command))),
+        ("membership.yaml.5", ConfigurationManPage.Render()),
         ("membershipd.8", DaemonManPage.Render()),
     ];
 

@@ -1,9 +1,8 @@
-using System.ComponentModel;
-using System.Diagnostics;
+using Membership.Linux;
 
 namespace Membership.Cli.Run;
 
-/// <summary>Locates and runs the membershipd executable, which contains the only configuration validator.</summary>
+/// <summary>Locates and runs the membershipd executable, for the demo and for replays.</summary>
 internal static class DaemonExecutable
 {
     private const string Name = "membershipd";
@@ -31,63 +30,20 @@ internal static class DaemonExecutable
         return candidates.Find(File.Exists) ?? throw CreateNotFoundError(candidates);
     }
 
-    /// <summary>Runs membershipd, forwards its output and returns its exit code.</summary>
-    public static Task<int> RunAsync(CliHost host, IReadOnlyList<string> arguments, CancellationToken cancellationToken) =>
-        RunAsync(host, arguments, host.OutputStream, host.Error, cancellationToken);
-
-    /// <summary>Runs membershipd and returns its standard output.</summary>
-    public static async Task<byte[]> ReadAsync(CliHost host, IReadOnlyList<string> arguments, CancellationToken cancellationToken)
-    {
-        using var output = new MemoryStream();
-        await RunAsync(host, arguments, output, TextWriter.Null, cancellationToken);
-        return output.ToArray();
-    }
-
-    private static async Task<int> RunAsync(
-        CliHost host, IReadOnlyList<string> arguments, Stream output, TextWriter errors, CancellationToken cancellationToken)
+    /// <summary>Runs membershipd, prints its output and returns its exit code.</summary>
+    public static async Task<int> RunAsync(CliHost host, IReadOnlyList<string> arguments, CancellationToken cancellationToken)
     {
         var program = Find(host);
-        var start = new ProcessStartInfo(program, arguments) { RedirectStandardOutput = true, RedirectStandardError = true };
-        using var process = Start(program, start);
-        using var timeoutSource = new CancellationTokenSource(TimeLimit, host.Time);
-        using var linkedSource = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, timeoutSource.Token);
-        try
-        {
-            await Task.WhenAll(
-                process.StandardOutput.BaseStream.CopyToAsync(output, linkedSource.Token),
-                CopyAsync(process.StandardError, errors, linkedSource.Token));
-            await process.WaitForExitAsync(linkedSource.Token);
-            return process.ExitCode;
-        }
-        catch (OperationCanceledException)
-        {
-            process.Kill(entireProcessTree: true);
-            if (cancellationToken.IsCancellationRequested)
-                throw;
-            throw new CliException(
-                ErrorCatalogue.DaemonExecutableFailed, ("program", program),
-                ("detail", $"it did not exit within {TimeLimit.TotalMinutes} minutes"));
-        }
-    }
-
-    private static Process Start(string program, ProcessStartInfo start)
-    {
-        try
-        {
-            return Process.Start(start)
-                ?? throw new CliException(
-                    ErrorCatalogue.DaemonExecutableFailed, ("program", program), ("detail", "no process was started"));
-        }
-        catch (Win32Exception error)
-        {
-            throw new CliException(ErrorCatalogue.DaemonExecutableFailed, error, ("program", program), ("detail", error.Message));
-        }
-    }
-
-    private static async Task CopyAsync(StreamReader from, TextWriter to, CancellationToken cancellationToken)
-    {
-        while (await from.ReadLineAsync(cancellationToken) is { } line)
-            await to.WriteLineAsync(line.AsMemory(), cancellationToken);
+        var run = await new CapturedProgram([program, .. arguments], TimeLimit) { Time = host.Time }.RunAsync(cancellationToken);
+        if (run.End == ProgramEnd.CannotStart)
+            throw new CliException(ErrorCatalogue.DaemonExecutableFailed, ("program", program), ("detail", run.Errors));
+        await host.Out.WriteAsync(run.Output);
+        await host.Error.WriteAsync(run.Errors);
+        return run.ExitCode ?? throw new CliException(
+            ErrorCatalogue.DaemonExecutableFailed, ("program", program),
+            ("detail", run.End == ProgramEnd.OutputTooLong
+                ? "it printed too much"
+                : $"it did not exit within {TimeLimit.TotalMinutes} minutes"));
     }
 
     private static string? FindSourceTree(string folder)

@@ -1,6 +1,7 @@
 using System.Globalization;
 using Membership.Cli.Access;
 using Membership.Cli.Configuration;
+using Membership.Configuration;
 using Membership.Settings;
 
 namespace Membership.Cli.Setup;

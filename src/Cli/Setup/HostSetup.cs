@@ -1,6 +1,6 @@
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
-using Membership.Cli.Configuration;
+using Membership.Configuration;
 using Membership.Linux;
 using Membership.Settings;
 using Membership.Settings.Enrollment;
@@ -91,10 +91,10 @@ internal sealed class HostSetup : IDisposable
     {
         if (StartsService)
         {
-            var check = await ConfigurationCheckOutput.ReadAsync(_context.Host, Files.ConfigurationFile, null, cancellationToken);
+            var check = await ConfigurationCheck.CheckFileAsync(Files.ConfigurationFile, null).WaitAsync(cancellationToken);
             if (check.Errors is [var error, ..])
                 throw SetupReports.Fail($"{error.Location} {error.Text.TrimEnd('.')}", "correct this host, then repeat the command");
-            if (check.Self != name)
+            if (LocalNodeDetector.Detect(check.Configuration?.Nodes ?? [])?.Name != name)
                 throw SetupReports.Fail(
                     $"the daemon would not recognize this host as {name}",
                     $"set the host name (hostnamectl set-hostname {name}), then repeat the command");

@@ -1,4 +1,5 @@
 using Membership.Cli.Configuration;
+using Membership.Configuration;
 
 namespace Membership.Cli.Setup;
 

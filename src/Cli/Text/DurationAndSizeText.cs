@@ -1,64 +1,18 @@
 using System.Globalization;
-using System.Text.RegularExpressions;
+using Membership.Text;
 
 namespace Membership.Cli.Text;
 
-/// <summary>Parses and formats human-readable durations and sizes.</summary>
-internal static partial class DurationAndSizeText
+/// <summary>Parses and formats durations and sizes for the command line.</summary>
+internal static class DurationAndSizeText
 {
-    private static readonly Dictionary<string, long> TicksPerUnit = new()
-    {
-        ["us"] = TimeSpan.TicksPerMicrosecond,
-        ["ms"] = TimeSpan.TicksPerMillisecond,
-        [""] = TimeSpan.TicksPerSecond,
-        ["s"] = TimeSpan.TicksPerSecond,
-        ["m"] = TimeSpan.TicksPerMinute,
-        ["h"] = TimeSpan.TicksPerHour,
-        ["d"] = TimeSpan.TicksPerDay,
-        ["w"] = 7 * TimeSpan.TicksPerDay,
-    };
+    /// <summary>Parses a duration as in the configuration file. In an option, a plain number means seconds.</summary>
+    public static bool TryParseDuration(string text, out TimeSpan duration) =>
+        Units.TryParseDuration(text.Any(char.IsAsciiLetter) ? text : $"{text}s", out duration);
 
-    private static readonly Dictionary<string, long> BytesPerUnit =
-        new() { [""] = 1, ["B"] = 1, ["kB"] = 1000, ["MB"] = 1_000_000, ["KiB"] = 1 << 10, ["MiB"] = 1 << 20 };
-
-    /// <summary>
-    /// Parses a duration such as <c>250us</c>, <c>500ms</c>, <c>3s</c>, <c>1h30m</c>, <c>7d</c> or <c>1w</c>. A number without a unit means
-    /// seconds.
-    /// </summary>
-    public static bool TryParseDuration(string text, out TimeSpan duration)
-    {
-        duration = TimeSpan.Zero;
-        var parts = PartBoundaryPattern().Split(text);
-        // Reject "1h30" rather than read it as 1 hour and 30 seconds.
-        if (parts.Length > 1 && !char.IsAsciiLetter(text[^1])) return false;
-        var total = 0L;
-        foreach (var part in parts)
-        {
-            if (!TryParseWithUnit(part, NumberStyles.AllowDecimalPoint, TicksPerUnit, out var ticks) || ticks > (long.MaxValue / 2) - total)
-                return false;
-            total += ticks;
-        }
-
-        duration = new TimeSpan(total);
-        return true;
-    }
-
-    [GeneratedRegex("(?<=[a-z])(?=[0-9])")]
-    private static partial Regex PartBoundaryPattern();
-
-    /// <summary>Parses a size such as <c>64</c>, <c>16KiB</c>, <c>1MiB</c>, <c>10kB</c> or <c>1MB</c> into bytes.</summary>
-    public static bool TryParseSize(string text, out long bytes) => TryParseWithUnit(text, NumberStyles.None, BytesPerUnit, out bytes);
-
-    private static bool TryParseWithUnit(string text, NumberStyles style, Dictionary<string, long> units, out long value)
-    {
-        value = 0;
-        var digits = text.AsSpan().TrimEnd("BKMdhikmsuw");
-        if (!units.TryGetValue(text[digits.Length..], out var unit)
-            || !decimal.TryParse(digits, style, CultureInfo.InvariantCulture, out var number) || number > long.MaxValue / 2 / unit)
-            return false;
-        value = (long)decimal.Round(number * unit);
-        return true;
-    }
+    /// <summary>Parses a size as in the configuration file. In an option, a plain number means bytes.</summary>
+    public static bool TryParseSize(string text, out long bytes) =>
+        Units.TryParseSize(text.Any(char.IsAsciiLetter) ? text : $"{text}B", out bytes);
 
     /// <summary>Formats a timeout as a user would write it, such as <c>500ms</c> or <c>3s</c>.</summary>
     public static string FormatDuration(TimeSpan duration) => duration.TotalSeconds < 1 && duration.TotalSeconds > 0

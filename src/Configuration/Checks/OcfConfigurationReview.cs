@@ -1,3 +1,4 @@
+using Membership.ResourceTypes;
 using Membership.Settings;
 using Membership.Settings.Agents;
 
@@ -14,7 +15,9 @@ internal static class OcfConfigurationReview
     /// <param name="root">The value of <c>OCF_ROOT</c>.</param>
     public static async Task<ConfigurationResult> ReviewAsync(ConfigurationResult result, string file, string root)
     {
-        if (result.Configuration is not { } configuration || !configuration.Resources.Any(static each => each.Type == "ocf")) return result;
+        if (result.Configuration is not { } configuration
+            || !configuration.Resources.Any(static each => each.Capabilities is ResourceDescriptor<OcfSettings>))
+            return result;
         var errors = new ConfigurationErrorList(file);
         var entries = OcfResourceEntry.ReadAll(YamlReader.Read(configuration.FileContent, errors));
         OcfAgentName[] agents = [.. entries.Select(static entry => entry.Agent).Distinct()];

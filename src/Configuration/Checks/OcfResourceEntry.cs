@@ -1,3 +1,4 @@
+using Membership.ResourceTypes;
 using Membership.Settings.Agents;
 using static Membership.Configuration.YamlLookup;
 
@@ -12,7 +13,8 @@ internal sealed record OcfResourceEntry(YamlMap Map, string Path, string Name, O
         List<OcfResourceEntry> entries = [];
         foreach (var (index, item) in ((Find(file, "resources") as YamlList)?.Items ?? []).Index())
         {
-            if (item is YamlMap map && Find(map, "type") is YamlScalar { Text: "ocf" } && Find(map, "name") is YamlScalar name
+            if (item is YamlMap map && Find(map, "type") is YamlScalar type
+                && ResourceDescriptor.Named(type.Text) is ResourceDescriptor<OcfSettings> && Find(map, "name") is YamlScalar name
                 && Find(map, "agent") is YamlScalar text && OcfAgentName.TryParse(text.Text, out var agent))
                 entries.Add(new OcfResourceEntry(map, $"resources[{index}]", name.Text, agent));
         }

@@ -1,7 +1,6 @@
 using System.Net;
-using System.Text.Json.Nodes;
-using Membership.Failover;
 using Membership.Linux;
+using Membership.ResourceTypes;
 using Membership.Settings.Drbd;
 using static Membership.Configuration.YamlLookup;
 
@@ -27,8 +26,8 @@ internal static class ReplicationReview
         foreach (var (index, item) in items.Index())
         {
             if (roles.Find(role => role.Name == (Find(item, "name") as YamlScalar)?.Text) is not { } spec) continue;
-            if (spec.Type == "drbd")
-                CheckDrbd(errors, spec, await dump.Value, Find(item, "resource") ?? item, $"resources[{index}].resource");
+            if (spec.FindSettings<DrbdSettings>() is { Resource: var name })
+                CheckDrbd(errors, name, await dump.Value, Find(item, "resource") ?? item, $"resources[{index}].resource");
             else if (Find(Find(item, "replication"), "secret_file") is YamlScalar secret)
                 SecretFileReview.Check(
                     errors, configuration.ResolvePath(secret.Text), secret, $"resources[{index}].replication.secret_file");
@@ -39,9 +38,8 @@ internal static class ReplicationReview
     }
 
     private static void CheckDrbd(
-        ConfigurationErrorList errors, ResourceSpec spec, (string Output, string Problem) dump, YamlNode at, string path)
+        ConfigurationErrorList errors, string name, (string Output, string Problem) dump, YamlNode at, string path)
     {
-        var name = JsonNode.Parse(spec.Settings)?["resource"]?.GetValue<string>() ?? "";
         var (output, problem) = dump;
 
         // Only a warning, because the same file is checked on hosts that have no copy.

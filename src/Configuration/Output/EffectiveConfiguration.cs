@@ -3,8 +3,8 @@ using System.Text;
 using System.Text.Encodings.Web;
 using System.Text.Json;
 using System.Text.Json.Nodes;
-using Membership.Node;
-using Membership.Quorum;
+using Membership.Failover;
+using Membership.Settings;
 
 namespace Membership.Configuration;
 
@@ -13,113 +13,28 @@ public static class EffectiveConfiguration
 {
     private static readonly JsonSerializerOptions RelaxedJsonOptions = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
 
-    /// <summary>Lists all effective settings in a fixed order.</summary>
-    public static IEnumerable<EffectiveSetting> ListSettings(ClusterConfiguration c)
-    {
-        yield return StringSetting("cluster", c.ClusterName);
-        yield return StringSetting("config_file", c.FilePath);
-        yield return StringSetting("config_digest", c.Digest.ToString("x16", CultureInfo.InvariantCulture));
-        yield return StringSetting("key_file", c.KeyFile);
-        yield return StringSetting("timing.profile", c.Timing.Profile);
-        yield return DurationSetting("timing.token", c.Timing.TokenTimeout);
-        yield return DurationSetting("timing.consensus", c.Timing.ConsensusTimeout);
-        yield return DurationSetting("timing.link_down", c.Timing.LinkDownTimeout);
-        yield return DurationSetting("timing.grace", c.Timing.Grace);
-        yield return DurationSetting("derived.join_pace", c.Timing.JoinInterval);
-        yield return DurationSetting("derived.token_retransmit", c.Timing.TokenRetransmitInterval);
-        yield return DurationSetting("derived.held_token_pace", c.Timing.TokenRetransmitInterval);
-        yield return DurationSetting("derived.heartbeat_neighbours", c.Timing.HeartbeatInterval);
-        yield return DurationSetting("derived.heartbeat_others", TimeSpan.FromSeconds(2));
-        yield return DurationSetting("derived.detection_worst_case", c.Timing.MaxFailureDetectionTime);
-        yield return StringSetting(
-            "link_policy", c.LinkPolicy == Links.LinkPolicy.RoundRobin ? "round-robin" : c.LinkPolicy.ToString().ToLowerInvariant());
-        yield return StringSetting("link_priorities", c.LinkPriorities.Count == 0 ? "equal" : string.Join(",", c.LinkPriorities));
-        yield return StringSetting("link_rates", LinkRateReader.Format(c.LinkRates));
-        yield return NumberSetting("dscp", c.Dscp);
-        yield return SizeSetting("datagram_max", c.DatagramBytesMax);
-        yield return SizeSetting("ring.message_max", c.Ring.MessageBytesMax);
-        yield return SizeSetting("ring.queue", c.Ring.QueueBytesMax);
-        yield return SizeSetting("ring.window", c.Ring.WindowBytes);
-        yield return SizeSetting("ring.visit", c.Ring.VisitBytes);
-        yield return SizeSetting("ring.post_token", c.Ring.PostTokenBytes);
-        yield return NumberSetting("ring.window_frames", c.Ring.WindowFrames);
-        foreach (var value in ListQuorumSettings(c)) yield return value;
-        yield return DurationSetting("fencing.delay", c.Fencing.Delay);
-        yield return BoolSetting("fencing.for_locks", c.Fencing.FencesForBlockedLocks);
-        yield return StringSetting("api.socket", c.Api.Socket ?? "/run/membership/api.sock");
-        yield return StringSetting("api.tcp", c.Api.Tcp ?? "none");
-        yield return StringSetting("api.tls.ca", c.Api.Tls.Authorities);
-        yield return StringSetting("api.tls.certificate", c.Api.Tls.Certificate);
-        yield return StringSetting("api.tls.key", c.Api.Tls.Key);
-        yield return BoolSetting("api.allow_tls12", c.Api.AllowsTls12);
-        foreach (var role in RoleText.Grantable)
-        {
-            string[] grantees = [.. c.Api.Roles.Where(grant => grant.Role == role).Select(grant => Printable.Escape(grant.Text))];
-            yield return StringSetting($"api.roles.{RoleText.Format(role)}", grantees.Length == 0 ? "none" : string.Join(", ", grantees));
-        }
-        yield return StringSetting("api.page", c.Api.PageEndpoint?.ToString() ?? "none");
-        yield return StringSetting("api.page_shows", c.Api.PageDetailLevel.ToString().ToLowerInvariant());
-        yield return StringSetting("api.page_hosts", c.Api.PageHostNames.Count == 0 ? "none" : string.Join(",", c.Api.PageHostNames));
-        yield return StringSetting("telemetry.otlp", c.Telemetry.Otlp?.ToString() ?? "none");
-        yield return StringSetting("telemetry.protocol", c.Telemetry.Protocol.ToString().ToLowerInvariant());
-        yield return DurationSetting("telemetry.interval", c.Telemetry.Interval);
-        yield return BoolSetting("telemetry.traces", c.Telemetry.Traces);
-        yield return StringSetting("telemetry.groups", c.Telemetry.Groups.Count == 0 ? "none" : string.Join(",", c.Telemetry.Groups));
-        yield return StringSetting("resources_digest", c.ResourcesDigest.ToString("x16", CultureInfo.InvariantCulture));
-        yield return NumberSetting("resources", c.Resources.Count);
-    }
+    /// <summary>Lists the settings in the order of the table of keys.</summary>
+    public static IEnumerable<EffectiveSetting> ListSettings(ClusterConfiguration configuration) =>
+        ListSettings(configuration, ConfigurationKeys.Root, "");
 
-    private static IEnumerable<EffectiveSetting> ListQuorumSettings(ClusterConfiguration c)
-    {
-        var q = c.Quorum;
-        yield return StringSetting("quorum.mode", NodeEventFormatter.FormatEnumName(q.Mode));
-        yield return BoolSetting("quorum.wait_for_all", q.WaitForAll);
-        yield return DurationSetting("quorum.start_wait", q.StartWait);
-        yield return DurationSetting("quorum.last_man_standing_window", q.LastManStandingWindow);
-        yield return StringSetting("quorum.tie_breaker", FormatTieBreaker(c, q.TieBreaker, q.TieBreakerNodes));
-        yield return BoolSetting("quorum.allow_downscale", q.AllowDownscale);
-        var fullQuorum = QuorumRule.DecideWithAllPresent(c.CreateQuorumOptions(c.Nodes[0].Id));
-        yield return NumberSetting("quorum.expected_votes", (long)fullQuorum.Expected);
-        yield return NumberSetting("quorum.votes_needed", (long)fullQuorum.Needed);
-        yield return BoolSetting("quorum.expected_votes_tracking", q.TrackExpectedVotes);
-        if (q.Witness is not { } w)
-        {
-            yield return StringSetting("quorum.witness", "none");
-            yield break;
-        }
-        yield return StringSetting("quorum.witness.address", w.Address);
-        yield return StringSetting("quorum.witness.algorithm", w.Algorithm == WitnessAlgorithm.LastManStanding ? "lms" : "ffsplit");
-        yield return NumberSetting("quorum.witness.votes", (long)w.Votes);
-        var files = w.HasClientCertificate ? w.Tls : null;
-        yield return StringSetting("quorum.witness.ca_file", files?.Authorities ?? "none");
-        yield return StringSetting("quorum.witness.certificate_file", files?.Certificate ?? "none");
-        yield return StringSetting("quorum.witness.key_file", files?.Key ?? "none");
-        if (w.Enrollment is { } enrollment)
-        {
-            yield return StringSetting("quorum.witness.fingerprint", enrollment.Fingerprint);
-            yield return NumberSetting("quorum.witness.key_id", enrollment.KeyId);
-        }
-        yield return DurationSetting("quorum.witness.timeout", w.Timeout);
-        yield return StringSetting(
-            "quorum.witness.heuristics",
-            w.Heuristics.Commands.Count == 0 ? "none" : string.Join("; ", w.Heuristics.Commands.Select(words => string.Join(' ', words))));
-        yield return DurationSetting("quorum.witness.heuristics_timeout", w.Heuristics.Timeout);
-        yield return StringSetting("quorum.witness.tie_breaker", FormatTieBreaker(c, w.TieBreaker, w.TieBreakerNodes));
-    }
+    /// <summary>Formats one <c>name = value</c> line per setting, followed by the nodes and the resources. Hides secrets.</summary>
+    public static string Format(ClusterConfiguration configuration) =>
+        Format(configuration, static setting => setting.Shown, SecretRedactor.Redact);
 
-    private static string FormatTieBreaker(ClusterConfiguration c, TieBreakerKind kind, IReadOnlyList<Links.NodeId> nodes) =>
-        kind == TieBreakerKind.List ? string.Join(",", nodes.Select(c.NameOf)) : NodeEventFormatter.FormatEnumName(kind);
+    /// <summary>Returns a text that is equal for two configurations with equal settings. It contains secrets.</summary>
+    public static string FormatForComparison(ClusterConfiguration configuration) =>
+        Format(configuration, static setting => setting.Text, static resource => resource);
 
-    /// <summary>Formats the configuration as one <c>name = value</c> line per setting, followed by the nodes and the resources.</summary>
-    public static string Format(ClusterConfiguration configuration)
+    private static string Format(
+        ClusterConfiguration configuration, Func<EffectiveSetting, string> getText, Func<ResourceSpec, ResourceSpec> prepare)
     {
         var text = new StringBuilder();
-        foreach (var (name, value, _) in ListSettings(configuration)) text.Append(CultureInfo.InvariantCulture, $"{name} = {value}\n");
+        foreach (var each in ListSettings(configuration)) text.Append(CultureInfo.InvariantCulture, $"{each.Name} = {getText(each)}\n");
         foreach (var node in configuration.Nodes)
             text.Append(
                 CultureInfo.InvariantCulture,
                 $"node {node.Id} = {node.Name} votes {node.Votes} links {string.Join(' ', node.Links)}{FormatFencing(node)}\n");
-        foreach (var resource in configuration.Resources)
+        foreach (var resource in configuration.Resources.Select(prepare))
             text.Append(
                 CultureInfo.InvariantCulture, $"resource {resource.Name} = {ResourceSettingsFormatter.Format(configuration, resource)}\n");
         return text.ToString();
@@ -151,7 +66,10 @@ public static class EffectiveConfiguration
             {
                 ["nodes"] = new JsonArray([.. configuration.Nodes.Select(ToJson)]),
                 ["resources"] = new JsonArray(
-                    [.. configuration.Resources.Select(resource => ResourceSettingsFormatter.ToJson(configuration, resource))]),
+                    [
+                        .. configuration.Resources.Select(SecretRedactor.Redact)
+                            .Select(resource => ResourceSettingsFormatter.ToJson(configuration, resource)),
+                    ]),
             };
         }
 
@@ -177,21 +95,35 @@ public static class EffectiveConfiguration
         ["watchdog"] = FenceSettingsFormatter.WatchdogToJson(node),
     };
 
-    private static EffectiveSetting StringSetting(string name, string value) => new(name, value, new(name, value));
+    private static IEnumerable<EffectiveSetting> ListSettings(ClusterConfiguration configuration, KeySection section, string prefix) =>
+        section.Entries.SelectMany(key =>
+            key.Effective?.Invoke(configuration) is { } value ? [CreateSetting(prefix + key.Name, key, value)]
+            : key.Shape.Forms.OfType<ValueShape.Map>().SelectMany(map => ListSettings(configuration, map.Section, $"{prefix}{key.Name}.")));
 
-    private static EffectiveSetting BoolSetting(string name, bool value) => new(name, value ? "true" : "false", new(name, value));
+    private static EffectiveSetting CreateSetting(string name, ConfigurationKey key, object value)
+    {
+        switch (value)
+        {
+            case string text: return FromText(text, text);
+            case Enum member: return CreateSetting(name, key, JsonNamingPolicy.KebabCaseLower.ConvertName($"{member}"));
+            case IEnumerable<string> items:
+                return FromText(ValueShapes.Join(items, "; "), ValueShapes.Join(items.Select(InlineSecrets.Redact), "; "));
+            case bool flag: return From(flag ? "true" : "false", name, flag);
+            case TimeSpan duration: return From(Units.Format(duration), $"{name}_ms", duration.TotalMilliseconds);
+            default:
+                var number = Convert.ToInt64(value, CultureInfo.InvariantCulture);
+                return key.Shape is ValueShape.Size ? From(Units.Format(number), $"{name}_bytes", number) : From($"{number}", name, number);
+        }
 
-    private static EffectiveSetting NumberSetting(string name, long value) =>
-        new(name, value.ToString(CultureInfo.InvariantCulture), new(name, value));
+        EffectiveSetting FromText(string text, string shown) => new(name, text, shown, new(name, shown));
 
-    private static EffectiveSetting DurationSetting(string name, TimeSpan value) =>
-        new(name, Units.Format(value), new($"{name}_ms", value.TotalMilliseconds));
-
-    private static EffectiveSetting SizeSetting(string name, long value) => new(name, Units.Format(value), new($"{name}_bytes", value));
+        EffectiveSetting From(string text, string jsonKey, JsonNode json) => new(name, text, text, new(jsonKey, json));
+    }
 
     /// <summary>One effective setting.</summary>
     /// <param name="Name">The full configuration key, including its sections.</param>
-    /// <param name="Text">The value in configuration file syntax.</param>
-    /// <param name="Json">The setting as a JSON key and value.</param>
-    public readonly record struct EffectiveSetting(string Name, string Text, KeyValuePair<string, JsonNode?> Json);
+    /// <param name="Text">The value in configuration file syntax. It may contain secrets.</param>
+    /// <param name="Shown">The same without secrets.</param>
+    /// <param name="Json">The setting as a JSON key and value, without secrets.</param>
+    public readonly record struct EffectiveSetting(string Name, string Text, string Shown, KeyValuePair<string, JsonNode?> Json);
 }

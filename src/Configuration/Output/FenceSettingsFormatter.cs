@@ -6,8 +6,6 @@ namespace Membership.Configuration;
 /// <summary>Formats a node's effective fence devices and watchdog. The values of secret parameters are hidden.</summary>
 public static class FenceSettingsFormatter
 {
-    private const string HiddenSecretText = "(hidden)";
-
     /// <summary>
     /// Formats the fence devices as one line, joining the devices of a level with + and the levels with "else". Returns "none" if there are
     /// no devices.
@@ -51,5 +49,6 @@ public static class FenceSettingsFormatter
             + $"{(device.StaysOff ? "off" : "on")}";
     }
 
-    private static string HideIfSecret(string name, string value) => FenceAgents.IsSecretParameter(name) ? HiddenSecretText : value;
+    private static string HideIfSecret(string name, string value) =>
+        InlineSecrets.IsSecretName(name) ? InlineSecrets.Placeholder : InlineSecrets.Redact(value);
 }

@@ -6,7 +6,8 @@ using Membership.Links;
 
 namespace Membership.Configuration;
 
-/// <summary>Formats the effective settings of a resource, with node names instead of ids and without URL credentials.</summary>
+/// <summary>Formats the effective settings of a resource, with node names instead of ids.</summary>
+/// <remarks>A caller that shows the result must first pass the resource through <see cref="SecretRedactor"/>.</remarks>
 public static class ResourceSettingsFormatter
 {
     /// <summary>
@@ -15,7 +16,6 @@ public static class ResourceSettingsFormatter
     /// </summary>
     public static string Format(ClusterConfiguration configuration, ResourceSpec resource)
     {
-        resource = Redact(resource);
         var text = new StringBuilder(resource.Type);
         if (resource.With is { } with) Append("with", [with]);
         Append("with_copy", [.. resource.WithCopy.Where(name => name != resource.WithSecondary)]);
@@ -60,7 +60,7 @@ public static class ResourceSettingsFormatter
     {
         ["name"] = resource.Name,
         ["type"] = resource.Type,
-        ["settings"] = JsonNode.Parse(Redact(resource).Settings),
+        ["settings"] = JsonNode.Parse(resource.Settings),
         ["router"] = resource.Router is { } router ? JsonNode.Parse(router) : null,
         ["with"] = resource.With,
         ["copy_of"] = resource.CopyOf,
@@ -68,7 +68,7 @@ public static class ResourceSettingsFormatter
         ["async"] = ToJsonArray(GetNodeNames(configuration, resource.Replication?.Async ?? [])),
         ["with_copy"] = ToJsonArray(resource.WithCopy),
         ["with_secondary"] = resource.WithSecondary,
-        ["parameters"] = Redact(resource).Parameters is { } parameters ? JsonNode.Parse(parameters) : null,
+        ["parameters"] = resource.Parameters is { } parameters ? JsonNode.Parse(parameters) : null,
         ["needs"] = new JsonObject(resource.Needs.Select(static need => KeyValuePair.Create<string, JsonNode?>(need.Name, need.Amount))),
         ["after"] = ToJsonArray(resource.After),
         ["apart_from"] = ToJsonArray(resource.ApartFrom),
@@ -77,18 +77,11 @@ public static class ResourceSettingsFormatter
         ["failback"] = FormatFailback(resource),
         ["restarts"] = resource.Restarts,
         ["stop_timeout_ms"] = resource.StopTimeout.TotalMilliseconds,
-        ["probes"] = ToJsonArray(Redact(resource).Probes),
+        ["probes"] = ToJsonArray(resource.Probes),
         ["exclusive"] = resource.Exclusive,
         ["split"] = resource.ServesBothPartitions ? "serve-both" : null,
         ["on_stop_failure"] = FormatStopFailurePolicy(resource),
         ["freeze"] = !resource.MustNotFreeze,
-    };
-
-    private static ResourceSpec Redact(ResourceSpec resource) => resource with
-    {
-        Settings = UrlRedactor.Redact(resource.Settings),
-        Parameters = resource.Parameters is { } parameters ? UrlRedactor.Redact(parameters) : null,
-        Probes = [.. resource.Probes.Select(UrlRedactor.Redact)],
     };
 
     private static string FormatCapacities(ClusterConfiguration configuration, CapacityNeed need) =>

@@ -38,16 +38,18 @@ public static class CanonicalConfigurationParser
             return null;
         }
 
-        var configuration = (read with
+        var configuration = (local with
         {
-            KeyFile = local.KeyFile,
-            LinkRates = local.LinkRates,
-            Dscp = local.Dscp,
+            FileContent = [],
+            ClusterName = read.ClusterName,
             Timing = read.Timing.MatchingProfile,
+            LinkPolicy = read.LinkPolicy,
+            LinkPriorities = read.LinkPriorities,
+            DatagramBytesMax = read.DatagramBytesMax,
+            Ring = read.Ring,
             Quorum = read.Quorum with { Witness = WithLocalWitnessSettings(read.Quorum.Witness, local) },
-            Api = local.Api,
-            Telemetry = local.Telemetry,
-            Resources = local.Resources,
+            Nodes = read.Nodes,
+            NodeTable = read.NodeTable,
         }).WithFencingFrom(local);
         var own = ConfigurationDigest.ToCanonicalText(configuration);
         if (own == text) return configuration;

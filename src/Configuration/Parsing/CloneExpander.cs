@@ -102,7 +102,7 @@ internal sealed class CloneExpander
             map.AddError(key, $"conflicts with copies, because a copy never leaves its node. {remedy}");
         if (clone.Exclusive)
             map.AddError("exclusive", "conflicts with copies, which runs the resource on several nodes. Delete one of them.");
-        if (clone.Type is "ip" or ResourceTypeNames.Consumer)
+        if (clone.Capabilities is { IsAddress: true } or { RunsInClient: true })
             map.AddError("copies", $"is not valid for type {clone.Type}, which runs on one node at a time. Delete it.");
         if (clone is { FencesOnStopFailure: true, Exclusive: false })
             map.AddWarning("on_stop_failure", "has no effect with copies: no other node waits for a copy to stop.");

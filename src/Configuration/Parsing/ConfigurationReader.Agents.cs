@@ -75,7 +75,7 @@ public sealed partial class ConfigurationReader
         {
             // With port_as_ip, the agent takes the address from the plug parameter.
             if (device.ProvidesParameter(name) || device.ProvidesParameter(former)
-                || (name == "ip" && device.ProvidesParameter("port_as_ip")))
+                || (FenceAgents.IsSameParameter(name, "ip") && device.ProvidesParameter("port_as_ip")))
                 continue;
             var key = name == FenceAgents.GetMainSecretParameter(device.Agent) ? "secret_file" : name;
             map.Require(key, $"{Printable.Quote(device.Agent)} requires this parameter.");

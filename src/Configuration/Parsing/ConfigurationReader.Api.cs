@@ -9,14 +9,6 @@ public sealed partial class ConfigurationReader
 {
     private const string GrantSyntax = "user:NAME, group:NAME, cert:NAME or others";
 
-    /// <summary>
-    /// The default paths for <c>api.tls</c>, relative to the configuration file. The paths are the same on all nodes, but the contents
-    /// differ.
-    /// </summary>
-    private const string DefaultCaPath = "tls/ca.pem";
-    private const string DefaultCertificatePath = "tls/node.pem";
-    private const string DefaultTlsKeyPath = "tls/node.key";
-
     private static string? ReadSocket(YamlMapBinder map)
     {
         var socket = map.ReadString("socket", "an absolute path", "Example: /run/membership/api.sock.");
@@ -55,24 +47,18 @@ public sealed partial class ConfigurationReader
 
     private TlsFiles ReadTls(YamlMapBinder? api)
     {
-        var map = api?.ReadMap(
-            "tls", "Example: tls: { ca: tls/ca.pem, certificate: tls/node.pem, key: tls/node.key }.", "ca", "certificate", "key");
-        return new TlsFiles
-        {
-            Authorities = File("ca", DefaultCaPath),
-            Certificate = File("certificate", DefaultCertificatePath),
-            Key = File("key", DefaultTlsKeyPath),
-        };
+        var map = api?.ReadSection("tls", "Example: tls: { ca: tls/ca.pem, certificate: tls/node.pem, key: tls/node.key }.")
+            ?? new YamlMapBinder(new YamlMap([], 0, 0), "api.tls", _errors, ApiKeys.Tls);
+        return new TlsFiles { Authorities = File("ca"), Certificate = File("certificate"), Key = File("key") };
 
-        string File(string key, string fallback) =>
-            map?.ReadFilePath(key, _directory, $"Example: {fallback}.", "the name of a PEM file") ?? Path.GetFullPath(fallback, _directory);
+        string File(string key) => map.ReadFilePath(key, _directory, $"Example: {map.GetDefaultText(key)}.", "the name of a PEM file")
+            ?? Path.GetFullPath(map.GetDefaultText(key), _directory);
     }
 
     private List<RoleGrant> ReadRoles(YamlMapBinder api, bool hasTcp)
     {
         List<RoleGrant> grants = [];
-        string[] roleNames = [.. RoleText.Grantable.Select(RoleText.Format)];
-        if (api.ReadMap("roles", "Example: roles: { read: [others], operate: [\"group:ops\"] }.", roleNames) is not { } map) return grants;
+        if (api.ReadSection("roles", "Example: roles: { read: [others], operate: [\"group:ops\"] }.") is not { } map) return grants;
         foreach (var role in RoleText.Grantable)
         {
             var roleName = RoleText.Format(role);

@@ -18,7 +18,8 @@ public sealed partial class ConfigurationReader
     internal const string SecretFilesKey = "secret_files";
 
     /// <summary>The device keys that the daemon interprets itself. All other keys are passed to the agent.</summary>
-    internal static readonly string[] FenceDeviceKeys = ["agent", "secret_file", "off_within", "after", "cuts"];
+    internal static readonly string[] FenceDeviceKeys =
+        [.. NodeKeys.FenceDevice.Keys.Select(static key => key.Name).Where(static name => name != SecretFilesKey)];
 
     /// <summary>
     /// The agent parameters that are not allowed because they would change the agent's action or result, or expose a password. Each maps to
@@ -88,15 +89,13 @@ public sealed partial class ConfigurationReader
     private FenceDevice? ReadFenceDevice(YamlMapBinder node, YamlNode item, string path)
     {
         string[] keys = item is YamlMap yaml ? [.. yaml.Entries.Select(static entry => entry.Key.Text)] : [];
-        if (node.ReadMap(item, path, FenceRemedy, [.. FenceDeviceKeys, .. keys]) is not { } map) return null;
+        if (node.ReadSection(item, path, FenceRemedy, NodeKeys.FenceDevice, keys) is not { } map) return null;
         var agent = ReadFenceAgent(map);
         var parameters = ReadAgentParameters(map, (YamlMap)item);   // the check above ensures that item is a map
         var secret = map.ReadFilePath(
             "secret_file", _directory,
             "Put the password in its own file with mode 0600 next to the configuration file, and give that file's name here.");
-        var offWithin = map.ReadDuration(
-            "off_within", TimeSpan.FromSeconds(1), ConfigurationLimits.PowerOffTimeoutMax, ConfigurationLimits.PowerOffTimeoutDefault);
-        var device = new FenceDevice(agent, parameters, secret, offWithin, map.ReadChoice("after", false, ("on", false), ("off", true)))
+        var device = new FenceDevice(agent, parameters, secret, map.ReadDuration("off_within"), map.ReadWord("after") == "off")
         {
             HasExplicitOffTimeout = map.Find("off_within") is not null,
             SourceLocation = (path, item.Line, item.Column),
@@ -133,7 +132,7 @@ public sealed partial class ConfigurationReader
         const string Form = "the name or the absolute path of a fence agent";
         const string Remedy = "Example: agent: fence_ipmilan.";
         map.Require("agent", Remedy);
-        var declaresPowerCut = map.ReadChoice("cuts", false, ("power", true));
+        var declaresPowerCut = map.ReadWord("cuts") == "power";
         if (map.ReadString("agent", Form, Remedy) is not { } agent) return "";
         var isName = agent.Length > 0 && agent.All(static c => char.IsAsciiLetterOrDigit(c) || c is '_' or '-' or '.') && agent[0] != '.';
         if (!isName && !(IsValidProcessArgument(agent) && IsAbsoluteFilePath(agent)))
@@ -177,17 +176,17 @@ public sealed partial class ConfigurationReader
     {
         const string Form = "the absolute path of a watchdog device";
         const string Remedy = "Example: watchdog: { device: /dev/watchdog }.";
-        if (node.ReadMap("watchdog", Remedy, "device", "trusted") is not { } map) return null;
+        if (node.ReadSection("watchdog", Remedy) is not { } map) return null;
         map.Require("device", Remedy);
         var device = map.ReadString("device", Form, Remedy) ?? "";
         if (device.Length > 0 && !(IsValidProcessArgument(device) && IsAbsoluteFilePath(device)))
             map.AddError("device", $"is {Printable.Quote(device)}, but must be {Form}. {Remedy}");
-        return new WatchdogConfiguration(device, map.ReadBool("trusted", false));
+        return new WatchdogConfiguration(device, map.ReadFlag("trusted"));
     }
 
     private static FencingConfiguration ReadFencingSection(YamlMapBinder file, List<NodeConfiguration> nodes, TimingConfiguration timing)
     {
-        var map = file.ReadMap("fencing", "Use a value such as fencing: { delay: 15s }, or delete the line.", "delay", "for_locks");
+        var map = file.ReadSection("fencing", "Use a value such as fencing: { delay: 15s }, or delete the line.");
         var isTwoNodeCluster = nodes.Count == 2;
         var maxFencingTime = isTwoNodeCluster ? nodes.Max(static node => node.MaxFencingTime) : TimeSpan.Zero;
         // Prevents a fence race. The waiting node must be powered off before its delay ends, even if its peer detects the partition later.
@@ -197,7 +196,7 @@ public sealed partial class ConfigurationReader
         var fallback = TimeSpan.FromSeconds(
             Math.Max(FencingConfiguration.Default.Delay.TotalSeconds, Math.Ceiling(minimumDelay.TotalSeconds)));
         if (map is null) return new FencingConfiguration(fallback, false);
-        var delay = map.ReadDuration("delay", TimeSpan.Zero, ConfigurationLimits.FencingDelayMax, fallback);
+        var delay = map.ReadDuration("delay", fallback);
         if (delay < minimumDelay)
             map.AddError(
                 "delay",
@@ -205,7 +204,7 @@ public sealed partial class ConfigurationReader
                 + $"One node may detect a partition {Units.Format(detectionSkew)} later than the other, "
                 + $"and fencing may take {Units.Format(maxFencingTime)} (off_within). "
                 + $"Raise the value, or delete the line (default {Units.Format(fallback)}).");
-        return new FencingConfiguration(delay, map.ReadBool("for_locks", false));
+        return new FencingConfiguration(delay, map.ReadFlag("for_locks"));
     }
 
     private static void WarnOfTwoNodeFencing(YamlMapBinder file, List<NodeConfiguration> nodes, QuorumConfiguration quorum)

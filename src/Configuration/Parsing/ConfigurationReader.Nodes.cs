@@ -8,8 +8,6 @@ namespace Membership.Configuration;
 /// <content>Parses the <c>nodes</c> section.</content>
 public sealed partial class ConfigurationReader
 {
-    private const ulong VotesMax = 1_000_000;
-
     /// <summary>Keeps the replicated configuration within the size that 64 nodes with 8 IPv6 links each can reach.</summary>
     private const int LinkTextLengthMax = 24 * 1024;
 
@@ -32,8 +30,7 @@ public sealed partial class ConfigurationReader
         List<NodeConfiguration> nodes = [];
         for (var i = 0; i < items.Count; i++)
         {
-            if (file.ReadMap(items[i], $"nodes[{i}]", Remedy, "name", "id", "links", "votes", "fence", "watchdog", "has") is { } map)
-                nodes.Add(ReadNode(map));
+            if (file.ReadSection(items[i], $"nodes[{i}]", Remedy, NodeKeys.Node) is { } map) nodes.Add(ReadNode(map));
         }
         CheckNodesConsistent(file, nodes, self);
         return SharedFenceDevices.DisableAmbiguous([.. nodes.OrderBy(n => n.Id)]);
@@ -47,12 +44,10 @@ public sealed partial class ConfigurationReader
                 "name",
                 $"is {Printable.Quote(name)}, which the node on line {_seenNodeNames[name]} already uses. Give each node a unique name.");
         map.Require("id", "Number the nodes from 1, and never change a node's id.");
-        var id = (ushort)map.ReadNumber("id", 1, ushort.MaxValue, 0);
+        var id = (ushort)map.ReadNumber("id");
         if (id != 0 && !_seenNodeIds.TryAdd(id, map.LocationOf("id").Line))
             map.AddError("id", $"is {id}, which the node on line {_seenNodeIds[id]} already uses. Give each node a unique id.");
-        return new NodeConfiguration(
-            name, new NodeId(id), ReadLinks(map),
-            (ulong)map.ReadNumber("votes", 0, (long)VotesMax, 1))
+        return new NodeConfiguration(name, new NodeId(id), ReadLinks(map), (ulong)map.ReadNumber("votes"))
         {
             FencingLevels = ReadFencingLevels(map),
             Watchdog = ReadWatchdog(map),

@@ -10,15 +10,10 @@ namespace Membership.Configuration;
 /// <content>Parses the <c>quorum</c> section, including the witness.</content>
 public sealed partial class ConfigurationReader
 {
-    private static readonly TimeSpan DefaultWitnessTimeout = TimeSpan.FromSeconds(10);
-    private static readonly TimeSpan DefaultHeuristicsTimeout = TimeSpan.FromSeconds(5);
-
     private QuorumConfiguration ReadQuorum(YamlMapBinder file, List<NodeConfiguration> nodes)
     {
         const string Remedy = "Use a value such as quorum: { mode: majority }, or delete the line.";
-        var map = file.ReadMap(
-            "quorum", Remedy, "mode", "wait_for_all", "start_wait", "last_man_standing_window", "tie_breaker", "allow_downscale",
-            "expected_votes", "expected_votes_tracking", "witness");
+        var map = file.ReadSection("quorum", Remedy);
         if (map is null)
         {
             if (nodes.Count > 0 && file.Find("quorum") is null) WarnOfDefaultQuorum(file, nodes);
@@ -26,11 +21,9 @@ public sealed partial class ConfigurationReader
         }
 
         var errorsBefore = _errors.Errors.Count;
-        var mode = map.ReadChoice(
-            "mode", QuorumMode.Majority, ("majority", QuorumMode.Majority), ("two-node", QuorumMode.TwoNode),
-            ("last-man-standing", QuorumMode.LastManStanding));
+        var mode = map.ReadEnum<QuorumMode>("mode");
         var (tieBreaker, tieBreakerNodes) = ReadTieBreaker(map, nodes);
-        var startWait = map.ReadDuration("start_wait", TimeSpan.Zero, TimeSpan.FromHours(1), TimeSpan.Zero);
+        var startWait = map.ReadDuration("start_wait");
         var waitsForAll = map.ReadBool("wait_for_all", mode == QuorumMode.TwoNode && startWait == TimeSpan.Zero);
         if (waitsForAll && startWait > TimeSpan.Zero)
             map.AddError("start_wait", "conflicts with wait_for_all: true, which waits indefinitely. Delete one of them.");
@@ -38,16 +31,12 @@ public sealed partial class ConfigurationReader
             mode,
             waitsForAll,
             startWait,
-            map.ReadDuration(
-                "last_man_standing_window", TimeSpan.FromMilliseconds(100), TimeSpan.FromHours(1),
-                QuorumConfiguration.Default.LastManStandingWindow),
+            map.ReadDuration("last_man_standing_window"),
             tieBreaker,
             tieBreakerNodes,
-            map.ReadBool("allow_downscale", false),
-            map.Find("expected_votes") is null
-                ? null
-                : (ulong?)map.ReadNumber("expected_votes", 1, (long)(VotesMax * NodeTable.NodesMax), 1),
-            map.ReadBool("expected_votes_tracking", false),
+            map.ReadFlag("allow_downscale"),
+            map.Find("expected_votes") is null ? null : (ulong)map.ReadNumber("expected_votes", 1),
+            map.ReadFlag("expected_votes_tracking"),
             ReadWitness(map, nodes));
         if (_errors.Errors.Count > errorsBefore || nodes.All(node => node.Votes == 0)) return QuorumConfiguration.Default;
         CheckQuorum(map, quorum.CreateOptions(nodes[0].Id, nodes));
@@ -78,11 +67,7 @@ public sealed partial class ConfigurationReader
 
     private (TieBreakerKind Kind, IReadOnlyList<NodeId> Nodes) ReadTieBreaker(YamlMapBinder map, List<NodeConfiguration> nodes)
     {
-        if (map.Find("tie_breaker") is not YamlList list)
-            return (map.ReadChoice(
-                "tie_breaker", TieBreakerKind.None, ("none", TieBreakerKind.None), ("lowest", TieBreakerKind.Lowest),
-                ("highest", TieBreakerKind.Highest)),
-                []);
+        if (map.Find("tie_breaker") is not YamlList list) return (map.ReadEnum<TieBreakerKind>("tie_breaker"), []);
         List<NodeId> chosen = [];
         foreach (var (name, at, path) in map.ReadStrings("tie_breaker", "", "the name of a node", "Use a name from the nodes section."))
         {
@@ -99,16 +84,12 @@ public sealed partial class ConfigurationReader
     {
         const string Remedy = "Example: witness: { address: \"witness.example:5403\", algorithm: ffsplit, ca_file: "
             + "ca.pem, certificate_file: node.pem, key_file: node.key }.";
-        var map = quorum.ReadMap(
-            "witness", Remedy, "address", "algorithm", "votes", "ca_file", "certificate_file", "key_file", "timeout", "heuristics",
-            "heuristics_timeout", "tie_breaker", "fingerprint", "key_id");
+        var map = quorum.ReadSection("witness", Remedy);
         if (map is null) return null;
         map.Require("address", "Set it to the address that the witness listens on, such as \"192.0.2.7:5403\".");
         map.Require("algorithm", "Use ffsplit for an even number of nodes, or lms to let a single surviving node keep quorum.");
         var (host, port) = ReadWitnessAddress(map);
-        var algorithm = map.ReadChoice(
-            "algorithm", WitnessAlgorithm.FiftyFiftySplit, ("ffsplit", WitnessAlgorithm.FiftyFiftySplit),
-            ("lms", WitnessAlgorithm.LastManStanding));
+        var algorithm = map.ReadWord("algorithm") == "lms" ? WitnessAlgorithm.LastManStanding : WitnessAlgorithm.FiftyFiftySplit;
         var sum = nodes.Aggregate(0UL, (all, node) => all + node.Votes);
         var votes = algorithm == WitnessAlgorithm.LastManStanding && sum > 1 ? sum - 1 : 1;
         var (tieBreaker, tieBreakerNodes) = ReadTieBreaker(map, nodes);
@@ -117,17 +98,15 @@ public sealed partial class ConfigurationReader
             host,
             port,
             algorithm,
-            (ulong)map.ReadNumber("votes", 1, (long)(VotesMax * NodeTable.NodesMax), (long)votes),
+            (ulong)map.ReadNumber("votes", (long)votes),
             enrollment is not null ? null : new TlsFiles
             {
                 Authorities = ReadWitnessFile(map, "ca_file", "the CA certificates that sign the witness and node certificates"),
                 Certificate = ReadWitnessFile(map, "certificate_file", "this node's certificate"),
                 Key = ReadWitnessFile(map, "key_file", "the private key of this node's certificate"),
             },
-            map.ReadDuration("timeout", TimeSpan.FromMilliseconds(500), TimeSpan.FromMinutes(5), DefaultWitnessTimeout),
-            new HeuristicsOptions(
-                ReadCommandLines(map, "heuristics"),
-                map.ReadDuration("heuristics_timeout", TimeSpan.FromMilliseconds(100), TimeSpan.FromMinutes(2), DefaultHeuristicsTimeout)),
+            map.ReadDuration("timeout"),
+            new HeuristicsOptions(ReadCommandLines(map, "heuristics"), map.ReadDuration("heuristics_timeout")),
             tieBreaker,
             tieBreakerNodes)
         { Enrollment = enrollment };

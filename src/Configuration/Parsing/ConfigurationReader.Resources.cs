@@ -2,25 +2,17 @@ using System.Globalization;
 using Membership.Failover;
 using Membership.Links;
 using Membership.Quorum;
+using Membership.ResourceTypes;
 using Membership.Settings;
 
 namespace Membership.Configuration;
 
-/// <content>
-/// Parses the keys that all types in the <c>resources</c> section share. Type-specific keys are parsed in
-/// <c>ConfigurationReader.ResourceTypes.cs</c>.
-/// </content>
+/// <content>Parses the keys that all resources share. Each type has a <see cref="ResourceReader"/> for its own keys.</content>
 public sealed partial class ConfigurationReader
 {
     private const int ResourceNameLengthMax = 64;
-    private const int RestartsMax = 1000;
 
-    private static string[] ResourceKeys => field ??=
-    [
-        "name", "type", .. KeysByResourceType.SelectMany(static each => each.Words).Distinct(),
-        "prefer", "only", "with", "after", "apart_from", "failback", "restarts", "stop_timeout", "probes", "exclusive", "split",
-        "on_stop_failure", "copies", "with_copy", "with_secondary", "needs", "freeze",
-    ];
+    private readonly ResourceTypeSelector _types = new();
 
     // The line on which each resource name first appears, for reporting duplicates.
     private readonly Dictionary<string, int> _seenResourceNames = new(StringComparer.Ordinal);
@@ -40,14 +32,13 @@ public sealed partial class ConfigurationReader
         List<(string Name, YamlMapBinder Map)> named = [];   // read all names first, because a resource may refer to a later one
         for (var i = 0; i < Math.Min(items.Count, ConfigurationLimits.ResourcesMax); i++)
         {
-            if (file.ReadMap(items[i], $"resources[{i}]", Remedy, ResourceKeys) is { } map) named.Add((ReadResourceName(map), map));
+            if (file.ReadSection(items[i], $"resources[{i}]", Remedy, ResourceKeys.Common, ResourceTypeSelector.AllKeys) is { } map)
+                named.Add((ReadResourceName(map), map));
         }
         List<(ResourceSpec Spec, YamlMapBinder Map)> resources =
             [.. named.Select(each => (ReadResource(each.Name, each.Map, nodes, quorum), each.Map))];
         new ResourceConstraintValidator(resources, nodes, _errors).Check();
-        VirtualRouterResolver.Resolve(resources, (file.Find("cluster") as YamlScalar)?.Text ?? "", timing);
-        BalancerAddressResolver.Resolve(resources, CompactJson);
-        MountConflictValidator.Check(resources);
+        _types.Complete(new ResourceList(resources, (file.Find("cluster") as YamlScalar)?.Text ?? "", timing));
         ReplicationValidator.Check(resources, nodes, quorum.Mode == QuorumMode.TwoNode);
         return new CloneExpander(resources, nodes).Expand(file);
     }
@@ -70,17 +61,19 @@ public sealed partial class ConfigurationReader
 
     private ResourceSpec ReadResource(string name, YamlMapBinder map, List<NodeConfiguration> nodes, QuorumConfiguration quorum)
     {
-        var (type, settings) = ReadResourceTypeAndSettings(map, nodes);
+        var reader = _types.Select(map);
+        var (type, settings) = (reader?.Keys.Name ?? "", reader?.ReadSettings(map, nodes) ?? "{}");
         var (only, onlyAttributes) = map.Find("only") is YamlMap
             ? NodeAttributeReader.ReadOnly(_errors, map, nodes)
             : (ReadNodeNames(map, "only", nodes), null);
-        var replication = ReadReplication(map, type, nodes);
+        var replication = reader?.HasRoles(map) == true ? ReadReplication(map, nodes) : null;
         var hasCopies = map.Find("copies") is not null;
         var isClone = hasCopies && replication is null;
         var (failback, failbackAfter) = ReadFailback(map);
         var isExclusive = map.ReadBool(
             "exclusive",
-            (type is "mount" or "ocf" or "drbd" && !isClone) || (replication is not null && quorum.Mode == QuorumMode.TwoNode));
+            (ResourceDescriptor.Named(type).IsExclusiveByDefault && !isClone)
+            || (replication is not null && quorum.Mode == QuorumMode.TwoNode));
         var allowed = hasCopies ? ReadCopyNodes(map, nodes, only) : only;
         var withSecondary = ReadResourceReferences(map, "with_secondary", name).FirstOrDefault();
         var resource = new ResourceSpec(name, type, settings)
@@ -94,21 +87,20 @@ public sealed partial class ConfigurationReader
                 ? ReadResourceReferences(map, "with_copy", name)
                 : [.. ReadResourceReferences(map, "with_copy", name).Where(each => each != withSecondary), withSecondary],
             WithSecondary = withSecondary,
-            Parameters = type == "postgresql" ? PostgresParameterReader.Read(_errors, map)?.ToJsonString(CompactJson) : null,
+            Parameters = reader?.ReadParameters(map),
             Needs = NodeAttributeReader.ReadNeeds(_errors, map, nodes),
             With = ReadColocation(map, name),
             After = ReadResourceReferences(map, "after", name),
             ApartFrom = ReadResourceReferences(map, "apart_from", name),
             Failback = failback,
             FailbackAfter = failbackAfter,
-            Restarts = (int)map.ReadNumber("restarts", 0, RestartsMax, ResourceSpec.RestartsDefault),
-            StopTimeout = map.ReadDuration(
-                "stop_timeout", TimeSpan.FromMilliseconds(100), TimeSpan.FromHours(1), ResourceSpec.StopTimeoutDefault),
+            Restarts = (int)map.ReadNumber("restarts"),
+            StopTimeout = map.ReadDuration("stop_timeout"),
             Probes = [.. ReadCommandLines(map, "probes").Select(static words => string.Join(' ', words)).Distinct()],
             Exclusive = isExclusive,
-            MustNotFreeze = !map.ReadBool("freeze", true),
-            ServesBothPartitions = map.ReadChoice("split", false, ("serve-both", true)),
-            FencesOnStopFailure = map.ReadChoice("on_stop_failure", isExclusive, ("fence", true), ("block", false)),
+            MustNotFreeze = !map.ReadFlag("freeze"),
+            ServesBothPartitions = map.ReadWord("split") == "serve-both",
+            FencesOnStopFailure = map.ReadWord("on_stop_failure", isExclusive ? "fence" : "block") == "fence",
         };
         if (isClone) return resource;
         CheckSplitBrainPolicy(map, resource, quorum);
@@ -116,15 +108,12 @@ public sealed partial class ConfigurationReader
         return resource;
     }
 
-    /// <summary>Returns null for a resource without roles.</summary>
-    private ReplicationSpec? ReadReplication(YamlMapBinder map, string type, List<NodeConfiguration> nodes)
+    private ReplicationSpec ReadReplication(YamlMapBinder map, List<NodeConfiguration> nodes)
     {
-        if (!ResourceType.Named(type).KeepsInSyncSet && (type != "ocf" || map.Find("roles") is not YamlScalar { Text: "true" }))
-            return null;
         map.Require("copies", "List the nodes that have a copy of the data, such as copies: [n1, n2].");
         return new ReplicationSpec
         {
-            MinInSync = (int)map.ReadNumber("min_in_sync", 1, 2, 1),
+            MinInSync = map.Declares("min_in_sync") ? (int)map.ReadNumber("min_in_sync") : 1,
             Async = map.Find("async") is YamlList { Items.Count: 0 } ? [] : [.. ReadNodeNames(map, "async", nodes).Order()],
         };
     }

@@ -5,9 +5,6 @@ namespace Membership.Configuration;
 // Parses the telemetry section.
 public sealed partial class ConfigurationReader
 {
-    /// <summary>The maximum number of process groups that get their own metrics. Each one adds a time series.</summary>
-    public const int MaxMonitoredGroups = 64;
-
     /// <summary>The standard OTLP port for HTTP. The standard port for gRPC is 4317.</summary>
     private const int HttpCollectorPort = 4318;
 
@@ -15,15 +12,13 @@ public sealed partial class ConfigurationReader
     {
         const string Remedy = "Use a value such as telemetry: { otlp: \"http://127.0.0.1:4317\" }, or delete the line.";
         var fallback = TelemetryConfiguration.Default;
-        if (file.ReadMap("telemetry", Remedy, "otlp", "protocol", "interval", "traces", "groups") is not { } map) return fallback;
+        if (file.ReadSection("telemetry", Remedy) is not { } map) return fallback;
         var collector = ReadOtlpCollectorUri(map);
         return new TelemetryConfiguration(
             collector,
-            map.ReadChoice(
-                "protocol", collector?.Port == HttpCollectorPort ? OtlpProtocol.Http : fallback.Protocol, ("grpc", OtlpProtocol.Grpc),
-                ("http", OtlpProtocol.Http)),
-            map.ReadDuration("interval", TimeSpan.FromSeconds(1), TimeSpan.FromHours(1), fallback.Interval),
-            map.ReadBool("traces", fallback.Traces),
+            map.ReadEnum<OtlpProtocol>("protocol", collector?.Port == HttpCollectorPort ? OtlpProtocol.Http : fallback.Protocol),
+            map.ReadDuration("interval"),
+            map.ReadFlag("traces"),
             ReadMonitoredGroups(map));
     }
 
@@ -59,10 +54,11 @@ public sealed partial class ConfigurationReader
                 _errors.Add(at, path, $"is {Printable.Quote(name)}, which is already in the list. Delete the duplicate.");
             else names.Add(name);
         }
-        if (names.Count > MaxMonitoredGroups)
+        if (names.Count > ApiKeys.MonitoredGroupsMax)
             map.AddError(
                 "groups",
-                $"has {names.Count} names, above the maximum of {MaxMonitoredGroups}. List only the groups that you need to monitor.");
+                $"has {names.Count} names, above the maximum of {ApiKeys.MonitoredGroupsMax}. "
+                + "List only the groups that you need to monitor.");
         return names;
     }
 }

@@ -18,7 +18,7 @@ public sealed record ConfigurationResult(
 
 /// <summary>Parses and validates a configuration file into a <see cref="ClusterConfiguration"/>. Reports all errors in one pass.</summary>
 /// <remarks>
-/// docs/operating/configuration.md gives each option's default, unit and range, and the effects of setting it too low or too high.
+/// The keys, with their ranges and defaults, come from <see cref="ConfigurationKeys"/>. This class adds the rules between them.
 /// </remarks>
 public sealed partial class ConfigurationReader
 {
@@ -31,15 +31,6 @@ public sealed partial class ConfigurationReader
     /// would have to drop frames.
     /// </remarks>
     private const int FrameBytesMin = 512;
-
-    /// <summary>The upper limit for <c>datagram_max</c>: the number of bytes that the link layer accepts in one batch.</summary>
-    private const int DatagramBytesLimit = 65000;
-
-    private static readonly string[] TopLevelKeys =
-        [
-            "cluster", "key_file", "timing", "link_policy", "link_priorities", "link_rates", "datagram_max", "ring", "quorum", "nodes",
-            "dscp", "fencing", "api", "telemetry", "resources",
-        ];
 
     private readonly ConfigurationErrorList _errors;
     private readonly IReadOnlyDictionary<string, FenceAgentQueryResult>? _fenceAgentResults;
@@ -72,7 +63,9 @@ public sealed partial class ConfigurationReader
         string file, ReadOnlySpan<byte> bytes, string? self, IReadOnlyDictionary<string, FenceAgentQueryResult>? agents = null)
     {
         var errors = new ConfigurationErrorList(file);
-        var result = Read(file, YamlMapBinder.FromFile(bytes, errors, "cluster: web", TopLevelKeys), errors, self, agents);
+        var map = YamlMapBinder.FromFile(bytes, errors, "cluster: web", [.. ConfigurationKeys.Root.Keys.Select(static key => key.Name)]);
+        map?.Sections.Add(ConfigurationKeys.Root);
+        var result = SecretRedactor.RedactMessages(Read(file, map, errors, self, agents), bytes);
         return result.Configuration is { } valid ? result with { Configuration = valid with { FileContent = bytes.ToArray() } } : result;
     }
 
@@ -80,7 +73,7 @@ public sealed partial class ConfigurationReader
     public static ConfigurationResult Read(string file, YamlMap content)
     {
         var errors = new ConfigurationErrorList(file);
-        return Read(file, new YamlMapBinder(content, "", errors, TopLevelKeys), errors, null, null);
+        return Read(file, new YamlMapBinder(content, "", errors, ConfigurationKeys.Root), errors, null, null);
     }
 
     private static ConfigurationResult Read(
@@ -107,12 +100,10 @@ public sealed partial class ConfigurationReader
             ClusterName = ReadName(file, "cluster", "Give the cluster a name, such as cluster: web."),
             KeyFile = ReadKeyFile(file),
             Timing = timing,
-            LinkPolicy = file.ReadChoice(
-                "link_policy", LinkPolicy.Passive, ("passive", LinkPolicy.Passive), ("active", LinkPolicy.Active),
-                ("round-robin", LinkPolicy.RoundRobin)),
+            LinkPolicy = file.ReadEnum<LinkPolicy>("link_policy"),
             LinkPriorities = ReadLinkPriorities(file, linkCount),
-            DatagramBytesMax = (int)file.ReadSize("datagram_max", 1232, DatagramBytesLimit, 8952),
-            Dscp = (int)file.ReadNumber("dscp", 0, 63, ClusterConfiguration.DscpDefault),
+            DatagramBytesMax = (int)file.ReadSize("datagram_max"),
+            Dscp = (int)file.ReadNumber("dscp"),
             Ring = ReadRing(file),
             Quorum = quorum,
             Nodes = nodes,
@@ -126,7 +117,7 @@ public sealed partial class ConfigurationReader
         return configuration with { LinkRates = LinkRateReader.Read(file, configuration, _errors) };
     }
 
-    internal static string ReadName(YamlMapBinder map, string key, string remedy)
+    public static string ReadName(YamlMapBinder map, string key, string remedy)
     {
         map.Require(key, remedy);
         if (map.ReadString(key, NameSyntax, remedy) is not { } text) return "";
@@ -134,9 +125,9 @@ public sealed partial class ConfigurationReader
         return text;
     }
 
-    internal const string NameSyntax = "1 to 63 letters, digits, dots, dashes or underscores, starting with a letter or digit";
+    public const string NameSyntax = "1 to 63 letters, digits, dots, dashes or underscores, starting with a letter or digit";
 
-    internal static bool IsValidName(string text) =>
+    public static bool IsValidName(string text) =>
         text.Length is >= 1 and <= 63 && char.IsAsciiLetterOrDigit(text[0])
         && text.All(c => char.IsAsciiLetterOrDigit(c) || c is '.' or '-' or '_');
 
@@ -151,16 +142,15 @@ public sealed partial class ConfigurationReader
     private TimingConfiguration ReadTiming(YamlMapBinder file)
     {
         if (file.Find("timing") is not YamlMap)
-            return file.ReadChoice(
-                "timing", TimingConfiguration.Lan, ("fast", TimingConfiguration.Fast), ("lan", TimingConfiguration.Lan),
-                ("wan", TimingConfiguration.Wan));
-        var map = file.ReadMap("timing", "", "token", "consensus", "link_down", "grace")!;   // not null: timing is a map
+        {
+            var profile = file.ReadWord("timing");
+            return TimingConfiguration.Profiles.First(each => each.Profile == profile);
+        }
+
+        var map = file.ReadSection("timing", "")!;   // not null: timing is a map
         var errorsBefore = _errors.Errors.Count;
-        var token = map.ReadDuration(
-            "token", TimeSpan.FromMilliseconds(ConfigurationLimits.TokenTimeoutMinMs),
-            TimeSpan.FromMilliseconds(ConfigurationLimits.TokenTimeoutMaxMs), TimingConfiguration.Lan.TokenTimeout);
-        var consensus = map.ReadDuration("consensus", TimeSpan.FromMilliseconds(60), TimeSpan.FromSeconds(120), token * 1.2);
-        var linkDown = map.ReadDuration("link_down", TimeSpan.FromMilliseconds(30), TimeSpan.FromSeconds(45), token * 0.6);
+        var token = map.ReadDuration("token");
+        var (consensus, linkDown) = (map.ReadDuration("consensus", token * 1.2), map.ReadDuration("link_down", token * 0.6));
         if (_errors.Errors.Count > errorsBefore) return TimingConfiguration.Lan;
         if (consensus < token * 1.2)
             map.AddError(
@@ -173,8 +163,7 @@ public sealed partial class ConfigurationReader
                 $"is {Units.Format(linkDown)}, above 0.75 x token ({Units.Format(token * 0.75)}). "
                 + $"Lower it, or delete the line (default 0.6 x token).");
         var timing = new TimingConfiguration(TimingConfiguration.CustomProfileName, token, consensus, linkDown);
-        var grace = TimeSpan.FromMilliseconds(   // the keeper counts whole milliseconds
-            (long)map.ReadDuration("grace", TimeSpan.Zero, TimeSpan.FromHours(1), timing.DefaultGrace).TotalMilliseconds);
+        var grace = TimeSpan.FromMilliseconds(map.ReadMilliseconds("grace", timing.DefaultGrace));   // the keeper counts milliseconds
         return grace == timing.DefaultGrace ? timing : timing with { CustomGrace = grace };
     }
 
@@ -191,23 +180,13 @@ public sealed partial class ConfigurationReader
 
     private RingConfiguration ReadRing(YamlMapBinder file)
     {
-        var fallback = new Totem.TotemOptions { Nodes = new NodeTable([new NodeId(1)]), Self = new NodeId(1) };
-        var defaults = new RingConfiguration(
-            fallback.MessageBytesMax, fallback.SendQueueBytesMax, fallback.FlowControlWindowBytes, fallback.BytesPerTokenVisitMax,
-            fallback.PostTokenBytes, fallback.FramesInFlightMax);
-        if (file.ReadMap(
-            "ring", "Use a value such as ring: { post_token: 64KiB }, or delete the line.", "message_max", "queue", "window", "visit",
-            "post_token", "window_frames") is not { } map)
-            return defaults;
+        var map = file.ReadSection("ring", "Use a value such as ring: { post_token: 64KiB }, or delete the line.")
+            ?? new YamlMapBinder(new YamlMap([], 0, 0), "ring", _errors, RingKeys.Ring);
         var errorsBefore = _errors.Errors.Count;
         var ring = new RingConfiguration(
-            (int)map.ReadSize("message_max", 1024, 16 << 20, defaults.MessageBytesMax),
-            (int)map.ReadSize("queue", 64 << 10, 256 << 20, defaults.QueueBytesMax),
-            (int)map.ReadSize("window", 16 << 10, 16 << 20, defaults.WindowBytes),
-            (int)map.ReadSize("visit", 8 << 10, 16 << 20, defaults.VisitBytes),
-            (int)map.ReadSize("post_token", 0, 16 << 20, defaults.PostTokenBytes),
-            (int)map.ReadNumber("window_frames", 1024, 1 << 20, defaults.WindowFrames));
-        if (_errors.Errors.Count > errorsBefore) return defaults;
+            (int)map.ReadSize("message_max"), (int)map.ReadSize("queue"), (int)map.ReadSize("window"), (int)map.ReadSize("visit"),
+            (int)map.ReadSize("post_token"), (int)map.ReadNumber("window_frames"));
+        if (_errors.Errors.Count > errorsBefore) return ring;
         if (ring.VisitBytes > ring.WindowBytes)
             map.AddError(
                 "visit",
@@ -235,7 +214,7 @@ public sealed partial class ConfigurationReader
     private ApiConfiguration ReadApi(YamlMapBinder file)
     {
         const string Remedy = "Use a value such as api: { socket: /run/membership/api.sock }, or delete the line.";
-        if (file.ReadMap("api", Remedy, "socket", "tcp", "tls", "allow_tls12", "roles", "page", "page_shows", "page_hosts") is not { } map)
+        if (file.ReadSection("api", Remedy) is not { } map)
             return new ApiConfiguration(null, null, null) { Tls = ReadTls(null), Roles = [] };
         var (socket, tcp) = (ReadSocket(map), ReadTcp(map));
         var page = map.ReadString("page", "an address and port", "Example: 127.0.0.1:7800.");
@@ -247,15 +226,12 @@ public sealed partial class ConfigurationReader
                 "page",
                 $"is {at}, which is not a loopback address: anyone who can reach it can read metrics and health. "
                 + $"Use 127.0.0.1:{at.Port}, or restrict access to a management network.");
-        var shows = map.ReadChoice(
-            "page_shows", PageDetailLevel.Nothing, ("nothing", PageDetailLevel.Nothing), ("names", PageDetailLevel.Names),
-            ("reasons", PageDetailLevel.Reasons));
         return new ApiConfiguration(socket, tcp, at)
         {
-            PageDetailLevel = shows,
+            PageDetailLevel = map.ReadEnum<PageDetailLevel>("page_shows"),
             PageHostNames = ReadPageHosts(map),
             Tls = ReadTls(map),
-            AllowsTls12 = map.ReadBool("allow_tls12", false),
+            AllowsTls12 = map.ReadFlag("allow_tls12"),
             Roles = ReadRoles(map, tcp is not null),
         };
     }

@@ -1,4 +1,6 @@
 using System.Text.RegularExpressions;
+using Membership.Failover;
+using Membership.ResourceTypes;
 
 namespace Membership.Configuration;
 
@@ -11,13 +13,19 @@ internal static partial class ShortTimingCheck
     {
         var linkDown = configuration.Timing.LinkDownTimeout;
         if (linkDown >= LinkDownTimeoutMin) return;
-        if (configuration.Resources.FirstOrDefault(static each => NamesCorosyncClient().IsMatch(each.Settings)) is not { } client) return;
+        if (configuration.Resources.FirstOrDefault(UsesCorosyncClient) is not { } client) return;
         file.AddWarning(
             "timing",
             $"drops a node after {Units.Format(linkDown)} of silence. {Printable.Escape(client.ConfiguredName)} uses dlm or Pacemaker, "
             + "which get no grace and have that node fenced at once. Use timing: wan.");
     }
 
-    [GeneratedRegex("""["/:](gfs2|ocfs2|controld|dlm|dlm_controld|pacemaker|pacemakerd)(\.service)?" """, RegexOptions.IgnorePatternWhitespace)]
-    private static partial Regex NamesCorosyncClient();
+    private static bool UsesCorosyncClient(ResourceSpec spec) => new[]
+    {
+        spec.FindSettings<MountSettings>()?.Fstype, spec.FindSettings<SystemdSettings>()?.Unit, spec.FindSettings<ScriptSettings>()?.Script,
+        spec.FindSettings<ProcessSettings>()?.Command.ElementAtOrDefault(0), spec.FindSettings<OcfSettings>()?.Agent,
+    }.Concat(spec.FindSettings<OcfSettings>()?.Parameters?.Values ?? []).OfType<string>().Any(CorosyncClientName().IsMatch);
+
+    [GeneratedRegex(@"(^|[/:])(gfs2|ocfs2|controld|dlm|dlm_controld|pacemaker|pacemakerd)(\.service)?\z")]
+    private static partial Regex CorosyncClientName();
 }

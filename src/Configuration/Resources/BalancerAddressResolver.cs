@@ -1,8 +1,6 @@
 using System.Net;
-using System.Text.Json;
-using System.Text.Json.Nodes;
 using Membership.Failover;
-using Membership.KeeperContract;
+using Membership.ResourceTypes;
 
 namespace Membership.Configuration;
 
@@ -13,20 +11,17 @@ internal static class BalancerAddressResolver
     private const int ServersInClusterMax = 1024;
 
     /// <summary>Replaces the balancers in the list.</summary>
-    public static void Resolve(List<(ResourceSpec Spec, YamlMapBinder Map)> resources, JsonSerializerOptions format)
+    public static void Resolve(List<(ResourceSpec Spec, YamlMapBinder Map)> resources)
     {
         Dictionary<(string Address, string Protocol, int Port), string> owners = [];
         var serverCount = 0;
         for (var i = 0; i < resources.Count; i++)
         {
             var (spec, map) = resources[i];
-            if (spec is not { Type: BalancerSettings.TypeName, With: { } with }) continue;
+            if (spec.With is not { } with || spec.FindSettings<BalancerSettings>() is not { } settings) continue;
             if (FindAddress(resources.Find(each => each.Spec.Name == with).Spec, map) is not { } address) continue;
-            var json = JsonNode.Parse(spec.Settings)!.AsObject();   // the reader has written an object
-            json.Insert(0, "address", address.ToString());
-            resources[i] = (spec with { Settings = json.ToJsonString(format) }, map);
-
-            var settings = BalancerSettings.Parse(resources[i].Spec.Settings);
+            settings = settings with { Address = address.ToString() };
+            resources[i] = (spec with { Settings = SettingsJson.Write(settings) }, map);
             CheckServers(settings, address, map);
             foreach (var service in settings.Ports.Select(port => (settings.Address, settings.Protocol, Port: port)))
             {
@@ -42,14 +37,14 @@ internal static class BalancerAddressResolver
 
     private static IPAddress? FindAddress(ResourceSpec leader, YamlMapBinder map)
     {
-        if (leader.Type != "ip")
+        if (leader.FindSettings<IpSettings>() is not { } virtualIp)
         {
             map.AddError("with", $"is {leader.Name}, but must be a resource of type ip. Name the virtual IP whose address is balanced.");
             return null;
         }
 
         // An invalid address has already been reported for the virtual IP.
-        if (!IPAddress.TryParse(((string?)JsonNode.Parse(leader.Settings)?["address"])?.Split('/')[0], out var address)) return null;
+        if (!IPAddress.TryParse(virtualIp.Address.Split('/')[0], out var address)) return null;
         if (address.IsIPv6LinkLocal) map.AddError("with", $"is {leader.Name}, whose address is link-local. Balance a routable address.");
         return address;
     }

@@ -1,21 +1,16 @@
 using System.Globalization;
-using System.Text.Json.Nodes;
+using Membership.ResourceTypes;
 
 namespace Membership.Configuration;
 
-/// <summary>Parses the <c>health</c> key of a resource into the JSON that the keeper reads.</summary>
+/// <summary>Parses the <c>health</c> key of a resource into its settings.</summary>
 /// <remarks>No error quotes a URL, because it may contain credentials that are too malformed to be recognized and hidden.</remarks>
-internal sealed class HealthSettingsReader(ConfigurationErrorList errors)
+internal static class HealthSettingsReader
 {
     private const string Remedy = "Example: health: { http: \"http://127.0.0.1/\" }.";
-    private const int CountMax = 100;
-    private const int DefaultFall = 3;
     private const int UrlLengthMax = 2000;
 
-    private static readonly TimeSpan DefaultEvery = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan DefaultKillAfter = TimeSpan.FromSeconds(5);
-    private static readonly TimeSpan DurationMin = TimeSpan.FromMilliseconds(100);
-    private static readonly TimeSpan DurationMax = TimeSpan.FromHours(1);
 
     public static readonly string[] Kinds = ["http", "https", "tcp", "command"];
 
@@ -25,13 +20,10 @@ internal sealed class HealthSettingsReader(ConfigurationErrorList errors)
         ("user", ["command"]), ("group", ["command"]),
     ];
 
-    private static readonly string[] Keys =
-        [.. Kinds, "every", "timeout", "fall", "rise", "kill_after", .. KindsByKey.Select(static each => each.Key)];
-
     /// <summary>Returns the settings of the resource's health check. Returns null if it has none, or after reporting an error.</summary>
     /// <param name="resource">The map of the resource.</param>
     /// <param name="startTimeout">The time within which the check must pass.</param>
-    public JsonObject? Read(YamlMapBinder resource, TimeSpan startTimeout)
+    public static HealthSettings? Read(YamlMapBinder resource, TimeSpan startTimeout)
     {
         if (Bind(resource) is not { } map) return null;
         if (Kinds.Where(key => map.Find(key) is not null).ToList() is not [var kind])
@@ -40,28 +32,14 @@ internal sealed class HealthSettingsReader(ConfigurationErrorList errors)
             return null;
         }
 
-        var settings = new JsonObject();
-        if (kind == "command") ReadCommandCheck(map, settings);
-        else if (kind == "tcp") ReadTcpCheck(map, settings);
-        else kind = ReadHttpCheck(map, kind, settings);
+        var settings = kind == "command" ? ReadCommandCheck(map) : kind == "tcp" ? ReadTcpCheck(map) : ReadHttpCheck(map, kind);
+        if (settings.Https is not null) kind = "https";
         foreach (var (key, kinds) in KindsByKey.Where(each => !each.Kinds.Contains(kind) && map.Find(each.Key) is not null))
             map.AddError(key, $"is valid only with {YamlMapBinder.JoinWithOr(kinds)}, not with {kind}. Delete it.");
-        ReadSchedule(map, startTimeout, settings);
-        ReadKillAfter(map, resource, settings);
-        return settings;
+        return AddSchedule(map, startTimeout, settings) with { KillAfterMs = ReadKillAfter(map, resource) };
     }
 
-    /// <summary>Returns the health check that <c>check_command</c> stands for, in which a single failure fails the resource.</summary>
-    public static JsonObject FromCheckCommand(JsonArray command, TimeSpan every, TimeSpan timeout) => new()
-    {
-        ["command"] = command,
-        ["every_ms"] = (long)every.TotalMilliseconds,
-        ["timeout_ms"] = (long)timeout.TotalMilliseconds,
-        ["fall"] = 1,
-        ["rise"] = 1,
-    };
-
-    private YamlMapBinder? Bind(YamlMapBinder resource)
+    private static YamlMapBinder? Bind(YamlMapBinder resource)
     {
         if (resource.Find("health") is not { } node) return null;
         if (node is not YamlMap map)
@@ -72,51 +50,48 @@ internal sealed class HealthSettingsReader(ConfigurationErrorList errors)
 
         // Between braces, a comma splits an unquoted URL, and the rest of the URL becomes a key without a value.
         var isFragment = map.Entries.ToLookup(static entry =>
-            !Keys.Contains(entry.Key.Text) && entry.Value is YamlScalar { Text: "", IsQuoted: false });
+            HealthKeys.Resource.Find(entry.Key.Text) is null && entry.Value is YamlScalar { Text: "", IsQuoted: false });
         foreach (var (key, _) in isFragment[true])
-            errors.Add(key, resource.PathOf("health"), $"has an entry without a value. Put URLs in double quotes. {Remedy}");
-        return new YamlMapBinder(map with { Entries = [.. isFragment[false]] }, resource.PathOf("health"), errors, Keys);
+            resource.Errors.Add(key, resource.PathOf("health"), $"has an entry without a value. Put URLs in double quotes. {Remedy}");
+        return new YamlMapBinder(
+            map with { Entries = [.. isFragment[false]] }, resource.PathOf("health"), resource.Errors, HealthKeys.Resource);
     }
 
-    public void ReadCommandCheck(YamlMapBinder map, JsonObject settings)
-    {
-        settings["command"] = SharedResourceKeys.ReadCommand(errors, map, "command", "[/usr/bin/pg_isready, -q]");
-        AccountSettingsReader.Read(map, settings);
-    }
+    public static HealthSettings ReadCommandCheck(YamlMapBinder map) => new(
+        Command: SharedResourceKeys.ReadCommand(map, "command", "[/usr/bin/pg_isready, -q]"),
+        User: SharedResourceKeys.ReadAccount(map, "user"), Group: SharedResourceKeys.ReadAccount(map, "group"));
 
-    private static void ReadTcpCheck(YamlMapBinder map, JsonObject settings)
+    private static HealthSettings ReadTcpCheck(YamlMapBinder map)
     {
         const string Example = "Examples: tcp: \"127.0.0.1:5432\" or tcp: \"[::1]:5432\".";
-        if (map.ReadString("tcp", "HOST:PORT", Example) is not { } text) return;
+        if (map.ReadString("tcp", "HOST:PORT", Example) is not { } text) return new();
         if (!text.All(IsUrlCharacter) || text.AsSpan().ContainsAny("/@?#") || !Uri.TryCreate($"tcp://{text}", UriKind.Absolute, out var url)
             || url is not { Port: > 0, Host.Length: > 0 })
             map.AddError("tcp", $"must be HOST:PORT, with a port from 1 to 65535. {Example}");
-        settings["tcp"] = text;
+        return new HealthSettings(Tcp: text);
     }
 
-    /// <summary>Returns the kind of the check. The key <c>http</c> also takes an https URL, but not the other way round.</summary>
-    private string ReadHttpCheck(YamlMapBinder map, string key, JsonObject settings)
+    /// <summary>The key <c>http</c> also takes an https URL, but not the other way round.</summary>
+    private static HealthSettings ReadHttpCheck(YamlMapBinder map, string key)
     {
         var example = $"Example: {key}: \"{key}://127.0.0.1/health\".";
-        if (map.ReadString(key, "a URL", example) is not { } url) return key;
+        if (map.ReadString(key, "a URL", example) is not { } url) return new();
         var scheme = url.StartsWith("https://", StringComparison.OrdinalIgnoreCase) ? "https" : key;
         if (FindUrlError(url, scheme) is { } error) map.AddError(key, $"{error}. {example}");
-        settings[scheme] = url;
-        ReadHttpOptions(map, scheme, settings);
-        return scheme;
+        return ReadHttpOptions(map, scheme, url);
     }
 
-    public void ReadHttpOptions(YamlMapBinder map, string scheme, JsonObject settings)
+    /// <param name="target">The URL, or the path for a balancer's server.</param>
+    public static HealthSettings ReadHttpOptions(YamlMapBinder map, string scheme, string target)
     {
-        if (map.Find("status") is not null) settings["status"] = ReadStatusCodes(map);
-        if (map.ReadString("host", "a host name", "Example: host: www.example.com.") is { } host)
-        {
-            if (!host.All(IsUrlCharacter) || Uri.CheckHostName(host) != UriHostNameType.Dns)
-                map.AddError("host", "must be a host name without a port. Example: host: www.example.com.");
-            settings["host"] = host;
-        }
-
-        if (scheme == "https") ReadVerification(map, settings);
+        var status = map.Find("status") is null ? null : ReadStatusCodes(map);
+        var host = map.ReadString("host", "a host name", "Example: host: www.example.com.");
+        if (host is not null && (!host.All(IsUrlCharacter) || Uri.CheckHostName(host) != UriHostNameType.Dns))
+            map.AddError("host", "must be a host name without a port. Example: host: www.example.com.");
+        if (scheme != "https") return new HealthSettings(Http: target, Status: status, Host: host);
+        var verifies = map.ReadFlag("verify");
+        return new HealthSettings(
+            Https: target, Status: status, Host: host, ConfiguredVerify: verifies ? null : false, CaFile: ReadCaFile(map, verifies));
     }
 
     private static string? FindUrlError(string text, string scheme)
@@ -134,7 +109,7 @@ internal sealed class HealthSettingsReader(ConfigurationErrorList errors)
 
     public static bool IsUrlCharacter(char character) => character is > ' ' and <= '~' and not ('"' or '\\');
 
-    private JsonArray ReadStatusCodes(YamlMapBinder map)
+    private static List<string> ReadStatusCodes(YamlMapBinder map)
     {
         const string Form = "an HTTP status code from 200 to 599, or a class such as 2xx";
         const string Example = "Examples: status: 200 or status: [2xx, 401].";
@@ -142,47 +117,46 @@ internal sealed class HealthSettingsReader(ConfigurationErrorList errors)
         foreach (var (text, at, path) in map.ReadStringOrStrings("status", Form, Example))
         {
             if (text is [>= '2' and <= '5', >= '0' and <= '9', >= '0' and <= '9'] or [>= '2' and <= '5', 'x', 'x']) codes.Add(text);
-            else errors.Add(at, path, () => $"is {Printable.Quote(text)}, but must be {Form}. {Example}");
+            else map.Errors.Add(at, path, () => $"is {Printable.Quote(text)}, but must be {Form}. {Example}");
         }
 
         if (map.Find("status") is YamlList { Items.Count: 0 })
             map.AddError("status", "is an empty list. List status codes, or delete the line to accept 2xx.");
-        return new JsonArray([.. codes.Select(static code => JsonValue.Create(code))]);
+        return [.. codes];
     }
 
-    private static void ReadVerification(YamlMapBinder map, JsonObject settings)
+    private static string? ReadCaFile(YamlMapBinder map, bool verifies)
     {
         const string Example = "Example: ca_file: /etc/ssl/web-ca.pem.";
-        var verifies = map.ReadBool("verify", true);
-        if (!verifies) settings["verify"] = false;
-        if (map.ReadString("ca_file", "an absolute path", Example) is not { } file) return;
+        if (map.ReadString("ca_file", "an absolute path", Example) is not { } file) return null;
         if (!Path.IsPathRooted(file) || file.Any(char.IsControl))
             map.AddError("ca_file", $"is {Printable.Quote(file)}, but must be an absolute path. {Example}");
         else if (!verifies) map.AddError("ca_file", "has no effect with verify: false. Delete one of them.");
-        settings["ca_file"] = file;
+        return file;
     }
 
-    public static void ReadSchedule(YamlMapBinder map, TimeSpan startTimeout, JsonObject settings)
+    public static HealthSettings AddSchedule(YamlMapBinder map, TimeSpan startTimeout, HealthSettings settings)
     {
-        var every = map.ReadDuration("every", DurationMin, DurationMax, DefaultEvery);
-        var rise = map.ReadNumber("rise", 1, CountMax, 1);
-        settings["every_ms"] = (long)every.TotalMilliseconds;
-        settings["timeout_ms"] = (long)map.ReadDuration("timeout", DurationMin, DurationMax, every).TotalMilliseconds;
-        settings["fall"] = map.ReadNumber("fall", 1, CountMax, DefaultFall);
-        settings["rise"] = rise;
+        var (every, rise) = (map.ReadDuration("every"), (int)map.ReadNumber("rise"));
         if (every * (rise - 1) >= startTimeout)
             map.AddError(
                 "rise",
                 string.Create(CultureInfo.InvariantCulture, $"is {rise}, which takes {Units.Format(every * (rise - 1))}, ")
                 + $"so no start can complete within start_timeout ({Units.Format(startTimeout)}). Lower it, or raise start_timeout.");
+        return settings with
+        {
+            ConfiguredEveryMs = (int)every.TotalMilliseconds,
+            ConfiguredTimeoutMs = map.ReadMilliseconds("timeout", every),
+            ConfiguredFall = (int)map.ReadNumber("fall"),
+            ConfiguredRise = rise,
+        };
     }
 
-    private static void ReadKillAfter(YamlMapBinder map, YamlMapBinder resource, JsonObject settings)
+    private static int? ReadKillAfter(YamlMapBinder map, YamlMapBinder resource)
     {
         // An exclusive resource, a mount or an agent usually holds data, and an explicit stop_timeout is the operator's own estimate.
         var keepsStopTimeout = resource.Find("stop_timeout") is not null || resource.Find("exclusive") is YamlScalar { Text: "true" }
-            || resource.Find("type") is YamlScalar { Text: "mount" or "ocf" };
-        if (map.Find("kill_after") is not null || !keepsStopTimeout)
-            settings["kill_after_ms"] = (long)map.ReadDuration("kill_after", DurationMin, DurationMax, DefaultKillAfter).TotalMilliseconds;
+            || ResourceDescriptor.Named(resource.ReadWord("type")).IsExclusiveByDefault;
+        return map.Find("kill_after") is null && keepsStopTimeout ? null : map.ReadMilliseconds("kill_after", DefaultKillAfter);
     }
 }

@@ -1,5 +1,5 @@
-using System.Text.Json.Nodes;
 using Membership.Failover;
+using Membership.ResourceTypes;
 
 namespace Membership.Configuration;
 
@@ -11,10 +11,9 @@ internal static class MountConflictValidator
     public static void Check(IReadOnlyList<(ResourceSpec Spec, YamlMapBinder Map)> resources)
     {
         List<(ResourceSpec Spec, string Device)> seen = [];
-        foreach (var (spec, map) in resources.Where(static each => each.Spec.Type == "mount"))
+        foreach (var (spec, map) in resources)
         {
-            if (JsonNode.Parse(spec.Settings) is not JsonObject settings || MountSettingsReader.GetBlockDevice(settings) is not { } device)
-                continue;
+            if (spec.FindSettings<MountSettings>() is not { Kind: MountKind.BlockDevice, Device: var device }) continue;
             if (seen.Find(other => other.Device == device && (NamesOneDisk(device) || !HaveNoCommonNode(spec, other.Spec))).Spec
                 is { } first)
                 map.AddError(

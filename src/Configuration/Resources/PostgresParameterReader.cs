@@ -1,5 +1,3 @@
-using System.Text.Json.Nodes;
-
 namespace Membership.Configuration;
 
 /// <summary>Parses the key <c>parameters</c> of <c>type: postgresql</c>. Each keeper has PostgreSQL check the values.</summary>
@@ -17,22 +15,22 @@ internal static class PostgresParameterReader
     ];
 
     /// <summary>Returns the values by their lower-case names, in the order of those, or null if there are none.</summary>
-    public static JsonObject? Read(ConfigurationErrorList errors, YamlMapBinder map)
+    public static SortedDictionary<string, string>? Read(YamlMapBinder map)
     {
         var entries = map.ReadEntries("parameters", Remedy);
         if (entries.Count > CountMax)
             map.AddError("parameters", $"has {entries.Count} entries, above the maximum of {CountMax}. Move some to postgresql.conf.");
-        SortedDictionary<string, JsonNode?> values = new(StringComparer.Ordinal);
+        SortedDictionary<string, string> values = new(StringComparer.Ordinal);
         foreach (var (key, node) in entries.Take(CountMax))
         {
             var (name, path) = (key.Text.ToLowerInvariant(), $"{map.PathOf("parameters")}.{Printable.Escape(key.Text)}");
-            if (FindObjection(name) is { } objection) errors.Add(key, path, objection);
+            if (FindObjection(name) is { } objection) map.Errors.Add(key, path, objection);
             else if (node is not YamlScalar { Text: { Length: <= ValueLengthMax } value } || value.Any(char.IsControl))
-                errors.Add(node, path, $"must be one line of at most {ValueLengthMax} characters. {Remedy}");
-            else if (!values.TryAdd(name, value)) errors.Add(key, path, "is listed twice. Delete one of the lines.");
+                map.Errors.Add(node, path, $"must be one line of at most {ValueLengthMax} characters. {Remedy}");
+            else if (!values.TryAdd(name, value)) map.Errors.Add(key, path, "is listed twice. Delete one of the lines.");
         }
 
-        return values.Count == 0 ? null : new JsonObject(values);
+        return values.Count == 0 ? null : values;
     }
 
     private static string? FindObjection(string name) => name switch

@@ -7,32 +7,32 @@ namespace Membership.Configuration;
 /// <summary>Parses the <c>vrrp</c> and <c>carp</c> maps of a virtual IP. <see cref="VirtualRouterResolver"/> adds the addresses.</summary>
 internal static class RouterSettingsReader
 {
-    private const int DefaultPriority = 100, OwnerPriority = 255, CarpIntervalMinMs = 100;
+    private const int CarpIntervalMinMs = 100;
 
     /// <summary>Returns null if the resource has no router of its own.</summary>
     public static VirtualRouterSpec? Read(YamlMapBinder resource, AddressFamily family)
     {
         if (resource.Find("vrrp") is not null && resource.Find("carp") is not null)
             resource.AddError("carp", "conflicts with vrrp: an address is advertised in one protocol. Delete one of them.");
-        if (ReadMap(resource, "vrrp", "version", "priority", "interval", "checksum") is { } vrrp) return ReadVrrp(vrrp, family);
-        return ReadMap(resource, "carp", "base", "skew") is { } carp ? ReadCarp(carp, family) : null;
+        if (ReadMap(resource, "vrrp") is { } vrrp) return ReadVrrp(vrrp, family);
+        return ReadMap(resource, "carp") is { } carp ? ReadCarp(carp, family) : null;
     }
 
-    private static YamlMapBinder? ReadMap(YamlMapBinder resource, string key, params string[] keys) => resource.Find(key) is YamlScalar
-        ? null
-        : resource.ReadMap(key, $"Example: {key}: {{ id: 51 }}.", ["id", .. keys, "secret_file", "peers", "preempt"]);
+    private static YamlMapBinder? ReadMap(YamlMapBinder resource, string key) =>
+        resource.Find(key) is YamlScalar ? null : resource.ReadSection(key, $"Example: {key}: {{ id: 51 }}.");
 
     private static VirtualRouterSpec ReadVrrp(YamlMapBinder map, AddressFamily family)
     {
         var isIpv6 = family == AddressFamily.InterNetworkV6;
-        var isVersion2 = map.ReadNumber("version", 2, 3, isIpv6 ? 3 : 2) == 2;
+        var isVersion2 = map.ReadNumber("version", isIpv6 ? 3 : 2) == 2;
         if (isVersion2 && isIpv6) map.AddError("version", "is 2, which supports only IPv4. Set version: 3.");
         if (!isVersion2 && map.Find("secret_file") is not null)
             map.AddError("secret_file", "requires version 2, because version 3 has no password. Delete it.");
         if ((isVersion2 || isIpv6) && map.Find("checksum") is not null)
             map.AddError("checksum", "applies only to version 3 over IPv4. Delete it.");
-        var priority = (int)map.ReadNumber("priority", 1, OwnerPriority, DefaultPriority);
-        if (priority == OwnerPriority)
+        var isOwner = map.Find("priority") is YamlScalar { Text: "255" };
+        var priority = isOwner ? byte.MaxValue : (int)map.ReadNumber("priority");
+        if (isOwner)
             map.AddError("priority", "is 255, which is reserved for the host that owns the address permanently. Use 1 to 254.");
         var (unit, unitsMax) = isVersion2 ? (TimeSpan.FromSeconds(1), 255) : (TimeSpan.FromMilliseconds(10), 4095);
         var interval = map.ReadDuration("interval", unit, unit * unitsMax, TimeSpan.FromSeconds(1));
@@ -41,13 +41,13 @@ internal static class RouterSettingsReader
         var protocol = isVersion2 ? RouterProtocol.Vrrp2 : RouterProtocol.Vrrp3;
         return ReadSharedKeys(map, family, protocol, priority, (int)interval.TotalMilliseconds) with
         {
-            PseudoHeader = map.ReadChoice<bool?>("checksum", null, ("auto", null), ("pseudo-header", true), ("plain", false)),
+            PseudoHeader = map.ReadWord("checksum") is not "auto" and var word ? word == "pseudo-header" : null,
         };
     }
 
     private static VirtualRouterSpec ReadCarp(YamlMapBinder map, AddressFamily family)
     {
-        var (seconds, skew) = ((int)map.ReadNumber("base", 0, 254, 1), (int)map.ReadNumber("skew", 0, 255, 0));
+        var (seconds, skew) = ((int)map.ReadNumber("base"), (int)map.ReadNumber("skew"));
         var intervalMs = VirtualRouterSpec.ToCarpIntervalMs(seconds, skew);
         if (intervalMs < CarpIntervalMinMs)
             map.AddError("skew", $"gives an interval below {CarpIntervalMinMs}ms, which is base + skew / 256 seconds. Raise skew or base.");
@@ -73,7 +73,7 @@ internal static class RouterSettingsReader
         if (secretFile is not null && (secretFile.Length == 0 || secretFile.Any(char.IsControl)))
             map.AddError("secret_file", $"must be the name of a file. {SecretRemedy}");
         return new VirtualRouterSpec(
-            protocol, (byte)map.ReadNumber("id", 1, 255, 1), priority, intervalMs, [], [.. peers.Distinct()], map.ReadBool("preempt", true),
+            protocol, (byte)map.ReadNumber("id", 1), priority, intervalMs, [], [.. peers.Distinct()], map.ReadFlag("preempt"),
             SecretFile: secretFile);
     }
 }

@@ -3,10 +3,11 @@ using System.Net.NetworkInformation;
 using System.Net.Sockets;
 using System.Security.Cryptography;
 using System.Text;
-using System.Text.Json.Nodes;
+using System.Text.Encodings.Web;
 using Membership.Failover;
 using Membership.KeeperContract;
 using Membership.Replication;
+using Membership.ResourceTypes;
 using Membership.Settings;
 
 namespace Membership.Configuration;
@@ -85,11 +86,11 @@ internal sealed class VirtualRouterResolver
             entry.Map.AddError("mac",
                 $"is {entry.Mac}, which {rival.Spec.Name} already uses. Set with: {rival.Spec.Name}, or use another one.");
         var device = ConfigurationLimits.VirtualMacDevicePrefix + owner;
-        entry.Settings["mac"] = entry.Mac;
-        entry.Settings["mac_device"] = device.Length <= ConfigurationLimits.InterfaceNameLengthMax
-            ? device
-            : $"{device[..8]}-{Convert.ToHexStringLower(Hash(owner)[..3])}";
-        return entry.Settings.ToJsonString();
+        if (device.Length > ConfigurationLimits.InterfaceNameLengthMax)
+            device = $"{device[..8]}-{Convert.ToHexStringLower(Hash(owner)[..3])}";
+
+        // These settings have always been written with more escapes, and other bytes would restart the address after an upgrade.
+        return SettingsJson.Write(entry.Settings with { Mac = entry.Mac, MacDevice = device }, JavaScriptEncoder.Default);
     }
 
     private string FindDeviceOwner(AddressEntry entry) => ListLeaders(entry.Spec.Name).Last(name => _addresses.Exists(other =>
@@ -137,7 +138,7 @@ internal sealed class VirtualRouterResolver
 
     private static string Format(byte[] mac) => string.Join(':', mac.Select(static value => $"{value:x2}"));
 
-    private sealed class AddressEntry(int index, ResourceSpec spec, YamlMapBinder map, JsonNode settings, IPAddress address)
+    private sealed class AddressEntry(int index, ResourceSpec spec, YamlMapBinder map, IpSettings settings, IPAddress address)
     {
         public int Index => index;
 
@@ -145,11 +146,11 @@ internal sealed class VirtualRouterResolver
 
         public YamlMapBinder Map { get; } = map;
 
-        public JsonNode Settings => settings;
+        public IpSettings Settings => settings;
 
         public IPAddress Address { get; } = address;
 
-        public string? Interface => (string?)settings["interface"];
+        public string? Interface => settings.Interface;
 
         public string Key => Map.Find("carp") is null ? "vrrp" : "carp";
 
@@ -161,14 +162,13 @@ internal sealed class VirtualRouterResolver
         public string? Mac { get; set; }
 
         public static AddressEntry? Create(int index, ResourceSpec spec, YamlMapBinder map) =>
-            spec.Type == "ip" && JsonNode.Parse(spec.Settings) is { } settings
-            && IPAddress.TryParse(((string?)settings["address"])?.Split('/')[0], out var address)
+            spec.FindSettings<IpSettings>() is { } settings && IPAddress.TryParse(settings.Address.Split('/')[0], out var address)
                 ? new AddressEntry(index, spec, map, settings, address)
                 : null;
 
         /// <summary>Without interface names, only the subnets can show that two addresses are on different networks.</summary>
         public bool SharesNetworkWith(AddressEntry other) => Interface is not null && other.Interface is not null
             ? Interface == other.Interface
-            : other == this || !IPNetwork.TryParse((string?)settings["address"], out var subnet) || subnet.Contains(other.Address);
+            : other == this || !IPNetwork.TryParse(settings.Address, out var subnet) || subnet.Contains(other.Address);
     }
 }

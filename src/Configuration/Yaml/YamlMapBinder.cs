@@ -27,6 +27,11 @@ public sealed class YamlMapBinder
         }
     }
 
+    /// <summary>Creates a binder whose keys, with their ranges and defaults, come from the table.</summary>
+    internal YamlMapBinder(
+        YamlMap map, string path, ConfigurationErrorList errors, KeySection section, IEnumerable<string>? alsoKnown = null)
+        : this(map, path, errors, [.. section.Keys.Select(static key => key.Name).Union(alsoKnown ?? [])]) => Sections.Add(section);
+
     /// <summary>
     /// Parses a file and returns a binder for its top-level map. Reports an error and returns null if the file is not a YAML map.
     /// </summary>
@@ -45,6 +50,12 @@ public sealed class YamlMapBinder
 
     /// <summary>The key path of this map in the file.</summary>
     public string Path { get; }
+
+    /// <summary>The errors and warnings of the file.</summary>
+    public ConfigurationErrorList Errors => _errors;
+
+    /// <summary>The parts of the table that describe this map. A resource has two: that of all types, and that of its own.</summary>
+    internal List<KeySection> Sections { get; } = [];
 
     /// <summary>Returns the full path of a key in this map.</summary>
     public string PathOf(string key) => (Path.Length == 0 ? "" : $"{Path}.") + Printable.Escape(UrlRedactor.Redact(key));

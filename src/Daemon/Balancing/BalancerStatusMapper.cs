@@ -1,5 +1,5 @@
 using Membership.Failover;
-using Membership.KeeperContract;
+using Membership.ResourceTypes;
 using Proto = Membership.V1;
 
 namespace Membership.Daemon.Balancing;
@@ -10,8 +10,8 @@ internal static class BalancerStatusMapper
     /// <summary>Returns null for a resource of another type.</summary>
     public static Proto.BalancerStatus? ToProto(ResourceStatus resource)
     {
-        if (resource.Spec.Type != BalancerSettings.TypeName) return null;
-        var (settings, pool) = (BalancerSettings.Parse(resource.Spec.Settings), resource.Servers);
+        if (resource.Spec.FindSettings<BalancerSettings>() is not { } settings) return null;
+        var pool = resource.Servers;
         var isObserved = resource.State == ResourceState.Running && pool.ObservedBy == resource.StartNumber;
         var servers = settings.ListServersAndFallback()
             .Select(server => ToProto(server, pool.GetIntent(server.Name), isObserved ? pool.FindObservation(server.Name) : null))

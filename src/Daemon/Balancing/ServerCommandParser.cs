@@ -2,7 +2,7 @@ using Grpc.Core;
 using Membership.Daemon.Streams;
 using Membership.Failover;
 using Membership.Grpc.Errors;
-using Membership.KeeperContract;
+using Membership.ResourceTypes;
 using Proto = Membership.V1;
 
 namespace Membership.Daemon.Balancing;
@@ -13,9 +13,8 @@ internal static class ServerCommandParser
     /// <exception cref="RpcException">The request is invalid, or the resource has no such server.</exception>
     public static Operation.ServerCommand Parse(Proto.SetBalancerServerRequest request, ResourceSpec spec)
     {
-        if (spec.Type != BalancerSettings.TypeName)
+        if (spec.FindSettings<BalancerSettings>() is not { Servers: var servers })
             throw ApiErrors.InvalidArgument("NO_BALANCER", $"resource {spec.Name} is of type {spec.Type}, not a balancer.");
-        var servers = BalancerSettings.Parse(spec.Settings).Servers;
         var server = servers.FirstOrDefault(each => each.Name == request.Server)
             ?? throw RichError.Of(
                 StatusCode.NotFound, "SERVER_NOT_FOUND",

@@ -9,6 +9,7 @@ namespace Membership.Daemon.Configuration;
 internal static class ConfigurationDifferences
 {
     private const string LinksKeySuffix = ".links";
+    private const string HiddenChangeNote = " (a hidden part has changed)";
 
     /// <summary>Formats a difference as one line.</summary>
     public static string Format(Proto.ConfigurationDifference difference) =>
@@ -23,13 +24,15 @@ internal static class ConfigurationDifferences
         var (oldValues, newValues) = (GetValuesByKey(before), GetValuesByKey(after));
         foreach (var key in oldValues.Keys.Union(newValues.Keys))
         {
-            var (old, other) = (oldValues.GetValueOrDefault(key, "none"), newValues.GetValueOrDefault(key, "none"));
+            var (old, oldShown) = oldValues.GetValueOrDefault(key, new("none"));
+            var (other, otherShown) = newValues.GetValueOrDefault(key, new("none"));
             // The profile name "custom" does not appear in any file, so skip it. The individual timeouts show the change.
             if (old == other
                 || (key == "timing.profile"
                     && (old == TimingConfiguration.CustomProfileName || other == TimingConfiguration.CustomProfileName)))
                 continue;
-            var difference = new Proto.ConfigurationDifference { What = key, Running = old, File = other };
+            if (oldShown == otherShown) otherShown += HiddenChangeNote;
+            var difference = new Proto.ConfigurationDifference { What = key, Running = oldShown, File = otherShown };
             if (key.StartsWith("nodes.", StringComparison.Ordinal) && key.EndsWith(LinksKeySuffix, StringComparison.Ordinal)
                 && old != "none" && other != "none")
                 (difference.NeedsRestart, difference.RestartOf) = (true, key["nodes.".Length..^LinksKeySuffix.Length]);
@@ -50,7 +53,7 @@ internal static class ConfigurationDifferences
         {
             var (old, other) = (oldValues.GetValueOrDefault(key, "none"), newValues.GetValueOrDefault(key, "none"));
             if (old == other && DigestOf(before, key) == DigestOf(after, key)) continue;
-            if (old == other) other += " (a hidden part has changed)";
+            if (old == other) other += HiddenChangeNote;
             onlyOrderDiffers = false;
             yield return new Proto.ConfigurationDifference { What = $"resources.{key}", Running = old, File = other };
         }
@@ -69,28 +72,37 @@ internal static class ConfigurationDifferences
         Dictionary<string, string> Values(IReadOnlyList<ResourceSpec> resources) =>
             resources.ToDictionary(
                 static resource => resource.Name,
-                resource => ResourceSettingsFormatter.Format(configuration, ResourceSecretRedactor.Redact(resource)),
+                resource => ResourceSettingsFormatter.Format(configuration, SecretRedactor.Redact(resource)),
                 StringComparer.Ordinal);
     }
 
     // Derived values are omitted, because they would only repeat the differences that they are derived from.
-    private static Dictionary<string, string> GetValuesByKey(ClusterConfiguration configuration)
+    private static Dictionary<string, ComparedValue> GetValuesByKey(ClusterConfiguration configuration)
     {
-        var values = new Dictionary<string, string>(StringComparer.Ordinal);
-        foreach (var (name, text, _) in EffectiveConfiguration.ListSettings(configuration))
+        var values = new Dictionary<string, ComparedValue>(StringComparer.Ordinal);
+        foreach (var (name, text, shown, _) in EffectiveConfiguration.ListSettings(configuration))
         {
             if (name is not ("config_digest" or "config_file" or "quorum.votes_needed" or "resources" or "resources_digest")
                 && !name.StartsWith("derived.", StringComparison.Ordinal))
-                values[name] = text;
+                values[name] = new(text, shown);
         }
         foreach (var each in configuration.Nodes.Where(static each => !each.IsNonVotingMember))
         {
-            values[$"nodes.{each.Name}.id"] = each.Id.ToString();
-            values[$"nodes.{each.Name}.links"] = string.Join(' ', each.Links);
-            values[$"nodes.{each.Name}.votes"] = each.Votes.ToString(CultureInfo.InvariantCulture);
-            values[$"nodes.{each.Name}.fence"] = FenceSettingsFormatter.Format(each);
-            values[$"nodes.{each.Name}.watchdog"] = FenceSettingsFormatter.FormatWatchdog(each);
+            values[$"nodes.{each.Name}.id"] = new(each.Id.ToString());
+            values[$"nodes.{each.Name}.links"] = new(string.Join(' ', each.Links));
+            values[$"nodes.{each.Name}.votes"] = new(each.Votes.ToString(CultureInfo.InvariantCulture));
+            values[$"nodes.{each.Name}.fence"] = new(FenceSettingsFormatter.Format(each));
+            values[$"nodes.{each.Name}.watchdog"] = new(FenceSettingsFormatter.FormatWatchdog(each));
         }
         return values;
+    }
+
+    /// <param name="Shown">The text without its secrets.</param>
+    private sealed record ComparedValue(string Text, string Shown)
+    {
+        public ComparedValue(string text)
+            : this(text, text)
+        {
+        }
     }
 }

@@ -1,7 +1,7 @@
-using System.Text.Json.Nodes;
 using Membership.Configuration;
 using Membership.Failover;
 using Membership.Links;
+using Membership.ResourceTypes;
 using Membership.Settings.Agents;
 
 namespace Membership.Daemon.Distribution;
@@ -32,7 +32,7 @@ internal static class HostPrerequisites
     }
 
     private static string? FindMissingAgent(ResourceSpec spec) =>
-        spec.Type == "ocf" && OcfAgentName.TryParse(JsonNode.Parse(spec.Settings)?["agent"]?.GetValue<string>() ?? "", out var agent)
+        spec.FindSettings<OcfSettings>() is { } settings && OcfAgentName.TryParse(settings.Agent, out var agent)
         && !File.Exists(agent.GetPath(OcfAgentName.Root))
             ? $"the resource agent {agent} is not installed. {agent.InstallationAdvice}"
             : null;

@@ -1,9 +1,10 @@
 using System.Globalization;
+using Membership.Configuration;
 using Membership.Failover;
 
 namespace Membership.Daemon.History;
 
-/// <summary>Removes the credentials of URLs from a decision log, which contains the settings of all resources.</summary>
+/// <summary>Removes the secrets from a decision log, which contains the settings of all resources.</summary>
 internal static class DecisionLogRedactor
 {
     /// <summary>Returns steps that replay to the same decisions.</summary>
@@ -11,7 +12,7 @@ internal static class DecisionLogRedactor
     public static IReadOnlyList<DecisionStep> Redact(IReadOnlyList<DecisionStep> steps)
     {
         Dictionary<string, int> numbers = new(StringComparer.Ordinal);
-        return DecisionLogAnonymizer.ReplaceTexts(steps, text => UrlRedactor.Redact(text, Replace));
+        return DecisionLogAnonymizer.ReplaceTexts(steps, text => SecretRedactor.RedactText(text, Replace));
 
         string Replace(string credential)
         {

@@ -63,7 +63,8 @@ internal sealed class HostInspector(string file, string stateDirectory, TimeProv
         var stamp = fileInfo.Exists ? (fileInfo.LastWriteTimeUtc, fileInfo.Length) : default;
         if (_parsedConfiguration is not null && stamp == _fileStamp) return;
         (_fileStamp, _parsedConfiguration) = (stamp, ConfigurationCheck.Read(file));
-        _configurationText = _parsedConfiguration.Configuration is { } configuration ? EffectiveConfiguration.Format(configuration) : null;
+        _configurationText =
+            _parsedConfiguration.Configuration is { } configuration ? EffectiveConfiguration.FormatForComparison(configuration) : null;
     }
 
     private TimeSpan? GetWitnessCertificateTimeLeft(ClusterConfiguration activeConfiguration)

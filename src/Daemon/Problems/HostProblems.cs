@@ -1,4 +1,5 @@
 using System.Globalization;
+using Membership.Configuration;
 using Membership.Daemon.Access;
 using Membership.Settings;
 using Membership.V1;
@@ -94,7 +95,7 @@ internal static class HostProblems
     /// </summary>
     private static Problem CreateRestartNeededProblem(string self, IReadOnlyList<string> pendingSettings)
     {
-        var clusterWideSettings = pendingSettings.Where(RestartScope.RequiresFullClusterRestart).ToList();
+        var clusterWideSettings = pendingSettings.Where(static key => ConfigurationKeys.FindScope(key) == KeyScope.FullRestart).ToList();
         var summary = $"{NameListFormatter.Join(pendingSettings)} in the configuration file of {self} "
             + $"{(pendingSettings.Count == 1 ? "takes" : "take")} effect only after a daemon restart";
         return clusterWideSettings.Count > 0

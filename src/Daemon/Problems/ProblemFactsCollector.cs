@@ -62,7 +62,7 @@ internal sealed class ProblemFactsCollector(
                 && File.Exists(new Settings.ManagedDirectory(reload.LastValidFile.FilePath).UnfinishedSetupFile),
             SettingsAwaitingRestart = reload.SettingsAwaitingRestart,
             IsReloadNeeded = hostFacts.ConfigurationText is { } text
-                && _isFileChanged.Get(text, reload.LastValidFile, loaded => text != EffectiveConfiguration.Format(loaded)),
+                && _isFileChanged.Get(text, reload.LastValidFile, loaded => text != EffectiveConfiguration.FormatForComparison(loaded)),
             Keeper = resources.IsKeeperResponding is { } answers
                 ? new KeeperFacts(answers, resources.KeeperVersion)
                 {

@@ -1,5 +1,5 @@
-using System.Text.Json.Nodes;
 using Membership.Daemon.Resources;
+using Membership.ResourceTypes;
 using Membership.V1;
 using ReasonCodes = Membership.Failover.ReasonCodes;
 using ResourceState = Membership.Failover.ResourceState;
@@ -275,6 +275,5 @@ internal static class ResourceProblems
         facts.NameOf(resource.Failures.MaxBy(static failure => failure.Value.Count).Key);
 
     /// <summary>Returns the systemd unit of a resource, or null if the resource is not of type systemd.</summary>
-    private static string? FindSystemdUnit(ResourceStatus resource) =>
-        resource.Spec.Type == "systemd" ? JsonNode.Parse(resource.Spec.Settings)?["unit"]?.GetValue<string>() : null;
+    private static string? FindSystemdUnit(ResourceStatus resource) => resource.Spec.FindSettings<SystemdSettings>()?.Unit;
 }

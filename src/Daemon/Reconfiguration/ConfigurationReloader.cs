@@ -257,8 +257,7 @@ internal sealed class ConfigurationReloader(
         };
         return ConfigurationDifferences.Compare(now, file).Select(static difference =>
         {
-            difference.NeedsRestart |=
-                !(IsReloadable(difference.What) || difference.What.StartsWith("api.roles.", StringComparison.Ordinal));
+            difference.NeedsRestart |= ConfigurationKeys.FindScope(difference.What) != KeyScope.Reload;
             return difference;
         });
     }
@@ -279,9 +278,6 @@ internal sealed class ConfigurationReloader(
         LastValidFile.Resources.FirstOrDefault(each => each.Name == spec.Name) is { } own
             ? spec with { FencesOnStopFailure = own.FencesOnStopFailure, MustNotFreeze = own.MustNotFreeze, Parameters = own.Parameters }
             : spec with { FencesOnStopFailure = spec.Exclusive };
-
-    /// <summary>Returns true if a setting takes effect without a restart, either by cluster-wide agreement or on each reload.</summary>
-    private static bool IsReloadable(string setting) => setting.Split('.')[0] is "nodes" or "quorum" or "timing" or "fencing";
 
     // Secrets are compared, never shown.
     private static Proto.ConfigurationDifference? CompareKeys(IReadOnlyList<ClusterKey> now, IReadOnlyList<ClusterKey> file)

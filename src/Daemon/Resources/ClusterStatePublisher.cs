@@ -39,7 +39,7 @@ internal sealed class ClusterStatePublisher(
             (_sentConfiguration, _sentNames, _sentRevisions) = (current, names, revisions);
             var state = resourceStates.Current?.State ?? FailoverState.Unknown;
             var specs = state.Resources.Select(static each => each.Spec).Concat(current.Resources);
-            if (specs.Any(static spec => spec.Type == "ocf" || spec.Replication is not null))
+            if (specs.Any(static spec => spec.Capabilities.ReadsClusterState || spec.Replication is not null))
                 await link.SendAsync(
                     KeeperClusterState.CreateCommand(node, current, names, quorumStates.Current?.State, state), cancellationToken);
         }

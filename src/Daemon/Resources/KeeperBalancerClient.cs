@@ -2,6 +2,7 @@ using System.Threading.Channels;
 using Membership.Daemon.Ring;
 using Membership.Failover;
 using Membership.KeeperContract;
+using Membership.ResourceTypes;
 
 namespace Membership.Daemon.Resources;
 
@@ -71,12 +72,12 @@ internal sealed class KeeperBalancerClient(
     private KeeperCommand.SetBalancers CreateCommand(IReadOnlyList<ResourceStatus> resources)
     {
         var specs = resources.Select(static each => each.Spec).UnionBy(getConfigured(), static spec => spec.Name).ToList();
-        var balancers = specs.FindAll(static spec => spec.Type == BalancerSettings.TypeName);
+        var balancers = specs.FindAll(static spec => spec.Capabilities is ResourceDescriptor<BalancerSettings>);
         if (balancers.Count == 0) return new([]);
 
         // Under NAT, the servers' gateway may start before the balancer's own address.
         var leaders = specs.ToDictionary(static spec => spec.Name, static spec => spec.With);
-        var addresses = specs.Where(static spec => spec.Type == "ip").Select(static spec => spec.Name).ToLookup(FindHead);
+        var addresses = specs.Where(static spec => spec.Capabilities.IsAddress).Select(static spec => spec.Name).ToLookup(FindHead);
         return new(balancers.ConvertAll(spec =>
         {
             var status = resources.FirstOrDefault(each => each.Spec.Name == spec.Name);

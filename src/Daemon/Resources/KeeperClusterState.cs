@@ -5,6 +5,7 @@ using Membership.Failover;
 using Membership.KeeperContract;
 using Membership.Links;
 using Membership.Quorum;
+using Membership.ResourceTypes;
 
 namespace Membership.Daemon.Resources;
 
@@ -22,11 +23,11 @@ internal static class KeeperClusterState
         [
             .. state.Resources.Select(resource => new ClusterResourceState(
                 resource.Spec.Name, resource.Spec.Type,
-                resource.Spec.Type == "ocf" ? JsonNode.Parse(resource.Spec.Settings)?["agent"]?.GetValue<string>() : null,
+                resource.Spec.FindSettings<OcfSettings>()?.Agent,
                 resource.Owner is { } owner ? configuration.NameOf(owner) : null, resource.State == ResourceState.Running,
                 resource.State == ResourceState.Failed, resource.Spec.IsPrimaryRole)),
         ],
-        configuration.Resources.Where(static spec => spec is { Type: "postgresql", IsPrimaryRole: true })
+        configuration.Resources.Where(static spec => spec is { Capabilities: ResourceDescriptor<PostgresSettings>, IsPrimaryRole: true })
             .ToDictionary(static spec => spec.Name, ReadParameters));
 
     /// <summary>Returns a member's transient attributes. Outside a primary view they are out of date, so there are none.</summary>

@@ -25,8 +25,8 @@ internal static class KeeperReadiness
     {
         for (var current = spec; current is not null; current = byName.GetValueOrDefault(current.With ?? ""))
         {
-            if ((current != spec && current.Type != "ip") || current.WithCopy.Count > 0
-                || current.After.Any(name => byName.GetValueOrDefault(name)?.Type != "ip"))
+            if ((current != spec && !current.Capabilities.IsAddress) || current.WithCopy.Count > 0
+                || current.After.Any(name => byName.GetValueOrDefault(name) is not { Capabilities.IsAddress: true }))
                 return true;
         }
 

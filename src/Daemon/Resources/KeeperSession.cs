@@ -5,6 +5,7 @@ using Membership.Daemon.Ring;
 using Membership.Failover;
 using Membership.KeeperContract;
 using Membership.Links;
+using Membership.ResourceTypes;
 using Microsoft.Extensions.Logging;
 
 namespace Membership.Daemon.Resources;
@@ -285,10 +286,8 @@ internal sealed class KeeperSession(
         }
     }
 
-    private KeeperCommand AddEnvironment(KeeperCommand command) =>
-        command is KeeperCommand.Start { Type: "postgresql" } start
-            ? ResourceEnvironment.AddToDatabase(start, self, IsKeeperCurrent ? GetStateId() : 0, ResolvePath)
-            : ResourceEnvironment.AddTo(command, node, GetConfiguredResources());
+    private KeeperCommand AddEnvironment(KeeperCommand command) => ResourceEnvironment.AddTo(
+        command, new LocalFacts(node, self.Value, () => IsKeeperCurrent ? GetStateId() : 0, ResolvePath), GetConfiguredResources());
 
     /// <summary>
     /// Handles a permanent keeper shutdown: stops its resources so that they start on other nodes. Resources that an operator put on hold

@@ -10,6 +10,7 @@ using Membership.Grpc.Errors;
 using Membership.KeeperContract;
 using Membership.Links;
 using Membership.Requests;
+using Membership.ResourceTypes;
 using Proto = Membership.V1;
 
 namespace Membership.Daemon.Resources;
@@ -259,11 +260,11 @@ internal sealed class ResourceApi(
     {
         var type = Current.State.Resources.FirstOrDefault(resource => resource.Spec.Name == name)?.Spec.Type
             ?? configuration.Value.Resources.FirstOrDefault(resource => resource.Name == name)?.Type ?? FindResource(name).Spec.Type;
-        if (type != ResourceTypeNames.Consumer)
+        if (!ResourceDescriptor.Named(type).RunsInClient)
             throw ApiErrors.InvalidArgument(
                 "NO_CONSUMER",
                 $"resource {name} is of type {type}, which the cluster starts itself. "
-                + $"Clients can serve only resources of type {ResourceTypeNames.Consumer}.");
+                + $"Clients can serve only resources of type {ResourceDescriptor.For<ConsumerSettings>().Name}.");
         return feed.Consumers
             ?? throw RichError
                 .Of(

@@ -1,5 +1,5 @@
-using System.Text.Json.Nodes;
 using Membership.Failover;
+using Membership.ResourceTypes;
 
 namespace Membership.Daemon.Resources;
 
@@ -28,5 +28,5 @@ internal static class ResourceStopTimeEstimator
     }
 
     private static TimeSpan GetStopTimeout(ResourceSpec spec) =>
-        spec.Type == "ocf" && JsonNode.Parse(spec.Settings)?["stop_timeout_ms"] is null ? AgentStopTimeMax : spec.StopTimeout;
+        spec.FindSettings<OcfSettings>() is { StopTimeoutMs: null } ? AgentStopTimeMax : spec.StopTimeout;
 }

@@ -1,7 +1,6 @@
-using System.Globalization;
 using System.Net;
-using System.Text.Json;
 using Membership.Failover;
+using Membership.ResourceTypes;
 using Membership.Settings;
 
 namespace Membership.Daemon.WhatIf;
@@ -22,7 +21,7 @@ internal static class CableAddresses
     {
         var nic = localAddresses.FirstOrDefault(local => local.Address.Equals(ownLinkAddress)).Interface;
         var subnets = localAddresses.Where(local => local.Interface == nic && local.PrefixLength > 0).ToList();
-        return [.. resources.Where(spec => spec.Type == "ip" && UsesCable(Parse(spec.Settings))).Select(static spec => spec.Name)];
+        return [.. from spec in resources where FindAddress(spec) is { } address && UsesCable(address) select spec.Name];
 
         bool UsesCable(LocalAddress address) => address.Interface.Length > 0 && nic is not null
             ? address.Interface == nic || address.Interface.StartsWith($"{nic}.", StringComparison.Ordinal)   // a VLAN, such as eth0.10
@@ -30,13 +29,9 @@ internal static class CableAddresses
               || subnets.Exists(subnet => subnet.IsInSameSubnet(address.Address));
     }
 
-    /// <summary>Reads the settings of an <c>ip</c> resource, which the configuration reader has validated.</summary>
-    private static LocalAddress Parse(string settings)
-    {
-        var json = JsonElement.Parse(settings);
-        var parts = json.GetProperty("address").ToString().Split('/');
-        return new LocalAddress(
-            json.TryGetProperty("interface", out var name) ? name.ToString() : "", IPAddress.Parse(parts[0]),
-            parts is [_, var length] ? int.Parse(length, CultureInfo.InvariantCulture) : 0);
-    }
+    /// <summary>Returns null unless the resource is a virtual IP.</summary>
+    private static LocalAddress? FindAddress(ResourceSpec spec) =>
+        spec.FindSettings<IpSettings>() is { } settings && settings.GetAddress() is var (address, prefixLength)
+            ? new LocalAddress(settings.Interface ?? "", address, prefixLength)
+            : null;
 }

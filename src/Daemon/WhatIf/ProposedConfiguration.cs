@@ -31,7 +31,7 @@ internal sealed record ProposedConfiguration(ClusterConfiguration Configuration,
             throw ApiErrors.InvalidArgument(
                 "FILE_MISTAKES", string.Join('\n', read.Errors.Select(error => error with { File = file.Name })));
         var (restarts, reloads) = Split(ConfigurationDifferences.Compare(activeConfiguration, configuration), difference =>
-            difference.NeedsRestart || RestartScope.RequiresFullClusterRestart(difference.What));
+            difference.NeedsRestart || ConfigurationKeys.FindScope(difference.What) == KeyScope.FullRestart);
         List<string> notes = [];
         if (reloads.Count > 0) notes.Add($"Changes for all nodes: {string.Join("; ", reloads.Select(ConfigurationDifferences.Format))}.");
         if (restarts.Count > 0)

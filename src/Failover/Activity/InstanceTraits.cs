@@ -11,7 +11,7 @@ internal sealed record InstanceTraits
     /// <summary>Both partitions of a two-node cluster may run the instance.</summary>
     public bool ServesBothPartitions { get; init; }
 
-    /// <inheritdoc cref="ResourceType.CanProbe"/>
+    /// <inheritdoc cref="ResourceTypes.ResourceDescriptor.CanProbe"/>
     public bool CanProbe { get; init; }
 
     /// <summary>The keeper itself runs the instance, so it can stop feeding the watchdog on its account.</summary>

@@ -1,6 +1,7 @@
 using System.Globalization;
 using Membership.Quorum;
 using Membership.Replication;
+using Membership.ResourceTypes;
 
 namespace Membership.Failover;
 
@@ -19,7 +20,7 @@ public static class DecisionLogAnonymizer
             .Select(static decided => decided.Key), StringComparer.Ordinal);
 
         // The table may still have a resource of a type that no recorded configuration uses.
-        HashSet<string> types = [.. ResourceType.Names];
+        HashSet<string> types = [.. ResourceDescriptor.All.Select(static each => each.Name)];
         foreach (var spec in steps.SelectMany(Configurations).SelectMany(static resources => resources))
         {
             names.Add(spec.Name);

@@ -1,28 +1,16 @@
 using System.Net;
-using System.Text.Json;
-using Membership.Keeper.Resources;
-using Membership.KeeperContract;
 
 namespace Membership.Keeper.Balancing;
 
 /// <summary>Checks the settings of a balancer before any of their text becomes part of an nft script.</summary>
 internal static class BalancerSettingsValidator
 {
-    private static readonly SettingsReader Reader = new(BalancerSettings.TypeName);
+    private static readonly SettingsReader Reader = new(ResourceDescriptor.For<BalancerSettings>().Name);
 
     /// <exception cref="ResourceException">The name or the settings are invalid.</exception>
     public static BalancerSettings Parse(string name, string text)
     {
-        BalancerSettings settings;
-        try
-        {
-            settings = BalancerSettings.Parse(text);
-        }
-        catch (JsonException e)
-        {
-            throw new ResourceException($"cannot parse the balancer settings: {e.Message}");
-        }
-
+        var settings = Reader.Read<BalancerSettings>(text);
         Reader.Require(name.All(static each => char.IsAsciiLetterOrDigit(each) || each is '-' or '_' or '.'), "the name is not valid");
         Reader.Require(
             settings is { Protocol: "tcp" or "udp", Method: "direct" or "nat", Scheduler: "hash" or "source" or "round-robin" },

@@ -1,5 +1,4 @@
 using System.Collections.Concurrent;
-using Membership.Keeper.Processes;
 using Membership.Keeper.Readiness;
 using Membership.Keeper.Resources;
 using Membership.KeeperContract;
@@ -8,12 +7,11 @@ namespace Membership.Keeper.Balancing;
 
 /// <summary>The resource type <c>balancer</c>. It also reserves a balancer's ports for as long as the keeper holds its address.</summary>
 /// <remarks>The caller must not overlap calls of <see cref="Configure"/> and <see cref="SetHeldResources"/>.</remarks>
-/// <param name="directory">The keeper's runtime directory.</param>
-internal sealed class BalancerType(string directory, ChildProcesses children, KeeperLog log, TimeProvider time) : IResourceType
+internal sealed class BalancerType(KeeperServices services) : IResourceType
 {
     private static readonly TimeSpan RepairInterval = TimeSpan.FromMilliseconds(500);
 
-    private readonly string _scripts = Path.GetFullPath(Path.Join(directory, "balancers"));
+    private readonly string _scripts = Path.GetFullPath(Path.Join(services.Directory, "balancers"));
     private readonly ConcurrentDictionary<string, BalancerTable> _tables = [];
     private Dictionary<string, (BalancerDefinition Definition, BalancerRules Reservation)> _configured = [];
     private IEnumerable<string> _held = [];
@@ -24,7 +22,7 @@ internal sealed class BalancerType(string directory, ChildProcesses children, Ke
 
     public event Action<KeeperEvent>? Observed;
 
-    public string Name => BalancerSettings.TypeName;
+    public ResourceDescriptor Descriptor => ResourceDescriptor.For<BalancerSettings>();
 
     /// <summary>Completes when the kernel has the reservations for the resources that are held now.</summary>
     public Task Settled => Task.WhenAll(_tables.Values.Select(static table => table.Settled));
@@ -32,14 +30,12 @@ internal sealed class BalancerType(string directory, ChildProcesses children, Ke
     public IResource Create(HoldContext hold)
     {
         var settings = BalancerSettingsValidator.Parse(hold.Record.Name, hold.Record.Settings);
-        var monitors = settings.Servers.Select((server, index) => new ServerMonitor(settings, server, index, hold, children)).ToList();
+        var monitors = settings.Servers
+            .Select((server, index) => new ServerMonitor(settings, server, index, hold, services.Children)).ToList();
         var table = GetTable(hold.Record.Name);
         if (hold.Record.State is HeldState.Running) table.Adopt();
         return new BalancerResource(settings, monitors, table, this, hold);
     }
-
-    public Task<IReadOnlyDictionary<string, ScannedState>> ScanAsync(IReadOnlyList<KeeperCommand.AddScanTarget> targets) =>
-        Task.FromResult<IReadOnlyDictionary<string, ScannedState>>(new Dictionary<string, ScannedState>());
 
     public PrerequisiteCheck? CreateReadinessCheck(KeeperCommand.AddReadinessTarget target) =>
         new(target.Name, ReadsFiles: true, static () => RuleLoader.NftPath is null ? PrerequisiteFault.ProgramMissing : null);
@@ -60,7 +56,7 @@ internal sealed class BalancerType(string directory, ChildProcesses children, Ke
             }
             catch (ResourceException e)
             {
-                log.WriteLine($"{each.Name}: {e.Message}");
+                services.Log.WriteLine($"{each.Name}: {e.Message}");
             }
         }
 
@@ -85,8 +81,8 @@ internal sealed class BalancerType(string directory, ChildProcesses children, Ke
 
     private BalancerTable GetTable(string name)
     {
-        void Log(string text) => log.WriteLine($"{name}: {text}");
-        return _tables.GetOrAdd(name, _ => new BalancerTable(new RuleLoader(name, _scripts, children, Log), Log));
+        void Log(string text) => services.Log.WriteLine($"{name}: {text}");
+        return _tables.GetOrAdd(name, _ => new BalancerTable(new RuleLoader(name, _scripts, services.Children, Log), Log));
     }
 
     /// <summary>Includes the tables that the previous keeper has left.</summary>
@@ -104,7 +100,7 @@ internal sealed class BalancerType(string directory, ChildProcesses children, Ke
         while (true)
         {
             foreach (var table in _tables.Values) table.Repair();
-            await Task.WhenAll(Settled, Task.Delay(RepairInterval, time));
+            await Task.WhenAll(Settled, Task.Delay(RepairInterval, services.Time));
         }
     }
 }

@@ -21,9 +21,8 @@ internal sealed class ServerMonitor
     public ServerMonitor(BalancerSettings balancer, ServerSettings server, int index, HoldContext hold, ChildProcesses children)
     {
         (Name, _log, _time) = (server.Name, hold.Log, hold.Time);
-        if ((server.Check ?? balancer.ServerCheck) is not { Health: { } json } check) return;
+        if ((server.Check ?? balancer.ServerCheck) is not { Health: { } health } check) return;
         var target = new IPEndPoint(IPAddress.Parse(check.Address ?? server.Address), check.Port ?? server.Port ?? balancer.Ports[0]);
-        var health = new SettingsReader("health check").Read(json, SettingsJsonContext.Default.HealthSettings);
         health = health with
         {
             Http = health.Http is null ? null : $"http://{target}{health.Http}",

@@ -1,4 +1,5 @@
 using System.Text.Json;
+using System.Text.Json.Serialization;
 using Membership.Linux;
 
 namespace Membership.Keeper.Containers;
@@ -46,3 +47,11 @@ internal sealed record ContainerRecord(string Id, bool MayStart, ProcessKey? Cli
         }
     }
 }
+
+[JsonSourceGenerationOptions(
+    PropertyNamingPolicy = JsonKnownNamingPolicy.SnakeCaseLower,
+    UnmappedMemberHandling = JsonUnmappedMemberHandling.Disallow,
+    RespectNullableAnnotations = true,
+    RespectRequiredConstructorParameters = true)]
+[JsonSerializable(typeof(ContainerRecord))]
+internal sealed partial class ContainerJsonContext : JsonSerializerContext;

@@ -1,4 +1,3 @@
-using Membership.Keeper.Processes;
 using Membership.Keeper.Readiness;
 using Membership.Keeper.Resources;
 using Membership.KeeperContract;
@@ -6,30 +5,26 @@ using Membership.KeeperContract;
 namespace Membership.Keeper.Containers;
 
 /// <summary>The resource type <c>container</c>, for podman, docker and systemd-nspawn.</summary>
-/// <param name="directory">The keeper's runtime directory.</param>
-internal sealed class ContainerType(string directory, ChildProcesses children, KeeperLog log, TimeProvider time) : IResourceType
+internal sealed class ContainerType(KeeperServices services) : IResourceType
 {
-    private readonly Dictionary<string, EngineQueries> _engines = ((string[])["podman", "docker"])
-        .ToDictionary(static name => name, name => new EngineQueries(new RuntimeProgram(name), directory, children, log, time));
+    private readonly Dictionary<string, EngineQueries> _engines = ((string[])["podman", "docker"]).ToDictionary(
+        static name => name,
+        name => new EngineQueries(new RuntimeProgram(name), services.Directory, services.Children, services.Log, services.Time));
 
-    public string Name => "container";
+    public ResourceDescriptor Descriptor => ResourceDescriptor.For<ContainerSettings>();
 
     public IResource Create(HoldContext hold)
     {
         var settings = ContainerSettings.Parse(hold.Record.Settings);
-        if (settings.IsNspawn) return new NspawnContainer(settings, hold, children);
+        if (settings.IsNspawn) return new NspawnContainer(settings, hold, services.Children);
         // The directory may survive a reboot, after which hold IDs may repeat.
-        var recordPath = Path.Combine(directory, $"container.{hold.Record.Hold}.{HoldFile.CurrentBootId}.json");
-        return new EngineContainer(settings, hold, recordPath, children, GetImage(settings));
+        var recordPath = Path.Combine(services.Directory, $"container.{hold.Record.Hold}.{HoldFile.CurrentBootId}.json");
+        return new EngineContainer(settings, hold, recordPath, services.Children, GetImage(settings));
     }
 
     public async Task<IReadOnlyDictionary<string, ScannedState>> ScanAsync(IReadOnlyList<KeeperCommand.AddScanTarget> targets)
     {
-        var containers = (
-            from target in targets
-            let settings = TryParse(target.Settings)
-            where settings is not null
-            select (target.Name, Settings: settings)).ToList();
+        var containers = targets.ParseValid(ContainerSettings.Parse);
         var machines =
             from each in containers
             where each.Settings.IsNspawn
@@ -54,21 +49,10 @@ internal sealed class ContainerType(string directory, ChildProcesses children, K
         bool IsImageMissing() =>
             settings.IsNspawn ? !target.StartsAfterOthers && !Path.Exists(settings.Image) : !mayPull && GetImage(settings).IsMissing;
         return new PrerequisiteCheck(target.Name, ReadsFiles: true, () =>
-            !settings.Program.IsInstalled ? PrerequisiteFault.ProgramMissing : IsImageMissing() ? PrerequisiteFault.ImageMissing : null);
+            !settings.GetProgram().IsInstalled ? PrerequisiteFault.ProgramMissing
+            : IsImageMissing() ? PrerequisiteFault.ImageMissing
+            : null);
     }
 
     private ImageProbe GetImage(ContainerSettings settings) => _engines[settings.Runtime].GetImage(settings.Image);
-
-    /// <summary>Returns null for invalid settings. Those are reported when the resource is started.</summary>
-    private static ContainerSettings? TryParse(string settings)
-    {
-        try
-        {
-            return ContainerSettings.Parse(settings);
-        }
-        catch (ResourceException)
-        {
-            return null;
-        }
-    }
 }

@@ -60,7 +60,7 @@ internal sealed class EngineContainer : IResource
     /// <summary>The client that was attached when the start completed. It shows the next keeper that the start did complete.</summary>
     public ProcessKey? MainProcess { get; private set; }
 
-    public bool HasPrerequisites => _settings.Program.IsInstalled && !_image.IsMissing && _settings.FindMissingVolume() is null;
+    public bool HasPrerequisites => _settings.GetProgram().IsInstalled && !_image.IsMissing && _settings.FindMissingVolume() is null;
 
     private TimeSpan QueryTimeout => TimeSpan.FromMilliseconds(_settings.CheckTimeoutMs);
 
@@ -71,7 +71,7 @@ internal sealed class EngineContainer : IResource
 
     private ServiceOutput Output => _output ??= new ServiceOutput(_hold.OpenOutput());
 
-    private ContainerEngine Engine => new(_settings.Program, Output.QueryPipe, _children, _hold.MarkerVariable, _clientGroup);
+    private ContainerEngine Engine => new(_settings.GetProgram(), Output.QueryPipe, _children, _hold.MarkerVariable, _clientGroup);
 
     private ProcessFamily Clients => new(_hold.MarkerVariable, leader: null, _clientGroup, _hold.Time);
 

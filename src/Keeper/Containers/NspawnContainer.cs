@@ -24,7 +24,7 @@ internal sealed class NspawnContainer : IResource
         (_settings, _hold, _children, _machine) = (settings, hold, children, NspawnMachine.For(hold.Record.Name, settings));
         (_processes, Ended) = (new ContainerProcesses(_machine.FindProcesses, _hold.Time), _supervised.Task.Unwrap());
         // Enough to adopt or kill the container. The full command needs the file system, which may hang.
-        _supervisor = CreateSupervisor([settings.Program.Name]);
+        _supervisor = CreateSupervisor([settings.GetProgram().Name]);
     }
 
     public TimeSpan? HealthCheckInterval => null;
@@ -35,7 +35,8 @@ internal sealed class NspawnContainer : IResource
 
     public ProcessKey? MainProcess => _supervisor.MainProcess;
 
-    public bool HasPrerequisites => _settings.Program.IsInstalled && Path.Exists(_settings.Image) && _settings.FindMissingVolume() is null;
+    public bool HasPrerequisites =>
+        _settings.GetProgram().IsInstalled && Path.Exists(_settings.Image) && _settings.FindMissingVolume() is null;
 
     public async Task StartAsync(CancellationToken cancellationToken)
     {
@@ -100,14 +101,14 @@ internal sealed class NspawnContainer : IResource
     /// <summary>The processes that set up the container have the name of systemd-nspawn, or one in parentheses.</summary>
     private bool HasExecutedItsProgram(ProcessKey process) =>
         ContainerProcesses.ReadProcFile(process.Id, "comm").TrimEnd() is { Length: > 0 } name
-        && (name == "(sd-stubinit)" || (name != _settings.Program.Name && name[0] != '('));
+        && (name == "(sd-stubinit)" || (name != _settings.GetProgram().Name && name[0] != '('));
 
     private ProcessResource CreateSupervisor(string[] command) => new(
         new ProcessSettings(command), _hold.MarkerVariable, ControlGroup.Find(_hold.Record.Group), _children, _hold.OpenOutput, _hold.Time);
 
     private string[] BuildCommand()
     {
-        var (program, image) = (_settings.Program.Locate(), _settings.Image);
+        var (program, image) = (_settings.GetProgram().Locate(), _settings.Image);
         if (!Path.Exists(image)) throw new ResourceException($"the image {image} is missing on this node. Copy it there");
         _settings.RequireVolumes();
         return

@@ -1,4 +1,5 @@
 using System.Text.Json;
+using System.Text.Json.Serialization;
 using Membership.Keeper.Resources;
 using Membership.Linux;
 
@@ -25,14 +26,14 @@ internal sealed class MountClaimFile(string path)
     /// <summary>Reads the claim that a previous keeper saved, if any.</summary>
     /// <exception cref="ResourceException">The file cannot be read.</exception>
     public void Load() => Access(() =>
-        Claim = File.Exists(path) ? JsonSerializer.Deserialize(File.ReadAllBytes(path), SettingsJsonContext.Default.MountClaim) : null);
+        Claim = File.Exists(path) ? JsonSerializer.Deserialize(File.ReadAllBytes(path), MountJsonContext.Default.MountClaim) : null);
 
     /// <exception cref="ResourceException">The file cannot be written. The claim still holds for this keeper.</exception>
     public void Save(MountClaim claim) => Access(() =>
     {
         Claim = claim;
         new AtomicFile(path, Durability.ProcessCrash)
-            .Write(JsonSerializer.SerializeToUtf8Bytes(claim, SettingsJsonContext.Default.MountClaim));
+            .Write(JsonSerializer.SerializeToUtf8Bytes(claim, MountJsonContext.Default.MountClaim));
     });
 
     /// <exception cref="ResourceException">The file cannot be deleted.</exception>
@@ -50,3 +51,11 @@ internal sealed class MountClaimFile(string path)
         }
     }
 }
+
+[JsonSourceGenerationOptions(
+    PropertyNamingPolicy = JsonKnownNamingPolicy.SnakeCaseLower,
+    UnmappedMemberHandling = JsonUnmappedMemberHandling.Disallow,
+    RespectNullableAnnotations = true,
+    RespectRequiredConstructorParameters = true)]
+[JsonSerializable(typeof(MountClaim))]
+internal sealed partial class MountJsonContext : JsonSerializerContext;

@@ -14,15 +14,15 @@ internal sealed class MountType : IResourceType
     private readonly BlockingCalls _calls;
     private readonly MountScanner _scanner;
 
-    /// <param name="directory">The keeper's runtime directory.</param>
-    public MountType(string directory, ChildProcesses children, KeeperLog log, TimeProvider time)
+    public MountType(KeeperServices services)
     {
+        var (directory, children, time) = (services.Directory, services.Children, services.Time);
         (_directory, _children) = (FileCalls.ResolvePath(directory) ?? Path.GetFullPath(directory), children);
         _calls = new BlockingCalls(time);
-        _scanner = new MountScanner(_directory, children, _calls, log, time);
+        _scanner = new MountScanner(_directory, children, _calls, services.Log, time);
     }
 
-    public string Name => "mount";
+    public ResourceDescriptor Descriptor => ResourceDescriptor.For<MountSettings>();
 
     public IResource Create(HoldContext hold)
     {

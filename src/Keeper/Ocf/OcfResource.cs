@@ -36,7 +36,7 @@ internal sealed class OcfResource : IResource
     /// <exception cref="ResourceException">The settings are invalid.</exception>
     public OcfResource(HoldContext hold, OcfNodeState node, OcfMetadataCache metadata, ShimServer shims, ChildProcesses children)
     {
-        (_hold, _settings, _node, _metadata, _shims) = (hold, OcfSettings.Parse(hold.Record.Settings), node, metadata, shims);
+        (_hold, _settings, _node, _metadata, _shims) = (hold, OcfSettingsRules.Parse(hold.Record.Settings), node, metadata, shims);
         (_cgroup, _times) = (ControlGroup.Find(hold.Record.Group), _settings.ResolveTimes(null));
         _agent = new OcfAgent(hold.Record.Name, _settings, hold.MarkerVariable, node);
         _actions = new OcfActionRunner(_agent, hold, Path.Combine(node.Directory, $"{hold.Record.Hold}.action"), children);

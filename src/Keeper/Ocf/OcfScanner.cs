@@ -27,7 +27,7 @@ internal sealed class OcfScanner(OcfNodeState node, OcfMetadataCache metadata, S
     {
         try
         {
-            return await ProbeAsync(name, OcfSettings.Parse(settings), remaining, index);
+            return await ProbeAsync(name, OcfSettingsRules.Parse(settings), remaining, index);
         }
         catch (ResourceException e)
         {

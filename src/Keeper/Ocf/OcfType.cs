@@ -11,29 +11,26 @@ namespace Membership.Keeper.Ocf;
 /// <summary>The resource type <c>ocf</c>.</summary>
 internal sealed class OcfType : IResourceType
 {
+    private readonly OcfNodeState _node;
     private readonly ChildProcesses _children;
     private readonly CopyRegistry _copies;
     private readonly OcfMetadataCache _metadata;
     private readonly ShimServer _shims;
     private readonly OcfScanner _scanner;
 
-    /// <param name="directory">The keeper's runtime directory.</param>
-    public OcfType(string directory, ChildProcesses children, CopyRegistry copies, KeeperLog log, TimeProvider time)
+    public OcfType(KeeperServices services)
     {
-        _copies = copies;
-        (Node, _children, _metadata) = (new OcfNodeState(directory, log), children, new OcfMetadataCache(directory, children));
-        _shims = new ShimServer(Node, log);
-        _scanner = new OcfScanner(Node, _metadata, _shims, children, time);
+        (_node, _children, _copies) = (services.Node, services.Children, services.Copies);
+        _metadata = new OcfMetadataCache(services.Directory, _children);
+        _shims = new ShimServer(_node, services.Log);
+        _scanner = new OcfScanner(_node, _metadata, _shims, _children, services.Time);
     }
 
-    public string Name => "ocf";
-
-    /// <summary>The data that this node's agents and daemon exchange.</summary>
-    public OcfNodeState Node { get; }
+    public ResourceDescriptor Descriptor => ResourceDescriptor.For<OcfSettings>();
 
     public IResource Create(HoldContext hold) =>
-        !OcfSettings.Parse(hold.Record.Settings).Roles ? CreatePlain(hold)
-        : CopyRegistry.IsCopy(hold.Record.Name) ? new OcfRoleCopy(hold, CreatePlain, Node, _copies)
+        !OcfSettingsRules.Parse(hold.Record.Settings).Roles ? CreatePlain(hold)
+        : CopyRegistry.IsCopy(hold.Record.Name) ? new OcfRoleCopy(hold, CreatePlain, _node, _copies)
         : new RoleHold(hold, _copies);
 
     public Task<IReadOnlyDictionary<string, ScannedState>> ScanAsync(IReadOnlyList<KeeperCommand.AddScanTarget> targets) =>
@@ -42,7 +39,7 @@ internal sealed class OcfType : IResourceType
     public PrerequisiteCheck? CreateReadinessCheck(KeeperCommand.AddReadinessTarget target) =>
         PrerequisiteChecker.CreateFileCheck(
             target with { StartsAfterOthers = false }, PrerequisiteFault.AgentMissing,
-            [OcfSettings.Parse(target.Settings).GetAgentName().GetPath(OcfAgentName.Root)]);
+            [OcfSettingsRules.Parse(target.Settings).GetAgentName().GetPath(OcfAgentName.Root)]);
 
-    private OcfResource CreatePlain(HoldContext hold) => new(hold, Node, _metadata, _shims, _children);
+    private OcfResource CreatePlain(HoldContext hold) => new(hold, _node, _metadata, _shims, _children);
 }

@@ -1,3 +1,5 @@
+using System.Text.Json.Serialization;
+
 namespace Membership.Keeper.Postgres;
 
 /// <summary>The file <c>membership.json</c> in the data directory, which ties the data to the in-sync record.</summary>
@@ -13,3 +15,11 @@ internal sealed record CopyMarker(
 {
     public static ulong CreateIdentity() => (ulong)Random.Shared.NextInt64(1, long.MaxValue);
 }
+
+[JsonSourceGenerationOptions(
+    PropertyNamingPolicy = JsonKnownNamingPolicy.SnakeCaseLower,
+    UnmappedMemberHandling = JsonUnmappedMemberHandling.Disallow,
+    RespectNullableAnnotations = true,
+    RespectRequiredConstructorParameters = true)]
+[JsonSerializable(typeof(CopyMarker))]
+internal sealed partial class MarkerJsonContext : JsonSerializerContext;

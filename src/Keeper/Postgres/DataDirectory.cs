@@ -91,7 +91,7 @@ internal sealed class DataDirectory(string path, OwnedFiles files, ulong stateId
         try
         {
             var marker = files.Read(GetPath(MarkerName)) is { } text
-                ? JsonSerializer.Deserialize(text, SettingsJsonContext.Default.CopyMarker)
+                ? JsonSerializer.Deserialize(text, MarkerJsonContext.Default.CopyMarker)
                 : null;
             return marker?.Database == Database ? marker : null;
         }
@@ -103,7 +103,7 @@ internal sealed class DataDirectory(string path, OwnedFiles files, ulong stateId
 
     public void WriteMarker(CopyMarker marker)
     {
-        files.Write(GetPath(MarkerName), JsonSerializer.Serialize(marker, SettingsJsonContext.Default.CopyMarker) + "\n");
+        files.Write(GetPath(MarkerName), JsonSerializer.Serialize(marker, MarkerJsonContext.Default.CopyMarker) + "\n");
         if (stateId != 0) files.Write(GetPath(StateIdName), StateIdText);
         else files.Delete(GetPath(StateIdName));
     }

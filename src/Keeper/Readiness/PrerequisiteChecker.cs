@@ -1,14 +1,10 @@
-using System.Net;
-using Membership.Keeper.Addresses;
 using Membership.Keeper.Resources;
 using Membership.KeeperContract;
 
 namespace Membership.Keeper.Readiness;
 
 /// <summary>Finds out, without starting anything, whether this host has what a resource needs.</summary>
-/// <param name="getUnitLoadState">Returns a unit's LoadState as of the last scan, or null if it is unknown.</param>
-internal sealed class PrerequisiteChecker(
-    InterfaceMonitor interfaces, Func<string, string?> getUnitLoadState, IReadOnlyList<IResourceType> types)
+internal sealed class PrerequisiteChecker(IReadOnlyList<IResourceType> types)
 {
     private const UnixFileMode AnyExecute = UnixFileMode.UserExecute | UnixFileMode.GroupExecute | UnixFileMode.OtherExecute;
 
@@ -20,19 +16,12 @@ internal sealed class PrerequisiteChecker(
     {
         try
         {
-            var check = target.Type switch
-            {
-                "systemd" when SystemdSettings.Parse(target.Settings).Unit is var unit => new(target.Name, false, () => CheckUnit(unit)),
-                "ip" when IpSettings.Parse(target.Settings) is var (address, prefixLength, name) =>
-                    new(target.Name, false, () => CheckInterface(target, address, prefixLength, name)),
-                "script" => CreateFileCheck(target, PrerequisiteFault.ScriptMissing, GetScriptPaths(ScriptSettings.Parse(target.Settings))),
-                "process" => CreateFileCheck(target, PrerequisiteFault.ProgramMissing, [ProcessSettings.Parse(target.Settings).Command[0]]),
-                "hook" when HookSettings.Parse(target.Settings).Started is [var program, ..] =>
-                    CreateFileCheck(target, PrerequisiteFault.ProgramMissing, [program]),
-                _ => types.FirstOrDefault(type => type.Name == target.Type)?.CreateReadinessCheck(target),
-            };
+            var type = types.FirstOrDefault(each => each.Descriptor.Name == target.Type);
+            var check = type?.CreateReadinessCheck(target);
+
             // The link check of an address must not depend on a file system.
-            return target.Type != "ip" && ResourceCommonSettings.Parse(target.Settings).Health?.Command is [var command, ..]
+            return type is not { Descriptor.IsAddress: true }
+                && ResourceCommonSettings.Parse(target.Settings).Health?.Command is [var command, ..]
                 && CreateFileCheck(target, PrerequisiteFault.ProgramMissing, [command]) is { } health
                 ? health with { FindFault = () => check?.FindFault() ?? health.FindFault() }
                 : check;
@@ -42,10 +31,6 @@ internal sealed class PrerequisiteChecker(
             return null;
         }
     }
-
-    private static string[] GetScriptPaths(ScriptSettings settings) => settings.Script[0] == '/'
-        ? [settings.Script]
-        : [.. ScriptService.SearchPaths.Select(directory => Path.Combine(directory, settings.Script))];
 
     /// <summary>Returns the check that an executable file exists. Null if an earlier resource may provide the file.</summary>
     /// <param name="paths">The places of the file. One of them is enough.</param>
@@ -65,28 +50,6 @@ internal sealed class PrerequisiteChecker(
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
             return e is not (FileNotFoundException or DirectoryNotFoundException);
-        }
-    }
-
-    private PrerequisiteFault? CheckUnit(string unit) => getUnitLoadState(unit) switch
-    {
-        "not-found" => PrerequisiteFault.UnitMissing,
-        "masked" => PrerequisiteFault.UnitMasked,
-        _ => null,
-    };
-
-    private PrerequisiteFault? CheckInterface(KeeperCommand.AddReadinessTarget target, IPAddress address, int prefixLength, string? name)
-    {
-        try
-        {
-            var nic = name is null ? interfaces.GetByRoute(address) : interfaces.GetByName(name);
-            if (!interfaces.HasCarrier(nic)) return PrerequisiteFault.NoCarrier;
-            if (prefixLength == 0) _ = interfaces.GetPrefixLength(nic, address);
-            return null;
-        }
-        catch (ResourceException)
-        {
-            return target.StartsAfterOthers ? null : PrerequisiteFault.InterfaceMissing;
         }
     }
 }

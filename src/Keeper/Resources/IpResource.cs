@@ -99,9 +99,10 @@ internal sealed class IpResource : IResource
         Action<string> log, TimeProvider time)
     {
         _time = time;
-        (_address, _prefixLength, _interfaceName) = IpSettings.Parse(record.Settings);
+        var settings = IpSettings.Parse(record.Settings);
+        ((_address, _prefixLength), _interfaceName) = (settings.GetAddress(), settings.Interface);
         (_interfaces, _listenerPool, _macDevices, var routers) = services;
-        (_mac, _guard, _maintenance, _log) = (IpSettings.ParseMac(record.Settings), guard(_address), maintenance, log);
+        (_mac, _guard, _maintenance, _log) = (IpType.FindMac(settings), guard(_address), maintenance, log);
         _router = new RouterSeat(
             routers, record.Name, () => _guard.RemainingLeaseMs > 0, AnnounceAddress,
             () => _ended.TrySetResult($"{_address} was left to the other routers"));

@@ -27,7 +27,7 @@ internal sealed class ServiceResource : IResource
     private IServiceCommands _service;
     private readonly IServiceCommands _configuredService;
     private readonly MaintenanceFlag _maintenance;
-    private readonly ServiceTimeouts _timeouts;
+    private readonly IServiceTimeouts _timeouts;
     private readonly IReadOnlyList<string> _environment;
     private readonly ProcessFamily _family;
     private readonly ControlGroup? _cgroup;
@@ -55,7 +55,7 @@ internal sealed class ServiceResource : IResource
     /// <param name="log">Writes a message to the keeper's log.</param>
     public ServiceResource(
         IServiceCommands service,
-        ServiceTimeouts timeouts,
+        IServiceTimeouts timeouts,
         string marker,
         ControlGroup? group,
         ChildProcesses children,

@@ -22,6 +22,8 @@ internal sealed class RouteResource(RouteSettings settings, InterfaceMonitor int
 
     public bool HasPrerequisites => RouteType.FindFault(settings, interfaces) is null;
 
+    private RouteMessages Messages => new(settings);
+
     public Task StartAsync(CancellationToken cancellationToken)
     {
         NetworkCapabilities.Require();
@@ -52,12 +54,12 @@ internal sealed class RouteResource(RouteSettings settings, InterfaceMonitor int
 
     private int Add(int flags) => _isExpired
         ? throw new ResourceException("the lease expired before the route could be added")
-        : interfaces.SendRequest(settings.BuildAddRequest(settings.Interface is { } name ? interfaces.GetByName(name) : null, flags));
+        : interfaces.SendRequest(Messages.BuildAddRequest(settings.Interface is { } name ? interfaces.GetByName(name) : null, flags));
 
     private int Remove()
     {
         var nic = settings.Interface is { } name ? interfaces.FindByName(name) : null;
-        return settings.Interface is not null && nic is null ? Libc.Enodev : interfaces.SendRequest(settings.BuildRemoveRequest(nic));
+        return settings.Interface is not null && nic is null ? Libc.Enodev : interfaces.SendRequest(Messages.BuildRemoveRequest(nic));
     }
 
     private string Describe(int errno) => $"cannot add the route to {settings.To}: " + errno switch

@@ -6,9 +6,9 @@ using Membership.KeeperContract;
 namespace Membership.Keeper.Routes;
 
 /// <summary>The resource type <c>route</c>.</summary>
-internal sealed class RouteType(InterfaceMonitor interfaces) : IResourceType
+internal sealed class RouteType(KeeperServices services) : IResourceType
 {
-    public string Name => "route";
+    public ResourceDescriptor Descriptor => ResourceDescriptor.For<RouteSettings>();
 
     public static PrerequisiteFault? FindFault(RouteSettings settings, InterfaceMonitor interfaces)
     {
@@ -17,16 +17,12 @@ internal sealed class RouteType(InterfaceMonitor interfaces) : IResourceType
         return interfaces.HasCarrier(nic) ? null : PrerequisiteFault.NoCarrier;
     }
 
-    public IResource Create(HoldContext hold) => new RouteResource(RouteSettings.Parse(hold.Record.Settings), interfaces, hold);
-
-    /// <summary>Routes are not probed, because a route on another node does no harm.</summary>
-    public Task<IReadOnlyDictionary<string, ScannedState>> ScanAsync(IReadOnlyList<KeeperCommand.AddScanTarget> targets) =>
-        Task.FromResult<IReadOnlyDictionary<string, ScannedState>>(new Dictionary<string, ScannedState>());
+    public IResource Create(HoldContext hold) => new RouteResource(RouteSettings.Parse(hold.Record.Settings), services.Interfaces, hold);
 
     public PrerequisiteCheck? CreateReadinessCheck(KeeperCommand.AddReadinessTarget target)
     {
         var settings = RouteSettings.Parse(target.Settings);
         var mayAppearLater = target.StartsAfterOthers || (settings.Interface is { } name && VirtualMacDevices.IsDeviceName(name));
-        return mayAppearLater ? null : new PrerequisiteCheck(target.Name, false, () => FindFault(settings, interfaces));
+        return mayAppearLater ? null : new PrerequisiteCheck(target.Name, false, () => FindFault(settings, services.Interfaces));
     }
 }

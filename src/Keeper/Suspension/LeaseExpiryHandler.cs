@@ -22,7 +22,7 @@ internal sealed class LeaseExpiryHandler(
             var name = hold.Record.Name;
             if (!stopped.Contains(name.Split('@')[0]) && hold.TrySuspend(expiry)) continue;
             hold.ForceStop();
-            if (hold.Record.Type is "postgresql" or "drbd" or "ocf") stopped.Add(name);
+            if (hold.Descriptor.CanHaveRoles) stopped.Add(name);
         }
 
         var suspended = unsuspended.FindAll(static hold => hold.Suspension.Expiry is not null);

@@ -1,4 +1,5 @@
 using Membership.Cli.Configuration;
+using Membership.Configuration;
 
 namespace Membership.Cli.Tests;
 
@@ -20,7 +21,7 @@ public sealed class ConfigurationRedactorTests
     [InlineData("not YAML: [XYZ")]
     public void Changed_secret_is_listed_but_hidden(string file)
     {
-        var lines = ConfigurationRedactor.Diff(file, file.Replace("XYZ", "XYZ2", StringComparison.Ordinal));
+        var lines = RedactedDiff.Compare(file, file.Replace("XYZ", "XYZ2", StringComparison.Ordinal));
 
         Assert.Equal([false, true], lines.Select(static line => line.IsAdded));
         Assert.All(lines, static line => Assert.Matches(@"^(?!.*XYZ).*\(hidden\)", line.Text));
@@ -30,15 +31,16 @@ public sealed class ConfigurationRedactorTests
     [InlineData("timing: { token: 2s } # the token timeout")]
     [InlineData("fence: { secret_file: a.secret, secret_files: { community: b.secret } }")]
     [InlineData("key_file: web.key")]
+    [InlineData("ring: { post_token: 64KiB }")]
     public void Settings_that_only_resemble_secrets_are_shown(string line) =>
-        Assert.Equal(line, Assert.Single(ConfigurationRedactor.Diff("a: 1\n", $"a: 1\n{line}\n")).Text);
+        Assert.Equal(line, Assert.Single(RedactedDiff.Compare("a: 1\n", $"a: 1\n{line}\n")).Text);
 
     [Fact]
     public void Unchanged_lines_between_changes_are_omitted() => Assert.Equal(
         ["   1 - a: 1", "   1 + a: 2", "   4 + d: 1"],
-        ConfigurationRedactor.Diff("a: 1\nb: 1\nc: 1\n", "a: 2\nb: 1\nc: 1\nd: 1\n").Select(static line => line.ToString()));
+        RedactedDiff.Compare("a: 1\nb: 1\nc: 1\n", "a: 2\nb: 1\nc: 1\nd: 1\n").Select(static line => line.ToString()));
 
     [Fact]
     public void Secret_that_a_message_shortens_is_hidden() => Assert.Equal(
-        "is (hidden)...", ConfigurationRedactor.RedactMessage($"is {new string('x', 80)}...", $"password: {new string('x', 99)}"));
+        "is (hidden)...", SecretRedactor.RedactMessage($"is {new string('x', 80)}...", $"password: {new string('x', 99)}"));
 }

@@ -27,8 +27,11 @@ public sealed class DurationTests
     [InlineData("16KiB", 16_384L)]
     [InlineData("10kB", 10_000L)]
     [InlineData("1MB", 1_000_000L)]
-    [InlineData("1.5KiB", null)]
-    [InlineData("1GB", null)]
-    public void Size_is_parsed_from_an_integer_with_an_optional_unit(string text, long? expected) =>
+    [InlineData("1.5KiB", 1536L)]
+    [InlineData("1GiB", 1L << 30)]
+    [InlineData("1.5B", null)]
+    [InlineData("1KiB1B", null)]
+    [InlineData("1TB", null)]
+    public void Size_is_parsed_from_a_number_with_an_optional_unit(string text, long? expected) =>
         Assert.Equal(expected, DurationAndSizeText.TryParseSize(text, out var bytes) ? bytes : null);
 }

@@ -195,17 +195,15 @@ public sealed class KeyAndConfigFileTests : IDisposable
     }
 
     [Fact]
-    public async Task Config_check_passes_output_and_exit_code_of_the_daemon_through()
+    public async Task Config_check_needs_no_daemon_executable()
     {
-        var program = await WriteFakeDaemonAsync("#!/bin/sh\necho \"checked $*\"\necho 'c.yaml:14:12: wrong' >&2\nexit 78\n");
-        var setup = new MbrSetup(new FakeConnector()) { Environment = { ["MBR_DAEMON"] = program } };
+        await File.WriteAllTextAsync(_scratch["c.yaml"], "cluster: web\nkey_file: k\nnodes: [{ name: n1, id: 0, links: [\"n1:1\"] }]\n");
+        var setup = new MbrSetup(new FakeConnector()) { Environment = { ["MBR_DAEMON"] = _scratch["missing"] } };
 
-        var check = await MbrRun.RunWithSetupAsync(setup, "config", "check", "c.yaml", "--json", "--node", "n1");
-        var show = await MbrRun.RunWithSetupAsync(setup, "config", "show", "c.yaml", "--effective");
+        var check = await MbrRun.RunWithSetupAsync(setup, "config", "check", _scratch["c.yaml"]);
 
-        Assert.Equal(
-            (78, "checked --check-config=c.yaml --node=n1 --json\n", "c.yaml:14:12: wrong\n"), (check.ExitCode, check.Output, check.Error));
-        Assert.Equal((78, "checked --check-config=c.yaml --effective\n"), (show.ExitCode, show.Output));
+        Assert.Equal(78, check.ExitCode);
+        Assert.StartsWith($"{_scratch["c.yaml"]}:3:25: nodes[0].id is 0", check.Error, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -214,7 +212,7 @@ public sealed class KeyAndConfigFileTests : IDisposable
         await WriteFakeDaemonAsync("#!/bin/sh\necho found\n");
 
         var run = await MbrRun.RunWithSetupAsync(
-            new MbrSetup(new FakeConnector()) { ProgramDirectory = _scratch.Folder }, "config", "check");
+            new MbrSetup(new FakeConnector()) { ProgramDirectory = _scratch.Folder }, "replay", "recording");
 
         Assert.Equal((0, "found\n"), (run.ExitCode, run.Output));
     }
@@ -225,9 +223,9 @@ public sealed class KeyAndConfigFileTests : IDisposable
         await File.WriteAllTextAsync(_scratch["text"], "not a program");
 
         var missing = await MbrRun.RunWithSetupAsync(
-            new MbrSetup(new FakeConnector()) { Environment = { ["MBR_DAEMON"] = _scratch["missing"] } }, "config", "check");
+            new MbrSetup(new FakeConnector()) { Environment = { ["MBR_DAEMON"] = _scratch["missing"] } }, "replay", "recording");
         var broken = await MbrRun.RunWithSetupAsync(
-            new MbrSetup(new FakeConnector()) { Environment = { ["MBR_DAEMON"] = _scratch["text"] } }, "config", "check");
+            new MbrSetup(new FakeConnector()) { Environment = { ["MBR_DAEMON"] = _scratch["text"] } }, "replay", "recording");
 
         Assert.Equal((74, 74), (missing.ExitCode, broken.ExitCode));
         Assert.Contains("MB1701", missing.Error, StringComparison.Ordinal);

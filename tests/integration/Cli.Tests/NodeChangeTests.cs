@@ -19,27 +19,20 @@ public sealed class NodeChangeTests : IDisposable
 
     public void Dispose() => _scratch.Dispose();
 
-    private static Task<MbrRun> RunWithDaemon(string daemon, string line, string file) => MbrRun.RunWithSetupAsync(
-        new MbrSetup(new FakeConnector()) { Environment = { ["MBR_DAEMON"] = daemon }, Time = TimeProvider.System },
-        [.. line.Split(' '), "--config", file]);
-
-    private Task<MbrRun> Run(string line) => RunWithDaemon(SourceTree.DaemonLauncher, line, ConfigPath);
+    private Task<MbrRun> Run(string line, string? file = null) => MbrRun.RunWithSetupAsync(
+        new MbrSetup(new FakeConnector()) { Time = TimeProvider.System }, [.. line.Split(' '), "--config", file ?? ConfigPath]);
 
     private Task WriteConfigAsync(string text) => System.IO.File.WriteAllTextAsync(ConfigPath, text);
 
     private Task<string> ReadConfigAsync() => System.IO.File.ReadAllTextAsync(ConfigPath);
 
-    // Writes a fake daemon whose configuration check always passes, for tests that do not depend on the real check.
-    private async Task<string> WriteFakeDaemon(string extraCommands = "")
+    /// <summary>Writes a configuration with a fence agent that runs a command whenever the check asks for its metadata.</summary>
+    private async Task WriteConfigThatRunsAsync(string command)
     {
-        await System.IO.File.WriteAllTextAsync(_scratch["yes"], $$"""
-            #!/bin/sh
-            {{extraCommands}}
-            echo '{"mistakes":[],"warnings":[]}'
-
-            """);
-        System.IO.File.SetUnixFileMode(_scratch["yes"], UnixFileMode.UserRead | UnixFileMode.UserExecute);
-        return _scratch["yes"];
+        await System.IO.File.WriteAllTextAsync(_scratch["agent"], $"#!/bin/sh\n{command}\n");
+        System.IO.File.SetUnixFileMode(_scratch["agent"], UnixFileMode.UserRead | UnixFileMode.UserExecute);
+        await WriteConfigAsync(
+            ThreeNodeConfig.Replace("id: 3,", $"id: 3, fence: {{ agent: {_scratch["agent"]}, cuts: power }},", StringComparison.Ordinal));
     }
 
     [Fact]
@@ -47,7 +40,7 @@ public sealed class NodeChangeTests : IDisposable
     {
         await WriteConfigAsync(ThreeNodeConfig.Replace("10.0.0.3", "n3.test", StringComparison.Ordinal));
 
-        var run = await RunWithDaemon(await WriteFakeDaemon(), "node add n4 N4.test n4-b.test:7", ConfigPath);
+        var run = await Run("node add n4 N4.test n4-b.test:7");
 
         Assert.Equal(0, run.ExitCode);
         Assert.Contains("[\"n4.test:5405\", \"n4-b.test:7\"]", await ReadConfigAsync(), StringComparison.Ordinal);
@@ -56,16 +49,16 @@ public sealed class NodeChangeTests : IDisposable
     [Fact]
     public async Task Node_add_does_not_copy_the_fence_device_of_another_node()
     {
-        await WriteConfigAsync(ThreeNodeConfig.Replace("id: 3,", "id: 3, fence: { agent: fence_x, ip: bmc3 },", StringComparison.Ordinal));
+        await WriteConfigAsync(
+            ThreeNodeConfig.Replace("id: 3,", "id: 3, fence: { agent: fence_x, cuts: power, ip: bmc3 },", StringComparison.Ordinal));
 
-        var run = await RunWithDaemon(await WriteFakeDaemon(), "node add n4 10.0.0.4 fd00::4", ConfigPath);
+        var run = await Run("node add n4 10.0.0.4 fd00::4");
 
         Assert.Equal(0, run.ExitCode);
         Assert.Single((await ReadConfigAsync()).Split('\n'), static line => line.Contains("bmc3", StringComparison.Ordinal));
     }
 
     [Fact]
-    [Trait("Depth", "daemons")]
     public async Task Node_add_assigns_the_next_id_and_the_shared_ports_and_lists_the_remaining_steps()
     {
         await WriteConfigAsync(ThreeNodeConfig);
@@ -91,7 +84,7 @@ public sealed class NodeChangeTests : IDisposable
     {
         await WriteConfigAsync(ThreeNodeConfig);
 
-        var run = await RunWithDaemon(await WriteFakeDaemon(), "node remove 3 --json", ConfigPath);
+        var run = await Run("node remove 3 --json");
 
         Assert.Equal(0, run.ExitCode);
         Assert.EndsWith(
@@ -130,15 +123,14 @@ public sealed class NodeChangeTests : IDisposable
     [Fact]
     public async Task Existing_errors_in_the_file_are_not_blamed_on_the_change()
     {
-        await WriteConfigAsync(ThreeNodeConfig);
-        var daemon = await WriteFakeDaemon(
-            """f=${1#*=}; echo "{\"mistakes\":[{\"file\":\"$f\",\"line\":9,\"path\":\"quorom\",\"text\":\"is no option.\"}],\"warnings\":[]}"; exit 78""");
+        await WriteConfigAsync(ThreeNodeConfig + "quorom: {}\n");
 
-        var run = await RunWithDaemon(daemon, "node add n4 10.0.0.4 fd00::4", ConfigPath);
+        var run = await Run("node add n4 10.0.0.4 fd00::4");
 
         Assert.Equal(78, run.ExitCode);
         Assert.StartsWith(
-            $"MB1607 cannot edit {ConfigPath}: it already has errors: quorom is no option\n", run.Error, StringComparison.Ordinal);
+            $"MB1607 cannot edit {ConfigPath}: it already has errors: quorom is not a known key.", run.Error,
+            StringComparison.Ordinal);
     }
 
     [Theory]
@@ -163,10 +155,9 @@ public sealed class NodeChangeTests : IDisposable
     public async Task Node_add_requires_a_port_if_the_existing_nodes_use_different_ports()
     {
         await WriteConfigAsync(ThreeNodeConfig.Replace("10.0.0.2:5405", "10.0.0.2:5407", StringComparison.Ordinal));
-        var daemon = await WriteFakeDaemon();
 
-        var withoutPort = await RunWithDaemon(daemon, "node add n4 10.0.0.4 [fd00::4]", ConfigPath);
-        var withPort = await RunWithDaemon(daemon, "node add n4 10.0.0.4:5408 [fd00::4]:5409", ConfigPath);
+        var withoutPort = await Run("node add n4 10.0.0.4 [fd00::4]");
+        var withPort = await Run("node add n4 10.0.0.4:5408 [fd00::4]:5409");
 
         Assert.Contains(
             "different ports on link A (5405, 5407); specify a port, for example 10.0.0.4:5405", withoutPort.Error,
@@ -180,7 +171,7 @@ public sealed class NodeChangeTests : IDisposable
     {
         await WriteConfigAsync(ThreeNodeConfig);
 
-        var run = await RunWithDaemon(await WriteFakeDaemon(), "node remove n2 --dry-run", ConfigPath);
+        var run = await Run("node remove n2 --dry-run");
 
         Assert.Equal(
             "   5 -   - { name: n2, id: 2, links: [\"10.0.0.2:5405\", \"[fd00::2]:5406\"] }\n   5 +   # id 2 was n2: "
@@ -197,7 +188,7 @@ public sealed class NodeChangeTests : IDisposable
         System.IO.File.SetUnixFileMode(_scratch["real.yaml"], (UnixFileMode)0b110_100_000);
         System.IO.File.CreateSymbolicLink(ConfigPath, "real.yaml");
 
-        var run = await RunWithDaemon(await WriteFakeDaemon(), "node add n4 10.0.0.4 fd00::4", ConfigPath);
+        var run = await Run("node add n4 10.0.0.4 fd00::4");
 
         Assert.Equal(0, run.ExitCode);
         Assert.Equal("real.yaml", new FileInfo(ConfigPath).LinkTarget);
@@ -212,10 +203,9 @@ public sealed class NodeChangeTests : IDisposable
     [Trait("Depth", "daemons")]
     public async Task Edit_preserves_the_file_owner()
     {
-        await WriteConfigAsync(ThreeNodeConfig);
+        await WriteConfigThatRunsAsync($"chown 65534:65533 '{ConfigPath}'");
 
-        var run = await RunWithDaemon(
-            await WriteFakeDaemon($"chown 65534:65533 '{ConfigPath}'"), "node add n4 10.0.0.4 fd00::4", ConfigPath);
+        var run = await Run("node add n4 10.0.0.4 fd00::4");
 
         Assert.Equal(0, run.ExitCode);
         using var stat = System.Diagnostics.Process.Start(
@@ -226,15 +216,15 @@ public sealed class NodeChangeTests : IDisposable
     [Fact]
     public async Task Concurrently_modified_file_is_not_overwritten()
     {
-        await WriteConfigAsync(ThreeNodeConfig);
+        await WriteConfigThatRunsAsync($"echo '# mine' >> '{ConfigPath}'");
+        var before = await ReadConfigAsync();
 
-        var run = await RunWithDaemon(
-            await WriteFakeDaemon($"echo '# mine' >> '{ConfigPath}'"), "node add n4 10.0.0.4 fd00::4", ConfigPath);
+        var run = await Run("node add n4 10.0.0.4 fd00::4");
 
         Assert.Equal(75, run.ExitCode);
         Assert.Contains("MB1609", run.Error, StringComparison.Ordinal);
-        Assert.Equal(ThreeNodeConfig + "# mine\n", await ReadConfigAsync());
-        Assert.Equal(2, Directory.GetFiles(_scratch.Folder).Length);   // Only the configuration file and the fake daemon remain.
+        Assert.Equal(before + "# mine\n", await ReadConfigAsync());
+        Assert.Equal(2, Directory.GetFiles(_scratch.Folder).Length);   // Only the configuration file and the agent remain.
     }
 
     [Fact]
@@ -245,7 +235,7 @@ public sealed class NodeChangeTests : IDisposable
             + "api: { tcp: \"10.0.0.0/24:7801\" }\nquorum: { witness: { address: \"w:5403\", algorithm: ffsplit, ca_file: "
             + "w/ca.pem, certificate_file: w/node.pem, key_file: w/node.key } }\n");
 
-        var run = await RunWithDaemon(await WriteFakeDaemon(), "node add n4 10.0.0.4 fd00::4", ConfigPath);
+        var run = await Run("node add n4 10.0.0.4 fd00::4");
 
         Assert.Contains(
             "copy tls/ca.pem to n4, and issue its own tls/node.pem and tls/node.key: mbr ca issue n4 --node --san 10.0.0.4 --dir DIR\n",
@@ -262,7 +252,7 @@ public sealed class NodeChangeTests : IDisposable
 
         Assert.Contains("MB1603", (await Run("node remove n1")).Error, StringComparison.Ordinal);
         Assert.Contains(
-            "it is not valid UTF-8", (await RunWithDaemon(SourceTree.DaemonLauncher, "node remove n1", _scratch["latin"])).Error,
+            "it is not valid UTF-8", (await Run("node remove n1", _scratch["latin"])).Error,
             StringComparison.Ordinal);
     }
 }

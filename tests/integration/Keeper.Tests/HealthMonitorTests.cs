@@ -17,7 +17,7 @@ public class HealthMonitorTests
     [InlineData(false, "+-++-", "---++")]
     public void Only_consecutive_results_count_towards_fall_and_rise(bool isPassing, string results, string verdicts)
     {
-        var (verdict, settings) = (new HealthVerdict(isPassing), new HealthSettings(Fall: 3, Rise: 2));
+        var (verdict, settings) = (new HealthVerdict(isPassing), new HealthSettings(ConfiguredFall: 3, ConfiguredRise: 2));
 
         var actual = string.Concat(results.Select(result =>
             (verdict = verdict.After(result == '+' ? null : new CheckFailure("down"), settings)).IsPassing ? '+' : '-'));
@@ -30,7 +30,7 @@ public class HealthMonitorTests
     {
         var time = new ObservedTimeProvider();
         var timeout = TimeSpan.FromSeconds(9);
-        var settings = new HealthSettings(EveryMs: 1000, TimeoutMs: (int)timeout.TotalMilliseconds);
+        var settings = new HealthSettings(ConfiguredEveryMs: 1000, ConfiguredTimeoutMs: (int)timeout.TotalMilliseconds);
         var monitor = new HealthMonitor(new PassingCheck(time, new([1000, 1500, 300, 0])), settings, time, Assert.Fail);
 
         monitor.Start(isPassing: true);

@@ -16,13 +16,14 @@ public class ProjectReferenceTests
         ["Cpg"] = ["Totem", "Quorum"],
         ["Replication"] = ["Totem", "Quorum"],
         ["Dlm"] = ["Replication"],
-        ["Failover"] = ["Replication"],
+        ["ResourceTypes"] = [],
+        ["Failover"] = ["Replication", "ResourceTypes"],
         ["Node"] = ["Links", "Totem", "Quorum", "Cpg", "Replication", "Dlm", "Failover"],
         ["KeeperContract"] = [],
         ["Linux"] = [],
         ["Text"] = [],
         ["Settings"] = ["Linux", "Text"],
-        ["Keeper"] = ["KeeperContract", "Linux", "Settings", "Text"],
+        ["Keeper"] = ["KeeperContract", "Linux", "ResourceTypes", "Settings", "Text"],
         ["Grpc"] = [],
         ["Grpc.Server"] = ["Grpc"],
         ["Proto"] = ["Grpc"],
@@ -33,12 +34,12 @@ public class ProjectReferenceTests
         ["Corosync"] = ["Proto", "KeeperContract", "Linux"],
         ["Client"] = ["Grpc", "Proto"],
         ["Testing"] = ["Requests", "Client"],
-        ["Cli"] = ["Client", "Linux", "Settings", "Web"],
+        ["Cli"] = ["Client", "Configuration", "Web"],
         ["DistributedLock"] = ["Client"],
     };
 
     private static readonly string[] ProtocolCores =
-        ["Links", "Totem", "Quorum", "Cpg", "Replication", "Dlm", "Failover", "Node", "Witness"];
+        ["Links", "Totem", "Quorum", "Cpg", "Replication", "Dlm", "Failover", "Node", "Witness", "ResourceTypes"];
 
     public static TheoryData<string> Projects =>
         [.. Repository.Files("src", ".csproj").Concat(Repository.Files("proto", ".csproj"))];

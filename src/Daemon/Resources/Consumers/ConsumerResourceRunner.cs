@@ -1,10 +1,10 @@
 using System.Diagnostics;
 using System.Threading.Channels;
-using Membership.Configuration;
 using Membership.Daemon.Ring;
 using Membership.Failover;
 using Membership.KeeperContract;
 using Membership.Requests;
+using Membership.ResourceTypes;
 using Microsoft.Extensions.Logging;
 
 namespace Membership.Daemon.Resources.Consumers;
@@ -62,7 +62,7 @@ internal sealed class ConsumerResourceRunner : IConsumerEffects
     {
         switch (command)
         {
-            case KeeperCommand.Start { Type: ResourceTypeNames.Consumer } start:
+            case KeeperCommand.Start start when ResourceDescriptor.Named(start.Type).RunsInClient:
                 _heldResources[start.Hold] = new HeldResource(_self.Id, start.Name, start.Hold, false);
                 return _inbox.Writer.TryWrite((table, time) => table.Start(start, time));
             case KeeperCommand.Stop stop when _heldResources.ContainsKey(stop.Hold):

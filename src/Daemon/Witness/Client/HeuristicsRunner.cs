@@ -1,6 +1,7 @@
 using System.Globalization;
 using Membership.Configuration;
 using Membership.Linux;
+using Membership.Settings;
 
 namespace Membership.Daemon.Witness.Client;
 
@@ -21,7 +22,8 @@ internal static class HeuristicsRunner
         var outcomes = await Task.WhenAll(options.Commands.Select(command => RunAsync(command, options.Timeout, time, cancellationToken)));
         for (var i = 0; i < outcomes.Length; i++)
         {
-            if (outcomes[i] is { } outcome) return (Printable.Escape(string.Join(' ', options.Commands[i]), 200), outcome);
+            if (outcomes[i] is { } outcome)
+                return (Printable.Escape(InlineSecrets.Redact(string.Join(' ', options.Commands[i])), 200), outcome);
         }
 
         return null;

@@ -1,6 +1,6 @@
 using System.Text;
 using Membership.Configuration;
-using Membership.KeeperContract;
+using Membership.ResourceTypes;
 
 namespace Membership.Daemon.Tests.Configuration;
 
@@ -26,7 +26,7 @@ public sealed class BalancerConfigurationTests
             $"{Service}, method: nat, on_failure: drain, health: {{ https: /ready, port: 81, host: a.example, expect: OK }}, servers: "
             + "[{ address: 10.0.0.11, port: 80 }, { address: 10.0.0.11, port: 8080, weight: 0, on_failure: remove, health: none }]");
 
-        var settings = BalancerSettings.Parse(Assert.IsType<ClusterConfiguration>(result.Configuration).Resources[2].Settings);
+        var settings = Assert.IsType<ClusterConfiguration>(result.Configuration).Resources[2].FindSettings<BalancerSettings>()!;
         Assert.Equal("10.0.0.100", settings.Address);
         Assert.Equal([new("10.0.0.11", DrainsOnFailure: true), new("10.0.0.11", 8080, 0, Check: new())], settings.Servers);
         Assert.Equal(

@@ -11,6 +11,7 @@ using Membership.Failover;
 using Membership.KeeperContract;
 using Membership.Links;
 using Membership.Node;
+using Membership.ResourceTypes;
 using Microsoft.Extensions.Logging.Abstractions;
 
 namespace Membership.Daemon.Tests.Resources;
@@ -56,7 +57,7 @@ public sealed class KeeperSessionTests : IDisposable
         Assert.True((await ReceiveAsync<KeeperCommand.Hello>()).SupportsMaintenance);
         await SendAsync(new KeeperEvent.Inventory([], "1", SupportsMaintenance: true, ReportsInactive: true));
         var target = await ReceiveAsync<KeeperCommand.AddScanTarget>();
-        Assert.Contains(ResourceEnvironment.NodeNameVariable, target.Settings, StringComparison.Ordinal);
+        Assert.Contains(LocalFacts.NodeNameVariable, target.Settings, StringComparison.Ordinal);
         var start = await ReceiveAsync<KeeperCommand.Start>();
         await SendAsync(new KeeperEvent.Running("db", start.Hold));
         await host.InvokeAsync(

@@ -357,7 +357,7 @@ internal sealed partial class VirtualKeeper(SimulatedCluster world, SimulatedHos
             (start.HasFailed, start.IsStoppedOnHold) = (true, false);
             ReportFailure(start);
         }
-        else if (!start.IsOnHold || !ResourceType.Named(start.Spec.Type).CanProbe)
+        else if (!start.IsOnHold || !start.Spec.Capabilities.CanProbe)
             FinishResourceRun(start, hasFailed: true, leaseEnded: false, "it ended by itself");
         else if (!wasStopped) ReportStoppedOnHold(start);
     }

@@ -1,0 +1,21 @@
+using Membership.Configuration;
+
+namespace Membership.Cli.Configuration;
+
+/// <summary>Compares two configuration files for display.</summary>
+internal static class RedactedDiff
+{
+    /// <summary>Returns the changed lines without their secrets. A line in which only a secret changed is still listed.</summary>
+    /// <remarks>Lines must end with LF.</remarks>
+    public static IReadOnlyList<LineChange> Compare(string before, string after)
+    {
+        var (oldLines, newLines) = (RedactLines(before), RedactLines(after));
+        return
+        [
+            .. LineChange.DiffMinimal(before, after)
+                .Select(line => line with { Text = (line.IsAdded ? newLines : oldLines)[line.Number - 1] }),
+        ];
+    }
+
+    private static string[] RedactLines(string file) => (SecretRedactor.RedactFile(file) ?? SecretRedactor.HideLines(file)).Split('\n');
+}

@@ -1,0 +1,54 @@
+namespace Membership.Configuration;
+
+/// <summary>How a changed value takes effect.</summary>
+public enum KeyScope
+{
+    /// <summary>A reload applies the value while the daemons run.</summary>
+    Reload,
+
+    /// <summary>The value is local to a node, whose daemon reads it when it starts. A rolling restart applies it.</summary>
+    Restart,
+
+    /// <summary>Nodes that differ in the value cannot communicate, so all daemons must restart at the same time.</summary>
+    FullRestart,
+}
+
+/// <summary>One key of the configuration file. The parser, the JSON Schema, the manual and <c>--effective</c> all read this.</summary>
+/// <remarks>The texts are Markdown. Their links are relative to <c>docs/operating</c>.</remarks>
+internal sealed record ConfigurationKey(string Name, ValueShape Shape)
+{
+    public required string Meaning { get; init; }
+
+    public bool IsRequired { get; init; }
+
+    /// <summary>A string, boolean, integer or duration. Null if there is no default, or if it depends on other keys.</summary>
+    public object? Default { get; init; }
+
+    /// <summary>Describes the default for the manual, where <see cref="Default"/> alone does not.</summary>
+    public string? DefaultText { get; init; }
+
+    /// <summary>Describes the valid values for the manual, where <see cref="Shape"/> alone does not.</summary>
+    public string? RangeText { get; init; }
+
+    /// <summary>Null to inherit the scope of the enclosing key.</summary>
+    public KeyScope? Scope { get; init; }
+
+    /// <summary>Describes for the manual how a change is applied, where the scope alone does not.</summary>
+    public string? ScopeText { get; init; }
+
+    /// <summary>Operators put passwords into this value, so <see cref="SecretRedactor"/> examines it before it is shown.</summary>
+    public bool MayHoldSecrets { get; init; }
+
+    /// <summary>
+    /// Returns the value for <c>--effective</c>: a string, boolean, integer, duration, enum member or list of commands. With null, the
+    /// key has no line of its own, and the keys of its map are listed instead.
+    /// </summary>
+    public Func<ClusterConfiguration, object?>? Effective { get; init; }
+
+    /// <summary>The value follows from other keys and cannot be set.</summary>
+    public bool IsDerived { get; private init; }
+
+    /// <summary>Creates a line of <c>--effective</c> that is not a key of the file.</summary>
+    public static ConfigurationKey Derived(string name, Func<ClusterConfiguration, object> effective) =>
+        new(name, ValueShapes.Scalar) { Meaning = "", Effective = effective, IsDerived = true };
+}

@@ -1,0 +1,137 @@
+using System.Text;
+using System.Text.Encodings.Web;
+using System.Text.Json;
+using System.Text.Json.Nodes;
+using System.Text.RegularExpressions;
+using Membership.Failover;
+using Membership.Settings;
+
+namespace Membership.Configuration;
+
+/// <summary>Hides the secrets that stand in a configuration itself. All output of a file or its settings passes through it.</summary>
+/// <remarks><see cref="InlineSecrets"/> defines what looks like a secret.</remarks>
+public static partial class SecretRedactor
+{
+    private const string Placeholder = InlineSecrets.Placeholder;
+
+    /// <summary>A shorter value would also match ordinary words of a message.</summary>
+    private const int QuotedLengthMin = 4;
+
+    /// <summary>Messages shorten the values that they quote to this length.</summary>
+    private const int QuotedLengthMax = 80;
+
+    private static readonly JsonSerializerOptions CompactJson = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
+
+    /// <summary>Returns a copy of the resource for display.</summary>
+    public static ResourceSpec Redact(ResourceSpec resource) => resource with
+    {
+        Settings = RedactText(resource.Settings, static _ => Placeholder),
+        Parameters = resource.Parameters is { } parameters ? RedactText(parameters, static _ => Placeholder) : null,
+        Probes = [.. resource.Probes.Select(InlineSecrets.Redact)],
+    };
+
+    /// <summary>Replaces each secret in a resource's settings, or in any other text, by the result of a function.</summary>
+    public static string RedactText(string text, Func<string, string> replace)
+    {
+        if (ParseObject(text) is not { } settings) return RedactValue(text, isSecret: false, replace);
+        var changes = ListValues(settings, "", isSecret: false)
+            .Select(each => (each.Node, Text: RedactValue($"{each.Node}", each.IsSecret, replace)))
+            .Where(static each => each.Text != $"{each.Node}")
+            .ToList();
+        foreach (var (node, shown) in changes)
+        {
+            if (node.Parent is JsonArray list) list[node.GetElementIndex()] = shown;
+            else if (node.Parent is JsonObject map) map[node.GetPropertyName()] = shown;
+        }
+
+        return changes.Count == 0 ? text : settings.ToJsonString(CompactJson);
+    }
+
+    /// <summary>Returns a file with the same number of lines, or null if it is not YAML, in which case no line is safe.</summary>
+    public static string? RedactFile(string text)
+    {
+        if (FileSecrets.Classify(text) is not { } scalars) return null;
+        var result = new StringBuilder();
+        var at = 0;
+        foreach (var (span, isSecret) in scalars.Where(static each => each.Span.End > each.Span.Start))
+        {
+            var source = text[span.Start..span.End];
+            var shown = RedactValue(span.Text, isSecret, static _ => Placeholder);
+            result.Append(RedactComments(text[at..span.Start])).Append(
+                shown == span.Text ? source
+                : shown != Placeholder && source.Contains(span.Text) ? source.Replace(span.Text, shown)
+                : HideLines(source));
+            at = span.End;
+        }
+
+        return result.Append(RedactComments(text[at..])).ToString();
+    }
+
+    /// <summary>Replaces the content of every line, and keeps the indentation.</summary>
+    public static string HideLines(string text) => LineContentPattern().Replace(text, Placeholder);
+
+    /// <summary>Hides the file's secrets where a message quotes them, in full or shortened.</summary>
+    public static string RedactMessage(string message, string file) => RedactQuotations(message, ListSecrets(file));
+
+    /// <summary>Hides the secrets that the errors and warnings quote from their own lines of the file.</summary>
+    internal static ConfigurationResult RedactMessages(ConfigurationResult result, ReadOnlySpan<byte> file)
+    {
+        if (!result.Errors.Concat(result.Warnings).Any(static each => each.Path.Length > 0)) return result;
+        var secrets = ListSecrets(Encoding.UTF8.GetString(file).TrimStart('\uFEFF').Replace('\t', ' ')).ToLookup(static each => each.Line);
+        return result with { Errors = [.. result.Errors.Select(Redact)], Warnings = [.. result.Warnings.Select(Redact)] };
+
+        ConfigurationError Redact(ConfigurationError error) => error with { Text = RedactQuotations(error.Text, secrets[error.Line]) };
+    }
+
+    private static IEnumerable<ScalarSpan> ListSecrets(string file) =>
+        from scalar in FileSecrets.Classify(file) ?? []
+        where scalar.IsSecret || InlineSecrets.Redact(scalar.Span.Text) != scalar.Span.Text
+        select scalar.Span;
+
+    private static string RedactQuotations(string message, IEnumerable<ScalarSpan> secrets)
+    {
+        var quotable =
+            from secret in secrets
+            from line in secret.Text.Split('\n')
+            where line.Length >= QuotedLengthMin
+            from text in (string[])[line, line[..Math.Min(line.Length, QuotedLengthMax)], Printable.Quote(line)]
+            where !text.Contains(Placeholder)
+            orderby text.Length descending
+            select text;
+        return quotable.Aggregate(message, static (rest, secret) => rest.Replace(secret, Placeholder, StringComparison.Ordinal));
+    }
+
+    /// <summary>Replaces the credentials of HTTP URLs, or the whole value if it is a secret or contains another one.</summary>
+    private static string RedactValue(string value, bool isSecret, Func<string, string> replace) =>
+        isSecret || InlineSecrets.ContainsSecret(UrlRedactor.Redact(value)) ? replace(value) : UrlRedactor.Redact(value, replace);
+
+    private static string RedactComments(string text) => CommentPattern().Replace(
+        text, static comment => InlineSecrets.Redact(comment.Value) is var rest && rest == Placeholder ? $"# {Placeholder}" : rest);
+
+    private static JsonObject? ParseObject(string text)
+    {
+        try
+        {
+            return text is ['{', ..] ? JsonNode.Parse(text) as JsonObject : null;
+        }
+        catch (JsonException)
+        {
+            return null;   // It is then treated as plain text.
+        }
+    }
+
+    private static IEnumerable<(JsonNode Node, bool IsSecret)> ListValues(JsonNode? node, string key, bool isSecret) => node switch
+    {
+        JsonObject map => map.SelectMany(entry => ListValues(entry.Value, entry.Key, FileSecrets.NamesSecret(key, entry.Key))),
+        JsonArray list => list.SelectMany((item, index) =>
+            ListValues(item, key, index > 0 && InlineSecrets.IsSecretOption(list[index - 1]?.ToString()))),
+        null => [],
+        _ => [(node, isSecret)],
+    };
+
+    [GeneratedRegex(@"\S.*")]
+    private static partial Regex LineContentPattern();
+
+    [GeneratedRegex("#.*")]
+    private static partial Regex CommentPattern();
+}

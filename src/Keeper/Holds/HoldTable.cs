@@ -1,0 +1,107 @@
+using System.Collections.Immutable;
+
+namespace Membership.Keeper.Holds;
+
+/// <summary>The current holds and their exclusive flags, and the state file from which the next keeper adopts them.</summary>
+/// <remarks>Changes need <see cref="ActiveDaemon.Gate"/>. The watchdog and the lease thread read without it.</remarks>
+/// <param name="onChanged">Gets the names of the held resources after each addition and removal.</param>
+internal sealed class HoldTable(string stateFile, LeaseMonitor lease, KeeperLog log, Action<IEnumerable<string>> onChanged)
+{
+    /// <summary>
+    /// Changes to the exclusive flag that the daemon sent after the start because the configuration changed, by hold ID. Immutable, so it
+    /// can be read without the lock.
+    /// </summary>
+    private ImmutableDictionary<ulong, bool> _exclusiveOverrides = ImmutableDictionary<ulong, bool>.Empty;
+
+    private ImmutableArray<ResourceSupervisor> _supervisors = [];
+    private volatile bool _isAdopting = true;   // true until the previous keeper's resources have been added
+
+    /// <summary>The holds, in the order in which they were started.</summary>
+    public ImmutableArray<ResourceSupervisor> All => _supervisors;
+
+    /// <summary>Whether every resource has stopped completely.</summary>
+    public bool IsEmpty => _supervisors.IsEmpty;
+
+    /// <summary>Whether all remaining holds are ones that an operator keeps running without a lease.</summary>
+    public bool HasOnlyUnlimitedSuspensions =>
+        _supervisors.All(static hold => hold.Suspension is { Expiry: not null, Policy.GraceMs: null });
+
+    /// <summary>Whether an exclusive resource may still be active on this node.</summary>
+    public bool HasExclusiveResource => _isAdopting || _supervisors.Any(IsExclusive);
+
+    /// <summary>Whether each exclusive resource may still run without a lease, as far as the other nodes know.</summary>
+    public bool AreExclusiveResourcesWithinGrace =>
+        !_isAdopting && _supervisors.Where(IsExclusive).All(static supervisor => supervisor.Suspension.MayFeedWatchdog);
+
+    public ResourceSupervisor? Find(ulong hold) => _supervisors.FirstOrDefault(each => each.Record.Hold == hold);
+
+    public bool Contains(string name) => _supervisors.Any(each => each.Record.Name == name);
+
+    public ResourceSupervisor Add(ResourceSupervisor supervisor)
+    {
+        ImmutableInterlocked.Update(ref _supervisors, held => held.Add(supervisor));
+        onChanged(_supervisors.Select(static each => each.Record.Name));
+        return supervisor;
+    }
+
+    public void Remove(ResourceSupervisor supervisor)
+    {
+        ImmutableInterlocked.Update(ref _supervisors, held => held.Remove(supervisor));
+        onChanged(_supervisors.Select(static each => each.Record.Name));
+        _exclusiveOverrides = _exclusiveOverrides.Remove(supervisor.Record.Hold);
+    }
+
+    public void CompleteAdoption() => _isAdopting = false;
+
+    /// <summary>Returns the record to persist for a resource, with its latest flags and policy.</summary>
+    public HoldRecord GetCurrentRecord(ResourceSupervisor supervisor) =>
+        supervisor.Record with
+        {
+            Exclusive = GetExclusiveFlag(supervisor.Record),
+            InMaintenance = supervisor.Maintenance.IsSet,
+            ExpiryPolicy = supervisor.Suspension.Policy,
+        };
+
+    public bool? GetExclusiveFlag(HoldRecord record) =>
+        _exclusiveOverrides.TryGetValue(record.Hold, out var isExclusive) ? isExclusive : record.Exclusive;
+
+    /// <summary>Updates the exclusive flag when the daemon repeats a start command.</summary>
+    /// <param name="supervisor">The supervisor of the hold that the command names.</param>
+    /// <param name="isExclusive">The new value, or null if the daemon is too old to send it.</param>
+    public void UpdateExclusiveFlag(ResourceSupervisor supervisor, bool? isExclusive)
+    {
+        if (isExclusive is not { } newValue || GetCurrentRecord(supervisor).Exclusive == newValue) return;
+        _exclusiveOverrides = _exclusiveOverrides.SetItem(supervisor.Record.Hold, newValue);
+        log.WriteLine(
+            $"{supervisor.Record.Name}: "
+            + $"{(newValue ? "is now exclusive (must never run on two nodes at once)" : "is no longer exclusive")}");
+        SaveOrLog();
+    }
+
+    public void SaveOrLog()
+    {
+        if (!TrySave(out var failure)) log.WriteLine(failure);
+    }
+
+    public bool TrySave(out string failure)
+    {
+        failure = "";
+        try
+        {
+            HoldFile
+                .Create(
+                    [.. _supervisors.Select(supervisor => (GetCurrentRecord(supervisor), supervisor.Suspension.ExpiryCount))],
+                    lease.HandledExpiryCount)
+                .Write(stateFile);
+            return true;
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            failure = $"cannot write the keeper's state file {stateFile}: {e.Message}";
+            return false;
+        }
+    }
+
+    private bool IsExclusive(ResourceSupervisor supervisor) =>
+        GetExclusiveFlag(supervisor.Record) is not false || supervisor.Suspension.Policy is { Guarded: true };
+}

@@ -1,0 +1,95 @@
+using System.Net.NetworkInformation;
+using Membership.Keeper.Addresses;
+using Membership.Keeper.Readiness;
+using Membership.KeeperContract;
+using Membership.Linux;
+
+namespace Membership.Keeper.Resources;
+
+/// <summary>The resource type <c>ip</c>.</summary>
+internal sealed class IpType(KeeperServices services) : IResourceType
+{
+    private readonly AddressServices _addresses = new(
+        services.Interfaces, new NeighbourListenerPool(services.Interfaces.IsLocalMac),
+        new VirtualMacDevices(services.Directory, services.Interfaces), services.Routers);
+
+    private readonly AddressGuardWorker _guardWorker =
+        new(FileCalls.GetDirectoryId(services.Directory), services.LeasePage, services.Log.WriteLine);
+
+    public ResourceDescriptor Descriptor => ResourceDescriptor.For<IpSettings>();
+
+    private InterfaceMonitor Interfaces => services.Interfaces;
+
+    /// <summary>Returns the virtual MAC address in the settings, or null if there is none.</summary>
+    /// <exception cref="ResourceException">The MAC address or the name of its device is invalid.</exception>
+    public static VirtualMac? FindMac(IpSettings settings)
+    {
+        if (settings.Mac is null) return null;
+        return PhysicalAddress.TryParse(settings.Mac, out var mac) && settings.MacDevice is { } name && VirtualMacDevices.IsDeviceName(name)
+            ? new VirtualMac(mac, name)
+            : throw new ResourceException($"{settings.Mac} on {settings.MacDevice} is not a valid virtual MAC address");
+    }
+
+    public IResource Create(HoldContext hold) => new IpResource(
+        hold.Record, _addresses,
+        address => new AddressGuardHandle(address, _guardWorker.GetGuard(services.Lease.HandledExpiryCount), _guardWorker),
+        hold.Maintenance, hold.Log, hold.Time);
+
+    public Task<IReadOnlyDictionary<string, ScannedState>> ScanAsync(IReadOnlyList<KeeperCommand.AddScanTarget> targets)
+    {
+        Dictionary<string, ScannedState> states = [];
+        foreach (var (name, settings) in targets.ParseValid(IpSettings.Parse))
+        {
+            // During a migration, the other router runs on a node. The election takes the address from it.
+            var isActive = services.Routers.Find(name) is null
+                && Interfaces.FindCurrentOwner(settings.Interface, settings.GetAddress().Address) is not null;
+            states.TryAdd(name, isActive ? ScannedState.Active : ScannedState.Inactive);
+        }
+
+        return Task.FromResult<IReadOnlyDictionary<string, ScannedState>>(states);
+    }
+
+    public PrerequisiteCheck? CreateReadinessCheck(KeeperCommand.AddReadinessTarget target)
+    {
+        var settings = IpSettings.Parse(target.Settings);
+        return new PrerequisiteCheck(target.Name, ReadsFiles: false, () => CheckInterface(target, settings));
+    }
+
+    /// <summary>Installs the nftables guard for all addresses in one step, because the previous keeper may use another format.</summary>
+    public async Task PrepareAdoptionAsync(IReadOnlyList<HoldRecord> records)
+    {
+        List<GuardedAddress> addresses = [.. records.Select(AdoptAddress)];
+        if (addresses.Count == 0) return;
+        var guard = _guardWorker.GetGuard(services.Lease.HandledExpiryCount);
+        try
+        {
+            await _guardWorker.ChangeAddressesAsync(guard, addresses, isWanted: true);
+        }
+        catch (ResourceException e)
+        {
+            guard.MarkFailed(e.Message);   // Each ip resource then releases its address.
+        }
+    }
+
+    private GuardedAddress AdoptAddress(HoldRecord record)
+    {
+        var settings = IpSettings.Parse(record.Settings);
+        return new GuardedAddress(settings.GetAddress().Address, FindMac(settings) is { } mac ? _addresses.MacDevices.Adopt(mac) : null);
+    }
+
+    private PrerequisiteFault? CheckInterface(KeeperCommand.AddReadinessTarget target, IpSettings settings)
+    {
+        try
+        {
+            var (address, prefixLength) = settings.GetAddress();
+            var nic = settings.Interface is { } name ? Interfaces.GetByName(name) : Interfaces.GetByRoute(address);
+            if (!Interfaces.HasCarrier(nic)) return PrerequisiteFault.NoCarrier;
+            if (prefixLength == 0) _ = Interfaces.GetPrefixLength(nic, address);
+            return null;
+        }
+        catch (ResourceException)
+        {
+            return target.StartsAfterOthers ? null : PrerequisiteFault.InterfaceMissing;
+        }
+    }
+}

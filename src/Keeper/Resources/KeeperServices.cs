@@ -1,0 +1,25 @@
+using Membership.Keeper.Addresses;
+using Membership.Keeper.Ocf;
+using Membership.Keeper.Processes;
+using Membership.Keeper.Replicas;
+using Membership.Keeper.Routers;
+using Membership.KeeperContract;
+
+namespace Membership.Keeper.Resources;
+
+/// <summary>The parts of the keeper that the resource types share. There is one instance per process.</summary>
+/// <param name="Directory">The keeper's runtime directory.</param>
+internal sealed record KeeperServices(string Directory, LeasePage LeasePage, LeaseMonitor Lease, KeeperLog Log, TimeProvider Time)
+{
+    public required ChildProcesses Children { get; init; }
+
+    public required InterfaceMonitor Interfaces { get; init; }
+
+    public required VirtualRouters Routers { get; init; }
+
+    /// <summary>The copies of the resources with roles that run on this node.</summary>
+    public CopyRegistry Copies { get; } = new();
+
+    /// <summary>The state of the cluster as the daemon has reported it, and the attributes that agents set.</summary>
+    public OcfNodeState Node { get; } = new(Directory, Log);
+}

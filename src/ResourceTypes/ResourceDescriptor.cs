@@ -1,0 +1,91 @@
+namespace Membership.ResourceTypes;
+
+/// <summary>The facts about a resource type that the rest of the product decides by. No other code tests the name of a type.</summary>
+/// <remarks>All members must agree on these facts, so changing one for an existing type needs a new protocol version.</remarks>
+/// <param name="name">The value of <c>type</c> in the configuration.</param>
+public abstract class ResourceDescriptor(string name)
+{
+    private static readonly ResourceDescriptor Unknown = new UnknownDescriptor();
+
+    /// <summary>The types that this release runs, in the order of <c>Registry.targets</c>.</summary>
+    public static IReadOnlyList<ResourceDescriptor> All { get; } = RegisteredDescriptors.Create();
+
+    private static readonly Dictionary<string, ResourceDescriptor> ByName = All.ToDictionary(static each => each.Name);
+
+    public string Name => name;
+
+    /// <summary>The keeper can find an instance that it did not start. Otherwise its own records are the only evidence.</summary>
+    public virtual bool CanProbe => false;
+
+    /// <summary>A probe costs so little that it is always repeated at the shortest interval.</summary>
+    public virtual bool IsProbeCheap => false;
+
+    /// <summary>A copy that is already running is placed where it runs, and taken over without a restart.</summary>
+    public virtual bool CanAdopt => false;
+
+    /// <summary>
+    /// A client program runs the resource instead of the keeper. The watchdog does not cover it, and its name alone identifies it.
+    /// </summary>
+    public virtual bool RunsInClient => false;
+
+    /// <summary>
+    /// The keeper reports a failure and waits for the stop command, because the stop would fail while followers still use the resource.
+    /// </summary>
+    public virtual bool AwaitsStopAfterFailure => false;
+
+    /// <summary>The copies replicate data synchronously, and only a member of the in-sync set may be promoted.</summary>
+    public virtual bool KeepsInSyncSet => false;
+
+    /// <summary>Each copy stores the branch of its data. Otherwise the replication software itself refuses diverged data.</summary>
+    public virtual bool MarksBranch => false;
+
+    /// <summary>The kernel blocks its traffic when the lease expires, so it need not be stopped then.</summary>
+    public virtual bool IsSilencedByKernel => false;
+
+    /// <summary>All its work is done by processes that the keeper may be able to freeze.</summary>
+    public virtual bool CanFreeze => false;
+
+    /// <summary>The resource usually holds data that two nodes must not use at once, and that an early kill can damage.</summary>
+    public virtual bool IsExclusiveByDefault => false;
+
+    /// <summary>The resource is a virtual IP. It provides no files or devices to the resources that start after it.</summary>
+    public virtual bool IsAddress => false;
+
+    /// <summary>One of the copies can be promoted to primary.</summary>
+    public virtual bool CanHaveRoles => false;
+
+    /// <summary>The resource has exactly two copies.</summary>
+    public virtual bool IsMirroredPair => false;
+
+    /// <summary>The secondaries answer queries, so other resources can follow them with <c>with_secondary</c>.</summary>
+    public virtual bool HasReadableSecondaries => false;
+
+    /// <summary>The keeper needs the state of the whole cluster to run the resource, even if the resource has no roles.</summary>
+    public virtual bool ReadsClusterState => false;
+
+    /// <summary>Returns the descriptor of a type. An unknown type has no capabilities and no name.</summary>
+    public static ResourceDescriptor Named(string type) => ByName.GetValueOrDefault(type, Unknown);
+
+    /// <summary>Returns the descriptor of the type that has these settings.</summary>
+    public static ResourceDescriptor For<TSettings>()
+        where TSettings : class => ResourceDescriptor<TSettings>.Registered;
+
+    /// <summary>Returns true if the copies of such a resource share a lock manager, which waits for the copy of a lost node.</summary>
+    public virtual bool SharesLocks(string settings) => false;
+
+    /// <summary>Returns the settings for one node's keeper, or the same string if the type needs no facts about the node.</summary>
+    public virtual string AddLocalFacts(string settings, LocalFacts facts) => settings;
+
+    private sealed class UnknownDescriptor() : ResourceDescriptor("");
+}
+
+/// <summary>The descriptor of a type, tied to the record of its settings.</summary>
+public abstract class ResourceDescriptor<TSettings>(string name) : ResourceDescriptor(name)
+    where TSettings : class
+{
+    internal static ResourceDescriptor Registered => field ??= All.OfType<ResourceDescriptor<TSettings>>().Single();
+
+    /// <summary>Returns the changed settings. Malformed ones are returned as they are, for the keeper to report.</summary>
+    protected static string Change(string settings, Func<TSettings, TSettings> change) =>
+        SettingsJson.TryRead<TSettings>(settings) is { } parsed ? SettingsJson.Write(change(parsed)) : settings;
+}

@@ -1,0 +1,7 @@
+namespace Membership.ResourceTypes;
+
+/// <summary>A load balancer on a virtual IP.</summary>
+internal sealed class BalancerDescriptor() : ResourceDescriptor<BalancerSettings>("balancer")
+{
+    public override bool IsSilencedByKernel => true;
+}

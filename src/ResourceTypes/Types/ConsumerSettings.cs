@@ -1,0 +1,4 @@
+namespace Membership.ResourceTypes;
+
+/// <summary>The settings of a <c>consumer</c> resource, which has none.</summary>
+public sealed record ConsumerSettings;

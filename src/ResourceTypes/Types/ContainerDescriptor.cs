@@ -1,0 +1,14 @@
+namespace Membership.ResourceTypes;
+
+/// <summary>A container of podman, docker or systemd-nspawn.</summary>
+internal sealed class ContainerDescriptor() : ResourceDescriptor<ContainerSettings>("container")
+{
+    public override bool CanProbe => true;
+
+    public override bool CanAdopt => true;
+
+    public override bool CanFreeze => true;
+
+    public override string AddLocalFacts(string settings, LocalFacts facts) =>
+        Change(settings, each => each with { Environment = facts.AddNamesTo(each.Environment) });
+}

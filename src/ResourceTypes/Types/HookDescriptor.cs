@@ -1,0 +1,8 @@
+namespace Membership.ResourceTypes;
+
+/// <summary>A pair of commands that run when other resources start or stop on the node.</summary>
+internal sealed class HookDescriptor() : ResourceDescriptor<HookSettings>("hook")
+{
+    public override string AddLocalFacts(string settings, LocalFacts facts) =>
+        Change(settings, each => each with { Environment = facts.AddNamesTo(each.Environment) });
+}

@@ -1,0 +1,13 @@
+namespace Membership.ResourceTypes;
+
+/// <summary>A virtual IP.</summary>
+internal sealed class IpDescriptor() : ResourceDescriptor<IpSettings>("ip")
+{
+    public override bool CanProbe => true;
+
+    public override bool IsProbeCheap => true;
+
+    public override bool IsSilencedByKernel => true;
+
+    public override bool IsAddress => true;
+}

@@ -1,0 +1,17 @@
+namespace Membership.ResourceTypes;
+
+/// <summary>A mounted file system.</summary>
+internal sealed class MountDescriptor() : ResourceDescriptor<MountSettings>("mount")
+{
+    public override bool CanProbe => true;
+
+    public override bool IsProbeCheap => true;
+
+    public override bool CanAdopt => true;
+
+    public override bool AwaitsStopAfterFailure => true;
+
+    public override bool IsExclusiveByDefault => true;
+
+    public override bool SharesLocks(string settings) => SettingsJson.TryRead<MountSettings>(settings) is { Fstype: "gfs2" or "ocfs2" };
+}

@@ -1,0 +1,20 @@
+namespace Membership.ResourceTypes;
+
+/// <summary>Anything that an OCF resource agent manages.</summary>
+internal sealed class OcfDescriptor() : ResourceDescriptor<OcfSettings>("ocf")
+{
+    public override bool CanProbe => true;
+
+    public override bool CanAdopt => true;
+
+    public override bool AwaitsStopAfterFailure => true;
+
+    public override bool IsExclusiveByDefault => true;
+
+    public override bool CanHaveRoles => true;
+
+    public override bool ReadsClusterState => true;
+
+    public override string AddLocalFacts(string settings, LocalFacts facts) =>
+        Change(settings, each => each with { Environment = facts.AddNamesTo(each.Environment), Copy = facts.FindCopyPosition() });
+}

@@ -1,0 +1,13 @@
+namespace Membership.ResourceTypes;
+
+/// <summary>A systemd unit.</summary>
+internal sealed class SystemdDescriptor() : ResourceDescriptor<SystemdSettings>("systemd")
+{
+    public override bool CanProbe => true;
+
+    public override bool IsProbeCheap => true;
+
+    public override bool CanAdopt => true;
+
+    public override bool CanFreeze => true;
+}
