@@ -73,6 +73,19 @@ internal sealed record CommandContext(CliHost Host, string Socket, TimeSpan Time
             draw().WriteTo(Host.Out);
     }
 
+    /// <summary>Prints the command's result as one JSON object or as a line of text.</summary>
+    public void WriteResult(Func<IJsonDocument> json, string text) =>
+        Host.Out.WriteLine(Json ? JsonText.Format(json()) : Escape.ForTerminal(text));
+
+    /// <summary>Prints the command's result as one JSON object or as formatted text.</summary>
+    public void WriteResult(Func<IJsonDocument> json, Func<Screen> draw)
+    {
+        if (Json)
+            Host.Out.WriteLine(JsonText.Format(json()));
+        else
+            draw().WriteTo(Host.Out);
+    }
+
     // Reconnection is disabled: a command fails when its connection breaks, and the caller decides whether to retry.
     private MembershipClientOptions CreateClientOptions(string socket)
     {

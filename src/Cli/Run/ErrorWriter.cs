@@ -5,17 +5,6 @@ internal static class ErrorWriter
 {
     /// <summary>Prints <paramref name="error"/> in the selected format.</summary>
     public static void Write(TextWriter writer, CliException error, bool json) => writer.WriteLine(json
-        ? ToJson(error)
+        ? JsonText.Format(new ErrorJson(ErrorDetailsJson.From(error)))
         : $"{error.Entry.Code} {error.Message}\n  cause: {error.Cause}\n  fix: {error.Fix}");
-
-    private static string ToJson(CliException error) => JsonText.FormatObject(json =>
-    {
-        json.WriteStartObject("error");
-        json.WriteString("code", error.Entry.Code);
-        json.WriteString("message", error.Message);
-        json.WriteString("cause", error.Cause);
-        json.WriteString("fix", error.Fix);
-        json.WriteNumber("exit", error.Entry.ExitCode);
-        json.WriteEndObject();
-    });
 }

@@ -15,6 +15,15 @@ internal static class JsonText
     /// </summary>
     public static readonly JsonWriterOptions Options = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
 
+    /// <summary>Returns the document as a single line.</summary>
+    public static string Format(IJsonDocument document)
+    {
+        using var buffer = new MemoryStream();
+        using (var json = new Utf8JsonWriter(buffer, Options))
+            JsonSerializer.Serialize(json, document, document.TypeInfo);
+        return Encoding.UTF8.GetString(buffer.GetBuffer(), 0, (int)buffer.Length);
+    }
+
     /// <summary>Returns one JSON object as a single line.</summary>
     public static string FormatObject(Action<Utf8JsonWriter> writeFields)
     {

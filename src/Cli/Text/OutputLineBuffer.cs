@@ -27,6 +27,14 @@ internal sealed class OutputLineBuffer : IDisposable
     /// <summary>True if the buffer has reached <see cref="FlushThresholdBytes"/> and should be flushed.</summary>
     public bool IsFull => _bytes.WrittenCount >= FlushThresholdBytes;
 
+    /// <summary>Adds a line of JSON.</summary>
+    public void AddJsonLine(IJsonDocument document)
+    {
+        JsonSerializer.Serialize(_json, document, document.TypeInfo);
+        _json.Reset();
+        _bytes.Write("\n"u8);
+    }
+
     /// <summary>Starts a line that holds one JSON event object. Call <see cref="EndJsonEvent"/> to finish it.</summary>
     public Utf8JsonWriter BeginJsonEvent(string kind)
     {
