@@ -67,12 +67,7 @@ internal static class AuthCommands
             {
                 var response = await QueryIdentityAsync(context, "", cancellationToken);
                 context.WriteResult(
-                    json =>
-                    {
-                        json.WriteString("identity", response.Identity);
-                        json.WriteString("role", FormatRole(response.Role));
-                        json.WriteString("because", response.Because);
-                    },
+                    () => new IdentityJson(response.Identity, FormatRole(response.Role), response.Because),
                     $"{response.Identity} has the role {FormatRole(response.Role)}: {response.Because}");
                 return ExitCode.Ok;
             });
@@ -92,15 +87,8 @@ internal static class AuthCommands
             var method = ResolveMethod(string.Join(' ', parse.GetRequiredValue(methodOrCommand)));
             var response = await QueryIdentityAsync(context, method, cancellationToken);
             context.WriteResult(
-                json =>
-                {
-                    json.WriteBoolean("allowed", response.Allowed);
-                    json.WriteString("method", method);
-                    json.WriteString("needed", FormatRole(response.Needed));
-                    json.WriteString("identity", response.Identity);
-                    json.WriteString("role", FormatRole(response.Role));
-                    json.WriteString("because", response.Because);
-                },
+                () => new PermissionJson(
+                    response.Allowed, method, FormatRole(response.Needed), response.Identity, FormatRole(response.Role), response.Because),
                 $"{(response.Allowed ? "yes" : "no")}: {method} requires the role {FormatRole(response.Needed)}; "
                 + $"{response.Identity} has the role {FormatRole(response.Role)} ({response.Because})");
             return response.Allowed ? ExitCode.Ok : ExitCode.Denied;

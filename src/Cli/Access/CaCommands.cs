@@ -208,13 +208,8 @@ internal static class CaCommands
 
     private static void PrintResult(CliHost host, bool json, string certificate, string key, IssuedCertificate issued, string nextStep) =>
         host.Out.WriteLine(json
-            ? JsonText.FormatObject(writer =>
-            {
-                writer.WriteString("certificate", Path.GetFullPath(certificate));
-                writer.WriteString("key", Path.GetFullPath(key));
-                writer.WriteString("not_after", issued.NotAfter);
-                writer.WriteString("serial", issued.SerialNumber);
-            })
+            ? JsonText.Format(
+                new IssuedCertificateJson(Path.GetFullPath(certificate), Path.GetFullPath(key), issued.NotAfter, issued.SerialNumber))
             : Escape.ForTerminal($"wrote {certificate} and {key} (mode 0600), valid until {FormatDate(issued.NotAfter)}. {nextStep}"));
 
     private static void WriteTable(CliHost host, List<(string File, X509Certificate2 Certificate)> found)
@@ -232,15 +227,10 @@ internal static class CaCommands
     }
 
     private static void WriteJson(CliHost host, List<(string File, X509Certificate2 Certificate)> found) =>
-        host.Out.WriteLine(JsonText.FormatObject(json => json.WriteObjects("certificates", found, each =>
-        {
-            json.WriteString("file", Path.GetFullPath(each.File));
-            json.WriteArray("names", CertificateNames.Of(each.Certificate), json.WriteStringValue);
-            json.WriteString("use", GetPurpose(each.Certificate));
-            json.WriteString("not_after", each.Certificate.NotAfter.ToUniversalTime());
-            json.WriteNumber("days_left", GetDaysUntilExpiry(host, each.Certificate));
-            json.WriteString("serial", each.Certificate.SerialNumber.ToLowerInvariant());
-        })));
+        host.Out.WriteLine(JsonText.Format(new CertificateListJson(found.Select(each => new CertificateJson(
+            Path.GetFullPath(each.File), CertificateNames.Of(each.Certificate), GetPurpose(each.Certificate),
+            each.Certificate.NotAfter.ToUniversalTime(), GetDaysUntilExpiry(host, each.Certificate),
+            each.Certificate.SerialNumber.ToLowerInvariant())))));
 
     private static string GetPurpose(X509Certificate2 certificate)
     {

@@ -39,12 +39,7 @@ internal static class KeyGenerateCommand
             var key = KeyFileEntry.Generate(ChooseId(id.Name, parse.GetValue(id), oldKeys));
             NewFile.Write(file, Render(key, oldKeys), NewFile.SecretMode);
             host.Out.WriteLine(parse.GetValue(json)
-                ? JsonText.FormatObject(writer =>
-                {
-                    writer.WriteString("file", Path.GetFullPath(file));
-                    writer.WriteNumber("active", key.Id);
-                    writer.WriteArray("accepted", oldKeys, each => writer.WriteNumberValue(each.Id));
-                })
+                ? JsonText.Format(new KeyFileJson(Path.GetFullPath(file), key.Id, oldKeys.Select(static each => each.Id)))
                 : Escape.ForTerminal($"wrote {file} (mode 0600): key {key.Id} active{FormatAcceptedIds(oldKeys)}. Copy it to every node."));
             return ExitCode.Ok;
         });
