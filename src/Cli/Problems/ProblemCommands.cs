@@ -17,11 +17,7 @@ internal static class ProblemCommands
                 var status = await context.ReadStatusAsync(daemon, cancellationToken);
                 var problems = ProblemList.FromStatus(status);
                 context.WriteResult(
-                    json =>
-                    {
-                        json.WriteObjects("problems", problems.All, problem => ProblemFormatter.WriteFields(json, problem));
-                        json.WriteString("next_failure", status.NextFailure);
-                    },
+                    () => new ProblemListJson(problems.All.Select(ProblemJson.From), status.NextFailure),
                     () => Draw(problems, status, host));
                 return ExitCode.Ok;
             });
@@ -64,7 +60,7 @@ internal static class ProblemCommands
             "hiding or unhiding the problem", token => daemon.Problems.SetHiddenAsync(id, duration, token), cancellationToken);
         var until = new ProblemFormatter(context.Host.Time.GetLocalNow()).FormatHiddenUntil(problem);
         context.WriteResult(
-            json => ProblemFormatter.WriteFields(json, problem),
+            () => ProblemJson.From(problem),
             problem.HiddenMs > 0
                 ? $"{problem.Id} is hidden until {until} (undo with mbr problem show {problem.Id})"
                 : $"{problem.Id} is not hidden");
