@@ -60,12 +60,7 @@ internal static class HistoryCommand
                 if (request.FromUnixMs > 0 && found.Events.Count > limit)
                     notes.Add($"earlier events are not shown; use --last {Math.Min(10 * limit, 10_000)} to see more");
                 context.WriteResult(
-                    json =>
-                    {
-                        json.WriteString("seen_by", history.Nodes[0]);
-                        HistoryFormatter.WriteEvents(json, history);
-                        json.WriteArray("notes", notes, json.WriteStringValue);
-                    },
+                    () => new HistoryJson(history.Nodes[0], history.Events.Select(HistoryEventJson.From), notes),
                     () =>
                     {
                         var screen = new Screen(host.Terminal);

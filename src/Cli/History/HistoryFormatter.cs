@@ -1,9 +1,8 @@
 using System.Globalization;
-using System.Text.Json;
 
 namespace Membership.Cli.History;
 
-/// <summary>Formats history events as text and JSON.</summary>
+/// <summary>Formats history events as text.</summary>
 /// <param name="host">Provides the user's time zone.</param>
 internal sealed class HistoryFormatter(CliHost host)
 {
@@ -38,23 +37,4 @@ internal sealed class HistoryFormatter(CliHost host)
     public string FormatTime(DateTimeOffset at) => ToLocalTime(at).ToString("yyyy-MM-dd HH:mm:ss", CultureInfo.InvariantCulture);
 
     private DateTimeOffset ToLocalTime(DateTimeOffset at) => TimeZoneInfo.ConvertTime(at, host.Time.LocalTimeZone);
-
-    /// <summary>Writes the JSON property <c>events</c>.</summary>
-    public static void WriteEvents(Utf8JsonWriter json, MergedHistory history) => json.WriteObjects("events", history.Events, entry =>
-    {
-        json.WriteString("at", entry.At.ToString("O", CultureInfo.InvariantCulture));
-        json.WriteString("kind", entry.Event.Kind);
-        json.WriteString("text", entry.Event.Text);
-        json.WriteString("reason", entry.Event.Reason);
-        json.WriteArray("about", entry.Event.About, json.WriteStringValue);
-        json.WriteNumber("silent_ms", entry.Event.SilentMs);
-        json.WriteString("id", entry.Event.Id);
-        json.WriteString("owner", entry.Event.Owner);
-        json.WriteString("state", entry.Event.State);
-        json.WriteString("cause", entry.Event.Cause);
-        json.WriteNumber("down_ms", entry.Event.DownMs);
-        json.WriteBoolean("learned_late", entry.Event.LearnedLate);
-        json.WriteArray("members", entry.Event.Members, json.WriteStringValue);
-        json.WriteArray("seen_by", entry.SeenBy, json.WriteStringValue);
-    });
 }

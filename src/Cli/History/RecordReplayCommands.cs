@@ -28,11 +28,7 @@ internal static class RecordReplayCommands
                 var name = parse.GetRequiredValue(file);
                 NewFile.Write(name, Encoding.UTF8.GetString(decisions.Span), NewFile.SecretMode);
                 context.WriteResult(
-                    json =>
-                    {
-                        json.WriteString("file", name);
-                        json.WriteNumber("bytes", decisions.Length);
-                    },
+                    () => new RecordingJson(name, decisions.Length),
                     $"Wrote {decisions.Length} bytes to "
                     + $"{name}{(parse.GetValue(withoutText) ? "" : ", including the commands of your resources")}. "
                     + $"To replay it, run: mbr replay {name}");

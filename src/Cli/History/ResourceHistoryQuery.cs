@@ -1,5 +1,4 @@
 using System.Globalization;
-using System.Text.Json;
 using Membership.V1;
 
 namespace Membership.Cli.History;
@@ -29,15 +28,7 @@ internal sealed class ResourceHistoryQuery(CommandContext context, HistoryReader
         var unknown = blindSpots.Contains(null) ? "" : string.Join("; ", blindSpots);
         var causes = past.Current is { } current ? FindPrecedingEvents(all, current, past.Outage, at) : null;
         context.WriteResult(
-            json =>
-            {
-                json.WriteString("name", name);
-                json.WriteString("at", FormatIso(at));
-                WriteState(json, name, past);
-                json.WriteString("unknown", unknown);
-                if (causes is not null) HistoryFormatter.WriteEvents(json, causes);
-                json.WriteArray("notes", reader.Warnings, json.WriteStringValue);
-            },
+            () => ToJson(name, at, past, unknown, causes),
             () => Draw(name, at, past, unknown, causes, string.Join(", ", all.Nodes)));
         return past.Current is not null;
     }
@@ -56,21 +47,22 @@ internal sealed class ResourceHistoryQuery(CommandContext context, HistoryReader
         return window.Where(entry => entry.Event.Kind is "quorum" or "no-quorum" or "files" || related.Overlaps(entry.Event.About));
     }
 
-    private static void WriteState(Utf8JsonWriter json, string name, PastResourceState past)
+    private PastResourceStateJson ToJson(string name, DateTimeOffset at, PastResourceState past, string unknown, MergedHistory? causes)
     {
         var described = past.IsDownUnnoticed ? past.Next : past.Current;
-        json.WriteString("since", FormatIso(past.IsDownUnnoticed ? past.Outage?.Since : past.Current?.At));
-        json.WriteString("until", FormatIso(past.Next?.At));
-        json.WriteString("text", past.IsDownUnnoticed ? $"{name} is down" : described?.Event.Text);
-        json.WriteString("reason", described?.Event.Reason);
-        json.WriteString("state", past.State);
-        json.WriteString("owner", past is { IsDownUnnoticed: false, Current.Event.Owner: { Length: > 0 } owner } ? owner : null);
-        json.WriteObject("outage", past.Outage, outage =>
-        {
-            json.WriteString("since", FormatIso(outage.Since));
-            json.WriteString("until", FormatIso(outage.Until));
-            json.WriteString("cause", outage.Cause);
-        });
+        return new PastResourceStateJson(
+            name,
+            FormatIso(at),
+            Since: FormatIso(past.IsDownUnnoticed ? past.Outage?.Since : past.Current?.At),
+            Until: FormatIso(past.Next?.At),
+            past.IsDownUnnoticed ? $"{name} is down" : described?.Event.Text,
+            described?.Event.Reason,
+            past.State,
+            past is { IsDownUnnoticed: false, Current.Event.Owner: { Length: > 0 } owner } ? owner : null,
+            past.Outage is { } outage ? new OutageJson(FormatIso(outage.Since), FormatIso(outage.Until), outage.Cause) : null,
+            unknown,
+            causes?.Events.Select(HistoryEventJson.From),
+            Notes: reader.Warnings);
     }
 
     private static string? FormatIso(DateTimeOffset? time) => time?.ToString("O", CultureInfo.InvariantCulture);
