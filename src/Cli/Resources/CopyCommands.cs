@@ -73,7 +73,7 @@ internal static class CopyCommands
                 context, daemon, parse, table, ResourceTableReader.RequireResource(table, parse.GetRequiredValue(name)),
                 ResourceTableReader.FindNode(table, parse.GetRequiredValue(node)), new ResourceWaiter(context, daemon, timeout));
             var (result, text) = (await run(request, cancellationToken), new ResourceFormatter(table));
-            context.WriteResult(json => text.WriteFields(json, result), $"{result.Name} is {text.FormatState(result)}");
+            context.WriteResult(() => ResourceJson.From(result, text), $"{result.Name} is {text.FormatState(result)}");
             return ExitCode.Ok;
         });
     }

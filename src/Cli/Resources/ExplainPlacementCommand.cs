@@ -34,23 +34,7 @@ internal static class ExplainPlacementCommand
                 var problems = ProblemList.FromStatus(await context.ReadStatusAsync(daemon, cancellationToken)).ForResource(resource);
                 var text = new ResourceFormatter(table);
                 context.WriteResult(
-                    json =>
-                    {
-                        text.WriteFields(json, explanation.Resource);
-                        json.WriteString("decision", explanation.Decision);
-                        json.WriteString("decision_code", ResourceFormatter.FormatCode(explanation.DecisionCode));
-                        json.WriteObjects("nodes", explanation.Nodes, node =>
-                        {
-                            json.WriteNumber("id", node.Node);
-                            json.WriteString("name", node.Name);
-                            json.WriteBoolean("chosen", node.Chosen);
-                            json.WriteBoolean("possible", node.Possible);
-                            json.WriteString("reason", node.Reason);
-                            json.WriteString("code", ResourceFormatter.FormatCode(node.Code));
-                        });
-                        json.WriteArray("changes", explanation.Changes, json.WriteStringValue);
-                        json.WriteObjects("problems", problems.All, problem => ProblemFormatter.WriteFields(json, problem));
-                    },
+                    () => PlacementJson.From(explanation, problems, text),
                     () =>
                     {
                         var screen = text.Draw(explanation, host.Terminal);

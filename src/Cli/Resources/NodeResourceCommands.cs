@@ -54,11 +54,7 @@ internal static class NodeResourceCommands
                 ? before.Nodes.First(each => each.Node == node).MissingSinceUnixMs
                 : 0;
             context.WriteResult(
-                json =>
-                {
-                    ResourceFormatter.WriteFields(json, changed);
-                    json.WriteObjects("resources", moved, resource => text.WriteFields(json, resource));
-                },
+                () => new ResourceNodeChangeJson(ResourceNodeJson.From(changed), moved.Select(each => ResourceJson.From(each, text))),
                 string.Join(
                     "; ",
                     moved.Select(resource => $"{resource.Name} is {text.FormatState(resource)}")

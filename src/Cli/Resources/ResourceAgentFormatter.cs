@@ -1,10 +1,9 @@
-using System.Text.Json;
 using Membership.Settings.Agents;
 using Membership.Text;
 
 namespace Membership.Cli.Resources;
 
-/// <summary>Formats the metadata of OCF agents as text and as JSON. The agents' own text is escaped for the terminal.</summary>
+/// <summary>Formats the metadata of OCF agents as text. The agents' own text is escaped for the terminal.</summary>
 internal static class ResourceAgentFormatter
 {
     private const int LineLengthMax = 2000;
@@ -34,39 +33,6 @@ internal static class ResourceAgentFormatter
             + $"start_timeout {Units.Format(times.StartTimeout)}, stop_timeout {Units.Format(times.StopTimeout)}");
         output.WriteLine($"actions: {ToLine(string.Join(", ", metadata.Actions.Select(static action => action.Name).Distinct()))}");
         if (metadata.HasAction("promote")) output.WriteLine("This agent has roles, which are not supported: it is never promoted.");
-    }
-
-    public static void WriteSummary(Utf8JsonWriter json, OcfAgentName agent, string root, AgentQueryResult answer)
-    {
-        json.WriteString("name", agent.ToString());
-        json.WriteString("path", agent.GetPath(root));
-        json.WriteString("summary", answer.Metadata?.Summary);
-        json.WriteString("problem", answer.Metadata is null ? answer.Problem : null);
-    }
-
-    public static void WriteDetails(Utf8JsonWriter json, AgentMetadata metadata)
-    {
-        json.WriteString("description", metadata.Description);
-        json.WriteObjects("parameters", metadata.Parameters, parameter =>
-        {
-            json.WriteString("name", parameter.Name);
-            json.WriteString("type", parameter.Type);
-            json.WriteBoolean("required", OcfParameters.MustBeSet(parameter));
-            json.WriteString("default", parameter.Default.Length > 0 ? parameter.Default : null);
-            json.WriteArray("options", parameter.Options, json.WriteStringValue);
-            json.WriteBoolean("deprecated", parameter.IsDeprecated);
-            json.WriteBoolean("secret", OcfParameters.IsSecret(parameter.Name));
-            json.WriteString("summary", parameter.Summary);
-            json.WriteString("description", parameter.Description);
-        });
-        json.WriteArray("actions", metadata.Actions.Select(static action => action.Name).Distinct(), json.WriteStringValue);
-        json.WriteObject("defaults", OcfTimes.FromMetadata(metadata), times =>
-        {
-            json.WriteNumber("check_ms", times.CheckInterval.TotalMilliseconds);
-            json.WriteNumber("check_timeout_ms", times.CheckTimeout.TotalMilliseconds);
-            json.WriteNumber("start_timeout_ms", times.StartTimeout.TotalMilliseconds);
-            json.WriteNumber("stop_timeout_ms", times.StopTimeout.TotalMilliseconds);
-        });
     }
 
     private static IEnumerable<string> ListTraits(AgentParameter parameter)

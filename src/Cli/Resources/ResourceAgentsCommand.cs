@@ -48,8 +48,8 @@ internal static class ResourceAgentsCommand
     {
         var agents = installed.Zip(await Query.QueryOcfAgentsAsync(installed, root)).ToList();
         if (isJson)
-            host.Out.WriteLine(JsonText.FormatObject(json =>
-                json.WriteObjects("agents", agents, each => ResourceAgentFormatter.WriteSummary(json, each.First, root, each.Second))));
+            host.Out.WriteLine(JsonText.Format(
+                new AgentListJson(agents.Select(each => AgentSummaryJson.From(each.First, root, each.Second)))));
         else if (agents.Count == 0)
             host.Out.WriteLine($"No OCF agents are installed in {Printable.Escape(root, 200)}. Run: apt install resource-agents");
         else ResourceAgentFormatter.DrawList(agents, host.Terminal).WriteTo(host.Out);
@@ -61,12 +61,7 @@ internal static class ResourceAgentsCommand
         if (answer.Metadata is not { } metadata)
             throw new CliException(ErrorCatalogue.AgentUnusable, ("agent", agent.GetPath(root)), ("detail", answer.Problem));
         if (!isJson) ResourceAgentFormatter.WriteText(host.Out, agent, metadata);
-        else
-            host.Out.WriteLine(JsonText.FormatObject(json =>
-            {
-                ResourceAgentFormatter.WriteSummary(json, agent, root, answer);
-                ResourceAgentFormatter.WriteDetails(json, metadata);
-            }));
+        else host.Out.WriteLine(JsonText.Format(AgentJson.From(AgentSummaryJson.From(agent, root, answer), metadata)));
     }
 
     private static OcfAgentName FindAgent(IReadOnlyList<OcfAgentName> installed, string text, string root)

@@ -1,4 +1,3 @@
-using System.Text.Json;
 using Membership.V1;
 
 namespace Membership.Cli.Resources;
@@ -21,10 +20,7 @@ internal sealed class ResourceChangeFormatter(ResourceFormatter text, IReadOnlyL
                 .Prepend($"{named.Name} is {state}{(together.Count > 0 ? $", and so is its group: {string.Join(", ", together)}" : "")}"));
     }
 
-    /// <summary>Writes the fields of the named resource, and its companions, into the current JSON object.</summary>
-    public void WriteFields(Utf8JsonWriter json)
-    {
-        text.WriteFields(json, resources[0]);
-        json.WriteObjects("companions", resources.Skip(1), companion => text.WriteFields(json, companion));
-    }
+    /// <summary>Returns the named resource and its companions as a JSON document.</summary>
+    public ResourceChangeJson ToJson() =>
+        new(ResourceJson.From(resources[0], text), resources.Skip(1).Select(companion => ResourceJson.From(companion, text)));
 }

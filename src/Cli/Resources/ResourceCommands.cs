@@ -17,18 +17,7 @@ internal static class ResourceCommands
                 await using var daemon = await context.ConnectAsync(cancellationToken);
                 var table = await ResourceTableReader.ReadAsync(context, daemon, cancellationToken);
                 var text = new ResourceFormatter(table);
-                context.WriteResult(
-                    json =>
-                    {
-                        json.WriteObjects("resources", table.Resources, resource => text.WriteFields(json, resource));
-                        json.WriteObjects("nodes", table.Nodes, node => ResourceFormatter.WriteFields(json, node));
-                        json.WriteBoolean("quorate", table.Quorate);
-                        json.WriteBoolean("clear", table.Clear);
-                        json.WriteNumber("clear_for_ms", table.ClearForMs);
-                        json.WriteNumber("era", table.Era);
-                        json.WriteNumber("place", table.Place);
-                    },
-                    () => text.Draw(host.Terminal));
+                context.WriteResult(() => ResourceListJson.From(table, text), () => text.Draw(host.Terminal));
                 return ExitCode.Ok;
             });
 
@@ -43,14 +32,7 @@ internal static class ResourceCommands
                 var table = await ResourceTableReader.ReadAsync(context, daemon, cancellationToken);
                 var named = ResourceTableReader.FindResources(table, parse.GetRequiredValue(name));
                 var text = new ResourceFormatter(table);
-                context.WriteResult(
-                    json =>
-                    {
-                        if (named[0].CopyOf != parse.GetRequiredValue(name)) text.WriteFields(json, named[0]);
-                        else text.WriteCloneFields(json, named);
-                        if (named[0].PrimaryRole) json.WriteObjects("copies", named.Skip(1), copy => text.WriteFields(json, copy));
-                    },
-                    () => text.Draw(named, host.Terminal));
+                context.WriteResult(() => ToJson(parse.GetRequiredValue(name), named, text), () => text.Draw(named, host.Terminal));
                 return ExitCode.Ok;
             });
     }
@@ -137,7 +119,7 @@ internal static class ResourceCommands
                     "holding the resource", token => daemon.Resources.HoldAsync(resourceName, token), cancellationToken);
                 var text = new ResourceFormatter(table);
                 context.WriteResult(
-                    json => text.WriteFields(json, change.Resource),
+                    () => ResourceJson.From(change.Resource, text),
                     $"{resourceName} stays {(change.Companions.Count > 0 ? "as it is" : text.FormatActivity(change.Resource))} "
                     + $"until mbr resource release {resourceName}");
                 return ExitCode.Ok;
@@ -165,6 +147,15 @@ internal static class ResourceCommands
                 var nodeId = parse.GetValue(node) is { } nameOrId ? ResourceTableReader.FindNode(table, nameOrId).Node : 0;
                 return (await resources.ClearAsync(name, nodeId, token), ResourceWaitCondition.AsPlacedByCluster);
             });
+    }
+
+    // The name of a clone selects only its copies. The name of a resource with roles selects the primary role, followed by the copies.
+    private static IJsonDocument ToJson(string name, List<ResourceStatus> named, ResourceFormatter text)
+    {
+        var all = named.ConvertAll(resource => ResourceJson.From(resource, text));
+        return named[0].CopyOf == name
+            ? new CloneJson(name, named[0].Type, all)
+            : new ResourceDetailsJson(all[0], named[0].PrimaryRole ? all.Skip(1) : null);
     }
 
     private static Argument<string> CreateNameArgument() =>
@@ -197,7 +188,7 @@ internal static class ResourceCommands
                 "changing the resource", token => change(daemon.Resources, table, resource, parse, token), cancellationToken);
             var settled = await new ResourceWaiter(context, daemon, timeout).WaitAsync(table, changed, goal, cancellationToken);
             var result = new ResourceChangeFormatter(new ResourceFormatter(table), settled);
-            context.WriteResult(result.WriteFields, result.FormatLine());
+            context.WriteResult(result.ToJson, result.FormatLine());
             return ExitCode.Ok;
         });
     }

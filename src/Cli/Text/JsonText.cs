@@ -24,6 +24,10 @@ internal static class JsonText
         return Encoding.UTF8.GetString(buffer.GetBuffer(), 0, (int)buffer.Length);
     }
 
+    /// <summary>Sorts the entries of a map, so that the keys of its JSON object have a stable order.</summary>
+    public static IReadOnlyDictionary<string, T> SortByKey<T>(IEnumerable<KeyValuePair<string, T>> map) =>
+        new OrderedDictionary<string, T>(map.OrderBy(static entry => entry.Key, StringComparer.Ordinal));
+
     /// <summary>Returns one JSON object as a single line.</summary>
     public static string FormatObject(Action<Utf8JsonWriter> writeFields)
     {

@@ -1,0 +1,40 @@
+using System.Text.Json.Serialization;
+using System.Text.Json.Serialization.Metadata;
+using Membership.V1;
+
+namespace Membership.Cli.Resources;
+
+/// <summary>The output of <c>mbr resource list</c>.</summary>
+internal sealed record ResourceListJson(
+    IEnumerable<ResourceJson> Resources, IEnumerable<ResourceNodeJson> Nodes, bool Quorate, bool Clear, long ClearForMs, ulong Era,
+    ulong Place) : IJsonDocument
+{
+    JsonTypeInfo IJsonDocument.TypeInfo => ResourcesJsonContext.Default.ResourceListJson;
+
+    public static ResourceListJson From(ResourceTable table, ResourceFormatter names) => new(
+        table.Resources.Select(resource => ResourceJson.From(resource, names)), table.Nodes.Select(ResourceNodeJson.From), table.Quorate,
+        table.Clear, table.ClearForMs, table.Era, table.Place);
+}
+
+/// <summary>The output of <c>mbr resource show</c>. Only a resource with roles has copies.</summary>
+internal sealed record ResourceDetailsJson(
+    [property: JsonIgnore] ResourceJson Resource,
+    [property: JsonPropertyOrder(2), JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] IEnumerable<ResourceJson>? Copies)
+    : ResourceJson(Resource), IJsonDocument
+{
+    JsonTypeInfo IJsonDocument.TypeInfo => ResourcesJsonContext.Default.ResourceDetailsJson;
+}
+
+/// <summary>The output of <c>mbr resource show</c> for a clone.</summary>
+internal sealed record CloneJson(string Name, string Type, IEnumerable<ResourceJson> Copies) : IJsonDocument
+{
+    JsonTypeInfo IJsonDocument.TypeInfo => ResourcesJsonContext.Default.CloneJson;
+}
+
+/// <summary>The output of a command that changes a resource, including the resources that moved or restarted with it.</summary>
+internal sealed record ResourceChangeJson(
+    [property: JsonIgnore] ResourceJson Resource,
+    [property: JsonPropertyOrder(2)] IEnumerable<ResourceJson> Companions) : ResourceJson(Resource), IJsonDocument
+{
+    JsonTypeInfo IJsonDocument.TypeInfo => ResourcesJsonContext.Default.ResourceChangeJson;
+}
