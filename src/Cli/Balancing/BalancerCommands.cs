@@ -32,7 +32,7 @@ internal static class BalancerCommands
             var shown = parse.GetValue(name) is { } only ? [FindBalancer(table, only)] : ListBalancers(table);
             var text = new ResourceFormatter(table);
             context.WriteResult(
-                json => json.WriteObjects("balancers", shown, each => BalancerFormatter.WriteFields(json, text, each)),
+                () => new BalancerListJson(shown.Select(each => BalancerJson.From(each, text))),
                 () => BalancerFormatter.Draw(host.Terminal, text, shown));
             return ExitCode.Ok;
         });
@@ -74,8 +74,7 @@ internal static class BalancerCommands
                 "changing the server", limit => change(daemon.Resources, balancer.Name, name, limit), cancellationToken);
             var result = await new ServerWaiter(context, daemon, name, waitsUntilIdle).WaitAsync(response, timeout, cancellationToken);
             var server = ServerWaiter.FindServer(result, name);
-            context.WriteResult(
-                json => BalancerFormatter.WriteFields(json, result.Balancer, server), BalancerFormatter.Describe(result, server));
+            context.WriteResult(() => BalancerServerJson.From(result.Balancer, server), BalancerFormatter.Describe(result, server));
             return ExitCode.Ok;
         });
     }

@@ -1,11 +1,10 @@
-using System.Text.Json;
 using Membership.Cli.Resources;
 using Membership.Text;
 using Membership.V1;
 
 namespace Membership.Cli.Balancing;
 
-/// <summary>Formats balancers and their servers as text and as JSON.</summary>
+/// <summary>Formats balancers and their servers as text.</summary>
 internal static class BalancerFormatter
 {
     public static Screen Draw(Terminal terminal, ResourceFormatter text, IReadOnlyList<ResourceStatus> resources)
@@ -36,35 +35,6 @@ internal static class BalancerFormatter
         + (server.Applied ? Plural.Format((int)server.Connections, "connection") : "not yet applied")
         + (server.Failure.Length > 0 ? $"; its health check fails: {server.Failure}" : "");
 
-    public static void WriteFields(Utf8JsonWriter json, ResourceFormatter text, ResourceStatus resource)
-    {
-        var balancer = resource.Balancer;
-        json.WriteString("name", resource.Name);
-        json.WriteString("state", resource.State.ToString().ToLowerInvariant());
-        json.WriteString("director", resource.Owner == 0 ? null : text.GetNodeName(resource.Owner));
-        json.WriteString("address", balancer.Address);
-        json.WriteArray("ports", balancer.Ports, json.WriteNumberValue);
-        json.WriteString("protocol", balancer.Protocol);
-        json.WriteString("method", balancer.Method);
-        json.WriteString("scheduler", balancer.Scheduler);
-        json.WriteNumber("persistence_ms", balancer.PersistenceMs);
-        json.WriteObjects("servers", balancer.Servers, server => WriteFields(json, balancer, server));
-    }
-
-    public static void WriteFields(Utf8JsonWriter json, BalancerStatus balancer, BalancerServer server)
-    {
-        json.WriteString("server", server.Name);
-        json.WriteString("mode", FormatMode(server));
-        json.WriteString("health", FormatHealth(server));
-        json.WriteString("failure", server.Failure.Length > 0 ? server.Failure : null);
-        json.WriteNumber("weight", server.Weight);
-        json.WriteNumber("configured_weight", server.ConfiguredWeight);
-        if (balancer.Observed) json.WriteNumber("connections", server.Connections);
-        else json.WriteNull("connections");
-        json.WriteBoolean("serving", server.Serving);
-        json.WriteBoolean("applied", server.Applied);
-    }
-
     private static StyledSpan[] CreateRow(BalancerStatus balancer, BalancerServer server) =>
     [
         new(server.Name),
@@ -76,8 +46,8 @@ internal static class BalancerFormatter
         new(balancer.Observed ? $"{server.Connections}" : "-"),
     ];
 
-    private static string FormatMode(BalancerServer server) => server.Fallback ? "fallback" : server.Mode.ToString().ToLowerInvariant();
+    public static string FormatMode(BalancerServer server) => server.Fallback ? "fallback" : server.Mode.ToString().ToLowerInvariant();
 
-    private static string? FormatHealth(BalancerServer server) =>
+    public static string? FormatHealth(BalancerServer server) =>
         server.Health switch { BalancerServerHealth.Up => "up", BalancerServerHealth.Down => "down", _ => null };
 }
