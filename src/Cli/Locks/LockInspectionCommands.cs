@@ -1,6 +1,5 @@
 using System.CommandLine;
 using System.Globalization;
-using System.Text.Json;
 using Membership.Cli.Groups;
 using Membership.V1;
 
@@ -51,7 +50,7 @@ internal static class LockInspectionCommands
                 "reading the locks", token => daemon.Locks.ListAsync(lockName, token), cancellationToken);
             var names = await GroupCommands.ReadNodeNamesAsync(context, daemon, cancellationToken);
             var locks = list.Locks.Where(isShown ?? (static _ => true)).ToList();
-            context.WriteResult(json => Write(json, list, locks, names), () =>
+            context.WriteResult(() => ToJson(list, locks, names), () =>
                 AddWarnings(draw(locks, names).ToScreen(host.Terminal), list, names, host.Terminal));
             return lockName is not null && locks.Count == 0 ? ExitCode.NotFound : ExitCode.Ok;
         });
@@ -155,43 +154,10 @@ internal static class LockInspectionCommands
         return screen;
     }
 
-    private static void Write(Utf8JsonWriter json, ListLocksResponse list, IReadOnlyList<LockStatus> locks, Dictionary<uint, string> names)
-    {
-        json.WriteObjects("locks", locks, each => Write(json, each, names));
-        json.WriteObjects("circles", Client.WaitForGraph.FindCycles(list.Locks), cycle => json.WriteObjects("waits", cycle, wait =>
-        {
-            json.WriteString("node", names.GetValueOrDefault(wait.Waiter.Node, $"#{wait.Waiter.Node}"));
-            json.WriteNumber("session", wait.Waiter.Session);
-            json.WriteString("name", wait.Name);
-        }));
-        json.WriteBoolean("quorate", list.Quorate);
-        json.WriteBoolean("clear", list.Clear);
-    }
-
-    /// <summary>Writes the JSON fields of a lock.</summary>
-    public static void Write(Utf8JsonWriter json, LockStatus status, Dictionary<uint, string> names)
-    {
-        json.WriteString("name", status.Name);
-        json.WriteObjects("holders", status.Holders, entry => Write(json, entry, names));
-        json.WriteObjects("waiting", status.Waiting, entry => Write(json, entry, names));
-        json.WriteBase64String("value", status.Value.Span);
-        json.WriteBoolean("in_doubt", status.InDoubt);
-        json.WriteBoolean("slot_conflict", Client.LockSnapshot.FromProto(status, isCurrent: true).HasSlotConflict);
-    }
-
-    /// <summary>Writes the JSON fields of a holder or a waiter.</summary>
-    public static void Write(Utf8JsonWriter json, LockPlace entry, Dictionary<uint, string> names)
-    {
-        json.WriteString("node", names.GetValueOrDefault(entry.Node, $"#{entry.Node}"));
-        json.WriteNumber("session", entry.Session);
-        json.WriteString("mode", LockFormatter.GetModeName(entry.Mode));
-        if (IsConverting(entry)) json.WriteString("wants", LockFormatter.GetModeName(entry.Wants));
-        json.WriteNumber("token", entry.Token);
-        // Jq and JavaScript round large numbers, so also write the token as a string.
-        json.WriteString("token_text", entry.Token.ToString(CultureInfo.InvariantCulture));
-        json.WriteNumber("slots", entry.Slots);
-        json.WriteBoolean("keeps", entry.Keeps);
-        json.WriteBoolean("lost", entry.Lost);
-        if (entry.HasElection) json.WriteBoolean("election", entry.Election);
-    }
+    private static LockListJson ToJson(ListLocksResponse list, IReadOnlyList<LockStatus> locks, Dictionary<uint, string> names) => new(
+        locks.Select(each => LockJson.From(each, names)),
+        Client.WaitForGraph.FindCycles(list.Locks).Select(cycle => new DeadlockJson(cycle.Select(wait =>
+            new LockWaitJson(names.GetValueOrDefault(wait.Waiter.Node, $"#{wait.Waiter.Node}"), wait.Waiter.Session, wait.Name)))),
+        list.Quorate,
+        list.Clear);
 }

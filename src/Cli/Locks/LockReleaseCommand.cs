@@ -48,11 +48,8 @@ internal static class LockReleaseCommand
                         }
                     }, cancellationToken);
                 context.WriteResult(
-                    json => json.WriteObjects("released", holders, holder =>
-                    {
-                        json.WriteString("node", names.GetValueOrDefault(holder.Node, $"#{holder.Node}"));
-                        json.WriteNumber("session", holder.Session);
-                    }),
+                    () => new LockReleaseJson(holders.Select(holder =>
+                        new LockSessionJson(names.GetValueOrDefault(holder.Node, $"#{holder.Node}"), holder.Session))),
                     $"revoked {lockName} and all other locks held by "
                     + $"{string.Join(", ", holders.Select(holder => LockFormatter.FormatClient(holder, names)).Distinct())}");
                 return ExitCode.Ok;

@@ -1,5 +1,4 @@
 using System.CommandLine;
-using System.Text.Json;
 using Membership.Cli.Groups;
 using Membership.Client;
 using Membership.V1;
@@ -24,26 +23,18 @@ internal static class LockWatchCommand
                 context, "waiting for the state of the lock",
                 token => daemon.StreamAsync("Watching a lock", cancel => daemon.Locks.OpenWatch(lockName, cancel), token),
                 cancellationToken);
-            await states.PrintAsync(
-                limit, "lock", (json, state) => Write(json, lockName, state, names), state => FormatLine(state, names), cancellationToken);
+            await states.PrintAsync(limit, state => ToJson(lockName, state, names), state => FormatLine(state, names), cancellationToken);
             return ExitCode.Ok;
         });
     }
 
-    private static void Write(Utf8JsonWriter json, string name, ListLocksResponse state, Dictionary<uint, string> names)
+    private static LockEventJson ToJson(string name, ListLocksResponse state, Dictionary<uint, string> names)
     {
         var status = state.Locks.FirstOrDefault() ?? new LockStatus { Name = name };
-        LockInspectionCommands.Write(json, status, names);
-        if (LockSnapshot.FromProto(status, state.Quorate).Leader is { } leader)
-        {
-            json.WriteStartObject("leader");
-            LockInspectionCommands.Write(json, status.Holders.First(holder => LockParticipant.FromProto(holder) == leader), names);
-            json.WriteEndObject();
-        }
-        else json.WriteNull("leader");
-
-        json.WriteBoolean("quorate", state.Quorate);
-        json.WriteBoolean("clear", state.Clear);
+        var leader = LockSnapshot.FromProto(status, state.Quorate).Leader is { } elected
+            ? LockClientJson.From(status.Holders.First(holder => LockParticipant.FromProto(holder) == elected), names)
+            : null;
+        return new LockEventJson(LockJson.From(status, names), leader, state.Quorate, state.Clear);
     }
 
     private static string FormatLine(ListLocksResponse state, Dictionary<uint, string> names)

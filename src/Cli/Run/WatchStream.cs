@@ -1,5 +1,4 @@
 using System.Globalization;
-using System.Text.Json;
 using Membership.Client;
 
 namespace Membership.Cli.Run;
@@ -44,12 +43,11 @@ internal sealed class WatchStream<T> : IAsyncDisposable
 
     /// <summary>Prints each item as one line until the limit is reached or the operator interrupts. Returns the last item.</summary>
     /// <param name="limit">The maximum number of items, or 0 for no limit.</param>
-    /// <param name="kind">The value of the <c>event</c> field in JSON output.</param>
-    /// <param name="writeFields">Writes an item's JSON fields.</param>
+    /// <param name="toJson">Converts an item to its line of JSON output.</param>
     /// <param name="format">Formats an item as text. The time of day is prepended.</param>
     /// <param name="cancellationToken">Cancelled when the operator interrupts the command.</param>
     public async Task<T?> PrintAsync(
-        long limit, string kind, Action<Utf8JsonWriter, T> writeFields, Func<T, string> format, CancellationToken cancellationToken)
+        long limit, Func<T, IJsonDocument> toJson, Func<T, string> format, CancellationToken cancellationToken)
     {
         T? last = default;
         try
@@ -59,13 +57,7 @@ internal sealed class WatchStream<T> : IAsyncDisposable
                 var item = await NextAsync();
                 last = item;
                 var timestamp = _context.Host.Time.GetLocalNow().ToString("HH:mm:ss.fff", CultureInfo.InvariantCulture);
-                _context.WriteResult(
-                    json =>
-                    {
-                        json.WriteString("event", kind);
-                        writeFields(json, item);
-                    },
-                    $"{timestamp}  {format(item)}");
+                _context.WriteResult(() => toJson(item), $"{timestamp}  {format(item)}");
             }
         }
         catch (OperationCanceledException) when (cancellationToken.IsCancellationRequested)

@@ -1,6 +1,5 @@
 using System.CommandLine;
 using System.Globalization;
-using System.Text.Json;
 using Membership.V1;
 
 namespace Membership.Cli.Status;
@@ -16,19 +15,15 @@ internal static class LinkListCommand
                 await using var daemon = await context.ConnectAsync(cancellationToken);
                 var status = await context.ReadStatusAsync(daemon, cancellationToken);
                 context.WriteResult(
-                    json => WriteJson(json, status, new StatusJsonWriter(context.Socket)),
+                    () => ToJson(status, context.Socket),
                     () => CreateTable(status, new StatusScreen(context.Socket, host.Terminal)).ToScreen(host.Terminal));
                 return ExitCode.Ok;
             });
 
-    private static void WriteJson(Utf8JsonWriter json, GetStatusResponse status, StatusJsonWriter links) =>
-        json.WriteObjects("links", status.Nodes.SelectMany(static node => node.Links.Select(link => (Peer: node, Link: link))), each =>
-        {
-            json.WriteNumber("node", status.Node);
-            json.WriteNumber("peer", each.Peer.Node);
-            json.WriteString("peer_name", each.Peer.Name);
-            links.WriteLinkFields(json, each.Link);
-        });
+    private static LinkListJson ToJson(GetStatusResponse status, string socket) => new(
+        from peer in status.Nodes
+        from link in peer.Links
+        select new PeerLinkJson(status.Node, peer.Node, peer.Name, LinkJson.From(link, socket)));
 
     private static Table CreateTable(GetStatusResponse status, StatusScreen cells)
     {

@@ -1,5 +1,4 @@
 using System.CommandLine;
-using System.Text.Json;
 using Membership.V1;
 
 namespace Membership.Cli.Status;
@@ -18,34 +17,18 @@ internal static class LinkMatrixCommand
                 await using var daemon = await context.ConnectAsync(cancellationToken);
                 var status = await context.ReadStatusAsync(daemon, cancellationToken);
                 var matrix = new LinkStateMatrix(status);
-                context.WriteResult(json => WriteJson(json, status, matrix), () => Draw(status, matrix, host.Terminal));
+                context.WriteResult(() => ToJson(status, matrix), () => Draw(status, matrix, host.Terminal));
                 return ExitCode.Ok;
             });
 
-    private static void WriteJson(Utf8JsonWriter json, GetStatusResponse status, LinkStateMatrix matrix)
-    {
-        json.WriteNumber("seen_from", status.Node);
-        json.WriteObjects("rows", matrix.Nodes, receiver =>
-        {
-            json.WriteNumber("node", receiver.Node);
-            json.WriteString("name", receiver.Name);
-            json.WriteObjects("hears", matrix.Nodes.Where(sender => sender.Node != receiver.Node), sender =>
-            {
-                json.WriteNumber("node", sender.Node);
-                json.WriteString("state", FormatReception(matrix.GetReception(receiver, sender)));
-                if (matrix.RoundTripUs(receiver, sender) is { } roundTrip)
-                    json.WriteNumber("rtt_us", roundTrip);
-                else
-                    json.WriteNull("rtt_us");
-            });
-        });
-        json.WriteObjects("one_way", matrix.FindOneWayPairs(), oneWay =>
-        {
-            json.WriteNumber("deaf", oneWay.Receiver.Node);
-            json.WriteNumber("unheard", oneWay.Sender.Node);
-            json.WriteArray("links", oneWay.Links, json.WriteStringValue);
-        });
-    }
+    private static LinkMatrixJson ToJson(GetStatusResponse status, LinkStateMatrix matrix) => new(
+        status.Node,
+        matrix.Nodes.Select(receiver => new LinkMatrixRowJson(
+            receiver.Node,
+            receiver.Name,
+            matrix.Nodes.Where(sender => sender.Node != receiver.Node).Select(sender => new LinkMatrixCellJson(
+                sender.Node, FormatReception(matrix.GetReception(receiver, sender)), matrix.RoundTripUs(receiver, sender))))),
+        matrix.FindOneWayPairs().Select(static pair => new OneWayPairJson(pair.Receiver.Node, pair.Sender.Node, pair.Links)));
 
     private static Screen Draw(GetStatusResponse status, LinkStateMatrix matrix, Terminal terminal)
     {

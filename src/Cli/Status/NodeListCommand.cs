@@ -13,7 +13,7 @@ internal static class NodeListCommand
                 await using var daemon = await context.ConnectAsync(cancellationToken);
                 var status = await context.ReadStatusAsync(daemon, cancellationToken);
                 context.WriteResult(
-                    json => new StatusJsonWriter(context.Socket).WriteNodes(json, status.Nodes),
+                    () => new NodeListJson(status.Nodes.Select(node => NodeJson.From(node, context.Socket))),
                     () => new StatusScreen(context.Socket, host.Terminal).CreateNodeTable(status, status.Nodes).ToScreen(host.Terminal));
                 return ExitCode.Ok;
             });

@@ -21,8 +21,7 @@ internal static class QuorumCommands
             {
                 await using var daemon = await context.ConnectAsync(cancellationToken);
                 var exclusiveTime = await ReadAsync(context, daemon, cancellationToken);
-                context.WriteResult(json => QuorumFormatter.WriteFields(json, exclusiveTime.Quorum), () =>
-                    QuorumFormatter.Draw(exclusiveTime, host.Terminal));
+                context.WriteResult(() => QuorumJson.From(exclusiveTime.Quorum), () => QuorumFormatter.Draw(exclusiveTime, host.Terminal));
                 return exclusiveTime.Quorum.Quorate ? ExitCode.Ok : ExitCode.NotQuorate;
             });
 
@@ -40,7 +39,7 @@ internal static class QuorumCommands
             await using var quorumStates = new WatchStream<Quorum>(
                 context, "waiting for the current quorum state", token => daemon.WatchQuorumAsync(0, token), cancellationToken);
             var last = await quorumStates.PrintAsync(
-                limit, "quorum", QuorumFormatter.WriteFields, QuorumFormatter.FormatLine, cancellationToken);
+                limit, static quorum => new QuorumEventJson(QuorumJson.From(quorum)), QuorumFormatter.FormatLine, cancellationToken);
             return last is { Quorate: true } ? ExitCode.Ok : ExitCode.NotQuorate;
         });
     }
@@ -64,11 +63,7 @@ internal static class QuorumCommands
                     call => daemon.RawAdminService.SetExpectedVotesAsync(new SetExpectedVotesRequest { Votes = expected }, call), token),
                 cancellationToken);
             context.WriteResult(
-                json =>
-                {
-                    json.WriteNumber("expected", expected);
-                    json.WriteNumber("needed", response.VotesNeeded);
-                },
+                () => new ExpectedVotesJson(expected, response.VotesNeeded),
                 $"expected votes set to {expected}; quorum needs {response.VotesNeeded}");
             return ExitCode.Ok;
         });
@@ -93,13 +88,7 @@ internal static class QuorumCommands
                     call => daemon.RawAdminService.SetVotesAsync(new SetVotesRequest { Node = member.Node, Votes = count }, call), token),
                 cancellationToken);
             context.WriteResult(
-                json =>
-                {
-                    json.WriteNumber("id", member.Node);
-                    json.WriteString("name", member.Name);
-                    json.WriteNumber("votes", count);
-                    json.WriteNumber("expected", response.VotesExpected);
-                },
+                () => new NodeVotesJson(member.Node, member.Name, count, response.VotesExpected),
                 $"{member.Name} now has {count} {(count == 1 ? "vote" : "votes")}; expected votes: {response.VotesExpected}");
             return ExitCode.Ok;
         });
@@ -122,7 +111,7 @@ internal static class QuorumCommands
                     token),
                 cancellationToken);
             context.WriteResult(
-                static json => json.WriteBoolean("cancelled", true),
+                () => new WaitForAllCancelledJson(Cancelled: true),
                 "wait-for-all cancelled; the cluster no longer waits for missing nodes");
             return ExitCode.Ok;
         });

@@ -1,11 +1,10 @@
 using System.Globalization;
-using System.Text.Json;
 using Membership.Client;
 using Membership.V1;
 
 namespace Membership.Cli.Status;
 
-/// <summary>Formats a quorum state as a screen, a single line or JSON.</summary>
+/// <summary>Formats a quorum state as a screen or a single line.</summary>
 internal static class QuorumFormatter
 {
     /// <summary>Formats a quorum state as one line, such as <c>QUORATE 3/3 votes (need 2): reason</c>.</summary>
@@ -71,51 +70,6 @@ internal static class QuorumFormatter
                 member.Present ? new StyledSpan("yes", TextStyle.Good) : new StyledSpan("no", TextStyle.Bad));
         table.WriteTo(screen);
         return screen;
-    }
-
-    /// <summary>Writes the fields of a quorum state into the current JSON object.</summary>
-    public static void WriteFields(Utf8JsonWriter json, Quorum quorum)
-    {
-        json.WriteBoolean("quorate", quorum.Quorate);
-        json.WriteNumber("votes", quorum.Votes);
-        json.WriteNumber("needed", quorum.VotesNeeded);
-        json.WriteNumber("expected", quorum.VotesExpected);
-        json.WriteString("reason", quorum.Reason);
-        json.WriteString("mode", quorum.Mode);
-        json.WriteArray("flags", quorum.Flags, json.WriteStringValue);
-        json.WriteObject("view", quorum.View, view => // Null before the daemon's first view.
-        {
-            json.WriteNumber("number", view.Number);
-            json.WriteString("ring_id", view.Id);
-        });
-        json.WriteObjects("members", quorum.Members, member =>
-        {
-            json.WriteNumber("id", member.Node);
-            json.WriteString("name", member.Name);
-            json.WriteNumber("votes", member.Votes);
-            json.WriteBoolean("present", member.Present);
-        });
-        json.WriteNumber("epoch", quorum.Epoch);
-        json.WriteBoolean("synchronizing", quorum.Synchronizing);
-        json.WriteObject("witness", quorum.Witness, witness => // Null if no witness is configured.
-        {
-            json.WriteString("address", witness.Address);
-            json.WriteString("algorithm", witness.Algorithm);
-            json.WriteNumber("votes", witness.Votes);
-            json.WriteBoolean("connected", witness.Connected);
-            json.WriteBoolean("granted", witness.Granted);
-            json.WriteNumber("epoch", witness.Epoch);
-            json.WriteNumber("lease_ms", witness.LeaseMs);
-            json.WriteString("reason", witness.Reason);
-        });
-        json.WriteNumber("revision", quorum.Revision);
-        json.WriteNumber("t_ns", quorum.TNs);
-        json.WriteNumber("quorate_until_ns", quorum.QuorateUntilNs);
-        json.WriteNumber("exclusive_from_ns", quorum.ExclusiveFromNs);
-        json.WriteNumber("quorate_for_ms", quorum.QuorateForMs);
-        json.WriteNumber("exclusive_in_ms", quorum.ExclusiveInMs);
-        json.WriteNumber("rules", quorum.Rules);
-        json.WriteArray("rules_await", quorum.RulesAwait, json.WriteNumberValue);
     }
 
     private static string FormatDuration(TimeSpan time) => DurationAndSizeText.FormatAge((long)time.TotalMilliseconds);

@@ -42,7 +42,7 @@ internal static class StatusCommand
             return (await daemon.GetStatusAsync(token), await ResourceTableReader.ReadOrEmptyAsync(daemon, token));
         }, cancellationToken);
         context.WriteResult(
-            json => new StatusJsonWriter(context.Socket).Write(json, status, resources),
+            () => StatusJson.From(status, resources, context.Socket),
             () => new StatusScreen(context.Socket, context.Host.Terminal)
                 .Draw(status, resources, context.Host.Time.GetElapsedTime(started), context.Host.Time.GetLocalNow()));
         return status.Quorate ? ExitCode.Ok : ExitCode.NotQuorate;
@@ -112,7 +112,7 @@ internal static class StatusCommand
             terminal = terminal.WithCurrentSize();
             await context.Host.Out.WriteAsync("\e[H\e[2J\e[3J");
         }
-        context.WriteResult(json => new StatusJsonWriter(context.Socket).Write(json, status, resources), () =>
+        context.WriteResult(() => StatusJson.From(status, resources, context.Socket), () =>
         {
             var screen = new StatusScreen(context.Socket, terminal)
                 .Draw(status, resources, context.Host.Time.GetElapsedTime(started), context.Host.Time.GetLocalNow());

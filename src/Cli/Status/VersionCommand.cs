@@ -1,6 +1,5 @@
 using System.CommandLine;
 using System.Reflection;
-using System.Text.Json;
 
 namespace Membership.Cli.Status;
 
@@ -19,18 +18,12 @@ internal static class VersionCommand
         var command = new Command("version", "Show the version of mbr.") { json };
         command.SetAction(parse =>
         {
-            host.Out.WriteLine(
-                parse.GetValue(json) ? JsonText.FormatObject(WriteVersionJson) : $"mbr {CurrentVersion} (.NET {Environment.Version})");
+            var runtime = $".NET {Environment.Version}";
+            host.Out.WriteLine(parse.GetValue(json)
+                ? JsonText.Format(new VersionJson(CurrentVersion, runtime, Contract: "membership.v1"))
+                : $"mbr {CurrentVersion} ({runtime})");
             return ExitCode.Ok;
         });
         return command;
-    }
-
-    private static void WriteVersionJson(Utf8JsonWriter writer)
-    {
-        writer.WriteString("name", "mbr");
-        writer.WriteString("version", CurrentVersion);
-        writer.WriteString("runtime", $".NET {Environment.Version}");
-        writer.WriteString("contract", "membership.v1");
     }
 }

@@ -1,9 +1,8 @@
-using System.Text.Json;
 using Membership.V1;
 
 namespace Membership.Cli.Status;
 
-/// <summary>Formats a membership view as a line of text or as JSON.</summary>
+/// <summary>Formats a membership view as a line of text.</summary>
 internal static class ViewFormatter
 {
     /// <summary>Formats a view as one line, such as <c>view 43 (4.2b.9f3c51d0) members n4 n5, left n1 n2 n3</c>.</summary>
@@ -21,26 +20,4 @@ internal static class ViewFormatter
     /// <summary>Joins the members' names, using the node ID for a member without a name.</summary>
     public static string FormatMembers(IEnumerable<ViewMember> members) =>
         string.Join(' ', members.Select(static member => member.Name.Length > 0 ? member.Name : $"#{member.Node}"));
-
-    /// <summary>Writes the fields of a view into the current JSON object. The first seven fields match those of the event stream.</summary>
-    public static void WriteFields(Utf8JsonWriter json, View view)
-    {
-        json.WriteString("kind", view.Transitional ? "transitional" : "regular");
-        json.WriteString("id", view.Id);
-        json.WriteNumber("number", view.Number);
-        WriteMembers(json, "members", view.Members);
-        json.WriteString("previous", view.Previous);
-        json.WriteNumber("t_ns", view.TNs);
-        json.WriteNumber("revision", view.Revision);
-        WriteMembers(json, "joined", view.Joined);
-        WriteMembers(json, "left", view.Left);
-    }
-
-    private static void WriteMembers(Utf8JsonWriter json, string name, IEnumerable<ViewMember> members) =>
-        json.WriteObjects(name, members, member =>
-        {
-            json.WriteNumber("node", member.Node);
-            json.WriteString("boot", member.Boot);
-            json.WriteString("name", member.Name);
-        });
 }

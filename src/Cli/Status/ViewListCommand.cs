@@ -26,7 +26,7 @@ internal static class ViewListCommand
                 await using var daemon = await context.ConnectAsync(cancellationToken);
                 var status = await context.ReadStatusAsync(daemon, cancellationToken);
                 var views = status.View is null ? [] : await ReadRecentViewsAsync(context, daemon, status.View, limit, cancellationToken);
-                context.WriteResult(json => json.WriteObjects("views", views, view => ViewFormatter.WriteFields(json, view)), () =>
+                context.WriteResult(() => new ViewListJson(views.Select(ViewJson.From)), () =>
                     CreateTable(views, status).ToScreen(host.Terminal));
                 return ExitCode.Ok;
             });

@@ -27,7 +27,8 @@ internal static class WatchCommand
                 await using var views = new WatchStream<View>(
                     context, "waiting for the current view", token => daemon.WatchViewsAsync(0, token), cancellationToken);
                 if (context.Json)
-                    await views.PrintAsync(limit, "view", ViewFormatter.WriteFields, ViewFormatter.FormatLine, cancellationToken);
+                    await views.PrintAsync(
+                        limit, static view => new ViewEventJson(ViewJson.From(view)), ViewFormatter.FormatLine, cancellationToken);
                 else await PrintViewsAndProblemsAsync(context, daemon, views, limit, cancellationToken);
                 return ExitCode.Ok;
             });
@@ -61,6 +62,6 @@ internal static class WatchCommand
     }
 
     private static void PrintLine(CommandContext context, string line) =>
-        context.WriteResult(
-            static _ => { }, $"{context.Host.Time.GetLocalNow().ToString("HH:mm:ss.fff", CultureInfo.InvariantCulture)}  {line}");
+        context.Host.Out.WriteLine(
+            Escape.ForTerminal($"{context.Host.Time.GetLocalNow().ToString("HH:mm:ss.fff", CultureInfo.InvariantCulture)}  {line}"));
 }
