@@ -1,7 +1,6 @@
 using System.CommandLine;
 using System.Globalization;
 using System.Text;
-using System.Text.Json;
 using Membership.Cli.Ring;
 using Membership.Client;
 using Membership.V1;
@@ -25,7 +24,7 @@ internal static class GroupCommands
                 await using var daemon = await context.ConnectAsync(cancellationToken);
                 var groups = await context.WithinTimeoutAsync("reading the groups", daemon.ListGroupsAsync, cancellationToken);
                 var names = withMembers && !context.Json ? await ReadNodeNamesAsync(context, daemon, cancellationToken) : [];
-                context.WriteResult(json => Write(json, groups, withMembers), () =>
+                context.WriteResult(() => new GroupListJson(groups.Select(group => GroupJson.From(group, withMembers))), () =>
                 {
                     var table = withMembers ? new Table("GROUP", "COUNT", "MEMBERS") : new Table("GROUP", "COUNT");
                     foreach (var group in groups)
@@ -58,12 +57,7 @@ internal static class GroupCommands
                 var members = response.Group?.Members ?? [];
                 var names = context.Json ? [] : await ReadNodeNamesAsync(context, daemon, cancellationToken);
                 context.WriteResult(
-                    json =>
-                    {
-                        json.WriteString("group", name);
-                        json.WriteNumber("view", response.View?.Number ?? 0);
-                        WriteMembers(json, members);
-                    },
+                    () => new GroupMemberListJson(name, response.View?.Number ?? 0, members.Select(GroupMemberJson.From)),
                     () =>
                     {
                         var table = new Table("NODE", "PID", "SESSION");
@@ -195,16 +189,4 @@ internal static class GroupCommands
     internal static async Task<Dictionary<uint, string>> ReadNodeNamesAsync(
         CommandContext context, MembershipClient daemon, CancellationToken cancellationToken) =>
         (await context.ReadStatusAsync(daemon, cancellationToken)).Nodes.ToDictionary(static node => node.Node, static node => node.Name);
-
-    private static void Write(Utf8JsonWriter json, IReadOnlyList<Group> groups, bool withMembers) =>
-        json.WriteObjects("groups", groups, group =>
-        {
-            json.WriteString("name", group.Name);
-            json.WriteNumber("member_count", group.MemberCount);
-            if (withMembers)
-                WriteMembers(json, group.Members);
-        });
-
-    private static void WriteMembers(Utf8JsonWriter json, IEnumerable<GroupMember> members) =>
-        json.WriteObjects("members", members, member => GroupEventWriter.WriteMemberProperties(json, member));
 }

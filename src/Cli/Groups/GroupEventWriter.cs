@@ -1,4 +1,3 @@
-using System.Text.Json;
 using Google.Protobuf.Collections;
 using Membership.Cli.Ring;
 using Membership.V1;
@@ -27,15 +26,7 @@ internal sealed class GroupEventWriter(OutputLineBuffer lines, bool json, string
                 + $"members {FormatMembers(membership.Members)}{joined}{left}");
             return;
         }
-        var line = Lines.BeginJsonEvent("membership");
-        line.WriteString("group", group);
-        line.WriteNumber("view", membership.View?.Number ?? 0);
-        line.WriteObjects("members", membership.Members, member => WriteMemberProperties(line, member));
-        line.WriteObjects("joined", membership.Joined, member => WriteMemberProperties(line, member));
-        line.WriteObjects("left", membership.Left, member => WriteMemberProperties(line, member));
-        line.WriteString("reason", KebabCaseEnumNames.Format(membership.Reason));
-        line.WriteNumber("t_ns", tNs);
-        Lines.EndJsonEvent();
+        Lines.AddJsonLine(GroupMembershipJson.From(group, membership, tNs));
     }
 
     /// <summary>Writes the line for a message. <paramref name="sha256"/> is empty if the message includes its payload.</summary>
@@ -55,22 +46,9 @@ internal sealed class GroupEventWriter(OutputLineBuffer lines, bool json, string
                 + $"{size} B  sha256 {Convert.ToHexStringLower(sha)}{FormatPayload(message.Payload)}");
             return;
         }
-        var line = Lines.BeginJsonEvent("message");
-        line.WriteString("group", group);
-        line.WriteNumber("view", message.ViewNumber);
-        line.WriteNumber("seq", message.Seq);
-        line.WriteStartObject("sender");
-        WriteMemberProperties(line, sender);
-        line.WriteEndObject();
-        line.WriteNumber("counter", message.Counter);
-        line.WriteString("level", KebabCaseEnumNames.Format(message.Level));
-        line.WriteNumber("size", size);
-        WriteDigest(line, sha);
-        line.WriteNumber("t_ns", tNs);
-        line.WriteString("ring_id", _ringId);
-        line.WriteNumber("index", message.Index);
-        WritePayload(line, message.Payload);
-        Lines.EndJsonEvent();
+        Lines.AddJsonLine(new GroupMessageJson(
+            group, message.ViewNumber, message.Seq, GroupMemberJson.From(sender), message.Counter, KebabCaseEnumNames.Format(message.Level),
+            size, Convert.ToHexStringLower(sha), tNs, _ringId, message.Index, SelectPayload(message.Payload)));
     }
 
     /// <summary>Formats a member as node and process id, or as node and session for a remote client.</summary>
@@ -78,14 +56,6 @@ internal sealed class GroupEventWriter(OutputLineBuffer lines, bool json, string
     {
         var node = NodeName(member.Node, names);
         return member.Pid > 0 ? $"{node}/{member.Pid}" : $"{node}/session-{member.Session}";
-    }
-
-    /// <summary>Writes a member's properties into an already open JSON object.</summary>
-    public static void WriteMemberProperties(Utf8JsonWriter json, GroupMember member)
-    {
-        json.WriteNumber("node", member.Node);
-        json.WriteNumber("pid", member.Pid);
-        json.WriteNumber("session", member.Session);
     }
 
     private string FormatMembers(RepeatedField<GroupMember> members) =>

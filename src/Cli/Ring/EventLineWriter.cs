@@ -1,5 +1,4 @@
 using System.Security.Cryptography;
-using System.Text.Json;
 using Google.Protobuf;
 using Membership.V1;
 
@@ -38,11 +37,7 @@ internal abstract class EventLineWriter(OutputLineBuffer lines, bool json)
             Lines.AddTextLine($"-- disconnected (reader too slow); resume after {cut.Resume}");
             return;
         }
-        var line = Lines.BeginJsonEvent("cut");
-        line.WriteNumber("resume", cut.Resume);
-        if (incarnation.Length > 0)
-            line.WriteString("boot", incarnation);
-        Lines.EndJsonEvent();
+        Lines.AddJsonLine(new SlowReaderDisconnectJson(cut.Resume, incarnation.Length > 0 ? incarnation : null));
     }
 
     /// <summary>
@@ -61,25 +56,11 @@ internal abstract class EventLineWriter(OutputLineBuffer lines, bool json)
         sha[..DigestPrefixBytes].CopyTo(digest);
     }
 
-    /// <summary>Writes a digest in hexadecimal without allocating a string.</summary>
-    protected static void WriteDigest(Utf8JsonWriter line, ReadOnlySpan<byte> digest)
-    {
-        Span<byte> digits = stackalloc byte[DigestPrefixBytes * 2];
-        Convert.TryToHexStringLower(digest, digits, out _);
-        line.WriteString("sha256", digits);
-    }
-
     /// <summary>Formats the payload as the end of a text line. Returns an empty string unless payloads were requested.</summary>
     protected string FormatPayload(ByteString payload) => IncludesPayload ? $"  {payload.ToStringUtf8()}" : "";
 
-    /// <summary>
-    /// Writes the payload as the last JSON field if payloads were requested. Uses base64, because a payload can contain any bytes.
-    /// </summary>
-    protected void WritePayload(Utf8JsonWriter line, ByteString payload)
-    {
-        if (IncludesPayload)
-            line.WriteBase64String("payload", payload.Span);
-    }
+    /// <summary>Returns the payload for a JSON line, or null unless payloads were requested.</summary>
+    protected ReadOnlyMemory<byte>? SelectPayload(ByteString payload) => IncludesPayload ? payload.Memory : default(ReadOnlyMemory<byte>?);
 
     /// <summary>Returns the name of a node, or <c>#id</c> if the name is unknown.</summary>
     protected static string NodeName(uint node, IReadOnlyDictionary<uint, string> names) =>

@@ -24,18 +24,7 @@ internal sealed class RingEventWriter(OutputLineBuffer lines, bool json) : Event
             Lines.AddTextLine($"-- {ViewFormatter.FormatLine(view)}");
             return;
         }
-        var line = Lines.BeginJsonEvent("view");
-        line.WriteString("kind", view.Transitional ? "transitional" : "regular");
-        line.WriteString("id", view.Id);
-        line.WriteNumber("number", view.Number);
-        line.WriteObjects("members", view.Members, member =>
-        {
-            line.WriteNumber("node", member.Node);
-            line.WriteString("boot", member.Boot);
-        });
-        line.WriteString("previous", view.Previous);
-        line.WriteNumber("t_ns", view.TNs);
-        Lines.EndJsonEvent();
+        Lines.AddJsonLine(RingViewJson.From(view));
     }
 
     /// <summary>Writes the line for a message delivered at <paramref name="tNs"/>.</summary>
@@ -59,20 +48,10 @@ internal sealed class RingEventWriter(OutputLineBuffer lines, bool json) : Event
                     $"sha256 {Convert.ToHexStringLower(sha)}{FormatPayload(message.Payload)}");
             return;
         }
-        var line = Lines.BeginJsonEvent("message");
-        line.WriteString("ring_id", _ringId);
-        line.WriteNumber("seq", message.Seq);
-        line.WriteNumber("index", message.Index);
-        line.WriteString("view", _viewId);
-        line.WriteNumber("sender", message.Sender);
-        line.WriteString("boot", _incarnations.GetValueOrDefault(message.Sender, ""));
-        line.WriteNumber("counter", message.Counter);
-        line.WriteString("level", KebabCaseEnumNames.Format(message.Level));
-        line.WriteNumber("size", size);
-        WriteDigest(line, sha);
-        line.WriteNumber("t_ns", tNs);
-        WritePayload(line, message.Payload);
-        Lines.EndJsonEvent();
+        Lines.AddJsonLine(new RingMessageJson(
+            _ringId, message.Seq, message.Index, _viewId, message.Sender, _incarnations.GetValueOrDefault(message.Sender, ""),
+            message.Counter, KebabCaseEnumNames.Format(message.Level), size, Convert.ToHexStringLower(sha), tNs,
+            SelectPayload(message.Payload)));
     }
 
     /// <summary>Writes the line for the receipt of a message that this client sent.</summary>
@@ -86,21 +65,6 @@ internal sealed class RingEventWriter(OutputLineBuffer lines, bool json) : Event
                   + $"{Convert.ToHexStringLower(sha)}");
             return;
         }
-        var line = Lines.BeginJsonEvent(receipt.Failure is null ? "sent" : "failed");
-        line.WriteNumber("counter", receipt.Counter);
-        if (receipt.Failure is { } failure)
-        {
-            line.WriteString("reason", failure);
-        }
-        else
-        {
-            line.WriteString("ring_id", receipt.RingId);
-            line.WriteNumber("seq", receipt.Seq);
-            line.WriteNumber("index", receipt.Index);
-            line.WriteNumber("size", size);
-            WriteDigest(line, sha);
-        }
-        line.WriteNumber("t_ns", receipt.DeliveredAtNs);
-        Lines.EndJsonEvent();
+        Lines.AddJsonLine(ReceiptJson.From(receipt, size, sha));
     }
 }

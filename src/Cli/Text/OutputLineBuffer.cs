@@ -35,23 +35,6 @@ internal sealed class OutputLineBuffer : IDisposable
         _bytes.Write("\n"u8);
     }
 
-    /// <summary>Starts a line that holds one JSON event object. Call <see cref="EndJsonEvent"/> to finish it.</summary>
-    public Utf8JsonWriter BeginJsonEvent(string kind)
-    {
-        _json.WriteStartObject();
-        _json.WriteString("event", kind);
-        return _json;
-    }
-
-    /// <summary>Closes the JSON event object and ends its line.</summary>
-    public void EndJsonEvent()
-    {
-        _json.WriteEndObject();
-        _json.Flush();
-        _json.Reset();
-        _bytes.Write("\n"u8);
-    }
-
     /// <summary>Adds a line of text, escaped for the terminal.</summary>
     public void AddTextLine(string line) => _bytes.Write(Encoding.UTF8.GetBytes(Escape.ForTerminal(line) + "\n"));
 
