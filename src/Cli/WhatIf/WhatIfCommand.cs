@@ -1,5 +1,4 @@
 using System.CommandLine;
-using System.Text.Json;
 using Membership.Cli.Resources;
 using Membership.V1;
 
@@ -35,7 +34,7 @@ internal static class WhatIfCommand
                     cancellationToken);
                 if (parse.GetValue(svg) is { } file)
                     NewFile.Write(file, new BeforeAfterDiagram(table, simulation, FormatTitle(events)).Draw(), NewFile.PublicMode);
-                context.WriteResult(json => WriteJson(json, events, simulation, new ResourceFormatter(table)), () =>
+                context.WriteResult(() => SimulationJson.From(events, simulation, new ResourceFormatter(table)), () =>
                     Draw(host.Terminal, events, simulation, new ResourceFormatter(table)));
                 return !simulation.Quorate ? ExitCode.NotQuorate
                     : simulation.Changes.Any(static change => change.NeedsOperator) ? ExitCode.Failed
@@ -113,37 +112,4 @@ internal static class WhatIfCommand
     };
 
     private static string FormatDuration(long milliseconds) => DurationAndSizeText.FormatDuration(TimeSpan.FromMilliseconds(milliseconds));
-
-    private static void WriteJson(
-        Utf8JsonWriter json, IReadOnlyList<WhatIfEvent> events, SimulateResponse simulation, ResourceFormatter text)
-    {
-        json.WriteObjects("supposed", events, each =>
-        {
-            json.WriteString("title", each.Title);
-            json.WriteString("command", each.Command);
-            json.WriteString("undo", each.UndoCommand);
-        });
-        json.WriteStartObject("quorum");
-        json.WriteBoolean("quorate", simulation.Quorate);
-        json.WriteNumber("votes", simulation.Votes);
-        json.WriteNumber("needed", simulation.VotesNeeded);
-        json.WriteNumber("expected", simulation.VotesExpected);
-        json.WriteString("reason", simulation.QuorumReason);
-        json.WriteEndObject();
-        json.WriteArray("members", simulation.Members, member => json.WriteStringValue(text.GetNodeName(member)));
-        json.WriteObjects("changes", simulation.Changes, change =>
-        {
-            json.WriteString("name", change.Name);
-            json.WriteString("from", text.GetNodeName(change.From));
-            json.WriteString("to", text.GetNodeName(change.To));
-            json.WriteString("reason", change.Reason);
-            json.WriteNumber("silent_ms", change.SilentMs);
-            json.WriteNumber("silent_max_ms", change.SilentMaxMs);
-            json.WriteBoolean("needs_operator", change.NeedsOperator);
-        });
-        json.WriteArray("notes", simulation.Notes, json.WriteStringValue);
-        json.WriteString("next_failure", simulation.NextFailure);
-        json.WriteNumber("era", simulation.Era);
-        json.WriteNumber("place", simulation.Place);
-    }
 }
