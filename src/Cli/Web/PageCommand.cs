@@ -23,7 +23,7 @@ internal static class PageCommand
                 using var page = LocalWebPageServer.StartListening(
                     new PageDaemonSet([daemon]), OptionValues.RequireInRange(parse, port, 0, 65_535));
                 context.WriteResult(
-                    json => json.WriteString("url", page.UrlWithToken),
+                    () => new PageAddressJson(page.UrlWithToken),
                     $"Open {page.UrlWithToken}  (Ctrl-C stops the server; anyone with this URL can act with your permissions)");
                 await page.RunAsync(cancellationToken);
                 return ExitCode.Ok;
