@@ -20,15 +20,7 @@ internal static class FenceCommands
                 await using var daemon = await context.ConnectAsync(cancellationToken);
                 var table = await FencingStateReader.ReadAsync(context, daemon, cancellationToken);
                 var text = new FencingFormatter(table);
-                context.WriteResult(
-                    json =>
-                    {
-                        json.WriteObjects("machines", table.Machines, machine => text.WriteFields(json, machine));
-                        json.WriteBoolean("quorate", table.Quorate);
-                        json.WriteNumber("era", table.Era);
-                        json.WriteNumber("place", table.Place);
-                    },
-                    () => text.Draw(host.Terminal));
+                context.WriteResult(() => FencingStateJson.From(table, text), () => text.Draw(host.Terminal));
                 return ExitCode.Ok;
             });
 
@@ -50,20 +42,19 @@ internal static class FenceCommands
                     .WithinTimeoutAsync(
                         $"querying the fence devices of {machine.Name}", token => daemon.Fencing.TestAsync(machine.Node, token),
                         cancellationToken);
-                var powerState = response.Answer switch { PowerAnswer.On => "on", PowerAnswer.Off => "off", _ => null };
+                var powerState = response.Answer switch
+                {
+                    PowerAnswer.On => FenceTestJson.On,
+                    PowerAnswer.Off => FenceTestJson.Off,
+                    _ => null,
+                };
                 if (powerState is null)
                     throw new CliException(
                         ErrorCatalogue.FenceDevicesUnresponsive, ("node", machine.Name), ("detail", response.Reason.TrimEnd('.')));
                 context.WriteResult(
-                    json =>
-                    {
-                        json.WriteNumber("id", machine.Node);
-                        json.WriteString("name", machine.Name);
-                        json.WriteString("power", powerState);
-                        json.WriteString("reason", response.Reason);
-                        json.WriteNumber("took_ms", response.TookMs);
-                        json.WriteString("silent", response.Silent.Length > 0 ? response.Silent : null);
-                    },
+                    () => new FenceTestJson(
+                        machine.Node, machine.Name, powerState, response.Reason, response.TookMs,
+                        response.Silent.Length > 0 ? response.Silent : null),
                     $"{machine.Name} is {powerState} according to its fence devices (took "
                     + $"{DurationAndSizeText.FormatAge(response.TookMs)}): "
                     + $"{response.Reason.TrimEnd('.')}{(response.Silent.Length > 0 ? $". But {response.Silent.TrimEnd('.')}" : "")}");
@@ -121,25 +112,7 @@ internal static class FenceCommands
                 var events = await FencingStateReader.CallAsync(
                     context, daemon, "reading the fencing history", daemon.Fencing.GetHistoryAsync, cancellationToken);
                 context.WriteResult(
-                    json => json.WriteObjects("events", events, operation =>
-                    {
-                        json.WriteString("at", DateTimeOffset.FromUnixTimeMilliseconds(operation.UnixMs));
-                        json.WriteString("machine", operation.Machine);
-                        json.WriteString("by", operation.By.Length > 0 ? operation.By : null);
-                        json.WriteString("why", operation.Why);
-                        json.WriteString("outcome", operation.Outcome);
-                        json.WriteString("outcome_code", operation.OutcomeCode);
-                        if (operation.EndedUnixMs == 0) json.WriteNull("ended_at");
-                        else json.WriteString("ended_at", DateTimeOffset.FromUnixTimeMilliseconds(operation.EndedUnixMs));
-                        json.WriteObjects("follow_ups", operation.FollowUps, followUp =>
-                        {
-                            json.WriteString("at", DateTimeOffset.FromUnixTimeMilliseconds(followUp.UnixMs));
-                            json.WriteString("code", followUp.Code);
-                            json.WriteString("text", followUp.Text);
-                        });
-                        json.WriteNumber("era", operation.Era);
-                        json.WriteNumber("place", operation.Place);
-                    }),
+                    () => new FencingHistoryJson(events.Select(FencingOperationJson.From)),
                     () => DrawHistory(events, host));
                 return ExitCode.Ok;
             });
@@ -162,7 +135,7 @@ internal static class FenceCommands
             token => powerOn ? daemon.Fencing.SwitchOnAsync(machine.Node, token) : daemon.Fencing.SwitchOffAsync(machine.Node, token),
             cancellationToken);
         var after = await new PowerStateWaiter(context, daemon, timeout).WaitAsync(changed, machine.Node, powerOn, cancellationToken);
-        context.WriteResult(json => new FencingFormatter(changed).WriteFields(json, after), FencingFormatter.DescribePowerState(after));
+        context.WriteResult(() => MachineJson.From(after, new FencingFormatter(changed)), FencingFormatter.DescribePowerState(after));
         return ExitCode.Ok;
     }
 

@@ -33,12 +33,8 @@ internal static class FenceRequestCommand
                     cancellationToken);
                 var isDown = evidence == FencingEvidence.NodeDown;
                 context.WriteResult(
-                    json =>
-                    {
-                        json.WriteNumber("id", machine.Node);
-                        json.WriteString("name", machine.Name);
-                        json.WriteString("evidence", isDown ? "node-down" : "copy-stopped");
-                    },
+                    () => new FenceRequestJson(
+                        machine.Node, machine.Name, isDown ? FenceRequestJson.NodeDown : FenceRequestJson.CopyStopped),
                     isDown ? $"{machine.Name} is confirmed down" : $"{resource} is stopped on {machine.Name}");
                 return ExitCode.Ok;
             });

@@ -1,10 +1,9 @@
 using System.Globalization;
-using System.Text.Json;
 using Membership.V1;
 
 namespace Membership.Cli.Fencing;
 
-/// <summary>Formats the nodes' power and fencing state as text or JSON.</summary>
+/// <summary>Formats the nodes' power and fencing state as text.</summary>
 /// <param name="table">The fencing state of all nodes, also used to look up node names.</param>
 internal sealed class FencingFormatter(MachineTable table)
 {
@@ -48,39 +47,8 @@ internal sealed class FencingFormatter(MachineTable table)
             : $"{phrase}: {text}";
     }
 
-    /// <summary>Writes all fields of a node's fencing state into the current JSON object.</summary>
-    public void WriteFields(Utf8JsonWriter json, Machine machine)
-    {
-        json.WriteNumber("id", machine.Node);
-        json.WriteString("name", machine.Name);
-        json.WriteString("state", KebabCaseEnumNames.Format(machine.State));
-        json.WriteString("text", machine.Text);
-        json.WriteObjects("devices", machine.Devices, device =>
-        {
-            json.WriteNumber("level", device.Level);
-            json.WriteString("agent", device.Agent);
-            json.WriteString("address", device.Address);
-        });
-        json.WriteObjects("reach", machine.Reach, reach =>
-        {
-            json.WriteString("node", GetNodeName(reach.Node));
-            json.WriteBoolean("may_switch_off", reach.MaySwitchOff);
-            json.WriteBoolean("asked", reach.Asked);
-            json.WriteBoolean("answers", reach.Answers);
-            json.WriteString("reason", reach.Reason);
-        });
-        if (machine.AnsweredMsAgo >= 0) json.WriteNumber("answered_ms_ago", machine.AnsweredMsAgo); else json.WriteNull("answered_ms_ago");
-        json.WriteNumber("watchdog_ms", machine.WatchdogMs);
-        json.WriteString("switched_off_by", machine.SwitchedOffBy == 0 ? null : GetNodeName(machine.SwitchedOffBy));
-        json.WriteNumber("times_off", machine.TimesOff);
-        json.WriteBoolean("wanted_off", machine.WantedOff);
-        json.WriteBoolean("needs_operator", machine.NeedsOperator);
-        json.WriteString("outcome", machine.Outcome);
-        json.WriteString("outcome_code", machine.OutcomeCode);
-        json.WriteBoolean("left_cleanly", machine.LeftCleanly);
-    }
-
-    private string GetNodeName(uint node) =>
+    /// <summary>Returns the name of a node, or <c>#id</c> if the name is unknown.</summary>
+    public string GetNodeName(uint node) =>
         table.Machines.FirstOrDefault(machine => machine.Node == node)?.Name ?? string.Create(CultureInfo.InvariantCulture, $"#{node}");
 
     private static TextStyle GetTextStyle(Machine machine) => machine.State switch
