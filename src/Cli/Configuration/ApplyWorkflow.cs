@@ -1,4 +1,3 @@
-using System.Text.Json;
 using Membership.Cli.Resources;
 using Membership.V1;
 
@@ -38,7 +37,7 @@ internal sealed class ApplyWorkflow(ManagedConfigurationClient client, ApplyOpti
         }
         finally
         {
-            if (_context.Json) await _context.Host.Out.WriteLineAsync(JsonText.FormatObject(json => WriteFields(json, response, preview)));
+            if (_context.Json) await _context.Host.Out.WriteLineAsync(JsonText.Format(ToJson(response, preview)));
         }
     }
 
@@ -120,16 +119,8 @@ internal sealed class ApplyWorkflow(ManagedConfigurationClient client, ApplyOpti
         foreach (var line in lines) _context.Host.Out.WriteLine(Escape.ForTerminal(line));
     }
 
-    private void WriteFields(Utf8JsonWriter json, ApplyConfigurationResponse response, ChangePreview preview)
-    {
-        json.WriteNumber("version", response.Version);
-        json.WriteNumber("base_version", change.BaseVersion);
-        json.WriteBoolean("unchanged", response.Unchanged);
-        json.WriteBoolean("committed", IsCommitted);
-        json.WriteBoolean("activated", _isActive);
-        preview.WriteFields(json);
-        json.WriteObjects("nodes", _nodes, node => node.WriteFields(json));
-        json.WriteObjects("resources", _started.Resources, each => new ResourceFormatter(_started).WriteSummaryFields(json, each));
-        json.WriteArray("next", change.NextSteps, json.WriteStringValue);
-    }
+    private ApplyJson ToJson(ApplyConfigurationResponse response, ChangePreview preview) => new(
+        response.Version, change.BaseVersion, response.Unchanged, IsCommitted, _isActive, preview.ToJson(),
+        _nodes.Select(NodeProgressJson.From),
+        _started.Resources.Select(each => ResourceSummaryJson.From(each, new ResourceFormatter(_started))), change.NextSteps);
 }

@@ -1,4 +1,3 @@
-using System.Text.Json;
 using Google.Protobuf;
 using Membership.Cli.Resources;
 using Membership.V1;
@@ -45,23 +44,12 @@ internal sealed class ChangePreview(
         .. dryRun.Warnings.Select(static warning => $"warning: {warning}"),
     ];
 
-    /// <summary>Writes the preview as fields of a JSON object.</summary>
-    public void WriteFields(Utf8JsonWriter json)
-    {
-        json.WriteObjects("lines", lines, line => line.WriteFields(json));
-        json.WriteArray("changed_secrets", dryRun.ChangedSecrets, json.WriteStringValue);
-        json.WriteObjects("moves", simulation.Changes, move =>
-        {
-            json.WriteString("name", move.Name);
-            json.WriteString("from", names.GetNodeName(move.From));
-            json.WriteString("to", names.GetNodeName(move.To));
-            json.WriteString("reason", move.Reason);
-            json.WriteBoolean("needs_operator", move.NeedsOperator);
-        });
-        json.WriteArray("absent_nodes", dryRun.AbsentNodes, json.WriteStringValue);
-        json.WriteArray("restart_settings", dryRun.RestartSettings, json.WriteStringValue);
-        json.WriteArray("warnings", dryRun.Warnings, json.WriteStringValue);
-    }
+    /// <summary>Returns the preview as part of a JSON document.</summary>
+    public ChangePreviewJson ToJson() => new(
+        lines.Select(LineChangeJson.From), dryRun.ChangedSecrets,
+        simulation.Changes.Select(move =>
+            new PredictedMoveJson(move.Name, names.GetNodeName(move.From), names.GetNodeName(move.To), move.Reason, move.NeedsOperator)),
+        dryRun.AbsentNodes, dryRun.RestartSettings, dryRun.Warnings);
 
     // The simulation lists only changes of the owner. A resource that restarts in place gets a new hold.
     private static IEnumerable<SupposedChange> FindRestarts(ResourceTable before, ResourceTable after) =>

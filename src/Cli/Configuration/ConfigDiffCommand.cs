@@ -35,11 +35,8 @@ internal static class ConfigDiffCommand
 
                 var formatter = new ConfigurationDiffFormatter(context.Socket);
                 context.WriteResult(
-                    json =>
-                    {
-                        formatter.WriteFields(json, cluster);
-                        json.WriteObjects("problems", problems, problem => ProblemFormatter.WriteFields(json, problem));
-                    },
+                    () => new ConfigurationDiffJson(
+                        ConfigurationStateJson.From(cluster, context.Socket), problems.Select(ProblemJson.From)),
                     () => formatter.Render(cluster, problems, host.Terminal));
                 return cluster.Settled && problems.Count == 0 ? ExitCode.Ok : ExitCode.Failed;
             });

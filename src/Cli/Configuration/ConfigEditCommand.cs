@@ -66,7 +66,7 @@ internal sealed class ConfigEditCommand(ManagedConfigurationClient client, Apply
         if (exitCode != 0) throw new CliException(ErrorCatalogue.EditorFailed, ("code", exitCode));
         if (isUnchanged)
         {
-            client.Context.WriteResult(static json => json.WriteBoolean("unchanged", true), "nothing to apply: the file was not changed");
+            client.Context.WriteResult(() => new UnchangedEditJson(Unchanged: true), "nothing to apply: the file was not changed");
             return true;
         }
 

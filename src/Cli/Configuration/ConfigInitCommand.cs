@@ -61,12 +61,7 @@ internal static partial class ConfigInitCommand
                 host.InspectLocalHost().Addresses))
                 host.Error.WriteLine($"warning: {Escape.ForTerminal(text)}.");
             host.Out.WriteLine(parse.GetValue(json)
-                ? JsonText.FormatObject(writer =>
-                {
-                    writer.WriteString("configuration", Path.GetFullPath(configuration));
-                    writer.WriteString("key", Path.GetFullPath(key));
-                    writer.WriteNumber("nodes", parsed.Count);
-                })
+                ? JsonText.Format(new NewConfigurationJson(Path.GetFullPath(configuration), Path.GetFullPath(key), parsed.Count))
                 : $"wrote {Escape.ForTerminal(configuration)} and {Escape.ForTerminal(key)} (mode 0600) for "
                   + $"{Plural.Format(parsed.Count, "node")}.\n" +
                   $"next: run mbr config check {Escape.ForTerminal(configuration)}, copy both files to /etc/membership on every node, "

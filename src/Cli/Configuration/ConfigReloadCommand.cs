@@ -1,5 +1,4 @@
 using System.CommandLine;
-using System.Text.Json;
 using Membership.Cli.Problems;
 using Membership.Client;
 using Membership.Text;
@@ -104,15 +103,7 @@ internal static class ConfigReloadCommand
 
     private static void PrintResult(CommandContext context, ReloadResponse response, IReadOnlyList<Problem> pendingRestarts) =>
         context.WriteResult(
-            json =>
-            {
-                json.WriteBoolean("applied", response.Applied);
-                json.WriteString("caution", response.Caution);
-                WriteErrors(json, response.Mistakes);
-                ConfigurationDiffFormatter.WriteDifferences(json, response.Differences);
-                json.WriteObject(
-                    "cluster", response.Cluster, cluster => new ConfigurationDiffFormatter(context.Socket).WriteFields(json, cluster));
-            },
+            () => ReloadJson.From(response, context.Socket),
             () =>
             {
                 var screen = new Screen(context.Host.Terminal);
@@ -151,14 +142,6 @@ internal static class ConfigReloadCommand
                 ErrorCatalogue.ReloadTimedOut, ("limit", DurationAndSizeText.FormatDuration(limit)),
                 ("state", response.Cluster.State.TrimEnd('.')));
     }
-
-    private static void WriteErrors(Utf8JsonWriter json, IEnumerable<ConfigurationMistake> errors) =>
-        json.WriteObjects("mistakes", errors, error =>
-        {
-            json.WriteNumber("line", error.Line);
-            json.WriteNumber("column", error.Column);
-            json.WriteString("message", error.Message);
-        });
 
     // Line 0 means that the error has no position, for example because the file could not be read.
     private static string FormatLocation(ConfigurationMistake error) =>

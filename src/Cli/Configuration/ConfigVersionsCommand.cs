@@ -1,6 +1,5 @@
 using System.CommandLine;
 using System.Globalization;
-using System.Text.Json;
 using Membership.V1;
 
 namespace Membership.Cli.Configuration;
@@ -16,7 +15,7 @@ internal static class ConfigVersionsCommand
                 await using var client = await ManagedConfigurationClient.ConnectAsync(context, cancellationToken);
                 var state = await client.GetStateAsync(cancellationToken);
                 if (!state.Managed) throw new CliException(ErrorCatalogue.NotManaged);
-                context.WriteResult(json => WriteFields(json, state), () => Draw(host, state));
+                context.WriteResult(() => ConfigurationVersionsJson.From(state, ListNodes(state)), () => Draw(host, state));
                 return ExitCode.Ok;
             });
 
@@ -45,22 +44,5 @@ internal static class ConfigVersionsCommand
         screen.AddLine();
         table.WriteTo(screen);
         return screen;
-    }
-
-    private static void WriteFields(Utf8JsonWriter json, ManagedConfiguration state)
-    {
-        json.WriteString("file", state.File);
-        json.WriteNumber("version", state.Desired?.Version ?? 0);
-        json.WriteNumber("installed_version", state.InstalledVersion);
-        json.WriteBoolean("active", state.Active);
-        json.WriteBoolean("edited", state.Edited);
-        json.WriteObjects("nodes", ListNodes(state), node => node.WriteFields(json));
-        json.WriteObjects("stored", state.Stored, version =>
-        {
-            json.WriteNumber("version", version.Version);
-            json.WriteString("digest", version.Digest);
-            json.WriteString("author", version.Author);
-            json.WriteNumber("stored_unix_ms", version.StoredUnixMs);
-        });
     }
 }

@@ -1,10 +1,9 @@
-using System.Text.Json;
 using Membership.Cli.Problems;
 using Membership.V1;
 
 namespace Membership.Cli.Configuration;
 
-/// <summary>Formats the comparison of each node's configuration file with the active configuration, as text or JSON. Does no I/O.</summary>
+/// <summary>Formats the comparison of each node's configuration file with the active configuration, as text. Does no I/O.</summary>
 /// <param name="socket">The daemon's endpoint, used in error messages.</param>
 internal sealed class ConfigurationDiffFormatter(string socket)
 {
@@ -44,33 +43,6 @@ internal sealed class ConfigurationDiffFormatter(string socket)
                 new StyledSpan($"  {difference.What}: {difference.Running} -> {difference.File}"),
                 new StyledSpan(RestartAdvice.Describe(difference) is { } restart ? $"  ({restart})" : "", TextStyle.Warning));
     }
-
-    /// <summary>Writes the cluster's configuration state and the state of each node's file as JSON properties.</summary>
-    public void WriteFields(Utf8JsonWriter json, GetConfigurationResponse cluster)
-    {
-        json.WriteString("digest", cluster.Digest);
-        json.WriteBoolean("settled", cluster.Settled);
-        json.WriteString("state", cluster.State);
-        json.WriteObjects("files", cluster.Files, file =>
-        {
-            json.WriteNumber("id", file.Node);
-            json.WriteString("name", file.Name);
-            json.WriteString("state", KebabCaseEnumNames.Format(file.State, socket));
-            json.WriteString("digest", file.Digest);
-            WriteDifferences(json, file.Differences);
-            json.WriteString("problem", file.Problem);
-        });
-    }
-
-    /// <summary>Writes the JSON array <c>differences</c>.</summary>
-    public static void WriteDifferences(Utf8JsonWriter json, IEnumerable<ConfigurationDifference> differences) =>
-        json.WriteObjects("differences", differences, difference =>
-        {
-            json.WriteString("what", difference.What);
-            json.WriteString("running", difference.Running);
-            json.WriteString("file", difference.File);
-            json.WriteBoolean("needs_restart", difference.NeedsRestart);
-        });
 
     private void AddNodeFileBlock(Screen screen, string names, NodeFile file)
     {

@@ -1,5 +1,4 @@
 using System.Globalization;
-using System.Text.Json;
 
 namespace Membership.Cli.Configuration;
 
@@ -39,13 +38,6 @@ internal sealed record LineChange(int Number, bool IsAdded, string Text)
         }
 
         return [.. changes, .. removed[left..], .. added[right..]];
-    }
-
-    /// <summary>Writes the fields of the line's JSON object.</summary>
-    public void WriteFields(Utf8JsonWriter json)
-    {
-        json.WriteNumber("line", Number);
-        json.WriteString(IsAdded ? "new" : "old", Text);
     }
 
     public override string ToString() => string.Create(CultureInfo.InvariantCulture, $"{Number,4} {(IsAdded ? '+' : '-')} {Text}");

@@ -1,6 +1,5 @@
 using System.CommandLine;
 using System.Globalization;
-using System.Text.Json;
 using Membership.Cli.Status;
 using Membership.Settings;
 
@@ -115,7 +114,7 @@ internal static class NodeChangeCommands
             before.Replace(change.Text);
         var lines = LineChange.Diff(before.Text, change.Text);
         if (context.Json)
-            await host.Out.WriteLineAsync(JsonText.FormatObject(json => WriteJson(json, file, !isDryRun, change, lines)));
+            await host.Out.WriteLineAsync(JsonText.Format(ToJson(file, !isDryRun, change, lines)));
         else
             foreach (var line in isDryRun ? lines.Select(static line => line.ToString()) : FormatSummary(file, change))
                 await host.Out.WriteLineAsync(Escape.ForTerminal(line));
@@ -130,18 +129,12 @@ internal static class NodeChangeCommands
             yield return $"  {index + 1}. {step}";
     }
 
-    private static void WriteJson(Utf8JsonWriter json, string file, bool isWritten, NodeListChange change, IReadOnlyList<LineChange> lines)
+    private static NodeListChangeJson ToJson(string file, bool isWritten, NodeListChange change, IReadOnlyList<LineChange> lines)
     {
-        json.WriteString("file", Path.GetFullPath(file));
-        json.WriteBoolean("written", isWritten);
-        json.WriteStartObject(change.Verb);
-        json.WriteString("name", change.Node.Name);
-        json.WriteNumber("id", change.Node.Id);
-        json.WriteArray("links", change.Node.Links, link => json.WriteStringValue(link.ToString()));
-        json.WriteNumber("votes", change.Node.Votes ?? 1);
-        json.WriteEndObject();
-        json.WriteObjects("lines", lines, line => line.WriteFields(json));
-        json.WriteArray("next", change.NextSteps, json.WriteStringValue);
+        var (node, isAdded) = (NodeListEntryJson.From(change.Node), change.Verb == "added");
+        return new NodeListChangeJson(
+            Path.GetFullPath(file), isWritten, Added: isAdded ? node : null, Removed: isAdded ? null : node,
+            lines.Select(LineChangeJson.From), change.NextSteps);
     }
 
     private static NodeListEntry FindNode(IReadOnlyList<NodeListEntry> nodes, string requestedName) =>

@@ -1,4 +1,3 @@
-using System.Text.Json;
 using Membership.V1;
 
 namespace Membership.Cli.Configuration;
@@ -22,14 +21,6 @@ internal sealed record NodeProgress(string Name, string State, string Message)
         { Error.Length: > 0 } => new(node.Name, "failed", $"cannot install version {version}: {node.Error.TrimEnd('.')}"),
         _ => new(node.Name, Pending, $"has not installed version {version} yet"),
     };
-
-    /// <summary>Writes the fields of the node's JSON object.</summary>
-    public void WriteFields(Utf8JsonWriter json)
-    {
-        json.WriteString("name", Name);
-        json.WriteString("state", State);
-        json.WriteString("message", Message);
-    }
 
     public override string ToString() => $"{Name}: {Message}";
 }

@@ -56,12 +56,7 @@ internal static class NodeStopCommand
             var observerEndpoint = endpoint == context.Socket ? null : context.Socket;
             await WaitForExitAsync(context, status, endpoint, observerEndpoint, limit, cancellationToken);
             context.WriteResult(
-                json =>
-                {
-                    json.WriteNumber("id", status.Node);
-                    json.WriteString("name", status.NodeName);
-                    json.WriteBoolean("stopped", true);
-                },
+                () => new NodeStopJson(status.Node, status.NodeName, Stopped: true),
                 $"{status.NodeName} has left the cluster and its daemon has stopped");
             return ExitCode.Ok;
         });
