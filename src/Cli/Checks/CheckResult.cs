@@ -64,17 +64,9 @@ internal sealed record CheckResult(
         $"{check.ToUpperInvariant()} UNKNOWN - {EscapeForNagios(problem)}";
 
     /// <summary>Formats the result as one JSON object.</summary>
-    public string ToJson() => JsonText.FormatObject(json =>
-    {
-        json.WriteString("check", Check);
-        json.WriteString("state", FormatState(State));
-        json.WriteNumber("exit", ExitCode);
-        json.WriteString("message", Message);
-        json.WriteStartObject("values");
-        foreach (var (name, value) in PerformanceData)
-            json.WriteNumber(name, value);
-        json.WriteEndObject();
-    });
+    public string ToJson() => JsonText.Format(new CheckResultJson(
+        Check, FormatState(State), ExitCode, Message,
+        new OrderedDictionary<string, double>(PerformanceData.Select(static entry => KeyValuePair.Create(entry.Name, entry.Value)))));
 
     /// <summary>Formats the result in the Prometheus text format, for the node exporter's textfile collector.</summary>
     public string ToPrometheus()

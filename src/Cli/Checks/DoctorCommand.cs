@@ -1,5 +1,4 @@
 using System.CommandLine;
-using System.Text.Json;
 using Membership.Cli.Configuration;
 
 namespace Membership.Cli.Checks;
@@ -42,7 +41,8 @@ internal static class DoctorCommand
             var options = new DoctorOptions(parse.GetRequiredValue(file), parse.GetValue(node), parse.GetRequiredValue(state));
             var isSocketSpecified = context.SocketOption is not null || host.GetEnvironmentVariable("MBR_SOCKET") is { Length: > 0 };
             var findings = await new Doctor(context, options).RunChecksAsync(isSocketSpecified, cancellationToken);
-            context.WriteResult(json => WriteJson(json, findings), () => Draw(findings, host.Terminal));
+            context.WriteResult(
+                () => new DoctorJson(GetExitCode(findings), findings.Select(DoctorFindingJson.From)), () => Draw(findings, host.Terminal));
             return GetExitCode(findings);
         });
     }
@@ -77,17 +77,5 @@ internal static class DoctorCommand
         screen.AddLine(new StyledSpan(
             $" {broken} broken, {warnings} warnings, {findings.Count(static each => each.State is null)} skipped", TextStyle.Dim));
         return screen;
-    }
-
-    private static void WriteJson(Utf8JsonWriter json, IReadOnlyList<DoctorFinding> findings)
-    {
-        json.WriteNumber("exit", GetExitCode(findings));
-        json.WriteObjects("findings", findings, finding =>
-        {
-            json.WriteString("check", finding.Check);
-            json.WriteString("state", finding.State is { } state ? CheckResult.FormatState(state) : "skipped");
-            json.WriteString("text", finding.Text);
-            json.WriteString("fix", finding.Fix);
-        });
     }
 }
