@@ -26,14 +26,7 @@ internal static class ClusterInitCommand
             await setup.StartNodeAsync(node.Name, restart: false, cancellationToken);
             setup.Finish();
             context.WriteResult(
-                json =>
-                {
-                    json.WriteString("cluster", cluster);
-                    json.WriteString("node", node.Name);
-                    json.WriteArray("addresses", node.Links, json.WriteStringValue);
-                    json.WriteString("configuration", setup.Files.ConfigurationFile);
-                    json.WriteBoolean("started", setup.StartsService);
-                },
+                () => new NewClusterJson(cluster, node.Name, node.Links, setup.Files.ConfigurationFile, setup.StartsService),
                 $"created the cluster {cluster} with the node {node.Name} ({string.Join(", ", node.Links)})");
             context.ReportProgress(ManageCommands.TrustNotice);
             context.ReportProgress("next: mbr cluster invite");

@@ -96,12 +96,7 @@ internal sealed class InviteCommand
     private static void WriteToken(CommandContext context, JoinToken token, TimeSpan lifetime)
     {
         context.WriteResult(
-            json =>
-            {
-                json.WriteString("token", token.Format());
-                json.WriteString("address", token.Address.ToString());
-                json.WriteNumber("expires_in_ms", (long)lifetime.TotalMilliseconds);
-            },
+            () => new InvitationJson(token.Format(), token.Address.ToString(), (long)lifetime.TotalMilliseconds),
             token.Format());
         context.ReportProgress($"waiting on {token.Address} (TCP); Ctrl-C revokes the token");
     }

@@ -58,16 +58,7 @@ internal sealed record JoinedHost(string Cluster, string? Node, IReadOnlyList<st
     /// <summary>Prints the result to standard output and the warnings to standard error.</summary>
     public void Write(CommandContext context)
     {
-        context.WriteResult(
-            json =>
-            {
-                json.WriteString("cluster", Cluster);
-                json.WriteString("node", Node);
-                json.WriteBoolean("witness", Node is null);
-                json.WriteArray("addresses", Addresses, json.WriteStringValue);
-                json.WriteArray("warnings", Warnings, json.WriteStringValue);
-            },
-            Summary);
+        context.WriteResult(() => new JoinedHostJson(Cluster, Node, Witness: Node is null, Addresses, Warnings), Summary);
         ReportWarnings(context);
     }
 

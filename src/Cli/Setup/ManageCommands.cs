@@ -76,11 +76,6 @@ internal static class ManageCommands
     }
 
     private static void WriteResult(CommandContext context, ManagedDirectory files, bool wasManaged) => context.WriteResult(
-        json =>
-        {
-            json.WriteString("configuration", files.ConfigurationFile);
-            json.WriteBoolean("managed", files.IsManaged);
-            json.WriteBoolean("changed", files.IsManaged != wasManaged);
-        },
+        () => new ManagedStateJson(files.ConfigurationFile, files.IsManaged, Changed: files.IsManaged != wasManaged),
         $"{files.ConfigurationFile} is {(files.IsManaged == wasManaged ? "already" : "now")} {(files.IsManaged ? "" : "un")}managed");
 }

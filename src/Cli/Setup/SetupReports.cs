@@ -8,8 +8,7 @@ internal static class SetupReports
     {
         // An invitation reports from several connections.
         lock (context.Host)
-            context.Host.Error.WriteLine(
-                context.Json ? JsonText.FormatObject(json => json.WriteString("progress", text)) : Escape.ForTerminal(text));
+            context.Host.Error.WriteLine(context.Json ? JsonText.Format(new SetupProgressJson(text)) : Escape.ForTerminal(text));
     }
 
     /// <summary>Creates the error for an obstacle that the operator can remove.</summary>

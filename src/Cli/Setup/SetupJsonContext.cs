@@ -1,0 +1,13 @@
+using System.Text.Json.Serialization;
+
+namespace Membership.Cli.Setup;
+
+/// <summary>The generated serializer for the JSON output of <c>mbr cluster</c>.</summary>
+[JsonSourceGenerationOptions(
+    GenerationMode = JsonSourceGenerationMode.Serialization, PropertyNamingPolicy = JsonKnownNamingPolicy.SnakeCaseLower)]
+[JsonSerializable(typeof(NewClusterJson))]
+[JsonSerializable(typeof(InvitationJson))]
+[JsonSerializable(typeof(JoinedHostJson))]
+[JsonSerializable(typeof(ManagedStateJson))]
+[JsonSerializable(typeof(SetupProgressJson))]
+internal sealed partial class SetupJsonContext : JsonSerializerContext;
