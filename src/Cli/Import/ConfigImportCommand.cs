@@ -1,7 +1,6 @@
 using System.CommandLine;
 using System.Net;
 using System.Net.Sockets;
-using System.Text.Json;
 using Membership.Cli.Configuration;
 using Membership.Cli.Import.Routers;
 using Membership.Settings;
@@ -146,7 +145,7 @@ internal static class ConfigImportCommand
             files = [written, key, .. configuration.Secrets.Select(secret => Path.Combine(folder, secret.File))];
         }
         if (isJson)
-            await host.Out.WriteLineAsync(JsonText.FormatObject(json => WriteJson(json, configuration, text, files, notes)));
+            await host.Out.WriteLineAsync(JsonText.Format(ImportJson.From(configuration, text, files, notes)));
         else if (folder is null)
             await host.Out.WriteAsync(text);
         else
@@ -161,39 +160,6 @@ internal static class ConfigImportCommand
                 + $"{Plural.Format(omitted + configuration.Resources.Count, "resource")}, "
                 + "for the reasons above. --strict makes this an error");
         return ExitCode.Ok;
-    }
-
-    private static void WriteJson(
-        Utf8JsonWriter json, ImportedConfiguration configuration, string text, string[] files, List<ImportNote> notes)
-    {
-        json.WriteString("cluster", configuration.ClusterName);
-        json.WriteNumber("nodes", configuration.Nodes.Count);
-        json.WriteArray("files", files, file => json.WriteStringValue(Path.GetFullPath(file)));
-        json.WriteString("configuration", text);
-        json.WriteObjects("resources", configuration.Resources, resource =>
-        {
-            json.WriteString("name", resource.Name);
-            json.WriteString("type", resource.Type);
-            json.WriteBoolean("disabled", resource.IsDisabled);
-        });
-        json.WriteObjects("omitted", configuration.OmittedResources, resource =>
-        {
-            json.WriteString("name", resource.Name);
-            json.WriteString("reason", resource.Reason);
-        });
-        json.WriteObjects("notes", notes, note =>
-        {
-            if (note.File.Length > 0)
-                json.WriteString("file", note.File);
-            json.WriteNumber("line", note.Line);
-            json.WriteString("kind", note.Kind.ToString().ToLowerInvariant());
-            json.WriteString("text", note.Text);
-            if (note.Placement is not { } placement)
-                return;
-            json.WriteString("cause", placement.Cause);
-            json.WriteArray("resources", placement.Resources, json.WriteStringValue);
-            json.WriteArray("nodes", placement.Nodes, json.WriteStringValue);
-        });
     }
 
     // Notes with the same reason (the text from the first ": " on), such as all logging settings, are merged into one line so that they do
