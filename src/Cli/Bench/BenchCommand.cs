@@ -95,7 +95,7 @@ internal static class BenchCommand
         CommandContext context, BenchOptions options, string? group, CancellationToken cancellationToken)
     {
         var report = await new MessagingBenchmark(context, options with { Clock = context.Host.Time }, group).RunAsync(cancellationToken);
-        context.Host.Out.WriteLine(context.Json ? JsonText.FormatObject(report.Write) : report.ToText());
+        context.Host.Out.WriteLine(context.Json ? JsonText.Format(report.ToJson()) : report.ToText());
         if (report.FirstOrderError is { } orderError)
             throw new CliException(ErrorCatalogue.MessageOrderViolated, ("detail", orderError));
         if (report.FailedMessageCount > 0)

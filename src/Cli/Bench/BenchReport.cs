@@ -1,5 +1,4 @@
 using System.Globalization;
-using System.Text.Json;
 
 namespace Membership.Cli.Bench;
 
@@ -57,38 +56,10 @@ internal sealed record BenchReport(BenchOptions Options, int DaemonCount, int Se
     /// <summary>A description of the first ordering error, or null if there was none.</summary>
     public required string? FirstOrderError { get; init; }
 
-    /// <summary>Writes the results as properties of an already open JSON object.</summary>
-    public void Write(Utf8JsonWriter json)
-    {
-        if (Group is not null)
-        {
-            json.WriteString("group", Group);
-            json.WriteNumber("members", MemberCount);
-            json.WriteNumber("stalled", Options.StalledMemberCount);
-            Write(json, "daemon_growth_bytes", DaemonMemoryGrowthBytes);
-        }
-        json.WriteNumber("daemons", DaemonCount);
-        json.WriteNumber("senders", SenderCount);
-        json.WriteNumber("size", Options.Size);
-        json.WriteString("level", KebabCaseEnumNames.Format(Options.Level));
-        json.WriteNumber("outstanding", Options.Outstanding);
-        json.WriteNumber("rate", Options.Rate);
-        json.WriteNumber("seconds", Options.Duration.TotalSeconds);
-        json.WriteNumber("delivered_per_s", Math.Round(DeliveredPerSecond, 1));
-        json.WriteNumber("mb_per_s", Math.Round(MegabytesPerSecond, 3));
-        json.WriteNumber("sent", SentCount);
-        json.WriteStartObject("latency_us");
-        Write(json, "self", SenderNodeLatency);
-        Write(json, "other", OtherNodesLatency);
-        json.WriteEndObject();
-        Write(json, "idle_first_us", IdleRingLatency);
-        Write(json, "cpu_us_per_message", CpuMicrosecondsPerMessage);
-        Write(json, "packets_per_message", PacketsPerMessage);
-        json.WriteNumber("view_changes", ViewChangeCount);
-        json.WriteNumber("cuts", SlowReaderDisconnects);
-        json.WriteNumber("failed", FailedMessageCount);
-        json.WriteNumber("order_errors", OrderErrorCount);
-    }
+    /// <summary>Returns the results as a JSON document.</summary>
+    public BenchReportJson ToJson() => Group is null
+        ? BenchReportJson.From(this)
+        : new GroupBenchReportJson(Group, MemberCount, Options.StalledMemberCount, DaemonMemoryGrowthBytes, BenchReportJson.From(this));
 
     /// <summary>Formats the results as a text summary.</summary>
     public string ToText() => string.Create(CultureInfo.InvariantCulture, $"""
@@ -108,22 +79,4 @@ internal sealed record BenchReport(BenchOptions Options, int DaemonCount, int Se
     private static string Format(LatencyHistogram histogram) => histogram.Count == 0 ? "-" : string.Create(CultureInfo.InvariantCulture,
         $"p50 {histogram.Percentile(0.5) / 1e3:0.0}  p99 {histogram.Percentile(0.99) / 1e3:0.0}  p99.9 "
         + $"{histogram.Percentile(0.999) / 1e3:0.0}  max {histogram.MaxNs / 1e3:0.0} us");
-
-    private static void Write(Utf8JsonWriter json, string name, double? value)
-    {
-        if (value is { } known)
-            json.WriteNumber(name, Math.Round(known, 3));
-        else
-            json.WriteNull(name);
-    }
-
-    private static void Write(Utf8JsonWriter json, string name, LatencyHistogram histogram) =>
-        json.WriteObject(name, histogram.Count > 0 ? histogram : null, _ =>
-        {
-            json.WriteNumber("count", histogram.Count);
-            json.WriteNumber("p50", histogram.Percentile(0.5) / 1e3);
-            json.WriteNumber("p99", histogram.Percentile(0.99) / 1e3);
-            json.WriteNumber("p99_9", histogram.Percentile(0.999) / 1e3);
-            json.WriteNumber("max", histogram.MaxNs / 1e3);
-        });
 }

@@ -67,14 +67,7 @@ internal static class LockBenchCommand
                 var rate = all.Count / Stopwatch.GetElapsedTime(startedAt).TotalSeconds;
                 double Microseconds(double quantile) => all.Percentile(quantile) / NanosecondsPerMicrosecond;
                 context.WriteResult(
-                    json =>
-                    {
-                        json.WriteNumber("clients", count);
-                        json.WriteNumber("pairs", all.Count);
-                        json.WriteNumber("pairs_per_second", Math.Round(rate, 1));
-                        json.WriteNumber("p50_us", Microseconds(0.5));
-                        json.WriteNumber("p99_us", Microseconds(0.99));
-                    },
+                    () => new LockBenchJson(count, all.Count, Math.Round(rate, 1), Microseconds(0.5), Microseconds(0.99)),
                     string.Create(
                         CultureInfo.InvariantCulture,
                         $"{rate:F0} locks per second acquired and released by {count} clients; "
