@@ -1,5 +1,4 @@
 using System.Globalization;
-using System.Text.Json;
 
 namespace Membership.Cli.Demo;
 
@@ -49,57 +48,19 @@ internal sealed class JsonOutput(TextWriter writer) : IDemoOutput
     private static readonly TimeSpan StateReportInterval = TimeSpan.FromSeconds(1);
     private TimeSpan _lastStateReportAt;
 
-    public void WriteEvent(TimeSpan at, string text, DemoEvent demoEvent) => writer.WriteLine(JsonText.FormatObject(json =>
-    {
-        json.WriteString("event", "note");
-        json.WriteNumber("at_ms", (long)at.TotalMilliseconds);
-        json.WriteString("text", text);
-        if (demoEvent is not DemoEvent.StepEnded step) return;
-        json.WriteString("step", step.Id);
-        json.WriteBoolean("passed", step.Failure is null);
-        WriteRequestStatistics(json, step.Statistics);
-    }));
+    public void WriteEvent(TimeSpan at, string text, DemoEvent demoEvent) => writer.WriteLine(JsonText.Format(
+        demoEvent is DemoEvent.StepEnded step
+            ? new DemoStepJson((long)at.TotalMilliseconds, text, step.Id, step.Failure is null, RequestStatisticsJson.From(step.Statistics))
+            : new DemoNoteJson((long)at.TotalMilliseconds, text)));
 
     public void Refresh(DemoClusterState state)
     {
         if (state.Elapsed - _lastStateReportAt < StateReportInterval) return;
         _lastStateReportAt = state.Elapsed;
-        writer.WriteLine(JsonText.FormatObject(json => Write(json, state)));
+        writer.WriteLine(JsonText.Format(DemoStateJson.From(state)));
     }
 
     public void Dispose()
     {
-    }
-
-    private static void Write(Utf8JsonWriter json, DemoClusterState state)
-    {
-        json.WriteString("event", "state");
-        json.WriteNumber("at_ms", (long)state.Elapsed.TotalMilliseconds);
-        json.WriteNumber("messages_compared", state.OrderVerifier.ConfirmedMessageCount);
-        json.WriteNumber("differences", state.OrderVerifier.DifferenceCount);
-        if (state.ServiceStatus is { } service)
-        {
-            json.WriteStartObject("service");
-            json.WriteString("state", service.State.ToString().ToLowerInvariant());
-            json.WriteNumber("node", service.Owner);
-            WriteRequestStatistics(json, state.Availability.Statistics);
-            json.WriteEndObject();
-        }
-
-        json.WriteObjects("components", state.OrderVerifier.GetPartitions(), component =>
-        {
-            json.WriteString("view", component.View);
-            json.WriteArray("nodes", component.Nodes, json.WriteNumberValue);
-            json.WriteNumber("messages", component.CommonMessages);
-            json.WriteString("hash", DemoText.FormatHash(component.Hash));
-        });
-    }
-
-    private static void WriteRequestStatistics(Utf8JsonWriter json, RequestStatistics statistics)
-    {
-        json.WriteNumber("answers", statistics.Succeeded);
-        json.WriteNumber("lost", statistics.Failed);
-        json.WriteNumber("second_owner", statistics.SplitBrainResponses);
-        json.WriteNumber("silence_ms", (long)Math.Round(statistics.LongestDowntime.TotalMilliseconds));
     }
 }
