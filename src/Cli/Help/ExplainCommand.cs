@@ -1,5 +1,4 @@
 using System.CommandLine;
-using System.Text.Json;
 
 namespace Membership.Cli.Help;
 
@@ -39,7 +38,8 @@ internal static class ExplainCommand
             entry => entry.Code.Equals(key, StringComparison.OrdinalIgnoreCase) || entry.Code == $"MB{key}");
         var logEvent = Find(DocumentationEntry.LogEvents, key);
         if (isJson && logEvent is not null && error is not null)
-            host.Out.WriteLine(JsonText.FormatObject(json => WriteErrorAndEvent(json, error, key, logEvent)));
+            host.Out.WriteLine(JsonText.Format(
+                new ErrorAndEventExplanationJson(ErrorExplanationJson.From(error), key, logEvent.Level, logEvent.Meaning, logEvent.Fix)));
         else if (logEvent is not null)
             PrintEntry(
                 "event", key, logEvent, error is null ? "" : $"\n  (for the unrelated error {error.Code}, run: mbr explain {error.Code})");
@@ -48,20 +48,16 @@ internal static class ExplainCommand
         else if (error is not null)
             host.Out.WriteLine(
                 isJson
-                    ? JsonText.FormatObject(json => WriteError(json, error))
+                    ? JsonText.Format(ErrorExplanationJson.From(error))
                     : $"{error.Code} {error.Message}\n  exit code: {error.ExitCode} ({ExitCode.Describe(error.ExitCode)})\n"
                       + $"  cause: {error.Cause}\n  fix: {error.Fix}");
         else
             throw new CliException(ErrorCatalogue.UnknownErrorCode, ("code", query));
 
         void PrintEntry(string kind, string name, DocumentationEntry row, string suffix) => host.Out.WriteLine(isJson
-            ? JsonText.FormatObject(json =>
-            {
-                json.WriteString(kind, name);
-                json.WriteString("level", row.Level);
-                json.WriteString("sentence", row.Meaning);
-                json.WriteString("fix", row.Fix);
-            })
+            ? JsonText.Format(kind == "event"
+                ? new EventExplanationJson(name, row.Level, row.Meaning, row.Fix)
+                : new ProblemExplanationJson(name, row.Level, row.Meaning, row.Fix))
             : $"{kind} {name}: {row.Meaning}\n  level: {row.Level}{(row.Fix.Length > 0 ? $"\n  fix: {row.Fix}" : "")}{suffix}");
     }
 
@@ -72,8 +68,7 @@ internal static class ExplainCommand
     {
         if (isJson)
         {
-            host.Out.WriteLine(
-                JsonText.FormatObject(static json => json.WriteObjects("errors", ErrorCatalogue.All, entry => WriteError(json, entry))));
+            host.Out.WriteLine(JsonText.Format(new ErrorListJson(ErrorCatalogue.All.Select(ErrorExplanationJson.From))));
             return;
         }
         var table = new Table("CODE", "EXIT", "SENTENCE");
@@ -82,27 +77,5 @@ internal static class ExplainCommand
                 new StyledSpan(entry.Code), new StyledSpan(entry.ExitCode.ToString(System.Globalization.CultureInfo.InvariantCulture)),
                 new StyledSpan(entry.Message));
         table.ToScreen(host.Terminal with { Width = Terminal.UnlimitedWidth }).WriteTo(host.Out); // Never drop the message column.
-    }
-
-    /// <summary>
-    /// Writes the JSON for a number that is both an error code and a log event. Scripts rely on the error's fields, so the event uses
-    /// separate ones.
-    /// </summary>
-    private static void WriteErrorAndEvent(Utf8JsonWriter json, ErrorEntry error, string number, DocumentationEntry logEvent)
-    {
-        WriteError(json, error);
-        json.WriteString("event", number);
-        json.WriteString("level", logEvent.Level);
-        json.WriteString("event_sentence", logEvent.Meaning);
-        json.WriteString("event_fix", logEvent.Fix);
-    }
-
-    private static void WriteError(Utf8JsonWriter json, ErrorEntry entry)
-    {
-        json.WriteString("code", entry.Code);
-        json.WriteNumber("exit", entry.ExitCode);
-        json.WriteString("sentence", entry.Message);
-        json.WriteString("cause", entry.Cause);
-        json.WriteString("fix", entry.Fix);
     }
 }
