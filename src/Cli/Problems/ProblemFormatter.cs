@@ -1,10 +1,9 @@
 using System.Globalization;
-using System.Text.Json;
 using Membership.V1;
 
 namespace Membership.Cli.Problems;
 
-/// <summary>Formats problems as text or JSON.</summary>
+/// <summary>Formats problems as text.</summary>
 /// <param name="now">The current local time, used to show when a hidden problem reappears.</param>
 internal sealed class ProblemFormatter(DateTimeOffset now)
 {
@@ -40,22 +39,6 @@ internal sealed class ProblemFormatter(DateTimeOffset now)
     /// </summary>
     public static string FormatCommand(Problem problem) =>
         problem.Command.Length == 0 || problem.On.Length == 0 ? problem.Command : $"on {problem.On}: {problem.Command}";
-
-    /// <summary>Writes the fields of a problem into the current JSON object.</summary>
-    public static void WriteFields(Utf8JsonWriter json, Problem problem)
-    {
-        json.WriteString("id", problem.Id);
-        json.WriteNumber("since_ms", problem.SinceMs);
-        json.WriteString("level", KebabCaseEnumNames.Format(problem.Level));
-        json.WriteString("about", problem.About);
-        json.WriteString("text", problem.Text);
-        json.WriteString("next", problem.Next);
-        json.WriteString("command", problem.Command);
-        json.WriteString("on", problem.On);
-        json.WriteNumber("hidden_ms", problem.HiddenMs);
-        json.WriteArray("told_by", problem.ToldBy, json.WriteNumberValue);
-        json.WriteArray("merged_ids", problem.MergedIds, json.WriteStringValue);
-    }
 
     private static void AddProblem(Screen screen, Problem problem, bool showIds)
     {

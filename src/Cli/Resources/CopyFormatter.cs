@@ -1,5 +1,4 @@
 using System.Globalization;
-using System.Text.Json;
 using Membership.V1;
 
 namespace Membership.Cli.Resources;
@@ -36,22 +35,6 @@ internal static class CopyFormatter
         CopySyncState.Diverged => TextStyle.Bad,
         _ => TextStyle.Normal,
     };
-
-    /// <summary>Writes the object <c>copy</c> into the current JSON object. Values that are not known are left out.</summary>
-    public static void WriteObject(Utf8JsonWriter json, CopyStatus copy)
-    {
-        json.WriteStartObject("copy");
-        if (copy.Role != CopyRole.Unspecified) json.WriteString("role", KebabCaseEnumNames.Format(copy.Role));
-        if (copy.SyncState != CopySyncState.Unspecified) json.WriteString("sync_state", KebabCaseEnumNames.Format(copy.SyncState));
-        if (copy.HasLagBytes) json.WriteNumber("lag_bytes", copy.LagBytes);
-        if (copy.HasReplayLagBytes) json.WriteNumber("replay_lag_bytes", copy.ReplayLagBytes);
-        if (copy.PendingRestart) json.WriteBoolean("pending_restart", true);
-        if (copy.HasProgress) json.WriteNumber("progress", copy.Progress);
-        if (copy.HasScore) json.WriteNumber("score", copy.Score);
-        json.WriteString("position", copy.Position);
-        json.WriteString("detail", copy.Detail);
-        json.WriteEndObject();
-    }
 
     private static string FormatSize(ulong bytes) => bytes < 10 * Kibibyte * Kibibyte
         ? string.Create(CultureInfo.InvariantCulture, $"{(bytes + Kibibyte - 1) / Kibibyte} KiB")

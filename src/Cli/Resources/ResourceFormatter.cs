@@ -1,10 +1,9 @@
 using System.Globalization;
-using System.Text.Json;
 using Membership.V1;
 
 namespace Membership.Cli.Resources;
 
-/// <summary>Formats resources as sentences, tables or JSON, showing nodes by name.</summary>
+/// <summary>Formats resources as sentences or tables, showing nodes by name.</summary>
 internal sealed class ResourceFormatter(ResourceTable table)
 {
     /// <summary>
@@ -147,90 +146,8 @@ internal sealed class ResourceFormatter(ResourceTable table)
         return screen;
     }
 
-    /// <summary>Writes the resource fields used by <c>mbr status --json</c> into the current JSON object.</summary>
-    public void WriteSummaryFields(Utf8JsonWriter json, ResourceStatus resource)
-    {
-        json.WriteString("name", resource.Name);
-        json.WriteString("type", resource.Type);
-        json.WriteString("state", KebabCaseEnumNames.Format(resource.State));
-        json.WriteString("owner", GetNodeName(resource.Owner)); // Null if the resource has no owner.
-        json.WriteString("reason", resource.Reason);
-        json.WriteString("code", FormatCode(resource.Code));
-        json.WriteBoolean("stopped", resource.Stopped);
-        json.WriteBoolean("held", resource.Held);
-        if (resource.CopyOf.Length > 0) json.WriteString("copy_of", resource.CopyOf);
-        if (resource.PrimaryRole) json.WriteBoolean("primary_role", true);
-        if (resource.Copy is { } copy) CopyFormatter.WriteObject(json, copy);
-    }
-
-    /// <summary>Writes a clone's name and its copies into the current JSON object.</summary>
-    public void WriteCloneFields(Utf8JsonWriter json, IReadOnlyList<ResourceStatus> copies)
-    {
-        json.WriteString("name", copies[0].CopyOf);
-        json.WriteString("type", copies[0].Type);
-        json.WriteObjects("copies", copies, copy => WriteFields(json, copy));
-    }
-
-    /// <summary>Writes all fields of a resource into the current JSON object.</summary>
-    public void WriteFields(Utf8JsonWriter json, ResourceStatus resource)
-    {
-        WriteSummaryFields(json, resource);
-        json.WriteNumber("hold", resource.Hold);
-        json.WriteString("wanted", GetNodeName(resource.Wanted));
-        json.WriteString("moved_to", GetNodeName(resource.MovedTo));
-        json.WriteBoolean("needs_operator", resource.NeedsOperator);
-        json.WriteArray("unmanaged_on", resource.UnmanagedOn, node => json.WriteStringValue(GetNodeName(node)));
-        json.WriteArray("awaited_probes", resource.AwaitedProbes, node => json.WriteStringValue(GetNodeName(node)));
-        json.WriteObjects("not_ready", resource.NotReady, notReady =>
-        {
-            json.WriteString("node", GetNodeName(notReady.Node));
-            json.WriteString("code", notReady.Code);
-            json.WriteString("reason", notReady.Reason);
-        });
-        json.WriteObjects("failures", resource.Failures, failure =>
-        {
-            json.WriteString("node", GetNodeName(failure.Node));
-            json.WriteNumber("count", failure.Count);
-            json.WriteString("reason", failure.Reason);
-        });
-    }
-
-    /// <summary>Writes the fields of a node into the current JSON object.</summary>
-    public static void WriteFields(Utf8JsonWriter json, ResourceNode node)
-    {
-        json.WriteNumber("id", node.Node);
-        json.WriteString("name", node.Name);
-        json.WriteBoolean("present", node.Present);
-        json.WriteBoolean("standby", node.Standby);
-        json.WriteBoolean("confirmed_down", node.ConfirmedDown);
-        json.WriteBoolean("left_cleanly", node.LeftCleanly);
-        json.WriteBoolean("section_differs", node.SectionDiffers);
-        json.WriteBoolean("keeper_missing", node.KeeperMissing);
-        if (node.MissingSinceUnixMs > 0)
-            json.WriteString("missing_since", DateTimeOffset.FromUnixTimeMilliseconds(node.MissingSinceUnixMs));
-        WriteAttributes("attributes", node.Attributes);
-        WriteAttributes("transient_attributes", node.TransientAttributes);
-
-        void WriteAttributes(string name, IDictionary<string, string> attributes)
-        {
-            if (attributes.Count == 0) return;
-            json.WriteStartObject(name);
-            foreach (var (key, value) in attributes.OrderBy(static each => each.Key, StringComparer.Ordinal)) json.WriteString(key, value);
-            json.WriteEndObject();
-        }
-    }
-
     /// <summary>Returns whether a resource is a copy that is not expected to run, because its node is absent or in standby.</summary>
     public static bool IsOnUnavailableNode(ResourceStatus resource) => resource is { Code: "node-unavailable", NeedsOperator: false };
-
-    /// <summary>
-    /// Writes the names of the nodes with a different resources section or no keeper into the JSON object of <c>mbr status --json</c>.
-    /// </summary>
-    public void WriteNodeWarnings(Utf8JsonWriter json)
-    {
-        json.WriteArray("section_differs", table.Nodes.Where(static node => node.SectionDiffers), node => json.WriteStringValue(node.Name));
-        json.WriteArray("keeper_missing", table.Nodes.Where(static node => node.KeeperMissing), node => json.WriteStringValue(node.Name));
-    }
 
     /// <summary>
     /// Returns whether a resource should be running but is not, and will not recover soon by itself. This includes a resource whose keeper

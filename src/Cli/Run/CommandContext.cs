@@ -1,4 +1,3 @@
-using System.Text.Json;
 using Membership.Client;
 using Membership.V1;
 
@@ -59,19 +58,6 @@ internal sealed record CommandContext(CliHost Host, string Socket, TimeSpan Time
     /// <summary>Reads the cluster status from a daemon within the command's timeout.</summary>
     public Task<GetStatusResponse> ReadStatusAsync(MembershipClient daemon, CancellationToken cancellationToken) =>
         WithinTimeoutAsync("reading the status", daemon.GetStatusAsync, cancellationToken);
-
-    /// <summary>Prints the command's result as one JSON object or as a line of text.</summary>
-    public void WriteResult(Action<Utf8JsonWriter> json, string text) =>
-        Host.Out.WriteLine(Json ? JsonText.FormatObject(json) : Escape.ForTerminal(text));
-
-    /// <summary>Prints the command's result as one JSON object or as formatted text.</summary>
-    public void WriteResult(Action<Utf8JsonWriter> json, Func<Screen> draw)
-    {
-        if (Json)
-            Host.Out.WriteLine(JsonText.FormatObject(json));
-        else
-            draw().WriteTo(Host.Out);
-    }
 
     /// <summary>Prints the command's result as one JSON object or as a line of text.</summary>
     public void WriteResult(Func<IJsonDocument> json, string text) =>
