@@ -5,6 +5,7 @@ using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using Membership.Grpc.Tls;
 using Membership.Settings;
+using Membership.Text;
 
 namespace Membership.Cli.Access;
 

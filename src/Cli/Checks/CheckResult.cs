@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Text;
+using Membership.Text;
 
 namespace Membership.Cli.Checks;
 

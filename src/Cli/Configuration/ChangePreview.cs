@@ -1,5 +1,6 @@
 using Google.Protobuf;
 using Membership.Cli.Resources;
+using Membership.Text;
 using Membership.V1;
 
 namespace Membership.Cli.Configuration;

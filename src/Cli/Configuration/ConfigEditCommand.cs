@@ -2,6 +2,7 @@ using System.CommandLine;
 using System.Diagnostics;
 using System.Security.Cryptography;
 using Google.Protobuf;
+using Membership.Text;
 
 namespace Membership.Cli.Configuration;
 

@@ -2,6 +2,7 @@ using System.CommandLine;
 using System.Globalization;
 using Membership.Cli.Status;
 using Membership.Settings;
+using Membership.Text;
 
 namespace Membership.Cli.Configuration;
 

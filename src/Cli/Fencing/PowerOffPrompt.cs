@@ -1,3 +1,4 @@
+using Membership.Text;
 using Membership.V1;
 
 namespace Membership.Cli.Fencing;

@@ -1,4 +1,5 @@
 using Membership.Cli.Resources;
+using Membership.Text;
 using Membership.V1;
 
 namespace Membership.Cli.HeartbeatCommands;

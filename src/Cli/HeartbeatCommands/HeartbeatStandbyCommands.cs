@@ -1,4 +1,5 @@
 using Membership.Client;
+using Membership.Text;
 
 namespace Membership.Cli.HeartbeatCommands;
 

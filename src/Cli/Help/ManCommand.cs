@@ -1,4 +1,5 @@
 using System.CommandLine;
+using Membership.Text;
 
 namespace Membership.Cli.Help;
 

@@ -3,6 +3,7 @@ using Membership.Cli.Import.Corosync;
 using Membership.Cli.Import.Heartbeat;
 using Membership.Cli.Import.Pacemaker;
 using Membership.Cli.Import.Routers;
+using Membership.Text;
 
 namespace Membership.Cli.Import;
 

@@ -2,6 +2,7 @@ using System.Globalization;
 using System.Net;
 using System.Text;
 using Membership.Cli.Configuration;
+using Membership.Text;
 
 namespace Membership.Cli.Import;
 

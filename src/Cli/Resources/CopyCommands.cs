@@ -1,5 +1,6 @@
 using System.CommandLine;
 using Membership.Client;
+using Membership.Text;
 using Membership.V1;
 
 namespace Membership.Cli.Resources;

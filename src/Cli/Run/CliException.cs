@@ -1,3 +1,5 @@
+using Membership.Text;
+
 namespace Membership.Cli.Run;
 
 /// <summary>Aborts a command with an error from the catalogue, with its placeholders filled in.</summary>

@@ -1,4 +1,5 @@
 using Membership.Client;
+using Membership.Text;
 using Membership.V1;
 
 namespace Membership.Cli.Run;

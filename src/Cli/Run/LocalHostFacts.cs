@@ -1,5 +1,6 @@
 using System.Net;
 using Membership.Settings;
+using Membership.Text;
 
 namespace Membership.Cli.Run;
 

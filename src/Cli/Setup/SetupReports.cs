@@ -1,3 +1,5 @@
+using Membership.Text;
+
 namespace Membership.Cli.Setup;
 
 /// <summary>The progress lines and errors that all setup commands share.</summary>

@@ -1,6 +1,7 @@
 using System.Globalization;
 using Membership.Cli.Resources;
 using Membership.Client;
+using Membership.Text;
 using Membership.V1;
 
 namespace Membership.Cli.Status;

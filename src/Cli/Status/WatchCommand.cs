@@ -2,6 +2,7 @@ using System.CommandLine;
 using System.Globalization;
 using Membership.Cli.Problems;
 using Membership.Client;
+using Membership.Text;
 using Membership.V1;
 
 namespace Membership.Cli.Status;

@@ -1,4 +1,5 @@
 using System.Text;
+using Membership.Text;
 using Spectre.Console;
 using Spectre.Console.Rendering;
 

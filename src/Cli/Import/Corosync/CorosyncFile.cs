@@ -1,3 +1,5 @@
+using Membership.Text;
+
 namespace Membership.Cli.Import.Corosync;
 
 /// <summary>A <c>key: value</c> line in corosync.conf.</summary>

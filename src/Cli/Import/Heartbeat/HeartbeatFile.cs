@@ -1,3 +1,5 @@
+using Membership.Text;
+
 namespace Membership.Cli.Import.Heartbeat;
 
 /// <summary>A non-empty line of a heartbeat file, split into its first word and the arguments that follow it.</summary>

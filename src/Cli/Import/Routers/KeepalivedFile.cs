@@ -1,5 +1,6 @@
 using System.Text;
 using System.Text.RegularExpressions;
+using Membership.Text;
 
 namespace Membership.Cli.Import.Routers;
 

@@ -4,9 +4,9 @@ using Membership.Cli.Import;
 using Membership.Cli.Import.Balancers;
 using Membership.Cli.Import.Heartbeat;
 using Membership.Cli.Import.Routers;
-using Membership.Cli.Text;
 using Membership.Daemon.Configuration;
 using Membership.Fuzz.Engine;
+using Membership.Text;
 
 namespace Membership.Fuzz.Targets;
 

@@ -1,13 +1,13 @@
 using System.Globalization;
 using System.Text;
 
-namespace Membership.Cli.Text;
+namespace Membership.Text;
 
 /// <summary>
 /// Makes untrusted text safe for a terminal. Characters that could move the cursor, change colours or reorder a line are shown as \xHH or
 /// \uHHHH.
 /// </summary>
-internal static class Escape
+public static class Escape
 {
     /// <summary>Escapes all control, format, line-separator, private-use and unassigned characters, and unpaired surrogates.</summary>
     public static string ForTerminal(string text)
