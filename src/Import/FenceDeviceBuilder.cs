@@ -1,8 +1,7 @@
 using System.Text.RegularExpressions;
-using Membership.Cli.Configuration;
 using Membership.Settings;
 
-namespace Membership.Cli.Import;
+namespace Membership.Import;
 
 /// <summary>Builds per-node fence devices from imported device definitions. Each distinct secret is assigned to one file.</summary>
 internal sealed partial class FenceDeviceBuilder

@@ -1,4 +1,4 @@
-namespace Membership.Cli.Import;
+namespace Membership.Import;
 
 /// <summary>A heartbeat or Pacemaker fence device, translated to fence agent parameters but not yet assigned to nodes.</summary>
 /// <param name="Origin">The source line, with the parameters omitted.</param>

@@ -1,7 +1,7 @@
 using System.Text.RegularExpressions;
 using Membership.Settings;
 
-namespace Membership.Cli.Import;
+namespace Membership.Import;
 
 /// <summary>
 /// Reads the settings of one fence device. Each setting is translated, passed on to the agent, or reported as not imported.

@@ -1,6 +1,6 @@
 using Membership.Settings;
 
-namespace Membership.Cli.Import;
+namespace Membership.Import;
 
 /// <summary>Validates the imported fence devices across all nodes, regardless of the product they were imported from.</summary>
 internal static class FenceDeviceValidator

@@ -2,7 +2,7 @@ using System.Globalization;
 using System.Text.RegularExpressions;
 using Membership.Settings;
 
-namespace Membership.Cli.Import;
+namespace Membership.Import;
 
 /// <summary>Converts the timeouts and delays of an imported fence device to <c>off_within</c> and <c>fencing.delay</c>.</summary>
 internal static partial class FenceTimeouts

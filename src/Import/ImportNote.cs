@@ -1,6 +1,6 @@
 using Membership.Text;
 
-namespace Membership.Cli.Import;
+namespace Membership.Import;
 
 /// <summary>A source line of an imported file.</summary>
 /// <param name="File">The file's path, as the operator specified it.</param>
@@ -11,7 +11,7 @@ internal sealed record ImportSourceLine(string File, int Number, string Text);
 /// <summary>
 /// The severity of an import note, most urgent first. Notes appear in this order on the terminal and in the generated file.
 /// </summary>
-internal enum ImportNoteSeverity
+public enum ImportNoteSeverity
 {
     /// <summary>An error that must be fixed before a configuration can be generated. The JSON output contains this name.</summary>
     Mistake,
@@ -32,13 +32,13 @@ internal enum ImportNoteSeverity
 /// <param name="Cause">A stable code, such as <c>tie</c>. The JSON output contains it.</param>
 /// <param name="Resources">The resources concerned.</param>
 /// <param name="Nodes">The nodes between which the placement may differ. Empty if that cannot be narrowed down.</param>
-internal sealed record PlacementDifference(string Cause, IReadOnlyList<string> Resources, IReadOnlyList<string> Nodes);
+public sealed record PlacementDifference(string Cause, IReadOnlyList<string> Resources, IReadOnlyList<string> Nodes);
 
 /// <summary>An error, warning or remark about an imported line, shown to the operator.</summary>
 /// <param name="Line">The 1-based line number, or 0 if the note applies to the whole file.</param>
 /// <param name="Kind">The severity of the note.</param>
 /// <param name="Text">The message.</param>
-internal sealed record ImportNote(int Line, ImportNoteSeverity Kind, string Text)
+public sealed record ImportNote(int Line, ImportNoteSeverity Kind, string Text)
 {
     /// <summary>The file that contains the line, when several files are read. Empty for the file named on the command line.</summary>
     public string File { get; init; } = "";
@@ -50,7 +50,7 @@ internal sealed record ImportNote(int Line, ImportNoteSeverity Kind, string Text
     public bool IsError => Kind == ImportNoteSeverity.Mistake;
 
     /// <summary>Creates a note about a source line. The text may quote a check script, so credentials in URLs are removed.</summary>
-    public static ImportNote At(ImportSourceLine at, ImportNoteSeverity kind, string text) =>
+    internal static ImportNote At(ImportSourceLine at, ImportNoteSeverity kind, string text) =>
         new(at.Number, kind, UrlRedactor.Redact(text)) { File = at.File };
 
     /// <summary>Sorts notes by severity (most urgent first), then by file and line.</summary>

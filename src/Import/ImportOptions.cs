@@ -1,15 +1,19 @@
 using System.Net;
-using Membership.Cli.Configuration;
 using Membership.Settings.Agents;
 
-namespace Membership.Cli.Import;
+namespace Membership.Import;
+
+/// <summary>A node that the operator has specified.</summary>
+/// <param name="Name">The node name.</param>
+/// <param name="Links">The IP address and port of each link.</param>
+public sealed record ExplicitNode(string Name, IReadOnlyList<string> Links);
 
 /// <summary>The inputs to an import other than the files: command-line options and facts about the local host.</summary>
 /// <param name="Cluster">The cluster name, or null to use the name in the files.</param>
 /// <param name="Nodes">The nodes given with <c>--nodes</c>, for files that lack node addresses. Empty if the option was not given.</param>
 /// <param name="Addresses">All known IP addresses of each host name in the files.</param>
-internal sealed record ImportOptions(
-    string? Cluster, IReadOnlyList<NodeEntry> Nodes, IReadOnlyDictionary<string, IReadOnlyList<IPAddress>> Addresses)
+public sealed record ImportOptions(
+    string? Cluster, IReadOnlyList<ExplicitNode> Nodes, IReadOnlyDictionary<string, IReadOnlyList<IPAddress>> Addresses)
 {
     /// <summary>The directory of the configuration file on an installed node.</summary>
     public const string DefaultSecretDirectory = "/etc/membership";
@@ -33,14 +37,22 @@ internal sealed record ImportOptions(
     public string SecretDirectory { get; init; } = DefaultSecretDirectory;
 
     /// <summary>The parameter names accepted by each locally installed fence agent, keyed by agent name.</summary>
-    public IReadOnlyDictionary<string, IReadOnlySet<string>>? AgentParameters { get; init; }
+    internal IReadOnlyDictionary<string, IReadOnlySet<string>>? AgentParameters { get; init; }
 
     /// <summary>The metadata of the locally installed OCF agents that the files use.</summary>
-    public IReadOnlyDictionary<OcfAgentName, AgentMetadata>? OcfAgents { get; init; }
+    internal IReadOnlyDictionary<OcfAgentName, AgentMetadata>? OcfAgents { get; init; }
+
+    /// <summary>Returns a copy with the metadata of the agents that the files use and that are installed on this host.</summary>
+    public async Task<ImportOptions> WithInstalledAgentsAsync(
+        IImportableConfiguration source, TimeProvider time, CancellationToken cancellationToken) => this with
+        {
+            AgentParameters = await InstalledFenceAgents.QueryParametersAsync(source.Agents, Machine, time, cancellationToken),
+            OcfAgents = await InstalledOcfAgents.QueryAsync(source.OcfAgents, Machine),
+        };
 }
 
 /// <summary>The parsed configuration of another product, ready to be translated.</summary>
-internal interface IImportableConfiguration
+public interface IImportableConfiguration
 {
     /// <summary>A display name for the imported files, used in messages that do not refer to a specific file.</summary>
     string Name { get; }
@@ -62,6 +74,9 @@ internal interface IImportableConfiguration
 
     /// <summary>Whether <see cref="ImportOptions.Coexists"/> applies to the product.</summary>
     bool CanCoexist => false;
+
+    /// <summary>Whether <see cref="ImportOptions.ConfigIds"/> applies to the product.</summary>
+    bool UsesConfigIds => false;
 
     /// <summary>
     /// Translates the configuration deterministically. Returns null only if <paramref name="notes"/> contains at least one error.

@@ -1,7 +1,7 @@
 using System.Globalization;
 using Membership.Settings;
 
-namespace Membership.Cli.Import;
+namespace Membership.Import;
 
 /// <summary>The daemon's limits and validation rules, applied during import so that the generated configuration is valid.</summary>
 internal static class ImportRules

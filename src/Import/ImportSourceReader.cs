@@ -1,14 +1,14 @@
-using Membership.Cli.Import.Balancers;
-using Membership.Cli.Import.Corosync;
-using Membership.Cli.Import.Heartbeat;
-using Membership.Cli.Import.Pacemaker;
-using Membership.Cli.Import.Routers;
+using Membership.Import.Balancers;
+using Membership.Import.Corosync;
+using Membership.Import.Heartbeat;
+using Membership.Import.Pacemaker;
+using Membership.Import.Routers;
 using Membership.Text;
 
-namespace Membership.Cli.Import;
+namespace Membership.Import;
 
 /// <summary>Reads the files to import and detects which product they belong to, first by file name and then by content.</summary>
-internal static class ImportSourceReader
+public static class ImportSourceReader
 {
     private const int BytesMax = CorosyncFile.BytesMax;
     private const string KeepalivedFileName = "keepalived.conf";
@@ -16,7 +16,7 @@ internal static class ImportSourceReader
     private const string UcarpCommonFileName = "vip-common.conf";
 
     /// <summary>Reads the import sources: one file or directory, one per node, or a ucarp command line.</summary>
-    /// <exception cref="CliException">A source cannot be read, or its format is not recognized.</exception>
+    /// <exception cref="ImportSourceException">A source cannot be read, or its format is not recognized.</exception>
     public static async Task<IImportableConfiguration> ReadAsync(
         string[] sources, List<ImportNote> notes, CancellationToken cancellationToken)
     {
@@ -62,8 +62,7 @@ internal static class ImportSourceReader
     // Accepts one corosync.conf and at most one Pacemaker configuration, in either order.
     private static CorosyncConfiguration ReadCorosync(string[] sources, List<string> files, byte[][] texts, List<ImportNote> notes)
     {
-        static CliException Usage(string problem) =>
-            new(ErrorCatalogue.InvalidCommandLine, ("problem", problem), ("help", "mbr config import --help"));
+        static ImportSourceException Usage(string problem) => new(file: null, problem);
 
         var isPacemaker = Enumerable.Range(0, texts.Length)
             .ToLookup(index => PacemakerFile.Recognizes(TextFileDecoder.Decode(texts[index])));
@@ -107,11 +106,10 @@ internal static class ImportSourceReader
         var known = new[] { KeepalivedFileName, CorosyncFileName }.Select(name => Path.Combine(source, name)).FirstOrDefault(File.Exists)
             ?? UcarpFilesIn(source).FirstOrDefault();
         return known
-            ?? throw new CliException(
-                ErrorCatalogue.CannotReadFile, ("file", source),
-                ("detail",
-                    $"the directory contains none of {HeartbeatNodeFiles.MainFile}, {KeepalivedFileName}, "
-                    + $"{CorosyncFileName} and vip-001.conf"));
+            ?? throw new ImportSourceException(
+                source,
+                $"the directory contains none of {HeartbeatNodeFiles.MainFile}, {KeepalivedFileName}, "
+                + $"{CorosyncFileName} and vip-001.conf");
     }
 
     // Settings shared by all virtual IPs of a node are in vip-common.conf. They apply unless the vip-*.conf file overrides them.
@@ -163,16 +161,16 @@ internal static class ImportSourceReader
             }
             if (length < bytes.Length)
                 return bytes[..length];
-            throw new CliException(
-                ErrorCatalogue.CannotReadFile, ("file", file),
-                ("detail", length > PacemakerFile.BytesMax
+            throw new ImportSourceException(
+                file,
+                length > PacemakerFile.BytesMax
                     ? $"it is larger than {PacemakerFile.BytesMax} bytes, the limit for a CIB; "
                         + "export it without the status: cibadmin --query --scope configuration"
-                    : $"it is larger than {BytesMax} bytes, the limit for a configuration file"));
+                    : $"it is larger than {BytesMax} bytes, the limit for a configuration file");
         }
         catch (Exception error) when (error is IOException or UnauthorizedAccessException)
         {
-            throw new CliException(ErrorCatalogue.CannotReadFile, error, ("file", file), ("detail", error.Message));
+            throw new ImportSourceException(file, error.Message, error);
         }
     }
 }

@@ -1,7 +1,7 @@
 using System.Net;
 using Membership.Settings;
 
-namespace Membership.Cli.Import;
+namespace Membership.Import;
 
 /// <summary>Parses IP addresses found in imported configuration files.</summary>
 internal static class ImportedAddressParser

@@ -1,32 +1,31 @@
 using System.Globalization;
 using System.Net;
 using System.Text;
-using Membership.Cli.Configuration;
 using Membership.Text;
 
-namespace Membership.Cli.Import;
+namespace Membership.Import;
 
 /// <summary>A node in the generated configuration.</summary>
-internal sealed record ImportedNode(int Id, string Name, IReadOnlyList<IPEndPoint> Links, ulong Votes)
+public sealed record ImportedNode(int Id, string Name, IReadOnlyList<IPEndPoint> Links, ulong Votes)
 {
     /// <summary>The source lines from which the node was derived.</summary>
-    public IReadOnlyList<ImportSourceLine> SourceLines { get; init; } = [];
+    internal IReadOnlyList<ImportSourceLine> SourceLines { get; init; } = [];
 
     /// <summary>Whether the importer generated the node's name because the imported files contain none.</summary>
-    public bool HasGeneratedName { get; init; }
+    internal bool HasGeneratedName { get; init; }
 
     /// <summary>The node id in the imported files, or null if they specify none.</summary>
-    public string? OriginalId { get; init; }
+    internal string? OriginalId { get; init; }
 
     /// <summary>The node's attributes and capacity (<c>has</c>), as names and YAML-formatted values.</summary>
-    public IReadOnlyList<(string Key, string Value)> Attributes { get; init; } = [];
+    internal IReadOnlyList<(string Key, string Value)> Attributes { get; init; } = [];
 
     /// <summary>The node's fence devices, grouped into levels. All devices in a level must be off for the level to succeed.</summary>
-    public IReadOnlyList<IReadOnlyList<ImportedFenceDevice>> FencingLevels { get; init; } = [];
+    internal IReadOnlyList<IReadOnlyList<ImportedFenceDevice>> FencingLevels { get; init; } = [];
 }
 
 /// <summary>The result of an import: another product's configuration translated to Membership settings.</summary>
-internal sealed record ImportedConfiguration
+public sealed record ImportedConfiguration
 {
     /// <summary>The cluster name.</summary>
     public required string ClusterName { get; init; }
@@ -38,31 +37,31 @@ internal sealed record ImportedConfiguration
     public required string NewKeyReason { get; init; }
 
     /// <summary>The token timeout in milliseconds, or null to use the <c>lan</c> timing profile.</summary>
-    public long? TokenTimeoutMs { get; init; }
+    internal long? TokenTimeoutMs { get; init; }
 
     /// <summary>The value of <c>timing.link_down</c> in milliseconds, or null for its default.</summary>
-    public long? LinkDownTimeoutMs { get; init; }
+    internal long? LinkDownTimeoutMs { get; init; }
 
     /// <summary>The value of <c>dscp</c>, or null for its default.</summary>
-    public int? Dscp { get; init; }
+    internal int? Dscp { get; init; }
 
     /// <summary>The source lines from which the timing settings were derived.</summary>
-    public IReadOnlyList<ImportSourceLine> TimingSourceLines { get; init; } = [];
+    internal IReadOnlyList<ImportSourceLine> TimingSourceLines { get; init; } = [];
 
     /// <summary>The link policy (passive, active or round-robin), or null if unspecified.</summary>
-    public string? LinkPolicy { get; init; }
+    internal string? LinkPolicy { get; init; }
 
     /// <summary>The priority of each link. Empty if all links have equal priority.</summary>
-    public IReadOnlyList<int> LinkPriorities { get; init; } = [];
+    internal IReadOnlyList<int> LinkPriorities { get; init; } = [];
 
     /// <summary>The keys and values of the <c>quorum</c> section, in output order.</summary>
     public required IReadOnlyList<(string Key, string Value)> QuorumSettings { get; init; }
 
     /// <summary>The source lines from which the <c>quorum</c> section was derived.</summary>
-    public IReadOnlyList<ImportSourceLine> QuorumSourceLines { get; init; } = [];
+    internal IReadOnlyList<ImportSourceLine> QuorumSourceLines { get; init; } = [];
 
     /// <summary>The value of <c>fencing.delay</c>, or null for the default.</summary>
-    public TimeSpan? FencingDelay { get; init; }
+    internal TimeSpan? FencingDelay { get; init; }
 
     /// <summary>All nodes, in ascending id order.</summary>
     public required IReadOnlyList<ImportedNode> Nodes { get; init; }
@@ -85,7 +84,7 @@ internal sealed record ImportedConfiguration
     ];
 
     /// <summary>Remarks that apply to all resources. Each becomes a comment line above the <c>resources</c> section.</summary>
-    public IReadOnlyList<string> ResourceComments { get; init; } = [];
+    internal IReadOnlyList<string> ResourceComments { get; init; } = [];
 
     /// <summary>Renders the YAML configuration file, with the import notes as comments.</summary>
     public string Render(IReadOnlyList<ImportNote> notes)
@@ -136,7 +135,7 @@ internal sealed record ImportedConfiguration
     }
 
     /// <summary>Formats text as a double-quoted string that is valid in both YAML and JSON.</summary>
-    public static string Quote(string text)
+    internal static string Quote(string text)
     {
         // The usual JSON writer is not used here, because it escapes a non-BMP character as a \u surrogate pair, which is invalid in YAML.
         var quoted = new StringBuilder("\"");
@@ -151,10 +150,10 @@ internal sealed record ImportedConfiguration
     }
 
     /// <summary>Formats strings as a YAML flow sequence.</summary>
-    public static string FormatList(IEnumerable<string> words) => $"[{string.Join(", ", words.Select(Quote))}]";
+    internal static string FormatList(IEnumerable<string> words) => $"[{string.Join(", ", words.Select(Quote))}]";
 
     /// <summary>Formats keys and YAML-formatted values as a flow mapping. A key is quoted unless it is a plain word.</summary>
-    public static string FormatMap(IEnumerable<(string Key, string Value)> entries)
+    internal static string FormatMap(IEnumerable<(string Key, string Value)> entries)
     {
         static string FormatKey(string key) =>
             key is [var first, ..] && char.IsAsciiLetter(first)

@@ -1,7 +1,7 @@
 using System.Text.RegularExpressions;
 using Membership.Settings.Drbd;
 
-namespace Membership.Cli.Import;
+namespace Membership.Import;
 
 /// <summary>The code that the imports from heartbeat and from Pacemaker share for <c>type: drbd</c>.</summary>
 internal static partial class ImportedDrbd

@@ -1,7 +1,6 @@
-using Membership.Cli.Configuration;
 using Membership.Settings;
 
-namespace Membership.Cli.Import;
+namespace Membership.Import;
 
 /// <summary>A fence device of one node in the generated configuration.</summary>
 /// <param name="Origin">The source line from which the device was derived.</param>

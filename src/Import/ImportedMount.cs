@@ -1,6 +1,6 @@
 using System.Text.RegularExpressions;
 
-namespace Membership.Cli.Import;
+namespace Membership.Import;
 
 /// <summary>Translates the parameters of the Filesystem agent, which heartbeat and Pacemaker share, to <c>type: mount</c>.</summary>
 internal static partial class ImportedMount

@@ -4,7 +4,7 @@ using System.Xml;
 using System.Xml.Linq;
 using Membership.Settings;
 
-namespace Membership.Cli.Import;
+namespace Membership.Import;
 
 /// <summary>
 /// Queries the locally installed fence agents for the parameters they accept. The metadata action does not contact any device.

@@ -1,7 +1,7 @@
 using System.Diagnostics;
 using Membership.Settings.Agents;
 
-namespace Membership.Cli.Import;
+namespace Membership.Import;
 
 /// <summary>Queries the locally installed OCF agents for their metadata. That action touches no resource.</summary>
 internal static class InstalledOcfAgents

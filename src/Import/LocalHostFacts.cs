@@ -2,13 +2,13 @@ using System.Net;
 using Membership.Settings;
 using Membership.Text;
 
-namespace Membership.Cli.Run;
+namespace Membership.Import;
 
 /// <summary>Facts about the local host that imported configuration files rely on but do not state.</summary>
 /// <param name="HostName">The host name, as printed by <c>uname -n</c>.</param>
 /// <param name="Addresses">The host's IP addresses, excluding the loopback interface.</param>
 /// <param name="HasFile">Tests whether a file exists.</param>
-internal sealed record LocalHostFacts(string HostName, IReadOnlyList<LocalAddress> Addresses, Func<string, bool> HasFile)
+public sealed record LocalHostFacts(string HostName, IReadOnlyList<LocalAddress> Addresses, Func<string, bool> HasFile)
 {
     private const int TextBytesMax = 65_536;
 

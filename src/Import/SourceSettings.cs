@@ -1,4 +1,4 @@
-namespace Membership.Cli.Import;
+namespace Membership.Import;
 
 /// <summary>A named setting in an imported file.</summary>
 /// <param name="Origin">The source line, with the value omitted because it may be a secret.</param>

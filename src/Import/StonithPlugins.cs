@@ -1,6 +1,6 @@
 using Membership.Settings;
 
-namespace Membership.Cli.Import;
+namespace Membership.Import;
 
 /// <summary>Maps heartbeat's STONITH plug-ins, which Pacemaker can also use, to the fence agents that replace them.</summary>
 internal static class StonithPlugins

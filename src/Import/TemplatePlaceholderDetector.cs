@@ -1,6 +1,6 @@
 using System.Text.RegularExpressions;
 
-namespace Membership.Cli.Import;
+namespace Membership.Import;
 
 /// <summary>Detects template placeholders and masked values, which show that a file is not the one actually deployed on a node.</summary>
 internal static partial class TemplatePlaceholderDetector

@@ -3,8 +3,8 @@ using System.Globalization;
 using System.Net;
 using System.Net.Sockets;
 using System.Text;
-using System.Text.RegularExpressions;
 using Membership.Cli.Access;
+using Membership.Import;
 using Membership.Settings;
 using Membership.Text;
 
@@ -18,17 +18,8 @@ internal sealed record NodeEntry(string Name, IReadOnlyList<string> Links);
 /// <summary>
 /// Implements <c>mbr config init</c>, which generates a commented configuration file and a cluster key to copy to every node.
 /// </summary>
-internal static partial class ConfigInitCommand
+internal static class ConfigInitCommand
 {
-    /// <summary>The port used for a link address that does not specify one.</summary>
-    public const int DefaultPort = 5405;
-
-    /// <summary>The maximum number of links per node. The daemon rejects a configuration with more.</summary>
-    public const int LinksMax = 8;
-
-    /// <summary>The maximum number of nodes in a cluster.</summary>
-    public const int NodesMax = 64;
-
     /// <summary>Builds the command.</summary>
     public static Command Create(CliHost host)
     {
@@ -51,7 +42,7 @@ internal static partial class ConfigInitCommand
         command.SetAction(parse =>
         {
             var name = parse.GetRequiredValue(cluster);
-            if (!NamePattern().IsMatch(name))
+            if (!NodeListRules.IsValidName(name))
                 throw new CliException(ErrorCatalogue.BadName, ("option", cluster.Name), ("value", name));
             var parsed = ParseNodeList(parse.GetRequiredValue(nodes));
             var folder = parse.GetRequiredValue(output);
@@ -70,9 +61,6 @@ internal static partial class ConfigInitCommand
         });
         return command;
     }
-
-    /// <summary>Returns whether the text is a valid cluster or node name.</summary>
-    public static bool IsValidName(string text) => NamePattern().IsMatch(text);
 
     /// <summary>
     /// Writes the configuration, a new cluster key and any secret files to a directory. Writes nothing if one of the files already exists.
@@ -106,14 +94,15 @@ internal static partial class ConfigInitCommand
             if (equals < 0)
                 throw CreateInvalidNodeListError(part, "the = between name and address is missing");
             var name = part[..equals];
-            if (!NamePattern().IsMatch(name))
+            if (!NodeListRules.IsValidName(name))
                 throw CreateInvalidNodeListError(
                     part, "the name must start with a letter or digit and have at most 63 characters (letters, digits, . _ -)");
             if (nodes.Exists(node => node.Name == name))
                 throw CreateInvalidNodeListError(part, $"the name {name} is used twice");
             var links = part[(equals + 1)..].Split('+').Select(address => ParseAddress(part, address)).ToList();
-            if (links.Count > LinksMax)
-                throw CreateInvalidNodeListError(part, $"the node has {Plural.Format(links.Count, "link")}, but the maximum is {LinksMax}");
+            if (links.Count > NodeListRules.LinksMax)
+                throw CreateInvalidNodeListError(
+                    part, $"the node has {Plural.Format(links.Count, "link")}, but the maximum is {NodeListRules.LinksMax}");
             if (links.Find(link => links.Count(other => other == link) > 1 || nodes.Exists(node => node.Links.Contains(link)))
                 is { } duplicate)
                 throw CreateInvalidNodeListError(part, $"the address {duplicate} is used twice");
@@ -121,8 +110,8 @@ internal static partial class ConfigInitCommand
                 throw CreateInvalidNodeListError(
                     part, $"the node has {Plural.Format(links.Count, "link")}, but {nodes[0].Name} has {nodes[0].Links.Count}");
             foreach (var node in nodes) CheckAddressKinds(part, links, node);
-            if (nodes.Count == NodesMax)
-                throw CreateInvalidNodeListError(part, $"a cluster can have at most {NodesMax} nodes");
+            if (nodes.Count == NodeListRules.NodesMax)
+                throw CreateInvalidNodeListError(part, $"a cluster can have at most {NodeListRules.NodesMax} nodes");
             nodes.Add(new NodeEntry(name, links));
         }
         return nodes;
@@ -135,7 +124,7 @@ internal static partial class ConfigInitCommand
                 part, $"\"{text}\" is not an address and port like 10.0.0.1:5405, [fd00::1]:5405 or n1.example.com:5405");
         if (address.Address is not null && NodeAddress.CheckNodeAddress(address.Address) is { } why)
             throw CreateInvalidNodeListError(part, $"{address.Address} is {why}");
-        return (address.Port == 0 ? address with { Port = DefaultPort } : address).ToString();
+        return (address.Port == 0 ? address with { Port = NodeListRules.DefaultPort } : address).ToString();
     }
 
     private static void CheckAddressKinds(string part, List<string> links, NodeEntry earlier)
@@ -191,7 +180,4 @@ internal static partial class ConfigInitCommand
     /// <summary>Creates the error for an invalid part of <c>--nodes</c>.</summary>
     public static CliException CreateInvalidNodeListError(string part, string problem) =>
         new(ErrorCatalogue.BadNodeList, ("part", part), ("problem", problem));
-
-    [GeneratedRegex("^[A-Za-z0-9][A-Za-z0-9._-]{0,62}\\z")]
-    private static partial Regex NamePattern();
 }

@@ -1,3 +1,4 @@
+using Membership.Import;
 using Membership.Settings;
 using Membership.Text;
 
@@ -30,7 +31,7 @@ internal static class NodeAddressParser
             return address;
         List<int> ports = [.. existingNodes.Where(node => node.Links.Count > link).Select(node => node.Links[link].Port).Distinct()];
         return ports.Count <= 1
-            ? address with { Port = ports.Count == 0 ? ConfigInitCommand.DefaultPort : ports[0] }
+            ? address with { Port = ports.Count == 0 ? NodeListRules.DefaultPort : ports[0] }
             : throw CreateInvalidNodeError(
                 name,
                 $"the other nodes use different ports on link {(char)('A' + link)} ({string.Join(", ", ports)}); "

@@ -1,6 +1,7 @@
 using System.CommandLine;
 using System.Globalization;
 using Membership.Cli.Status;
+using Membership.Import;
 using Membership.Settings;
 using Membership.Text;
 
@@ -32,7 +33,7 @@ internal static class NodeChangeCommands
         return WithEdit(command, host, (parse, file, text) =>
         {
             var requestedName = parse.GetRequiredValue(name);
-            if (!ConfigInitCommand.IsValidName(requestedName))
+            if (!NodeListRules.IsValidName(requestedName))
                 throw new CliException(ErrorCatalogue.BadName, ("option", name.Name), ("value", requestedName));
             var node = new NodeListEntry(
                 requestedName,

@@ -2,7 +2,7 @@ using System.CommandLine;
 using System.Net;
 using System.Net.Sockets;
 using Membership.Cli.Configuration;
-using Membership.Cli.Import.Routers;
+using Membership.Import;
 using Membership.Settings;
 using Membership.Text;
 
@@ -77,11 +77,11 @@ internal static class ConfigImportCommand
         };
         command.SetAction(async (parse, cancellationToken) =>
         {
-            if (parse.GetValue(cluster) is { } name && !ConfigInitCommand.IsValidName(name))
+            if (parse.GetValue(cluster) is { } name && !NodeListRules.IsValidName(name))
                 throw new CliException(ErrorCatalogue.BadName, ("option", cluster.Name), ("value", name));
             var notes = new List<ImportNote>();
             var machine = host.InspectLocalHost();
-            var imported = await ImportSourceReader.ReadAsync(parse.GetRequiredValue(sources), notes, cancellationToken);
+            var imported = await ReadSourcesAsync(parse.GetRequiredValue(sources), notes, cancellationToken);
             var known = ParseAddressOptions(addresses.Name, parse.GetValue(addresses) ?? []);
             var explicitNodes = parse.GetValue(nodes) is { } list ? ParseNodesOption(list) : [];
             var found = explicitNodes.Count > 0 ? known : await ResolveHostNamesAsync(host, imported.HostNames, known, cancellationToken);
@@ -95,9 +95,8 @@ internal static class ConfigImportCommand
                 SecretDirectory = parse.GetValue(output) is { Length: > 0 } folder
                     ? Path.GetFullPath(folder)
                     : ImportOptions.DefaultSecretDirectory,
-                AgentParameters = await InstalledFenceAgents.QueryParametersAsync(imported.Agents, machine, host.Time, cancellationToken),
-                OcfAgents = await InstalledOcfAgents.QueryAsync(imported.OcfAgents, machine),
             };
+            choices = await choices.WithInstalledAgentsAsync(imported, host.Time, cancellationToken);
             CheckRouterOptions(imported, choices);
             var configuration = imported.Translate(choices, notes);
             if (configuration is not null)
@@ -124,10 +123,25 @@ internal static class ConfigImportCommand
         return command;
     }
 
+    private static async Task<IImportableConfiguration> ReadSourcesAsync(
+        string[] sources, List<ImportNote> notes, CancellationToken cancellationToken)
+    {
+        try
+        {
+            return await ImportSourceReader.ReadAsync(sources, notes, cancellationToken);
+        }
+        catch (ImportSourceException error)
+        {
+            throw error.File is { } file
+                ? new CliException(ErrorCatalogue.CannotReadFile, error, ("file", file), ("detail", error.Message))
+                : new CliException(ErrorCatalogue.InvalidCommandLine, ("problem", error.Message), ("help", "mbr config import --help"));
+        }
+    }
+
     private static void CheckRouterOptions(IImportableConfiguration imported, ImportOptions options)
     {
         var problem = options.Coexists && !imported.CanCoexist ? "--coexist applies only to keepalived and ucarp"
-            : options.ConfigIds.Count > 0 && (imported is not KeepalivedConfiguration || options.ConfigIds.Count != options.Nodes.Count)
+            : options.ConfigIds.Count > 0 && (!imported.UsesConfigIds || options.ConfigIds.Count != options.Nodes.Count)
                 ? "--config-ids needs a keepalived.conf, and one id for each node in --nodes"
             : null;
         if (problem is not null)
@@ -193,9 +207,9 @@ internal static class ConfigImportCommand
     }
 
     // The importers identify nodes by the IP addresses in the imported files.
-    private static List<NodeEntry> ParseNodesOption(string text)
+    private static List<ExplicitNode> ParseNodesOption(string text)
     {
-        var nodes = ConfigInitCommand.ParseNodeList(text);
+        var nodes = ConfigInitCommand.ParseNodeList(text).ConvertAll(static node => new ExplicitNode(node.Name, node.Links));
         var named = nodes.SelectMany(static node => node.Links).Select(LinkAddress.Parse)
             .FirstOrDefault(static link => link.Address is null);
         return named is null ? nodes : throw ConfigInitCommand.CreateInvalidNodeListError(

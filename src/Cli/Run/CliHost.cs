@@ -1,4 +1,5 @@
 using System.Text;
+using Membership.Import;
 
 namespace Membership.Cli.Run;
 

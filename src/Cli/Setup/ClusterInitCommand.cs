@@ -3,6 +3,7 @@ using System.Net;
 using System.Text;
 using Membership.Cli.Access;
 using Membership.Cli.Configuration;
+using Membership.Import;
 
 namespace Membership.Cli.Setup;
 

@@ -1,5 +1,6 @@
 using System.CommandLine;
 using Membership.Cli.Configuration;
+using Membership.Import;
 
 namespace Membership.Cli.Setup;
 
@@ -43,7 +44,7 @@ internal sealed class HostOptions
 
     /// <summary>Returns the text if it is a valid cluster or node name.</summary>
     public static string RequireName(string option, string text) =>
-        ConfigInitCommand.IsValidName(text) ? text : throw new CliException(ErrorCatalogue.BadName, ("option", option), ("value", text));
+        NodeListRules.IsValidName(text) ? text : throw new CliException(ErrorCatalogue.BadName, ("option", option), ("value", text));
 
     public string GetName(ParseResult parse, LocalHostFacts host) =>
         RequireName(_name.Name, parse.GetValue(_name) ?? host.HostName.Split('.')[0]);

@@ -1,4 +1,4 @@
-using Membership.Cli.Configuration;
+using Membership.Import;
 using Membership.Settings;
 
 namespace Membership.Cli.Setup;
@@ -30,7 +30,7 @@ internal sealed class JoiningWitness(HostSetup setup) : IJoiningHost
 
     public Task InstallAsync(JoinReply reply, CancellationToken cancellationToken)
     {
-        if (reply.Witness is not { } files || !ConfigInitCommand.IsValidName(files.Cluster)
+        if (reply.Witness is not { } files || !NodeListRules.IsValidName(files.Cluster)
             || !NodeAddress.TryParseEndPoint(files.Listen, out var listen))
             throw JoinCommand.CreateInvalidReplyError();
         if (!setup.IsConfigured) DurableFile.WriteSecret(_identityFile, DurableFile.Read(setup.Files.UnfinishedSetupFile));

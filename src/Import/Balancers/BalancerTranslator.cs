@@ -1,7 +1,7 @@
 using System.Net;
 using Membership.Settings;
 
-namespace Membership.Cli.Import.Balancers;
+namespace Membership.Import.Balancers;
 
 /// <summary>The settings of a resource of <c>type: balancer</c>, and the address and port that it serves.</summary>
 internal sealed record ImportedBalancer(ImportSourceLine Origin, IPEndPoint EndPoint, IReadOnlyList<(string Key, string Value)> Settings);

@@ -1,9 +1,9 @@
 using System.Globalization;
 using System.Net;
-using Membership.Cli.Import.Routers;
+using Membership.Import.Routers;
 using Membership.Settings;
 
-namespace Membership.Cli.Import.Balancers;
+namespace Membership.Import.Balancers;
 
 /// <summary>Reads the <c>virtual_server</c> sections of a keepalived.conf, with keepalived's defaults.</summary>
 /// <param name="readNumber">Reads the number in a line, or returns the default if there is no line.</param>

@@ -1,6 +1,6 @@
-using Membership.Cli.Import.Routers;
+using Membership.Import.Routers;
 
-namespace Membership.Cli.Import.Balancers;
+namespace Membership.Import.Balancers;
 
 /// <summary>The ldirectord.cf of each director. If the files differ, the first takes precedence.</summary>
 internal sealed record LdirectordConfiguration(IReadOnlyList<(string File, string Text)> Files) : IImportableConfiguration

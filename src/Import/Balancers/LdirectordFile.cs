@@ -1,6 +1,6 @@
 using System.Text.RegularExpressions;
 
-namespace Membership.Cli.Import.Balancers;
+namespace Membership.Import.Balancers;
 
 /// <summary>A <c>key=value</c> line of ldirectord.cf.</summary>
 internal sealed class LdirectordSetting(ImportSourceLine origin, string key, string value)

@@ -3,7 +3,7 @@ using System.Net;
 using System.Text.RegularExpressions;
 using Membership.Settings;
 
-namespace Membership.Cli.Import.Balancers;
+namespace Membership.Import.Balancers;
 
 /// <summary>Reads the virtual services of an ldirectord.cf, with ldirectord's defaults. Reports each line that it does not use.</summary>
 internal sealed partial class LdirectordServiceReader(

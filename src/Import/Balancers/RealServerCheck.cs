@@ -2,7 +2,7 @@ using System.Globalization;
 using System.Net;
 using Membership.Settings;
 
-namespace Membership.Cli.Import.Balancers;
+namespace Membership.Import.Balancers;
 
 /// <summary>The health check of a real server. Without a path or a command, it only opens a TCP connection.</summary>
 /// <param name="Failures">The number of consecutive failures after which the server counts as failed.</param>

@@ -1,6 +1,6 @@
 using System.Net;
 
-namespace Membership.Cli.Import.Balancers;
+namespace Membership.Import.Balancers;
 
 /// <summary>An IPVS virtual service, as keepalived or ldirectord defines it. <see cref="BalancerTranslator"/> validates it.</summary>
 /// <param name="EndPoint">The address and port, or null if the file gives anything else, such as a firewall mark.</param>

@@ -1,8 +1,8 @@
-using Membership.Cli.Import.Pacemaker;
-using Membership.Cli.Import.Pacemaker.Resources;
+using Membership.Import.Pacemaker;
+using Membership.Import.Pacemaker.Resources;
 using Membership.Settings.Agents;
 
-namespace Membership.Cli.Import.Corosync;
+namespace Membership.Import.Corosync;
 
 /// <summary>A parsed corosync.conf, optionally with the Pacemaker configuration of the same cluster.</summary>
 /// <param name="Name">The path of the corosync.conf file.</param>

@@ -1,6 +1,6 @@
 using Membership.Text;
 
-namespace Membership.Cli.Import.Corosync;
+namespace Membership.Import.Corosync;
 
 /// <summary>A <c>key: value</c> line in corosync.conf.</summary>
 /// <param name="Line">The 1-based line number.</param>

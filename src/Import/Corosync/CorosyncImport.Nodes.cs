@@ -1,17 +1,16 @@
 using System.Globalization;
 using System.Net;
 using System.Net.Sockets;
-using Membership.Cli.Configuration;
 using Membership.Settings;
 
-namespace Membership.Cli.Import.Corosync;
+namespace Membership.Import.Corosync;
 
 /// <content>Imports the nodes of a corosync.conf, with their links and addresses.</content>
 internal sealed partial class CorosyncImport
 {
     private const string NodePath = "nodelist.node";
-    private const int NodesMax = ConfigInitCommand.NodesMax;
-    private const int LinksMax = ConfigInitCommand.LinksMax;
+    private const int NodesMax = NodeListRules.NodesMax;
+    private const int LinksMax = NodeListRules.LinksMax;
     private const int IdMax = ushort.MaxValue;
     private const int PortDefault = 5405;
     private const long VotesMax = 1_000_000;

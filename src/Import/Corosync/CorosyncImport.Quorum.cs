@@ -1,6 +1,6 @@
 using System.Globalization;
 
-namespace Membership.Cli.Import.Corosync;
+namespace Membership.Import.Corosync;
 
 /// <content>
 /// Imports the quorum settings. Conflicting settings, which corosync rejects or resolves silently, are resolved here and reported in a

@@ -1,9 +1,9 @@
 using System.Globalization;
 using System.Net;
-using Membership.Cli.Import.Routers;
+using Membership.Import.Routers;
 using Membership.Settings;
 
-namespace Membership.Cli.Import.Corosync;
+namespace Membership.Import.Corosync;
 
 /// <content>Translates corosync's quorum device (qdevice) to the witness configuration.</content>
 internal sealed partial class CorosyncImport

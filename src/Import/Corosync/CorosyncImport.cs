@@ -1,8 +1,7 @@
 using System.Globalization;
-using Membership.Cli.Configuration;
 using Membership.Settings;
 
-namespace Membership.Cli.Import.Corosync;
+namespace Membership.Import.Corosync;
 
 /// <summary>
 /// Translates a corosync.conf to a Membership configuration and reports each line that has no equivalent. The import cannot weaken
@@ -205,7 +204,7 @@ internal sealed partial class CorosyncImport
     private static string QuoteValue(CorosyncEntry entry) =>
         HasComment(entry) ? $"\"{entry.Value}\" (corosync does not support comments after a value)" : $"\"{entry.Value}\"";
 
-    private static bool IsValidName(string text) => ConfigInitCommand.IsValidName(text);
+    private static bool IsValidName(string text) => NodeListRules.IsValidName(text);
 
     private void ReportInformation(int line, string text) => _notes.Add(new ImportNote(line, ImportNoteSeverity.Information, text));
 

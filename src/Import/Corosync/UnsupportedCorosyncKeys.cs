@@ -1,4 +1,4 @@
-namespace Membership.Cli.Import.Corosync;
+namespace Membership.Import.Corosync;
 
 /// <summary>Explains why a corosync.conf key has no equivalent, and what replaces it.</summary>
 internal static class UnsupportedCorosyncKeys

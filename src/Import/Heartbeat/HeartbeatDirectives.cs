@@ -1,4 +1,4 @@
-namespace Membership.Cli.Import.Heartbeat;
+namespace Membership.Import.Heartbeat;
 
 /// <summary>The ha.cf directives known to the importer, with explanations for those that have no equivalent.</summary>
 internal static class HeartbeatDirectives

@@ -1,6 +1,6 @@
 using Membership.Text;
 
-namespace Membership.Cli.Import.Heartbeat;
+namespace Membership.Import.Heartbeat;
 
 /// <summary>A non-empty line of a heartbeat file, split into its first word and the arguments that follow it.</summary>
 internal sealed record HeartbeatLine(ImportSourceLine Origin, string Keyword, IReadOnlyList<string> Arguments)

@@ -1,4 +1,4 @@
-namespace Membership.Cli.Import.Heartbeat;
+namespace Membership.Import.Heartbeat;
 
 /// <content>Imports fence devices from the <c>stonith</c> and <c>stonith_host</c> directives.</content>
 internal sealed partial class HeartbeatImport

@@ -1,9 +1,8 @@
 using System.Net;
-using Membership.Cli.Configuration;
 using Membership.Settings;
 using Membership.Text;
 
-namespace Membership.Cli.Import.Heartbeat;
+namespace Membership.Import.Heartbeat;
 
 /// <content>
 /// Creates one link per heartbeat medium, with each node's address in that network. The operator must supply any address that cannot be
@@ -31,7 +30,7 @@ internal sealed partial class HeartbeatImport
         var found = new List<Dictionary<string, IPAddress>>();
         foreach (var medium in media.Count == 0
             ? [new Medium("", names.Count > 0 ? names[0].Origin : new ImportSourceLine("", 0, ""), [])]
-            : media.Take(ConfigInitCommand.LinksMax))
+            : media.Take(NodeListRules.LinksMax))
             found.Add(FindAddressesOn(medium, names, [.. found.SelectMany(static each => each.Values)]));
         if (names.Exists(each => found.Exists(link => !link.ContainsKey(each.Name))))
             ReportMissingAddresses(names, media, found);
@@ -43,7 +42,7 @@ internal sealed partial class HeartbeatImport
             static each => each.Name,
             each => found.Select(link => link.GetValueOrDefault(each.Name))
                 .OfType<IPAddress>()
-                .Select(static address => new IPEndPoint(address, ConfigInitCommand.DefaultPort))
+                .Select(static address => new IPEndPoint(address, NodeListRules.DefaultPort))
                 .ToList(),
             StringComparer.Ordinal);
     }

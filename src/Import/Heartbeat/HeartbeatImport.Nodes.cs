@@ -1,8 +1,7 @@
 using System.Net;
 using System.Net.Sockets;
-using Membership.Cli.Configuration;
 
-namespace Membership.Cli.Import.Heartbeat;
+namespace Membership.Import.Heartbeat;
 
 /// <content>
 /// Imports the nodes and communication media. ha.cf lists node names and interfaces but few addresses, so the rest come from name
@@ -20,7 +19,7 @@ internal sealed partial class HeartbeatImport
         var names = new List<(string Name, ImportSourceLine Origin)>();
         foreach (var line in _directives.Where(static line => line.Keyword == "node"))
             foreach (var name in line.Arguments)
-                if (!ConfigInitCommand.IsValidName(name))
+                if (!NodeListRules.IsValidName(name))
                     ReportError(
                         line.Origin,
                         $"{name} is not a valid node name (1 to 63 letters, digits, . "

@@ -2,7 +2,7 @@ using System.Globalization;
 using System.Net;
 using Membership.Settings;
 
-namespace Membership.Cli.Import.Heartbeat;
+namespace Membership.Import.Heartbeat;
 
 /// <content>
 /// Imports haresources. Each line is a resource group with a preferred node. Its resources are colocated and start from left to right.

@@ -1,6 +1,6 @@
 using System.Globalization;
 
-namespace Membership.Cli.Import.Heartbeat;
+namespace Membership.Import.Heartbeat;
 
 /// <content>Imports the timing directives, and checks authkeys for errors that would prevent heartbeat from starting.</content>
 internal sealed partial class HeartbeatImport

@@ -1,8 +1,7 @@
 using System.Globalization;
-using Membership.Cli.Configuration;
 using Membership.Settings;
 
-namespace Membership.Cli.Import.Heartbeat;
+namespace Membership.Import.Heartbeat;
 
 /// <summary>
 /// Translates a heartbeat configuration to a Membership configuration. Rejects what heartbeat itself rejects, and reports each line that
@@ -45,7 +44,7 @@ internal sealed partial class HeartbeatImport
                 "ucast" or "ucast6" => line.Arguments.Skip(1).Take(1),
                 _ => [],
             })
-            .Where(static name => ImportedAddressParser.Parse(name) is null && ConfigInitCommand.IsValidName(name))
+            .Where(static name => ImportedAddressParser.Parse(name) is null && NodeListRules.IsValidName(name))
             .Distinct(StringComparer.Ordinal),
     ];
 
@@ -106,7 +105,7 @@ internal sealed partial class HeartbeatImport
             return chosen;
         if (FindLastDirective("cluster") is not { } line)
             return DefaultCluster;
-        if (line.Arguments is [var name] && ConfigInitCommand.IsValidName(name))
+        if (line.Arguments is [var name] && NodeListRules.IsValidName(name))
             return name;
         ReportInformation(
             line.Origin,

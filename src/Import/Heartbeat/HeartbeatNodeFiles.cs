@@ -1,4 +1,4 @@
-namespace Membership.Cli.Import.Heartbeat;
+namespace Membership.Import.Heartbeat;
 
 /// <summary>The heartbeat configuration files of one node, usually read from /etc/ha.d.</summary>
 /// <param name="Folder">The directory from which the files were read.</param>

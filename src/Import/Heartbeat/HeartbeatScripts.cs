@@ -1,6 +1,6 @@
 using System.Globalization;
 
-namespace Membership.Cli.Import.Heartbeat;
+namespace Membership.Import.Heartbeat;
 
 /// <summary>Describes how the scripts used in haresources must be invoked. Based on heartbeat 3.0.6 and resource-agents 4.12.</summary>
 internal static class HeartbeatScripts

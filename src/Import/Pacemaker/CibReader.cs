@@ -2,7 +2,7 @@ using System.Globalization;
 using System.Xml;
 using System.Xml.Linq;
 
-namespace Membership.Cli.Import.Pacemaker;
+namespace Membership.Import.Pacemaker;
 
 /// <summary>
 /// Parses a Pacemaker CIB (XML), or a fragment of one, into a <see cref="PacemakerFile"/>. The status section is ignored, because it is not

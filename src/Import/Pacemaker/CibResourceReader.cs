@@ -1,7 +1,7 @@
 using System.Xml;
 using System.Xml.Linq;
 
-namespace Membership.Cli.Import.Pacemaker;
+namespace Membership.Import.Pacemaker;
 
 /// <summary>Reads the resources, defaults and constraints of a CIB. The depth of the document is already known to be small.</summary>
 internal sealed class CibResourceReader(PacemakerFile file, XElement root)

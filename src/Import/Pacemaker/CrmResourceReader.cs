@@ -1,4 +1,4 @@
-namespace Membership.Cli.Import.Pacemaker;
+namespace Membership.Import.Pacemaker;
 
 /// <summary>Reads the resource and defaults statements of <c>crm configure show</c>.</summary>
 internal static class CrmResourceReader

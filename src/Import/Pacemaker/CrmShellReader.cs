@@ -1,7 +1,7 @@
 using System.Text;
-using Membership.Cli.Import.Routers;
+using Membership.Import.Routers;
 
-namespace Membership.Cli.Import.Pacemaker;
+namespace Membership.Import.Pacemaker;
 
 /// <summary>Parses the output of <c>crm configure show</c> into a <see cref="PacemakerFile"/>.</summary>
 internal sealed class CrmShellReader(PacemakerFile file, List<ImportNote> notes)

@@ -1,4 +1,4 @@
-namespace Membership.Cli.Import.Pacemaker;
+namespace Membership.Import.Pacemaker;
 
 /// <summary>The kinds of Pacemaker constraints.</summary>
 internal enum PacemakerConstraintKind

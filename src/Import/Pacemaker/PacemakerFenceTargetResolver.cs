@@ -1,4 +1,4 @@
-namespace Membership.Cli.Import.Pacemaker;
+namespace Membership.Import.Pacemaker;
 
 /// <summary>
 /// Determines which nodes a stonith resource fences, and the plug for each. Reports an error if the configuration is ambiguous.

@@ -1,4 +1,4 @@
-namespace Membership.Cli.Import.Pacemaker;
+namespace Membership.Import.Pacemaker;
 
 /// <summary>
 /// Assigns Pacemaker's fence devices to the nodes imported from corosync.conf. The result is a pure function of the inputs.

@@ -1,6 +1,6 @@
 using System.Text.RegularExpressions;
 
-namespace Membership.Cli.Import.Pacemaker;
+namespace Membership.Import.Pacemaker;
 
 /// <summary>Resolves Pacemaker's fencing topology into the fencing levels of each node.</summary>
 internal sealed class PacemakerFencingTopology

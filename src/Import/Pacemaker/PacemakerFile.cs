@@ -1,6 +1,6 @@
 using System.Text.RegularExpressions;
 
-namespace Membership.Cli.Import.Pacemaker;
+namespace Membership.Import.Pacemaker;
 
 /// <summary>A Pacemaker stonith resource (fence device).</summary>
 /// <param name="Origin">The source line, with the parameters omitted because they may include a password.</param>

@@ -1,4 +1,4 @@
-namespace Membership.Cli.Import.Pacemaker;
+namespace Membership.Import.Pacemaker;
 
 /// <summary>Matches Pacemaker's node names to the nodes in corosync.conf.</summary>
 internal sealed class PacemakerNodeMatcher(IReadOnlyList<ImportedNode> nodes, IReadOnlyList<PacemakerNode> pacemakerNodes)

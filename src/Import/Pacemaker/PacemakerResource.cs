@@ -1,6 +1,6 @@
 using Membership.Settings.Agents;
 
-namespace Membership.Cli.Import.Pacemaker;
+namespace Membership.Import.Pacemaker;
 
 /// <summary>The kinds of elements that a Pacemaker constraint can name.</summary>
 internal enum PacemakerResourceKind

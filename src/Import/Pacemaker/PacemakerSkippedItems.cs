@@ -1,6 +1,6 @@
-using Membership.Cli.Import.Pacemaker.Resources;
+using Membership.Import.Pacemaker.Resources;
 
-namespace Membership.Cli.Import.Pacemaker;
+namespace Membership.Import.Pacemaker;
 
 /// <summary>Lists the parts of Pacemaker's configuration that neither the fencing import nor the resource import reads.</summary>
 internal static class PacemakerSkippedItems

@@ -1,6 +1,6 @@
 using System.Globalization;
 
-namespace Membership.Cli.Import.Pacemaker;
+namespace Membership.Import.Pacemaker;
 
 /// <summary>Parses Pacemaker's booleans, scores and roles, and adds scores as Pacemaker does.</summary>
 internal static class PacemakerValues

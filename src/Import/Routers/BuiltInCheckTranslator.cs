@@ -1,7 +1,7 @@
 using System.Globalization;
 using System.Text.RegularExpressions;
 
-namespace Membership.Cli.Import.Routers;
+namespace Membership.Import.Routers;
 
 /// <summary>A health check that the keeper performs without starting a process.</summary>
 /// <param name="Settings">The keys of the check in YAML, without its timing.</param>

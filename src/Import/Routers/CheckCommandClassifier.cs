@@ -1,7 +1,7 @@
 using System.Net;
 using System.Text.RegularExpressions;
 
-namespace Membership.Cli.Import.Routers;
+namespace Membership.Import.Routers;
 
 /// <summary>Distinguishes commands that test the network from those that check a service on their own node.</summary>
 internal static partial class CheckCommandClassifier

@@ -2,7 +2,7 @@ using System.Net;
 using System.Net.Sockets;
 using Membership.Settings;
 
-namespace Membership.Cli.Import.Routers;
+namespace Membership.Import.Routers;
 
 /// <summary>How a virtual router advertises itself. With <c>--coexist</c>, the cluster joins it and wins the election.</summary>
 /// <param name="Interval">The time between advertisements. For CARP it includes the skew, and is at most ucarp's default of 1 s.</param>

@@ -1,4 +1,4 @@
-namespace Membership.Cli.Import.Routers;
+namespace Membership.Import.Routers;
 
 /// <summary>The keepalived.conf of each node, or one file whose conditional lines distinguish the nodes.</summary>
 /// <param name="Files">The name of each file, and its lines with those of included files.</param>
@@ -10,6 +10,8 @@ internal sealed record KeepalivedConfiguration(IReadOnlyList<(string File, IRead
     public IReadOnlyList<string> HostNames => [];
 
     public bool CanCoexist => true;
+
+    public bool UsesConfigIds => true;
 
     public ImportedConfiguration? Translate(ImportOptions options, List<ImportNote> notes)
     {

@@ -2,7 +2,7 @@ using System.Text;
 using System.Text.RegularExpressions;
 using Membership.Text;
 
-namespace Membership.Cli.Import.Routers;
+namespace Membership.Import.Routers;
 
 /// <summary>A statement in keepalived.conf: its words, and the nested lines in the braces that follow it.</summary>
 internal sealed class KeepalivedLine(ImportSourceLine origin, IReadOnlyList<string> words)

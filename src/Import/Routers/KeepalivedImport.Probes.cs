@@ -1,4 +1,4 @@
-namespace Membership.Cli.Import.Routers;
+namespace Membership.Import.Routers;
 
 /// <content>Translates keepalived's tracked scripts, interfaces and processes to probes, which rank the nodes.</content>
 internal sealed partial class KeepalivedImport

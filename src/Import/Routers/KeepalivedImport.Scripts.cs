@@ -1,7 +1,7 @@
 using System.Buffers;
 using System.Globalization;
 
-namespace Membership.Cli.Import.Routers;
+namespace Membership.Import.Routers;
 
 /// <content>Translates keepalived's notify scripts to hook resources.</content>
 internal sealed partial class KeepalivedImport

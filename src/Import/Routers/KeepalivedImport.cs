@@ -1,9 +1,9 @@
 using System.Globalization;
 using System.Net;
-using Membership.Cli.Import.Balancers;
+using Membership.Import.Balancers;
 using Membership.Settings;
 
-namespace Membership.Cli.Import.Routers;
+namespace Membership.Import.Routers;
 
 /// <summary>Extracts the virtual routers from a keepalived.conf and reports every line that it does not use.</summary>
 internal sealed partial class KeepalivedImport

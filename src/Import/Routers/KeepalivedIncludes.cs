@@ -1,6 +1,6 @@
 using System.Text.RegularExpressions;
 
-namespace Membership.Cli.Import.Routers;
+namespace Membership.Import.Routers;
 
 /// <summary>Reads a keepalived.conf and expands its <c>include</c> directives in place.</summary>
 /// <param name="read">Reads the content of a file.</param>

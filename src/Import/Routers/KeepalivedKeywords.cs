@@ -1,4 +1,4 @@
-namespace Membership.Cli.Import.Routers;
+namespace Membership.Import.Routers;
 
 /// <summary>The explanation and note severity for each keepalived.conf keyword that has no equivalent.</summary>
 internal static class KeepalivedKeywords

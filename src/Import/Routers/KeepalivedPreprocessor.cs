@@ -1,7 +1,7 @@
 using System.Globalization;
 using System.Text.RegularExpressions;
 
-namespace Membership.Cli.Import.Routers;
+namespace Membership.Import.Routers;
 
 /// <summary>Evaluates the conditional lines, parameters, macros, sequences and lists of a keepalived.conf for one host.</summary>
 /// <param name="configId">The name with which conditions are compared. keepalived uses the host name or its option -i.</param>

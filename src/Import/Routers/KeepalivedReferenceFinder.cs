@@ -1,6 +1,6 @@
 using System.Text.RegularExpressions;
 
-namespace Membership.Cli.Import.Routers;
+namespace Membership.Import.Routers;
 
 /// <summary>
 /// Finds scripts that control or query the keepalived process: stopping it to force a failover, restarting it, or checking whether it is

@@ -3,7 +3,7 @@ using System.Net;
 using System.Net.Sockets;
 using Membership.Settings;
 
-namespace Membership.Cli.Import.Routers;
+namespace Membership.Import.Routers;
 
 /// <summary>Translates an entry of <c>virtual_routes</c> to the settings of a resource of <c>type: route</c>.</summary>
 internal static class KeepalivedRouteReader

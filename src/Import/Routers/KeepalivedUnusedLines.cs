@@ -1,4 +1,4 @@
-namespace Membership.Cli.Import.Routers;
+namespace Membership.Import.Routers;
 
 /// <summary>Lists the lines of a keepalived.conf that the import has neither used nor reported.</summary>
 internal static class KeepalivedUnusedLines

@@ -1,6 +1,6 @@
 using System.Net.NetworkInformation;
 
-namespace Membership.Cli.Import.Routers;
+namespace Membership.Import.Routers;
 
 /// <summary>Reads what other hosts see of a <c>vrrp_instance</c>: its virtual MAC and its advertisements.</summary>
 /// <param name="lines">The top-level statements, which contain the global defaults.</param>

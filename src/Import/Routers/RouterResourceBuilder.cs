@@ -1,8 +1,7 @@
 using System.Globalization;
-using Membership.Cli.Configuration;
-using Membership.Cli.Import.Balancers;
+using Membership.Import.Balancers;
 
-namespace Membership.Cli.Import.Routers;
+namespace Membership.Import.Routers;
 
 /// <summary>Turns virtual routers and balancers into resources with unique names.</summary>
 internal sealed class RouterResourceBuilder(bool isTwoNode)

@@ -1,6 +1,6 @@
 using System.Globalization;
 
-namespace Membership.Cli.Import.Routers;
+namespace Membership.Import.Routers;
 
 /// <summary>Decides which of keepalived's tracked scripts becomes the health check of a virtual IP, and reports each decision.</summary>
 /// <remarks>

@@ -1,4 +1,4 @@
-namespace Membership.Cli.Import.Routers;
+namespace Membership.Import.Routers;
 
 /// <summary>An entry of keepalived's <c>track_script</c>, resolved to its <c>vrrp_script</c>.</summary>
 /// <param name="Entry">The line in <c>track_script</c>.</param>

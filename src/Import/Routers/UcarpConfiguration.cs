@@ -1,4 +1,4 @@
-namespace Membership.Cli.Import.Routers;
+namespace Membership.Import.Routers;
 
 /// <summary>The ucarp instances in the files of each node.</summary>
 internal sealed record UcarpConfiguration(string Name, IReadOnlyList<(string File, IReadOnlyList<UcarpSettings> Instances)> Files)

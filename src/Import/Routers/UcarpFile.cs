@@ -1,7 +1,7 @@
 using System.Text;
 using System.Text.RegularExpressions;
 
-namespace Membership.Cli.Import.Routers;
+namespace Membership.Import.Routers;
 
 /// <summary>The options of one ucarp instance, keyed by their long names.</summary>
 /// <param name="Origin">The source line of the instance, with the password omitted.</param>

@@ -1,6 +1,6 @@
 using System.Globalization;
 
-namespace Membership.Cli.Import.Routers;
+namespace Membership.Import.Routers;
 
 /// <summary>Translates a node's ucarp instances to virtual routers.</summary>
 internal static class UcarpImport

@@ -1,4 +1,4 @@
-namespace Membership.Cli.Import.Routers;
+namespace Membership.Import.Routers;
 
 /// <summary>The command-line options of ucarp 1.5.2, and their names in the settings files of Linux distributions.</summary>
 internal static class UcarpOptions

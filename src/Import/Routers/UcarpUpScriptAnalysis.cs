@@ -1,6 +1,6 @@
 using System.Text.RegularExpressions;
 
-namespace Membership.Cli.Import.Routers;
+namespace Membership.Import.Routers;
 
 /// <summary>
 /// The result of analyzing a ucarp up script, which is the only source of the virtual IP's prefix length and of any additional addresses.

@@ -1,7 +1,7 @@
 using System.Globalization;
 using System.Net;
 
-namespace Membership.Cli.Import.Routers;
+namespace Membership.Import.Routers;
 
 /// <summary>The preferred nodes of a virtual IP, and its failback policy.</summary>
 /// <param name="PreferredNodes">The node names, most preferred first. Empty if the preference is unknown.</param>

@@ -1,8 +1,8 @@
 using System.Globalization;
 using System.Net;
-using Membership.Cli.Import.Balancers;
+using Membership.Import.Balancers;
 
-namespace Membership.Cli.Import.Routers;
+namespace Membership.Import.Routers;
 
 /// <summary>A VRRP (keepalived) or CARP (ucarp) virtual router, as defined in one node's configuration.</summary>
 /// <param name="Name">The name from which the generated resource names are derived.</param>

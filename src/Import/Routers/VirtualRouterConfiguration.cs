@@ -1,9 +1,9 @@
 using System.Globalization;
 using System.Net;
-using Membership.Cli.Import.Balancers;
+using Membership.Import.Balancers;
 using Membership.Settings;
 
-namespace Membership.Cli.Import.Routers;
+namespace Membership.Import.Routers;
 
 /// <summary>
 /// Translates VRRP (keepalived) and CARP (ucarp) virtual routers to a Membership configuration. Those protocols identify peers only by

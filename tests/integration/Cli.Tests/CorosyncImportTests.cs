@@ -1,8 +1,8 @@
 using System.Net;
 using System.Text;
-using Membership.Cli.Import;
-using Membership.Cli.Import.Corosync;
 using Membership.Cli.Run;
+using Membership.Import;
+using Membership.Import.Corosync;
 
 namespace Membership.Cli.Tests;
 
@@ -82,7 +82,7 @@ public sealed class CorosyncImportTests : IDisposable
         CorosyncImport.Run(
             root,
             new ImportOptions(
-                null, [new Configuration.NodeEntry("n1", ["10.0.0.1:5405"])],
+                null, [new ExplicitNode("n1", ["10.0.0.1:5405"])],
                 new Dictionary<string, IReadOnlyList<System.Net.IPAddress>>()), notes);
 
         Assert.All(root.DescendantsAndSelf().SelectMany(static section => section.Entries), entry =>

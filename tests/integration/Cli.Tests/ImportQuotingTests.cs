@@ -1,4 +1,5 @@
 using Membership.Cli.Run;
+using Membership.Import;
 using YamlDotNet.RepresentationModel;
 
 namespace Membership.Cli.Tests;

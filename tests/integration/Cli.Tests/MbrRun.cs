@@ -2,6 +2,7 @@ using System.Text;
 using System.Text.Json;
 using Membership.Cli.Run;
 using Membership.Cli.Text;
+using Membership.Import;
 using Membership.Tests;
 using Microsoft.Extensions.Time.Testing;
 

@@ -1,4 +1,7 @@
 using Membership.Cli.Run;
+using Membership.Import;
+using Membership.Import.Pacemaker;
+using Membership.Import.Pacemaker.Resources;
 
 namespace Membership.Cli.Tests;
 
@@ -200,9 +203,9 @@ public sealed class PacemakerFenceImportTests : IDisposable
     [Fact]
     public void Parameter_unsupported_by_the_installed_agent_is_reported_and_not_imported()
     {
-        var notes = new List<Import.ImportNote>();
-        var file = Import.Pacemaker.PacemakerFile.Read("crm", MappedPdu + "rechecks=5 inet4-only=1", notes);
-        var cluster = new Import.ImportedConfiguration
+        var notes = new List<ImportNote>();
+        var file = PacemakerFile.Read("crm", MappedPdu + "rechecks=5 inet4-only=1", notes);
+        var cluster = new ImportedConfiguration
         {
             ClusterName = "c",
             SourceDescription = "",
@@ -212,7 +215,7 @@ public sealed class PacemakerFenceImportTests : IDisposable
         };
         var agents = new Dictionary<string, IReadOnlySet<string>> { ["fence_apc"] = new HashSet<string> { "ip", "plug", "inet4_only" } };
 
-        var imported = Import.Pacemaker.PacemakerFencingImport.AddTo(cluster, file, notes, agents);
+        var imported = PacemakerFencingImport.AddTo(cluster, file, notes, agents);
 
         Assert.Equal([("ip", "10.0.9.8"), ("inet4_only", "1"), ("plug", "1")], imported.Nodes[0].FencingLevels[0][0].Parameters);
         Assert.Contains(notes, static note => note.Text.EndsWith("does not support them: rechecks", StringComparison.Ordinal));
@@ -231,7 +234,7 @@ public sealed class PacemakerFenceImportTests : IDisposable
             "\ncolocation c inf:", "\norder o", "\nlocation m r", "\ntag t", "\nrsc_defaults", "utilization", "attributes", "(", ")",
         ];
         var random = new Random(1);
-        var cluster = new Import.ImportedConfiguration
+        var cluster = new ImportedConfiguration
         {
             ClusterName = "c",
             SourceDescription = "",
@@ -239,14 +242,14 @@ public sealed class PacemakerFenceImportTests : IDisposable
             QuorumSettings = [],
             Nodes = [new(1, "n1", [], 1), new(2, "n2", [], 1)],
         };
-        var options = new Import.ImportOptions(null, [], new Dictionary<string, IReadOnlyList<System.Net.IPAddress>>());
+        var options = new ImportOptions(null, [], new Dictionary<string, IReadOnlyList<System.Net.IPAddress>>());
         for (var round = 0; round < 5000; round++)
         {
-            var (text, notes) = (string.Join(' ', random.GetItems(fragments, random.Next(1, 12))), new List<Import.ImportNote>());
+            var (text, notes) = (string.Join(' ', random.GetItems(fragments, random.Next(1, 12))), new List<ImportNote>());
 
-            var file = Import.Pacemaker.PacemakerFile.Read("crm", text, notes);
-            var imported = Import.Pacemaker.Resources.PacemakerResourceImport.AddTo(
-                Import.Pacemaker.PacemakerFencingImport.AddTo(cluster, file, notes), file, options, notes);
+            var file = PacemakerFile.Read("crm", text, notes);
+            var imported = PacemakerResourceImport.AddTo(
+                PacemakerFencingImport.AddTo(cluster, file, notes), file, options, notes);
 
             Assert.False(imported.Render(notes).Contains("geheim", StringComparison.Ordinal), text);
         }

@@ -1,4 +1,5 @@
 using Membership.Cli.Run;
+using Membership.Import;
 
 namespace Membership.Cli.Tests;
 

@@ -1,9 +1,9 @@
 using System.Net;
 using System.Text.Json.Nodes;
-using Membership.Cli.Import;
-using Membership.Cli.Import.Pacemaker;
-using Membership.Cli.Import.Pacemaker.Resources;
 using Membership.Cli.Run;
+using Membership.Import;
+using Membership.Import.Pacemaker;
+using Membership.Import.Pacemaker.Resources;
 using Membership.Settings.Agents;
 
 namespace Membership.Cli.Tests;

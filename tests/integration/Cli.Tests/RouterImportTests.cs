@@ -1,5 +1,6 @@
 using System.Net;
 using Membership.Cli.Run;
+using Membership.Import;
 using Membership.Settings;
 
 namespace Membership.Cli.Tests;

@@ -22,6 +22,7 @@ public class ProjectReferenceTests
         ["Linux"] = [],
         ["Text"] = [],
         ["Settings"] = ["Text"],
+        ["Import"] = ["Linux", "Settings", "Text"],
         ["Keeper"] = ["KeeperContract", "Linux", "Settings", "Text"],
         ["Grpc"] = [],
         ["Grpc.Server"] = ["Grpc"],
@@ -32,7 +33,7 @@ public class ProjectReferenceTests
         ["Corosync"] = ["Proto", "KeeperContract", "Linux"],
         ["Client"] = ["Grpc", "Proto"],
         ["Testing"] = ["Requests", "Client"],
-        ["Cli"] = ["Client", "Linux", "Settings", "Web"],
+        ["Cli"] = ["Client", "Import", "Linux", "Settings", "Web"],
         ["DistributedLock"] = ["Client"],
     };
 

@@ -1,9 +1,8 @@
 using System.Net;
-using Membership.Cli.Configuration;
 using Membership.Settings;
 using Membership.Settings.Agents;
 
-namespace Membership.Cli.Import.Pacemaker.Resources;
+namespace Membership.Import.Pacemaker.Resources;
 
 /// <summary>
 /// Chooses the type of each resource and translates its parameters. A built-in type is used only if it keeps every parameter; otherwise

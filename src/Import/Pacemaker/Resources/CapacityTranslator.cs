@@ -1,4 +1,4 @@
-namespace Membership.Cli.Import.Pacemaker.Resources;
+namespace Membership.Import.Pacemaker.Resources;
 
 /// <summary>Translates the utilization of resources to <c>needs</c>.</summary>
 internal static class CapacityTranslator

@@ -1,4 +1,4 @@
-namespace Membership.Cli.Import.Pacemaker.Resources;
+namespace Membership.Import.Pacemaker.Resources;
 
 /// <summary>Translates the lock manager (DLM), and checks the cluster file systems and shared volume groups that use it.</summary>
 internal static class ClusterStorage

@@ -1,4 +1,4 @@
-namespace Membership.Cli.Import.Pacemaker.Resources;
+namespace Membership.Import.Pacemaker.Resources;
 
 /// <summary>Arranges colocated drafts in trees, because a resource can name only one other in <c>with</c>.</summary>
 /// <remarks>

@@ -1,6 +1,6 @@
 using Membership.Settings;
 
-namespace Membership.Cli.Import.Pacemaker.Resources;
+namespace Membership.Import.Pacemaker.Resources;
 
 /// <summary>
 /// Decides which drafts can be imported together. Whatever depends on a failed draft fails too, and so do drafts whose constraints

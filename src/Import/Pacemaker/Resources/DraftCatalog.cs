@@ -1,4 +1,4 @@
-namespace Membership.Cli.Import.Pacemaker.Resources;
+namespace Membership.Import.Pacemaker.Resources;
 
 /// <summary>
 /// Flattens templates, groups and clones into one draft per primitive, and resolves the ids that constraints name. Stonith resources get

@@ -1,4 +1,4 @@
-namespace Membership.Cli.Import.Pacemaker.Resources;
+namespace Membership.Import.Pacemaker.Resources;
 
 /// <summary>Decides which resources wait for fencing before they fail over.</summary>
 /// <remarks>

@@ -1,7 +1,7 @@
 using System.Text.RegularExpressions;
 using Membership.Settings;
 
-namespace Membership.Cli.Import.Pacemaker.Resources;
+namespace Membership.Import.Pacemaker.Resources;
 
 /// <summary>Adds up the location constraints to a score for each resource and node, and turns connectivity rules into probes.</summary>
 internal sealed partial class LocationTranslator(DraftCatalog catalog, NodeCatalog nodes, PacemakerClusterOptions options)

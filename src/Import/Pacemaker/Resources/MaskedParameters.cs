@@ -1,6 +1,6 @@
 using Membership.Settings.Agents;
 
-namespace Membership.Cli.Import.Pacemaker.Resources;
+namespace Membership.Import.Pacemaker.Resources;
 
 /// <summary>Recognizes the parameters of resource agents whose values were removed before the file was shared.</summary>
 internal static class MaskedParameters

@@ -1,4 +1,4 @@
-namespace Membership.Cli.Import.Pacemaker.Resources;
+namespace Membership.Import.Pacemaker.Resources;
 
 /// <summary>Translates the meta attributes that do not concern placement, and reports those that have no equivalent.</summary>
 internal static class MetaAttributeTranslator

@@ -2,7 +2,7 @@ using System.Globalization;
 using System.Text.RegularExpressions;
 using Membership.Settings.Agents;
 
-namespace Membership.Cli.Import.Pacemaker.Resources;
+namespace Membership.Import.Pacemaker.Resources;
 
 /// <summary>The cluster's nodes with their Pacemaker attributes and capacities. Nodes are identified by their new names.</summary>
 internal sealed partial class NodeCatalog

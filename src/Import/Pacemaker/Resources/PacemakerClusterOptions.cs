@@ -1,4 +1,4 @@
-namespace Membership.Cli.Import.Pacemaker.Resources;
+namespace Membership.Import.Pacemaker.Resources;
 
 /// <summary>The cluster properties and defaults that affect how resources are imported.</summary>
 internal sealed class PacemakerClusterOptions(PacemakerFile file)

@@ -1,4 +1,4 @@
-namespace Membership.Cli.Import.Pacemaker.Resources;
+namespace Membership.Import.Pacemaker.Resources;
 
 /// <summary>
 /// Adds Pacemaker's resources, constraints and node attributes to a configuration. The result is a pure function of the inputs.

@@ -1,4 +1,4 @@
-namespace Membership.Cli.Import.Pacemaker.Resources;
+namespace Membership.Import.Pacemaker.Resources;
 
 /// <summary>The values of <see cref="PlacementDifference.Cause"/>. They appear in the JSON output and in the manual.</summary>
 internal static class PlacementCauses

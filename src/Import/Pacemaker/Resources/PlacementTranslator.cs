@@ -1,4 +1,4 @@
-namespace Membership.Cli.Import.Pacemaker.Resources;
+namespace Membership.Import.Pacemaker.Resources;
 
 /// <summary>Writes the placement keys of the imported drafts, and reports where the result can differ from Pacemaker's scores.</summary>
 internal sealed class PlacementTranslator(ColocationForest forest, NodeCatalog nodes)

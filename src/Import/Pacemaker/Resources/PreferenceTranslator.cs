@@ -1,4 +1,4 @@
-namespace Membership.Cli.Import.Pacemaker.Resources;
+namespace Membership.Import.Pacemaker.Resources;
 
 /// <summary>Turns the scores and the stickiness of colocated resources into <c>prefer</c> and <c>failback</c> of the first one.</summary>
 internal static class PreferenceTranslator

@@ -1,4 +1,4 @@
-namespace Membership.Cli.Import.Pacemaker.Resources;
+namespace Membership.Import.Pacemaker.Resources;
 
 /// <summary>Expands colocation and ordering constraints, including resource sets, into relations between two drafts.</summary>
 internal sealed class RelationTranslator(DraftCatalog catalog)

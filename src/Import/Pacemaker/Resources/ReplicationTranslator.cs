@@ -1,7 +1,7 @@
 using System.Globalization;
 using System.Text.RegularExpressions;
 
-namespace Membership.Cli.Import.Pacemaker.Resources;
+namespace Membership.Import.Pacemaker.Resources;
 
 /// <summary>Translates the promotable clones of DRBD and PostgreSQL to the built-in types, which lose no acknowledged write.</summary>
 internal static partial class ReplicationTranslator

@@ -1,6 +1,4 @@
-using Membership.Cli.Configuration;
-
-namespace Membership.Cli.Import.Pacemaker.Resources;
+namespace Membership.Import.Pacemaker.Resources;
 
 /// <summary>The partial translation of one Pacemaker primitive. Each step of the import fills in its part.</summary>
 /// <param name="definition">The primitive, with the settings that it inherits.</param>

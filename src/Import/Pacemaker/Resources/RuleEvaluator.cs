@@ -1,6 +1,6 @@
 using System.Globalization;
 
-namespace Membership.Cli.Import.Pacemaker.Resources;
+namespace Membership.Import.Pacemaker.Resources;
 
 /// <summary>Evaluates the rules of location constraints against the attributes of a node.</summary>
 internal static class RuleEvaluator

@@ -1,6 +1,6 @@
 using System.Diagnostics.CodeAnalysis;
 
-namespace Membership.Cli.Import.Pacemaker.Resources;
+namespace Membership.Import.Pacemaker.Resources;
 
 /// <summary>Sorts drafts so that each comes after those that it starts after, and fails the drafts that form a cycle.</summary>
 /// <remarks>

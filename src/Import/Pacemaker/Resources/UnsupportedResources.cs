@@ -1,6 +1,6 @@
 using System.Text.RegularExpressions;
 
-namespace Membership.Cli.Import.Pacemaker.Resources;
+namespace Membership.Import.Pacemaker.Resources;
 
 /// <summary>Recognizes the resources that cannot be imported, whatever their constraints are.</summary>
 internal static partial class UnsupportedResources

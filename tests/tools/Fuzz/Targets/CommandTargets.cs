@@ -2,12 +2,12 @@ using System.CommandLine;
 using System.Text;
 using Membership.Cli;
 using Membership.Cli.Configuration;
-using Membership.Cli.Import;
 using Membership.Cli.Run;
 using Membership.Cli.Text;
 using Membership.Client;
 using Membership.Daemon.Infrastructure;
 using Membership.Fuzz.Engine;
+using Membership.Import;
 using Membership.Settings;
 using Membership.Text;
 

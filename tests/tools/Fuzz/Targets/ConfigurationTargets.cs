@@ -1,9 +1,9 @@
 using System.Text;
-using Membership.Cli.Import;
-using Membership.Cli.Import.Corosync;
 using Membership.Daemon.Configuration;
 using Membership.Daemon.Witness.Server;
 using Membership.Fuzz.Engine;
+using Membership.Import;
+using Membership.Import.Corosync;
 
 namespace Membership.Fuzz.Targets;
 

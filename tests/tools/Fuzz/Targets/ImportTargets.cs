@@ -1,11 +1,10 @@
 using System.Text;
-using Membership.Cli.Configuration;
-using Membership.Cli.Import;
-using Membership.Cli.Import.Balancers;
-using Membership.Cli.Import.Heartbeat;
-using Membership.Cli.Import.Routers;
 using Membership.Daemon.Configuration;
 using Membership.Fuzz.Engine;
+using Membership.Import;
+using Membership.Import.Balancers;
+using Membership.Import.Heartbeat;
+using Membership.Import.Routers;
 using Membership.Text;
 
 namespace Membership.Fuzz.Targets;
@@ -17,7 +16,7 @@ internal abstract class ImportTarget : FuzzTarget
 {
     /// <summary>The import options, including the nodes, that all import targets use.</summary>
     protected static readonly ImportOptions DefaultOptions = new(
-        null, [new NodeEntry("n1", ["10.0.0.1:5405"]), new NodeEntry("n2", ["10.0.0.2:5405"])],
+        null, [new ExplicitNode("n1", ["10.0.0.1:5405"]), new ExplicitNode("n2", ["10.0.0.2:5405"])],
         new Dictionary<string, IReadOnlyList<System.Net.IPAddress>>());
 
     public override IReadOnlyList<string> ExpectedOutcomes { get; } = ["imported", "refused"];
