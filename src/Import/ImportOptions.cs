@@ -43,10 +43,10 @@ public sealed record ImportOptions(
     internal IReadOnlyDictionary<OcfAgentName, AgentMetadata>? OcfAgents { get; init; }
 
     /// <summary>Returns a copy with the metadata of the agents that the files use and that are installed on this host.</summary>
-    public async Task<ImportOptions> WithInstalledAgentsAsync(
-        IImportableConfiguration source, TimeProvider time, CancellationToken cancellationToken) => this with
+    public async Task<ImportOptions> WithInstalledAgentsAsync(IImportableConfiguration source, CancellationToken cancellationToken) =>
+        this with
         {
-            AgentParameters = await InstalledFenceAgents.QueryParametersAsync(source.Agents, Machine, time, cancellationToken),
+            AgentParameters = await InstalledFenceAgents.QueryParametersAsync(source.Agents, Machine, cancellationToken),
             OcfAgents = await InstalledOcfAgents.QueryAsync(source.OcfAgents, Machine),
         };
 }

@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using Membership.Settings.Agents;
 
 namespace Membership.Import;
@@ -6,16 +5,13 @@ namespace Membership.Import;
 /// <summary>Queries the locally installed OCF agents for their metadata. That action touches no resource.</summary>
 internal static class InstalledOcfAgents
 {
-    private static readonly AgentMetadataQuery Query =
-        new(OcfTimes.MetadataTimeout, static (program, _) => Task.FromResult(Process.Start(program)));
-
     /// <summary>Returns the metadata of those agents that are installed and print it. <c>mbr config check</c> reports the others.</summary>
     public static async Task<IReadOnlyDictionary<OcfAgentName, AgentMetadata>> QueryAsync(
         IEnumerable<OcfAgentName> agents, LocalHostFacts machine)
     {
         OcfAgentName[] installed = [.. agents.Distinct().Where(agent => machine.HasFile(agent.GetPath(OcfAgentName.Root)))];
         Dictionary<OcfAgentName, AgentMetadata> found = [];
-        foreach (var (agent, result) in installed.Zip(await Query.QueryOcfAgentsAsync(installed, OcfAgentName.Root)))
+        foreach (var (agent, result) in installed.Zip(await LocalAgentQuery.Default.QueryOcfAgentsAsync(installed, OcfAgentName.Root)))
             if (result.Metadata is { } metadata)
                 found[agent] = metadata;
         return found;

@@ -96,7 +96,7 @@ internal static class ConfigImportCommand
                     ? Path.GetFullPath(folder)
                     : ImportOptions.DefaultSecretDirectory,
             };
-            choices = await choices.WithInstalledAgentsAsync(imported, host.Time, cancellationToken);
+            choices = await choices.WithInstalledAgentsAsync(imported, cancellationToken);
             CheckRouterOptions(imported, choices);
             var configuration = imported.Translate(choices, notes);
             if (configuration is not null)
