@@ -2,6 +2,7 @@ using System.CommandLine;
 using System.Diagnostics;
 using System.Security.Cryptography;
 using Google.Protobuf;
+using Membership.Text;
 
 namespace Membership.Cli.Configuration;
 
@@ -66,7 +67,7 @@ internal sealed class ConfigEditCommand(ManagedConfigurationClient client, Apply
         if (exitCode != 0) throw new CliException(ErrorCatalogue.EditorFailed, ("code", exitCode));
         if (isUnchanged)
         {
-            client.Context.WriteResult(static json => json.WriteBoolean("unchanged", true), "nothing to apply: the file was not changed");
+            client.Context.WriteResult(() => new UnchangedEditJson(Unchanged: true), "nothing to apply: the file was not changed");
             return true;
         }
 

@@ -7,14 +7,14 @@ internal static class RedactedDiff
 {
     /// <summary>Returns the changed lines without their secrets. A line in which only a secret changed is still listed.</summary>
     /// <remarks>Lines must end with LF.</remarks>
-    public static IReadOnlyList<LineChange> Compare(string before, string after)
+    public static IReadOnlyList<LineChange> Compare(string before, string after) =>
+        HideSecrets(LineChange.DiffMinimal(before, after), before, after);
+
+    /// <summary>Replaces the text of the changed lines by that of the redacted files.</summary>
+    public static IReadOnlyList<LineChange> HideSecrets(IEnumerable<LineChange> changes, string before, string after)
     {
         var (oldLines, newLines) = (RedactLines(before), RedactLines(after));
-        return
-        [
-            .. LineChange.DiffMinimal(before, after)
-                .Select(line => line with { Text = (line.IsAdded ? newLines : oldLines)[line.Number - 1] }),
-        ];
+        return [.. changes.Select(line => line with { Text = (line.IsAdded ? newLines : oldLines)[line.Number - 1].TrimEnd('\r') })];
     }
 
     private static string[] RedactLines(string file) => (SecretRedactor.RedactFile(file) ?? SecretRedactor.HideLines(file)).Split('\n');

@@ -1,9 +1,8 @@
 using System.CommandLine;
 using System.Net;
 using System.Net.Sockets;
-using System.Text.Json;
 using Membership.Cli.Configuration;
-using Membership.Cli.Import.Routers;
+using Membership.Import;
 using Membership.Settings;
 using Membership.Text;
 
@@ -78,11 +77,11 @@ internal static class ConfigImportCommand
         };
         command.SetAction(async (parse, cancellationToken) =>
         {
-            if (parse.GetValue(cluster) is { } name && !ConfigInitCommand.IsValidName(name))
+            if (parse.GetValue(cluster) is { } name && !NodeListRules.IsValidName(name))
                 throw new CliException(ErrorCatalogue.BadName, ("option", cluster.Name), ("value", name));
             var notes = new List<ImportNote>();
             var machine = host.InspectLocalHost();
-            var imported = await ImportSourceReader.ReadAsync(parse.GetRequiredValue(sources), notes, cancellationToken);
+            var imported = await ReadSourcesAsync(parse.GetRequiredValue(sources), notes, cancellationToken);
             var known = ParseAddressOptions(addresses.Name, parse.GetValue(addresses) ?? []);
             var explicitNodes = parse.GetValue(nodes) is { } list ? ParseNodesOption(list) : [];
             var found = explicitNodes.Count > 0 ? known : await ResolveHostNamesAsync(host, imported.HostNames, known, cancellationToken);
@@ -96,9 +95,8 @@ internal static class ConfigImportCommand
                 SecretDirectory = parse.GetValue(output) is { Length: > 0 } folder
                     ? Path.GetFullPath(folder)
                     : ImportOptions.DefaultSecretDirectory,
-                AgentParameters = await InstalledFenceAgents.QueryParametersAsync(imported.Agents, machine, host.Time, cancellationToken),
-                OcfAgents = await InstalledOcfAgents.QueryAsync(imported.OcfAgents, machine),
             };
+            choices = await choices.WithInstalledAgentsAsync(imported, cancellationToken);
             CheckRouterOptions(imported, choices);
             var configuration = imported.Translate(choices, notes);
             if (configuration is not null)
@@ -125,10 +123,25 @@ internal static class ConfigImportCommand
         return command;
     }
 
+    private static async Task<IImportableConfiguration> ReadSourcesAsync(
+        string[] sources, List<ImportNote> notes, CancellationToken cancellationToken)
+    {
+        try
+        {
+            return await ImportSourceReader.ReadAsync(sources, notes, cancellationToken);
+        }
+        catch (ImportSourceException error)
+        {
+            throw error.File is { } file
+                ? new CliException(ErrorCatalogue.CannotReadFile, error, ("file", file), ("detail", error.Message))
+                : new CliException(ErrorCatalogue.InvalidCommandLine, ("problem", error.Message), ("help", "mbr config import --help"));
+        }
+    }
+
     private static void CheckRouterOptions(IImportableConfiguration imported, ImportOptions options)
     {
         var problem = options.Coexists && !imported.CanCoexist ? "--coexist applies only to keepalived and ucarp"
-            : options.ConfigIds.Count > 0 && (imported is not KeepalivedConfiguration || options.ConfigIds.Count != options.Nodes.Count)
+            : options.ConfigIds.Count > 0 && (!imported.UsesConfigIds || options.ConfigIds.Count != options.Nodes.Count)
                 ? "--config-ids needs a keepalived.conf, and one id for each node in --nodes"
             : null;
         if (problem is not null)
@@ -146,7 +159,7 @@ internal static class ConfigImportCommand
             files = [written, key, .. configuration.Secrets.Select(secret => Path.Combine(folder, secret.File))];
         }
         if (isJson)
-            await host.Out.WriteLineAsync(JsonText.FormatObject(json => WriteJson(json, configuration, text, files, notes)));
+            await host.Out.WriteLineAsync(JsonText.Format(ImportJson.From(configuration, text, files, notes)));
         else if (folder is null)
             await host.Out.WriteAsync(text);
         else
@@ -161,39 +174,6 @@ internal static class ConfigImportCommand
                 + $"{Plural.Format(omitted + configuration.Resources.Count, "resource")}, "
                 + "for the reasons above. --strict makes this an error");
         return ExitCode.Ok;
-    }
-
-    private static void WriteJson(
-        Utf8JsonWriter json, ImportedConfiguration configuration, string text, string[] files, List<ImportNote> notes)
-    {
-        json.WriteString("cluster", configuration.ClusterName);
-        json.WriteNumber("nodes", configuration.Nodes.Count);
-        json.WriteArray("files", files, file => json.WriteStringValue(Path.GetFullPath(file)));
-        json.WriteString("configuration", text);
-        json.WriteObjects("resources", configuration.Resources, resource =>
-        {
-            json.WriteString("name", resource.Name);
-            json.WriteString("type", resource.Type);
-            json.WriteBoolean("disabled", resource.IsDisabled);
-        });
-        json.WriteObjects("omitted", configuration.OmittedResources, resource =>
-        {
-            json.WriteString("name", resource.Name);
-            json.WriteString("reason", resource.Reason);
-        });
-        json.WriteObjects("notes", notes, note =>
-        {
-            if (note.File.Length > 0)
-                json.WriteString("file", note.File);
-            json.WriteNumber("line", note.Line);
-            json.WriteString("kind", note.Kind.ToString().ToLowerInvariant());
-            json.WriteString("text", note.Text);
-            if (note.Placement is not { } placement)
-                return;
-            json.WriteString("cause", placement.Cause);
-            json.WriteArray("resources", placement.Resources, json.WriteStringValue);
-            json.WriteArray("nodes", placement.Nodes, json.WriteStringValue);
-        });
     }
 
     // Notes with the same reason (the text from the first ": " on), such as all logging settings, are merged into one line so that they do
@@ -227,9 +207,9 @@ internal static class ConfigImportCommand
     }
 
     // The importers identify nodes by the IP addresses in the imported files.
-    private static List<NodeEntry> ParseNodesOption(string text)
+    private static List<ExplicitNode> ParseNodesOption(string text)
     {
-        var nodes = ConfigInitCommand.ParseNodeList(text);
+        var nodes = ConfigInitCommand.ParseNodeList(text).ConvertAll(static node => new ExplicitNode(node.Name, node.Links));
         var named = nodes.SelectMany(static node => node.Links).Select(LinkAddress.Parse)
             .FirstOrDefault(static link => link.Address is null);
         return named is null ? nodes : throw ConfigInitCommand.CreateInvalidNodeListError(

@@ -1,5 +1,5 @@
-using System.Text.Json;
 using Membership.Client;
+using Membership.Text;
 using Membership.V1;
 
 namespace Membership.Cli.Run;
@@ -61,14 +61,14 @@ internal sealed record CommandContext(CliHost Host, string Socket, TimeSpan Time
         WithinTimeoutAsync("reading the status", daemon.GetStatusAsync, cancellationToken);
 
     /// <summary>Prints the command's result as one JSON object or as a line of text.</summary>
-    public void WriteResult(Action<Utf8JsonWriter> json, string text) =>
-        Host.Out.WriteLine(Json ? JsonText.FormatObject(json) : Escape.ForTerminal(text));
+    public void WriteResult(Func<IJsonDocument> json, string text) =>
+        Host.Out.WriteLine(Json ? JsonText.Format(json()) : Escape.ForTerminal(text));
 
     /// <summary>Prints the command's result as one JSON object or as formatted text.</summary>
-    public void WriteResult(Action<Utf8JsonWriter> json, Func<Screen> draw)
+    public void WriteResult(Func<IJsonDocument> json, Func<Screen> draw)
     {
         if (Json)
-            Host.Out.WriteLine(JsonText.FormatObject(json));
+            Host.Out.WriteLine(JsonText.Format(json()));
         else
             draw().WriteTo(Host.Out);
     }

@@ -1,6 +1,7 @@
 using System.Buffers;
 using System.Text;
 using System.Text.Json;
+using Membership.Text;
 
 namespace Membership.Cli.Text;
 
@@ -27,19 +28,10 @@ internal sealed class OutputLineBuffer : IDisposable
     /// <summary>True if the buffer has reached <see cref="FlushThresholdBytes"/> and should be flushed.</summary>
     public bool IsFull => _bytes.WrittenCount >= FlushThresholdBytes;
 
-    /// <summary>Starts a line that holds one JSON event object. Call <see cref="EndJsonEvent"/> to finish it.</summary>
-    public Utf8JsonWriter BeginJsonEvent(string kind)
+    /// <summary>Adds a line of JSON.</summary>
+    public void AddJsonLine(IJsonDocument document)
     {
-        _json.WriteStartObject();
-        _json.WriteString("event", kind);
-        return _json;
-    }
-
-    /// <summary>Closes the JSON event object and ends its line.</summary>
-    public void EndJsonEvent()
-    {
-        _json.WriteEndObject();
-        _json.Flush();
+        JsonSerializer.Serialize(_json, document, document.TypeInfo);
         _json.Reset();
         _bytes.Write("\n"u8);
     }

@@ -24,6 +24,7 @@ public class ProjectReferenceTests
         ["Text"] = [],
         ["Settings"] = ["Linux", "Text"],
         ["Keeper"] = ["KeeperContract", "Linux", "ResourceTypes", "Settings", "Text"],
+        ["Import"] = ["Linux", "Settings", "Text"],
         ["Grpc"] = [],
         ["Grpc.Server"] = ["Grpc"],
         ["Proto"] = ["Grpc"],
@@ -34,7 +35,7 @@ public class ProjectReferenceTests
         ["Corosync"] = ["Proto", "KeeperContract", "Linux"],
         ["Client"] = ["Grpc", "Proto"],
         ["Testing"] = ["Requests", "Client"],
-        ["Cli"] = ["Client", "Configuration", "Web"],
+        ["Cli"] = ["Client", "Configuration", "Import", "Web"],
         ["DistributedLock"] = ["Client"],
     };
 

@@ -1,0 +1,117 @@
+using System.Globalization;
+using System.Net;
+using Membership.Import.Balancers;
+
+namespace Membership.Import.Routers;
+
+/// <summary>A VRRP (keepalived) or CARP (ucarp) virtual router, as defined in one node's configuration.</summary>
+/// <param name="Name">The name from which the generated resource names are derived.</param>
+/// <param name="Id">The virtual router id (VRID or vhid), which is the same on all nodes.</param>
+/// <param name="Origin">The first source line of the router's definition.</param>
+internal sealed record VirtualRouter(string Name, string Id, ImportSourceLine Origin)
+{
+    /// <summary>The router's virtual IPs, each with its interface.</summary>
+    public IReadOnlyList<ImportedVirtualIp> Addresses { get; init; } = [];
+
+    /// <summary>The node's priority for this router, or null if unspecified. The node with the highest priority becomes master.</summary>
+    public int? Priority { get; init; }
+
+    /// <summary>
+    /// The priority as text for notes, if the protocol always elects the node with the higher priority. Null if the priority is less
+    /// decisive.
+    /// </summary>
+    public string? PriorityText { get; init; }
+
+    /// <summary>Whether the node is configured to start as master, or null if unspecified.</summary>
+    public bool? StartsAsMaster { get; init; }
+
+    /// <summary>Whether the node takes the virtual IPs back from a node with a lower priority.</summary>
+    public bool Preempts { get; init; }
+
+    /// <summary>How long the node must be up before it preempts a node with a lower priority.</summary>
+    public TimeSpan PreemptDelay { get; init; }
+
+    /// <summary>How long a backup node waits without advertisements before it takes over.</summary>
+    public TimeSpan FailoverTimeout { get; init; }
+
+    /// <summary>The node's own source address, or null if unspecified.</summary>
+    public IPAddress? SourceAddress { get; init; }
+
+    /// <summary>The addresses of the other nodes, if the configuration lists them.</summary>
+    public IReadOnlyList<IPAddress> PeerAddresses { get; init; } = [];
+
+    /// <summary>The probe commands whose success makes a node preferred.</summary>
+    public IReadOnlyList<string> Probes { get; init; } = [];
+
+    /// <summary>The keys and YAML values that give the first virtual IP its health check. Empty if it has none.</summary>
+    public IReadOnlyList<(string Key, string Value)> HealthSettings { get; init; } = [];
+
+    /// <summary>The commands that run when the node acquires or releases the virtual IPs.</summary>
+    public IReadOnlyList<VirtualIpHook> Hooks { get; init; } = [];
+
+    /// <summary>The name of the earlier router with which this one is colocated, or null if it is placed independently.</summary>
+    public string? ColocatedWith { get; init; }
+
+    /// <summary>The routes that move with the virtual IPs.</summary>
+    public IReadOnlyList<ImportedRoute> Routes { get; init; } = [];
+
+    /// <summary>The advertisement that the cluster sends with <c>--coexist</c>, or null.</summary>
+    public ImportedAdvertisement? Advertisement { get; init; }
+
+    /// <summary>The id as a number, or null if it is not one from 1 to 255.</summary>
+    public byte? WireId => byte.TryParse(Id, NumberStyles.None, CultureInfo.InvariantCulture, out var id) && id > 0 ? id : null;
+
+    /// <summary>The number of resources that the router becomes.</summary>
+    public int ResourceCount => Addresses.Count + Routes.Count + Hooks.Count;
+}
+
+/// <summary>The keys and YAML values of a resource of <c>type: route</c>.</summary>
+internal sealed record ImportedRoute(ImportSourceLine Origin, IReadOnlyList<(string Key, string Value)> Settings);
+
+/// <summary>A virtual IP address that fails over between nodes.</summary>
+/// <param name="Text">The address, with an optional prefix length.</param>
+/// <param name="Interface">The network interface, or null to select it from the routing table.</param>
+internal sealed record ImportedVirtualIp(string Text, string? Interface, ImportSourceLine Origin)
+{
+    /// <summary>The address without its prefix length.</summary>
+    public string WithoutPrefixLength => Text.Split('/')[0];
+
+    /// <summary>Whether this is an IPv6 address.</summary>
+    public bool IsIpv6 => Text.Contains(':', StringComparison.Ordinal);
+
+    /// <summary>Whether this is an IPv6 link-local address.</summary>
+    public bool IsLinkLocal => ImportedAddressParser.Parse(WithoutPrefixLength) is { IsIPv6LinkLocal: true };
+
+    /// <summary>The key that must be unique in the cluster. A link-local address may repeat on another interface.</summary>
+    public string Identity => IsLinkLocal ? $"{WithoutPrefixLength}%{Interface}" : WithoutPrefixLength;
+
+    /// <summary>Whether VRRP advertisements list the address.</summary>
+    public bool IsAdvertised { get; init; }
+
+    /// <summary>The virtual MAC address, or null to use the interface's own.</summary>
+    public string? Mac { get; init; }
+}
+
+/// <summary>The commands to run when a node acquires (started) or releases (stopped) a virtual IP. Either may be null.</summary>
+internal sealed record VirtualIpHook(ImportSourceLine Origin, IReadOnlyList<string>? Started, IReadOnlyList<string>? Stopped);
+
+/// <summary>The virtual routers defined in one node's files.</summary>
+/// <param name="File">The file name, used in messages.</param>
+internal sealed record NodeVirtualRouters(string File, IReadOnlyList<VirtualRouter> Routers)
+{
+    /// <summary>Possible names of the host, most reliable first. Often none of them matches a node name.</summary>
+    public IReadOnlyList<string> CandidateNames { get; init; } = [];
+
+    /// <summary>The load-balanced services.</summary>
+    public IReadOnlyList<VirtualService> Services { get; init; } = [];
+
+    /// <summary>
+    /// Finds this host's definition of another host's router. The ids must match and, because an id is unique only per interface and
+    /// protocol, so must the name or an address.
+    /// </summary>
+    public VirtualRouter? FindMatchingRouter(VirtualRouter router) =>
+        Routers.FirstOrDefault(each =>
+            each.Id == router.Id
+            && (each.Name == router.Name
+                || each.Addresses.Any(address => router.Addresses.Any(other => other.WithoutPrefixLength == address.WithoutPrefixLength))));
+}

@@ -1,0 +1,257 @@
+using System.Globalization;
+using System.Net;
+using Membership.Import.Balancers;
+using Membership.Settings;
+
+namespace Membership.Import.Routers;
+
+/// <summary>
+/// Translates VRRP (keepalived) and CARP (ucarp) virtual routers to a Membership configuration. Those protocols identify peers only by
+/// number and address, so the operator must name the nodes with <c>--nodes</c>.
+/// </summary>
+/// <param name="Name">A display name for the imported files.</param>
+/// <param name="NewKeyReason">A clause that explains why the old password is not reused.</param>
+/// <param name="Hosts">The virtual routers in each node's files. If the files differ, the first node's take precedence.</param>
+internal sealed record VirtualRouterConfiguration(string Name, string NewKeyReason, IReadOnlyList<NodeVirtualRouters> Hosts)
+{
+    /// <summary>The reason for a new key after keepalived and ucarp.</summary>
+    public const string WeakPasswordReason = "VRRP and CARP passwords can be read or guessed by anyone on the network";
+
+    private static readonly string[] TwoNodeRemarks =
+    [
+        "Two nodes alone cannot distinguish a node failure from a network partition. split: serve-both keeps the VRRP and CARP behavior: "
+        + "during a partition BOTH nodes",
+        "hold the virtual IPs (split brain), and afterwards only the first node in prefer keeps them. "
+        + "A witness on a third host prevents this: docs/operating/two-node.md.",
+    ];
+
+    /// <summary>Translates the routers and services. Returns null only if <paramref name="notes"/> contains an error.</summary>
+    public ImportedConfiguration? Translate(ImportOptions options, List<ImportNote> notes)
+    {
+        var translator = new BalancerTranslator(options, notes);
+        List<ImportedBalancer> balancers = [.. Hosts[0].Services.Select(translator.Translate).OfType<ImportedBalancer>()];
+        var routers = AddServiceAddresses(balancers, notes);
+        RemoveDuplicateNotes(notes);
+        if (routers.Count > 0 && options.Nodes.Count == 0)
+            ReportError(
+                notes, routers[0].Origin,
+                $"the imported files do not name the nodes; specify them with --nodes {SuggestNodesOption(options.Machine)}");
+        if (routers.Count == 0 && !notes.Exists(static note => note.IsError))
+            ReportError(
+                notes, new ImportSourceLine(Hosts[0].File, 0, ""),
+                "nothing to import, because no virtual IP was found (virtual_ipaddress in a vrrp_instance, or --addr for ucarp). "
+                + "If a script starts ucarp, pass the command line shown by ps -C ucarp -o args= after mbr config import --");
+        if (Hosts[0].Services.Count + routers.Sum(static router => router.ResourceCount) > ConfigurationLimits.ResourcesMax)
+            ReportError(
+                notes, new ImportSourceLine(Hosts[0].File, 0, ""),
+                $"there are more than {ConfigurationLimits.ResourcesMax} virtual IPs, routes, services and hooks");
+        if (notes.Exists(static note => note.IsError))
+            return null;
+
+        var nodes = options.Nodes
+            .Select(static (node, index) => new ImportedNode(index + 1, node.Name, [.. node.Links.Select(IPEndPoint.Parse)], 1))
+            .ToList();
+        var isTwoNode = nodes.Count == 2;
+        // A foreign backup takes over after three intervals, so the cluster must fail over sooner than the old routers did.
+        var failoverTimeout = routers.Min(static router => router.Advertisement?.Interval ?? router.FailoverTimeout);
+        var token = Math.Clamp(
+            (long)failoverTimeout.TotalMilliseconds, ConfigurationLimits.TokenTimeoutMinMs, ConfigurationLimits.TokenTimeoutMaxMs);
+        var builder = new RouterResourceBuilder(isTwoNode);
+        var preferences = new VirtualIpPreferenceResolver(Hosts, nodes, options.Machine);
+        foreach (var router in routers)
+        {
+            var others = Hosts.Skip(1).Select(host => host.FindMatchingRouter(router)).OfType<VirtualRouter>();
+            builder.AddRouter(
+                router with { Addresses = [.. router.Addresses.Select(address => ReconcileInterface(address, router, notes))] },
+                preferences.Resolve(router, notes), router.Advertisement?.Outrank([router, .. others], notes) ?? []);
+        }
+        balancers.ForEach(builder.AddBalancer);
+        RemoveDuplicateNotes(notes);
+        ReportAddressConflicts(routers, nodes, notes);
+        ReportRouterConflicts(routers, notes);
+        ReportHostDifferences(notes);
+        notes.Add(ImportNote.At(
+            routers[0].Origin, ImportNoteSeverity.Decision,
+            $"the nodes now communicate over UDP and TCP port {nodes[0].Links[0].Port}; "
+            + $"open this port if your firewall allows only VRRP or CARP"));
+        if (isTwoNode)
+            notes.Add(CreateInformationNote(
+                routers[0].Origin,
+                "during a network partition both nodes hold the virtual IPs (split brain), as before (split: serve-both); "
+                + "a witness prevents this: docs/operating/two-node.md"));
+        var failover = string.Create(
+            CultureInfo.InvariantCulture, $"failover starts {failoverTimeout.TotalSeconds:0.##} s after a node fails");
+        if (Hosts[0].Routers.Count > 0)
+            notes.Add(CreateInformationNote(routers[0].Origin, options.Coexists
+                ? $"{failover}, before the old routers would take over; migrate one node at a time: docs/operating/vrrp.md"
+                : $"{failover}, as before; with timing: lan it would start after 1.1 s, with fast after 0.3 s"));
+        return notes.Exists(static note => note.IsError) ? null : new ImportedConfiguration
+        {
+            ClusterName = options.Cluster ?? "cluster",
+            SourceDescription = Name,
+            NewKeyReason = NewKeyReason,
+            TokenTimeoutMs = token,
+            QuorumSettings = isTwoNode
+                ?
+                [
+                    ("mode", "two-node"), ("wait_for_all", "false"),
+                    ("start_wait", string.Create(CultureInfo.InvariantCulture, $"{token}ms")),
+                ]
+                : [("mode", "majority")],
+            Nodes = nodes,
+            Resources = builder.Resources,
+            OmittedResources = translator.Omitted,
+            ResourceComments = isTwoNode ? TwoNodeRemarks : [],
+        };
+    }
+
+    /// <summary>
+    /// Returns the routers, and one more for each balanced address that none of them has. Those join the first group, because one director
+    /// served all of them.
+    /// </summary>
+    private List<VirtualRouter> AddServiceAddresses(List<ImportedBalancer> balancers, List<ImportNote> notes)
+    {
+        var routers = Hosts[0].Routers.ToList();
+        var known = routers.SelectMany(static router => router.Addresses).Select(static address => address.WithoutPrefixLength).ToHashSet();
+        foreach (var (origin, endPoint, _) in balancers)
+        {
+            var address = endPoint.Address.ToString();
+            if (!known.Add(address)) continue;
+            notes.Add(ImportNote.At(
+                origin, ImportNoteSeverity.Decision,
+                $"{address}: now a virtual IP of the cluster, because a balancer needs one; "
+                + $"remove it from whatever has configured it so far"));
+            routers.Add(new VirtualRouter(address, address, origin)
+            {
+                Addresses = [new ImportedVirtualIp(address, null, origin)],
+                ColocatedWith = routers.FirstOrDefault()?.Name,
+                FailoverTimeout = routers.FirstOrDefault()?.FailoverTimeout ?? TimeSpan.FromSeconds(1),
+            });
+        }
+        return routers;
+    }
+
+    /// <summary>Suggests a value for <c>--nodes</c>, with known names and addresses filled in and placeholders for the rest.</summary>
+    private string SuggestNodesOption(LocalHostFacts machine)
+    {
+        var routers = Hosts.SelectMany(static each => each.Routers).ToList();
+        var addresses = routers.SelectMany(static router => router.PeerAddresses.Prepend(router.SourceAddress!))
+            .Where(static address => address is not null)
+            .Distinct()
+            .ToList();
+        while (addresses.Count < 2) addresses.Add(null!);
+        return string.Join(
+            ',',
+            addresses.Select((address, index) =>
+                $"{(address is not null && machine.Addresses.Any(own => own.Address.Equals(address)) ? machine.HostName : $"NAME{index + 1}")}={address?.ToString() ?? "ADDRESS"}"));
+    }
+
+    /// <summary>
+    /// Clears a virtual IP's interface if the nodes' files disagree on it. The configuration has one interface name for all nodes; without
+    /// it, each node uses the interface whose network contains the address.
+    /// </summary>
+    private ImportedVirtualIp ReconcileInterface(ImportedVirtualIp address, VirtualRouter router, List<ImportNote> notes)
+    {
+        var interfaceNames = Hosts
+            .Select(machine =>
+                machine.FindMatchingRouter(router)?.Addresses.FirstOrDefault(
+                    each => each.WithoutPrefixLength == address.WithoutPrefixLength)?.Interface)
+            .OfType<string>()
+            .Distinct()
+            .ToList();
+        if (interfaceNames.Count < 2)
+            return address;
+        if (address.IsLinkLocal)
+        {
+            notes.Add(ImportNote.At(
+                address.Origin, ImportNoteSeverity.Decision,
+                $"{address.WithoutPrefixLength}: a link-local address needs an interface named {address.Interface} on all nodes"));
+            return address;
+        }
+        notes.Add(ImportNote.At(
+            address.Origin, ImportNoteSeverity.Difference,
+            $"{address.WithoutPrefixLength}: the nodes use different interfaces ({string.Join(" and ", interfaceNames)}); "
+            + $"each node will use the interface whose network contains the address"));
+        return address with { Interface = null };
+    }
+
+    private static void ReportAddressConflicts(List<VirtualRouter> routers, List<ImportedNode> nodes, List<ImportNote> notes)
+    {
+        var seen = new Dictionary<string, ImportSourceLine>();
+        foreach (var address in routers.SelectMany(static router => router.Addresses))
+        {
+            if (nodes.Find(node => node.Links.Any(link => link.Address.ToString() == address.WithoutPrefixLength)) is { } owner)
+                ReportError(
+                    notes, address.Origin,
+                    $"{address.WithoutPrefixLength} is the address of {owner.Name} itself; a virtual IP must not belong to any node");
+            else if (!seen.TryAdd(address.Identity, address.Origin))
+                ReportError(
+                    notes, address.Origin,
+                    $"{address.WithoutPrefixLength} is already used in line {seen[address.Identity].Number}; "
+                    + $"delete one of them");
+        }
+    }
+
+    private static void ReportRouterConflicts(List<VirtualRouter> routers, List<ImportNote> notes)
+    {
+        static bool Conflict(VirtualRouter one, VirtualRouter other) =>
+            one.Addresses.Any(address =>
+                address.Mac is not null && other.Addresses.Any(each => (each.Mac, each.Interface) == (address.Mac, address.Interface)))
+            || (one is { Advertisement: not null, Addresses: [var first, ..] }
+                && other is { Advertisement: not null, Addresses: [var second, ..] }
+                && (one.WireId, first.IsIpv6) == (other.WireId, second.IsIpv6)
+                && (first.Interface is null || second.Interface is null || first.Interface == second.Interface));
+        foreach (var (index, router) in routers.Index())
+            if (routers.Take(index).FirstOrDefault(other => Conflict(router, other)) is { } rival)
+                ReportError(notes, router.Origin, $"{router.Name}: {rival.Name} has the same router id or MAC on this network; change one");
+    }
+
+    // Removes notes that repeat a note from another file, because the nodes' files have most lines in common.
+    private static void RemoveDuplicateNotes(List<ImportNote> notes)
+    {
+        var seen = new HashSet<ImportNote>();
+        notes.RemoveAll(note => !seen.Add(note));
+        var fileByText = new Dictionary<string, string>(StringComparer.Ordinal);
+        notes.RemoveAll(note => !note.IsError && !fileByText.TryAdd(note.Text, note.File) && fileByText[note.Text] != note.File);
+    }
+
+    // The first file takes precedence. Report anything that only another node's file contains, so that it is not dropped silently.
+    private void ReportHostDifferences(List<ImportNote> notes)
+    {
+        static IEnumerable<(string Text, ImportSourceLine Origin)> ComparableItems(VirtualRouter router) =>
+        [
+            .. router.Addresses.Select(static address => (address.WithoutPrefixLength, address.Origin)),
+            .. router.Routes.Select(static route => (route.Origin.Text, route.Origin)),
+            .. router.Hooks.Select(static hook => (hook.Origin.Text, hook.Origin)),
+            .. router.Probes.Select(probe => (probe, router.Origin)),
+        ];
+        static string Summarize(VirtualService service) =>
+            $"{service.EndPoint} {service.Protocol} {service.Scheduler} {service.PersistenceSeconds} {service.Fallback?.EndPoint} "
+            + string.Join(
+                ' ', service.Servers.Select(static each => (each.EndPoint, each.Forwarding, each.Weight, each.Check?.Format([]))));
+        foreach (var host in Hosts.Skip(1))
+            notes.AddRange(host.Services.ExceptBy(Hosts[0].Services.Select(Summarize), Summarize).Select(service => ImportNote.At(
+                service.Origin, ImportNoteSeverity.Decision,
+                $"{service.Origin.Text}: ignored, because {Hosts[0].File} takes precedence and lacks it or defines it differently")));
+        foreach (var router in Hosts.Skip(1).SelectMany(static machine => machine.Routers))
+            if (Hosts[0].FindMatchingRouter(router) is { } counterpart)
+                notes.AddRange(
+                    ComparableItems(router)
+                        .ExceptBy(ComparableItems(counterpart).Select(static item => item.Text), static item => item.Text)
+                        .Select(item =>
+                            ImportNote.At(
+                                item.Origin, ImportNoteSeverity.Decision,
+                                $"{item.Text}: ignored, because {Hosts[0].File} takes precedence and does not contain it")));
+            else
+                notes.Add(ImportNote.At(
+                    router.Origin, ImportNoteSeverity.Decision,
+                    $"{router.Origin.Text}: ignored, because {Hosts[0].File} takes precedence and has no virtual router with that id "
+                    + $"and address"));
+    }
+
+    private static ImportNote CreateInformationNote(ImportSourceLine at, string text) =>
+        ImportNote.At(at, ImportNoteSeverity.Information, text);
+
+    private static void ReportError(List<ImportNote> notes, ImportSourceLine at, string text) =>
+        notes.Add(ImportNote.At(at, ImportNoteSeverity.Mistake, text));
+}
