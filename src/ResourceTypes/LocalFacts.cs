@@ -13,7 +13,7 @@ public sealed record LocalFacts(string NodeName, uint NodeId, Func<ulong> GetSta
     public string ResourceName { get; init; } = "";
 
     /// <summary>Returns the resource's position among the copies of its clone, or null if it is not a copy.</summary>
-    public Func<CopyPosition?> FindCopyPosition { get; init; } = static () => null;
+    public Func<ClonePosition?> FindClonePosition { get; init; } = static () => null;
 
     /// <summary>Adds the names of the node and the resource. A configured variable of the same name takes precedence.</summary>
     public IReadOnlyDictionary<string, string> AddNamesTo(IReadOnlyDictionary<string, string>? environment)
@@ -26,4 +26,4 @@ public sealed record LocalFacts(string NodeName, uint NodeId, Func<ulong> GetSta
 }
 
 /// <summary>The position of one copy among the copies of a clone, counted from 0.</summary>
-public sealed record CopyPosition([property: JsonIgnore(Condition = JsonIgnoreCondition.Never)] int Index, int Count);
+public sealed record ClonePosition([property: JsonIgnore(Condition = JsonIgnoreCondition.Never)] int Index, int Count);

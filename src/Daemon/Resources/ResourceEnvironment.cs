@@ -23,15 +23,15 @@ internal static class ResourceEnvironment
         };
 
         string Complete(string name, string type, string settings) => ResourceDescriptor.Named(type)
-            .AddLocalFacts(settings, facts with { ResourceName = name, FindCopyPosition = () => FindPosition(name, configured) });
+            .AddLocalFacts(settings, facts with { ResourceName = name, FindClonePosition = () => FindPosition(name, configured) });
     }
 
-    private static CopyPosition? FindPosition(string name, IReadOnlyList<ResourceSpec> configured)
+    private static ClonePosition? FindPosition(string name, IReadOnlyList<ResourceSpec> configured)
     {
         if (name.Split('@') is not [var clone, _]) return null;
 
         // The file may already lack a copy that the active configuration still has.
         var copies = configured.Where(spec => spec.CopyOf == clone).Select(static spec => spec.Name).Union([name]).ToList();
-        return new CopyPosition(copies.IndexOf(name), copies.Count);
+        return new ClonePosition(copies.IndexOf(name), copies.Count);
     }
 }

@@ -26,7 +26,7 @@ public sealed record ContainerSettings(
     int CheckTimeoutMs = ResourceDefaults.CheckIntervalMs,
     [property: JsonPropertyName("start_timeout_ms")] int? ConfiguredStartTimeoutMs = null,
     HealthSettings? Health = null,
-    CopyPosition? Copy = null) : IServiceTimeouts
+    ClonePosition? Copy = null) : IServiceTimeouts
 {
     private static readonly SettingsReader Reader = new("container");
 

@@ -16,5 +16,5 @@ internal sealed class OcfDescriptor() : ResourceDescriptor<OcfSettings>("ocf")
     public override bool ReadsClusterState => true;
 
     public override string AddLocalFacts(string settings, LocalFacts facts) =>
-        Change(settings, each => each with { Environment = facts.AddNamesTo(each.Environment), Copy = facts.FindCopyPosition() });
+        Change(settings, each => each with { Environment = facts.AddNamesTo(each.Environment), Copy = facts.FindClonePosition() });
 }

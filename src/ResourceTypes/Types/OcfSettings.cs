@@ -26,7 +26,7 @@ public sealed record OcfSettings(
     [property: JsonPropertyName("validate")] bool? ConfiguredValidate = null,
     bool Roles = false,
     HealthSettings? Health = null,
-    CopyPosition? Copy = null)
+    ClonePosition? Copy = null)
 {
     [JsonIgnore]
     public bool Validate => ConfiguredValidate ?? true;

@@ -2,6 +2,7 @@ using System.Runtime.InteropServices;
 using Membership.Keeper;
 using Membership.Keeper.Watchdog;
 using Membership.Linux;
+using Membership.ResourceTypes;
 
 namespace Membership.WatchedKeeper;
 

@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using System.Threading.Channels;
+using Membership.Configuration;
 using Membership.Daemon.Ring;
 using Membership.Failover;
 using Membership.KeeperContract;
