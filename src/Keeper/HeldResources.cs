@@ -28,7 +28,7 @@ internal sealed class HeldResources
     private readonly HoldOutcomes _outcomes;
     private readonly TypeMessageRelay _relay;
     private readonly ScanResponder _scans;
-    private readonly SuspensionCoordinator _suspensions;
+    private readonly SuspensionCommands _suspensions;
     private TaskCompletionSource? _handoverDone;   // Non-null once a permanent shutdown has begun.
 
     public HeldResources(string stateFile, KeeperServices services, IReadOnlyList<IResourceType> types, WatchdogController watchdog)
@@ -39,12 +39,12 @@ internal sealed class HeldResources
         _outcomes = new HoldOutcomes(_daemon, services.Log, services.Time);
         _relay = new TypeMessageRelay(_daemon, services, _balancers);
         _scans = new ScanResponder(_daemon, Table, _outcomes, new UnmanagedResourceScanner(types), _relay.ListWarnings);
-        _suspensions = new SuspensionCoordinator(_daemon, Table, services.Lease, services.Log, CompleteHandoverIfDone);
+        _suspensions = new SuspensionCommands(_daemon, Table, services.Lease, services.Log, CompleteHandoverIfDone);
     }
 
     public HoldTable Table { get; }
 
-    /// <inheritdoc cref="SuspensionCoordinator.ExpiryHandler"/>
+    /// <inheritdoc cref="SuspensionCommands.ExpiryHandler"/>
     public LeaseExpiryHandler ExpiryHandler => _suspensions.ExpiryHandler;
 
     private LeaseMonitor Lease => _services.Lease;

@@ -1,6 +1,7 @@
 using System.CommandLine;
 using Membership.Configuration;
 using Membership.Settings;
+using Membership.Text;
 
 namespace Membership.Cli.Configuration;
 

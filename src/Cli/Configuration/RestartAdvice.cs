@@ -1,5 +1,4 @@
 using Membership.Configuration;
-using Membership.Settings;
 using Membership.V1;
 
 namespace Membership.Cli.Configuration;

@@ -133,7 +133,7 @@ internal static class ConfigImportCommand
         catch (ImportSourceException error)
         {
             throw error.File is { } file
-                ? new CliException(ErrorCatalogue.CannotReadFile, error, ("file", file), ("detail", error.Message))
+                ? new CliException(ErrorCatalogue.CannotReadFile, error.InnerException, ("file", file), ("detail", error.Message))
                 : new CliException(ErrorCatalogue.InvalidCommandLine, ("problem", error.Message), ("help", "mbr config import --help"));
         }
     }

@@ -1,4 +1,3 @@
-using Membership.Cli.Configuration;
 using Membership.Configuration;
 
 namespace Membership.Cli.Setup;

@@ -94,8 +94,7 @@ public static partial class SecretRedactor
             from secret in secrets
             from line in secret.Text.Split('\n')
             where line.Length >= QuotedLengthMin
-            from text in (string[])[line, line[..Math.Min(line.Length, QuotedLengthMax)], Printable.Quote(line)]
-            where !text.Contains(Placeholder)
+            from text in (string[])[line, line[..Math.Min(line.Length, QuotedLengthMax)], Printable.Escape(line, int.MaxValue)]
             orderby text.Length descending
             select text;
         return quotable.Aggregate(message, static (rest, secret) => rest.Replace(secret, Placeholder, StringComparison.Ordinal));

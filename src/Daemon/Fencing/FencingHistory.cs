@@ -149,7 +149,8 @@ internal sealed class FencingHistory(
         try
         {
             var lines = _records.Select(static record => JsonSerializer.Serialize(record, FencingRecordJson.Default.FencingRecord) + "\n");
-            new AtomicFile(Path, Durability.ProcessCrash) { Mode = AtomicFile.OwnerOnly }.Write(Encoding.UTF8.GetBytes(string.Concat(lines)));
+            new AtomicFile(Path, Durability.ProcessCrash) { Mode = AtomicFile.OwnerOnly }
+                .Write(Encoding.UTF8.GetBytes(string.Concat(lines)));
         }
         catch (Exception unwritable) when (unwritable is IOException or UnauthorizedAccessException)
         {

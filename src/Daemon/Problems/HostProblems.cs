@@ -1,7 +1,6 @@
 using System.Globalization;
 using Membership.Configuration;
 using Membership.Daemon.Access;
-using Membership.Settings;
 using Membership.V1;
 
 namespace Membership.Daemon.Problems;

@@ -1,5 +1,4 @@
 using Grpc.Core;
-using Membership.Configuration;
 using Membership.Daemon.Balancing;
 using Membership.Daemon.Configuration;
 using Membership.Daemon.Resources.Consumers;

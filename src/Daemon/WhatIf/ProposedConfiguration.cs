@@ -4,7 +4,6 @@ using Membership.Daemon.Configuration;
 using Membership.Daemon.Reconfiguration;
 using Membership.Daemon.Streams;
 using Membership.Links;
-using Membership.Settings;
 using Proto = Membership.V1;
 
 namespace Membership.Daemon.WhatIf;

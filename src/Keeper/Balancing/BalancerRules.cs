@@ -1,5 +1,4 @@
 using System.Net;
-using Membership.KeeperContract;
 
 namespace Membership.Keeper.Balancing;
 

@@ -1,7 +1,6 @@
 using System.Buffers.Binary;
 using System.Net;
 using Membership.Keeper.Addresses;
-using Membership.KeeperContract;
 using Membership.Linux;
 
 namespace Membership.Keeper.Balancing;

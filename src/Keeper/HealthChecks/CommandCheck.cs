@@ -1,5 +1,4 @@
 using Membership.Keeper.Processes;
-using Membership.Keeper.Resources;
 using Membership.KeeperContract;
 
 namespace Membership.Keeper.HealthChecks;

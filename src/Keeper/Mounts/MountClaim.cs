@@ -1,6 +1,5 @@
 using System.Text.Json;
 using System.Text.Json.Serialization;
-using Membership.Keeper.Resources;
 using Membership.Linux;
 
 namespace Membership.Keeper.Mounts;

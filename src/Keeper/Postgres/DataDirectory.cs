@@ -1,7 +1,6 @@
 using System.Buffers.Binary;
 using System.Globalization;
 using System.Text.Json;
-using Membership.Keeper.Resources;
 
 namespace Membership.Keeper.Postgres;
 

@@ -19,7 +19,7 @@ internal sealed class ScriptScanner(string directory, ChildProcesses children, K
     {
         // Its status action may have side effects, or may always report a running service. As for a process, the only evidence is that the
         // keeper does not hold it.
-        if (!settings.Monitor) return ScannedState.Inactive;
+        if (!settings.IsMonitored) return ScannedState.Inactive;
         var service = new ScriptService(settings);
         try
         {

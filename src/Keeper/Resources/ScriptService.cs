@@ -97,7 +97,7 @@ internal sealed partial class ScriptService(ScriptSettings settings, SystemdServ
     /// <param name="queryStatus">Runs the script's status action.</param>
     public async Task<ServiceStatus> ConfirmStopAsync(StopAttempt stop, Func<Task<ServiceStatus>> queryStatus)
     {
-        if (settings.Monitor) return await queryStatus();
+        if (settings.IsMonitored) return await queryStatus();
         if (stop.Exit.IsSuccess)
             return settings.ConfirmsStop && !stop.RanBeforeStart
                 ? await queryStatus()
@@ -137,7 +137,7 @@ internal sealed partial class ScriptService(ScriptSettings settings, SystemdServ
 
     /// <exception cref="ResourceException">The script or its account was not found.</exception>
     private IReadOnlyList<string> BuildCommand(string action) =>
-        _account.Wrap([.. settings.Monitor ? [] : ShellWrapper, FindScript(), .. settings.Arguments ?? [], action]);
+        _account.Wrap([.. settings.IsMonitored ? [] : ShellWrapper, FindScript(), .. settings.Arguments ?? [], action]);
 
     /// <summary>Resolves the script's path. It is not cached, because scripts may be added or removed while the keeper runs.</summary>
     private string FindScript() => settings.Script[0] == '/'

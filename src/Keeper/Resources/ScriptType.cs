@@ -20,7 +20,7 @@ internal sealed class ScriptType(KeeperServices services) : IResourceType
         {
             RanBeforeStart = hold.Record.RanBeforeStart,
         };
-        return settings.Monitor
+        return settings.IsMonitored
             ? service
             : new UnmonitoredResource(service, hold.Record.State is HeldState.Starting && settings.Health is null);
     }

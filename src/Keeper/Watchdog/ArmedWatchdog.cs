@@ -27,7 +27,8 @@ internal sealed record ArmedWatchdog(string Device, bool IsProof)
     /// <summary>Replaces the state file atomically.</summary>
     /// <exception cref="IOException">The file cannot be written, for example because the disk is full.</exception>
     public void Write(string path) =>
-        new AtomicFile(path, Durability.ProcessCrash).Write(JsonSerializer.SerializeToUtf8Bytes(this, ArmedJsonContext.Default.ArmedWatchdog));
+        new AtomicFile(path, Durability.ProcessCrash)
+            .Write(JsonSerializer.SerializeToUtf8Bytes(this, ArmedJsonContext.Default.ArmedWatchdog));
 }
 
 [JsonSourceGenerationOptions(

@@ -11,7 +11,7 @@ namespace Membership.ResourceTypes;
 /// </param>
 /// <param name="ConfiguredMonitor">If false, the status action runs only around the start and the stop, as in heartbeat.</param>
 /// <param name="ConfirmsStop">
-/// Applies when <see cref="Monitor"/> is false. If true, the resource is exclusive, so an unconfirmed stop counts as failed.
+/// Applies when <see cref="IsMonitored"/> is false. If true, the resource is exclusive, so an unconfirmed stop counts as failed.
 /// </param>
 /// <param name="Health">See <see cref="ResourceCommonSettings"/>, also for the user and the group.</param>
 public sealed record ScriptSettings(
@@ -31,7 +31,7 @@ public sealed record ScriptSettings(
     private static readonly SettingsReader Reader = new("service");
 
     [JsonIgnore]
-    public bool Monitor => ConfiguredMonitor ?? true;
+    public bool IsMonitored => ConfiguredMonitor ?? true;
 
     [JsonIgnore]
     public int StartTimeoutMs => ConfiguredStartTimeoutMs ?? ResourceDefaults.StartTimeoutMs;

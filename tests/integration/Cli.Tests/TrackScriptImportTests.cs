@@ -1,4 +1,3 @@
-using Membership.Cli.Run;
 using Membership.Import;
 
 namespace Membership.Cli.Tests;

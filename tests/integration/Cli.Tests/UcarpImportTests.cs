@@ -1,5 +1,4 @@
 using System.Net;
-using Membership.Cli.Run;
 using Membership.Import;
 using Membership.Settings;
 

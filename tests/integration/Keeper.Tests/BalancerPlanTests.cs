@@ -1,5 +1,4 @@
 using Membership.Keeper.Balancing;
-using Membership.KeeperContract;
 
 namespace Membership.Keeper.Tests;
 

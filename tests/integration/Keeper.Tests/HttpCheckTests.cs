@@ -52,7 +52,7 @@ public class HttpCheckTests
     {
         await using var server = new FakeHttpServer(null);
 
-        var checking = CheckAsync(new(Http: $"http://{server.Endpoint}/", TimeoutMs: 50));
+        var checking = CheckAsync(new(Http: $"http://{server.Endpoint}/", ConfiguredTimeoutMs: 50));
         await Eventually.HoldsAsync("the request arrive", WaitTimeout, () => !server.Requests.IsEmpty);
 
         Assert.False(checking.IsCompleted);
@@ -115,7 +115,7 @@ public class HttpCheckTests
                 "the certificate is not valid for 127.0.0.1; set host to a name in the certificate",
                 await CheckAsync(settings with { CaFile = caFile, Host = null }));
             Assert.Null(await CheckAsync(settings with { CaFile = caFile }));
-            Assert.Null(await CheckAsync(settings with { Verify = false, Host = null }));
+            Assert.Null(await CheckAsync(settings with { ConfiguredVerify = false, Host = null }));
         }
         finally
         {

@@ -28,10 +28,11 @@ public sealed class BalancerConfigurationTests
 
         var settings = Assert.IsType<ClusterConfiguration>(result.Configuration).Resources[2].FindSettings<BalancerSettings>()!;
         Assert.Equal("10.0.0.100", settings.Address);
-        Assert.Equal([new("10.0.0.11", DrainsOnFailure: true), new("10.0.0.11", 8080, 0, Check: new())], settings.Servers);
+        Assert.Equal([new("10.0.0.11", null, 1, DrainsOnFailure: true), new("10.0.0.11", 8080, 0, Check: new())], settings.Servers);
         Assert.Equal(
-            new("""{"https":"/ready","host":"a.example","expect":"OK","every_ms":5000,"timeout_ms":5000,"fall":3,"rise":1}""", Port: 81),
-            settings.ServerCheck);
+            """{"https":"/ready","host":"a.example","expect":"OK","every_ms":5000,"timeout_ms":5000,"fall":3,"rise":1}""",
+            SettingsJson.Write(settings.ServerCheck?.Health));
+        Assert.Equal(81, settings.ServerCheck?.Port);
     }
 
     [Theory]

@@ -1,6 +1,5 @@
 using System.Diagnostics;
 using Membership.Configuration;
-using Membership.Daemon.Infrastructure;
 using Membership.Daemon.Witness.Client;
 using Membership.Linux;
 using Microsoft.Extensions.Time.Testing;

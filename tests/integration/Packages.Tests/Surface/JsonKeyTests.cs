@@ -28,7 +28,7 @@ public sealed class JsonKeyTests
     private static IEnumerable<string> Interpret(string released)
     {
         if (released.Contains(":propertyname", StringComparison.Ordinal)) yield break;
-        yield return string.Join(' ', released.Split(' ').SelectMany(string[] (path) =>
+        yield return string.Join(' ', released.Split(' ').SelectMany<string, string>(path =>
             path is ['.', '*', .. var rest] ? [$".added{rest}", $".removed{rest}"] : [path]));
     }
 

@@ -1,8 +1,8 @@
 using System.Text;
+using Membership.Cli.Import;
 using Membership.Cli.Run;
 using Membership.Configuration;
 using Membership.Fuzz.Engine;
-using Membership.Import;
 
 namespace Membership.Fuzz.Targets;
 

@@ -9,7 +9,7 @@ namespace Membership.Keeper.Suspension;
 /// writes, which can be slow.
 /// </remarks>
 /// <param name="onSuspended">Called under the lock after holds have been suspended.</param>
-internal sealed class SuspensionCoordinator(ActiveDaemon daemon, HoldTable holds, LeaseMonitor lease, KeeperLog log, Action onSuspended)
+internal sealed class SuspensionCommands(ActiveDaemon daemon, HoldTable holds, LeaseMonitor lease, KeeperLog log, Action onSuspended)
 {
     /// <summary>Acts on the holds when the lease expires.</summary>
     public LeaseExpiryHandler ExpiryHandler => field ??= new LeaseExpiryHandler(() => holds.All, OnSuspended);
