@@ -390,7 +390,7 @@ internal static partial class ErrorCatalogue
 
     public static readonly ErrorEntry DaemonExecutableMissing = new("MB1701", ExitCode.InputOutput,
         "cannot find membershipd; searched {places}",
-        "mbr needs the membershipd executable to check the configuration, and it is not installed next to mbr",
+        "this command runs the membershipd executable, and it is not installed next to mbr",
         "install membershipd, or specify its path with MBR_DAEMON=PATH");
 
     public static readonly ErrorEntry DaemonExecutableFailed = new("MB1702", ExitCode.InputOutput,

@@ -295,7 +295,7 @@ public sealed class CheckTests : IDisposable
         await File.WriteAllTextAsync(_scratch["membership.yaml"], configuration);
         Directory.CreateDirectory(_scratch["state"], UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute);
         return await MbrRun.RunWithSetupAsync(
-            new MbrSetup(daemons) { Environment = { ["MBR_DAEMON"] = SourceTree.DaemonLauncher }, Time = TimeProvider.System },
+            new MbrSetup(daemons) { Time = TimeProvider.System },
             ["doctor", "--config", _scratch["membership.yaml"], "--state-dir", _scratch["state"], .. extraArguments]);
     }
 

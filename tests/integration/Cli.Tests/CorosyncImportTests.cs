@@ -47,7 +47,7 @@ public sealed class CorosyncImportTests : IDisposable
     public void Dispose() => _scratch.Dispose();
 
     private static Task<MbrRun> Run(params string[] arguments) => MbrRun.RunWithSetupAsync(
-        new MbrSetup(new FakeConnector()) { Environment = { ["MBR_DAEMON"] = SourceTree.DaemonLauncher }, Time = TimeProvider.System },
+        new MbrSetup(new FakeConnector()) { Time = TimeProvider.System },
         arguments);
 
     private async Task<MbrRun> Import(string text, params string[] extraArguments)

@@ -51,7 +51,6 @@ public sealed class HeartbeatImportTests : IDisposable
     private Task<MbrRun> Import(LocalHostFacts host, params string[] extra) => MbrRun.RunWithSetupAsync(
         new MbrSetup(new FakeConnector())
         {
-            Environment = { ["MBR_DAEMON"] = SourceTree.DaemonLauncher },
             Time = TimeProvider.System,
             Host = host,
         },
@@ -65,7 +64,7 @@ public sealed class HeartbeatImportTests : IDisposable
 
         var run = await Import([.. AddressArguments, "--out", _scratch.Folder]);
         var check = await MbrRun.RunWithSetupAsync(
-            new MbrSetup(new FakeConnector()) { Environment = { ["MBR_DAEMON"] = SourceTree.DaemonLauncher }, Time = TimeProvider.System },
+            new MbrSetup(new FakeConnector()) { Time = TimeProvider.System },
             "config", "check", _scratch["membership.yaml"]);
 
         Assert.True(run.ExitCode == 0, run.Error);

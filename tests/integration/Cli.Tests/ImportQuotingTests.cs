@@ -22,7 +22,6 @@ public sealed class ImportQuotingTests : IDisposable
         var run = await MbrRun.RunWithSetupAsync(
             new MbrSetup(new FakeConnector())
             {
-                Environment = { ["MBR_DAEMON"] = SourceTree.DaemonLauncher },
                 Time = TimeProvider.System,
                 Host = LocalHostFacts.Unknown,
             },

@@ -188,7 +188,7 @@ public sealed class PacemakerFenceImportTests : IDisposable
 
         var run = await ImportAsync(Snmp, NamedNodes, "--out", _scratch.Folder);
         var setup =
-            new MbrSetup(new FakeConnector()) { Environment = { ["MBR_DAEMON"] = SourceTree.DaemonLauncher }, Time = TimeProvider.System };
+            new MbrSetup(new FakeConnector()) { Time = TimeProvider.System };
         var check = await MbrRun.RunWithSetupAsync(setup, "config", "check", _scratch["membership.yaml"]);
 
         Assert.True(check.ExitCode == 0, run.Error + check.Output + check.Error);

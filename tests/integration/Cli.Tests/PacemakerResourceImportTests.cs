@@ -157,9 +157,8 @@ public sealed class PacemakerResourceImportTests : IDisposable
             + "primitive fs Filesystem params device=//nas/x directory=/srv fstype=cifs options=\"user=a,password=geheim\"";
 
         var run = await ImportAsync(Pacemaker, "--out", _scratch.Folder);
-        var daemon = SourceTree.DaemonLauncher;
         var check = await MbrRun.RunWithSetupAsync(
-            new MbrSetup(new FakeConnector()) { Environment = { ["MBR_DAEMON"] = daemon }, Time = TimeProvider.System },
+            new MbrSetup(new FakeConnector()) { Time = TimeProvider.System },
             "config", "check", _scratch["membership.yaml"]);
 
         Assert.True(check.ExitCode == 0, run.Error + check.Output + check.Error);

@@ -53,7 +53,6 @@ internal sealed class RouterImportHarness : IDisposable
     private static Task<MbrRun> RunAsync(string[] arguments) => MbrRun.RunWithSetupAsync(
         new MbrSetup(new FakeConnector())
         {
-            Environment = { ["MBR_DAEMON"] = SourceTree.DaemonLauncher },
             Time = TimeProvider.System,
             Host = Host,
         },

@@ -57,7 +57,6 @@ public sealed class RouterImportTests : IDisposable
     private static Task<MbrRun> Run(params string[] arguments) => MbrRun.RunWithSetupAsync(
         new MbrSetup(new FakeConnector())
         {
-            Environment = { ["MBR_DAEMON"] = SourceTree.DaemonLauncher },
             Time = TimeProvider.System,
             Host = Host,
         },

@@ -47,8 +47,7 @@ public sealed class ScriptCompatibilityTests
               - { name: n3, id: 3, links: ["127.0.0.3:5999"] }
             resources: [{ name: db, type: process, command: [/bin/sleep, "1000"], exclusive: true }]
             """);
-        var daemon = SourceTree.DaemonLauncher;
-        var setup = new MbrSetup(new FakeConnector()) { Environment = { ["MBR_DAEMON"] = daemon }, Time = TimeProvider.System };
+        var setup = new MbrSetup(new FakeConnector()) { Time = TimeProvider.System };
 
         var run = await MbrRun.RunWithSetupAsync(
             setup, "doctor", "--config", scratch["m.yaml"], "--state-dir", scratch["state"], "--node", "n1", "--json");

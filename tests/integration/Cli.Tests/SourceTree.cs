@@ -7,12 +7,6 @@ internal static class SourceTree
     public static string Root { get; } = FindRoot();
 
     /// <summary>
-    /// The launcher of the ahead-of-time compiled daemon, the form that users run. It rebuilds the daemon first if the sources are newer.
-    /// The environment variable MEMBERSHIPD overrides it.
-    /// </summary>
-    public static string DaemonLauncher { get; } = Environment.GetEnvironmentVariable("MEMBERSHIPD") ?? Path.Combine(Root, "membershipd");
-
-    /// <summary>
     /// The launcher of the ahead-of-time compiled <c>mbr</c>. It rebuilds <c>mbr</c> first if the sources are newer. The environment
     /// variable MBR overrides it.
     /// </summary>

@@ -123,7 +123,6 @@ public sealed class TrackScriptImportTests : IDisposable
     private static Task<MbrRun> RunAsync(params string[] arguments) => MbrRun.RunWithSetupAsync(
         new MbrSetup(new FakeConnector())
         {
-            Environment = { ["MBR_DAEMON"] = SourceTree.DaemonLauncher },
             Time = TimeProvider.System,
             Host = Host,
         },
