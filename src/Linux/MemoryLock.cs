@@ -12,7 +12,12 @@ public static partial class MemoryLock
     /// space that the runtime reserves counts against the limit. Child processes do not inherit the lock.
     /// </summary>
     /// <returns>Null, or the reason for the failure.</returns>
-    public static string? LockUsedPages() => LockAll(Current | Future | OnFault) == 0 ? null : Libc.Describe(Libc.Errno);
+    public static string? LockUsedPages()
+    {
+        // The runtime reads several MiB of the program only while it starts. They would stay resident for good.
+        if (Environment.ProcessPath is { } program) ReadOnlyPages.Release(program);
+        return LockAll(Current | Future | OnFault) == 0 ? null : Libc.Describe(Libc.Errno);
+    }
 
     [LibraryImport("libc", EntryPoint = "mlockall", SetLastError = true)]
     private static partial int LockAll(int flags);

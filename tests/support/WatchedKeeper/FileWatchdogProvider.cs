@@ -1,5 +1,4 @@
 using System.Runtime.InteropServices;
-using Membership.Keeper;
 using Membership.Keeper.Watchdog;
 using Membership.Linux;
 using Membership.ResourceTypes;
