@@ -1,3 +1,4 @@
+using Membership.Keeper.Processes;
 using Membership.Keeper.Resources;
 using Membership.Keeper.Suspension;
 using Membership.KeeperContract;
@@ -169,7 +170,8 @@ internal sealed partial class ResourceSupervisor
             }
             catch (Exception e)
             {
-                StateDescription = $"{cause.Reason}; the stop failed and is being retried: {e.Message}";
+                StateDescription = SettingsSecrets.Hide(
+                    $"{cause.Reason}; the stop failed and is being retried: {e.Message}", Record.Settings);
                 ReportProblem(HeldResourceProblem.Stuck, cause.Failed ? $"{e.Message}; {cause.Reason}" : e.Message);
                 await Task.Delay(StopRetryInterval, _time);
             }
@@ -251,7 +253,7 @@ internal sealed partial class ResourceSupervisor
 
     private void SetState(HeldState state, string reason)
     {
-        (Record, StateDescription, Problem) = (Record with { State = state }, reason, null);
+        (Record, StateDescription, Problem) = (Record with { State = state }, SettingsSecrets.Hide(reason, Record.Settings), null);
         _onStateChanged(this);
     }
 }

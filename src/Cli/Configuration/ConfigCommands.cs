@@ -1,6 +1,5 @@
 using System.CommandLine;
 using Membership.Configuration;
-using Membership.Settings;
 using Membership.Text;
 
 namespace Membership.Cli.Configuration;
@@ -66,19 +65,13 @@ internal static class ConfigCommands
     private static async Task<int> RunAsync(CliHost host, ConfigurationCheckPrinter check, CancellationToken cancellationToken) =>
         await check.RunAsync(host.Out, host.Error).WaitAsync(cancellationToken) ? ExitCode.Ok : ExitCode.Configuration;
 
-    /// <summary>Hides what can be recognized without the file's structure, so that a syntax error can still be found.</summary>
-    private static IEnumerable<string> RedactMalformed(string[] lines) => lines.Select((line, index) =>
-        index > 0 && InlineSecrets.IsSecretOption(lines[index - 1].Split(' ')[^1].Trim('"', '\'', ',', '['))
-            ? SecretRedactor.HideLines(line)
-            : InlineSecrets.Redact(line));
-
     private static async Task<string> ReadAsync(string file, CancellationToken cancellationToken)
     {
         try
         {
             var lines = await System.IO.File.ReadAllLinesAsync(file, cancellationToken);
             return string.Concat(
-                (SecretRedactor.RedactFile(string.Join('\n', lines))?.Split('\n') ?? RedactMalformed(lines))
+                (SecretRedactor.RedactFile(string.Join('\n', lines))?.Split('\n') ?? SecretRedactor.RedactLines(lines))
                     .Select(static line => Escape.ForTerminal(line.Replace("\t", "  ", StringComparison.Ordinal)) + "\n"));
         }
         catch (Exception error) when (error is IOException or UnauthorizedAccessException)

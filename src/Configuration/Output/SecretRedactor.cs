@@ -52,20 +52,47 @@ public static partial class SecretRedactor
     {
         if (FileSecrets.Classify(text) is not { } scalars) return null;
         var result = new StringBuilder();
-        var at = 0;
+        var (at, previous) = (0, "");
         foreach (var (span, isSecret) in scalars.Where(static each => each.Span.End > each.Span.Start))
         {
             var source = text[span.Start..span.End];
             var shown = RedactValue(span.Text, isSecret, static _ => Placeholder);
-            result.Append(RedactComments(text[at..span.Start])).Append(
+            result.Append(RedactGap(text[at..span.Start], previous)).Append(
                 shown == span.Text ? source
                 : shown != Placeholder && source.Contains(span.Text) ? source.Replace(span.Text, shown)
                 : HideLines(source));
-            at = span.End;
+            (at, previous) = (span.End, span.Text);
         }
 
-        return result.Append(RedactComments(text[at..])).ToString();
+        return result.Append(RedactGap(text[at..], previous)).ToString();
     }
+
+    /// <summary>Hides what can be recognized without the structure of a file, so that a syntax error can still be found.</summary>
+    public static IEnumerable<string> RedactLines(IEnumerable<string> lines)
+    {
+        var (followsOption, secretIndentation) = (false, int.MaxValue);
+        foreach (var line in lines)
+        {
+            var content = line.TrimStart(' ', '\t', '#');
+            var indentation = line.Length - content.Length;
+            var isContinuation = indentation > secretIndentation;
+            var shown = isContinuation || followsOption ? Placeholder : InlineSecrets.Redact(content);
+            yield return content.Length == 0 ? line : line[..indentation] + shown;
+            if (content.Length == 0 || isContinuation) continue;
+            followsOption = InlineSecrets.IsSecretOption(line.Split(' ')[^1].Trim('"', '\'', ',', '['));
+            secretIndentation = shown == Placeholder ? indentation : int.MaxValue;
+        }
+    }
+
+    /// <summary>Finds the first value that was copied from redacted output, and therefore lacks its password.</summary>
+    public static ConfigurationError? FindPlaceholder(string file, ReadOnlySpan<byte> content) =>
+        content.IndexOf(Encoding.UTF8.GetBytes(Placeholder)) >= 0
+        && FileSecrets.Classify(Decode(content))?.Find(static each => each.Span.Text.Contains(Placeholder)).Span is { } span
+            ? new ConfigurationError(
+                file, span.Line, 1, "",
+                $"this line contains {Placeholder}, which mbr prints in place of a password. Write the password again. "
+                + "To change a file, use the file itself or mbr config edit, not the output of mbr config show.")
+            : null;
 
     /// <summary>Replaces the content of every line, and keeps the indentation.</summary>
     public static string HideLines(string text) => LineContentPattern().Replace(text, Placeholder);
@@ -77,11 +104,13 @@ public static partial class SecretRedactor
     internal static ConfigurationResult RedactMessages(ConfigurationResult result, ReadOnlySpan<byte> file)
     {
         if (!result.Errors.Concat(result.Warnings).Any(static each => each.Path.Length > 0)) return result;
-        var secrets = ListSecrets(Encoding.UTF8.GetString(file).TrimStart('\uFEFF').Replace('\t', ' ')).ToLookup(static each => each.Line);
+        var secrets = ListSecrets(Decode(file)).ToLookup(static each => each.Line);
         return result with { Errors = [.. result.Errors.Select(Redact)], Warnings = [.. result.Warnings.Select(Redact)] };
 
         ConfigurationError Redact(ConfigurationError error) => error with { Text = RedactQuotations(error.Text, secrets[error.Line]) };
     }
+
+    private static string Decode(ReadOnlySpan<byte> file) => Encoding.UTF8.GetString(file).TrimStart('\uFEFF').Replace('\t', ' ');
 
     private static IEnumerable<ScalarSpan> ListSecrets(string file) =>
         from scalar in FileSecrets.Classify(file) ?? []
@@ -104,8 +133,18 @@ public static partial class SecretRedactor
     private static string RedactValue(string value, bool isSecret, Func<string, string> replace) =>
         isSecret || InlineSecrets.ContainsSecret(UrlRedactor.Redact(value)) ? replace(value) : UrlRedactor.Redact(value, replace);
 
-    private static string RedactComments(string text) => CommentPattern().Replace(
-        text, static comment => InlineSecrets.Redact(comment.Value) is var rest && rest == Placeholder ? $"# {Placeholder}" : rest);
+    /// <summary>Redacts the text between two values: comments, and whatever follows the first YAML document.</summary>
+    /// <param name="previous">The key or value before the gap. YAML reads an unquoted password that starts with # as a comment.</param>
+    private static string RedactGap(string text, string previous)
+    {
+        if (InlineSecrets.IsSecretName(previous)) text = CommentAsValuePattern().Replace(text, $" {Placeholder}");
+        var start = text.AsSpan().IndexOfAny('#', '\n');
+        return start < 0 ? text : text[..start] + string.Join('\n', RedactGapLines(text[start..].Split('\n')));
+    }
+
+    /// <summary>Lines without a word are the file's own punctuation, which a preceding comment must not hide.</summary>
+    private static IEnumerable<string> RedactGapLines(string[] lines) =>
+        lines.Zip(RedactLines(lines), static (line, shown) => line.Any(char.IsLetterOrDigit) ? shown : line);
 
     private static JsonObject? ParseObject(string text)
     {
@@ -131,6 +170,6 @@ public static partial class SecretRedactor
     [GeneratedRegex(@"\S.*")]
     private static partial Regex LineContentPattern();
 
-    [GeneratedRegex("#.*")]
-    private static partial Regex CommentPattern();
+    [GeneratedRegex(@"(?<=\A: +#)\S.*")]
+    private static partial Regex CommentAsValuePattern();
 }

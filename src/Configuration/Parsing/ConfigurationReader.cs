@@ -14,6 +14,9 @@ public sealed record ConfigurationResult(
 
     /// <summary>True if the file could not be read. The only error gives the reason.</summary>
     public bool IsUnreadable { get; init; }
+
+    /// <summary>The warning about a value that was copied from redacted output. Such a file starts a daemon, but is not applied.</summary>
+    public ConfigurationError? MissingPassword { get; init; }
 }
 
 /// <summary>Parses and validates a configuration file into a <see cref="ClusterConfiguration"/>. Reports all errors in one pass.</summary>
@@ -66,6 +69,8 @@ public sealed partial class ConfigurationReader
         var map = YamlMapBinder.FromFile(bytes, errors, "cluster: web", [.. ConfigurationKeys.Root.Keys.Select(static key => key.Name)]);
         map?.Sections.Add(ConfigurationKeys.Root);
         var result = SecretRedactor.RedactMessages(Read(file, map, errors, self, agents), bytes);
+        if (SecretRedactor.FindPlaceholder(file, bytes) is { } placeholder)
+            result = result with { Warnings = [.. result.Warnings, placeholder], MissingPassword = placeholder };
         return result.Configuration is { } valid ? result with { Configuration = valid with { FileContent = bytes.ToArray() } } : result;
     }
 

@@ -23,7 +23,7 @@ internal static class PostgresParameterReader
         SortedDictionary<string, string> values = new(StringComparer.Ordinal);
         foreach (var (key, node) in entries.Take(CountMax))
         {
-            var (name, path) = (key.Text.ToLowerInvariant(), $"{map.PathOf("parameters")}.{Printable.Escape(key.Text)}");
+            var (name, path) = (key.Text.ToLowerInvariant(), $"{map.PathOf("parameters")}.{YamlMapBinder.FormatKey(key.Text)}");
             if (FindObjection(name) is { } objection) map.Errors.Add(key, path, objection);
             else if (node is not YamlScalar { Text: { Length: <= ValueLengthMax } value } || value.Any(char.IsControl))
                 map.Errors.Add(node, path, $"must be one line of at most {ValueLengthMax} characters. {Remedy}");

@@ -37,7 +37,7 @@ internal static class SharedResourceKeys
         SortedDictionary<string, string> variables = new(StringComparer.Ordinal);
         foreach (var (key, value) in map.ReadEntries("environment", "Example: environment: { LANG: C.UTF-8 }."))
         {
-            var path = $"{map.PathOf("environment")}.{Printable.Escape(key.Text)}";
+            var path = $"{map.PathOf("environment")}.{YamlMapBinder.FormatKey(key.Text)}";
             var isName = key.Text.Length > 0 && !char.IsAsciiDigit(key.Text[0])
                 && key.Text.All(c => char.IsAsciiLetterOrDigit(c) || c == '_');
             if (!isName)

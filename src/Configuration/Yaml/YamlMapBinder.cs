@@ -1,4 +1,5 @@
 using System.Globalization;
+using Membership.Settings;
 
 namespace Membership.Configuration;
 
@@ -58,7 +59,10 @@ public sealed class YamlMapBinder
     internal List<KeySection> Sections { get; } = [];
 
     /// <summary>Returns the full path of a key in this map.</summary>
-    public string PathOf(string key) => (Path.Length == 0 ? "" : $"{Path}.") + Printable.Escape(UrlRedactor.Redact(key));
+    public string PathOf(string key) => (Path.Length == 0 ? "" : $"{Path}.") + FormatKey(key);
+
+    /// <summary>Returns a key as part of a path. After a typo such as <c>PGPASSWORD=x</c>, the key contains a password.</summary>
+    public static string FormatKey(string key) => Printable.Escape(InlineSecrets.Redact(key));
 
     /// <summary>Returns the value of a key, or null if the key is absent.</summary>
     public YamlNode? Find(string key) => _values.GetValueOrDefault(key);
@@ -210,11 +214,13 @@ public sealed class YamlMapBinder
         where T : IComparable<T>
     {
         if (ReadString(key, expected, remedy) is not { } text) return fallback;
+        // A fallback outside the range stands for "not set".
+        var orDelete = fallback.CompareTo(min) < 0 ? "or delete the line." : $"or delete the line (default {format(fallback)}).";
         if (!tryParse(text, out var value)) AddError(key, $"is {Printable.Quote(text)}, but must be {expected}. {remedy}");
         else if (value.CompareTo(min) < 0)
-            AddError(key, $"is {text}, below the minimum of {format(min)}. Raise it, or delete the line (default {format(fallback)}).");
+            AddError(key, $"is {text}, below the minimum of {format(min)}. Raise it, {orDelete}");
         else if (value.CompareTo(max) > 0)
-            AddError(key, $"is {text}, above the maximum of {format(max)}. Lower it, or delete the line (default {format(fallback)}).");
+            AddError(key, $"is {text}, above the maximum of {format(max)}. Lower it, {orDelete}");
         else return value;
         return fallback;
     }

@@ -165,14 +165,16 @@ public sealed partial class YamlReader
     // Returns null after an error that makes the rest of the file unreadable. The parser is not advanced any further.
     private YamlNode? ReadNode(int depth)
     {
+        // These messages do not quote the name, because it may be an unquoted password.
         if (_parser.Accept<AnchorAlias>(out var alias))
-            return Reject(alias, $"alias *{alias.Value} is not allowed in a configuration. Replace it with the value.");
+            return Reject(alias, "an alias (*) is not allowed in a configuration. Replace it with the value, or quote it if it is text.");
         var current = _parser.Consume<NodeEvent>();
         if (!current.Anchor.IsEmpty)
             return Reject(
-                current, $"anchor &{current.Anchor.Value} is not allowed in a configuration. Repeat the value wherever it is used.");
+                current,
+                "an anchor (&) is not allowed in a configuration. Repeat the value wherever it is used, or quote it if it is text.");
         if (!current.Tag.IsEmpty && !current.Tag.IsNonSpecific)
-            return Reject(current, $"tag {Printable.Escape(current.Tag.Value, 40)} is not allowed in a configuration. Delete it.");
+            return Reject(current, "a tag (!) is not allowed in a configuration. Delete it, or quote it if it is text.");
         if (depth > DepthMax)
             return Reject(current, $"lists and maps are nested more than {DepthMax} levels deep. Check the indentation and brackets.");
         var (line, column) = ((int)current.Start.Line, (int)current.Start.Column);

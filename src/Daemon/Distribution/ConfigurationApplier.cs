@@ -56,6 +56,9 @@ internal sealed class ConfigurationApplier(
     private BundleContent ReadContent(Proto.ConfigurationBundleContent content)
     {
         var result = ConfigurationReader.Read(directory.ConfigurationFile, content.File.Span, null);
+        if (result.MissingPassword is { } missing
+            && SecretRedactor.FindPlaceholder(directory.ConfigurationFile, reload.LastValidFile.FileContent) is null)
+            throw ApiErrors.InvalidArgument("CONFIGURATION_INVALID", missing.ToString());
         return BundledSecrets.Collect(
             result.Configuration ?? throw ApiErrors.InvalidArgument("CONFIGURATION_INVALID", string.Join('\n', result.Errors.Take(10))),
             content.Secrets.ToDictionary(static secret => secret.Key, static secret => secret.Value.ToByteArray()));

@@ -191,6 +191,7 @@ internal sealed class ConfigurationReloader(
         var result = ConfigurationCheck.Read(running.FilePath);
         if (result.Configuration is not { } file) return result;
         var origin = FileOriginReader.Read(file, out var objection);
+        if (SecretRedactor.FindPlaceholder(running.FilePath, running.FileContent) is null) objection ??= result.MissingPassword;
         return objection is null ? result with { Origin = origin } : new ConfigurationResult(null, [objection], result.Warnings);
     }
 

@@ -19,6 +19,14 @@ public sealed class ConfigurationRedactorTests
     [InlineData("a: 1 # old password: XYZ")]
     [InlineData("{ \"API_KEY\": \"XYZ\" }")]
     [InlineData("not YAML: [XYZ")]
+    [InlineData("url: postgres://a@server:XYZ@db/")]
+    [InlineData("url: amqp://a:XYZ/b@db")]
+    [InlineData("dsn: a:XYZ@tcp(db)/x")]
+    [InlineData("health: { http: '/ready?key=XYZ' }")]
+    [InlineData("environment: { SECRET_KEY_BASE: XYZ, PASSWORD2: XYZ, REDISCLI_AUTH: XYZ }")]
+    [InlineData("PGPASSWORD: #XYZ\nnext: 1")]
+    [InlineData("a: 1\n#  - --password\n#  - XYZ\nb: 1")]
+    [InlineData("a: 1\n---\nPGPASSWORD: XYZ")]
     public void Changed_secret_is_listed_but_hidden(string file)
     {
         var lines = RedactedDiff.Compare(file, file.Replace("XYZ", "XYZ2", StringComparison.Ordinal));
@@ -31,9 +39,15 @@ public sealed class ConfigurationRedactorTests
     [InlineData("timing: { token: 2s } # the token timeout")]
     [InlineData("fence: { secret_file: a.secret, secret_files: { community: b.secret } }")]
     [InlineData("key_file: web.key")]
+    [InlineData("command: [/bin/x, --no-password, --host, db, 'docker://registry:5000/a@sha256:1']")]
+    [InlineData("environment: { BYPASS: 'true' }")]
     [InlineData("ring: { post_token: 64KiB }")]
     public void Settings_that_only_resemble_secrets_are_shown(string line) =>
         Assert.Equal(line, Assert.Single(RedactedDiff.Compare("a: 1\n", $"a: 1\n{line}\n")).Text);
+
+    [Fact]
+    public void Malformed_file_hides_the_continuation_lines_of_a_secret() => Assert.Equal(
+        ["  (hidden)", "    (hidden)", "  next: [1"], SecretRedactor.RedactLines(["  API_TOKEN: >-", "    XYZ", "  next: [1"]));
 
     [Fact]
     public void Unchanged_lines_between_changes_are_omitted() => Assert.Equal(

@@ -60,6 +60,7 @@ public sealed class PlantedPasswordTests : IDisposable
     [InlineData("config check FILE", "--env=", "-e")]
     [InlineData("config check FILE", "options: [", "options: [-")]
     [InlineData("config check FILE", $"{{ PGPASSWORD: {Password} }}", $"PGPASSWORD={Password}")]
+    [InlineData("config check FILE --json", "{ PGPASSWORD: ", "{ PGPASSWORD=")]
     [InlineData("config show FILE", "nodes:", "nodes: [")]
     public async Task Invalid_file_is_reported_without_its_passwords(string line, string right, string wrong)
     {
@@ -67,6 +68,28 @@ public sealed class PlantedPasswordTests : IDisposable
 
         Assert.Contains("(hidden)", run.Output + run.Error, StringComparison.Ordinal);
         Assert.DoesNotContain(Password, run.Output + run.Error, StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData("*")]
+    [InlineData("&")]
+    [InlineData("!")]
+    public async Task Unquoted_password_that_starts_with_a_YAML_indicator_is_not_repeated(string indicator)
+    {
+        var run = await RunAsync($"PGPASSWORD: {indicator}{Password}\n", "config check FILE");
+
+        Assert.Contains($"({indicator}) is not allowed", run.Output + run.Error, StringComparison.Ordinal);
+        Assert.DoesNotContain(Password, run.Output + run.Error, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task Shown_file_is_recognized_as_lacking_its_passwords()
+    {
+        var shown = (await RunAsync(Configuration, "config show FILE")).Output;
+
+        var run = await RunAsync(shown, "config check FILE");
+
+        Assert.Contains(":7:1: this line contains (hidden)", run.Output + run.Error, StringComparison.Ordinal);
     }
 
     private async Task<MbrRun> RunAsync(string configuration, string line)

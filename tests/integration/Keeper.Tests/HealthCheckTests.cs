@@ -63,6 +63,22 @@ public class HealthCheckTests
     }
 
     [Fact]
+    public async Task Passwords_that_a_failing_program_repeats_are_hidden()
+    {
+        await using var keeper = await KeeperHarness.StartAsync();
+        await using var daemon = await keeper.ConnectDaemonAsync();
+        var program = await keeper.WriteExecutableAsync("program", "#!/bin/sh\necho \"$* $PGPASSWORD\"; exit 3\n");
+
+        await daemon.StartResourceAsync("a", 1, $$$"""
+            {"command":["{{{program}}}","--token","first","--password=second","--host","third"],"environment":{"PGPASSWORD":"fourth"}}
+            """);
+
+        Assert.EndsWith(
+            "last output: --token (hidden) --password=(hidden) --host third (hidden)",
+            (await daemon.WaitForStoppedAsync(1)).Reason, StringComparison.Ordinal);
+    }
+
+    [Fact]
     public async Task Start_fails_if_the_check_never_passes_or_cannot_run()
     {
         await using var keeper = await KeeperHarness.StartAsync();

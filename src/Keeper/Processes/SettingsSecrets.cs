@@ -1,0 +1,38 @@
+using System.Text.Json;
+using Membership.Settings;
+
+namespace Membership.Keeper.Processes;
+
+/// <summary>Hides the passwords that stand in a resource's settings where its programs repeat them, for example in an error.</summary>
+internal static class SettingsSecrets
+{
+    /// <summary>A shorter value would also match ordinary words of a message.</summary>
+    private const int LengthMin = 4;
+
+    /// <param name="settings">The resource's settings as JSON.</param>
+    public static string Hide(string message, string settings)
+    {
+        try
+        {
+            using var document = JsonDocument.Parse(settings);
+            return List(document.RootElement, isSecret: false)
+                .Where(static secret => secret.Length >= LengthMin)
+                .OrderByDescending(static secret => secret.Length)
+                .Aggregate(message, static (rest, secret) => rest.Replace(secret, InlineSecrets.Placeholder, StringComparison.Ordinal));
+        }
+        catch (JsonException)
+        {
+            return message;   // No program has been started with such settings.
+        }
+    }
+
+    private static IEnumerable<string> List(JsonElement value, bool isSecret) => value.ValueKind switch
+    {
+        JsonValueKind.Object => value.EnumerateObject().SelectMany(static entry =>
+            entry.NameEquals("secret_files") ? [] : List(entry.Value, InlineSecrets.IsSecretName(entry.Name))),
+        JsonValueKind.Array => value.EnumerateArray().SelectMany((item, index) =>
+            List(item, index > 0 && InlineSecrets.IsSecretOption(value[index - 1].ToString()))),
+        JsonValueKind.String => isSecret ? [value.ToString()] : InlineSecrets.ListNamedValues(value.ToString()),
+        _ => [],
+    };
+}
