@@ -1,12 +1,12 @@
 using System.Threading.Channels;
 using Membership.Keeper.Balancing;
 using Membership.Keeper.Holds;
-using Membership.Keeper.Processes;
 using Membership.Keeper.Resources;
 using Membership.Keeper.Suspension;
 using Membership.Keeper.Watchdog;
 using Membership.KeeperContract;
 using Membership.Linux;
+using Membership.Settings;
 
 namespace Membership.Keeper;
 
@@ -312,7 +312,7 @@ internal sealed class HeldResources
     private void ReportProblem(ResourceSupervisor supervisor)
     {
         if (supervisor.Problem is not var (kind, reason)) return;
-        reason = SettingsSecrets.Hide(reason, supervisor.Record.Settings);
+        reason = RepeatedSecrets.Hide(reason, supervisor.Record.Settings);
         _services.Log.WriteLine($"{supervisor.Record.Name}: {reason}");
         if (!_daemon.SupportsMaintenance && kind is HeldResourceProblem.CheckFailsInMaintenance or HeldResourceProblem.StoppedInMaintenance)
             kind = HeldResourceProblem.Unknown;

@@ -1,8 +1,8 @@
-using Membership.Keeper.Processes;
 using Membership.Keeper.Resources;
 using Membership.Keeper.Suspension;
 using Membership.KeeperContract;
 using Membership.Linux;
+using Membership.Settings;
 
 namespace Membership.Keeper;
 
@@ -170,7 +170,7 @@ internal sealed partial class ResourceSupervisor
             }
             catch (Exception e)
             {
-                StateDescription = SettingsSecrets.Hide(
+                StateDescription = RepeatedSecrets.Hide(
                     $"{cause.Reason}; the stop failed and is being retried: {e.Message}", Record.Settings);
                 ReportProblem(HeldResourceProblem.Stuck, cause.Failed ? $"{e.Message}; {cause.Reason}" : e.Message);
                 await Task.Delay(StopRetryInterval, _time);
@@ -253,7 +253,7 @@ internal sealed partial class ResourceSupervisor
 
     private void SetState(HeldState state, string reason)
     {
-        (Record, StateDescription, Problem) = (Record with { State = state }, SettingsSecrets.Hide(reason, Record.Settings), null);
+        (Record, StateDescription, Problem) = (Record with { State = state }, RepeatedSecrets.Hide(reason, Record.Settings), null);
         _onStateChanged(this);
     }
 }

@@ -1,20 +1,19 @@
 using System.Text.Json;
-using Membership.Settings;
 
-namespace Membership.Keeper.Processes;
+namespace Membership.Settings;
 
 /// <summary>Hides the passwords that stand in a resource's settings where its programs repeat them, for example in an error.</summary>
-internal static class SettingsSecrets
+public static class RepeatedSecrets
 {
     /// <summary>A shorter value would also match ordinary words of a message.</summary>
     private const int LengthMin = 4;
 
-    /// <param name="settings">The resource's settings as JSON.</param>
-    public static string Hide(string message, string settings)
+    /// <param name="json">The settings of a resource of any type.</param>
+    public static string Hide(string message, string json)
     {
         try
         {
-            using var document = JsonDocument.Parse(settings);
+            using var document = JsonDocument.Parse(json);
             return List(document.RootElement, isSecret: false)
                 .Where(static secret => secret.Length >= LengthMin)
                 .OrderByDescending(static secret => secret.Length)
