@@ -22,12 +22,23 @@ internal static class FileSecrets
         }
     }
 
+    /// <summary>Returns all keys and values of a file that is already parsed. They have a line number, but no range.</summary>
+    public static IEnumerable<(ScalarSpan Span, bool IsSecret)> Classify(YamlNode root) => Classify(ToSpan(root), "", isSecret: false);
+
     /// <summary>Returns true if the name looks like that of a secret, unless the table of keys knows better.</summary>
     /// <param name="parent">The key of the enclosing map.</param>
     /// <remarks>For example, <c>timing.token</c> is a duration, and <c>secret_files</c> maps the names of secrets to paths.</remarks>
     public static bool NamesSecret(string parent, string name) =>
         InlineSecrets.IsSecretName(name) && !KeysWithoutSecrets[parent].Any(key =>
             key.Shape is ValueShape.FreeMap || key.Shape.FindSection()?.Find(name) is { MayHoldSecrets: false });
+
+    private static YamlSpan ToSpan(YamlNode node) => node switch
+    {
+        YamlMap map => new MappingSpan(
+            [.. map.Entries.Select(static entry => new MappingSpanEntry(ToSpan(entry.Key), ToSpan(entry.Value)))], false, 0, 0),
+        YamlList list => new SequenceSpan([.. list.Items.Select(ToSpan)], false, 0, 0),
+        _ => new ScalarSpan(((YamlScalar)node).Text, ScalarStyle.Any, 0, 0) { Line = node.Line },
+    };
 
     private static IEnumerable<(ScalarSpan Span, bool IsSecret)> Classify(YamlSpan value, string key, bool isSecret) => value switch
     {

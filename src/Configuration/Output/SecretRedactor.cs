@@ -98,13 +98,14 @@ public static partial class SecretRedactor
     public static string HideLines(string text) => LineContentPattern().Replace(text, Placeholder);
 
     /// <summary>Hides the file's secrets where a message quotes them, in full or shortened.</summary>
-    public static string RedactMessage(string message, string file) => RedactQuotations(message, ListSecrets(file));
+    public static string RedactMessage(string message, string file) =>
+        RedactQuotations(message, ListSecrets(FileSecrets.Classify(file) ?? []));
 
     /// <summary>Hides the secrets that the errors and warnings quote from their own lines of the file.</summary>
-    internal static ConfigurationResult RedactMessages(ConfigurationResult result, ReadOnlySpan<byte> file)
+    internal static ConfigurationResult RedactMessages(ConfigurationResult result, YamlNode? file)
     {
-        if (!result.Errors.Concat(result.Warnings).Any(static each => each.Path.Length > 0)) return result;
-        var secrets = ListSecrets(Decode(file)).ToLookup(static each => each.Line);
+        if (file is null || !result.Errors.Concat(result.Warnings).Any(static each => each.Path.Length > 0)) return result;
+        var secrets = ListSecrets(FileSecrets.Classify(file)).ToLookup(static each => each.Line);
         return result with { Errors = [.. result.Errors.Select(Redact)], Warnings = [.. result.Warnings.Select(Redact)] };
 
         ConfigurationError Redact(ConfigurationError error) => error with { Text = RedactQuotations(error.Text, secrets[error.Line]) };
@@ -112,8 +113,9 @@ public static partial class SecretRedactor
 
     private static string Decode(ReadOnlySpan<byte> file) => Encoding.UTF8.GetString(file).TrimStart('\uFEFF').Replace('\t', ' ');
 
-    private static IEnumerable<ScalarSpan> ListSecrets(string file) =>
-        from scalar in FileSecrets.Classify(file) ?? []
+    private static IEnumerable<ScalarSpan> ListSecrets(IEnumerable<(ScalarSpan Span, bool IsSecret)> scalars) =>
+        from scalar in scalars
+        where scalar.Span.Text.Length >= QuotedLengthMin
         where scalar.IsSecret || InlineSecrets.Redact(scalar.Span.Text) != scalar.Span.Text
         select scalar.Span;
 

@@ -68,7 +68,7 @@ public sealed partial class ConfigurationReader
         var errors = new ConfigurationErrorList(file);
         var map = YamlMapBinder.FromFile(bytes, errors, "cluster: web", [.. ConfigurationKeys.Root.Keys.Select(static key => key.Name)]);
         map?.Sections.Add(ConfigurationKeys.Root);
-        var result = SecretRedactor.RedactMessages(Read(file, map, errors, self, agents), bytes);
+        var result = SecretRedactor.RedactMessages(Read(file, map, errors, self, agents), map?.Map);
         if (SecretRedactor.FindPlaceholder(file, bytes) is { } placeholder)
             result = result with { Warnings = [.. result.Warnings, placeholder], MissingPassword = placeholder };
         return result.Configuration is { } valid ? result with { Configuration = valid with { FileContent = bytes.ToArray() } } : result;

@@ -52,6 +52,8 @@ public sealed class YamlMapBinder
     /// <summary>The key path of this map in the file.</summary>
     public string Path { get; }
 
+    internal YamlMap Map => _map;
+
     /// <summary>The errors and warnings of the file.</summary>
     public ConfigurationErrorList Errors => _errors;
 
@@ -62,7 +64,8 @@ public sealed class YamlMapBinder
     public string PathOf(string key) => (Path.Length == 0 ? "" : $"{Path}.") + FormatKey(key);
 
     /// <summary>Returns a key as part of a path. After a typo such as <c>PGPASSWORD=x</c>, the key contains a password.</summary>
-    public static string FormatKey(string key) => Printable.Escape(InlineSecrets.Redact(key));
+    public static string FormatKey(string key) =>
+        Printable.Escape(key.AsSpan().ContainsAny("=: ") ? InlineSecrets.Redact(key) : key);   // Matching every key would allocate much.
 
     /// <summary>Returns the value of a key, or null if the key is absent.</summary>
     public YamlNode? Find(string key) => _values.GetValueOrDefault(key);
