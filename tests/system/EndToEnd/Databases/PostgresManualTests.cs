@@ -34,6 +34,7 @@ public sealed class PostgresManualTests(ITestOutputHelper output)
         await cluster.WaitForWritesAsync("n1");
         await ApplyAsync(hosts, "/shared_preload_libraries/d");
         await hosts.RunAsync("n1", "mbr resource list | grep 'db@n2 .* primary'; mbr status", isRepeated: true);
+        Assert.Equal("n2", await cluster.WaitForSyncAsync());
         await cluster.AssertNothingLostAsync();
 
         await ApplyAsync(hosts, "s/user: replicator/user: copier/");
