@@ -76,7 +76,8 @@ internal static class Mbr
             WithAlias(ResourceCommands.CreateStartCommand(host), "enable"), WithAlias(ResourceCommands.CreateStopCommand(host), "disable"),
             ResourceCommands.CreateRestartCommand(host), ResourceCommands.CreateHoldCommand(host),
             CopyCommands.CreatePromoteCommand(host), CopyCommands.CreateRebuildCommand(host),
-            ResourceCommands.CreateReleaseCommand(host), WithAlias(ResourceCommands.CreateClearCommand(host), "cleanup"),
+            ResourceCommands.CreateReleaseCommand(host), ResourceCommands.CreateConfirmStoppedCommand(host),
+            WithAlias(ResourceCommands.CreateClearCommand(host), "cleanup"),
             ResourceChangeCommands.CreateAddCommand(host), ResourceChangeCommands.CreateRemoveCommand(host),
             ResourceAgentsCommand.Create(host)));
         root.Subcommands.Add(CreateCommandGroup(

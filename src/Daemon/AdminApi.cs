@@ -5,9 +5,11 @@ using Membership.Daemon.Reconfiguration;
 using Membership.Daemon.Ring;
 using Membership.Daemon.Streams;
 using Membership.Daemon.Views;
+using Membership.Failover;
 using Membership.Grpc.Errors;
 using Membership.Grpc.Server;
 using Membership.Quorum;
+using Membership.Requests;
 using Microsoft.AspNetCore.Routing;
 using Proto = Membership.V1;
 
@@ -23,6 +25,7 @@ namespace Membership.Daemon;
 /// <param name="protoQuorum">Replaces node ids with node names in messages.</param>
 /// <param name="reload">Reloads the configuration and key files.</param>
 /// <param name="guards">The clients that can object to a stop.</param>
+/// <param name="getResources">Returns the current resource state, if there is one.</param>
 /// <param name="leave">Starts a graceful shutdown, as SIGTERM does, and returns immediately.</param>
 /// <param name="whoAmI">Asks the access layer for the caller's identity and permissions.</param>
 /// <param name="time">The clock for timeouts.</param>
@@ -33,6 +36,7 @@ internal sealed class AdminApi(
     QuorumProtoMapper protoQuorum,
     ConfigurationReloader reload,
     StopGuards guards,
+    Func<FailoverState?> getResources,
     Action leave,
     Func<ServerCallContext, string, Proto.WhoAmIResponse> whoAmI,
     TimeProvider time) : Proto.AdminService.AdminServiceBase, IDaemonModule
@@ -77,6 +81,7 @@ internal sealed class AdminApi(
     /// <summary>Starts leaving the cluster. The response to this call is still sent.</summary>
     public override async Task<Proto.LeaveResponse> Leave(Proto.LeaveRequest request, ServerCallContext context)
     {
+        if (!request.Force && getResources() is { } resources) StopCommandChecks.RequireNoPins(resources, resources.Self);
         if (!request.Force && await guards.AskAsync(context.CancellationToken) is { Count: > 0 } objections)
             throw RichError.Of(
                 StatusCode.FailedPrecondition,

@@ -140,12 +140,14 @@ internal sealed class RingObserver(
         Metrics.Resources.OnStateChanged(state, _now);
     }
 
-    public void StartResource(ResourceSpec spec, ulong hold) => resources?.EnqueueResourceStart(spec, hold);
+    public void StartResource(ResourceSpec spec, ulong hold, StartOptions options) => resources?.EnqueueResourceStart(spec, hold, options);
+
+    public void AbandonResource(string name, ulong startNumber) => resources?.EnqueueAbandon(name, startNumber);
 
     public void StopResource(string name, ulong hold, TimeSpan? within) => resources?.EnqueueResourceStop(name, hold, within);
 
-    public void SetResourceHold(string name, ulong startNumber, bool isOnHold) =>
-        resources?.EnqueueResourceHold(name, startNumber, isOnHold);
+    public void SetResourceHold(string name, ulong startNumber, bool isOnHold, ResourceSpec? active) =>
+        resources?.EnqueueResourceHold(name, startNumber, isOnHold, active);
 
     public void SetLapsePolicy(string name, ulong startNumber, LapsePolicy policy) =>
         resources?.EnqueueLapsePolicy(name, startNumber, policy);

@@ -80,7 +80,8 @@ internal static class ActivityOperationCodec
                 writer.WriteByte(72);
                 writer.WriteNodeId(ended.Node);
                 return true;
-            default: return false;
+            default:
+                return TryWriteStopOperation(writer, operation);
         }
     }
 
@@ -101,8 +102,43 @@ internal static class ActivityOperationCodec
         ServerReportKind => new Operation.ServerReport(reader.ReadString(), reader.ReadUInt64(), ServerObservation.ReadAll(ref reader)),
         71 => new Operation.TermsChanged(ReadTerms(ref reader)),
         72 => new Operation.GraceEnded(reader.ReadNodeId()),
+        73 => new Operation.ClaimsResolved(reader.ReadString(), reader.ReadUInt64(), ClaimCodec.Read(ref reader)),
+        74 => new Operation.ProbeRequired(reader.ReadString()),
+        75 => new Operation.ConfirmStopped(reader.ReadString(), reader.ReadNodeId(), reader.ReadUInt64()),
+        76 => new Operation.StayedUp(reader.ReadString(), reader.ReadUInt64()),
         _ => null,
     };
+
+    /// <summary>Writes the operations of <see cref="ProtocolFeatures.StopRule"/>.</summary>
+    private static bool TryWriteStopOperation(StateWriter writer, Operation operation)
+    {
+        switch (operation)
+        {
+            case Operation.ClaimsResolved resolved:
+                writer.WriteByte(73);
+                writer.WriteString(resolved.Name);
+                writer.WriteUInt64(resolved.StartNumber);
+                ClaimCodec.Write(writer, resolved.Claims);
+                return true;
+            case Operation.ProbeRequired required:
+                writer.WriteByte(74);
+                writer.WriteString(required.Name);
+                return true;
+            case Operation.ConfirmStopped confirmed:
+                writer.WriteByte(75);
+                writer.WriteString(confirmed.Name);
+                writer.WriteNodeId(confirmed.Node);
+                writer.WriteUInt64(confirmed.StartNumber);
+                return true;
+            case Operation.StayedUp steady:
+                writer.WriteByte(76);
+                writer.WriteString(steady.Name);
+                writer.WriteUInt64(steady.StartNumber);
+                return true;
+            default:
+                return false;
+        }
+    }
 
     private static void WriteProbe(StateWriter writer, Operation.ProbeReport report)
     {

@@ -33,6 +33,8 @@ public sealed class FailoverNode : IInlineReplicatedTable
     private ulong? _lastOfferedDigest;
     private IReadOnlyList<string> _failedProbes = [];
     private IReadOnlyList<NodeAttribute> _keeperAttributes = [];
+    private IReadOnlyList<NotReadyResource> _keeperReadiness = [];
+    private bool _isStateDiskFull;
     private bool _owesConnectivity;
     private LogPosition _reportedStored;
 
@@ -76,8 +78,8 @@ public sealed class FailoverNode : IInlineReplicatedTable
     /// <summary>The time at which <see cref="OnTick"/> must next be called.</summary>
     public Instant NextDeadline => Min(NextTableDeadline, Min(_prober.NextDeadline, _shutdown.NextDeadline));
 
-    /// <summary>True if the only resources left on this node are on hold.</summary>
-    public bool HasReleasedResources => _keeper.Entries.Keys.All(name => _context.FindInstance(name) is { IsHeld: true });
+    /// <summary>True if the only resources left on this node are on hold, or have one on hold standing on them.</summary>
+    public bool HasReleasedResources => HoldsNothing || Table.ListKeptForHolds().IsSupersetOf(_keeper.Entries.Keys);
 
     /// <summary>True if this node runs an exclusive resource, which nobody else could start if no daemon returned.</summary>
     public bool HoldsExclusive => _keeper.Entries.Keys.Any(name => _context.FindInstance(name) is { Spec.Exclusive: true, IsHeld: false });
@@ -157,6 +159,19 @@ public sealed class FailoverNode : IInlineReplicatedTable
     /// <summary>Reports that the keeper has been unresponsive for too long to be given resources.</summary>
     public void OnKeeperGone(IFailoverEffects effects) => _keeper.OnGone(effects);
 
+    /// <summary>Reports that the connected keeper has stopped answering, or answers again.</summary>
+    public void OnKeeperFrozen(bool isFrozen, IFailoverEffects effects) => _keeper.OnFrozen(isFrozen, effects);
+
+    /// <summary>Reports what a resource in the keeper occupies beyond the claims of its settings.</summary>
+    public void OnClaimsResolved(Operation.ClaimsResolved resolved, IFailoverEffects effects) => _keeper.OnClaimsResolved(resolved, effects);
+
+    /// <summary>Reports, before <see cref="OnEnded"/>, that the resource may be active on this host although its run ends.</summary>
+    public void OnEndedInDoubt(string name, IFailoverEffects effects) =>
+        effects.Submit(_context.HasStopRule ? new Operation.ProbeRequired(name) : new Operation.ProbeReport(default, [], [name]));
+
+    /// <summary>Reports whether the disk of the state directory is full. The node's resources then move while it can still act.</summary>
+    public void OnStateDisk(bool isFull) => (_isStateDiskFull, _context.HasChanged) = (isFull, true);
+
     /// <summary>Reports that the keeper is shutting down for good. It still stops its resources, which then move elsewhere.</summary>
     public void OnKeeperLeaving(IFailoverEffects effects) => _keeper.OnLeaving(effects);
 
@@ -175,6 +190,7 @@ public sealed class FailoverNode : IInlineReplicatedTable
         _copies.OnEnded(ended);
         _troubles.OnStartedOrEnded(ended.Name);
         _prober.OnStartedOrEnded(ended.Name);
+        _prober.OnOtherEnded();
     }
 
     /// <summary>Reports that a resource in the keeper is not running normally. <see cref="OnStarted"/> ends the trouble.</summary>
@@ -187,7 +203,7 @@ public sealed class FailoverNode : IInlineReplicatedTable
     public void OnPrerequisitesRestored(string name) => _troubles.OnPrerequisitesRestored(name);
 
     /// <summary>Reports all resources that the keeper could not start now.</summary>
-    public void OnReadiness(IReadOnlyList<NotReadyResource> notReady) => _readiness.OnChanged(notReady);
+    public void OnReadiness(IReadOnlyList<NotReadyResource> notReady) => (_keeperReadiness, _context.HasChanged) = (notReady, true);
 
     /// <summary>Reports all transient attributes of this node, in the order of their names.</summary>
     public void OnAttributes(IReadOnlyList<NodeAttribute> attributes) => (_keeperAttributes, _context.HasChanged) = (attributes, true);
@@ -374,7 +390,7 @@ public sealed class FailoverNode : IInlineReplicatedTable
     }
 
     void IReplicatedTable.WriteLocal(StateWriter writer) =>
-        new MemberReport(_keeper.IsLeaving ? KeeperState.None : _keeper.State, _shutdown.IsLeaving, ReportDigest(), _keeper.ListHeld())
+        new MemberReport(_keeper.ReportedState, _shutdown.IsLeaving, ReportDigest(), _keeper.ListHeld())
         {
             FailedProbes = _failedProbes,
             Unmanaged = _prober.ListActive(),
@@ -425,8 +441,11 @@ public sealed class FailoverNode : IInlineReplicatedTable
         _commands.AcknowledgeDurable(effects);
         ReportConnectivity(effects);
         _prober.UpdateCandidates(instances);
+        _keeper.RepeatLeaving(effects);
+        _readiness.OnChanged(ListNotReady());
         _readiness.Settle(effects);
-        _attributes.OnChanged(_rideThrough.AddHealthMark(now, _keeperAttributes));
+        var attributes = _isStateDiskFull ? NodeAttribute.AddRed(_keeperAttributes, NodeAttribute.DiskHealthName) : _keeperAttributes;
+        _attributes.OnChanged(_rideThrough.AddHealthMark(now, attributes));
         _attributes.Settle(effects);
         _fencingRequests.Settle(effects);
         _copies.Settle(effects);
@@ -454,6 +473,14 @@ public sealed class FailoverNode : IInlineReplicatedTable
         effects.ResourcesChanged(State);
     }
 
+    /// <summary>Returns the keeper's missing prerequisites, and the resources whose probe fails for another reason.</summary>
+    private IReadOnlyList<NotReadyResource> ListNotReady() => !_context.HasStopRule ? _keeperReadiness :
+    [
+        .. _keeperReadiness.UnionBy(
+            _prober.ListInconclusive().Select(static name => new NotReadyResource(name, NotReadyCause.ProbeFails)),
+            static each => each.Name),
+    ];
+
     /// <summary>Outside a primary view only the latest result is kept, or a flapping probe would fill the queue of operations.</summary>
     private void ReportConnectivity(IFailoverEffects effects)
     {
@@ -475,6 +502,8 @@ public sealed class FailoverNode : IInlineReplicatedTable
             if (instance.MayFailBack)
                 yield return (new Operation.FailbackDue(instance.Name, grant.StartNumber), instance.Spec.FailbackAfter);
 
+            if (instance.IsUnproven)
+                yield return (new Operation.StayedUp(instance.Name, grant.StartNumber), instance.Spec.ProvenAfter);
             // Unrelated failures must not add up over months.
             if (instance.HasFailures)
                 yield return (new Operation.ResetFailures(instance.Name, grant.StartNumber), ResourceSpec.SteadyAfter);

@@ -1,6 +1,7 @@
 using System.Collections.ObjectModel;
 using Membership.Links;
 using Membership.Replication;
+using Membership.ResourceTypes;
 
 namespace Membership.Failover;
 
@@ -78,6 +79,27 @@ public sealed record ResourceStatus(
 
     /// <summary>The state of a balancer's servers. Empty for other resources.</summary>
     public ServerPool Servers { get; init; } = ServerPool.Empty;
+
+    /// <summary>The last stop that the cluster decided on; null if there was none since all nodes last started.</summary>
+    public RecordedStop? LastStop { get; init; }
+
+    /// <summary>The resource on hold that stands on this one and so keeps it from stopping; null if there is none.</summary>
+    public string? PinnedBy { get; init; }
+
+    /// <summary>The resource at the end of the chain of waits that begins with this one; null if this one waits for no other.</summary>
+    public string? RootCause { get; init; }
+
+    /// <summary>The resource whose running instance this one takes over after a rename; null if there is none.</summary>
+    public string? RenamedFrom { get; init; }
+
+    /// <summary>The resource was removed during a hold, and is left running without the cluster.</summary>
+    public bool IsForgotten { get; init; }
+
+    /// <summary>The resource has failed to stop, and its node is about to be fenced for that.</summary>
+    public bool CausesFencing { get; init; }
+
+    /// <summary>What the resource occupies: the claims of its settings, and those that a keeper has resolved.</summary>
+    public IReadOnlyList<ResourceClaim> Claims { get; init; } = [];
 }
 
 /// <summary>An ordered operation, and the member that sent it.</summary>

@@ -8,7 +8,7 @@ public interface IFailoverEffects
     /// <summary>
     /// Tells the keeper to start a resource. The result goes to <see cref="FailoverNode.OnStarted"/> or <see cref="FailoverNode.OnEnded"/>.
     /// </summary>
-    void StartResource(ResourceSpec spec, ulong startNumber);
+    void StartResource(ResourceSpec spec, ulong startNumber, StartOptions options);
 
     /// <summary>Tells the keeper to stop a resource.</summary>
     /// <param name="name">The resource name.</param>
@@ -17,7 +17,16 @@ public interface IFailoverEffects
     void StopResource(string name, ulong startNumber, TimeSpan? within);
 
     /// <summary>Tells the keeper whether a resource is on hold. During a hold it reports failed checks but does not act on them.</summary>
-    void SetResourceHold(string name, ulong startNumber, bool isOnHold)
+    /// <param name="name">The resource name.</param>
+    /// <param name="startNumber">The number with which the resource was started.</param>
+    /// <param name="isOnHold">Whether the hold begins or ends.</param>
+    /// <param name="active">The resource in the active configuration, which may have changed during the hold; null if it has none.</param>
+    void SetResourceHold(string name, ulong startNumber, bool isOnHold, ResourceSpec? active)
+    {
+    }
+
+    /// <summary>Tells the keeper to end a run without stopping anything. The result goes to <see cref="FailoverNode.OnEnded"/>.</summary>
+    void AbandonResource(string name, ulong startNumber)
     {
     }
 

@@ -1,4 +1,5 @@
 using Membership.Replication;
+using Membership.ResourceTypes;
 
 namespace Membership.Failover;
 
@@ -30,6 +31,12 @@ internal readonly record struct InstanceView(string Name, ResourceSpec Spec, ulo
     /// <summary>The instance runs on this node, and a node that it prefers could run it after the failback delay.</summary>
     public bool MayFailBack { get; init; }
 
+    /// <summary>The instance is a follower that has not run for one check interval yet.</summary>
+    public bool IsUnproven { get; init; }
+
+    /// <summary>The claims that the table has from a keeper: for the node's grant if there is one, or else for the next grant.</summary>
+    public IReadOnlyList<ResourceClaim>? ResolvedClaims { get; init; }
+
     /// <summary>The table records a copy without a grant on this node.</summary>
     public bool IsUnmanagedHere { get; init; }
 
@@ -49,6 +56,12 @@ internal readonly record struct LocalGrant(ulong StartNumber, GrantPhase Phase, 
 {
     /// <summary>The table's record of how long the instance may outlast the lease.</summary>
     public LapseTerms Terms { get; init; }
+
+    /// <inheritdoc cref="StartOptions.ContinuedNumber"/>
+    public ulong ContinuedNumber { get; init; }
+
+    /// <summary>The grant ends without a stop: the instance is forgotten, or an operator has confirmed that it has stopped.</summary>
+    public bool IsAbandoned { get; init; }
 }
 
 /// <summary>The phases of a grant, in their usual order.</summary>

@@ -1,6 +1,7 @@
 using Membership.Links;
 using Membership.Quorum;
 using Membership.Replication;
+using Membership.ResourceTypes;
 
 namespace Membership.Failover;
 
@@ -83,7 +84,11 @@ public abstract partial record Operation
     public sealed record RestartLeaseEnded(NodeId Node, ulong Incarnation) : Operation;
 
     /// <summary>A resource that the sender's keeper holds is not running normally, until the next <see cref="Runs"/>.</summary>
-    public sealed record Troubled(string Name, ulong StartNumber, Trouble Trouble, string Reason) : Operation;
+    public sealed record Troubled(string Name, ulong StartNumber, Trouble Trouble, string Reason) : Operation
+    {
+        /// <summary>Powering the node off would not end this failed stop. It is not sent to other nodes.</summary>
+        public bool SurvivesFencing { get; init; }
+    }
 
     /// <summary>The sender's keeper accepts no more starts, but still stops the resources that it holds.</summary>
     public sealed record KeeperLeaving : Operation;
@@ -162,6 +167,21 @@ public abstract partial record Operation
 
     /// <summary>The grace for a node's awaited grants has passed.</summary>
     public sealed record GraceEnded(NodeId Node) : Operation;
+
+    /// <summary>The sender's keeper has resolved what an instance occupies beyond its configured claims.</summary>
+    public sealed record ClaimsResolved(string Name, ulong StartNumber, IReadOnlyList<ResourceClaim> Claims) : Operation;
+
+    /// <summary>A run is about to end without proof that the resource is inactive on the sender's host.</summary>
+    public sealed record ProbeRequired(string Name) : Operation;
+
+    /// <summary>An operator confirms that an instance is not running on a member, although its stop has failed.</summary>
+    /// <param name="Name">The instance name.</param>
+    /// <param name="Node">The member.</param>
+    /// <param name="StartNumber">The instance's latest start number. The confirmation applies to no later start.</param>
+    public sealed record ConfirmStopped(string Name, NodeId Node, ulong StartNumber) : Operation;
+
+    /// <summary>A new follower has run for one check interval.</summary>
+    public sealed record StayedUp(string Name, ulong StartNumber) : Operation;
 
     /// <summary>The result of a probe on the sender's host.</summary>
     /// <param name="BeganAt">The sender's log position when the probe began; the default value if it was in no primary view.</param>

@@ -16,6 +16,9 @@ public enum NotReadyCause : byte
     AgentMissing = 6,
     DeviceMissing = 7,
     ImageMissing = 8,
+
+    /// <summary>The probe gives no definite answer, so the keeper would refuse the start.</summary>
+    ProbeFails = 9,
 }
 
 /// <summary>A resource that one node's keeper could not start now.</summary>
@@ -64,6 +67,7 @@ public readonly record struct NotReadyNode(NodeId Node, NotReadyCause Cause)
         NotReadyCause.AgentMissing => (ReasonCodes.AgentMissing, "its OCF agent is not installed"),
         NotReadyCause.DeviceMissing => (ReasonCodes.DeviceMissing, "its device does not exist"),
         NotReadyCause.ImageMissing => (ReasonCodes.ImageMissing, "its container image is missing"),
+        NotReadyCause.ProbeFails => (ReasonCodes.ProbeFails, "its probe cannot tell whether it is running"),
         _ => throw new UnreachableException($"cause {Cause}"),
     };
 }

@@ -17,6 +17,8 @@ public static class ReasonCodes
     public const string DaemonRestarting = "daemon-restarting";
     public const string ChangeDeferred = "change-deferred";
     public const string Copy = "copy";
+    public const string KeptForHold = "kept-for-hold";
+    public const string Renamed = "renamed";
 
     // Why an instance has no node.
     public const string NotDecided = "not-decided";
@@ -41,6 +43,7 @@ public static class ReasonCodes
     public const string NotProbed = "not-probed";
     public const string MayHaveActed = "may-have-acted";
     public const string PredecessorActive = "predecessor-active";
+    public const string ClaimTaken = "claim-taken";
     public const string KeeperStarting = "keeper-starting";
     public const string AwaitsLeader = "awaits-leader";
     public const string AwaitsDependency = "awaits-dependency";
@@ -98,6 +101,7 @@ public static class ReasonCodes
     public const string AgentMissing = "agent-missing";
     public const string DeviceMissing = "device-missing";
     public const string ImageMissing = "image-missing";
+    public const string ProbeFails = "probe-fails";
 
     // Why this node cannot report on an instance, or another node cannot run it. The daemon sets these.
     public const string NoQuorum = "no-quorum";

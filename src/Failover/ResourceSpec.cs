@@ -65,6 +65,9 @@ public sealed record ResourceSpec(string Name, string Type, string Settings)
     /// <summary>Ordering: the resource starts only while these resources are running on any node. One copy of a clone is enough.</summary>
     public IReadOnlyList<string> After { get; init; } = [];
 
+    /// <summary><c>critical: false</c>. The resource has no influence on where its group runs, so it fails alone.</summary>
+    public bool FailsAlone { get; init; }
+
     /// <summary>Anti-colocation: the resource never shares a node with these resources.</summary>
     public IReadOnlyList<string> ApartFrom { get; init; } = [];
 
@@ -109,6 +112,18 @@ public sealed record ResourceSpec(string Name, string Type, string Settings)
     /// <summary>The name in the configuration file, which all copies of a clone share.</summary>
     public string ConfiguredName => CopyOf ?? Name;
 
+    /// <summary>A running instance can continue under another name, or without the cluster.</summary>
+    public bool CanOutliveName => !Capabilities.IsTiedToName && Replication is null && Router is null;
+
+    /// <summary>The time after which a new follower has passed its first recurring check.</summary>
+    internal TimeSpan ProvenAfter => Capabilities.GetCheckInterval(Settings) + TimeSpan.FromSeconds(1);
+
+    /// <summary>The resources that this one runs with.</summary>
+    internal IEnumerable<string> Supports => With is null ? WithCopy : WithCopy.Prepend(With);
+
+    /// <summary>The claims that an anonymized log has recorded, because it no longer has the settings.</summary>
+    internal IReadOnlyList<ResourceClaim>? RecordedClaims { get; init; }
+
     internal bool HasVersion4Settings =>
         CopyOf is not null || OnlyAttributes is not null || Replication is not null || Router is not null
         || WithCopy.Count + Needs.Count > 0;
@@ -116,6 +131,14 @@ public sealed record ResourceSpec(string Name, string Type, string Settings)
     /// <summary>Parses <see cref="Settings"/>. Returns null if the resource is of a type with other settings.</summary>
     public TSettings? FindSettings<TSettings>()
         where TSettings : class => Capabilities is ResourceDescriptor<TSettings> ? SettingsJson.TryRead<TSettings>(Settings) : null;
+
+    /// <summary>Returns what the resource occupies, as far as its settings tell.</summary>
+    public IReadOnlyList<ResourceClaim> ListClaims() => RecordedClaims ?? Capabilities.ListClaims(ConfiguredName, Settings);
+
+    /// <summary>Returns true if the other is this service under another name, so that a running instance keeps running.</summary>
+    public bool IsRenamedAs(ResourceSpec other) =>
+        (Type, Settings) == (other.Type, other.Settings) && CanOutliveName && other.CanOutliveName && other.ListClaims().Count > 0
+        && (CopyOf is null ? other.CopyOf is null : other.CopyOf is not null && Only.SequenceEqual(other.Only));
 
     /// <summary>Returns true if <see cref="Only"/> admits the node.</summary>
     public bool MayRunOn(NodeId node) => Only.Count == 0 || Only.Contains(node);

@@ -11,6 +11,7 @@ public static class ResourceSpecCodec
     private const byte BothPartitionsFlag = 2;
     private const byte ProbesFlag = 4;
     private const byte Version4Flag = 8;
+    private const byte ClaimsFlag = 16;
 
     /// <summary>Returns a digest that is equal for equal resources in the same order. It is never 0.</summary>
     public static ulong Digest(IReadOnlyList<ResourceSpec> specs)
@@ -36,13 +37,18 @@ public static class ResourceSpecCodec
         writer.WriteNodeIds(spec.Only);
         writer.WriteString(spec.With ?? "");
         writer.WriteStrings(spec.After);
-        writer.WriteStrings(spec.ApartFrom);
+        // The previous release ignores the empty name, and passes it on.
+        writer.WriteStrings(spec.FailsAlone ? [.. spec.ApartFrom, ""] : spec.ApartFrom);
         writer.WriteByte((byte)spec.Failback);
         writer.WriteUInt64((ulong)spec.FailbackAfter.Ticks);
         writer.WriteUInt32((uint)spec.Restarts);
         writer.WriteUInt64((ulong)spec.StopTimeout.Ticks);
         var mode = spec.Exclusive ? ExclusiveFlag : spec.ServesBothPartitions ? BothPartitionsFlag : 0;
-        writer.WriteByte((byte)(mode | (spec.Probes.Count > 0 ? ProbesFlag : 0) | (spec.HasVersion4Settings ? Version4Flag : 0)));
+        // The claims follow from the settings, unless those are being replaced.
+        var claims = writer.MapText is null ? spec.RecordedClaims ?? [] : spec.ListClaims();
+        var flags = (spec.Probes.Count > 0 ? ProbesFlag : 0) | (spec.HasVersion4Settings ? Version4Flag : 0);
+        writer.WriteByte((byte)(mode | flags | (claims.Count > 0 ? ClaimsFlag : 0)));
+        if (claims.Count > 0) ClaimCodec.Write(writer, claims);
         if (spec.Probes.Count > 0) writer.WriteStrings(spec.Probes);
         if (!spec.HasVersion4Settings) return;
         writer.WriteString(spec.OnlyAttributes ?? "");
@@ -74,8 +80,10 @@ public static class ResourceSpecCodec
     private static ResourceSpec WithFlags(this ResourceSpec spec, ref StateReader reader)
     {
         var flags = reader.ReadByte();
-        var mode = flags & ~(ProbesFlag | Version4Flag);
+        var mode = flags & ~(ProbesFlag | Version4Flag | ClaimsFlag);
         if (mode > BothPartitionsFlag) reader.MarkFailed();
+        if (spec.ApartFrom is [.., ""]) spec = spec with { ApartFrom = [.. spec.ApartFrom.SkipLast(1)], FailsAlone = true };
+        if ((flags & ClaimsFlag) != 0) spec = spec with { RecordedClaims = ClaimCodec.Read(ref reader) };
         spec = spec with
         {
             Exclusive = mode == ExclusiveFlag,

@@ -1,6 +1,7 @@
 using System.Threading.Channels;
 using Membership.Keeper.Balancing;
 using Membership.Keeper.Holds;
+using Membership.Keeper.Replicas;
 using Membership.Keeper.Resources;
 using Membership.Keeper.Suspension;
 using Membership.Keeper.Watchdog;
@@ -28,8 +29,11 @@ internal sealed class HeldResources
     private readonly ActiveDaemon _daemon = new();
     private readonly HoldOutcomes _outcomes;
     private readonly TypeMessageRelay _relay;
+    private readonly HoldReporter _reports;
+    private readonly HoldRenamer _renamer;
     private readonly ScanResponder _scans;
     private readonly SuspensionCommands _suspensions;
+    private readonly Dictionary<string, Task> _overruledStops = [];   // The attempts that have outlasted their abandoned holds.
     private TaskCompletionSource? _handoverDone;   // Non-null once a permanent shutdown has begun.
 
     public HeldResources(string stateFile, KeeperServices services, IReadOnlyList<IResourceType> types, WatchdogController watchdog)
@@ -39,7 +43,10 @@ internal sealed class HeldResources
         Table = new HoldTable(stateFile, services.Lease, services.Log, _balancers.SetHeldResources);
         _outcomes = new HoldOutcomes(_daemon, services.Log, services.Time);
         _relay = new TypeMessageRelay(_daemon, services, _balancers);
-        _scans = new ScanResponder(_daemon, Table, _outcomes, new UnmanagedResourceScanner(types), _relay.ListWarnings);
+        _reports = new HoldReporter(_daemon, Table, services.Log);
+        _renamer = new HoldRenamer(_daemon, Table, _outcomes, _reports);
+        _scans = new ScanResponder(
+            _daemon, Table, _outcomes, new UnmanagedResourceScanner(types, services.ProbeWarnings), _relay.ListWarnings);
         _suspensions = new SuspensionCommands(_daemon, Table, services.Lease, services.Log, CompleteHandoverIfDone);
     }
 
@@ -59,7 +66,7 @@ internal sealed class HeldResources
         _relay.Start(_scans.ReportWarnings);
         ControlGroup.RemoveAbandoned(CgroupPrefix, [.. records.Select(static record => record.Group)]);
         var adopted = records.Select(CreateAdoptedSupervisor).ToList();
-        await _factory.PrepareAdoptionAsync(records);
+        await _factory.PrepareAdoptionAsync([.. records.Select(static record => record.AsStarted())]);
         lock (_daemon.Gate)
         {
             foreach (var record in records) _outcomes.SetLatestHold(record.Name, record.Hold);
@@ -122,8 +129,10 @@ internal sealed class HeldResources
         {
             case KeeperCommand.Start start: HandleStartCommand(start); break;
             case KeeperCommand.Stop stop: HandleStopCommand(stop); break;
+            case KeeperCommand.Abandon abandon when Table.Find(abandon.Hold) is { } held: held.Abandon(); break;
+            case KeeperCommand.Abandon abandon: HandleStopCommand(new KeeperCommand.Stop(abandon.Name, abandon.Hold)); break;
             case KeeperCommand.SetMaintenance change:
-                SetMaintenance(Table.All.Where(each => each.Record.Hold == change.Hold), change.InMaintenance);
+                SetMaintenance(Table.All.Where(each => each.Record.Hold == change.Hold), change.InMaintenance, change.Active);
                 break;
             case KeeperCommand.SetExpiryPolicy policy: _suspensions.SetPolicy(policy); break;
             case KeeperCommand.Resume resume: _suspensions.Resume(resume); break;
@@ -142,22 +151,18 @@ internal sealed class HeldResources
         _daemon.Replace(hello, connection);
         _services.Node.SetNodeName(hello.Node);
         _scans.Reset();
-        if (!hello.SupportsMaintenance) SetMaintenance(Table.All, inMaintenance: false);
+        if (!hello.SupportsMaintenance) SetMaintenance(Table.All, inMaintenance: false, active: null);
         if (!hello.SupportsSuspension) _suspensions.DropPolicies();
         _services.Log.WriteLine(
             $"node {hello.Node}: daemon connected (incarnation {hello.Boot}{(hello.Version is null ? "" : $", version {hello.Version}")}); "
             + $"resources held: {(Table.IsEmpty ? "none" : string.Join(", ", Table.All.Select(static each => each.Record.Name)))}");
-        var held = Table.All.Select(supervisor =>
-            new HeldResourceStatus(
-                supervisor.Record.Name, supervisor.Record.Hold, supervisor.Record.State, supervisor.StateDescription,
-                supervisor.WasStoppedByLeaseExpiry, Table.GetCurrentRecord(supervisor).Exclusive, supervisor.Maintenance.IsSet,
-            supervisor.Suspension.Policy, supervisor.Suspension.Expiry?.LastValidAt));
         _daemon.Send(new KeeperEvent.Inventory(
-            [.. held, .. _outcomes.All], KeeperVersion.Text, _watchdog.ReliableTimeoutMs, Fences: true,
+            [.. Table.All.Select(_reports.Describe), .. _outcomes.All], KeeperVersion.Text, _watchdog.ReliableTimeoutMs, Fences: true,
             SupportsMaintenance: true, ReportsInactive: true, ReportsReadiness: true, SupportsAttributes: true,
-            HasRouters: !_services.Routers.IsEmpty, SupportsBalancers: true, SupportsSuspension: true));
+            HasRouters: !_services.Routers.IsEmpty, SupportsBalancers: true, SupportsSuspension: true,
+            SupportsClaims: true));
         _relay.SendState();
-        foreach (var supervisor in Table.All) ReportProblem(supervisor);
+        foreach (var supervisor in Table.All) _reports.Repeat(supervisor);
         if (_handoverDone is not null) _daemon.Send(new KeeperEvent.Leaving());
     }
 
@@ -166,7 +171,7 @@ internal sealed class HeldResources
         if (Table.Find(start.Hold) is { } same)
         {
             Table.UpdateExclusiveFlag(same, start.Exclusive);
-            if (same.Problem is not null) ReportProblem(same);
+            if (same.Problem is not null) _reports.SendProblem(same);
             else if (same.Record.State is HeldState.Running) _daemon.Send(new KeeperEvent.Running(start.Name, start.Hold));
             return;
         }
@@ -181,6 +186,12 @@ internal sealed class HeldResources
         }
 
         _outcomes.SetLatestHold(start.Name, start.Hold);
+        if (start.Continues != 0)
+        {
+            _renamer.Continue(start);
+            return;
+        }
+
         var older = Table.All.Where(supervisor => supervisor.Record.Name == start.Name).ToList();
         foreach (var supervisor in older) supervisor.RequestStop("was replaced by a newer start");
         // Handle any lease expiry first: resources from the expired lease must stop, and the new hold must not be stopped with them.
@@ -211,7 +222,7 @@ internal sealed class HeldResources
             var record = new HoldRecord(
                 start.Name, start.Hold, start.Type, start.Settings, start.StopTimeoutMs, HeldState.Starting, Trace: null, group?.Path,
                 start.Exclusive);
-            var supervisor = Table.Add(CreateSupervisor(record));
+            var supervisor = Table.Add(CreateSupervisor(record, start.Claims));
             // Persist the hold before starting it, so that the next keeper finds it no matter when this one exits.
             if (!Table.TrySave(out var reason))
             {
@@ -245,6 +256,8 @@ internal sealed class HeldResources
     {
         if (start.StopTimeoutMs < 0 || start.StopTimeoutMs > StopTimeoutMsMax)
             return $"stop_timeout_ms must be between 0 and {StopTimeoutMsMax}";
+        if (_overruledStops.GetValueOrDefault(start.Name) is { IsCompleted: false })
+            return "cannot start here yet: the last attempt to stop it, which an operator has overruled, is still running";
         return Table.All.Length >= KeeperDirectory.ResourcesMax
             ? $"the keeper has reached its limit of {KeeperDirectory.ResourcesMax} resources"
             : null;
@@ -262,10 +275,11 @@ internal sealed class HeldResources
         else _daemon.Send(new KeeperEvent.Stopped(stop.Name, stop.Hold, "is not running on this node", Failed: false, LeaseEnded: false));
     }
 
-    private void SetMaintenance(IEnumerable<ResourceSupervisor> supervisors, bool inMaintenance)
+    private void SetMaintenance(IEnumerable<ResourceSupervisor> supervisors, bool inMaintenance, KeeperCommand.AddScanTarget? active)
     {
         foreach (var supervisor in supervisors)
         {
+            if (supervisor.Maintenance.IsSet && !inMaintenance && _daemon.SupportsClaims) supervisor.Stopper.Waiver?.OnReleased(active);
             if (!supervisor.Maintenance.Set(inMaintenance)) continue;
             _services.Log.WriteLine(
                 $"{supervisor.Record.Name}: "
@@ -293,9 +307,14 @@ internal sealed class HeldResources
         lock (_daemon.Gate)
         {
             var (record, reason) = (supervisor.Record, supervisor.StateDescription);
-            if (!supervisor.MayBeActive) Table.Remove(supervisor);
+            if (!supervisor.MayBeActive)
+            {
+                Table.Remove(supervisor);
+                if (!supervisor.Stopper.Attempt.IsCompleted) _overruledStops[record.Name] = supervisor.Stopper.Attempt;
+            }
+
             Table.SaveOrLog();
-            if (supervisor.Problem is not null) ReportProblem(supervisor);
+            if (supervisor.Problem is not null) _reports.SendProblem(supervisor);
             else if (record.State is HeldState.Running)
             {
                 _services.Log.WriteLine($"{record.Name}: is running");
@@ -303,27 +322,20 @@ internal sealed class HeldResources
             }
             else if (!supervisor.MayBeActive)
                 _outcomes.Complete(
-                    new HeldResourceStatus(record.Name, record.Hold, record.State, reason, supervisor.WasStoppedByLeaseExpiry),
+                    new HeldResourceStatus(record.Name, record.Hold, record.State, reason, supervisor.WasStoppedByLeaseExpiry)
+                    {
+                        InDoubt = supervisor.IsInDoubt,
+                    },
                     supervisor.LackedPrerequisites, () => supervisor.HasPrerequisites);
             CompleteHandoverIfDone();
         }
-    }
-
-    private void ReportProblem(ResourceSupervisor supervisor)
-    {
-        if (supervisor.Problem is not var (kind, reason)) return;
-        reason = RepeatedSecrets.Hide(reason, supervisor.Record.Settings);
-        _services.Log.WriteLine($"{supervisor.Record.Name}: {reason}");
-        if (!_daemon.SupportsMaintenance && kind is HeldResourceProblem.CheckFailsInMaintenance or HeldResourceProblem.StoppedInMaintenance)
-            kind = HeldResourceProblem.Unknown;
-        if (_daemon.SentVersion) _daemon.Send(new KeeperEvent.Troubled(supervisor.Record.Name, supervisor.Record.Hold, kind, reason));
     }
 
     private ResourceSupervisor CreateAdoptedSupervisor(HoldRecord record)
     {
         try
         {
-            return CreateSupervisor(record);
+            return CreateSupervisor(record, acceptedClaims: null);
         }
         catch (ResourceException e)
         {
@@ -334,15 +346,21 @@ internal sealed class HeldResources
         }
     }
 
-    private ResourceSupervisor CreateSupervisor(HoldRecord record)
+    private ResourceSupervisor CreateSupervisor(HoldRecord record, IReadOnlyList<string>? acceptedClaims)
     {
-        var maintenance = new MaintenanceFlag(record.InMaintenance);
-        var resource = _factory.Create(record, maintenance, () => Table.GetExclusiveFlag(record) is not false);
+        var (maintenance, started) = (new MaintenanceFlag(record.InMaintenance), record.AsStarted());
+        var resource = _factory.Create(started, maintenance, () => Table.GetExclusiveFlag(record) is not false);
         resource.OnAddressConflict(_scans.ReportWarnings);
+        if (acceptedClaims is not null) record = record with { AwaitsClaims = resource.ResolvesClaims };
         var suspension = new HoldSuspension(record, resource, Lease, _services.Children);
+        var waiver = ResourceDescriptor.Named(record.Type).StopsByProgram && resource is not (IRoleCopy or RoleHold)
+            ? new StopWaiver(_scans.ProbeAsync, _factory.GetFamily(started), _services.Time)
+            : null;
         return new ResourceSupervisor(record, suspension, resource, maintenance, OnStateChanged, _services.Time)
         {
             WaitForDaemonWithoutStopOrder = () => _daemon.WithoutStopOrder,
+            Claims = new HoldClaims(resource, acceptedClaims, () => _reports.SendClaims(started.Hold)),
+            Stopper = new HoldStopper(resource, waiver, () => _daemon.SupportsClaims, _services.Time),
         };
     }
 

@@ -39,7 +39,21 @@ internal sealed record HoldRecord(
     /// <summary>The directories of the cgroups that a suspension freezes; null if the resource cannot be frozen.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public IReadOnlyList<string>? CgroupsToFreeze { get; init; }
+
+    /// <summary>The claims have not been accepted yet, so nothing has been started or adopted.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public bool AwaitsClaims { get; init; }
+
+    /// <summary>The name and ID that the resource's processes and files carry, if it has been renamed since its start.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public HoldIdentity? StartedAs { get; init; }
+
+    /// <summary>Returns the record with the name and ID of its start.</summary>
+    public HoldRecord AsStarted() => StartedAs is var (name, hold) ? this with { Name = name, Hold = hold } : this;
 }
+
+/// <summary>A resource's name and hold ID.</summary>
+internal sealed record HoldIdentity(string Name, ulong Hold);
 
 /// <summary>The contents of the keeper's state file, which lists the held resources so that they can outlive this keeper process.</summary>
 /// <param name="Boot">

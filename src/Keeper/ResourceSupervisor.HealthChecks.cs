@@ -54,7 +54,12 @@ internal sealed partial class ResourceSupervisor
         {
             await WaitForNextCheckAsync(maintenanceChange, cancellationToken);
             maintenanceChange = Maintenance.NextChange;
-            if (await CheckUntilConclusiveAsync(cancellationToken) is not { } failure) continue;
+            if (await CheckUntilConclusiveAsync(cancellationToken) is not { } failure)
+            {
+                if (!Maintenance.IsSet && !maintenanceChange.IsCompleted) Stopper.Waiver?.OnHealthy();
+                continue;
+            }
+
             if (Maintenance.IsSet) ReportFailureInMaintenance(failure);
             // A check that overlapped maintenance is repeated, because the operator may have repaired the resource since it began.
             else if (!maintenanceChange.IsCompleted) return failure.Message;

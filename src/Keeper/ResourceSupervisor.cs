@@ -1,3 +1,4 @@
+using Membership.Keeper.Holds;
 using Membership.Keeper.Resources;
 using Membership.Keeper.Suspension;
 using Membership.KeeperContract;
@@ -20,18 +21,14 @@ internal sealed partial class ResourceSupervisor
     /// <summary>The stop timeout for the leftover processes of a resource that exited on its own.</summary>
     private static readonly TimeSpan LeftoverStopTimeout = TimeSpan.FromSeconds(2);
 
-    /// <summary>
-    /// A resource that still exists this long after it was killed is reported as stuck. It is probably blocked on I/O, possibly forever.
-    /// </summary>
-    private static readonly TimeSpan StuckReportDelay = TimeSpan.FromSeconds(30);
-
-    private static readonly TimeSpan StopRetryInterval = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan PrerequisiteCheckTimeout = TimeSpan.FromMilliseconds(200);
 
     private readonly IResource _resource;
     private readonly Action<ResourceSupervisor> _onStateChanged;
     private readonly TimeProvider _time;
+    private readonly Lock _recordGate = new();
     private volatile bool _isForceStopped;
+    private volatile bool _isLeftRunning;   // The next keeper must not find the hold stopping, and complete that stop.
     private readonly TaskCompletionSource<StopCause> _stopRequested = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
     /// <param name="changed">Called after each state change. Calls are never concurrent.</param>
@@ -50,6 +47,13 @@ internal sealed partial class ResourceSupervisor
     public Func<Task> WaitForDaemonWithoutStopOrder { get; init; } = static () => Task.CompletedTask;
 
     public HoldSuspension Suspension { get; }
+
+    public required HoldClaims Claims { get; init; }
+
+    public required HoldStopper Stopper { get; init; }
+
+    /// <inheritdoc cref="KeeperEvent.Stopped.InDoubt"/>
+    public bool IsInDoubt { get; private set; }
 
     public ResourceDescriptor Descriptor => ResourceDescriptor.Named(Record.Type);
 
@@ -72,9 +76,13 @@ internal sealed partial class ResourceSupervisor
     /// <summary>Whether a prerequisite was missing on this node when the resource failed.</summary>
     public bool LackedPrerequisites { get; private set; }
 
-    /// <summary>A warning that another host claims the running resource's address, or null if there is no conflict.</summary>
-    public ScanWarning? ConflictWarning =>
-        _resource.AddressConflict is { } conflict ? new ScanWarning(Record.Name, "claimed", conflict, "") : null;
+    /// <summary>Returns the warnings about the running resource.</summary>
+    public IEnumerable<ScanWarning> ListWarnings()
+    {
+        if (_resource.AddressConflict is { } conflict) yield return new ScanWarning(Record.Name, "claimed", conflict, "");
+        if (Record.State is HeldState.Running && _resource.FrequentFailures is { } failures)
+            yield return new ScanWarning(Record.Name, "checks-fail", RepeatedSecrets.Hide(failures, Record.Settings), "");
+    }
 
     /// <summary>Whether any part of the resource may still be active on this node.</summary>
     public bool MayBeActive => Record.State is not (HeldState.Stopped or HeldState.Failed);
@@ -92,6 +100,20 @@ internal sealed partial class ResourceSupervisor
             reason, Failed: false, LeaseEnded: false,
             timeoutMs is { } changed ? TimeSpan.FromMilliseconds(Math.Clamp(changed, 0, HeldResources.StopTimeoutMsMax)) : StopTimeout));
 
+    /// <summary>Ends the hold and leaves the resource as it is, also if a stop has begun.</summary>
+    public void Abandon()
+    {
+        _isLeftRunning = true;
+        Stopper.Abandon();
+        RequestStop("was given up on request");
+    }
+
+    /// <summary>Changes the record. The daemon's commands and the supervising task both do.</summary>
+    public void UpdateRecord(Func<HoldRecord, HoldRecord> change)
+    {
+        lock (_recordGate) Record = change(Record);
+    }
+
     /// <summary>Suspends the resource because the lease has expired. Returns false if it must be stopped instead.</summary>
     public bool TrySuspend(LeaseExpiry expiry) => !_isForceStopped && Suspension.TrySuspend(Record, expiry);
 
@@ -107,6 +129,7 @@ internal sealed partial class ResourceSupervisor
         _isForceStopped = true;
         _stopRequested.TrySetResult(
             new StopCause("was stopped because this node's lease expired", Failed: true, LeaseEnded: true, TimeSpan.Zero));
+        Stopper.OnLeaseEnded();
         _resource.ForceStop();
     }
 
@@ -128,14 +151,18 @@ internal sealed partial class ResourceSupervisor
     private async Task SuperviseAsync(Task predecessors, bool isAdopted)
     {
         await Task.WhenAny(predecessors, _stopRequested.Task);
-        var cause = _stopRequested.Task.IsCompleted && !isAdopted ? await _stopRequested.Task : await RunAsync(isAdopted);
+        var refusal = Record.AwaitsClaims ? await CheckClaimsAsync(isAdopted) : null;
+        var cause = refusal ?? (_stopRequested.Task.IsCompleted && !isAdopted ? await _stopRequested.Task : await RunAsync(isAdopted));
         Suspension.BeginStop();
-        SetState(HeldState.Stopping, cause.Reason);
+        if (!_isLeftRunning) SetState(HeldState.Stopping, cause.Reason);
         var details = cause is { Failed: true, LeaseEnded: false } ? Task.Run(_resource.ReadFailureDetailsAsync) : Task.FromResult("");
-        await StopAsync(cause);
+
+        // The previous keeper may have started the resource without being able to record that.
+        var outcome = refusal is null ? await Stopper.StopAsync(Record, cause, ReportSlowStop) : new StopOutcome(IsInDoubt: isAdopted);
+        IsInDoubt = outcome.IsInDoubt;
         WasStoppedByLeaseExpiry = cause.LeaseEnded || !Suspension.IsCovered;
         LackedPrerequisites = cause is { Failed: true, LeaseEnded: false } && await IsPrerequisiteMissingAsync();
-        SetState(cause.Failed ? HeldState.Failed : HeldState.Stopped, cause.Reason + await details);
+        SetState(cause.Failed ? HeldState.Failed : HeldState.Stopped, cause.Reason + outcome.Suffix + await details);
         if (ControlGroup.Find(Record.Group) is { } group) await group.RemoveAsync(_time);
     }
 
@@ -148,34 +175,35 @@ internal sealed partial class ResourceSupervisor
         return !check.IsCompletedSuccessfully || !await check;
     }
 
-    /// <summary>Stops the resource, retrying until that succeeds. The keeper must never report a stop that it has not confirmed.</summary>
-    private async Task StopAsync(StopCause cause)
+    /// <summary>Has the cluster accept the hold's claims. Returns null if it has, and otherwise why the hold ends untouched.</summary>
+    private async Task<StopCause?> CheckClaimsAsync(bool isAdopted)
     {
-        while (true)
+        var (reason, hasFailed) = ("was not started, because the cluster first checks what it would occupy", false);
+        try
         {
-            try
+            if (!isAdopted && await Claims.ResolveAsync(Stopper.LeaseEnded))
             {
-                var stopping = _resource.StopAsync(cause.Timeout);
-                if (cause is { Failed: true, LeaseEnded: false }
-                    && await Task.WhenAny(stopping, Task.Delay(ProblemReportDelay, _time)) != stopping
-                    && Problem is null)
-                    ReportProblem(HeldResourceProblem.Stopping, cause.Reason);
-                await Task.WhenAny(stopping, Task.Delay(cause.Timeout, _time));
-                while (!stopping.IsCompleted && _resource.IsStoppingGracefully)
-                    await Task.WhenAny(stopping, Task.Delay(StopRetryInterval, _time));
-                if (await Task.WhenAny(stopping, Task.Delay(StuckReportDelay, _time)) != stopping)
-                    ReportProblem(HeldResourceProblem.Stuck, "is still running after being killed");
-                await stopping;
-                return;
-            }
-            catch (Exception e)
-            {
-                StateDescription = RepeatedSecrets.Hide(
-                    $"{cause.Reason}; the stop failed and is being retried: {e.Message}", Record.Settings);
-                ReportProblem(HeldResourceProblem.Stuck, cause.Failed ? $"{e.Message}; {cause.Reason}" : e.Message);
-                await Task.Delay(StopRetryInterval, _time);
+                UpdateRecord(static record => record with { AwaitsClaims = false });
+                _onStateChanged(this);
+                return null;
             }
         }
+        catch (Exception e) when (e is ResourceException or OperationCanceledException)
+        {
+            (reason, hasFailed) = (e.Message, true);
+        }
+
+        await _resource.AbandonAsync();
+        return _stopRequested.Task.IsCompleted
+            ? await _stopRequested.Task
+            : new StopCause(reason, hasFailed, LeaseEnded: false, TimeSpan.Zero);
+    }
+
+    private void ReportSlowStop(HeldResourceProblem kind, string reason)
+    {
+        if (kind == HeldResourceProblem.Stuck)
+            StateDescription = RepeatedSecrets.Hide($"the stop failed and is being retried: {reason}", Record.Settings);
+        if (kind == HeldResourceProblem.Stuck || Problem is null) ReportProblem(kind, reason);
     }
 
     private async Task<StopCause> RunAsync(bool isAdopted)
@@ -213,7 +241,8 @@ internal sealed partial class ResourceSupervisor
             _resource.OnBackup(reason => ReportProblem(HeldResourceProblem.Backup, reason));
             if (isAdopted) _resource.Adopt(Record.Trace);
             else await _resource.StartAsync(cancellationToken);
-            Record = Record with { Trace = _resource.MainProcess, RanBeforeStart = _resource.RanBeforeStart };
+            UpdateRecord(record => record with { Trace = _resource.MainProcess, RanBeforeStart = _resource.RanBeforeStart });
+            if (Claims.AreUnknown) Claims.ResolveAsync(cancellationToken).LogOnFailure($"resolving the claims of {Record.Name}");
             HealthCheckResult? startFailure = null;
             if (Record.State is HeldState.Starting && _resource.HealthCheckInterval is not null)
             {
@@ -248,12 +277,13 @@ internal sealed partial class ResourceSupervisor
     private void RecordCgroupsToFreeze()
     {
         if (Record.CgroupsToFreeze is null && _resource.FindCgroupsToFreeze() is [_, ..] groups)
-            Record = Record with { CgroupsToFreeze = [.. groups.Select(static group => group.Path)] };
+            UpdateRecord(record => record with { CgroupsToFreeze = [.. groups.Select(static group => group.Path)] });
     }
 
     private void SetState(HeldState state, string reason)
     {
-        (Record, StateDescription, Problem) = (Record with { State = state }, RepeatedSecrets.Hide(reason, Record.Settings), null);
+        UpdateRecord(record => record with { State = state });
+        (StateDescription, Problem) = (RepeatedSecrets.Hide(reason, Record.Settings), null);
         _onStateChanged(this);
     }
 }

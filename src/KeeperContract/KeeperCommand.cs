@@ -10,6 +10,7 @@ namespace Membership.KeeperContract;
 [JsonDerivedType(typeof(Hello), "hello")]
 [JsonDerivedType(typeof(Start), "start")]
 [JsonDerivedType(typeof(Stop), "stop")]
+[JsonDerivedType(typeof(Abandon), "abandon")]
 [JsonDerivedType(typeof(SetMaintenance), "maintenance")]
 [JsonDerivedType(typeof(SetExpiryPolicy), "expiry-policy")]
 [JsonDerivedType(typeof(Resume), "resume")]
@@ -54,13 +55,17 @@ public abstract record KeeperCommand
     /// Whether the daemon understands <see cref="KeeperEvent.Suspended"/>. If not, the keeper stops what is suspended and drops all
     /// policies, because this daemon would never resume anything.
     /// </param>
+    /// <param name="SupportsClaims">
+    /// Whether the daemon understands <see cref="KeeperEvent.ClaimsResolved"/> and <see cref="KeeperEvent.Stopped.InDoubt"/>.
+    /// </param>
     public sealed record Hello(
         string Node,
         string Boot,
         string? Version = null,
         bool SupportsMaintenance = false,
         bool SupportsAttributes = false,
-        bool SupportsSuspension = false) : KeeperCommand;
+        bool SupportsSuspension = false,
+        bool SupportsClaims = false) : KeeperCommand;
 
     /// <summary>Starts a resource, after stopping any earlier hold (run) of the same resource.</summary>
     /// <remarks>
@@ -89,7 +94,19 @@ public abstract record KeeperCommand
         [property: JsonConverter(typeof(JsonTextConverter))] string Settings,
         long StopTimeoutMs,
         long? Breaks = null,
-        bool? Exclusive = null) : KeeperCommand;
+        bool? Exclusive = null) : KeeperCommand
+    {
+        /// <summary>
+        /// The resolved claims that the cluster has accepted. If the keeper finds another, it ends the hold without having changed
+        /// anything. Null to start without that check.
+        /// </summary>
+        [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+        public IReadOnlyList<string>? Claims { get; init; }
+
+        /// <summary>If not 0, nothing is started: the running hold with this ID continues under the new name and hold ID.</summary>
+        [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+        public ulong Continues { get; init; }
+    }
 
     /// <summary>
     /// Stops a hold (one run of a resource). The keeper responds with <see cref="KeeperEvent.Stopped"/> when it has stopped completely,
@@ -103,6 +120,12 @@ public abstract record KeeperCommand
     public sealed record Stop(string Name, ulong Hold, long? StopTimeoutMs = null) : KeeperCommand;
 
     /// <summary>
+    /// Ends a hold without stopping anything, or gives up a stop that fails. The response is <see cref="KeeperEvent.Stopped"/>. Sent only
+    /// to a keeper that reports <see cref="KeeperEvent.Inventory.SupportsClaims"/>.
+    /// </summary>
+    public sealed record Abandon(string Name, ulong Hold) : KeeperCommand;
+
+    /// <summary>
     /// Begins or ends maintenance, during which the keeper reports a failed check or a stopped service as
     /// <see cref="KeeperEvent.Troubled"/> and does not act on it. There is no response. Sent only to a keeper that reports
     /// <see cref="KeeperEvent.Inventory.SupportsMaintenance"/>.
@@ -110,7 +133,12 @@ public abstract record KeeperCommand
     /// <param name="Name">The resource name, as in <see cref="Start"/>.</param>
     /// <param name="Hold">The hold ID from the start command. An unknown ID is ignored.</param>
     /// <param name="InMaintenance">True while an operator has put the resource on hold.</param>
-    public sealed record SetMaintenance(string Name, ulong Hold, bool InMaintenance) : KeeperCommand;
+    /// <param name="Active">At the end of maintenance, the resource as it is configured now; null if it no longer is.</param>
+    public sealed record SetMaintenance(
+        string Name,
+        ulong Hold,
+        bool InMaintenance,
+        [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] AddScanTarget? Active = null) : KeeperCommand;
 
     /// <summary>
     /// Sets what happens to a hold when the lease expires; without a policy it is stopped. The response is

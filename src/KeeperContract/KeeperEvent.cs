@@ -9,6 +9,7 @@ namespace Membership.KeeperContract;
 [JsonDerivedType(typeof(Inventory), "holding")]
 [JsonDerivedType(typeof(Running), "running")]
 [JsonDerivedType(typeof(Stopped), "stopped")]
+[JsonDerivedType(typeof(ClaimsResolved), "claims")]
 [JsonDerivedType(typeof(ExpiryPolicySet), "expiry-policy-set")]
 [JsonDerivedType(typeof(Suspended), "suspended")]
 [JsonDerivedType(typeof(Resumed), "resumed")]
@@ -55,6 +56,9 @@ public abstract record KeeperEvent
     /// <param name="HasRouters">Whether the keeper has routers from an earlier <see cref="KeeperCommand.SetRouters"/>.</param>
     /// <param name="SupportsBalancers">Whether the keeper supports <see cref="KeeperCommand.SetBalancers"/>.</param>
     /// <param name="SupportsSuspension">Whether the keeper supports <see cref="KeeperCommand.SetExpiryPolicy"/>.</param>
+    /// <param name="SupportsClaims">
+    /// Whether the keeper supports <see cref="KeeperCommand.Abandon"/>, and the claims and the continuation in a start command.
+    /// </param>
     public sealed record Inventory(
         IReadOnlyList<HeldResourceStatus> Resources,
         string? Version = null,
@@ -66,7 +70,12 @@ public abstract record KeeperEvent
         bool SupportsAttributes = false,
         bool HasRouters = false,
         bool SupportsBalancers = false,
-        bool SupportsSuspension = false) : KeeperEvent;
+        bool SupportsSuspension = false,
+        bool SupportsClaims = false) : KeeperEvent;
+
+    /// <summary>Reports what a hold occupies beyond the claims of its settings. Repeated after <see cref="Inventory"/>.</summary>
+    /// <param name="Claims">Each claim as <c>KIND:HASH</c>.</param>
+    public sealed record ClaimsResolved(string Name, ulong Hold, IReadOnlyList<string> Claims) : KeeperEvent;
 
     /// <summary>Reports that a policy applies, and that the next keeper would find it.</summary>
     public sealed record ExpiryPolicySet(string Name, ulong Hold, LeaseExpiryPolicy Policy) : KeeperEvent;
@@ -134,7 +143,12 @@ public abstract record KeeperEvent
     /// <param name="Reason">The explanation shown to the operator.</param>
     /// <param name="Failed">True if the stop was not requested.</param>
     /// <param name="LeaseEnded">True if the resource was stopped, or never started, because the lease had expired.</param>
-    public sealed record Stopped(string Name, ulong Hold, string Reason, bool Failed, bool LeaseEnded) : KeeperEvent;
+    public sealed record Stopped(string Name, ulong Hold, string Reason, bool Failed, bool LeaseEnded) : KeeperEvent
+    {
+        /// <summary>Nothing that the hold started is left, but a copy that it did not start may be active.</summary>
+        [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+        public bool InDoubt { get; init; }
+    }
 
     /// <summary>
     /// Reports that the keeper is shutting down permanently. It keeps running until all its resources have been stopped for handover, or
@@ -160,7 +174,12 @@ public abstract record KeeperEvent
     /// clears this. Sent only to a daemon that reports a version.
     /// </summary>
     /// <param name="Reason">The explanation shown to the operator.</param>
-    public sealed record Troubled(string Name, ulong Hold, HeldResourceProblem Trouble, string Reason) : KeeperEvent;
+    public sealed record Troubled(string Name, ulong Hold, HeldResourceProblem Trouble, string Reason) : KeeperEvent
+    {
+        /// <summary>The stop has failed in a way that a power cut would not end.</summary>
+        [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+        public bool SurvivesFencing { get; init; }
+    }
 
     /// <summary>
     /// Reports that the missing prerequisite (a link, interface or disk) that made a resource fail is available again. Sent only to a
@@ -235,7 +254,12 @@ public sealed record HeldResourceStatus(
     bool? Exclusive = null,
     bool InMaintenance = false,
     [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] LeaseExpiryPolicy? Policy = null,
-    [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] long? CoveredAtNs = null);
+    [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] long? CoveredAtNs = null)
+{
+    /// <inheritdoc cref="KeeperEvent.Stopped.InDoubt"/>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public bool InDoubt { get; init; }
+}
 
 /// <summary>The lifecycle state of a hold (one run of a resource).</summary>
 [JsonConverter(typeof(JsonStringEnumConverter<HeldState>))]
@@ -265,8 +289,8 @@ public enum HeldState
 /// <param name="Name">The name of the affected resource.</param>
 /// <param name="Kind">
 /// <c>starts-by-itself</c> if the host also starts the resource on its own, <c>claimed</c> if another host claims the address,
-/// <c>agent-command-refused</c> if its OCF agent called a Pacemaker command that is not supported, or <c>agent-probe-failed</c> if the
-/// agent cannot tell whether the resource runs.
+/// <c>agent-command-refused</c> if its OCF agent called a Pacemaker command that is not supported, <c>agent-probe-failed</c> if a probe
+/// of any type cannot tell whether the resource runs, or <c>checks-fail</c> if many of its health checks fail.
 /// </param>
 /// <param name="Text">The explanation shown to the operator.</param>
 /// <param name="Command">A shell command that fixes the problem when run on this node, or empty if there is none.</param>

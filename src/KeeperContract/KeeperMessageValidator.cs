@@ -45,7 +45,7 @@ internal static class KeeperMessageValidator
             for (var previous = JsonTokenType.None; reader.Read(); previous = reader.TokenType)
             {
                 if (reader is { TokenType: JsonTokenType.PropertyName, CurrentDepth: 1 })
-                    isInSettings = reader.ValueTextEquals("settings"u8);
+                    isInSettings = reader.ValueTextEquals("settings"u8) || reader.ValueTextEquals("active"u8);
                 if (reader.TokenType == JsonTokenType.Null && previous != JsonTokenType.PropertyName && !isInSettings) return false;
                 if (reader.ValueIsEscaped) _ = reader.GetString();
             }

@@ -75,6 +75,7 @@ public static unsafe partial class Libc
     public const int Eagain = 11;
     public const int Ewouldblock = Eagain;
     public const int Ebusy = 16;
+    public const int Enospc = 28;
     public const int Eexist = 17;
     public const int Enodev = 19;
     public const int Emediumtype = 124;

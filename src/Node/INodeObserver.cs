@@ -109,7 +109,12 @@ public interface INodeObserver
     /// Asks the local keeper to start a resource. The host passes the result to <see cref="MembershipNode.OnResourceStarted"/> or
     /// <see cref="MembershipNode.OnResourceEnded"/>.
     /// </summary>
-    void StartResource(ResourceSpec spec, ulong startNumber)
+    void StartResource(ResourceSpec spec, ulong startNumber, StartOptions options)
+    {
+    }
+
+    /// <summary>Asks the local keeper to end a run without a stop. See <see cref="IFailoverEffects.AbandonResource"/>.</summary>
+    void AbandonResource(string name, ulong startNumber)
     {
     }
 
@@ -122,7 +127,7 @@ public interface INodeObserver
     }
 
     /// <summary>Tells the local keeper whether a resource is on hold. See <see cref="IFailoverEffects.SetResourceHold"/>.</summary>
-    void SetResourceHold(string name, ulong startNumber, bool isOnHold)
+    void SetResourceHold(string name, ulong startNumber, bool isOnHold, ResourceSpec? active)
     {
     }
 

@@ -90,7 +90,7 @@ public sealed partial class MembershipNode
         EndInput();
     }
 
-    /// <summary>True if the only resources left on this node are those that an operator has put on hold.</summary>
+    /// <inheritdoc cref="FailoverNode.HasReleasedResources"/>
     public bool HasReleasedResources => _resources.Failover.HasReleasedResources;
 
     /// <summary>True if this node runs an exclusive resource, which would stay blocked if the daemon did not return.</summary>
@@ -176,6 +176,38 @@ public sealed partial class MembershipNode
     {
         BeginInput(now, effects);
         _resources.Failover.RideThrough.OnSuspended(name, startNumber, coveredAt);
+        EndInput();
+    }
+
+    /// <inheritdoc cref="FailoverNode.OnClaimsResolved"/>
+    public void OnClaimsResolved(Instant now, Operation.ClaimsResolved resolved, INodeEffects effects)
+    {
+        BeginInput(now, effects);
+        _resources.Failover.OnClaimsResolved(resolved, _resources);
+        EndInput();
+    }
+
+    /// <inheritdoc cref="FailoverNode.OnEndedInDoubt"/>
+    public void OnResourceEndedInDoubt(Instant now, string name, INodeEffects effects)
+    {
+        BeginInput(now, effects);
+        _resources.Failover.OnEndedInDoubt(name, _resources);
+        EndInput();
+    }
+
+    /// <inheritdoc cref="FailoverNode.OnKeeperFrozen"/>
+    public void OnKeeperFrozen(Instant now, bool isFrozen, INodeEffects effects)
+    {
+        BeginInput(now, effects);
+        _resources.Failover.OnKeeperFrozen(isFrozen, _resources);
+        EndInput();
+    }
+
+    /// <inheritdoc cref="FailoverNode.OnStateDisk"/>
+    public void OnStateDisk(Instant now, bool isFull, INodeEffects effects)
+    {
+        BeginInput(now, effects);
+        _resources.Failover.OnStateDisk(isFull);
         EndInput();
     }
 

@@ -90,13 +90,16 @@ internal sealed class ResourceReplica : TableReplica, IFailoverEffects
         if (_disturbances.OnLeaseRenewed(_now, until, Failover.RideThrough.Grace) is { } ended) Router.Observer.LogEvent(ended);
     }
 
-    void IFailoverEffects.StartResource(ResourceSpec spec, ulong startNumber) => Router.Observer.StartResource(spec, startNumber);
+    void IFailoverEffects.StartResource(ResourceSpec spec, ulong startNumber, StartOptions options) =>
+        Router.Observer.StartResource(spec, startNumber, options);
+
+    void IFailoverEffects.AbandonResource(string name, ulong startNumber) => Router.Observer.AbandonResource(name, startNumber);
 
     void IFailoverEffects.StopResource(string name, ulong startNumber, TimeSpan? within) =>
         Router.Observer.StopResource(name, startNumber, within);
 
-    void IFailoverEffects.SetResourceHold(string name, ulong startNumber, bool isOnHold) =>
-        Router.Observer.SetResourceHold(name, startNumber, isOnHold);
+    void IFailoverEffects.SetResourceHold(string name, ulong startNumber, bool isOnHold, ResourceSpec? active) =>
+        Router.Observer.SetResourceHold(name, startNumber, isOnHold, active);
 
     void IFailoverEffects.SetLapsePolicy(string name, ulong startNumber, LapsePolicy policy) =>
         Router.Observer.SetLapsePolicy(name, startNumber, policy);

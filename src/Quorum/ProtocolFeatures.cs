@@ -42,4 +42,7 @@ public static class ProtocolFeatures
 
     /// <summary>A primary reports the replay positions of its copies.</summary>
     public const uint ReplayPositions = ProtocolVersions.V5;
+
+    /// <summary>One rule allows each stop, and instances exclude each other by their claims.</summary>
+    public const uint StopRule = ProtocolVersions.V5;
 }

@@ -63,6 +63,15 @@ public abstract class ResourceDescriptor(string name)
     /// <summary>The keeper needs the state of the whole cluster to run the resource, even if the resource has no roles.</summary>
     public virtual bool ReadsClusterState => false;
 
+    /// <summary>The keeper knows the resource only by its configured name, so a running one can be neither renamed nor forgotten.</summary>
+    public virtual bool IsTiedToName => false;
+
+    /// <summary>The resource only supports others, as an address or a file system does. Moving it alone interrupts no service.</summary>
+    public virtual bool ServesNothingAlone => false;
+
+    /// <summary>A stop runs the operator's own program, which maintenance may have replaced or removed.</summary>
+    public virtual bool StopsByProgram => false;
+
     /// <summary>Returns the descriptor of a type. An unknown type has no capabilities and no name.</summary>
     public static ResourceDescriptor Named(string type) => ByName.GetValueOrDefault(type, Unknown);
 
@@ -76,6 +85,16 @@ public abstract class ResourceDescriptor(string name)
     /// <summary>Returns the settings for one node's keeper, or the same string if the type needs no facts about the node.</summary>
     public virtual string AddLocalFacts(string settings, LocalFacts facts) => settings;
 
+    /// <summary>
+    /// Returns what a resource occupies, as far as its settings tell. The first claim is its definition. Malformed settings claim nothing.
+    /// </summary>
+    /// <param name="resource">The name in the configuration file.</param>
+    /// <param name="settings">The settings, without facts about a node.</param>
+    public virtual IReadOnlyList<ResourceClaim> ListClaims(string resource, string settings) => [];
+
+    /// <summary>Returns the interval at which the keeper checks a running resource, as far as its settings tell.</summary>
+    public virtual TimeSpan GetCheckInterval(string settings) => TimeSpan.FromMilliseconds(ResourceDefaults.CheckIntervalMs);
+
     private sealed class UnknownDescriptor() : ResourceDescriptor("");
 }
 
@@ -84,6 +103,21 @@ public abstract class ResourceDescriptor<TSettings>(string name) : ResourceDescr
     where TSettings : class
 {
     internal static ResourceDescriptor Registered => field ??= All.OfType<ResourceDescriptor<TSettings>>().Single();
+
+    /// <inheritdoc/>
+    public sealed override IReadOnlyList<ResourceClaim> ListClaims(string resource, string settings) =>
+        !RunsInClient && SettingsJson.TryRead<TSettings>(settings) is { } parsed
+            ? [ResourceClaim.Of(ClaimKind.Definition, Name, settings), .. ListOwnClaims(resource, parsed)]
+            : [];
+
+    /// <inheritdoc/>
+    public sealed override TimeSpan GetCheckInterval(string settings) =>
+        SettingsJson.TryRead<TSettings>(settings) is IServiceTimeouts timeouts
+            ? TimeSpan.FromMilliseconds(timeouts.CheckIntervalMs)
+            : base.GetCheckInterval(settings);
+
+    /// <summary>Returns the claims that follow from the settings. The keeper resolves those that depend on the host.</summary>
+    protected virtual IEnumerable<ResourceClaim> ListOwnClaims(string resource, TSettings settings) => [];
 
     /// <summary>Returns the changed settings. Malformed ones are returned as they are, for the keeper to report.</summary>
     protected static string Change(string settings, Func<TSettings, TSettings> change) =>

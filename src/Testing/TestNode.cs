@@ -265,7 +265,8 @@ internal sealed class TestNode(TestClusterEnvironment world, NodeTable table, in
 
     void INodeObserver.ResourcesChanged(FailoverState state) => ResourceChanges.Raise();
 
-    void INodeObserver.StartResource(ResourceSpec spec, ulong startNumber) => Consumers?.Start(spec, startNumber);
+    void INodeObserver.StartResource(ResourceSpec spec, ulong startNumber, StartOptions options) =>
+        Consumers?.Start(spec, startNumber);
 
     void INodeObserver.StopResource(string name, ulong startNumber, TimeSpan? within) => Consumers?.Stop(name, startNumber, within);
 

@@ -28,7 +28,8 @@ simulate_mixes() {
 }
 
 deep_simulator() { simulate_mixes 5 '--nodes 5' '--nodes 3 --contention'; }
-deep_simulator-resources() { simulate_mixes 3 '--fencing --services' '--owners --placement --readiness' --ride-through --hiccups; }
+deep_simulator-resources() { simulate_mixes 3 '--fencing --services' '--owners --placement --readiness' --ride-through --hiccups \
+  --edits '--edits --faults'; }
 deep_simulator-data() { simulate_mixes 3 --copies --applies '--nodes 3 --lock-restarts'; }
 
 # Six virtual hours with faults that nobody repairs.

@@ -28,7 +28,7 @@ internal sealed class ChangePreview(
             dryRun.Warnings.Add($"The moves of resources could not be predicted: {error.Message}.");
         }
 
-        simulation.Changes.Add(FindRestarts(table, simulation.Resources ?? table));
+        
         var lines = RedactedDiff.Compare(
             TextFileDecoder.Decode(dryRun.PreviousFile.ToByteArray()), TextFileDecoder.Decode(file.ToByteArray()));
         return new ChangePreview(dryRun, lines, simulation, new ResourceFormatter(table));
@@ -40,6 +40,7 @@ internal sealed class ChangePreview(
         .. lines.Select(static line => line.ToString()).DefaultIfEmpty("no line of the file changes"),
         .. dryRun.ChangedSecrets.Select(static name => $"secret changed: {name}"),
         .. simulation.Changes.Select(move => $"predicted: {Describe(move)}"),
+        .. simulation.ResourceNotes.Select(static note => $"predicted: {note}"),
         .. dryRun.AbsentNodes.Select(static name => $"absent: {name} cannot check this change now"),
         .. dryRun.RestartSettings.Select(static setting => $"restart needed: {setting} takes effect when the daemon restarts"),
         .. dryRun.Warnings.Select(static warning => $"warning: {warning}"),
@@ -50,14 +51,9 @@ internal sealed class ChangePreview(
         lines.Select(LineChangeJson.From), dryRun.ChangedSecrets,
         simulation.Changes.Select(move =>
             new PredictedMoveJson(move.Name, names.GetNodeName(move.From), names.GetNodeName(move.To), move.Reason, move.NeedsOperator)),
-        dryRun.AbsentNodes, dryRun.RestartSettings, dryRun.Warnings);
-
-    // The simulation lists only changes of the owner. A resource that restarts in place gets a new hold.
-    private static IEnumerable<SupposedChange> FindRestarts(ResourceTable before, ResourceTable after) =>
-        from old in before.Resources
-        join next in after.Resources on old.Name equals next.Name
-        where old.State == ResourceState.Running && old.Owner == next.Owner && old.Hold != next.Hold
-        select new SupposedChange { Name = old.Name, From = old.Owner, To = old.Owner, Reason = "the change restarts it" };
+        dryRun.AbsentNodes, dryRun.RestartSettings,
+        dryRun.Warnings,
+        simulation.ResourceNotes);
 
     private string Describe(SupposedChange move) => (names.GetNodeName(move.From), names.GetNodeName(move.To)) switch
     {

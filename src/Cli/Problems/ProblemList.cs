@@ -26,15 +26,15 @@ internal sealed class ProblemList
         new(IsFromLegacyDaemon(status) ? [.. LegacyStatusProblems.FromStatus(status)] : status.Problems);
 
     /// <summary>
-    /// Returns the problems of one resource or of a clone's copies. It also filters by kind, because a node or the cluster may have the
+    /// Returns the problems of some resources, or of their copies. It also filters by kind, because a node or the cluster may have the
     /// same name.
     /// </summary>
-    public ProblemList ForResource(string name) =>
+    public ProblemList ForResource(params string?[] names) =>
         new(
         [
             .. All.Where(problem =>
                 GetKind(problem) is var kind && (kind.StartsWith("resource-", StringComparison.Ordinal) || kind == "starts-by-itself")
-                && problem.About.Split(':')[0] is var about && (about == name || about.Split('@')[0] == name)),
+                && problem.About.Split(':')[0] is var about && (names.Contains(about) || names.Contains(about.Split('@')[0]))),
         ]);
 
     /// <summary>Returns the list without the problems of the given kind.</summary>

@@ -31,7 +31,8 @@ internal static class ExplainPlacementCommand
                 var resource = ResourceTableReader.RequireResource(table, parse.GetRequiredValue(name));
                 var explanation = await context.WithinTimeoutAsync(
                     "reading the placement decision", token => daemon.Resources.ExplainAsync(resource, token), cancellationToken);
-                var problems = ProblemList.FromStatus(await context.ReadStatusAsync(daemon, cancellationToken)).ForResource(resource);
+                var problems = ProblemList.FromStatus(await context.ReadStatusAsync(daemon, cancellationToken))
+                    .ForResource(resource, explanation.Resource.RootCause, explanation.Resource.LastStop?.Origin);
                 var text = new ResourceFormatter(table);
                 context.WriteResult(
                     () => PlacementJson.From(explanation, problems, text),

@@ -48,6 +48,12 @@ internal static class NodeResourceCommands
                 "changing the node", token => change(daemon.Resources, node, token), cancellationToken);
             var moved = await new ResourceWaiter(context, daemon, timeout).WaitAsync(before, after, cancellationToken);
             var text = new ResourceFormatter(after);
+            var pinned = after.Resources.Where(each => commandName == "standby" && each.Owner == node && each.PinnedBy.Length > 0).ToList();
+            if (pinned is [var first, ..] && timeout > TimeSpan.Zero)
+                throw new CliException(
+                    ErrorCatalogue.ResourceTargetNotReached,
+                    ("resource", first.Name),
+                    ("detail", $"the node is in standby, but {text.Describe(first)}. Run: mbr resource release {first.PinnedBy}"));
             var changed = after.Nodes.FirstOrDefault(each => each.Node == node)?.Clone()
                 ?? before.Nodes.First(each => each.Node == node).Clone();
             changed.MissingSinceUnixMs = commandName == "confirm-down"
@@ -57,7 +63,7 @@ internal static class NodeResourceCommands
                 () => new ResourceNodeChangeJson(ResourceNodeJson.From(changed), moved.Select(each => ResourceJson.From(each, text))),
                 string.Join(
                     "; ",
-                    moved.Select(resource => $"{resource.Name} is {text.FormatState(resource)}")
+                    moved.Select(resource => $"{resource.Name} is {text.FormatState(resource)}").Concat(pinned.Select(text.Describe))
                         .Prepend($"{changed.Name} {resultText}{DescribeConfirmation(changed)}{(changed.StaysOff ? "; keep it powered off until it can reach the other nodes, because with its last known settings it would have quorum alone" : "")}")));
             return ExitCode.Ok;
         });

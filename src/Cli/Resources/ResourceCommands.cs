@@ -132,6 +132,21 @@ internal static class ResourceCommands
         host, "release", "Resume managing a resource after a hold.", [],
         async (resources, _, name, _, token) => (await resources.ReleaseAsync(name, token), ResourceWaitCondition.AsPlacedByCluster));
 
+    /// <summary>Builds <c>resource confirm-stopped</c>.</summary>
+    public static Command CreateConfirmStoppedCommand(CliHost host)
+    {
+        var node = new Argument<string>("NODE") { Description = "Name or ID of the member on which the resource is not running." };
+        return CreateChangeCommand(
+            host,
+            "confirm-stopped",
+            "Confirm that a resource is not running on a member, although its stop has failed there or its probe cannot tell. "
+            + "Needs the admin role. If it is still running, it may run twice (split brain).",
+            [node],
+            async (resources, table, name, parse, token) => (
+                await resources.ConfirmStoppedAsync(name, ResourceTableReader.FindNode(table, parse.GetRequiredValue(node)).Node, token),
+                ResourceWaitCondition.AsPlacedByCluster with { OverrulesStop = true }));
+    }
+
     /// <summary>Builds <c>resource clear</c>.</summary>
     public static Command CreateClearCommand(CliHost host)
     {

@@ -99,6 +99,7 @@ internal sealed class ResourceFormatter(ResourceTable table)
             screen.AddLine(new StyledSpan($" {bar} it should run on {GetNodeName(resource.Wanted) ?? "no node"}."));
         foreach (var overrides in GetOperatorOverrides(resource))
             screen.AddLine(new StyledSpan($" {bar} {overrides} by an operator."));
+        AddLastStop(screen, resource);
         if (resource.UnmanagedOn.Count > 0)
             screen.AddLine(new StyledSpan(
                 $" {bar} running on {FormatNodes(resource.UnmanagedOn)}, where the cluster did not start it.", TextStyle.Warning));
@@ -120,6 +121,8 @@ internal sealed class ResourceFormatter(ResourceTable table)
         var screen = new Screen(terminal);
         AddHeadline(screen, explanation.Resource);
         screen.AddLine(new StyledSpan($" {symbols.Bar} {explanation.Decision.TrimEnd('.')}."));
+        AddLastStop(screen, explanation.Resource);
+
         // The list below has one reason for each node, and another obstacle, such as standby, may come first.
         var unmentioned = explanation.Resource.NotReady.Where(notReady => !explanation.Nodes.Any(node =>
             node.Node == notReady.Node && node.Reason.Contains(notReady.Reason, StringComparison.Ordinal)));
@@ -154,7 +157,7 @@ internal sealed class ResourceFormatter(ResourceTable table)
     /// disappeared during a stop.
     /// </summary>
     public static bool IsDown(ResourceStatus resource) =>
-        resource.State is ResourceState.Failed or ResourceState.Blocked || resource.NeedsOperator;
+        resource.State is ResourceState.Failed or ResourceState.Blocked || resource is { NeedsOperator: true, State: not ResourceState.Running };
 
     /// <summary>Returns a reason code for JSON output. A daemon that predates the codes sends none.</summary>
     public static string FormatCode(string code) => code.Length > 0 ? code : "unspecified";
@@ -182,6 +185,13 @@ internal sealed class ResourceFormatter(ResourceTable table)
         ResourceState.Failed or ResourceState.Blocked => TextStyle.Bad,
         _ => TextStyle.Normal,
     };
+
+    private void AddLastStop(Screen screen, ResourceStatus resource)
+    {
+        if (resource.LastStop is not { } stop) return;
+        var bar = TerminalSymbols.ForTerminal(screen.Terminal).Bar;
+        screen.AddLine(new StyledSpan($" {bar} last stopped on {GetNodeName(stop.Node)} [{stop.Code}]: {stop.Reason}."));
+    }
 
     private void AddHeadline(Screen screen, ResourceStatus resource)
     {

@@ -14,7 +14,10 @@ internal record ResourceJson(
     [property: JsonPropertyOrder(1)] IEnumerable<string?> UnmanagedOn,
     [property: JsonPropertyOrder(1)] IEnumerable<string?> AwaitedProbes,
     [property: JsonPropertyOrder(1)] IEnumerable<NotReadyNodeJson> NotReady,
-    [property: JsonPropertyOrder(1)] IEnumerable<ResourceFailuresJson> Failures) : ResourceSummaryJson(Summary), IJsonDocument
+    [property: JsonPropertyOrder(1)] IEnumerable<ResourceFailuresJson> Failures,
+    [property: JsonPropertyOrder(1)] ResourceStopJson? LastStop,
+    [property: JsonPropertyOrder(1)] string? PinnedBy,
+    [property: JsonPropertyOrder(1)] string? RootCause) : ResourceSummaryJson(Summary), IJsonDocument
 {
     JsonTypeInfo IJsonDocument.TypeInfo => ResourcesJsonContext.Default.ResourceJson;
 
@@ -22,8 +25,14 @@ internal record ResourceJson(
         ResourceSummaryJson.From(resource, names), resource.Hold, names.GetNodeName(resource.Wanted), names.GetNodeName(resource.MovedTo),
         resource.NeedsOperator, resource.UnmanagedOn.Select(names.GetNodeName), resource.AwaitedProbes.Select(names.GetNodeName),
         resource.NotReady.Select(each => new NotReadyNodeJson(names.GetNodeName(each.Node), each.Code, each.Reason)),
-        resource.Failures.Select(each => new ResourceFailuresJson(names.GetNodeName(each.Node), each.Count, each.Reason)));
+        resource.Failures.Select(each => new ResourceFailuresJson(names.GetNodeName(each.Node), each.Count, each.Reason)),
+        resource.LastStop is { } stop ? new ResourceStopJson(names.GetNodeName(stop.Node), stop.Code, stop.Reason) : null,
+        resource.PinnedBy.Length > 0 ? resource.PinnedBy : null,
+        resource.RootCause.Length > 0 ? resource.RootCause : null);
 }
+
+/// <summary>The last stop of a resource that the cluster decided on.</summary>
+internal sealed record ResourceStopJson(string? Node, string Code, string Reason);
 
 /// <summary>A node that is not ready to run a resource.</summary>
 internal sealed record NotReadyNodeJson(string? Node, string Code, string Reason);

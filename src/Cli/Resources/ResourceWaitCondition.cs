@@ -8,6 +8,9 @@ namespace Membership.Cli.Resources;
 /// <param name="Node">The ID of the required node, or 0 if any node is acceptable.</param>
 internal sealed record ResourceWaitCondition(Func<ResourceStatus, bool> IsReached, uint Node = 0)
 {
+    /// <summary>The command ends a failed stop, which the table shows until the keeper has given the resource up.</summary>
+    public bool OverrulesStop { get; init; }
+
     /// <summary>The resource is running on the node that the cluster chose, or is stopped if it should not run.</summary>
     public static ResourceWaitCondition AsPlacedByCluster { get; } = new(ResourceConvergence.HasReachedTarget);
 

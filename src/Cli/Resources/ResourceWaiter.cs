@@ -43,7 +43,11 @@ internal sealed class ResourceWaiter(CommandContext context, MembershipClient da
 
         var names = changed.ConvertAll(static resource => resource.Name);
         table = await WaitUntilSettledAsync(
-            table, names, resource => ResourceConvergence.IsSettledAfter(change, resource), cancellationToken);
+            table,
+            names,
+            resource => ResourceConvergence.IsSettledAfter(change, resource)
+                && !(goal.OverrulesStop && resource.State == ResourceState.Stopping && resource.Hold == change.Resource.Hold),
+            cancellationToken);
         var resources = FindResources(table, names);
         if (goal.Node != 0 && !goal.IsReached(resources[0]))
             throw CreateNotReachedError(
@@ -123,8 +127,15 @@ internal sealed class ResourceWaiter(CommandContext context, MembershipClient da
         Nodes = { before.Nodes },
     };
 
-    private static List<ResourceStatus> FindResources(ResourceTable table, List<string> names) =>
-        names.ConvertAll(name => ResourceTableReader.FindResource(table, name));
+    /// <summary>A resource that was removed from the configuration leaves the table as soon as it has stopped.</summary>
+    private static List<ResourceStatus> FindResources(ResourceTable table, List<string> names) => names.ConvertAll(
+        name => table.Resources.FirstOrDefault(each => each.Name == name) ?? new ResourceStatus
+        {
+            Name = name,
+            State = ResourceState.Stopped,
+            Code = "removed",
+            Reason = "it was removed from the configuration",
+        });
 
     private static void RequireGoal(ResourceTable table, IEnumerable<ResourceStatus> resources, ResourceWaitCondition goal)
     {

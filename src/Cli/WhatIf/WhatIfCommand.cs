@@ -85,18 +85,21 @@ internal static class WhatIfCommand
     {
         if (!simulation.Quorate) return "This partition would have no quorum, so all its resources would stop.";
         var (down, moved) = (simulation.Changes.Count(static change => change.To == 0 && change.NeedsOperator),
-            simulation.Changes.Count(static change => change.To != 0 && change.From != 0));
+            simulation.Changes.Count(static change => change.To != 0 && change.From != 0 && !IsRestart(change)));
+        var restarted = simulation.Changes.Count(IsRestart);
         var started = simulation.Changes.Count(static change => change.To != 0 && change.From == 0);
         if (simulation.Changes.Count == 0) return "No resources move.";
         var parts = new[]
         {
-            FormatServiceCount(moved, "moves", "move"), FormatServiceCount(started, "starts", "start"),
+            FormatServiceCount(moved, "moves", "move"), FormatServiceCount(restarted, "restarts", "restart"), FormatServiceCount(started, "starts", "start"),
             FormatServiceCount(down, "stays down until an operator intervenes", "stay down until an operator intervenes"),
-            FormatServiceCount(simulation.Changes.Count - moved - started - down, "stops", "stop"),
+            FormatServiceCount(simulation.Changes.Count - moved - restarted - started - down, "stops", "stop"),
         }
             .Where(static part => part.Length > 0);
         return $"{string.Join(", ", parts)}.";
     }
+
+    private static bool IsRestart(SupposedChange change) => change.To != 0 && change.To == change.From;
 
     private static string FormatServiceCount(int services, string singular, string plural) =>
         services switch { 0 => "", 1 => $"1 service {singular}", _ => $"{services} services {plural}" };

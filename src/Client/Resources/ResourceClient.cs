@@ -116,6 +116,27 @@ public sealed class ResourceClient : IResourceClient
         return response.Change ?? new ActOnResourceResponse();
     }
 
+    /// <summary>
+    /// Confirms that a resource is not running on a member, although its stop has failed there or its probe cannot tell. If it is running,
+    /// it may run twice (split brain).
+    /// </summary>
+    /// <remarks>
+    /// Needs the admin role. Fails with <see cref="MembershipReason.NotPossibleNow"/> if nothing is in doubt, if the node is not a member,
+    /// or until every node supports protocol version 5.
+    /// </remarks>
+    /// <param name="name">The name of the resource. The name of a clone selects its copy on the node.</param>
+    /// <param name="node">The id of the node.</param>
+    /// <param name="cancellationToken">Cancels the wait. The confirmation may have been recorded by then.</param>
+    public async Task<ActOnResourceResponse> ConfirmStoppedAsync(string name, uint node, CancellationToken cancellationToken = default)
+    {
+        ArgumentException.ThrowIfNullOrEmpty(name);
+        var request = new ConfirmResourceStoppedRequest { Name = name, Node = node };
+        var response = await _client
+            .CallAsync($"Confirming the stop of {name}", call => _service.ConfirmResourceStoppedAsync(request, call), cancellationToken)
+            .ConfigureAwait(false);
+        return response.Change ?? new ActOnResourceResponse();
+    }
+
     /// <summary>Makes the copy on a node the first primary of a resource with replicated data.</summary>
     /// <remarks>
     /// Needs the admin role. <see cref="WaitAsync"/> waits for the primary. Fails with <see cref="MembershipReason.NotPossibleNow"/> if

@@ -1,3 +1,4 @@
+using Membership.Failover;
 using Membership.Grpc.Tls;
 using Membership.Settings;
 using Membership.Settings.Agents;
@@ -11,7 +12,7 @@ public static class ConfigurationCheck
     public static async Task<ConfigurationResult> CheckFileAsync(string file, string? self)
     {
         var result = Read(file, self);
-        return result.Configuration is { } parsed ? await CheckAsync(file, parsed.FileContent, self) : result;
+        return result.Configuration is { } parsed ? CheckClaims(await CheckAsync(file, parsed.FileContent, self), parsed) : result;
     }
 
     /// <summary>Checks the content as if it were the given file, also against this host's agents, keys and certificates.</summary>
@@ -55,6 +56,15 @@ public static class ConfigurationCheck
     private static string DescribeReadError(string file, Exception reason) => reason is FileNotFoundException or DirectoryNotFoundException
         ? "the configuration file does not exist. Copy it from another node, or specify its path with --config FILE."
         : $"the configuration file cannot be read: {reason.Message} Check its owner and mode: ls -l {file}";
+
+    // A daemon starts in spite of these errors, because earlier releases accepted such files. It keeps the two resources apart.
+    private static ConfigurationResult CheckClaims(ConfigurationResult result, ClusterConfiguration parsed) =>
+        ClaimConflict.FindAll(parsed.Resources) is [_, ..] conflicts
+            ? new ConfigurationResult(
+                null,
+                [.. result.Errors, .. conflicts.Select(each => new ConfigurationError(parsed.FilePath, 0, 0, "resources", each.Text))],
+                result.Warnings)
+            : result;
 
     // This is only a warning, because a host that routes between the two networks may be set up this way on purpose.
     private static ConfigurationResult CheckLinkNetworks(ConfigurationResult result) =>

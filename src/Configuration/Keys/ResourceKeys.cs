@@ -60,6 +60,12 @@ internal static class ResourceKeys
             Meaning = "Colocation and ordering: run on the same node as that resource, start after it, and stop before it.",
             RangeText = "one resource",
         },
+        new("critical", Flag)
+        {
+            Meaning = "With `false`, a resource that runs `with` another [fails alone](resource-model.md): its failures never move the "
+                + "group.",
+            Default = true,
+        },
         new("after", Names)
         {
             Meaning = "Ordering: start only while those resources are running, on any node. One copy of a clone is enough.",

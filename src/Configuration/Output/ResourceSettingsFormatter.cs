@@ -43,6 +43,7 @@ public static class ResourceSettingsFormatter
             $" exclusive {(resource.Exclusive ? "true" : "false")}{(resource.ServesBothPartitions ? " split serve-both" : "")}");
         if (resource.FencesOnStopFailure != resource.Exclusive)
             text.Append(CultureInfo.InvariantCulture, $" on_stop_failure {FormatStopFailurePolicy(resource)}");
+        if (resource.FailsAlone) text.Append(" critical false");
         if (resource.MustNotFreeze) text.Append(" freeze false");
         text.Append(CultureInfo.InvariantCulture, $" {resource.Settings}");
         if (resource.Router is { } router) Append("router", [router]);
@@ -82,6 +83,7 @@ public static class ResourceSettingsFormatter
         ["split"] = resource.ServesBothPartitions ? "serve-both" : null,
         ["on_stop_failure"] = FormatStopFailurePolicy(resource),
         ["freeze"] = !resource.MustNotFreeze,
+        ["critical"] = !resource.FailsAlone,
     };
 
     private static string FormatCapacities(ClusterConfiguration configuration, CapacityNeed need) =>

@@ -90,6 +90,7 @@ public sealed partial class ConfigurationReader
             Parameters = reader?.ReadParameters(map),
             Needs = NodeAttributeReader.ReadNeeds(_errors, map, nodes),
             With = ReadColocation(map, name),
+            FailsAlone = !map.ReadFlag("critical"),
             After = ReadResourceReferences(map, "after", name),
             ApartFrom = ReadResourceReferences(map, "apart_from", name),
             Failback = failback,
@@ -102,6 +103,8 @@ public sealed partial class ConfigurationReader
             ServesBothPartitions = map.ReadWord("split") == "serve-both",
             FencesOnStopFailure = map.ReadWord("on_stop_failure", isExclusive ? "fence" : "block") == "fence",
         };
+        if (resource is { FailsAlone: true, With: null })
+            map.AddWarning("critical", "has no effect without with: there is no group to move.");
         if (isClone) return resource;
         CheckSplitBrainPolicy(map, resource, quorum);
         WarnOfUnfencedNodes(map, resource, nodes, quorum);

@@ -47,6 +47,11 @@ internal sealed class OcfReader() : ResourceReader(Table)
                 + "wrong.",
             Default = true,
         },
+        new("trust_stop", Flag)
+        {
+            Meaning = "`true` accepts a successful `stop` without a probe. For agents whose `monitor` still reports \"running\" then.",
+            Default = false,
+        },
         new("roles", Flag)
         {
             Meaning = "Promote one of the `copies` to primary. Requires `may_lose_writes`.",
@@ -83,6 +88,8 @@ internal sealed class OcfReader() : ResourceReader(Table)
     public override string ReadSettings(YamlMapBinder map, IReadOnlyList<NodeConfiguration> nodes)
     {
         var agent = ReadAgent(map);
+        if (OcfParameters.NeedsTrustStop(agent) && map.Find("trust_stop") is null)
+            map.AddWarning("agent", $"is {agent}, which reports \"running\" after its stop, so every move blocks. Add trust_stop: true.");
         var parameters = ReadNamedValues(map, "parameters", "Example: parameters: { configfile: /etc/nginx/nginx.conf }.");
         var secretFiles = ReadNamedValues(map, "secret_files", "Example: secret_files: { password: /etc/membership/db.secret }.");
         var shellParameters = ReadShellParameters(map, [.. parameters.Keys, .. secretFiles.Keys]);
@@ -101,7 +108,9 @@ internal sealed class OcfReader() : ResourceReader(Table)
         return SettingsJson.Write(new OcfSettings(
             agent, ListValues(parameters), ListValues(secretFiles), shellParameters.Count == 0 ? null : [.. shellParameters],
             ReadAgentEnvironment(map), interval, timeout, startTimeout, FindStopTimeout(map), map.ReadNumberIfSet("check_level"),
-            map.ReadFlag("validate") ? null : false, ReadRoles(map), health));
+            map.ReadFlag("validate") ? null : false, ReadRoles(map),
+            health,
+            TrustStop: map.ReadFlag("trust_stop")));
     }
 
     public override bool HasRoles(YamlMapBinder map) => map.Find("roles") is YamlScalar { Text: "true" };

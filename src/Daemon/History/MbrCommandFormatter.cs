@@ -25,6 +25,7 @@ internal static class MbrCommandFormatter
         StartResourceWithoutRequest start =>
             $"resource start {Escape(start.Name)}"
             + string.Concat(start.Nodes.Distinct().Take(ListedNodesMax).Select(node => $" --without {nameOf(node)}")),
+        ConfirmResourceStoppedRequest stop => $"resource confirm-stopped {Escape(stop.Name)} {nameOf(stop.Node)}",
         PromoteCopyRequest copy => $"resource promote {Escape(copy.Name)} {nameOf(copy.Node)}{(copy.LoseWrites ? " --lose-writes" : "")}",
         RebuildCopyRequest copy => $"resource rebuild {Escape(copy.Name)} {nameOf(copy.Node)}",
         SetBalancerServerRequest server => FindBalancerCommand(server, $"{Escape(server.Name)} {Escape(server.Server)}"),

@@ -1,24 +1,18 @@
+using Membership.Failover;
+
 namespace Membership.Daemon.History;
 
 /// <summary>Why a resource stopped serving on a node.</summary>
-/// <param name="Code">One of the stable codes below, which <c>HistoryEvent.cause</c> reports.</param>
+/// <param name="Code">One of the stable codes below or of <see cref="StopCodes"/>, which <c>HistoryEvent.cause</c> reports.</param>
 /// <param name="Text">A sentence for people.</param>
 internal sealed record OutageCause(string Code, string Text)
 {
     public const string NodeLost = "node-lost";
-    public const string NodeLeft = "node-left";
+    public const string NodeLeft = StopCodes.NodeLeft;
     public const string QuorumLost = "quorum-lost";
     public const string LeaseExpired = "lease-expired";
-    public const string Failed = "failed";
+    public const string Failed = StopCodes.Failed;
     public const string External = "external";
-    public const string OperatorMove = "operator-move";
-    public const string OperatorStop = "operator-stop";
-    public const string OperatorRestart = "operator-restart";
-    public const string Standby = "standby";
-    public const string Failback = "failback";
-    public const string Configuration = "configuration";
-    public const string Leader = "leader";
-    public const string NodeIneligible = "node-ineligible";
 
     /// <summary>The cause is not known, or the resource has not run yet.</summary>
     public static OutageCause None { get; } = new("", "");

@@ -7,13 +7,11 @@ namespace Membership.Daemon.History;
 
 /// <summary>Determines from one resource state why resources stopped serving. The placement reason explains only the new node.</summary>
 /// <remarks>The cause is taken when service ends. Later, a lost node may be back and a failure cleared.</remarks>
-/// <param name="state">The state in which service ended.</param>
-/// <param name="at">The time of that state.</param>
+/// <param name="at">The time of the state in which service ended.</param>
 /// <param name="tracked">The tracked state of each resource.</param>
 /// <param name="membership">The departures of nodes.</param>
 /// <param name="current">The active configuration, used for node names.</param>
 internal sealed class OutageCauseFinder(
-    FailoverState state,
     DateTimeOffset at,
     IReadOnlyDictionary<string, TrackedResource> tracked,
     MembershipTimeline membership,
@@ -21,9 +19,6 @@ internal sealed class OutageCauseFinder(
 {
     /// <summary>The keepers' reports of ended resources that were applied since the previous primary state.</summary>
     public required ILookup<string, (NodeId Sender, Operation.Ended Report)> Ends { get; init; }
-
-    /// <summary>The resources section has changed with this state.</summary>
-    public required bool IsConfigurationNew { get; init; }
 
     /// <summary>This is the first state after a membership change.</summary>
     public required bool IsNewEra { get; init; }
@@ -37,7 +32,7 @@ internal sealed class OutageCauseFinder(
         // If the owner still holds the resource, it was not interrupted, even if this node had lost sight of it.
         var isStillHeld = (resource.Owner, resource.StartNumber) == (from, served.StartNumber);
         var cause = isStillHeld ? null : FindDeparture(from) ?? FindLapsedLease(from);
-        return Refine(cause ?? FindTrouble(resource, from) ?? FindDecision(resource, from) ?? OutageCause.None, served);
+        return Refine(cause ?? FindTrouble(resource, from) ?? FindDecision(resource, served) ?? OutageCause.None, served);
     }
 
     /// <summary>Replaces a cause with the keeper's own report, if this state has one.</summary>
@@ -79,63 +74,26 @@ internal sealed class OutageCauseFinder(
         return cause is null ? null : cause with { SameAsReasonCode = resource.Code };
     }
 
-    /// <summary>Returns why the cluster decided to stop a resource, or null if nothing suggests that it did.</summary>
-    private OutageCause? FindDecision(ResourceStatus resource, NodeId from)
-    {
-        if (resource.IsRemoved)
-            return new(OutageCause.Configuration, "it was removed from the configuration") { SameAsReasonCode = ReasonCodes.Removed };
-        if (resource.IsStopped)
-            return new(OutageCause.OperatorStop, "an operator stopped it") { SameAsReasonCode = ReasonCodes.StoppedByOperator };
-        if (resource.MovedTo is { } moved && moved == resource.Wanted && moved != from)
-            return new(OutageCause.OperatorMove, $"an operator moved it to node {NameOf(moved)}") { SameAsReasonCode = ReasonCodes.Moved };
-        if (state.Standby.Contains(from)) return new(OutageCause.Standby, $"{NameOf(from)} is in standby");
-        foreach (var obstacle in resource.Obstacles)
-        {
-            if (obstacle.Node == from && resource.Wanted != from) return DescribeObstacle(obstacle);
-        }
-
-        if (FindLeaderCause(resource, from) is { } leader) return leader;
-        if (resource.Wanted is { } target && target != from) return FindMoveCause(resource, target);
-        if (HasNewSettings(resource)) return new(OutageCause.Configuration, "it was restarted because its settings changed");
-        if (resource.State != ResourceState.Stopping || resource.Wanted != from || resource.Code == ReasonCodes.Unspecified) return null;
-        var restarted = resource.Spec.With is null ? "it" : "it or a resource that it runs with";
-        return new(OutageCause.OperatorRestart, $"an operator restarted {restarted}");
-    }
-
-    private OutageCause DescribeObstacle(Obstacle obstacle) => obstacle.Code switch
-    {
-        ReasonCodes.Leaving => new(OutageCause.NodeLeft, $"{NameOf(obstacle.Node)} is shutting down"),
-        ReasonCodes.NotAllowed => new(OutageCause.Configuration, $"the configuration changed: {WithNames(obstacle.Reason)}"),
-        ReasonCodes.TooManyFailures => new(OutageCause.Failed, WithNames(obstacle.Reason)),
-        _ => new(OutageCause.NodeIneligible, WithNames(obstacle.Reason)),
-    };
-
-    /// <summary>A follower stops first, so its leader's cause may have to be determined while the leader is still running.</summary>
-    private OutageCause? FindLeaderCause(ResourceStatus resource, NodeId from)
-    {
-        if (state.Resources.FirstOrDefault(other => other.Spec.Name == resource.Spec.With) is not { } leader) return null;
-        if (!tracked.TryGetValue(leader.Spec.Name, out var known)) return null;
-        if (IsConfigurationNew && resource.Spec.With != tracked[resource.Spec.Name].Previous.Spec.With)
-            return new(OutageCause.Configuration, $"the configuration changed: it now runs with {leader.Spec.Name}");
-        var cause = known.Serving is { } served ? Find(leader, served) : known.Outage?.Cause ?? OutageCause.None;
-        var staysRunning = leader.State == ResourceState.Running && leader.Wanted == from;
-        if (staysRunning && cause.Code is not (OutageCause.Configuration or OutageCause.Leader)) return null;
-        var change = leader.Wanted is null ? "stopped" : leader.Wanted == from ? "restarted" : "moved";
-        var why = cause.Text.Length > 0 ? $" ({cause.Text})" : "";
-        return new(OutageCause.Leader, $"it runs with {leader.Spec.Name}, which {change}{why}");
-    }
-
-    private OutageCause? FindMoveCause(ResourceStatus resource, NodeId target)
-    {
-        if (IsConfigurationNew) return new(OutageCause.Configuration, "the configuration changed");
-        return resource.State == ResourceState.Stopping && resource.Spec.Prefer.Contains(target)
-            ? new(OutageCause.Failback, $"it failed back to {NameOf(target)}")
+    /// <summary>Returns the reason that the table has stored for the stop, or null if it has not revoked this grant.</summary>
+    private OutageCause? FindDecision(ResourceStatus resource, ResourceStatus served) =>
+        resource.LastStop is { } stop && stop.StartNumber == served.StartNumber
+            ? new(stop.Code, WithNames(FindObstacle(resource, stop) ?? stop.Text))
+            {
+                SameAsReasonCode = stop.Origin.Length > 0 ? null : stop.Reason switch
+                {
+                    StopReason.Removed or StopReason.Forgotten => ReasonCodes.Removed,
+                    StopReason.OperatorStop => ReasonCodes.StoppedByOperator,
+                    StopReason.OperatorMove => ReasonCodes.Moved,
+                    _ => null,
+                },
+            }
             : null;
-    }
 
-    private bool HasNewSettings(ResourceStatus resource) =>
-        tracked[resource.Spec.Name].StartedSpec is var started
-        && (started.Type, started.Settings) != (resource.Spec.Type, resource.Spec.Settings);
+    /// <summary>Returns the detail of a stop that placement asked for. It is still in the state in which the stop began.</summary>
+    private static string? FindObstacle(ResourceStatus resource, RecordedStop stop) =>
+        stop is { Reason: StopReason.NodeIneligible or StopReason.Failed, Origin: "" }
+            ? resource.Obstacles.Where(each => each.Node == stop.Node).Select(static each => each.Reason).FirstOrDefault()
+            : null;
 
     /// <summary>If a lease expired during a membership change, the keeper's report follows the new era's first state.</summary>
     private OutageCause? FindLapsedLease(NodeId from) =>

@@ -30,10 +30,9 @@ internal sealed class ResourceHistoryEntryBuilder(
         if (!state.IsPrimary) return [];
         var isNewEra = state.Position.Era != _era;
         if (isNewEra) membership.OnEraBegan(at);
-        var causes = new OutageCauseFinder(state, at, _resources, membership, current)
+        var causes = new OutageCauseFinder(at, _resources, membership, current)
         {
             Ends = _ends.ToLookup(static end => end.Report.Name, StringComparer.Ordinal),
-            IsConfigurationNew = state.ConfigurationDigest != _sectionDigest,
             IsNewEra = isNewEra,
         };
         List<HistoryEntry> entries = CreateSectionChangeEntry(state, at) is { } sectionEntry ? [sectionEntry] : [];
@@ -164,7 +163,6 @@ internal sealed class ResourceHistoryEntryBuilder(
         }
 
         if (tracked.Serving is null) tracked.ServingSince = at;
-        if (tracked.Recorded != situation || tracked.Serving is null) tracked.StartedSpec = resource.Spec;
         (tracked.Recorded, tracked.Serving, tracked.Outage) = (situation, resource, null);
     }
 
@@ -185,7 +183,7 @@ internal sealed class ResourceHistoryEntryBuilder(
             at, situation.IsTransition ? HistoryEntry.TransitionKind : HistoryEntry.ResourceKind,
             situation.Describe(name, owner, outage?.From), [name, .. new[] { outage?.From, owner }.OfType<string>().Distinct()])
         {
-            Reason = string.Join("; ", sentences.Where(static sentence => sentence.Length > 0)),
+            Reason = string.Join("; ", sentences.Where(static sentence => sentence.Length > 0).Distinct()),
             SilentMs = isRunning ? length : 0,
             DownMs = isRunning ? 0 : length,
             Id = situation.GetId(resource),
@@ -199,9 +197,12 @@ internal sealed class ResourceHistoryEntryBuilder(
     {
         foreach (var name in _resources.Keys.Except(state.Resources.Select(static resource => resource.Spec.Name)).ToList())
         {
+            var last = _resources[name].Previous;
             _resources.Remove(name);
-            yield return new HistoryEntry(
-                at, HistoryEntry.ResourceKind, $"{name} was stopped and removed: it is no longer in the configuration", [name])
+            var text = last.IsForgotten ? $"{name} was removed during a hold: it keeps running without the cluster"
+                : last.Code == ReasonCodes.Renamed ? $"{name} was renamed: {last.Reason}"
+                : $"{name} was stopped and removed: it is no longer in the configuration";
+            yield return new HistoryEntry(at, HistoryEntry.ResourceKind, text, [name])
             {
                 Id = string.Create(CultureInfo.InvariantCulture, $"{name} removed {state.ConfigurationDigest:x16}"),
                 State = "removed",

@@ -15,9 +15,6 @@ internal sealed class TrackedResource(ResourceStatus status)
     /// <summary>When the current start was first seen running.</summary>
     public DateTimeOffset ServingSince { get; set; }
 
-    /// <summary>The definition with which the current start began to run.</summary>
-    public ResourceSpec StartedSpec { get; set; } = status.Spec;
-
     /// <summary>The current outage, or null if there is none.</summary>
     public Outage? Outage { get; set; }
 

@@ -1,3 +1,4 @@
+using Membership.Failover;
 using Membership.KeeperContract;
 using Membership.V1;
 
@@ -6,7 +7,7 @@ namespace Membership.Daemon.Problems;
 /// <summary>Detects nodes on which services cannot start, and reports why.</summary>
 internal static class KeeperProblems
 {
-    private const string RestartCommand = "systemctl restart membership-keeper";
+    public const string RestartCommand = "systemctl restart membership-keeper";
 
     /// <summary>
     /// The silence after which a keeper that is too old to be pinged counts as frozen. By then it has missed the response to at least one
@@ -38,7 +39,9 @@ internal static class KeeperProblems
                         ProblemKind.NodeUnhealthy, facts.NameOf(node),
                         $"{facts.NameOf(node)} is unhealthy: {NameListFormatter.Join(red)} {(red.Count == 1 ? "is" : "are")} red. "
                         + "Resources avoid it while a healthier node can run them.",
-                        $"Repair what the health agent has found on {facts.NameOf(node)}. The agent then resets the attribute.");
+                        red.Contains(NodeAttribute.DiskHealthName)
+                            ? $"Free up space for the state directory on {facts.NameOf(node)}. Its daemon stops if it cannot write there."
+                            : $"Repair what the health agent has found on {facts.NameOf(node)}. The agent then resets the attribute.");
             }
         }
 
@@ -95,6 +98,9 @@ internal static class KeeperProblems
             "claimed" => new Problem(
                 ProblemKind.AddressConflict, finding.Name, text,
                 "Some clients reach the wrong host. Find that host by its MAC address and remove the IP address from it."),
+            "checks-fail" => new Problem(
+                ProblemKind.ResourceChecksFail, finding.Name, text,
+                "Repair the service or what it depends on. The cluster restarts it only when enough checks fail in a row."),
             "router-mismatch" => new Problem(
                 ProblemKind.RouterMismatch, finding.Name, text,
                 "Both routers can be the master. Make their settings agree, or give unrelated routers different ids."),

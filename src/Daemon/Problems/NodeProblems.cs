@@ -86,7 +86,7 @@ internal static class NodeProblems
             NodeToRunCommandOn = node,
         },
         "ended" => new Problem(
-            ProblemKind.NodeLost, node, $"The daemon on {node} is not running: it was killed or has crashed.",
+            ProblemKind.NodeLost, node, $"The daemon on {node} is not running: it was killed, has crashed or has stopped after an error.",
             $"Read the daemon's log on {node}, then start it.")
         {
             SuggestedCommand = "systemctl start membershipd",

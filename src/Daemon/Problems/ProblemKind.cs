@@ -29,6 +29,9 @@ internal sealed record ProblemKind(string Name, params ProblemLevel[] Levels)
     public static readonly ProblemKind HeldResourceFaulty = new("resource-held-faulty", Warning);
     public static readonly ProblemKind ResourceCannotFailOver = new("resource-no-failover", Warning);
     public static readonly ProblemKind ResourceNotReady = new("resource-not-ready", Warning, Note);
+    public static readonly ProblemKind ResourcePinned = new("resource-pinned", Warning);
+    public static readonly ProblemKind ResourceConflict = new("resource-conflict", Warning);
+    public static readonly ProblemKind ResourceChecksFail = new("resource-checks-fail", Warning);
     public static readonly ProblemKind AgentCommandRefused = new("resource-agent-command", Warning);
     public static readonly ProblemKind AgentProbeFailed = new("resource-probe-failed", Warning);
     public static readonly ProblemKind WritesBlocked = new("resource-writes-blocked", Critical);
@@ -113,6 +116,7 @@ internal sealed record ProblemKind(string Name, params ProblemLevel[] Levels)
         NoQuorum, RingStalled, RingForming, ResourceDown, ResourceUnknown, ResourceMoving, AddressConflict, ResourceFailures,
         RouterMismatch, RouterPackets,
         ResourceStopped, ResourceOnHold, HeldResourceFaulty, ResourceCannotFailOver, UnmanagedInstance, PossibleSplitBrain,
+        ResourcePinned, ResourceConflict, ResourceChecksFail,
         ResourceNotReady, ServiceStartsAutomatically, AgentCommandRefused, AgentProbeFailed,
         WritesBlocked, CopyDiverged, CopyFailed, CopyBehind, CopyNeedsAttention, RestartPending, ReplicationUnsafe,
         BalancerEmpty, BalancerServerDown, BalancerServerDrained,

@@ -20,6 +20,10 @@ internal sealed class ProblemRegistry(NodeId self, TimeProvider time)
     /// <summary>A wall-clock adjustment of at least this size triggers a new report, so that the other members see the new time.</summary>
     private static readonly TimeSpan ClockAdjustmentThreshold = TimeSpan.FromSeconds(1);
 
+    private static readonly TimeSpan LastReportLifetime = TimeSpan.FromDays(1);
+    private static readonly ProblemKind[] DiskKinds = [ProblemKind.DiskFull, ProblemKind.DiskLow, ProblemKind.DiskFailing];
+
+    private readonly Dictionary<NodeId, MemberProblemReport> _lastReports = [];   // of the nodes that are no longer members
     private readonly Lock _gate = new();
     private readonly HiddenProblems _hidden = new();
     private readonly Dictionary<string, long> _firstSeenAtById = [];   // by problem id: when this node first detected it
@@ -134,6 +138,7 @@ internal sealed class ProblemRegistry(NodeId self, TimeProvider time)
                     MergeReportedProblem(all, node, problem, time.GetElapsedTime(reported.ReceivedAt));
             }
 
+            MergeLastDiskProblems(all);
             foreach (var resolved in _firstSeenAtById.Keys.Where(id => !all.ContainsKey(id)).ToList()) _firstSeenAtById.Remove(resolved);
             RemoveBriefProblems(all, detected);
             RemoveSupersededProblems(all, detected);
@@ -227,7 +232,28 @@ internal sealed class ProblemRegistry(NodeId self, TimeProvider time)
 
         var members = Volatile.Read(ref _members);
         foreach (var departed in _memberReports.Keys.Where(node => members.Count > 0 && !members.Contains(node)).ToList())
-            _memberReports.Remove(departed);
+            {
+            _memberReports.Remove(departed, out var last);
+            if (last is not null) _lastReports[departed] = last;
+        }
+
+        foreach (var (node, last) in _lastReports.ToList())
+        {
+            if (members.Contains(node) || time.GetElapsedTime(last.ReceivedAt) > LastReportLifetime) _lastReports.Remove(node);
+        }
+    }
+
+    /// <summary>Keeps the disk problems of absent nodes listed, because a daemon stops when it cannot write its state.</summary>
+    private void MergeLastDiskProblems(Dictionary<string, ProblemCandidate> all)
+    {
+        foreach (var (node, last) in _lastReports)
+        {
+            foreach (var problem in last.Problems.Where(static each => Array.Exists(DiskKinds, kind => kind.Matches(each))))
+            {
+                var dated = new V1.Problem(problem) { Text = $"Last report before {problem.About} went away: {problem.Text}" };
+                MergeReportedProblem(all, node, dated, time.GetElapsedTime(last.ReceivedAt));
+            }
+        }
     }
 
     private V1.Problem ToProto(Problem problem)

@@ -10,6 +10,8 @@ namespace Membership.Daemon.Problems;
 /// <summary>Detects standby nodes that could not take over a resource, because they lack its unit, program or interface.</summary>
 internal static class ReadinessProblems
 {
+    private const string InstallAdvice = "Install the service";
+
     public static IEnumerable<Problem> Detect(ProblemFacts facts)
     {
         if (facts is not { Resources.State: { IsPrimary: true } state, Quorum.Members: { } nodes }) yield break;
@@ -36,13 +38,17 @@ internal static class ReadinessProblems
     {
         string Join(IEnumerable<NotReadyNode> nodes) => NameListFormatter.Join([.. nodes.Select(each => facts.NameOf(each.Node))]);
         var causes = string.Join("; ", notReady.GroupBy(static each => each.Reason).Select(same => $"on {Join(same)}, {same.Key}"));
-        var isNetwork = notReady.TrueForAll(static each => each.Cause is NotReadyCause.InterfaceMissing or NotReadyCause.NoCarrier);
-        var isDevice = notReady.TrueForAll(static each => each.Cause is NotReadyCause.DeviceMissing);
+        var repair = notReady.Select(static each => each.Cause switch
+        {
+            NotReadyCause.InterfaceMissing or NotReadyCause.NoCarrier => "Check the cable and the interface",
+            NotReadyCause.DeviceMissing => "Attach the device",
+            NotReadyCause.ProbeFails => "Repair its probe",
+            _ => InstallAdvice,
+        }).Distinct().ToList() is [var common] ? common : InstallAdvice;
         return new Problem(
             ProblemKind.ResourceNotReady, name, hasReadyStandby ? ProblemLevel.Note : ProblemLevel.Warning,
             hasReadyStandby ? $"{name} could not fail over to every node: {causes}." : $"{name} has no ready standby: {causes}.",
-            $"{(isNetwork ? "Check the cable and the interface" : isDevice ? "Attach the device" : "Install the service")} "
-            + $"on {Join(notReady)}, or list the nodes that may run it under only:.")
+            $"{repair} on {Join(notReady)}, or list the nodes that may run it under only:.")
         { SuggestedCommand = $"mbr why {name}" };
     }
 

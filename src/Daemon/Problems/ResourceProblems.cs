@@ -1,6 +1,7 @@
 using Membership.Daemon.Resources;
 using Membership.ResourceTypes;
 using Membership.V1;
+using ClaimConflict = Membership.Failover.ClaimConflict;
 using ReasonCodes = Membership.Failover.ReasonCodes;
 using ResourceState = Membership.Failover.ResourceState;
 using ResourceStatus = Membership.Failover.ResourceStatus;
@@ -16,14 +17,22 @@ internal static class ResourceProblems
     /// <summary>The duration after which a start or stop is as critical as an outage. Most take seconds.</summary>
     private static readonly TimeSpan TransitionCriticalAfter = TimeSpan.FromMinutes(1);
 
-    /// <summary>How long a start may wait for the probes of members before that is a problem. They normally answer at once.</summary>
-    private static readonly TimeSpan ProbeWaitListedAfter = TimeSpan.FromSeconds(5);
+    /// <summary>The number of failures from which a resource counts as restarting again and again.</summary>
+    private const int RepeatedFailuresMin = 3;
 
     /// <summary>Returns the problems of all resources.</summary>
     public static IEnumerable<Problem> Detect(ProblemFacts facts) =>
         facts.Resources?.State is { IsPrimary: true } state
-            ? state.Resources.SelectMany(resource => DetectForResource(facts, resource))
+            ? state.Resources.SelectMany(resource => DetectForResource(facts, resource)).Concat(DetectConflicts(state.Resources))
             : [];
+
+    private static IEnumerable<Problem> DetectConflicts(IReadOnlyList<ResourceStatus> resources) =>
+        from conflict in ClaimConflict.FindAll([.. from each in resources where !each.IsRemoved select (each.Spec, each.Claims)])
+        select new Problem(
+            ProblemKind.ResourceConflict,
+            conflict.Second,
+            $"{conflict.First} and {conflict.Second} use the same {conflict.Claim.Noun}, so neither starts while the other runs.",
+            $"Correct or remove one of them in the configuration. If you repair a host instead, then clear {conflict.Second}.");
 
     private static IEnumerable<Problem> DetectForResource(ProblemFacts facts, ResourceStatus resource)
     {
@@ -44,7 +53,8 @@ internal static class ResourceProblems
             yield return down;
         if (resource.Failures.Count > 0 && resource.State != ResourceState.Failed) yield return CreatePastFailuresProblem(facts, resource);
         if (DetectUnmanagedInstance(facts, resource) is { } unmanaged) yield return unmanaged;
-        if (DetectBlockedFailover(facts, resource) is { } noFailover) yield return noFailover;
+        if (BlockedResourceProblems.DetectBlockedFailover(facts, resource) is { } noFailover) yield return noFailover;
+        if (BlockedResourceProblems.DetectPin(facts, resource) is { } pin) yield return pin;
         if (resource is { MayRunOutside: true, Owner: { } owner }) yield return CreateSplitBrainProblem(facts, name, facts.NameOf(owner));
     }
 
@@ -79,6 +89,9 @@ internal static class ResourceProblems
         switch (resource.State)
         {
             case ResourceState.Running or ResourceState.Stopped or ResourceState.Backup: return null;
+            case ResourceState.Stopping when resource.NeedsOperator:
+                return BlockedResourceProblems.Advise(
+                    facts, resource, new(ProblemKind.ResourceMoving, name, ProblemLevel.Critical, $"{name} does not stop: {reason}.", ""));
             case ResourceState.Starting or ResourceState.Stopping:
                 var step = resource.State == ResourceState.Starting ? "started" : "stopped";
                 return new Problem(
@@ -86,7 +99,7 @@ internal static class ResourceProblems
                     "Wait. If this persists, read the keeper's log on that node.")
                 { CriticalAfter = TransitionCriticalAfter };
             case ResourceState.Failed: return CreateFailedProblem(facts, resource);
-            case ResourceState.Blocked: return CreateBlockedProblem(facts, resource, reason);
+            case ResourceState.Blocked: return BlockedResourceProblems.Advise(facts, resource, new(ProblemKind.ResourceDown, name, $"{name} is blocked: {reason}.", ""));
             case ResourceState.Unknown when resource.Owner is null:
                 return new Problem(
                     ProblemKind.ResourceUnknown, name,
@@ -96,11 +109,15 @@ internal static class ResourceProblems
             default:
                 return new Problem(
                     ProblemKind.ResourceUnknown, name, $"The state of {name} on {owner} is unknown: {reason}.",
-                    $"Check {name} and membership-keeper on {owner}.");
+                    $"Check {name} and membership-keeper on {owner}.")
+                {
+                    SuggestedCommand = resource.Code == ReasonCodes.KeeperSilent ? KeeperProblems.RestartCommand : "",
+                    NodeToRunCommandOn = owner,
+                };
         }
     }
 
-    private static Problem CreateFailedProblem(ProblemFacts facts, ResourceStatus resource)
+    public static Problem CreateFailedProblem(ProblemFacts facts, ResourceStatus resource)
     {
         var name = resource.Spec.Name;
         return WithRetryCommand(
@@ -109,87 +126,6 @@ internal static class ResourceProblems
                 ProblemKind.ResourceDown, name, $"{name} is not running on any node. It {DescribeFailures(facts, resource)}.",
                 $"{GetFailureAdvice(facts, resource)} Then clear the failures to retry immediately."));
     }
-
-    private static Problem CreateBlockedProblem(ProblemFacts facts, ResourceStatus resource, string reason)
-    {
-        var name = resource.Spec.Name;
-        var problem = new Problem(
-            ProblemKind.ResourceDown, name, $"{name} is blocked: {reason}.",
-            resource.NeedsOperator
-                ? $"Run `mbr why {name}` to see what prevents it from running on each node."
-                : "The cluster will start it automatically.");
-        if (IsWaitingForMemberProbes(facts, resource))
-            return problem with
-            {
-                NextStep = "The cluster will start it when the probes have answered. If this persists, read the keeper's log on that node.",
-                SuggestedCommand = $"mbr why {name}",
-                ListedAfter = ProbeWaitListedAfter,
-            };
-        if (resource.Code == ReasonCodes.NotProbed)
-            return problem with
-            {
-                NextStep = FindAbsentUnprobedNodes(facts, resource) is [_, ..] unprobed
-                    ? DescribeWaysPastProbes(name, unprobed)
-                    : "Start or restart membership-keeper on that node.",
-                SuggestedCommand = $"mbr why {name}",
-            };
-        if (resource.LostWith is not { } lost || !resource.NeedsOperator) return problem;
-        var node = facts.NameOf(lost);
-        // Not null: the resource came from this state.
-        var state = facts.Resources!.State;
-        if (state.LeftCleanly.Contains(lost))
-            return problem with
-            {
-                NextStep = $"{node} was stopped cleanly, but {name} may still be running there. Start membershipd on {node}.",
-                SuggestedCommand = "systemctl start membershipd",
-                NodeToRunCommandOn = node,
-            };
-        var canBeFenced = state.Fencing
-            .Any(machine => machine.Node == lost && (machine.Capabilities.Count > 0 || machine.Watchdog > TimeSpan.Zero));
-        return problem with
-        {
-            NextStep = canBeFenced
-                ? $"Check the host of {node} and power it off manually if it is on. Confirm that it is down only when you are certain."
-                : $"Bring {node} back, or confirm that it is down. Confirm only when you are certain that its host is powered off.",
-            SuggestedCommand = $"mbr node confirm-down {node}",
-        };
-    }
-
-    /// <summary>Returns true if a resource, or the resource that it runs with, waits only for probes that members will answer.</summary>
-    private static bool IsWaitingForMemberProbes(ProblemFacts facts, ResourceStatus resource) => resource switch
-    {
-        { NeedsOperator: true } => false,
-        { Code: ReasonCodes.NotProbed } => true,
-        // The resource came from this state, and colocation has no cycles.
-        { Code: ReasonCodes.AwaitsLeader } => facts.Resources!.State.Resources
-            .Any(leader => leader.Spec.Name == resource.Spec.With && IsWaitingForMemberProbes(facts, leader)),
-        _ => false,
-    };
-
-    /// <summary>Reports a running exclusive resource that could not start on another node, because an absent node is not probed.</summary>
-    private static Problem? DetectBlockedFailover(ProblemFacts facts, ResourceStatus resource)
-    {
-        if (resource is not { State: ResourceState.Running, Spec.Exclusive: true, IsHeld: false, IsStopped: false }
-            || FindAbsentUnprobedNodes(facts, resource) is not [_, ..] unprobed)
-            return null;
-        var name = resource.Spec.Name;
-        return new Problem(
-            ProblemKind.ResourceCannotFailOver, name,
-            $"{name} is running, but cannot fail over, move or restart until it has been probed on {NameListFormatter.Join(unprobed)}.",
-            DescribeWaysPastProbes(name, unprobed))
-        { SuggestedCommand = $"mbr why {name}" };
-    }
-
-    private static List<string> FindAbsentUnprobedNodes(ProblemFacts facts, ResourceStatus resource) =>
-    [
-        .. resource.AwaitedProbes
-            .Where(node => facts.Quorum?.View?.Members.Any(member => member.Node == node) != true)
-            .Select(facts.NameOf),
-    ];
-
-    private static string DescribeWaysPastProbes(string name, List<string> nodes) =>
-        $"Bring {NameListFormatter.Join(nodes)} back. Or, if you are certain that {name} is not running there, run "
-        + $"`mbr resource start {name}{string.Concat(nodes.Select(static node => $" --without {node}"))}`.";
 
     /// <summary>
     /// Reports a resource's earlier failures. A resource no longer starts on a node where it has exceeded its restart limit. A failed
@@ -201,9 +137,11 @@ internal static class ResourceProblems
         var isOverRestartLimit = resource.Failures.Any(failure => failure.Value.Count > resource.Spec.Restarts);
         var hasFailedCheck =
             resource.Failures.Any(static failure => failure.Value.Reason.Contains("health check", StringComparison.Ordinal));
-        var consequence = isOverRestartLimit ? " It will not start again on a node where it has exceeded its restart limit." : "";
+        var count = resource.Failures.Sum(static failure => failure.Value.Count);
+        var consequence = (count >= RepeatedFailuresMin ? $" It has failed {count} times." : "")
+            + (isOverRestartLimit ? " It will not start again on a node where it has exceeded its restart limit." : "");
         return WithRetryCommand(facts, resource, new Problem(
-            ProblemKind.ResourceFailures, name, isOverRestartLimit || hasFailedCheck ? ProblemLevel.Warning : ProblemLevel.Note,
+            ProblemKind.ResourceFailures, name, isOverRestartLimit || hasFailedCheck || count >= RepeatedFailuresMin ? ProblemLevel.Warning : ProblemLevel.Note,
             $"{name} {DescribeFailures(facts, resource)}.{consequence}", $"{GetFailureAdvice(facts, resource)} Then clear the failures."));
     }
 
@@ -219,7 +157,7 @@ internal static class ResourceProblems
     }
 
     /// <summary>Reports a copy that the cluster did not start. An operator may start the only copy of a held resource by hand.</summary>
-    private static Problem? DetectUnmanagedInstance(ProblemFacts facts, ResourceStatus resource)
+    public static Problem? DetectUnmanagedInstance(ProblemFacts facts, ResourceStatus resource)
     {
         var copies = UnmanagedCopies.FindNodes(resource);
         var unwanted = copies.Where(each => !resource.IsHeld || each != resource.Owner).ToList();

@@ -204,7 +204,8 @@ internal sealed class ConfigurationReloader(
                 loop.UnconfiguredNodes), cancellationToken);
         // Read last, so that the later of two overlapping reloads announces the newer file.
         var file = readFile();
-        if (file.Configuration is { } read && (CheckNodeIdsUnchanged(read, members) ?? CheckWitnessChange(read, members)) is { } error)
+        if (file.Configuration is { } read
+            && (CheckNodeIdsUnchanged(read, members) ?? CheckWitnessChange(read, members) ?? CheckResources(read, resources)) is { } error)
             file = new ConfigurationResult(null, [error], file.Warnings);
         var response = new Proto.ReloadResponse();
         response.Mistakes.Add(file.Errors.Select(ToProtoError));
@@ -238,6 +239,9 @@ internal sealed class ConfigurationReloader(
             $"is {changed.Id}, but {changed.Name} is running with id {current.Value.FindNode(changed.Name)!.Id}. Nothing was changed. "
             + $"Restore the old id. To change a node's id, first remove the node from the file, reload, and stop it.");
     }
+
+    private static ConfigurationError? CheckResources(ClusterConfiguration file, FailoverState state) =>
+        new ResourceChange(state, file.Resources).FindRefusal() is { } reason ? new(file.FilePath, 0, 0, "resources", reason) : null;
 
     private ConfigurationError? CheckWitnessChange(ClusterConfiguration file, List<NodeId> members) =>
         members.Count > 0 && QuorumImpact.CheckWitnessReplacement(file, current.Value, members) is { } reason

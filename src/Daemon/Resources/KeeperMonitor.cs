@@ -1,3 +1,4 @@
+using Membership.Daemon.Ring;
 using Membership.Failover;
 using Membership.KeeperContract;
 using Membership.Links;
@@ -9,7 +10,8 @@ namespace Membership.Daemon.Resources;
 /// <param name="feed">Provides the active resources, and stores whether the keeper is frozen.</param>
 /// <param name="startupResources">The resources to watch until a configuration is active, so that the first placement can use it.</param>
 internal sealed class KeeperMonitor(
-    KeeperConnection link, ResourceOutputRouter feed, NodeId self, IReadOnlyList<ResourceSpec> startupResources,
+    KeeperConnection link, RingHost host,
+    ResourceOutputRouter feed, NodeId self, IReadOnlyList<ResourceSpec> startupResources,
     ClusterStatePublisher? clusterState, RouterPublisher routers, TimeProvider time)
 {
     private readonly KeeperHeartbeat _heartbeat = new(
@@ -22,12 +24,15 @@ internal sealed class KeeperMonitor(
     {
         var timer = new HousekeepingTimer(KeeperHeartbeat.TickInterval, time);
         ulong? watchedDigest = null;
-        var sending = Task.CompletedTask;
+        var (sending, isReportedFrozen) = (Task.CompletedTask, false);
         try
         {
             do
             {
                 _heartbeat.OnTick();
+                if (feed.IsKeeperFrozen is var isFrozen && isFrozen != isReportedFrozen)
+                    await host.InvokeAsync(loop => loop.Node.OnKeeperFrozen(loop.Now, isFrozen, loop), cancellationToken);
+                isReportedFrozen = isFrozen;
                 var state = feed.StateHistory.Current?.State ?? FailoverState.Unknown;
                 if (!sending.IsCompleted) continue;
                 await sending;
@@ -39,7 +44,7 @@ internal sealed class KeeperMonitor(
             }
             while (await timer.WaitForNextTickAsync(cancellationToken));
         }
-        catch (OperationCanceledException)
+        catch (Exception exception) when (exception is OperationCanceledException or RingStoppedException)
         {
             feed.IsKeeperFrozen = false;   // the connection has ended, which is reported by itself
         }

@@ -125,7 +125,8 @@ internal sealed class KeeperSession(
             var commands = feed.ResetCommandQueue();
             var hello =
                 new KeeperCommand.Hello(
-                node, incarnationId, DaemonVersion.Text, SupportsMaintenance: true, SupportsAttributes: true, SupportsSuspension: true);
+                node, incarnationId, DaemonVersion.Text, SupportsMaintenance: true, SupportsAttributes: true, SupportsSuspension: true,
+                SupportsClaims: true);
             if (!await link.SendAsync(hello, cancellationToken)) return false;
             using var ended = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
             var clusterState = CreateStatePublisher?.Invoke(link);
@@ -134,7 +135,7 @@ internal sealed class KeeperSession(
             var sending = ForwardCommandsAsync(link, commands, clusterState, routers, balancers, ended.Token);
             var firstProbe = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
             var watchdogController = new KeeperWatchdogClient(node, link, host, feed, watchdog, logger, time);
-            var monitor = new KeeperMonitor(link, feed, self, StartupResources, clusterState, routers, time);
+            var monitor = new KeeperMonitor(link, host, feed, self, StartupResources, clusterState, routers, time);
             var handshakeCompleted = false;
             List<Task> work = [StopDaemonOnFailure(sending)];
             await using var events = link.ReadAsync(cancellationToken).GetAsyncEnumerator(cancellationToken);
@@ -340,17 +341,19 @@ internal sealed class KeeperSession(
                 return host.InvokeAsync(loop => loop.Node.OnResourceStarted(loop.Now, running.Name, running.Hold, loop), cancellationToken);
             case KeeperEvent.Stopped stopped:
                 if (stopped.Failed) KeeperSessionLog.ResourceFailed(logger, node, stopped.Name, stopped.Reason);
-                return host.InvokeAsync(
-                    loop => loop.Node.OnResourceEnded(
-                        loop.Now, CreateEndedOperation(stopped.Name, stopped.Hold, stopped.Failed, stopped.LeaseEnded, stopped.Reason),
-                        loop), cancellationToken);
+                return host.InvokeAsync(loop => ReportEnd(loop, stopped), cancellationToken);
+            case KeeperEvent.ClaimsResolved resolved:
+                var claims = new Operation.ClaimsResolved(
+                    resolved.Name, resolved.Hold, [.. resolved.Claims.Select(ResourceClaim.Parse).OfType<ResourceClaim>()]);
+                return host.InvokeAsync(loop => loop.Node.OnClaimsResolved(loop.Now, claims, loop), cancellationToken);
             case KeeperEvent.Troubled troubled:
                 if (troubled.Trouble != HeldResourceProblem.Backup)
                     KeeperSessionLog.ResourceUnhealthy(logger, node, troubled.Name, troubled.Reason);
-                return host.InvokeAsync(
-                    loop => loop.Node.OnResourceTroubled(
-                        loop.Now, new Operation.Troubled(troubled.Name, troubled.Hold, ToTrouble(troubled.Trouble), troubled.Reason), loop),
-                    cancellationToken);
+                var trouble = new Operation.Troubled(troubled.Name, troubled.Hold, ToTrouble(troubled.Trouble), troubled.Reason)
+                {
+                    SurvivesFencing = troubled.SurvivesFencing,
+                };
+                return host.InvokeAsync(loop => loop.Node.OnResourceTroubled(loop.Now, trouble, loop), cancellationToken);
             case KeeperEvent.ExpiryPolicySet set:
                 return host.InvokeAsync(
                     loop => loop.Node.OnLapsePolicySet(loop.Now, set.Name, set.Hold, KeeperLapseMessages.Convert(set.Policy), loop),
@@ -390,11 +393,11 @@ internal sealed class KeeperSession(
     private void ReportKeeperState(RingLoop loop, KeeperEvent.Inventory holding)
     {
         loop.Node.OnWatchdog(loop.Now, TimeSpan.FromMilliseconds(holding.WatchdogMs), loop);
-        foreach (var resource in holding.Resources.Where(resource => !IsActive(resource)))
-            loop.Node.OnResourceEnded(
-                loop.Now,
-                CreateEndedOperation(
-                    resource.Name, resource.Hold, resource.State == HeldState.Failed, resource.LeaseEnded, resource.Reason), loop);
+        foreach (var ended in holding.Resources.Where(resource => !IsActive(resource)))
+        {
+            var stopped = new KeeperEvent.Stopped(ended.Name, ended.Hold, ended.Reason, ended.State == HeldState.Failed, ended.LeaseEnded);
+            ReportEnd(loop, stopped with { InDoubt = ended.InDoubt });
+        }
         var held = holding.Resources.Where(IsActive)
             .Select(resource =>
                 new Failover.HeldResource(
@@ -436,6 +439,9 @@ internal sealed class KeeperSession(
         _ => Trouble.Unknown,
     };
 
-    private static Operation.Ended CreateEndedOperation(string name, ulong hold, bool hasFailed, bool leaseEnded, string reason) =>
-        new(name, hold, hasFailed, leaseEnded, reason);
+    private static void ReportEnd(RingLoop loop, KeeperEvent.Stopped stopped)
+    {
+        if (stopped.InDoubt) loop.Node.OnResourceEndedInDoubt(loop.Now, stopped.Name, loop);
+        loop.Node.OnResourceEnded(loop.Now, new(stopped.Name, stopped.Hold, stopped.Failed, stopped.LeaseEnded, stopped.Reason), loop);
+    }
 }

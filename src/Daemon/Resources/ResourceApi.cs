@@ -8,6 +8,7 @@ using Membership.Failover;
 using Membership.Grpc.Errors;
 using Membership.KeeperContract;
 using Membership.Links;
+using Membership.Quorum;
 using Membership.Requests;
 using Membership.ResourceTypes;
 using Proto = Membership.V1;
@@ -20,12 +21,14 @@ namespace Membership.Daemon.Resources;
 /// <param name="feed">Provides the resource state from the ring thread.</param>
 /// <param name="mapper">Converts the resource state to API messages.</param>
 /// <param name="quorumText">Replaces node ids with names in messages.</param>
+/// <param name="getQuorum">Returns the current quorum state.</param>
 internal sealed class ResourceApi(
     ResourceOperationSubmitter operations,
     CurrentConfiguration configuration,
     ResourceOutputRouter feed,
     ResourceStateMapper mapper,
-    QuorumProtoMapper quorumText) : Proto.ResourceService.ResourceServiceBase
+    QuorumProtoMapper quorumText,
+    Func<QuorumState?> getQuorum) : Proto.ResourceService.ResourceServiceBase
 {
     /// <summary>The maximum number of concurrent watch streams.</summary>
     public const int WatchesMax = 1024;
@@ -87,6 +90,19 @@ internal sealed class ResourceApi(
         return new Proto.StartResourceWithoutResponse { Change = await SubmitAsync(request.Name, start, context.CancellationToken) };
     }
 
+    public override async Task<Proto.ConfirmResourceStoppedResponse> ConfirmResourceStopped(
+        Proto.ConfirmResourceStoppedRequest request, ServerCallContext context)
+    {
+        var (named, node) = (FindResources(request.Name), FindNode(request.Node));
+        if (!Current.State.IsPrimary) throw ResourceOperationSubmitter.CreateNotQuorateError();
+        var resource = StopCommandChecks.FindUnconfirmed(named, node, getQuorum(), NameOf(node));
+        var known = await operations.SubmitAsync(
+            new Operation.ConfirmStopped(resource.Spec.Name, node, resource.StartNumber),
+            "the resource might be running on that node by the time quorum returns",
+            context.CancellationToken);
+        return new Proto.ConfirmResourceStoppedResponse { Change = DescribeChange(known, resource) };
+    }
+
     public override async Task<Proto.SetNodeStandbyResponse> SetNodeStandby(
         Proto.SetNodeStandbyRequest request, ServerCallContext context)
     {
@@ -104,7 +120,7 @@ internal sealed class ResourceApi(
         var known = await operations.SubmitAsync(
             new Operation.Promote(request.Name, node, request.LoseWrites), "the copies might have changed by the time quorum returns",
             context.CancellationToken);
-        return new Proto.PromoteCopyResponse { Change = DescribeChange(known, request.Name) };
+        return new Proto.PromoteCopyResponse { Change = DescribeChange(known, FindResource(request.Name)) };
     }
 
     public override async Task<Proto.RebuildCopyResponse> RebuildCopy(Proto.RebuildCopyRequest request, ServerCallContext context)
@@ -116,7 +132,7 @@ internal sealed class ResourceApi(
         var known = await operations.SubmitAsync(
             new Operation.Rebuild(request.Name, node), "the copies might have changed by the time quorum returns",
             context.CancellationToken);
-        return new Proto.RebuildCopyResponse { Change = DescribeChange(known, copy.Spec.Name) };
+        return new Proto.RebuildCopyResponse { Change = DescribeChange(known, copy) };
     }
 
     public override async Task<Proto.SetBalancerServerResponse> SetBalancerServer(
@@ -124,7 +140,7 @@ internal sealed class ResourceApi(
     {
         var command = ServerCommandParser.Parse(request, FindResource(request.Name).Spec);
         var known = await operations.SubmitAsync(command, null, context.CancellationToken);
-        return new Proto.SetBalancerServerResponse { Change = DescribeChange(known, request.Name) };
+        return new Proto.SetBalancerServerResponse { Change = DescribeChange(known, FindResource(request.Name)) };
     }
 
     public override async Task<Proto.ConfirmNodeDownResponse> ConfirmNodeDown(
@@ -180,6 +196,7 @@ internal sealed class ResourceApi(
         // The planner must not refuse a request on the basis of a state that may be out of date.
         if (!Current.State.IsPrimary) throw ResourceOperationSubmitter.CreateNotQuorateError();
         var planner = new ResourceCommandPlanner(Current.State.Resources, quorumText.ReplaceNodeIdsWithNames);
+        if (action is ResourceAction.Stop or ResourceAction.Restart) StopCommandChecks.RequireUnpinned(named);
         switch (action)
         {
             case ResourceAction.Move: return planner.PlanMove(named[0], node);
@@ -190,9 +207,9 @@ internal sealed class ResourceApi(
 
     private async Task<Proto.ActOnResourceResponse> SubmitAsync(string name, ResourceCommandPlan plan, CancellationToken cancellationToken)
     {
-        var known = Current;
+        var (known, before) = (Current, FindResources(name));
         foreach (var command in plan.Commands) known = await operations.SubmitAsync(command, null, cancellationToken);
-        var named = FindResources(name);
+        var named = before.ConvertAll(each => FindAgain(known, each));
         return new Proto.ActOnResourceResponse
         {
             Resource = mapper.ToProto(named[0]),
@@ -209,9 +226,9 @@ internal sealed class ResourceApi(
         };
     }
 
-    private Proto.ActOnResourceResponse DescribeChange(ResourceSnapshot known, string name) => new()
+    private Proto.ActOnResourceResponse DescribeChange(ResourceSnapshot known, ResourceStatus before) => new()
     {
-        Resource = mapper.ToProto(ResourceLookup.Find(known.State.Resources, name)[0]),
+        Resource = mapper.ToProto(FindAgain(known, before)),
         Era = known.State.Position.Era,
         Place = known.State.Position.Step,
     };
@@ -271,6 +288,11 @@ internal sealed class ResourceApi(
                     "this node's configuration file has no resources. Add them to the file, then run `mbr config reload`.")
                 .ToException();
     }
+
+    /// <summary>A resource that was removed from the configuration leaves the table as soon as it has stopped.</summary>
+    private static ResourceStatus FindAgain(ResourceSnapshot known, ResourceStatus before) =>
+        known.State.Resources.FirstOrDefault(each => each.Spec.Name == before.Spec.Name)
+        ?? before with { State = ResourceState.Stopped, Owner = null, IsHeld = false, NeedsOperator = false, Code = ReasonCodes.Removed };
 
     private List<ResourceStatus> FindResources(string name) => ResourceLookup.Find(Current.State.Resources, name);
 

@@ -11,7 +11,7 @@ namespace Membership.Daemon.Resources;
 /// </remarks>
 internal static class ResourceEnvironment
 {
-    /// <summary>Returns the command with the facts that the resource's type needs, if it is a start or a scan.</summary>
+    /// <summary>Returns the command with the facts that the resource's type needs, if it carries settings.</summary>
     /// <param name="configured">The resources in this node's configuration file.</param>
     public static KeeperCommand AddTo(KeeperCommand command, LocalFacts facts, IReadOnlyList<ResourceSpec> configured)
     {
@@ -19,6 +19,8 @@ internal static class ResourceEnvironment
         {
             KeeperCommand.Start start => start with { Settings = Complete(start.Name, start.Type, start.Settings) },
             KeeperCommand.AddScanTarget target => target with { Settings = Complete(target.Name, target.Type, target.Settings) },
+            KeeperCommand.SetMaintenance { Active: { } active } release =>
+                release with { Active = active with { Settings = Complete(active.Name, active.Type, active.Settings) } },
             _ => command,
         };
 

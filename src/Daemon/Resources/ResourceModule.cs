@@ -25,7 +25,8 @@ internal sealed class ResourceModule(
         services.MapGrpcService(new ResourceApi(
             operations, node.CurrentConfiguration, feed,
             new ResourceStateMapper(node.CurrentConfiguration, node.QuorumFormatter, node.QuorumHistory),
-            node.QuorumFormatter));
+            node.QuorumFormatter,
+        () => node.QuorumHistory.Current?.State));
 
     public IEnumerable<Task> Start(CancellationToken cancellationToken) =>
     [
@@ -45,6 +46,6 @@ internal sealed class ResourceModule(
                 feed.StateHistory.Current is { State.Resources: { Count: > 0 } activeResources }
                     ? [.. activeResources.Select(static resource => resource.Spec)]
                     : startupConfiguration.Resources),
-            node.CurrentConfiguration.Value.Quorum.Witness is not null, node.Logger).HandOverAsync(isSigTerm);
+            node.CurrentConfiguration.Value, node.Logger).HandOverAsync(isSigTerm);
     }
 }

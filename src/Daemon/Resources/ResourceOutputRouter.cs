@@ -29,6 +29,7 @@ internal sealed class ResourceOutputRouter : IDisposable
     private long _lastKeeperMessageAt;
     private ulong _lastAnnouncedEra;   // the era of the last announcement; used only on the ring thread
     private bool _keeperSupportsMaintenance;   // used only on the ring thread
+    private bool _keeperSupportsClaims;        // used only on the ring thread
     private Channel<KeeperCommand> _commands = CreateCommandQueue();
 
     /// <param name="lease">The shared lease page that the keeper reads, or null if this node has no keeper.</param>
@@ -133,12 +134,12 @@ internal sealed class ResourceOutputRouter : IDisposable
     /// <summary>Enables the commands that a newly connected keeper supports. Called on the ring thread.</summary>
     public KeeperScanClient OnKeeperConnected(KeeperEvent.Inventory keeper)
     {
-        _keeperSupportsMaintenance = keeper.SupportsMaintenance;
+        (_keeperSupportsMaintenance, _keeperSupportsClaims) = (keeper.SupportsMaintenance, keeper.SupportsClaims);
         return ScanClient = new KeeperScanClient(keeper, (ulong)LeasePage.MonotonicNowNs, EnqueueCommand);
     }
 
     /// <summary>Forgets the connection's probe in flight. Called on the ring thread, before the command queue is replaced.</summary>
-    public void OnKeeperLost() => (ScanClient, _keeperSupportsMaintenance) = (null, false);
+    public void OnKeeperLost() => (ScanClient, _keeperSupportsMaintenance, _keeperSupportsClaims) = (null, false, false);
 
     /// <summary>
     /// Records the time until which this node may hold its resources, in CLOCK_MONOTONIC nanoseconds. Called on the ring thread.
@@ -207,9 +208,28 @@ internal sealed class ResourceOutputRouter : IDisposable
     }
 
     /// <summary>Queues a command to start a resource. Called on the ring thread.</summary>
-    public void EnqueueResourceStart(ResourceSpec spec, ulong hold) =>
+    public void EnqueueResourceStart(ResourceSpec spec, ulong hold, StartOptions options = default)
+    {
+        // An older keeper would start a second copy. The end of this hold makes the table stop the former one instead.
+        if (options.ContinuedNumber != 0 && !_keeperSupportsClaims)
+        {
+            EnqueueResourceStop(spec.Name, hold, within: null);
+            return;
+        }
+
         EnqueueCommand(new KeeperCommand.Start(
-            spec.Name, hold, spec.Type, spec.Settings, (long)spec.StopTimeout.TotalMilliseconds, LeaseLapseCount, spec.Exclusive));
+            spec.Name, hold, spec.Type, spec.Settings, (long)spec.StopTimeout.TotalMilliseconds, LeaseLapseCount, spec.Exclusive)
+        {
+            Claims = _keeperSupportsClaims ? options.AcceptedClaims?.Select(static claim => claim.ToString()).ToList() : null,
+            Continues = options.ContinuedNumber,
+        });
+    }
+
+    /// <summary>Queues the end of a hold without a stop. With an older keeper, the hold lasts. Called on the ring thread.</summary>
+    public void EnqueueAbandon(string name, ulong hold)
+    {
+        if (_keeperSupportsClaims) EnqueueCommand(new KeeperCommand.Abandon(name, hold));
+    }
 
     /// <summary>
     /// The lapse count of the lease under which a command is issued. An expired lease adds one, because the page counts that lapse only at
@@ -223,9 +243,12 @@ internal sealed class ResourceOutputRouter : IDisposable
         EnqueueCommand(new KeeperCommand.Stop(name, hold, (long?)within?.TotalMilliseconds));
 
     /// <summary>Tells a keeper that supports it whether an operator has put a resource on hold. Called on the ring thread.</summary>
-    public void EnqueueResourceHold(string name, ulong startNumber, bool isOnHold)
+    public void EnqueueResourceHold(string name, ulong startNumber, bool isOnHold, ResourceSpec? active = null)
     {
-        if (_keeperSupportsMaintenance) EnqueueCommand(new KeeperCommand.SetMaintenance(name, startNumber, isOnHold));
+        var target = active is null || isOnHold || !_keeperSupportsClaims
+            ? null
+            : new KeeperCommand.AddScanTarget(name, active.Type, active.Settings);
+        if (_keeperSupportsMaintenance) EnqueueCommand(new KeeperCommand.SetMaintenance(name, startNumber, isOnHold, target));
     }
 
     /// <summary>Queues what the keeper does with a resource when the lease expires. Called on the ring thread.</summary>

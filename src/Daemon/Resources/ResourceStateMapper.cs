@@ -148,6 +148,16 @@ internal sealed class ResourceStateMapper(CurrentConfiguration configuration, Qu
         Copy = CopyStatusMapper.ToProto(resource, names.ReplaceNodeIdsWithNames),
         Balancer = BalancerStatusMapper.ToProto(resource),
         Code = resource.Code,
+        LastStop = resource.LastStop is not { } stop ? null : new Proto.ResourceStop
+        {
+            Node = stop.Node.Value,
+            Hold = stop.StartNumber,
+            Code = stop.Code,
+            Reason = names.ReplaceNodeIdsWithNames(stop.Text),
+            Origin = stop.Origin,
+        },
+        PinnedBy = resource.PinnedBy ?? "",
+        RootCause = resource.RootCause ?? "",
         UnmanagedOn = { UnmanagedCopies.FindNodes(resource).Select(static node => (uint)node.Value) },
         AwaitedProbes = { resource.AwaitedProbes.Select(static node => (uint)node.Value) },
         NotReady =
@@ -257,11 +267,15 @@ internal sealed class ResourceStateMapper(CurrentConfiguration configuration, Qu
         var (state, name) = (known.State, resource.Spec.Name);
         if (resource.IsStopped) yield return $"`mbr resource start {name}` starts it again";
         if (resource.IsHeld) yield return $"`mbr resource release {name}` lets the cluster manage it again";
+        if (resource.PinnedBy is { } held) yield return $"`mbr resource release {held}` lets it stop, move and restart again";
+        if (resource is { Code: ReasonCodes.StopFailed, Owner: { } stuck })
+            yield return $"if it is not running on node {stuck}, "
+                + $"`mbr resource confirm-stopped {name} {configuration.GetDisplayName(stuck)}` ends the failed stop";
         if (resource.MovedTo is { } moved)
             yield return $"the manual move to node {moved} is cancelled as soon as that node can no longer run it";
         if (resource.Failures.Any(failure => failure.Value.Count > resource.Spec.Restarts))
             yield return $"`mbr resource clear {name}` clears its failures and retries it";
-        if (resource.LostWith is { } lost && !resource.AwaitedProbes.Contains(lost))
+        if (resource is { LostWith: { } lost, Wanted: not null } && !resource.AwaitedProbes.Contains(lost))
             yield return $"if the host of node {lost} has been powered off or rebooted{FormatMissingSince(known, lost)}, "
                 + $"`mbr node confirm-down` for that node lets {name} start elsewhere";
 

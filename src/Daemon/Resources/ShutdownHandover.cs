@@ -1,6 +1,8 @@
+using Membership.Configuration;
 using Membership.Daemon.Ring;
 using Membership.KeeperContract;
 using Membership.Linux;
+using Membership.Quorum;
 using Microsoft.Extensions.Logging;
 
 namespace Membership.Daemon.Resources;
@@ -13,10 +15,10 @@ namespace Membership.Daemon.Resources;
 /// <param name="host">Runs work on the ring thread.</param>
 /// <param name="feed">Writes the lease that the keeper reads.</param>
 /// <param name="stopTimeoutMax">The longest time that stopping all resources can take.</param>
-/// <param name="hasWitness">True if the cluster has a witness.</param>
+/// <param name="configuration">The active configuration.</param>
 /// <param name="logger">Logs what happens to the resources.</param>
 internal sealed class ShutdownHandover(
-    string node, RingHost host, ResourceOutputRouter feed, TimeSpan stopTimeoutMax, bool hasWitness, ILogger logger)
+    string node, RingHost host, ResourceOutputRouter feed, TimeSpan stopTimeoutMax, ClusterConfiguration configuration, ILogger logger)
 {
     /// <summary>
     /// How long resources keep running during a systemd restart. The next daemon starts immediately, but this one may need time to finish
@@ -109,14 +111,19 @@ internal sealed class ShutdownHandover(
     private async Task<TimeSpan?> GetRestartGracePeriodAsync() => await UnitJobQuery.QueryAsync(RunCommandAsync) switch
     {
         UnitJob.Restart => RestartGracePeriod,
-        // Without a systemd unit, a restart is possible but not certain. Exclusive resources are not left running: they would be down until
-        // this node returns.
-        UnitJob.NoUnit
-            when Environment.ProcessId != 1
-                && !await host.QueryAsync(static ring => ring.Node.HoldsExclusiveResource, CancellationToken.None) =>
-            UncertainRestartGracePeriod,
+        UnitJob.NoUnit when Environment.ProcessId != 1 && await IsWrongGuessHarmlessAsync() => UncertainRestartGracePeriod,
         _ => null,
     };
+
+    /// <summary>
+    /// Without a systemd unit, a restart is possible but not certain. If no daemon follows, exclusive resources would be down until this
+    /// node returns, and in two-node mode the other node would fence it or wait for it.
+    /// </summary>
+    private Task<bool> IsWrongGuessHarmlessAsync() => host.QueryAsync(
+        ring => !ring.Node.HoldsExclusiveResource
+            && (configuration.Quorum.Mode != QuorumMode.TwoNode
+                || !(ring.Node.HoldsNoResources || configuration.Nodes.Any(static each => each.FencingLevels.Count > 0))),
+        CancellationToken.None);
 
     private static async Task<string?> RunCommandAsync(IReadOnlyList<string> command) =>
         await new CapturedProgram(command, UnitJobQuery.CommandTimeout).RunAsync(CancellationToken.None) is { ExitCode: 0 } run
@@ -163,7 +170,7 @@ internal sealed class ShutdownHandover(
     private bool TryExtendLease(RingLoop loop, long until)
     {
         if (!loop.Node.IsRestartAcknowledged) return false;
-        feed.WriteFinalLease(until, hasWitness);
+        feed.WriteFinalLease(until, mayOthersAct: configuration.Quorum.Witness is not null);
         return true;
     }
 

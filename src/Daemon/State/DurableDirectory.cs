@@ -13,11 +13,14 @@ internal sealed class DurableDirectory : IDisposable
     private readonly int _directoryDescriptor;
     private readonly string _temporaryName;
     private readonly string _failureConsequenceText;
+    private readonly SpaceReserve _reserve;
     private int _lockDescriptor = -1;
+    private int _lastErrno;
 
     private DurableDirectory(string path, string temporary, string consequence)
     {
         (Path, _temporaryName, _failureConsequenceText) = (path, temporary, consequence);
+        _reserve = new SpaceReserve(path);
         Create(path);
         _directoryDescriptor = FileCalls.Open(path, FileCalls.ReadOnly | FileCalls.DirectoryOnlyFlag | FileCalls.CloseOnExec, 0);
         if (_directoryDescriptor < 0) throw CreateError("open the state directory", path);
@@ -65,6 +68,19 @@ internal sealed class DurableDirectory : IDisposable
     /// <exception cref="StateDirectoryException">The content could not be made durable (exit code 74).</exception>
     public void Write(string name, ReadOnlySpan<byte> bytes)
     {
+        try
+        {
+            Replace(name, bytes);
+            _reserve.Take();
+        }
+        catch (StateDirectoryException) when (_lastErrno == Libc.Enospc && _reserve.Release())
+        {
+            Replace(name, bytes);
+        }
+    }
+
+    private void Replace(string name, ReadOnlySpan<byte> bytes)
+    {
         var temporary = $"{Path}/{_temporaryName}";
         if (FileCalls.UnlinkAt(_directoryDescriptor, _temporaryName, 0) != 0 && Libc.Errno != Libc.Enoent)
             throw CreateError("remove", temporary);
@@ -96,6 +112,7 @@ internal sealed class DurableDirectory : IDisposable
     /// <summary>Releases the lock.</summary>
     public void Dispose()
     {
+        _reserve.Dispose();
         if (_lockDescriptor >= 0)
         {
             // Unlock explicitly, because a forked child shares the descriptor until it calls exec.
@@ -140,5 +157,5 @@ internal sealed class DurableDirectory : IDisposable
     private StateDirectoryException CreateError(string action, string path) => CreateError(action, path, Libc.Errno);
 
     private StateDirectoryException CreateError(string action, string path, int errno) =>
-        new(ExitCode.InputOutput, $"cannot {action} {path}: {Libc.Describe(errno)}. {_failureConsequenceText}");
+        new(ExitCode.InputOutput, $"cannot {action} {path}: {Libc.Describe(_lastErrno = errno)}. {_failureConsequenceText}");
 }

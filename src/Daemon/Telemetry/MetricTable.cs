@@ -100,6 +100,9 @@ internal static class MetricTable
             "membership.resource.failures", MetricKind.Gauge, "{failure}",
             "Number of uncleared failures of a resource, summed over all nodes.", ResourceSamples.FailureSamples),
         new(
+            "membership.resource.last_stop", MetricKind.Gauge, "", "1 for the reason for which the cluster last stopped a resource.",
+            ResourceSamples.LastStopSamples),
+        new(
             "membership.resource.copy.primary", MetricKind.Gauge, "", "1 for the copy of a resource with roles that is the primary.",
             ResourceSamples.CopyPrimarySamples),
         new(

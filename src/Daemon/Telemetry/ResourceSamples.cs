@@ -33,6 +33,12 @@ internal static class ResourceSamples
         ResourcesIfPrimary(s).Select(
             static resource => Sample.Create(resource.Failures.Sum(static failure => failure.Value.Count), ResourceLabel(resource)));
 
+    /// <summary>Returns one sample for each resource that the cluster has stopped, with the code of the last reason.</summary>
+    public static IEnumerable<Sample> LastStopSamples(TelemetrySnapshot s) => ResourcesIfPrimary(s).SelectMany(
+        static resource => resource.LastStop is { } stop
+            ? new[] { Sample.Create(1, ResourceLabel(resource), new Label("reason", stop.Code)) }
+            : []);
+
     /// <summary>Returns how long each resource has been on its current owner node.</summary>
     public static IEnumerable<Sample> OwnerAgeSamples(TelemetrySnapshot s) =>
         s.Ring.Resources.State.IsPrimary

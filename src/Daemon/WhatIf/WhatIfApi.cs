@@ -1,6 +1,7 @@
 using System.Threading.Channels;
 using Grpc.Core;
 using Membership.Daemon.Problems;
+using Membership.Daemon.Reconfiguration;
 using Membership.Daemon.Resources;
 using Membership.Daemon.Streams;
 using Membership.Daemon.Views;
@@ -90,7 +91,8 @@ internal sealed class WhatIfApi(DaemonContext node, ResourceOutputRouter feed) :
             ? ProposedConfiguration.Parse(changed, node.CurrentConfiguration.Value, members)
             : null;
         List<string> notes = [.. scenario.Notes, .. file?.Notes ?? []];
-        if (file is not null && TryApplyConfiguration(file, ref simulatedInput, ref decision) is { } rejectionReason)
+        if (file is not null
+            && (FindRefusal(known.State, file) ?? TryApplyConfiguration(file, ref simulatedInput, ref decision)) is { } rejectionReason)
         {
             notes.Add(rejectionReason);
             file = null;
@@ -158,9 +160,27 @@ internal sealed class WhatIfApi(DaemonContext node, ResourceOutputRouter feed) :
                     fencing, node.CurrentConfiguration.Value, hasPower: !scenario.NodesWithoutPower.Contains(fencing.Node))).ToList();
         response.Notes.Add(fenced.Select(static wait => wait.Note));
         response.Notes.Add(DescribeRefusedMoves(after, scenario).Select(node.QuorumFormatter.ReplaceNodeIdsWithNames));
-        response.Changes.Add(ListPlacementChanges(known.State, after, scenario, fenced, pauses.Paused));
+        var change = file is null ? null : new ResourceChange(known.State, file.Configuration.Resources);
+        var kept = DescribeRefusedStops(known.State, after).Concat(change?.ListNotes() ?? []);
+        response.ResourceNotes.Add(kept.Select(node.QuorumFormatter.ReplaceNodeIdsWithNames));
+        response.Notes.Add(response.ResourceNotes);
+        response.Changes.Add(ListPlacementChanges(known.State, after, scenario, fenced, pauses.Paused, change));
         return response;
     }
+
+    private static string? FindRefusal(FailoverState state, ProposedConfiguration file) =>
+        new ResourceChange(state, file.Configuration.Resources).FindRefusal() is { } reason
+            ? $"The new configuration would be refused, because it {reason}"
+            : null;
+
+    /// <summary>Describes the resources that the scenario would stop, were it not for the stop rule.</summary>
+    private static IEnumerable<string> DescribeRefusedStops(FailoverState before, FailoverState after) =>
+        from resource in after.Resources
+        where IsRefused(after, resource) && !before.Resources.Any(each => each.Spec.Name == resource.Spec.Name && IsRefused(before, each))
+        select $"{resource.Spec.Name} keeps running: {resource.Reason}.";
+
+    private static bool IsRefused(FailoverState state, ResourceStatus resource) => resource.Code == ReasonCodes.ChangeDeferred
+        || (resource is { PinnedBy: not null, Owner: { } owner } && (resource.NeedsOperator || state.Standby.Contains(owner)));
 
     private static IEnumerable<string> DescribeRefusedMoves(FailoverState after, WhatIfScenario scenario) =>
         from move in scenario.Operations.OfType<Operation.ResourceCommand>()
@@ -222,15 +242,24 @@ internal sealed class WhatIfApi(DaemonContext node, ResourceOutputRouter feed) :
     }
 
     private IEnumerable<Proto.SupposedChange> ListPlacementChanges(
-        FailoverState before, FailoverState after, WhatIfScenario scenario, List<FencingWait> waits, IReadOnlySet<NodeId> paused)
+        FailoverState before,
+        FailoverState after,
+        WhatIfScenario scenario,
+        List<FencingWait> waits,
+        IReadOnlySet<NodeId> paused,
+        ResourceChange? change)
     {
         var awaitingGrace = PauseForecast.FindAwaitingGrace(before);
         foreach (var resource in after.Resources)
         {
-            var earlier = before.Resources.FirstOrDefault(each => each.Spec.Name == resource.Spec.Name);
+            var earlier = before.Resources.FirstOrDefault(
+                each => (change?.NewNames.GetValueOrDefault(each.Spec.Name) ?? each.Spec.Name) == resource.Spec.Name);
             var from = earlier?.Owner;
             var cannotStart = earlier is null or { IsStopped: true } && resource is { IsStopped: false, Owner: null, NeedsOperator: true };
-            if (from == resource.Owner && !cannotStart && (from is null || !scenario.Lost.Contains(from.Value))) continue;
+            var restart = from == resource.Owner && earlier is { State: ResourceState.Running } && resource.LastStop != earlier.LastStop
+                ? resource.LastStop
+                : null;
+            if (from == resource.Owner && restart is null && !cannotStart && (from is null || !scenario.Lost.Contains(from.Value))) continue;
             if (from == resource.Owner && from is { } stays && paused.Contains(stays)) continue;
             var fencing = waits.FindAll(wait => wait.Resources.Contains(resource.Spec.Name));
             var downtime = fencing.Count > 0 ? fencing.Max(static wait => wait.Shortest)
@@ -242,14 +271,15 @@ internal sealed class WhatIfApi(DaemonContext node, ResourceOutputRouter feed) :
                 Name = resource.Spec.Name,
                 From = from?.Value ?? 0,
                 To = resource.Owner?.Value ?? 0,
-                Reason = node.QuorumFormatter.ReplaceNodeIdsWithNames(resource.Reason),
+                Reason = node.QuorumFormatter.ReplaceNodeIdsWithNames(restart?.Text ?? resource.Reason),
                 SilentMs = (long)downtime.TotalMilliseconds,
                 SilentMaxMs = fencing.Select(static wait => (long)wait.Longest.TotalMilliseconds).DefaultIfEmpty().Max(),
                 NeedsOperator = resource.NeedsOperator,
             };
         }
 
-        var remaining = after.Resources.Select(static each => each.Spec.Name);
+        var remaining = after.Resources.Concat(change?.Forgotten ?? []).Select(static each => each.Spec.Name)
+            .Concat(change?.NewNames.Keys.ToList() ?? []);
         foreach (var gone in before.Resources.ExceptBy(remaining, static each => each.Spec.Name))
         {
             if (gone.Owner is { } owner)

@@ -11,6 +11,11 @@ namespace Membership.Failover.Activity;
 /// </remarks>
 internal static class ActivityCodec
 {
+    private const byte HeldFlag = 1;
+    private const byte ForgottenFlag = 2;
+    private const byte ResolvedClaimsFlag = 4;
+    private const byte EarlierDefinitionFlag = 8;
+
     private static readonly DoubtCause[] OtherCauses = [DoubtCause.Unmanaged, DoubtCause.MayHaveActed, DoubtCause.NotProbed];
 
     /// <summary>Returns the grants and lost grants that must be on disk, all as lost grants, in ascending node order.</summary>
@@ -62,7 +67,7 @@ internal static class ActivityCodec
     /// <summary>Writes an instance without its name and traits, which follow from the configuration.</summary>
     public static void WriteInstance(StateWriter writer, NodeEvidence nodes, InstanceActivity instance, bool isDurable)
     {
-        writer.WriteBoolean(instance.IsHeld);
+        WriteHoldAndClaims(writer, instance);
         writer.WriteBoolean(instance.IsRemoved);
         writer.WriteBoolean(instance.IsNew && (!isDurable || instance.Traits.IsExclusive));
         writer.WriteUInt64(instance.OutdatedThrough);
@@ -93,13 +98,9 @@ internal static class ActivityCodec
 
     public static InstanceActivity ReadInstance(ref StateReader reader, string name, InstanceTraits traits, bool isDurable)
     {
-        var instance = new InstanceActivity(name, traits)
-        {
-            IsHeld = reader.ReadBoolean(),
-            IsRemoved = reader.ReadBoolean(),
-            IsNew = reader.ReadBoolean(),
-            OutdatedThrough = reader.ReadUInt64(),
-        };
+        var instance = new InstanceActivity(name, traits);
+        ReadHoldAndClaims(ref reader, instance);
+        (instance.IsRemoved, instance.IsNew, instance.OutdatedThrough) = (reader.ReadBoolean(), reader.ReadBoolean(), reader.ReadUInt64());
         for (var left = reader.ReadCount(sizeof(ushort) + 1); left > 0; left--)
         {
             var (node, (exclusivity, terms)) = (reader.ReadNodeId(), LapseTermsCodec.Read(ref reader, valueMax: 1));
@@ -123,6 +124,36 @@ internal static class ActivityCodec
         }
 
         return instance;
+    }
+
+    /// <summary>Protocol version 4 has only the first flag.</summary>
+    private static void WriteHoldAndClaims(StateWriter writer, InstanceActivity instance)
+    {
+        var hold = (instance.IsHeld ? HeldFlag : 0) | (instance.IsForgotten ? ForgottenFlag : 0);
+        var claims = (instance.ResolvedClaims.Count > 0 ? ResolvedClaimsFlag : 0) | (instance.Earlier is null ? 0 : EarlierDefinitionFlag);
+        writer.WriteByte((byte)(hold | claims));
+        if (instance.ResolvedClaims.Count > 0) ClaimCodec.Write(writer, instance.ResolvedClaims);
+        if (instance.Earlier is not { } earlier) return;
+        ClaimCodec.Write(writer, earlier.Claims);
+        ClaimCodec.Write(writer, earlier.ResolvedClaims);
+        writer.WriteBoolean(earlier.IsExclusive);
+        writer.WriteBoolean(earlier.OutdatedThrough is not null);
+        if (earlier.OutdatedThrough is { } through) writer.WriteUInt64(through);
+        writer.WriteBoolean(earlier.MayBeRenamed);
+    }
+
+    private static void ReadHoldAndClaims(ref StateReader reader, InstanceActivity instance)
+    {
+        var flags = reader.ReadByte();
+        if (flags >= 2 * EarlierDefinitionFlag) reader.MarkFailed();
+        (instance.IsHeld, instance.IsForgotten) = ((flags & HeldFlag) != 0, (flags & ForgottenFlag) != 0);
+        if ((flags & ResolvedClaimsFlag) != 0) instance.ResolvedClaims = ClaimCodec.Read(ref reader);
+        if ((flags & EarlierDefinitionFlag) == 0) return;
+        instance.Earlier = new EarlierDefinition(
+            ClaimCodec.Read(ref reader),
+            ClaimCodec.Read(ref reader),
+            reader.ReadBoolean(),
+            reader.ReadBoolean() ? reader.ReadUInt64() : null) { MayBeRenamed = reader.ReadBoolean() };
     }
 
     private static Doubt AsLost(Grant grant) =>

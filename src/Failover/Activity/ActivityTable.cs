@@ -1,4 +1,5 @@
 using Membership.Links;
+using Membership.Quorum;
 using Membership.Replication;
 
 namespace Membership.Failover.Activity;
@@ -12,6 +13,7 @@ internal sealed class ActivityTable(NodeEvidence nodes)
 {
     private readonly SortedDictionary<string, InstanceActivity> _instances = new(StringComparer.Ordinal);
     private readonly List<InstanceActivity> _removed = [];   // ordered by name
+    private ClaimIndex? _claims;
 
     public ActivityTable()
         : this(new NodeEvidence())
@@ -21,6 +23,13 @@ internal sealed class ActivityTable(NodeEvidence nodes)
     public NodeEvidence Nodes => nodes;
 
     public DiskAcknowledgements Disks { get; private set; } = new();
+
+    /// <summary>The version by which the table decides. It is not stored, because each view sets it.</summary>
+    public uint ProtocolVersion { get; set; } = ProtocolVersions.Newest;
+
+    public bool HasStopRule => ProtocolVersion >= ProtocolFeatures.StopRule;
+
+    public ClaimIndex Claims => _claims ??= new ClaimIndex(_instances.Values);
 
     /// <summary>The current log position.</summary>
     public LogPosition Position { get; set; }
@@ -38,6 +47,8 @@ internal sealed class ActivityTable(NodeEvidence nodes)
 
     public InstanceActivity? Find(string name) => _instances.GetValueOrDefault(name);
 
+    public void OnClaimsChanged() => _claims = null;
+
     /// <summary>Grants an instance to a node, or confirms the node's reserved grant, if the safety rule allows it.</summary>
     /// <param name="instance">The instance.</param>
     /// <param name="node">The node.</param>
@@ -46,16 +57,20 @@ internal sealed class ActivityTable(NodeEvidence nodes)
     {
         if (SafetyRule.Check(this, instance, node) is not null) return false;
 
-        // A confirmed reservation keeps its position, so that a group waits for the disks only once.
-        var grantedAt = instance.FindGrant(node)?.GrantedAt ?? Position;
-        GrantsInView++;
-        var number = Math.Max(LastNumberInView, Math.Max(instance.LastGrantNumber, instance.OutdatedThrough) + 1);
-        instance.SetGrant(new Grant(node, number, phase, instance.Traits.IsExclusive) { GrantedAt = grantedAt });
-        (instance.LastGrantNumber, instance.IsNew) = (number, false);
-        if (phase != GrantPhase.Reserved) instance.IsReleasedInView = false;
-        nodes.HaveHadGrants.Add(node);
-        if (instance.Traits.IsExclusive && grantedAt == Position) Disks.Await(Position);
+        AddGrant(instance, new Grant(node, 0, phase, instance.Traits.IsExclusive));
         return true;
+    }
+
+    /// <summary>
+    /// Grants an instance the running service of its former name. The keeper starts nothing for such a grant, so the safety rule does not
+    /// apply. The former grant stays until the keeper reports that the service has the new name.
+    /// </summary>
+    public void ContinueGrant(InstanceActivity instance, InstanceActivity former, in Grant running)
+    {
+        var grant = new Grant(running.Node, 0, GrantPhase.Starting, running.IsExclusiveInKeeper);
+        AddGrant(instance, grant with { Terms = running.Terms, ContinuedNumber = running.Number });
+        instance.ResolvedClaims = former.ResolvedClaims;
+        OnClaimsChanged();
     }
 
     /// <summary>Asks a node to give up its grant. A reserved grant never reached a keeper, so it ends at once.</summary>
@@ -87,7 +102,10 @@ internal sealed class ActivityTable(NodeEvidence nodes)
         var (earlier, isUnknown) = (instance.Traits, before is null || before.IsRemoved || isRedefined);
         (instance.Traits, instance.IsRemoved) = (traits, false);
         _removed.Remove(instance);
-        if (isRedefined) instance.OutdatedThrough = Math.Max(instance.LastGrantNumber, LastNumberInView);
+        instance.IsForgotten = false;
+        OnClaimsChanged();
+        if (isRedefined && HasStopRule && ClaimEvidence.OnRedefined(instance, earlier)) ProbeEvidence.EndDoubtsOfHolders(instance);
+        else if (isRedefined) instance.OutdatedThrough = Math.Max(instance.LastGrantNumber, LastNumberInView);
 
         foreach (var node in traits.IsExclusive ? nodes.AllNodes : [])
         {
@@ -114,6 +132,7 @@ internal sealed class ActivityTable(NodeEvidence nodes)
         instance.EndDoubts(static doubt => doubt.Cause is DoubtCause.NotProbed or DoubtCause.Unmanaged);
         if (instance.IsRemoved) return;
         instance.IsRemoved = true;
+        OnClaimsChanged();
         ListAsRemoved(instance);
     }
 
@@ -122,7 +141,7 @@ internal sealed class ActivityTable(NodeEvidence nodes)
     {
         foreach (var instance in _removed)
         {
-            if (instance.IsInactive) _instances.Remove(instance.Name);
+            if (instance.IsInactive && _instances.Remove(instance.Name)) OnClaimsChanged();
         }
 
         return _removed.RemoveAll(static instance => instance.IsInactive) > 0;
@@ -132,15 +151,37 @@ internal sealed class ActivityTable(NodeEvidence nodes)
     public InstanceActivity Add(InstanceActivity instance)
     {
         _instances.Add(instance.Name, instance);
+        OnClaimsChanged();
         if (instance.IsRemoved) ListAsRemoved(instance);
         return instance;
     }
 
     public ActivityTable Copy()
     {
-        var copy = new ActivityTable(nodes.Copy()) { Disks = Disks.Copy(), Position = Position, GrantsInView = GrantsInView };
+        var copy = new ActivityTable(nodes.Copy())
+        {
+            Disks = Disks.Copy(),
+            Position = Position,
+            GrantsInView = GrantsInView,
+            ProtocolVersion = ProtocolVersion,
+        };
         foreach (var instance in Instances) copy.Add(instance.Copy());
         return copy;
+    }
+
+    private void AddGrant(InstanceActivity instance, in Grant grant)
+    {
+        // A confirmed reservation keeps its position, so that a group waits for the disks only once.
+        var grantedAt = instance.FindGrant(grant.Node)?.GrantedAt ?? Position;
+        GrantsInView++;
+        var number = Math.Max(LastNumberInView, Math.Max(instance.LastGrantNumber, instance.OutdatedThrough) + 1);
+        instance.SetGrant(grant with { Number = number, GrantedAt = grantedAt });
+        (instance.LastGrantNumber, instance.Earlier) = (number, null);
+        // A reservation starts nothing, and another change may replace an instance before it is confirmed.
+        instance.IsNew &= HasStopRule && grant.Phase == GrantPhase.Reserved;
+        if (grant.Phase != GrantPhase.Reserved) instance.IsReleasedInView = false;
+        nodes.HaveHadGrants.Add(grant.Node);
+        if (instance.Traits.IsExclusive && grantedAt == Position) Disks.Await(Position);
     }
 
     /// <summary>The disks did not get the grants of an instance that was not exclusive, so those not yet carried out wait again.</summary>

@@ -1,4 +1,5 @@
 using Membership.Links;
+using Membership.ResourceTypes;
 
 namespace Membership.Failover.Activity;
 
@@ -19,7 +20,10 @@ internal sealed class InstanceActivity(string name, InstanceTraits traits)
     /// <summary>The configuration no longer has the instance.</summary>
     public bool IsRemoved { get; set; }
 
-    /// <summary>The instance has never been granted, so it may be a removed instance under a new name.</summary>
+    /// <summary>The instance was removed during a hold, so its grant ends without a stop.</summary>
+    public bool IsForgotten { get; set; }
+
+    /// <summary>The instance has never been granted with its present type, so it may be another instance under a new name.</summary>
     public bool IsNew { get; set; }
 
     /// <summary>The last holder gave the instance back in this view, with its lease intact.</summary>
@@ -30,6 +34,21 @@ internal sealed class InstanceActivity(string name, InstanceTraits traits)
 
     /// <summary>Grants up to this number were made for an earlier definition of the instance.</summary>
     public ulong OutdatedThrough { get; set; }
+
+    /// <summary>The claims that a keeper has resolved for the current definition. Set through <see cref="ClaimEvidence"/>.</summary>
+    public IReadOnlyList<ResourceClaim> ResolvedClaims { get; set; } = [];
+
+    /// <summary>The definition of the outdated grants; null if none of them can be left.</summary>
+    public EarlierDefinition? Earlier { get; set; }
+
+    public string Resource => Traits.Resource ?? name;
+
+    /// <summary>True if a keeper may have a grant, with or without the table's knowledge.</summary>
+    public bool MayBeGranted =>
+        _grants.Exists(static grant => grant.Phase != GrantPhase.Reserved) || _doubts.Exists(static doubt => doubt.IsAboutGrant);
+
+    /// <summary>The instance was removed, or may still be running under an earlier definition.</summary>
+    public bool IsReplaced => IsRemoved || Earlier is not null;
 
     public IReadOnlyList<Grant> Grants => _grants;
 
@@ -56,6 +75,9 @@ internal sealed class InstanceActivity(string name, InstanceTraits traits)
     public bool IsInactive => _grants.Count == 0 && _doubts.Count == 0;
 
     public bool IsOutdated(in Grant grant) => grant.Number <= OutdatedThrough;
+
+    /// <summary>Returns true if the current definition has the claim.</summary>
+    public bool Has(ResourceClaim claim) => Traits.Claims.Contains(claim) || ResolvedClaims.Contains(claim);
 
     public Grant? FindGrant(NodeId node) => IndexOfGrant(node) is >= 0 and var index ? _grants[index] : null;
 
@@ -109,10 +131,13 @@ internal sealed class InstanceActivity(string name, InstanceTraits traits)
         {
             IsHeld = IsHeld,
             IsRemoved = IsRemoved,
+            IsForgotten = IsForgotten,
             IsNew = IsNew,
             IsReleasedInView = IsReleasedInView,
             LastGrantNumber = LastGrantNumber,
             OutdatedThrough = OutdatedThrough,
+            ResolvedClaims = ResolvedClaims,
+            Earlier = Earlier,
         };
         copy._grants.AddRange(_grants);
         copy._doubts.AddRange(_doubts);

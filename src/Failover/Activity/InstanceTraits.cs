@@ -1,4 +1,5 @@
 using Membership.Links;
+using Membership.ResourceTypes;
 
 namespace Membership.Failover.Activity;
 
@@ -22,6 +23,18 @@ internal sealed record InstanceTraits
 
     /// <summary>The only nodes on which the instance may run; empty for all nodes.</summary>
     public IReadOnlyList<NodeId> Only { get; init; } = [];
+
+    /// <summary>The resource to which the instance belongs; null if it is that resource's only instance and has its name.</summary>
+    public string? Resource { get; init; }
+
+    /// <summary>The resources that the instance runs with.</summary>
+    public IReadOnlyList<string> Supports { get; init; } = [];
+
+    /// <summary>What the instance occupies, as far as its settings tell.</summary>
+    public IReadOnlyList<ResourceClaim> Claims { get; init; } = [];
+
+    /// <summary>The claim that stands for the type and all settings; null if the type has no claims.</summary>
+    public ResourceClaim? Definition => Claims is [{ Kind: ClaimKind.Definition } first, ..] ? first : null;
 
     public bool MayRunOn(NodeId node) => Only.Count == 0 || Only.Contains(node);
 }

@@ -41,6 +41,14 @@ internal static class KeeperEvidence
         instance.SetGrant(grant with { Phase = GrantPhase.StopFailed, RequestsFencing = grant.RequestsFencing || requestsFencing });
     }
 
+    /// <summary>An operator confirms that nothing of the instance is running on a member, whatever its keeper or a probe says.</summary>
+    public static void OnStopConfirmed(InstanceActivity instance, NodeId node)
+    {
+        instance.EndDoubts(doubt => doubt.Node == node && !doubt.IsAboutGrant);
+        if (instance.FindGrant(node) is { Phase: GrantPhase.StopFailed } grant)
+            instance.SetGrant(grant with { Phase = GrantPhase.Stopping, RequestsFencing = false });
+    }
+
     public static void OnExclusivityConfirmed(InstanceActivity instance, NodeId node, ulong number, bool isExclusive)
     {
         if (instance.FindGrant(node) is { } grant && grant.Number == number)
@@ -139,7 +147,8 @@ internal static class KeeperEvidence
             var phase = isSuperseded ? GrantPhase.Stopping : GrantPhase.Starting;
             var grant = new Grant(node, number, phase, held.IsExclusive ?? instance.Traits.IsExclusive);
             instance.SetGrant(grant with { IsSuperseded = isSuperseded });
-            (instance.LastGrantNumber, instance.IsNew) = (Math.Max(instance.LastGrantNumber, number), false);
+            instance.LastGrantNumber = Math.Max(instance.LastGrantNumber, number);
+            instance.IsNew &= table.HasStopRule && instance.IsOutdated(grant);
             table.Nodes.HaveHadGrants.Add(node);
         }
 

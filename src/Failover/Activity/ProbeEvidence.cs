@@ -46,6 +46,10 @@ internal static class ProbeEvidence
     /// <summary>An operator confirms that the instance is not running on a node that cannot be probed.</summary>
     public static void SkipProbe(InstanceActivity instance, NodeId node) => instance.EndDoubt(node, DoubtCause.NotProbed);
 
+    /// <summary>After a rollback, the keepers answer for the current definition again.</summary>
+    public static void EndDoubtsOfHolders(InstanceActivity instance) =>
+        instance.EndDoubts(doubt => !doubt.IsAboutGrant && IsRunUnderGrant(instance, doubt.Node));
+
     /// <summary>Returns the position from which a probe on the node must begin to end its doubts, or null if it has none.</summary>
     public static LogPosition? GetProbeWantedFrom(ActivityTable table, InstanceActivity instance, NodeId node)
     {
@@ -59,6 +63,12 @@ internal static class ProbeEvidence
     public static void RequireProbe(ActivityTable table, InstanceActivity instance, NodeId node)
     {
         if (instance.Traits.CanProbe && !IsRunUnderGrant(instance, node)) RaiseNotProbed(table, instance, node);
+    }
+
+    /// <summary>Like <see cref="RequireProbe"/>, for a keeper that is about to end its grant without having stopped the instance.</summary>
+    public static void RequireProbeAfterRun(ActivityTable table, InstanceActivity instance, NodeId node)
+    {
+        if (instance.Traits.CanProbe) RaiseNotProbed(table, instance, node);
     }
 
     /// <summary>Like <see cref="RequireProbe"/>, but a node that has departed cleanly for maintenance does not block a release.</summary>

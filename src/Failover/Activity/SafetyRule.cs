@@ -1,4 +1,5 @@
 using Membership.Links;
+using Membership.ResourceTypes;
 
 namespace Membership.Failover.Activity;
 
@@ -11,8 +12,11 @@ internal enum RefusalKind : byte
     /// <summary>The instance may be running on a node.</summary>
     Doubted,
 
-    /// <summary>A removed instance, which may be the same service under another name, is not inactive yet.</summary>
+    /// <summary>A removed or redefined instance, which may be the same service under another name, may still be running.</summary>
     PredecessorActive,
+
+    /// <summary>An instance with a common claim has a grant or a doubt.</summary>
+    ClaimTaken,
 
     /// <summary>A node outside the view may still hold a lease.</summary>
     LeasesNotExpired,
@@ -25,9 +29,10 @@ internal enum RefusalKind : byte
 /// <param name="Kind">The clause.</param>
 /// <param name="Node">The node that is in the way, if the clause concerns one.</param>
 /// <param name="Cause">For <see cref="RefusalKind.Doubted"/>, the gravest doubt.</param>
-/// <param name="Predecessor">For <see cref="RefusalKind.PredecessorActive"/>, the removed instance.</param>
+/// <param name="Rival">The other instance that is in the way, if the clause concerns one.</param>
+/// <param name="Claim">For <see cref="RefusalKind.ClaimTaken"/>, the common claim.</param>
 internal readonly record struct Refusal(
-    RefusalKind Kind, NodeId Node = default, DoubtCause Cause = default, InstanceActivity? Predecessor = null);
+    RefusalKind Kind, NodeId Node = default, DoubtCause Cause = default, InstanceActivity? Rival = null, ResourceClaim Claim = default);
 
 /// <summary>The one rule that keeps an instance from running twice (invariant FAILOVER-1). No grant is made without it.</summary>
 internal static class SafetyRule
@@ -42,11 +47,10 @@ internal static class SafetyRule
 
         foreach (var doubt in instance.Doubts)
         {
-            if (Blocks(doubt, instance, node)) return new Refusal(RefusalKind.Doubted, doubt.Node, doubt.Cause);
+            if (Blocks(doubt, instance.Traits.IsExclusive, node)) return new Refusal(RefusalKind.Doubted, doubt.Node, doubt.Cause);
         }
 
-        if (FindPredecessor(table, instance) is { } predecessor)
-            return new Refusal(RefusalKind.PredecessorActive, Predecessor: predecessor);
+        if (FindRival(table, instance, node, holder: null, static (_, _) => false) is { } refusal) return refusal;
         if (!HaveLeasesExpired(table.Nodes, instance)) return new Refusal(RefusalKind.LeasesNotExpired);
         return IsReady(table.Nodes, node) ? null : new Refusal(RefusalKind.NodeNotReady, node);
     }
@@ -59,27 +63,25 @@ internal static class SafetyRule
         nodes.IsAnswering(node) && !nodes.Departures.ContainsKey(node)
         && !(nodes.RestartLeases.TryGetValue(node, out var lease) && lease.Incarnation == nodes.Keepers[node].Incarnation);
 
-    /// <summary>
-    /// Returns the gravest doubt that would refuse a grant to the node after the current holder has stopped the instance, or null.
-    /// </summary>
-    public static Doubt? FindDoubtAfterStop(InstanceActivity instance, NodeId node)
+    /// <summary>Returns what would still refuse a grant to the node once the holder has stopped, or null.</summary>
+    /// <param name="table">The table.</param>
+    /// <param name="instance">The instance that would have to start.</param>
+    /// <param name="node">The node on which it would start.</param>
+    /// <param name="holder">The node of the stop. Its keeper can tell what runs there only afterwards, so its doubts do not count.</param>
+    /// <param name="willEnd">Selects the grants of other instances that the same change ends.</param>
+    public static Refusal? CheckAfterStop(
+        ActivityTable table, InstanceActivity instance, NodeId node, NodeId holder, Func<InstanceActivity, Grant, bool> willEnd) =>
+        FindDoubtAfterStop(instance, node, holder) is { } doubt ? new Refusal(RefusalKind.Doubted, doubt.Node, doubt.Cause)
+        : table.HasStopRule ? FindRival(table, instance, node, holder, willEnd)
+        : null;
+
+    /// <summary>Returns the gravest of the instance's own doubts that would refuse a grant to the node after the stop, or null.</summary>
+    public static Doubt? FindDoubtAfterStop(InstanceActivity instance, NodeId node, NodeId holder)
     {
         foreach (var doubt in instance.Doubts)
         {
-            // The holder's keeper can probe only once it has stopped the instance.
-            if (Blocks(doubt, instance, node) && instance.FindGrant(doubt.Node) is null) return doubt;
-        }
-
-        return null;
-    }
-
-    /// <summary>Returns a removed instance that a new exclusive instance may be under another name, unless it is inactive.</summary>
-    public static InstanceActivity? FindPredecessor(ActivityTable table, InstanceActivity instance)
-    {
-        if (instance is not { IsNew: true, Traits: { IsExclusive: true, RenameKey: { } key } }) return null;
-        foreach (var removed in table.RemovedInstances)
-        {
-            if (removed != instance && removed.Traits.RenameKey == key && !removed.IsInactive) return removed;
+            if (Blocks(doubt, instance.Traits.IsExclusive, node) && doubt.Node != holder && instance.FindGrant(doubt.Node) is null)
+                return doubt;
         }
 
         return null;
@@ -96,6 +98,36 @@ internal static class SafetyRule
     /// A lost grant blocks every instance. Other doubts block only an exclusive one, or a service that starts at boot on two nodes would
     /// never be granted. A copy on the node that gets the grant is no obstacle: its keeper takes that copy over.
     /// </summary>
-    private static bool Blocks(in Doubt doubt, InstanceActivity instance, NodeId node) =>
-        doubt.Cause == DoubtCause.LostGrant || (instance.Traits.IsExclusive && doubt.Node != node);
+    public static bool Blocks(in Doubt doubt, bool isExclusive, NodeId node) =>
+        doubt.Cause == DoubtCause.LostGrant || (isExclusive && doubt.Node != node);
+
+    private static Refusal? FindRival(
+        ActivityTable table, InstanceActivity instance, NodeId node, NodeId? holder, Func<InstanceActivity, Grant, bool> willEnd)
+    {
+        if (!instance.IsNew && table.Claims.IsEmpty) return null;
+        foreach (var other in Rivals.ListPredecessors(table, instance))
+        {
+            if (holder is null || !WillEnd(other, willEnd)) return new Refusal(RefusalKind.PredecessorActive, Rival: other);
+        }
+
+        foreach (var rival in Rivals.ListByClaim(table, instance))
+        {
+            foreach (var grant in rival.Instance.Grants)
+            {
+                if (rival.Blocks(grant, node) && !willEnd(rival.Instance, grant))
+                    return new Refusal(RefusalKind.ClaimTaken, grant.Node, Rival: rival.Instance, Claim: rival.Claim);
+            }
+
+            foreach (var doubt in rival.Instance.Doubts)
+            {
+                if (rival.Blocks(doubt, node) && doubt.Node != holder)
+                    return new Refusal(RefusalKind.ClaimTaken, doubt.Node, doubt.Cause, rival.Instance, rival.Claim);
+            }
+        }
+
+        return null;
+    }
+
+    private static bool WillEnd(InstanceActivity instance, Func<InstanceActivity, Grant, bool> willEnd) =>
+        !instance.Doubts.Any(static doubt => doubt.IsAboutGrant) && instance.Grants.All(grant => willEnd(instance, grant));
 }

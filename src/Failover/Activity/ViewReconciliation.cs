@@ -86,8 +86,9 @@ internal sealed class ViewReconciliation
         foreach (var held in _fromOtherPartitions.SelectMany(static member => member.Report.Held))
         {
             var sharedEra = Nodes.LastSharedEras.GetValueOrDefault(held.Node);
-            if (_table.Find(held.Name) is { } instance && instance.OutdatedThrough >> 32 > sharedEra)
-                instance.OutdatedThrough = Math.Max(instance.OutdatedThrough, held.StartNumber);
+            if (_table.Find(held.Name) is not { } instance || instance.OutdatedThrough >> 32 <= sharedEra) continue;
+            instance.OutdatedThrough = Math.Max(instance.OutdatedThrough, held.StartNumber);
+            if (instance.Earlier is { } earlier) instance.Earlier = earlier with { OutdatedThrough = null };
         }
     }
 
@@ -127,7 +128,8 @@ internal sealed class ViewReconciliation
                 // Each view hears again whether a stop has failed.
                 var phase = grant.IsStopping ? GrantPhase.Stopping : GrantPhase.Starting;
                 var hasRun = grant.HasRun && !started.Contains(grant.Node);
-                instance.SetGrant(grant with { Phase = phase, GrantedAt = null, HasRun = hasRun, RequestsFencing = false });
+                instance.SetGrant(
+                    grant with { Phase = phase, GrantedAt = null, HasRun = hasRun, RequestsFencing = false, ContinuedNumber = 0 });
                 continue;
             }
 

@@ -49,7 +49,7 @@ public sealed class DecisionReplay : IFailoverEffects
         return count;
     }
 
-    void IFailoverEffects.StartResource(ResourceSpec spec, ulong startNumber)
+    void IFailoverEffects.StartResource(ResourceSpec spec, ulong startNumber, StartOptions options)
     {
         // A replay starts nothing.
     }

@@ -11,6 +11,8 @@ namespace Membership.Failover.Explanation;
 internal sealed class InstanceStatusBuilder(
     InstanceCatalog catalog, QuorumState? quorum, FencingPolicy fencing, WaitSentences waits, IReadOnlyList<NodeId> leavingKeepers)
 {
+    private readonly StopRule _stops = new(catalog);
+
     private NodeEvidence Nodes => catalog.Activity.Nodes;
 
     /// <summary>The state of an instance, with the node that it refers to and the reason.</summary>
@@ -18,6 +20,9 @@ internal sealed class InstanceStatusBuilder(
     {
         /// <summary>The node about which proof is needed.</summary>
         public NodeId? AwaitedNode { get; init; }
+
+        /// <summary>The other instance for whose start or stop this one waits.</summary>
+        public string? AwaitedInstance { get; init; }
     }
 
     public ResourceStatus Build(InstanceEntry entry)
@@ -45,6 +50,13 @@ internal sealed class InstanceStatusBuilder(
             MayRunOutside = mayRunOutside,
             IsRemoved = activity.IsRemoved,
             Servers = record.Servers,
+            LastStop = record.LastStop,
+            PinnedBy = _stops.Pins.GetValueOrDefault(entry)?.Name,
+            RootCause = finding.AwaitedInstance,
+            RenamedFrom = record.RenamedFrom,
+            IsForgotten = activity.IsForgotten,
+            CausesFencing = activity.ActiveGrant is { } stuck && fencing.JustifiesFencing(activity, stuck),
+            Claims = activity.ResolvedClaims.Count == 0 ? activity.Traits.Claims : [.. activity.Traits.Claims, .. activity.ResolvedClaims],
             Replicas = entry.Spec is { Replication: not null, CopyOf: { } role }
                 ? ReplicaSets.Describe(catalog, catalog.Find(role), quorum)
                 : replicas,
@@ -57,21 +69,58 @@ internal sealed class InstanceStatusBuilder(
         var node = grant.Node;
         if (Nodes.Members.TryGetValue(node, out var keeper) && keeper == KeeperState.None && !leavingKeepers.Contains(node))
         {
-            var silent = $"the keeper of node {node} does not answer; the resource moves when that keeper is back";
+            var silent = $"the keeper of node {node} does not answer; the resource cannot be checked, stopped or moved until it does";
             return new Finding(ResourceState.Unknown, node, new(ReasonCodes.KeeperSilent, silent), NeedsOperator: true);
         }
 
         // An operator may have moved a held instance by hand. Its grant stays until the hold is released.
         if (entry.Record.Trouble is { Trouble: Trouble.StoppedOnHold } && FindUnmanagedCopy(entry.Activity, "it is on hold") is { } copy)
             return copy;
-        if (entry.Record.Trouble is { } trouble)
-            return grant.IsStopping
-                ? Describe(node, trouble) with { State = ResourceState.Stopping, Owner = node }
-                : Describe(node, trouble);
+        if (entry.Record.Trouble is { } trouble) return DescribeTroubled(entry, grant, trouble);
+        if (entry.Activity.IsForgotten) return new Finding(ResourceState.Running, node, StopSentences.Forgotten);
+        if (Succession.IsChangingName(catalog, entry))
+            return new Finding(ResourceState.Running, node, StopSentences.DescribeRename(catalog, entry));
         if (catalog.Activity.Disks.GetAwaitedDisks(Nodes, quorum, entry.Activity, grant) is { Count: > 0 } disks)
             return new Finding(ResourceState.Starting, node, WaitSentences.DescribeDiskWait(disks));
         var state = grant.IsStopping ? ResourceState.Stopping : entry.IsRunning ? ResourceState.Running : ResourceState.Starting;
-        return new Finding(state, node, DescribeDeferredChange(entry, grant) ?? PlacementSentences.Describe(entry.Instance, entry.Wish));
+        var placed = new Finding(state, node, PlacementSentences.Describe(entry.Instance, entry.Wish));
+        if (grant.IsStopping)
+            return entry.Record.LastStop is { } stop && stop.StartNumber == grant.Number && entry.Wish.Target == node
+                ? placed with { Reason = placed.Reason with { Text = stop.Text } }
+                : placed;
+        if (_stops.Pins.GetValueOrDefault(entry) is { } held)
+        {
+            var isRefused = entry.Record.IsStopped || entry.Activity.IsRemoved || entry.IsRestartDue(grant);
+            return placed with { Reason = StopSentences.DescribePin(node, held.Name), NeedsOperator = isRefused };
+        }
+
+        var stops = new StopSentences(catalog, _stops, waits);
+        if (stops.DescribeDeferral(entry) is { } deferral)
+        {
+            if (!catalog.Activity.HasStopRule || stops.FindBlockedStart(entry) is not var (other, refusal))
+                return placed with { Reason = deferral };
+            var blocker = other.Activity.IsHeld ? other.Name : refusal.Rival is { IsReplaced: true } rival ? rival.Name : null;
+            return placed with { Reason = deferral, NeedsOperator = NeedsOperator(other.Activity, refusal), AwaitedInstance = blocker };
+        }
+
+        return _stops.IsStopping(entry, node) ? placed with { AwaitedInstance = _stops.FindAwaitedDependent(entry)?.Name } : placed;
+    }
+
+    private Finding DescribeTroubled(InstanceEntry entry, in Grant grant, Operation.Troubled trouble)
+    {
+        var finding = Describe(grant.Node, trouble);
+        if (grant.IsStopping)
+        {
+            var outcome = fencing.JustifiesFencing(entry.Activity, grant) ? $"; node {grant.Node} is about to be fenced for that" : "";
+            var reason = finding.Reason with { Text = finding.Reason.Text + outcome };
+            return finding with { State = ResourceState.Stopping, Owner = grant.Node, Reason = reason };
+        }
+
+        if (!entry.AwaitsStopAfterFailure) return finding;
+        if (_stops.Pins.GetValueOrDefault(entry) is not { } held)
+            return finding with { AwaitedInstance = _stops.FindAwaitedDependent(entry)?.Name };
+        var pinned = $"{finding.Reason.Text}; {StopSentences.DescribePin(grant.Node, held.Name).Text}";
+        return finding with { Reason = finding.Reason with { Text = pinned }, NeedsOperator = true };
     }
 
     private static Finding Describe(NodeId node, Operation.Troubled trouble) => trouble.Trouble switch
@@ -93,24 +142,6 @@ internal sealed class InstanceStatusBuilder(
             new(ReasonCodes.HeldNotRunning, $"it is on hold and has stopped on node {node}: {trouble.Reason}")),
         _ => new(ResourceState.Unknown, node, new(ReasonCodes.StatusUnknown, trouble.Reason)),
     };
-
-    /// <summary>Describes a move or a restart that is put off because the instance or a follower could not start again.</summary>
-    private CodedSentence? DescribeDeferredChange(InstanceEntry entry, in Grant grant)
-    {
-        var target = entry.Wish.DeferredTarget;
-        if (grant.IsStopping || entry.Activity.IsHeld || (target is null && !entry.IsRestartDue(grant))) return null;
-        var change = target is not null ? $"the move to node {target}"
-            : entry.Activity.IsOutdated(grant) ? "the restart with its new settings"
-            : "the restart";
-        if (target is null && RollingRestart.FindAwaitedCopy(catalog, entry) is { } awaited)
-            return new(
-                ReasonCodes.ChangeDeferred,
-                $"{change} waits until the copy on node {awaited} has restarted and replicates; to restart all copies at once, stop and "
-                + $"start {entry.Spec.ConfiguredName}");
-        if (StartConditions.FindDoubtAfterStop(catalog, entry, target ?? grant.Node) is not var (other, doubt)) return null;
-        var cause = waits.Describe(other.Activity, doubt, "it goes ahead").Text;
-        return new(ReasonCodes.ChangeDeferred, $"{change} is deferred, because {other.Name} could not start again: {cause}");
-    }
 
     private Finding DescribeUngranted(InstanceEntry entry, ReplicaSet? replicas)
     {
@@ -146,7 +177,10 @@ internal sealed class InstanceStatusBuilder(
         if (wish.Target is not { } target)
         {
             return new Finding(ResourceState.Blocked, null, placed, NeedsOperator: transition is null)
-            { AwaitedNode = FindNodeNeedingProof(activity) };
+            {
+                AwaitedNode = FindNodeNeedingProof(activity),
+                AwaitedInstance = wish.Cause == PlacementCause.LeaderNotPlaced ? entry.Instance.Leader?.Name : null,
+            };
         }
 
         if (StartConditions.FindWait(catalog, entry, target) is not { } wait)
@@ -154,10 +188,32 @@ internal sealed class InstanceStatusBuilder(
                 ResourceState.Blocked, null, transition is null ? placed : ReplicaSentences.DescribeTransitionWait(transition));
 
         var awaited = wait.Kind == WaitKind.Refused ? FindAwaitedNode(activity, wait.Refusal) : null;
-        var needsOperator = awaited is { } node
-            ? NeedsOperator(node)
-            : wait.Refusal is { Kind: RefusalKind.Doubted, Cause: DoubtCause.Unmanaged };
-        return new Finding(ResourceState.Blocked, null, waits.Describe(activity, wait), needsOperator) { AwaitedNode = awaited };
+        var needsOperator = wait.Kind == WaitKind.Refused && NeedsOperator(activity, wait.Refusal);
+        return new Finding(ResourceState.Blocked, null, waits.Describe(activity, wait), needsOperator)
+        {
+            AwaitedNode = awaited,
+            AwaitedInstance = FindAwaitedInstance(entry, wait),
+        };
+    }
+
+    /// <summary>Returns true if no timer and no operation in progress ends the refusal.</summary>
+    private bool NeedsOperator(InstanceActivity activity, in Refusal refusal) => refusal switch
+    {
+        _ when activity.IsHeld => true,
+        _ when FindAwaitedNode(activity, refusal) is { } node => NeedsOperator(node),
+        { Kind: RefusalKind.Doubted, Cause: DoubtCause.Unmanaged } => true,
+        { Kind: RefusalKind.Doubted, Cause: DoubtCause.NotProbed } => waits.IsProbeFailing(activity.Name, refusal.Node),
+        { Rival: { } rival } => rival is { IsReplaced: false } or { IsHeld: true, IsForgotten: false },
+        _ => false,
+    };
+
+    private string? FindAwaitedInstance(InstanceEntry entry, in StartWait wait)
+    {
+        if (wait.Kind == WaitKind.Refused) return wait.Refusal.Rival is { IsReplaced: true } rival ? rival.Name : null;
+        if (wait.Kind is WaitKind.KeeperStarting or WaitKind.Capacity) return null;
+        var (name, node) = (wait.Other, wait.Node);
+        return entry.Instance.RequiredClones.Find(clone => clone.Name == name)?.FindCopyOn(node)?.Name
+            ?? (catalog.Find(name) ?? catalog.FindAll(name).FirstOrDefault())?.Name;
     }
 
     private bool IsCloneServed(InstanceEntry entry) =>
@@ -197,7 +253,7 @@ internal sealed class InstanceStatusBuilder(
     /// <summary>Returns the absent or silent node about which a refused instance needs proof, or null if time alone will help.</summary>
     private NodeId? FindAwaitedNode(InstanceActivity activity, in Refusal refusal)
     {
-        if (FindNodeNeedingProof(refusal.Predecessor ?? activity) is { } node) return node;
+        if (FindNodeNeedingProof(refusal.Rival ?? activity) is { } node) return node;
         var awaitsLeases = refusal is { Kind: RefusalKind.LeasesNotExpired } or { Kind: RefusalKind.Doubted, Cause: DoubtCause.LostGrant };
         return awaitsLeases && !activity.Traits.ServesBothPartitions ? fencing.Unaccounted.Cast<NodeId?>().FirstOrDefault() : null;
     }

@@ -27,6 +27,7 @@ internal static class PlacementSentences
             PlacementCause.NotDecided => new(ReasonCodes.NotDecided, "this node has not been in a quorate view yet"),
             PlacementCause.Removed => new(ReasonCodes.Removed, "it was removed from the configuration"),
             PlacementCause.Held => new(ReasonCodes.Held, "it is on hold: the cluster does not start, stop or move it"),
+            PlacementCause.KeptForHold => new(ReasonCodes.KeptForHold, $"it stays on node {node} with {leader}, which a hold keeps there"),
             PlacementCause.Stopped => new(ReasonCodes.StoppedByOperator, "an operator stopped it"),
             PlacementCause.NodeUnavailable => new(
                 ReasonCodes.NodeUnavailable,

@@ -10,7 +10,7 @@ namespace Membership.Failover.Explanation;
 /// <summary>Describes the instances, absences and fencing for users. No decision reads the result.</summary>
 internal sealed class StatusBuilder(InstanceCatalog catalog, FencingPolicy fencing, QuorumState? quorum)
 {
-    private readonly WaitSentences _waits = new(catalog.Activity.Nodes, fencing);
+    private WaitSentences Waits => field ??= new(catalog.Activity.Nodes, fencing, Members);
 
     /// <summary>The node is in a primary view. Otherwise the table is what the node last knew.</summary>
     public bool IsLive { get; init; }
@@ -26,13 +26,13 @@ internal sealed class StatusBuilder(InstanceCatalog catalog, FencingPolicy fenci
     /// <summary>Returns the state, without the standby nodes and the members' configurations.</summary>
     public FailoverState Build()
     {
-        var instances = new InstanceStatusBuilder(catalog, quorum, fencing, _waits, LeavingKeepers);
+        var instances = new InstanceStatusBuilder(catalog, quorum, fencing, Waits, LeavingKeepers);
         return FailoverState.Unknown with
         {
             IsPrimary = IsLive,
             IsClear = IsLive && Nodes.IsClear,
             Position = catalog.Activity.Position,
-            Resources = [.. catalog.Entries.Select(instances.Build).Select(AddReadiness)],
+            Resources = WaitChains.Resolve([.. catalog.Entries.Select(instances.Build).Select(AddReadiness)]),
             ConfirmedDown = [.. Nodes.ConfirmedDown],
             WithoutKeeper = [.. Nodes.Members.Keys.Where(node => !Nodes.IsAnswering(node))],
             Fencing = [.. fencing.KnownNodes.Select(DescribeFencing)],
@@ -104,7 +104,7 @@ internal sealed class StatusBuilder(InstanceCatalog catalog, FencingPolicy fenci
                 _ => "",
             },
             IsAwaited = isAwaited,
-            NeedsOperator = isAwaited && _waits.GetOutlook(node) is not { IsEnough: true },
+            NeedsOperator = isAwaited && Waits.GetOutlook(node) is not { IsEnough: true },
         };
     }
 }

@@ -2,12 +2,13 @@ using System.Diagnostics;
 using Membership.Failover.Activity;
 using Membership.Failover.Fencing;
 using Membership.Failover.Lifecycle;
+using Membership.Failover.Placement;
 using Membership.Links;
 
 namespace Membership.Failover.Explanation;
 
 /// <summary>Turns what an instance is waiting for into sentences that name the node and the ways out.</summary>
-internal sealed class WaitSentences(NodeEvidence nodes, FencingPolicy fencing)
+internal sealed class WaitSentences(NodeEvidence nodes, FencingPolicy fencing, IReadOnlyList<Candidate> members)
 {
     private readonly Dictionary<NodeId, FencingOutlook?> _outlooks = [];
 
@@ -15,9 +16,13 @@ internal sealed class WaitSentences(NodeEvidence nodes, FencingPolicy fencing)
     public FencingOutlook? GetOutlook(NodeId node) =>
         _outlooks.TryGetValue(node, out var outlook) ? outlook : _outlooks[node] = fencing.GetOutlook(node);
 
+    /// <summary>Returns true if the member's last probe of the instance gave no definite answer.</summary>
+    public bool IsProbeFailing(string name, NodeId node) =>
+        members.Any(member => member.Node == node && member.NotReady?.GetValueOrDefault(name) == NotReadyCause.ProbeFails);
+
     public CodedSentence Describe(InstanceActivity instance, in StartWait wait) => wait.Kind switch
     {
-        WaitKind.Refused => Describe(instance, wait.Refusal),
+        WaitKind.Refused => Describe(instance, wait.Refusal, "it starts"),
         WaitKind.KeeperStarting =>
             new(ReasonCodes.KeeperStarting, $"the keeper of node {wait.Node} is starting; the first placement waits for all keepers"),
         WaitKind.Leader => new(ReasonCodes.AwaitsLeader, $"it starts after {wait.Other}, which does not run on node {wait.Node} yet"),
@@ -76,18 +81,28 @@ internal sealed class WaitSentences(NodeEvidence nodes, FencingPolicy fencing)
 
     public static string ListNodes(IReadOnlyList<NodeId> list) => $"node {string.Join(" and node ", list)}";
 
-    private CodedSentence Describe(InstanceActivity instance, in Refusal refusal) => refusal switch
+    /// <summary>Describes why the safety rule refuses a grant, and how that ends.</summary>
+    public CodedSentence Describe(InstanceActivity instance, in Refusal refusal, string then) => refusal switch
     {
         { Kind: RefusalKind.Granted } => new(ReasonCodes.StillActive, $"it has not stopped on node {refusal.Node} yet"),
         { Kind: RefusalKind.Doubted } when instance.FindDoubt(refusal.Node, refusal.Cause) is { } doubt =>
-            Describe(instance, doubt, "it starts"),
-        { Predecessor: { } removed } => new(
+            Describe(instance, doubt, then),
+        { Kind: RefusalKind.ClaimTaken, Rival: { IsReplaced: false } rival } => new(
+            ReasonCodes.ClaimTaken,
+            $"it uses the same {refusal.Claim.Noun} as {rival.Name}, which may be active on node {refusal.Node}"),
+        { Kind: RefusalKind.ClaimTaken, Rival: { } rival } => new(
             ReasonCodes.PredecessorActive,
-            $"the removed resource {removed.Name} may be the same service under another name: {DescribeRemains(removed, instance.Name)}"),
-        { Kind: RefusalKind.LeasesNotExpired } => DescribeLeaseWait(instance, "it starts"),
+            $"it uses the same {refusal.Claim.Noun} as {DescribeReplaced(rival)}: {DescribeRemains(rival, instance.Name)}"),
+        { Rival: { } rival } => new(
+            ReasonCodes.PredecessorActive,
+            $"{DescribeReplaced(rival)} may be the same service under another name: {DescribeRemains(rival, instance.Name)}"),
+        { Kind: RefusalKind.LeasesNotExpired } => DescribeLeaseWait(instance, then),
         _ when nodes.IsAnswering(refusal.Node) => new(ReasonCodes.DaemonRestarting, $"the daemon of node {refusal.Node} is restarting"),
         _ => new(ReasonCodes.KeeperStarting, $"the keeper of node {refusal.Node} has not answered yet"),
     };
+
+    private static string DescribeReplaced(InstanceActivity other) =>
+        other.IsRemoved ? $"the removed resource {other.Name}" : $"the earlier form of {other.Name}";
 
     private string DescribeRemains(InstanceActivity removed, string successor) => removed.CurrentGrant is { } grant
         ? $"it has not stopped on node {grant.Node} yet"
@@ -102,6 +117,7 @@ internal sealed class WaitSentences(NodeEvidence nodes, FencingPolicy fencing)
     {
         var skip = $"if it is not active there, use mbr resource start {name} --without NODE";
         var text = !nodes.IsMember(node) ? $"node {node} is absent and has not been probed for it; {DescribeWaysOut(node, then)}; {skip}"
+            : IsProbeFailing(name, node) ? $"the probe on node {node} cannot tell whether it is active there; repair that probe, or, {skip}"
             : nodes.IsAnswering(node) ? $"waiting for the probe on node {node}; repair that probe if it hangs, or, {skip}"
             : $"node {node} has not been probed for it, because its keeper does not answer; {then} when that keeper answers; {skip}";
         return new CodedSentence(ReasonCodes.NotProbed, text);

@@ -156,15 +156,18 @@ internal sealed class FencingPolicy(FencingState state, ActivityTable activity, 
 
         foreach (var instance in activity.Instances)
         {
-            for (var i = 0; i < instance.Grants.Count && !instance.IsHeld; i++)
+            for (var i = 0; i < instance.Grants.Count; i++)
             {
-                if (instance.Grants[i] is { RequestsFencing: true, IsSuperseded: false, Node: var node }
-                    && HasAttemptsLeft(Records.Find(node))
-                    && demand.CanRunElsewhere(instance, node) && GetExecutors(node).Any(static executor => executor.Capability.MayFence))
-                    yield return node;
+                if (JustifiesFencing(instance, instance.Grants[i])) yield return instance.Grants[i].Node;
             }
         }
     }
+
+    /// <summary>Returns true if the grant's stop has failed, and fencing its node would let the instance start on another.</summary>
+    public bool JustifiesFencing(InstanceActivity instance, in Grant grant) =>
+        grant is { RequestsFencing: true, IsSuperseded: false, Node: var node } && !instance.IsHeld && HasAttemptsLeft(Records.Find(node))
+        && demand.CanRunElsewhere(instance, node) && !demand.WasFencedInVain(instance, grant.Number)
+        && GetExecutors(node).Any(static executor => executor.Capability.MayFence);
 
     private bool IsFencingJustified(NodeId node)
     {
@@ -190,8 +193,12 @@ internal sealed class FencingPolicy(FencingState state, ActivityTable activity, 
 
     private bool AreLocksWaiting(NodeId node) => state.LockWaiters.Count > 0 && Unaccounted.Contains(node);
 
+    /// <summary>Returns the instance, and the replaced instances for which it waits.</summary>
     private IEnumerable<InstanceActivity> WithPredecessor(InstanceActivity instance) =>
-        SafetyRule.FindPredecessor(activity, instance) is { } predecessor ? [instance, predecessor] : [instance];
+        Rivals.ListPredecessors(activity, instance).Take(activity.HasStopRule ? int.MaxValue : 1)
+            .Concat(Rivals.ListByClaim(activity, instance).Where(static rival => rival is { SpansNodes: true, Instance.IsReplaced: true })
+                .Select(static rival => rival.Instance))
+            .Prepend(instance);
 
     private int CountGrants(NodeId node) => activity.Instances.Count(
         instance => instance.Traits.IsExclusive && (instance.FindGrant(node) is not null || instance.HasDoubt(node, DoubtCause.LostGrant)));

@@ -112,6 +112,7 @@ internal readonly struct FencingSteps(FencingState state, ActivityTable activity
         if (!(isAllowed && isInTime) && !decided.HasBegun) return;
         Records.FenceOperation =
             new FenceOperation(sender, node, decided.AbsenceId, activity.Position, decided.Milliseconds, decided.StaysOff);
+        if (decided.AbsenceId == 0) demand.OnMemberFenced(node);
         activity.Disks.Await(activity.Position);
     }
 

@@ -15,6 +15,12 @@ internal interface IFencingDemand
     /// <summary>Returns true if a member other than this one could run the instance.</summary>
     bool CanRunElsewhere(InstanceActivity instance, NodeId node);
 
+    /// <summary>Returns true if a node was fenced within the hour for an earlier grant, and no start has succeeded since.</summary>
+    bool WasFencedInVain(InstanceActivity instance, ulong number);
+
+    /// <summary>Records a decision to fence a member against the instances that it has failed to stop.</summary>
+    void OnMemberFenced(NodeId node);
+
     /// <summary>Returns true if everything that can leave this member has left it.</summary>
     bool HasReleasedAllItCan(NodeId node);
 

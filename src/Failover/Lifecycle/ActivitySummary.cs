@@ -8,11 +8,13 @@ namespace Membership.Failover.Lifecycle;
 /// <summary>Reduces an instance's intent and activity to the facts that placement needs.</summary>
 internal static class ActivitySummary
 {
-    public static PlacementFacts Summarize(InstanceCatalog catalog, InstanceEntry entry)
+    public static PlacementFacts Summarize(InstanceCatalog catalog, InstanceEntry entry, bool isPinnedByHold)
     {
         var (activity, record) = (entry.Activity, entry.Record);
         var grant = activity.ActiveGrant is { IsSuperseded: false } current ? current : (Grant?)null;
-        var doubt = grant is { IsStopping: false, Node: var holder } ? SafetyRule.FindDoubtAfterStop(activity, holder) : null;
+        var hasStopRule = catalog.Activity.HasStopRule;
+        var holder = grant?.Node ?? default;
+        var doubt = grant is { IsStopping: false } ? SafetyRule.FindDoubtAfterStop(activity, holder, holder) : null;
         var adoptableOn = FindAdoptableCopy(entry);
         return new PlacementFacts
         {
@@ -24,9 +26,15 @@ internal static class ActivitySummary
             Failures = record.Failures.Count > 0 ? record.Failures : null,
             Holder = grant?.Node,
             IsRunning = entry.IsRunning,
+            IsStopping = grant is { IsStopping: true },
+            IsPinnedByHold = isPinnedByHold,
+            FailsAlone = hasStopRule && entry.Instance.FailsAlone,
+            IsUnproven = record.IsUnproven,
+            UnprobedNodes = activity.GetNodesInDoubt(DoubtCause.NotProbed),
+            StaysWithGroup = hasStopRule,
             HolderCause = record.PlacedNumber == grant?.Number ? record.PlacedBy : PlacementCause.AlreadyRunning,
             IsPinned = doubt is not null,
-            OnlyMovableTo = doubt is { Node: var node } && SafetyRule.FindDoubtAfterStop(activity, node) is null ? node : null,
+            OnlyMovableTo = doubt is { Node: var node } && SafetyRule.FindDoubtAfterStop(activity, node, holder) is null ? node : null,
             AdoptableOn = adoptableOn,
             ReturnsTo = record.Restart?.Node,
             RestartingOn = FindRestartingNode(catalog.Activity.Nodes, activity),

@@ -60,8 +60,7 @@ internal sealed class InstanceCatalog(ActivityTable activity)
 
     public ReplicaTable Replicas { get; init; } = new();
 
-    /// <summary>The version by which the table decides. It is not stored, because each view sets it.</summary>
-    public uint ProtocolVersion { get; set; } = ProtocolVersions.Newest;
+    public uint ProtocolVersion => activity.ProtocolVersion;
 
     public InstanceEntry this[Instance instance] => _entries[instance.Index];
 
@@ -74,6 +73,9 @@ internal sealed class InstanceCatalog(ActivityTable activity)
         IsRunByKeeper = !spec.Capabilities.RunsInClient,
         RenameKey = spec.Capabilities.RunsInClient ? null : spec.Type,
         Only = spec.Only,
+        Resource = spec.CopyOf,
+        Supports = [.. spec.Supports],
+        Claims = spec.ListClaims(),
     };
 
     public InstanceEntry? Find(string name) => _indexes.TryGetValue(name, out var index) ? _entries[index] : null;
@@ -84,6 +86,7 @@ internal sealed class InstanceCatalog(ActivityTable activity)
     /// <summary>Activates a configuration. An instance that it lacks stays in the table until it is inactive everywhere.</summary>
     public void Configure(IReadOnlyList<ResourceSpec> resources)
     {
+        var succession = activity.HasStopRule ? new Succession(this) : null;
         List<(ResourceSpec, InstanceRecord)> next = [];
         foreach (var spec in resources)
         {
@@ -101,6 +104,9 @@ internal sealed class InstanceCatalog(ActivityTable activity)
         }
 
         Load(next);
+        if (succession is null) return;
+        succession.Apply();
+        Load(next);
     }
 
     public void DropInactiveRemovedInstances()
@@ -117,6 +123,7 @@ internal sealed class InstanceCatalog(ActivityTable activity)
         // Not null: see the summary.
         _entries = Array.ConvertAll(instances, each => new InstanceEntry(each, activity.Find(each.Name)!, resources[each.Index].Record));
         _indexes = instances.ToDictionary(static instance => instance.Name, static instance => instance.Index);
+        DependencyGraph.LinkFormerSupports(this);
     }
 
     /// <summary>A stopped clone stays stopped on a node that is added, and so does a resource that gains or loses its copies.</summary>
@@ -126,12 +133,7 @@ internal sealed class InstanceCatalog(ActivityTable activity)
 
     public InstanceCatalog Copy()
     {
-        var copy = new InstanceCatalog(activity.Copy())
-        {
-            _indexes = _indexes,
-            Replicas = Replicas.Copy(),
-            ProtocolVersion = ProtocolVersion,
-        };
+        var copy = new InstanceCatalog(activity.Copy()) { _indexes = _indexes, Replicas = Replicas.Copy() };
 
         // Not null: the copy has the same instances.
         copy._entries = Array.ConvertAll(

@@ -20,9 +20,12 @@ internal static class InstanceEvents
                 break;
             case ResourceAction.Start: record.IsStopped = false; break;
             case ResourceAction.Stop: (record.IsStopped, record.Restart) = (true, null); break;
-            case ResourceAction.Hold: ProbeEvidence.SetHeld(catalog.Activity, entry.Activity, isHeld: true); break;
-            case ResourceAction.Release: ProbeEvidence.SetHeld(catalog.Activity, entry.Activity, isHeld: false); break;
-            case ResourceAction.Clear when command.Node == default: record.Failures.Clear(); break;
+            case ResourceAction.Hold or ResourceAction.Release:
+                SetHeld(catalog, entry, command.Action == ResourceAction.Hold);
+                break;
+            case ResourceAction.Clear when command.Node == default:
+                record.Failures.Clear();
+                ClaimEvidence.ForgetResolved(entry.Activity); break;
             case ResourceAction.Clear: record.Failures.Remove(command.Node); break;
             default: break;   // an action of a later release, or a restart of an instance that is not running
         }
@@ -34,10 +37,20 @@ internal static class InstanceEvents
         foreach (var instance in entry.Instance.CollectGroup()) ProbeEvidence.SkipProbe(catalog[instance].Activity, node);
     }
 
+    /// <summary>Ends a failed stop on the operator's word. The keeper gives the instance up, and its report ends the grant.</summary>
+    public static void OnStopConfirmed(InstanceEntry entry, Operation.ConfirmStopped confirmed)
+    {
+        if (entry.StartNumber != confirmed.StartNumber) return;
+        if (entry.Activity.FindGrant(confirmed.Node) is { IsStopping: true } grant) entry.Record.AbandonedNumber = grant.Number;
+        KeeperEvidence.OnStopConfirmed(entry.Activity, confirmed.Node);
+    }
+
     public static void OnRunning(InstanceEntry entry, NodeId node, ulong number)
     {
         KeeperEvidence.OnRunning(entry.Activity, node, number);
-        if (IsCurrent(entry, node, number)) entry.Record.Trouble = null;
+        if (!IsCurrent(entry, node, number)) return;
+        entry.Record.Trouble = null;
+        if (entry.Record.FencedFor?.Number != number) entry.Record.FencedFor = null;
     }
 
     public static void OnTroubled(InstanceEntry entry, NodeId node, Operation.Troubled troubled)
@@ -56,6 +69,8 @@ internal static class InstanceEvents
         var wasStoppedByHand = record.Trouble is { Trouble: Trouble.StoppedOnHold } trouble && trouble.StartNumber == ended.StartNumber;
         if (!KeeperEvidence.OnEnded(catalog.Activity, entry.Activity, node, ended.StartNumber, ended.LeaseEnded)) return;
         if (record.Trouble?.StartNumber == ended.StartNumber) record.Trouble = null;
+        if (record.AbandonedNumber == ended.StartNumber) record.AbandonedNumber = 0;
+        record.RenamedFrom = null;   // The keeper could not take the service over, so that is stopped and started.
         if (!ended.HasFailed || ended.LeaseEnded || wasSuperseded || wasStoppedByHand) return;
         var count = record.Failures.TryGetValue(node, out var before) ? before.Count : 0;
         record.Failures[node] = new ResourceFailure(catalog.Activity.Nodes.Keepers[node].Incarnation, count + 1, ended.Reason);
@@ -64,7 +79,8 @@ internal static class InstanceEvents
 
         // The whole group leaves that node.
         ForgetMove(entry, node);
-        ForgetMove(catalog[entry.Instance.FindHead()], node);
+        if (!record.IsUnproven && !(catalog.Activity.HasStopRule && entry.Instance.FailsAlone))
+            ForgetMove(catalog[entry.Instance.FindHead()], node);
     }
 
     /// <summary>Forgets old failures. A waiting follower is tried again beside its group, and does not take the group elsewhere.</summary>
@@ -98,6 +114,14 @@ internal static class InstanceEvents
         if (entry.Spec.Failback != Failback.After || entry.Record.MovedTo is not null || entry.Record.IsFailbackDue) return false;
         return entry.Spec.Prefer.TakeWhile(node => node != entry.Holder)
             .Any(node => nodes.IsMember(node) && entry.Wish.Obstacles.All(obstacle => obstacle.Node != node));
+    }
+
+    /// <summary>A hold covers both names of a renamed service. After a release, a removed instance is stopped like any other.</summary>
+    private static void SetHeld(InstanceCatalog catalog, InstanceEntry entry, bool isHeld)
+    {
+        ProbeEvidence.SetHeld(catalog.Activity, entry.Activity, isHeld);
+        entry.Activity.IsForgotten &= isHeld;
+        if (Succession.FindFormerName(catalog, entry) is { } former) ProbeEvidence.SetHeld(catalog.Activity, former.Activity, isHeld);
     }
 
     private static bool IsCurrent(InstanceEntry entry, NodeId node, ulong number) =>

@@ -1,6 +1,7 @@
 using Membership.Failover.Placement;
 using Membership.Links;
 using Membership.Quorum;
+using Membership.Replication;
 
 namespace Membership.Failover.Lifecycle;
 
@@ -9,6 +10,7 @@ internal sealed class InstanceRecord
 {
     private const int StoppedFlag = 1;
     private const int ServersFlag = 2;
+    private const int StopRuleFlag = 4;
 
     /// <summary>An operator has stopped the instance.</summary>
     public bool IsStopped { get; set; }
@@ -34,8 +36,32 @@ internal sealed class InstanceRecord
 
     public ServerPool Servers { get; set; } = ServerPool.Empty;
 
+    /// <summary>The last revocation. It is recorded under every protocol version, but replicated only with the stop rule.</summary>
+    public RecordedStop? LastStop { get; set; }
+
+    /// <summary>The instances on which the grant stood when they were removed or redefined, and their new names.</summary>
+    public IReadOnlyList<string> FormerSupports { get; set; } = [];
+
+    /// <summary>The removed instance with the same definition, whose running service this one is to take over.</summary>
+    public string? RenamedFrom { get; set; }
+
+    /// <summary>The follower is new or has new settings, and has not run for one check interval since.</summary>
+    public bool IsUnproven { get; set; }
+
+    /// <summary>The number of the grant that ends without a stop; 0 if there is none.</summary>
+    public ulong AbandonedNumber { get; set; }
+
+    /// <summary>The decision to fence a node for a failed stop, with the grant's number. Forgotten when a later start succeeds.</summary>
+    public (LogPosition DecidedAt, ulong Number)? FencedFor { get; set; }
+
     public InstanceRecord Copy() => new()
     {
+        LastStop = LastStop,
+        FormerSupports = FormerSupports,
+        RenamedFrom = RenamedFrom,
+        IsUnproven = IsUnproven,
+        AbandonedNumber = AbandonedNumber,
+        FencedFor = FencedFor,
         IsStopped = IsStopped,
         MovedTo = MovedTo,
         Restart = Restart,
@@ -51,7 +77,12 @@ internal sealed class InstanceRecord
     public void Write(StateWriter writer, bool isDurable)
     {
         var hasServers = Servers.HasContent(isDurable);
-        writer.WriteByte((byte)((IsStopped ? StoppedFlag : 0) | (hasServers ? ServersFlag : 0)));
+        var lastStop = isDurable || writer.ProtocolVersion < ProtocolFeatures.StopRule ? null : LastStop;
+        var abandoned = isDurable ? 0 : AbandonedNumber;
+        var hasMore = lastStop is not null || FormerSupports.Count > 0 || RenamedFrom is not null || IsUnproven || abandoned != 0
+            || FencedFor is not null;
+        writer.WriteByte((byte)((IsStopped ? StoppedFlag : 0) | (hasServers ? ServersFlag : 0) | (hasMore ? StopRuleFlag : 0)));
+        if (hasMore) WriteStopRuleFields(writer, lastStop, abandoned);
         if (hasServers) Servers.Write(writer, isDurable);
         writer.WriteNodeId(MovedTo ?? default);
         if (isDurable) return;
@@ -73,8 +104,9 @@ internal sealed class InstanceRecord
     public static InstanceRecord Read(ref StateReader reader, bool isDurable)
     {
         var flags = reader.ReadByte();
-        if (flags > (StoppedFlag | ServersFlag)) reader.MarkFailed();
+        if (flags > (StoppedFlag | ServersFlag | StopRuleFlag)) reader.MarkFailed();
         var record = new InstanceRecord { IsStopped = (flags & StoppedFlag) != 0 };
+        if ((flags & StopRuleFlag) != 0) record.ReadStopRuleFields(ref reader);
         if ((flags & ServersFlag) != 0) record.Servers = ServerPool.Read(ref reader, isDurable);
         if (reader.ReadNodeId() is { Value: > 0 } node) record.MovedTo = node;
         if (isDurable) return record;
@@ -85,5 +117,37 @@ internal sealed class InstanceRecord
         for (var left = reader.ReadCount(sizeof(ushort) + sizeof(ulong) + sizeof(uint) + sizeof(uint)); left > 0; left--)
             record.Failures[reader.ReadNodeId()] = new ResourceFailure(reader.ReadUInt64(), (int)reader.ReadUInt32(), reader.ReadString());
         return record;
+    }
+
+    private void WriteStopRuleFields(StateWriter writer, RecordedStop? lastStop, ulong abandoned)
+    {
+        writer.WriteStrings(FormerSupports);
+        writer.WriteString(RenamedFrom ?? "");
+        writer.WriteBoolean(IsUnproven);
+        writer.WriteUInt64(abandoned);
+        writer.WriteBoolean(FencedFor is not null);
+        if (FencedFor is var (decidedAt, number))
+        {
+            writer.WritePosition(decidedAt);
+            writer.WriteUInt64(number);
+        }
+
+        writer.WriteBoolean(lastStop is not null);
+        if (lastStop is null) return;
+        writer.WriteUInt64(lastStop.StartNumber);
+        writer.WriteNodeId(lastStop.Node);
+        writer.WriteByte((byte)lastStop.Reason);
+        writer.WriteString(lastStop.Origin);
+    }
+
+    private void ReadStopRuleFields(ref StateReader reader)
+    {
+        FormerSupports = reader.ReadStrings();
+        RenamedFrom = reader.ReadString() is { Length: > 0 } former ? former : null;
+        (IsUnproven, AbandonedNumber) = (reader.ReadBoolean(), reader.ReadUInt64());
+        if (reader.ReadBoolean()) FencedFor = (reader.ReadPosition(), reader.ReadUInt64());
+        if (!reader.ReadBoolean()) return;
+        LastStop = new RecordedStop(reader.ReadUInt64(), reader.ReadNodeId(), (StopReason)reader.ReadByte(), reader.ReadString());
+        if (!Enum.IsDefined(LastStop.Reason)) reader.MarkFailed();
     }
 }

@@ -75,6 +75,7 @@ internal sealed class LapsePlanner
 
     /// <summary>Returns the instances on this node on which an instance stands directly.</summary>
     private IEnumerable<Instance> ListSupports(Instance instance) =>
-        instance.RequiredClones.Select(clone => clone.FindCopyOn(_node)).Prepend(instance.Leader).OfType<Instance>()
-            .Where(support => _catalog[support].Activity.FindGrant(_node) is not null);
+        from edge in new DependencyGraph(_catalog).ListSupports(_catalog[instance], _node)
+        where edge.Kind != EdgeKind.Follows && edge.Other.Activity.FindGrant(_node) is not null
+        select edge.Other.Instance;
 }

@@ -61,21 +61,6 @@ internal static class StartConditions
             : FindCapacityWait(catalog, entry, target);
     }
 
-    /// <summary>
-    /// Returns a doubt that would keep the instance or a running follower from starting again on the node if it were stopped now, with
-    /// the instance that it concerns. Returns null if there is none.
-    /// </summary>
-    public static (InstanceEntry Entry, Doubt Doubt)? FindDoubtAfterStop(InstanceCatalog catalog, InstanceEntry entry, NodeId target)
-    {
-        foreach (var member in entry.Instance.CollectGroup().Select(instance => catalog[instance]))
-        {
-            if (member.Activity.ActiveGrant is not { IsStopping: false } || member.Record.IsStopped || member.Activity.IsRemoved) continue;
-            if (SafetyRule.FindDoubtAfterStop(member.Activity, target) is { } doubt) return (member, doubt);
-        }
-
-        return null;
-    }
-
     private static StartWait? FindCloneWait(InstanceCatalog catalog, Instance instance, NodeId target)
     {
         if (instance.RequiredClones.Find(clone => clone.FindCopyOn(target) is not { } copy || !catalog[copy].IsRunning) is { } required)

@@ -8,15 +8,16 @@ namespace Membership.Failover.Lifecycle;
 internal sealed class Transitions
 {
     private readonly InstanceCatalog _catalog;
-    private readonly bool?[] _mustStop;   // by instance, so that a long chain of followers is walked only once
+    private readonly StopRule _stops;
 
-    private Transitions(InstanceCatalog catalog) => (_catalog, _mustStop) = (catalog, new bool?[catalog.Entries.Count]);
+    private Transitions(InstanceCatalog catalog) => (_catalog, _stops) = (catalog, new StopRule(catalog));
 
     /// <summary>Places all instances, without acting on the result. Returns the number of steps that it took.</summary>
     public static long Plan(InstanceCatalog catalog, Candidate[] members)
     {
         var entries = catalog.Entries;
-        PlacementFacts[] facts = [.. entries.Select(entry => ActivitySummary.Summarize(catalog, entry))];
+        var pins = new DependencyGraph(catalog).FindPins();
+        PlacementFacts[] facts = [.. entries.Select(entry => ActivitySummary.Summarize(catalog, entry, pins.ContainsKey(entry)))];
         var (wishes, steps) = PlacementPlanner.Place([.. entries.Select(static entry => entry.Instance)], facts, members);
         for (var i = 0; i < wishes.Length; i++) entries[i].Wish = wishes[i];
         return steps;
@@ -28,6 +29,13 @@ internal sealed class Transitions
         catalog.DropInactiveRemovedInstances();
         ReplicaSets.DropStaleRequests(catalog);
         ChooseSurvivors(catalog);
+        if (catalog.Activity.HasStopRule)
+        {
+            ClaimEvidence.DropEndedDefinitions(catalog.Activity);
+            StopSuperseded(catalog);
+            Succession.ContinueRenamed(catalog);
+        }
+
         var steps = Plan(catalog, members);
         var transitions = new Transitions(catalog);
         foreach (var entry in catalog.Entries) transitions.WithdrawStaleReservation(entry);
@@ -61,6 +69,31 @@ internal sealed class Transitions
         }
     }
 
+    /// <summary>The stop rule never refuses to stop a superseded grant and what stands on it. The node's daemon orders those stops.</summary>
+    private static void StopSuperseded(InstanceCatalog catalog)
+    {
+        foreach (var entry in catalog.Entries)
+        {
+            for (var i = 0; i < entry.Activity.Grants.Count; i++)
+            {
+                if (entry.Activity.Grants[i] is not { IsSuperseded: true, Node: var node } superseded) continue;
+                if (entry.Record.LastStop?.StartNumber != superseded.Number)
+                    entry.Record.LastStop = new RecordedStop(superseded.Number, node, StopReason.Superseded);
+                foreach (var dependent in new DependencyGraph(catalog).CollectDependents(entry, node, EdgeKind.Uses))
+                {
+                    if (dependent.Activity.FindGrant(node) is { IsStopping: false, Phase: not GrantPhase.Reserved } grant)
+                        Revoke(dependent, grant, new StopVerdict(StopReason.Superseded, entry));
+                }
+            }
+        }
+    }
+
+    private static void Revoke(InstanceEntry entry, in Grant grant, StopVerdict verdict)
+    {
+        entry.Record.LastStop = new RecordedStop(grant.Number, grant.Node, verdict.Reason, verdict.Origin == entry ? "" : verdict.Origin.Name);
+        ActivityTable.Revoke(entry.Activity, grant.Node);
+    }
+
     private void WithdrawStaleReservation(InstanceEntry entry)
     {
         if (entry.Activity.CurrentGrant is not { Phase: GrantPhase.Reserved, Node: var node }) return;
@@ -71,22 +104,29 @@ internal sealed class Transitions
 
     private void Step(InstanceEntry entry)
     {
-        if (CanStep(entry)) TakeStep(entry);
+        if (entry.Activity is { IsForgotten: true, ActiveGrant: { IsStopping: false } grant })
+        {
+            entry.Record.AbandonedNumber = grant.Number;
+            Revoke(entry, grant, new StopVerdict(StopReason.Forgotten, entry));
+        }
+        else if (CanStep(entry))
+        {
+            TakeStep(entry);
+        }
     }
 
     private bool CanStep(InstanceEntry entry)
     {
         if (entry.Activity.IsHeld) return false;
-        if (entry.Activity.ActiveGrant is { } grant)
-            return !grant.IsStopping && MustStop(entry) && !HasActiveFollowers(entry) && !IsNeededByLeavingPrimary(entry);
+        if (entry.Holder is not null) return _stops.Check(entry) is not null;
         return entry.Wish.Target is { } target && StartConditions.FindWait(_catalog, entry, target) is null
-            && !IsLosingPrerequisite(entry, target);
+            && !_stops.IsLosingSupport(entry, target);
     }
 
     private void TakeStep(InstanceEntry entry)
     {
-        if (entry.Holder is { } holder) ActivityTable.Revoke(entry.Activity, holder);
-        else if (entry.Wish.Target is { } target) Start(entry, target);
+        if (entry.Activity.ActiveGrant is { } grant && _stops.Check(entry) is { } verdict) Revoke(entry, grant, verdict);
+        else if (entry is { Holder: null, Wish.Target: { } target }) Start(entry, target);
     }
 
     /// <summary>Returns true for the primary role and the copies of an OCF agent with roles.</summary>
@@ -99,7 +139,7 @@ internal sealed class Transitions
         Dictionary<RoleStep, InstanceEntry> due = [];
         foreach (var entry in _catalog.FindAll(role.Name).Where(entry => !entry.Activity.IsHeld && NeedsNotifications(entry)))
         {
-            var isLeaving = entry.Activity.ActiveGrant is { } grant && (grant.IsStopping || MustStop(entry));
+            var isLeaving = entry.Holder is { } node && _stops.IsStopping(entry, node);
             if (isLeaving && entry.Holder is { } holder)
                 due.TryAdd(new(entry == role ? RoleAction.Demote : RoleAction.Stop, holder), entry);
             if ((isLeaving || entry.Holder is null) && entry.Wish.Target is { } target)
@@ -111,24 +151,16 @@ internal sealed class Transitions
             step => (step.Action >= RoleAction.Start) == (due[step].Holder is null) && CanStep(due[step]), step => TakeStep(due[step]));
     }
 
-    /// <summary>
-    /// A secondary outlasts a primary that stops with it, so that it stays in sync and the primary's last commits finish.
-    /// </summary>
-    private bool IsNeededByLeavingPrimary(InstanceEntry copy) =>
-        copy is { Spec: { CopyOf: { } name, Replication: not null }, AwaitsStopAfterFailure: false }
-        && _catalog.Find(name) is { Spec.IsPrimaryRole: true, Activity.ActiveGrant: { Phase: not GrantPhase.StopFailed } grant } role
-        && _catalog.Activity.Nodes.IsAnswering(grant.Node) && role.Wish.Target is null && IsLeaving(role, grant.Node);
-
     private void Start(InstanceEntry entry, NodeId target)
     {
         if (!_catalog.Activity.TryGrant(entry.Activity, target, GrantPhase.Starting)) return;
         var record = entry.Record;
         (record.PlacedBy, record.PlacedNumber, record.IsFailbackDue, record.Trouble) = (entry.Wish.Cause, entry.StartNumber, false, null);
-        record.Restart = null;
+        (record.Restart, record.FormerSupports, record.RenamedFrom) = (null, [], null);
         ReserveFollowers(entry, target);
 
         // Followers that were to stop only because this instance ran nowhere may stay.
-        if (HasActiveFollowers(entry)) Array.Clear(_mustStop);
+        if (_stops.FindAwaitedDependent(entry) is not null) _stops.Reconsider();
     }
 
     /// <summary>Reserves the followers in their leader's step, so that a group waits for the disks only once.</summary>
@@ -140,42 +172,4 @@ internal sealed class Transitions
             if (_catalog.Activity.TryGrant(follower.Activity, node, GrantPhase.Reserved)) ReserveFollowers(follower, node);
         }
     }
-
-    /// <summary>Returns true if the instance is on the wrong node, has failed, must restart, or is losing what it runs with.</summary>
-    private bool MustStop(InstanceEntry entry)
-    {
-        var index = entry.Instance.Index;
-        if (_mustStop[index] is { } known) return known;
-        _mustStop[index] = false;   // ends a cycle of with_copy, which only damaged bytes can form
-        var mustStop = entry.Wish.Target != entry.Holder || entry.AwaitsStopAfterFailure || MustRestart(entry)
-            || IsLosingPrerequisite(entry, entry.Holder);
-        _mustStop[index] = mustStop;
-        return mustStop;
-    }
-
-    private bool MustRestart(InstanceEntry entry) =>
-        entry.Activity.ActiveGrant is { } grant && entry.IsRestartDue(grant)
-        && (grant.Phase == GrantPhase.Starting || StartConditions.FindDoubtAfterStop(_catalog, entry, grant.Node) is null)
-        && RollingRestart.FindAwaitedCopy(_catalog, entry) is null;
-
-    /// <summary>Returns true if the instance's leader, or a copy that it needs, is not on the node or is about to stop there.</summary>
-    private bool IsLosingPrerequisite(InstanceEntry entry, NodeId? node)
-    {
-        if (entry.Instance.Leader is { } leader && IsLeaving(_catalog[leader], node)) return true;
-        foreach (var clone in entry.Instance.RequiredClones)
-        {
-            if (clone.FindCopyOn(node.GetValueOrDefault()) is { } copy && IsLeaving(_catalog[copy], node)) return true;
-        }
-
-        return false;
-    }
-
-    private bool IsLeaving(InstanceEntry entry, NodeId? node) =>
-        !entry.Activity.IsHeld
-        && (entry.Holder != node || entry.IsBackup || entry.Activity.ActiveGrant is { IsStopping: true } || MustStop(entry));
-
-    private bool HasActiveFollowers(InstanceEntry entry) =>
-        entry.Instance.Followers.Exists(follower => _catalog[follower] is { Holder: not null, Activity.IsHeld: false })
-        || (entry.Instance.Clone is { } clone && clone.Dependents.Exists(dependent =>
-            _catalog[dependent] is { Holder: { } node, Activity.IsHeld: false } && clone.FindCopyOn(node) == entry.Instance));
 }

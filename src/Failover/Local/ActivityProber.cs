@@ -30,6 +30,16 @@ internal sealed class ActivityProber(ReplicaContext context, KeeperTracker keepe
     public IReadOnlyList<string> ListActive() =>
         [.. _candidates.Where(static pair => pair.Value.IsActive).OrderBy(static pair => pair.Value.Index).Select(static pair => pair.Key)];
 
+    /// <summary>Returns the resources whose last probe gave no definite answer.</summary>
+    public IEnumerable<string> ListInconclusive() =>
+        _candidates.Where(static pair => pair.Value.IsInconclusive).OrderBy(static pair => pair.Value.Index).Select(static pair => pair.Key);
+
+    /// <summary>Probes again what the resource that has ended may have made look active or unknown.</summary>
+    public void OnOtherEnded()
+    {
+        foreach (var candidate in _candidates.Values.Where(static each => each.IsActive || each.IsInconclusive)) candidate.MakeDue();
+    }
+
     public void OnKeeperConnected()
     {
         (_isConnected, _awaitsInventory, context.HasChanged) = (true, true, true);
@@ -72,6 +82,7 @@ internal sealed class ActivityProber(ReplicaContext context, KeeperTracker keepe
         foreach (var (name, candidate) in probed)
         {
             var isCovered = foundActive.Contains(name) || foundInactive.Contains(name);
+            context.HasChanged |= candidate.IsInconclusive == isCovered;
             candidate.EndProbe(now, isCovered);
             if (!isCovered) continue;
             SetActive(candidate, foundActive.Contains(name));

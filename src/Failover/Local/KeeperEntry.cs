@@ -1,3 +1,5 @@
+using Membership.ResourceTypes;
+
 namespace Membership.Failover.Local;
 
 /// <summary>The commands sent to the keeper for one start of a resource, and the keeper's reports about it.</summary>
@@ -13,6 +15,15 @@ internal sealed class KeeperEntry(ulong startNumber, bool? isExclusive)
 
     /// <summary>The keeper has been told to stop the resource.</summary>
     public bool IsStopping { get; set; }
+
+    /// <summary>The keeper has been told to end the run without a stop.</summary>
+    public bool IsAbandoned { get; set; }
+
+    /// <summary>The claims that the keeper has resolved; null if it has reported none.</summary>
+    public IReadOnlyList<ResourceClaim>? Claims { get; set; }
+
+    /// <summary>Those claims have been submitted in this view.</summary>
+    public bool AreClaimsReported { get; set; }
 
     /// <summary>The keeper has been told that the resource is on hold.</summary>
     public bool IsOnHold { get; set; }

@@ -16,6 +16,8 @@ internal sealed class KeeperReconciler(ReplicaContext context, KeeperTracker kee
             if (!instance.Spec.Capabilities.RunsInClient) SetHold(instance.Name, entry, instance.IsHeld, effects);
             if (instance.Grant is not { } grant || grant.StartNumber != entry.StartNumber) continue;
             ReportExclusivity(instance, grant, entry, effects);
+            KeeperTracker.ReportClaims(instance, entry, effects);
+            if (grant.IsAbandoned) Abandon(instance.Name, entry, effects);
             if (!IsStopping(grant)) wanted.Add(instance.Name);
         }
 
@@ -23,15 +25,27 @@ internal sealed class KeeperReconciler(ReplicaContext context, KeeperTracker kee
         {
             if (wanted.Contains(name)) continue;
             if (entry.IsOnHold && context.FindInstance(name) is null) SetHold(name, entry, false, effects);
-            Stop(name, entry, effects);
+            if (!AwaitsDependents(name, wanted)) Stop(name, entry, effects);
         }
     }
 
-    /// <summary>Stops everything, whatever the table says.</summary>
+    /// <summary>Stops everything but what a hold keeps, without waiting for the table.</summary>
     public void StopAll(IFailoverEffects effects)
     {
-        foreach (var (name, entry) in keeper.Entries.ToArray()) Stop(name, entry, effects);
+        var kept = context.HasStopRule ? context.Table.ListKeptForHolds() : [];
+        foreach (var (name, entry) in keeper.Entries.ToArray())
+        {
+            if (!kept.Contains(name) && !AwaitsDependents(name, kept)) Stop(name, entry, effects);
+        }
     }
+
+    /// <summary>
+    /// Orders the stops that the table has not ordered, such as those of a superseded group. An address that two nodes have goes at once.
+    /// </summary>
+    private bool AwaitsDependents(string name, HashSet<string> staying) =>
+        context.HasStopRule && context.Table.ListDependents(name, context.Self)
+            .Any(other => keeper.Entries.ContainsKey(other) && !staying.Contains(other))
+        && context.FindInstance(name) is not { Spec.Capabilities.IsAddress: true };
 
     private static bool IsStopping(LocalGrant grant) => grant.Phase is GrantPhase.Stopping or GrantPhase.StopFailed;
 
@@ -49,9 +63,17 @@ internal sealed class KeeperReconciler(ReplicaContext context, KeeperTracker kee
         if (grant.StartNumber <= last) return;
         var spec = instance.Spec;
         bool? isExclusive = spec.Capabilities.RunsInClient ? null : spec.Exclusive;
-        keeper.Add(instance.Name, new KeeperEntry(grant.StartNumber, isExclusive) { IsStopping = IsStopping(grant) });
+        var lapse = new EntryLapse();
+        if (grant.ContinuedNumber > 0 && keeper.Entries.Values.FirstOrDefault(each => each.StartNumber == grant.ContinuedNumber) is { } former)
+        {
+            // The service keeps its policy, and the keeper would confirm one that is on its way under the former name.
+            if (former.Lapse.Sent != former.Lapse.Confirmed) return;
+            lapse = new EntryLapse { Sent = former.Lapse.Sent, Confirmed = former.Lapse.Sent, UnprovenAt = former.Lapse.UnprovenAt };
+        }
+
+        keeper.Add(instance.Name, new KeeperEntry(grant.StartNumber, isExclusive) { IsStopping = IsStopping(grant), Lapse = lapse });
         if (IsStopping(grant)) effects.StopResource(instance.Name, grant.StartNumber, spec.StopTimeout);
-        else effects.StartResource(spec, grant.StartNumber);
+        else effects.StartResource(spec, grant.StartNumber, new StartOptions(instance.ResolvedClaims, grant.ContinuedNumber));
     }
 
     /// <summary>
@@ -80,7 +102,7 @@ internal sealed class KeeperReconciler(ReplicaContext context, KeeperTracker kee
         if (!keeper.Entries.TryGetValue(instance.Name, out var entry) || entry.StartNumber != grant.StartNumber) return;
         if (entry.RequestedExclusivity is not { } requested || requested == spec.Exclusive) return;
         entry.RequestedExclusivity = spec.Exclusive;
-        effects.StartResource(spec, grant.StartNumber);
+        effects.StartResource(spec, grant.StartNumber, new StartOptions(instance.ResolvedClaims, grant.ContinuedNumber));
     }
 
     private static void ReportExclusivity(in InstanceView instance, LocalGrant grant, KeeperEntry entry, IFailoverEffects effects)
@@ -97,11 +119,18 @@ internal sealed class KeeperReconciler(ReplicaContext context, KeeperTracker kee
         }
     }
 
-    private static void SetHold(string name, KeeperEntry entry, bool isOnHold, IFailoverEffects effects)
+    private void SetHold(string name, KeeperEntry entry, bool isOnHold, IFailoverEffects effects)
     {
         if (entry.IsOnHold == isOnHold) return;
         entry.IsOnHold = isOnHold;
-        effects.SetResourceHold(name, entry.StartNumber, isOnHold);
+        effects.SetResourceHold(name, entry.StartNumber, isOnHold, context.FindInstance(name)?.Spec);
+    }
+
+    private static void Abandon(string name, KeeperEntry entry, IFailoverEffects effects)
+    {
+        if (entry.IsAbandoned) return;
+        (entry.IsAbandoned, entry.IsStopping) = (true, true);
+        effects.AbandonResource(name, entry.StartNumber);
     }
 
     private void Stop(string name, KeeperEntry entry, IFailoverEffects effects)

@@ -10,6 +10,8 @@ internal sealed class KeeperTracker(ReplicaContext context, KeeperState initialS
     // A start number is never used twice, because the table may have given the resource to another node in between.
     private readonly Dictionary<string, ulong> _lastStartNumbers = new(StringComparer.Ordinal);
 
+    private bool _owesLeaving;
+
     public KeeperState State { get; private set; } = initialState;
 
     /// <summary>The number of inventories that this daemon run has received.</summary>
@@ -21,8 +23,14 @@ internal sealed class KeeperTracker(ReplicaContext context, KeeperState initialS
     /// <summary>The keeper accepts no more starts, but still stops what it holds.</summary>
     public bool IsLeaving { get; private set; }
 
+    /// <summary>The keeper is connected but does not answer, and the members have been told so.</summary>
+    public bool IsFrozen { get; private set; }
+
     /// <summary>The tables of all members include what the keeper holds.</summary>
     public bool IsKnown { get; private set; }
+
+    /// <summary>The state for a report at the start of a view.</summary>
+    public KeeperState ReportedState => IsLeaving || IsFrozen ? KeeperState.None : State;
 
     public bool AcceptsCommands => State == KeeperState.Answering && !IsDisconnected;
 
@@ -90,7 +98,7 @@ internal sealed class KeeperTracker(ReplicaContext context, KeeperState initialS
         // The inventory goes first, so that the table knows of a new keeper before an ended grant lets it start anything.
         effects.Submit(CreateInventory());
         foreach (var difference in differences) effects.Submit(difference);
-        (State, IsDisconnected, IsLeaving, context.HasChanged) = (KeeperState.Answering, false, false, true);
+        (State, IsDisconnected, IsLeaving, IsFrozen, context.HasChanged) = (KeeperState.Answering, false, false, false, true);
     }
 
     public void OnDisconnected() => IsDisconnected = true;
@@ -101,10 +109,41 @@ internal sealed class KeeperTracker(ReplicaContext context, KeeperState initialS
         State = KeeperState.None;
     }
 
+    /// <summary>Tells the members of a frozen keeper. Without the stop rule they would restart its resources when it continues.</summary>
+    public void OnFrozen(bool isFrozen, IFailoverEffects effects)
+    {
+        if (isFrozen == IsFrozen || !context.HasStopRule || !AcceptsCommands || IsLeaving) return;
+        IsFrozen = isFrozen;
+        effects.Submit(isFrozen ? new Operation.KeeperChanged(false) : CreateInventory());
+    }
+
+    public void OnClaimsResolved(Operation.ClaimsResolved resolved, IFailoverEffects effects)
+    {
+        if (Find(resolved.Name, resolved.StartNumber) is not { } entry) return;
+        (entry.Claims, entry.AreClaimsReported) = (resolved.Claims, false);
+        // The end of a start that was refused for these claims follows at once.
+        if (context.FindInstance(resolved.Name) is { } instance) ReportClaims(instance, entry, effects);
+    }
+
+    /// <summary>Submits the claims of an entry if the table has others.</summary>
+    public static void ReportClaims(in InstanceView instance, KeeperEntry entry, IFailoverEffects effects)
+    {
+        if (entry is not { AreClaimsReported: false, Claims: { } claims } || instance.ResolvedClaims?.SequenceEqual(claims) != false) return;
+        entry.AreClaimsReported = true;
+        effects.Submit(new Operation.ClaimsResolved(instance.Name, entry.StartNumber, claims));
+    }
+
     public void OnLeaving(IFailoverEffects effects)
     {
         IsLeaving = true;
         effects.Submit(new Operation.KeeperLeaving());
+    }
+
+    /// <summary>A report at the start of a view does not tell a keeper that leaves from one that is late.</summary>
+    public void RepeatLeaving(IFailoverEffects effects)
+    {
+        if (_owesLeaving && context.IsLive) effects.Submit(new Operation.KeeperLeaving());
+        _owesLeaving = false;
     }
 
     /// <summary>Handles the report that a resource is running. Returns false if a later start has superseded it.</summary>
@@ -135,7 +174,8 @@ internal sealed class KeeperTracker(ReplicaContext context, KeeperState initialS
     public void OnView(MemberReport ownReport)
     {
         IsKnown |= ownReport.Keeper == KeeperState.Answering;
-        foreach (var entry in _entries.Values) entry.ReportedExclusivity = null;
+        _owesLeaving = IsLeaving && context.HasStopRule;
+        foreach (var entry in _entries.Values) (entry.ReportedExclusivity, entry.AreClaimsReported) = (null, false);
     }
 
     private void RecordStartNumber(string name, ulong startNumber) =>

@@ -8,7 +8,6 @@ namespace Membership.Failover.Local;
 /// </summary>
 internal sealed class LeaseReliability(ReplicaContext context)
 {
-    private static readonly NodeAttribute Unreliable = NodeAttribute.Create(NodeAttribute.LeaseHealthName, "red");
     private static readonly TimeSpan Window = TimeSpan.FromSeconds(30);
 
     /// <summary>The time without a lapse after which the node is healthy again.</summary>
@@ -40,9 +39,6 @@ internal sealed class LeaseReliability(ReplicaContext context)
     public IReadOnlyList<NodeAttribute> AddMark(Instant now, IReadOnlyList<NodeAttribute> attributes)
     {
         if (now >= NextDeadline) NextDeadline = Instant.Never;
-        return IsUnreliable
-            ? [.. attributes.Prepend(Unreliable).DistinctBy(static each => each.Name)
-                .OrderBy(static each => each.Name, StringComparer.Ordinal)]
-            : attributes;
+        return IsUnreliable ? NodeAttribute.AddRed(attributes, NodeAttribute.LeaseHealthName) : attributes;
     }
 }

@@ -34,14 +34,22 @@ internal sealed class ProbeCandidate(ResourceSpec spec)
     /// <summary>The last probe found the resource running.</summary>
     public bool IsActive { get; set; }
 
+    /// <summary>The last probe gave no definite answer.</summary>
+    public bool IsInconclusive { get; private set; }
+
     /// <summary>The probe in flight includes the resource, and nothing has happened since that would make its result stale.</summary>
     public bool AwaitsResult { get; private set; }
 
-    public bool HasShortInterval => Spec.Capabilities.IsProbeCheap || _isOnHold || WantedFrom is not null || IsActive;
+    public bool HasShortInterval => Spec.Capabilities.IsProbeCheap || _isOnHold || WantedFrom is not null || IsActive || IsInconclusive;
 
     public void Update(ResourceSpec current, InstanceView? instance, bool isInKeeper)
     {
-        if (current.Type != Spec.Type || current.Settings != Spec.Settings || isInKeeper != IsInKeeper) Invalidate();
+        if (current.Type != Spec.Type || current.Settings != Spec.Settings || isInKeeper != IsInKeeper)
+        {
+            Invalidate();
+            IsInconclusive = false;
+        }
+
 
         // A copy that was found before the table had the resource has not been reported.
         _isDueNow |= IsActive && instance is not null && !_isInTable;
@@ -75,7 +83,7 @@ internal sealed class ProbeCandidate(ResourceSpec spec)
 
     public void EndProbe(Instant now, bool isCovered)
     {
-        (AwaitsResult, _lastProbeAt) = (false, now);
+        (AwaitsResult, _lastProbeAt, IsInconclusive) = (false, now, !isCovered);
         if (isCovered || WantedFrom is null)
         {
             _retryPause = FirstRetryPause;

@@ -39,6 +39,8 @@ internal sealed class ReplicaContext(NodeId self)
 
     public bool SupportsGrace => ProtocolVersion >= ProtocolFeatures.Grace;
 
+    public bool HasStopRule => ProtocolVersion >= ProtocolFeatures.StopRule;
+
     /// <summary>The grace that applies under the active protocol version.</summary>
     public TimeSpan Grace => SupportsGrace ? ConfiguredGrace : TimeSpan.Zero;
 

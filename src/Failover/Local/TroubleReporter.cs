@@ -40,7 +40,7 @@ internal sealed class TroubleReporter(ReplicaContext context)
         {
             if (!_troubles.TryGetValue(name, out var troubled)) continue;
             effects.Submit(troubled);
-            if (troubled.Trouble == Trouble.Stuck && FencesOnStopFailure(name))
+            if (troubled is { Trouble: Trouble.Stuck, SurvivesFencing: false } && FencesOnStopFailure(name))
                 effects.Submit(new Operation.StopFailed(name, troubled.StartNumber));
         }
 

@@ -3,7 +3,7 @@ using Membership.Links;
 namespace Membership.Failover.Placement;
 
 /// <summary>The unit that is placed and granted, with its relations to others: a resource, or one copy of a clone.</summary>
-/// <remarks><see cref="ResourceRelations.Build"/> creates all instances together. They do not change afterwards.</remarks>
+/// <remarks><see cref="ResourceRelations.Build"/> creates all instances together. They do not change once a table has them.</remarks>
 internal sealed class Instance(int index, string name, ResourceSpec spec)
 {
     private readonly NodeId[] _only = [.. spec.Only.Order()];
@@ -27,6 +27,15 @@ internal sealed class Instance(int index, string name, ResourceSpec spec)
     /// <summary>The instances that this one starts <c>after</c>.</summary>
     public List<Instance> Dependencies { get; } = [];
 
+    /// <summary>The instances that start <c>after</c> this one or its clone.</summary>
+    public List<Instance> Successors { get; } = [];
+
+    /// <summary>The instances on which this one stood under an earlier configuration.</summary>
+    public List<Instance> FormerSupports { get; } = [];
+
+    /// <summary>The instances that stood on this one under an earlier configuration.</summary>
+    public List<Instance> FormerDependents { get; } = [];
+
     /// <summary>The clone of which this instance is a copy.</summary>
     public Clone? Clone { get; set; }
 
@@ -38,6 +47,11 @@ internal sealed class Instance(int index, string name, ResourceSpec spec)
 
     /// <summary>The removed instances that were this resource before it gained or lost <c>copies</c>, or its node was renamed.</summary>
     public List<Instance> EarlierForms { get; } = [];
+
+    public bool StandsOnNothing => Leader is null && RequiredClones.Count + FormerSupports.Count + Dependencies.Count == 0;
+
+    /// <summary>This follower, or one that it runs with, has <c>critical: false</c>.</summary>
+    public bool FailsAlone => Leader is { } leader && (spec.FailsAlone || leader.FailsAlone);
 
     public bool MayRunOn(NodeId node) => _only.Length == 0 || Array.BinarySearch(_only, node) >= 0;
 
@@ -55,15 +69,5 @@ internal sealed class Instance(int index, string name, ResourceSpec spec)
         List<Instance> group = [this];
         for (var i = 0; i < group.Count; i++) group.AddRange(group[i].Followers);
         return group;
-    }
-
-    /// <summary>Returns this instance and all that stop before it on a node, through <c>with</c> or <c>with_copy</c>.</summary>
-    public List<Instance> CollectDependents(NodeId node)
-    {
-        List<Instance> found = [this];
-        HashSet<Instance> seen = [this];
-        for (var i = 0; i < found.Count; i++)
-            found.AddRange(found[i].Followers.Concat(found[i].Clone?.Dependents.Where(each => each.MayRunOn(node)) ?? []).Where(seen.Add));
-        return found;
     }
 }

@@ -24,7 +24,7 @@ internal sealed class NodeFilter(
 
     /// <summary>Returns what keeps a copy off its own node, or null.</summary>
     public Obstacle? FindObstacleForCopy(Instance copy, in Candidate member) =>
-        FindObstacle(copy, member, taken: null) ?? (member.IsReadinessCertain ? FindNotReady([copy], member) : null);
+        FindObstacle(copy, member, taken: null, countsFailures: true) ?? (member.IsReadinessCertain ? FindNotReady([copy], member) : null);
 
     public (List<int> Eligible, List<Obstacle> Obstacles) FindEligiblePreferringReady(List<Instance> group)
     {
@@ -44,7 +44,7 @@ internal sealed class NodeFilter(
         for (var member = 0; member < members.Length; member++)
         {
             Obstacle? obstacle = null;
-            for (var i = 0; i < group.Count && obstacle is null; i++) obstacle = FindObstacle(group[i], members[member], taken[i]);
+            for (var i = 0; i < group.Count && obstacle is null; i++) obstacle = FindObstacle(group[i], members[member], taken[i], countsFailures: i == 0 || !facts[group[i].Index].IsUnproven);
             if (obstacle is null && needs is not null) obstacle = FindShortage(needing, needs, members[member].Node);
             if (obstacle is null && (mustBeReady || members[member].IsReadinessCertain)) obstacle = FindNotReady(group, members[member]);
             if (obstacle is { } found) obstacles.Add(found);
@@ -54,13 +54,14 @@ internal sealed class NodeFilter(
         return (eligible, obstacles);
     }
 
-    private Obstacle? FindObstacle(Instance instance, in Candidate member, Dictionary<NodeId, string>? taken)
+    private Obstacle? FindObstacle(Instance instance, in Candidate member, Dictionary<NodeId, string>? taken, bool countsFailures)
     {
         Steps++;
         var (node, name) = (member.Node, instance.Name);
         if (!instance.MayRunOn(node)) return new Obstacle(node, ObstacleKind.NotAmongItsNodes, name, instance.Spec.OnlyAttributes);
         if (member.Obstacle is { } kind) return new Obstacle(node, kind, name);
-        if (FindFinalFailure(instance, node) is { } failure) return new Obstacle(node, ObstacleKind.Failed, name, failure);
+        if (countsFailures && FindFinalFailure(instance, node) is { } failure)
+            return new Obstacle(node, ObstacleKind.Failed, name, failure);
         foreach (var clone in instance.RequiredClones)
         {
             Steps++;
@@ -105,8 +106,12 @@ internal sealed class NodeFilter(
         foreach (var instance in group)
         {
             Steps++;
-            if (facts[instance.Index].Holder != member.Node && causes.TryGetValue(instance.Name, out var cause))
-                return new Obstacle(member.Node, ObstacleKind.NotReady, instance.Name, cause);
+            var own = facts[instance.Index];
+            if (own.Holder == member.Node || !causes.TryGetValue(instance.Name, out var cause)) continue;
+            if (own.IsUnproven && facts[group[0].Index].Occupies == member.Node) continue;
+            // No other node may start it, and this node's keeper may be able to clean up what confuses the probe.
+            if (cause == NotReadyCause.ProbeFails && !member.IsReadinessCertain && own.UnprobedNodes.Contains(member.Node)) continue;
+            return new Obstacle(member.Node, ObstacleKind.NotReady, instance.Name, cause);
         }
 
         return null;

@@ -19,6 +19,9 @@ internal readonly record struct Candidate(NodeId Node, ObstacleKind? Obstacle, I
 
     /// <summary>The names of the member's health attributes that are red. Each counts like a failed probe.</summary>
     public IReadOnlyList<string> Unhealthy { get; init; } = [];
+
+    /// <summary>Only the keeper's silence keeps instances off the member. Those that it has stay, because it may just be late.</summary>
+    public bool IsKeeperLate { get; init; }
 }
 
 /// <summary>The operator's intent for an instance and a summary of its activity. Placement does not see the evidence behind it.</summary>
@@ -42,6 +45,21 @@ internal sealed record PlacementFacts
 
     /// <summary>The instance has started on that member.</summary>
     public bool IsRunning { get; init; }
+
+    /// <summary>The grant of that member has been revoked.</summary>
+    public bool IsStopping { get; init; }
+
+    /// <summary>An instance on hold stands on this one.</summary>
+    public bool IsPinnedByHold { get; init; }
+
+    /// <summary>The instance has no influence on where its group runs.</summary>
+    public bool FailsAlone { get; init; }
+
+    /// <summary>The instance has never stayed up, so its failures say nothing about a node and do not move its group.</summary>
+    public bool IsUnproven { get; init; }
+
+    /// <summary>The nodes on which the instance may be running for lack of a probe, so that it cannot start on any other.</summary>
+    public IReadOnlyList<NodeId> UnprobedNodes { get; init; } = [];
 
     /// <summary>Why that member was chosen.</summary>
     public PlacementCause HolderCause { get; init; }
@@ -68,6 +86,9 @@ internal sealed record PlacementFacts
 
     /// <summary>For an instance with <see cref="ResourceSpec.WithSecondary"/>, the state of those copies.</summary>
     public ReplicaSet? FollowedCopies { get; init; }
+
+    /// <summary>A group stays with its running members, also if its head has to start again or a hold keeps it on a standby node.</summary>
+    public bool StaysWithGroup { get; init; }
 
     public bool IsWanted => !IsStopped && !IsRemoved;
 

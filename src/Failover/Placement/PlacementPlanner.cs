@@ -78,9 +78,11 @@ internal sealed class PlacementPlanner(IReadOnlyList<PlacementFacts> facts, Cand
         }
 
         // An unwanted head has a fixed wish, so a group of one needs no filtering.
-        Record(head, PlaceHead(head, group.Count == 1 ? group : group.FindAll(instance => facts[instance.Index].IsWanted)));
+        Record(head, PlaceHead(head, group.Count == 1 ? group : group.FindAll(HasInfluence)));
         for (var i = 1; i < group.Count; i++) Record(group[i], Follow(group[i]));
     }
+
+    private bool HasInfluence(Instance member) => facts[member.Index] is { IsWanted: true, FailsAlone: false };
 
     private void Record(Instance instance, Wish wish)
     {
@@ -122,24 +124,40 @@ internal sealed class PlacementPlanner(IReadOnlyList<PlacementFacts> facts, Cand
 
     private static bool CanMove(PlacementFacts own, NodeId target) => !own.IsPinned || own.OnlyMovableTo == target;
 
-    /// <summary>Returns the wish for an instance that the configuration or an operator has taken out of placement, or null.</summary>
-    private static Wish? FindFixedWish(PlacementFacts own)
+    /// <summary>Returns the wish for an instance that is taken out of placement, or null.</summary>
+    private Wish? FindFixedWish(PlacementFacts own)
     {
+        if (own.IsPinnedByHold) return new Wish(own.Holder, PlacementCause.KeptForHold, []);
         if (own.IsRemoved) return new Wish(null, PlacementCause.Removed, []);
         if (own.IsHeld) return new Wish(own.Holder, PlacementCause.Held, []);
-        return own.IsStopped ? new Wish(null, PlacementCause.Stopped, []) : null;
+        if (own.IsStopped) return new Wish(null, PlacementCause.Stopped, []);
+        return own is { Holder: { } holder, IsStopping: false } && IndexOf(holder) is >= 0 and var member && members[member].IsKeeperLate
+            ? new Wish(holder, own.HolderCause, [])
+            : null;
     }
+
+    /// <summary>A follower may outlast its leader on a former one, but not on a node that shuts down.</summary>
+    private List<Obstacle> ListShutdownOfHolder(Instance follower) =>
+        facts[follower.Index] is { StaysWithGroup: true, Holder: { } holder } && IndexOf(holder) is >= 0 and var member
+        && members[member].Obstacle == ObstacleKind.Leaving
+            ? [new Obstacle(holder, ObstacleKind.Leaving, follower.Name)]
+            : [];
 
     private Wish Follow(Instance follower)
     {
         if (FindFixedWish(facts[follower.Index]) is { } wish) return wish;
 
         // Not null: a follower has a leader, which is placed before it.
-        if (_wishes[follower.Leader!.Index]!.Target is not { } target) return new Wish(null, PlacementCause.LeaderNotPlaced, []);
+        if (_wishes[follower.Leader!.Index]!.Target is not { } target)
+            return new Wish(null, PlacementCause.LeaderNotPlaced, ListShutdownOfHolder(follower));
         if (Filter.AcceptsEveryMember(follower)) return new Wish(target, PlacementCause.Colocated, []);
         var (_, obstacles) = Filter.FindEligible([follower], mustBeReady: false);
         var index = obstacles.FindIndex(obstacle => obstacle.Node == target);
         if (index < 0) return new Wish(target, PlacementCause.Colocated, obstacles);
+        // It could run nowhere else, so a stop would only cause an outage.
+        if (obstacles[index].Kind == ObstacleKind.Standby && facts[follower.Index] is { StaysWithGroup: true, IsStopping: false } own
+            && own.Holder == target)
+            return new Wish(target, PlacementCause.KeptForHold, obstacles);
         (obstacles[0], obstacles[index]) = (obstacles[index], obstacles[0]);
         var hasFailed = Filter.FindFinalFailure(follower, target) is not null;
         return new Wish(null, PlacementCause.CannotFollow, obstacles) { HasFailed = hasFailed };
@@ -158,6 +176,8 @@ internal sealed class PlacementPlanner(IReadOnlyList<PlacementFacts> facts, Cand
         }
 
         if (own is { Holder: null, ReturnsTo: { } earlier } && IsEligible(earlier)) return (earlier, PlacementCause.AlreadyRunning);
+        if (own is { Holder: null, StaysWithGroup: true } && FindNodeOfFollowers(head, group) is { } used && IsEligible(used))
+            return (used, PlacementCause.AlreadyRunning);
         var staying = (own.Holder.GetValueOrDefault(), own.HolderCause);
         var canStay = own.Holder is { } holder && IsEligible(holder);
         if (canStay && head.Spec.Failback != Failback.Always && !own.IsFailbackDue) return staying;
@@ -173,6 +193,12 @@ internal sealed class PlacementPlanner(IReadOnlyList<PlacementFacts> facts, Cand
 
         bool IsEligible(NodeId node) => IndexOf(node) is >= 0 and var member && eligible.BinarySearch(member) >= 0;
     }
+
+    /// <summary>Returns the node of a running follower. A group that would fail back at once stays only for one on hold.</summary>
+    private NodeId? FindNodeOfFollowers(Instance head, List<Instance> group) => group.Count == 1 ? null : group
+        .Select(instance => facts[instance.Index])
+        .FirstOrDefault(each => each is { Holder: not null, IsStopping: false } && (each.IsHeld || head.Spec.Failback != Failback.Always))
+        ?.Holder;
 
     /// <summary>Returns the members from which the group would evict nothing that is placed later, or all if there are none.</summary>
     private List<int> PreferUndisturbed(List<Instance> group, List<int> eligible)

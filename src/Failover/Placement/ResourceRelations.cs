@@ -23,6 +23,12 @@ internal static class ResourceRelations
             }
         }
 
+        foreach (var instance in instances)
+        {
+            foreach (var earlier in instance.Dependencies.Concat(instance.CloneDependencies.SelectMany(static clone => clone.Copies)))
+                earlier.Successors.Add(instance);
+        }
+
         return instances;
 
         IEnumerable<Instance> Resolve(IEnumerable<string> names) => names.Where(byName.ContainsKey).Select(name => byName[name]);

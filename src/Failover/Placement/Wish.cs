@@ -24,6 +24,9 @@ internal enum PlacementCause : byte
 
     /// <summary>The node of a copy is absent or takes no resources.</summary>
     NodeUnavailable = 15,
+
+    /// <summary>An instance on hold stands on it, or on the instance that it runs with.</summary>
+    KeptForHold = 16,
 }
 
 /// <summary>Where an instance should be, and why.</summary>

@@ -22,7 +22,8 @@ internal readonly struct OperationDispatcher(TableState state)
 
         // An operator's command is acknowledged only once enough disks have it.
         if (operation is Operation.ResourceCommand or Operation.Standby or Operation.ConfirmAbsence or Operation.SkipProbe
-            or Operation.DepartureRecalled or Operation.Promote or Operation.Rebuild or Operation.ServerCommand)
+            or Operation.DepartureRecalled or Operation.Promote or Operation.Rebuild or Operation.ServerCommand
+            or Operation.ConfirmStopped)
             Activity.Disks.Await(Activity.Position);
     }
 
@@ -63,6 +64,18 @@ internal readonly struct OperationDispatcher(TableState state)
                 break;
             case Operation.ServerReport report when Catalog.Find(report.Name) is { } entry:
                 if (entry.IsCurrentHolder(sender, report.StartNumber)) entry.Record.Servers = entry.Record.Servers.After(report);
+                break;
+            case Operation.ClaimsResolved resolved when Activity.Find(resolved.Name) is { } instance:
+                ClaimEvidence.OnResolved(Activity, instance, sender, resolved.StartNumber, resolved.Claims);
+                break;
+            case Operation.ProbeRequired required when Activity.Find(required.Name) is { } instance:
+                ProbeEvidence.RequireProbeAfterRun(Activity, instance, sender);
+                break;
+            case Operation.ConfirmStopped confirmed when Catalog.Find(confirmed.Name) is { } entry:
+                if (state.Nodes.IsMember(confirmed.Node)) InstanceEvents.OnStopConfirmed(entry, confirmed);
+                break;
+            case Operation.StayedUp steady when Catalog.Find(steady.Name) is { } entry:
+                entry.Record.IsUnproven &= !entry.IsCurrentHolder(sender, steady.StartNumber);
                 break;
             case Operation.SkipProbe skip when Catalog.Find(skip.Name) is { } entry:
                 InstanceEvents.OnSkipProbe(Catalog, entry, skip.Node);

@@ -115,7 +115,13 @@ internal sealed class ResourceTable(TableState state, Dictionary<ulong, IReadOnl
     }
 
     /// <summary>All members call this at the same position, which may be within a view.</summary>
-    public void SetProtocolVersion(uint protocolVersion) => Catalog.ProtocolVersion = protocolVersion;
+    public void SetProtocolVersion(uint protocolVersion)
+    {
+        var hadStopRule = Activity.HasStopRule;
+        Activity.ProtocolVersion = protocolVersion;
+        // The earlier version did not replicate the reasons, so the members may have different ones.
+        foreach (var entry in Activity.HasStopRule && !hadStopRule ? Catalog.Entries : []) entry.Record.LastStop = null;
+    }
 
     public void OnEarlierLeasesExpired()
     {
@@ -165,6 +171,17 @@ internal sealed class ResourceTable(TableState state, Dictionary<ulong, IReadOnl
 
     /// <summary>Returns an instance as it concerns one node, or null if the table does not have it.</summary>
     public InstanceView? FindInstance(string name, NodeId node) => Catalog.Find(name) is { } entry ? CreateView(entry, node) : null;
+
+    /// <summary>Returns the instances that a node leaves running when it stops: those on hold, and those on which they stand.</summary>
+    public HashSet<string> ListKeptForHolds() =>
+    [
+        .. Catalog.Entries.Where(static entry => entry.Activity is { IsHeld: true, IsForgotten: false })
+            .Concat(new DependencyGraph(Catalog).FindPins().Keys).Select(static entry => entry.Name),
+    ];
+
+    /// <summary>Returns the instances that stand directly on an instance if they run on the node.</summary>
+    public IEnumerable<string> ListDependents(string name, NodeId node) =>
+        Catalog.Find(name) is { } entry ? new DependencyGraph(Catalog).ListDependents(entry, node).Select(static edge => edge.Other.Name) : [];
 
     /// <summary>Returns true if every quorum that can form without this node includes a disk that has the given position.</summary>
     public bool IsDurable(NodeId node, LogPosition position) => Activity.Disks.GetAwaitedDisks(Nodes, Quorum, node, position).Count == 0;
@@ -253,13 +270,19 @@ internal sealed class ResourceTable(TableState state, Dictionary<ulong, IReadOnl
 
     private InstanceView CreateView(InstanceEntry entry, NodeId node)
     {
-        var activity = entry.Activity;
+        var (activity, own) = (entry.Activity, entry.Activity.FindGrant(node));
         return new InstanceView(entry.Name, entry.Spec, entry.StartNumber)
         {
-            Grant = activity.FindGrant(node) is { Phase: not GrantPhase.Reserved } grant
+            Grant = own is { Phase: not GrantPhase.Reserved } grant
                 ? new LocalGrant(grant.Number, grant.Phase, MustNotStartYet(activity, grant), grant.IsExclusiveInKeeper)
-                { Terms = grant.Terms }
+                {
+                    Terms = grant.Terms,
+                    ContinuedNumber = grant.ContinuedNumber,
+                    IsAbandoned = entry.Record.AbandonedNumber == grant.Number,
+                }
                 : null,
+            IsUnproven = entry.Record.IsUnproven,
+            ResolvedClaims = Activity.HasStopRule ? ClaimEvidence.GetResolved(activity, own) : null,
             IsHeld = activity.IsHeld,
             IsRemoved = activity.IsRemoved,
             IsRunning = entry.IsRunning,

@@ -25,7 +25,8 @@ internal sealed class TableSimulation(ResourceTable table, QuorumState quorum)
     {
         NodeId[] lost = [.. State.Members.Keys.Except(members)];
         ReportingMember[] reports = [.. members.Order().Select(CreateReport)];
-        table.BeginView(new LogPosition(table.Position.Era + 1, 0), reports, earlierLeasesExpired: false);
+        var version = State.Activity.ProtocolVersion;
+        table.BeginView(new LogPosition(table.Position.Era + 1, 0), reports, earlierLeasesExpired: false, version);
         // The members have the witness's votes now, so they have missed no grant since any record.
         foreach (var grant in State.Catalog.Replicas.Records.Values.Select(static entry => entry.Record.WitnessGrant).Distinct().ToList())
         {
@@ -98,6 +99,9 @@ internal sealed class TableSimulation(ResourceTable table, QuorumState quorum)
         {
             foreach (var node in instance.GetNodesInDoubt(DoubtCause.NotProbed).Where(Nodes.IsAnswering))
             {
+                // A keeper probes only what it does not hold.
+                if (State.Activity.HasStopRule && instance.FindGrant(node) is { Phase: not GrantPhase.Reserved }) continue;
+                if (State.Members[node].NotReady?.GetValueOrDefault(instance.Name) == NotReadyCause.ProbeFails) continue;
                 ProbeEvidence.SkipProbe(instance, node);
                 hasAnswered = true;
             }
@@ -163,18 +167,27 @@ internal sealed class TableSimulation(ResourceTable table, QuorumState quorum)
     private bool CompleteOneRound()
     {
         var hasChanged = false;
-        foreach (var instance in State.Activity.Instances)
+        foreach (var entry in State.Catalog.Entries)
         {
-            foreach (var grant in instance.Grants.Where(static grant => grant.Phase == GrantPhase.Starting || grant.IsStopping).ToList())
+            foreach (var grant in entry.Activity.Grants.Where(grant => WillComplete(entry.Activity, grant)).ToList())
             {
-                if (grant.IsStopping) KeeperEvidence.OnEnded(State.Activity, instance, grant.Node, grant.Number, hasLeaseEnded: false);
-                else KeeperEvidence.OnRunning(instance, grant.Node, grant.Number);
+                if (grant.IsStopping) End(entry, grant.Node, grant.Number);
+                else InstanceEvents.OnRunning(entry, grant.Node, grant.Number);
+                if (grant.ContinuedNumber > 0 && Succession.FindFormerName(State.Catalog, entry) is { } former)
+                    End(former, grant.Node, grant.ContinuedNumber);
                 hasChanged = true;
             }
         }
 
         return hasChanged;
     }
+
+    private bool WillComplete(InstanceActivity instance, in Grant grant) =>
+        (Nodes.IsAnswering(grant.Node) || State.Members[grant.Node].IsKeeperLeaving)
+        && (grant.Phase == GrantPhase.Stopping || (grant.Phase == GrantPhase.Starting && !instance.IsOutdated(grant)));
+
+    private void End(InstanceEntry entry, NodeId node, ulong number) =>
+        InstanceEvents.OnEnded(State.Catalog, entry, node, new Operation.Ended(entry.Name, number, false, false, ""));
 
     /// <summary>Returns how the cluster would fence a lost node, or null if it would need an operator or no fencing.</summary>
     private FencingForecast? PredictFencing(NodeId node)

@@ -74,6 +74,8 @@ internal sealed class TableState(InstanceCatalog catalog, FencingState fencing) 
     /// <summary>See <see cref="Candidate.IsReadinessCertain"/>. Set only in the copy that a forecast uses.</summary>
     public bool IsReadinessCertain { get; set; }
 
+    private DependencyGraph Graph => new(catalog);
+
     // An instance that keeps running while its daemon restarts has no grant, but waits for no other node.
     IEnumerable<InstanceActivity> IFencingDemand.Waiting =>
         catalog.Entries
@@ -97,6 +99,8 @@ internal sealed class TableState(InstanceCatalog catalog, FencingState fencing) 
                 NotReady = member.Value.NotReady,
                 Unhealthy = member.Value.Unhealthy,
                 IsReadinessCertain = IsReadinessCertain,
+                IsKeeperLate = Activity.HasStopRule && !member.Value.IsKeeperLeaving
+                    && FindObstacle(member.Key, member.Value) is ObstacleKind.NoKeeper or ObstacleKind.KeeperStarts,
             }),
         ];
 
@@ -122,15 +126,32 @@ internal sealed class TableState(InstanceCatalog catalog, FencingState fencing) 
     bool IFencingDemand.CanRunElsewhere(InstanceActivity instance, NodeId node) =>
         catalog.Find(instance.Name) is { } entry
         && Members.Any(member => member.Key != node && !member.Value.IsLeaving && Nodes.IsAnswering(member.Key)
-            && !Standby.Contains(member.Key) && IsSuitable(entry, member.Key));
+            && !Standby.Contains(member.Key) && IsSuitable(entry, member.Key)
+            && (!Activity.HasStopRule || WouldStart(entry, member.Key, node)));
 
-    bool IFencingDemand.HasReleasedAllItCan(NodeId node) =>
-        catalog.Entries.All(entry => entry.Holder != node || entry.Activity.IsHeld || CannotLeave(entry, node));
+    bool IFencingDemand.WasFencedInVain(InstanceActivity instance, ulong number) =>
+        catalog.Find(instance.Name)?.Record.FencedFor is var (decidedAt, earlier) && earlier != number
+        && fencing.Records.Nodes.Any(node => node.Value.RecentAttempts.Contains(decidedAt));
+
+    void IFencingDemand.OnMemberFenced(NodeId node)
+    {
+        foreach (var entry in Activity.HasStopRule ? catalog.Entries : [])
+        {
+            if (entry.Activity.FindGrant(node) is { RequestsFencing: true } grant) entry.Record.FencedFor = (Activity.Position, grant.Number);
+        }
+    }
+
+    bool IFencingDemand.HasReleasedAllItCan(NodeId node)
+    {
+        var pins = Graph.FindPins();
+        return catalog.Entries.All(
+            entry => entry.Holder != node || entry.Activity.IsHeld || pins.ContainsKey(entry) || CannotLeave(entry, node));
+    }
 
     bool IFencingDemand.IsKeptForHold(InstanceActivity instance, NodeId node) =>
-        instance.FindDoubt(node, DoubtCause.LostGrant) is { Terms.Kind: LapseKind.Unlimited }
-        && catalog.Find(instance.Name)?.Instance.CollectDependents(node).Exists(
-            each => catalog[each].Activity is { IsHeld: true } held && held.HasDoubt(node, DoubtCause.LostGrant)) == true;
+        instance.FindDoubt(node, DoubtCause.LostGrant) is { Terms.Kind: LapseKind.Unlimited } && catalog.Find(instance.Name) is { } entry
+        && Graph.CollectDependents(entry, node, EdgeKind.Uses)
+            .Exists(each => each.Activity.IsHeld && each.Activity.HasDoubt(node, DoubtCause.LostGrant));
 
     bool IFencingDemand.IsStarting(string name) => catalog.Find(name) is
     {
@@ -144,7 +165,15 @@ internal sealed class TableState(InstanceCatalog catalog, FencingState fencing) 
         && entry.Instance.RequiredClones.TrueForAll(clone =>
             clone.FindCopyOn(node) is { } copy && !catalog[copy].Record.IsStopped && !catalog[copy].HasFailedOn(node));
 
-    /// <summary>An instance stops only after those that depend on it, so one of them that does not stop keeps it on the node.</summary>
+    /// <summary>Returns true if the instance and all that it runs with would start on a member once their holder is off.</summary>
+    private bool WouldStart(InstanceEntry entry, NodeId member, NodeId holder) =>
+        Graph.CollectSupports(entry, member, EdgeKind.Requires).TrueForAll(each => each.Holder == member
+            || (each is { Record.IsStopped: false, Activity: { IsHeld: false, IsRemoved: false } } && IsSuitable(each, member)
+                && Members[member].NotReady?.ContainsKey(each.Name) != true
+                && SafetyRule.FindDoubtAfterStop(each.Activity, member, holder) is null));
+
+    /// <summary>An instance stops only after those that stand on it, so one of them that does not stop keeps it on the node.</summary>
     private bool CannotLeave(InstanceEntry entry, NodeId node) =>
-        entry.Instance.CollectDependents(node).Exists(instance => catalog[instance].Activity.FindGrant(node) is { RequestsFencing: true });
+        Graph.CollectDependents(entry, node, EdgeKind.Follows).Exists(each => each.Activity.FindGrant(node) is { } grant
+            && (grant.RequestsFencing || (Activity.HasStopRule && grant.Phase == GrantPhase.StopFailed)));
 }

@@ -137,6 +137,12 @@ internal sealed class EngineContainer : IResource
         _output = null;
     }
 
+    public Task AbandonAsync()
+    {
+        File.Delete(_recordPath);
+        return Task.CompletedTask;
+    }
+
     public IReadOnlyList<ControlGroup> FindCgroupsToFreeze() =>
         _record is { } record && _processes.FindCgroupNamedAfter(record.Id) is { } group ? [group] : [];
 

@@ -47,6 +47,13 @@ internal sealed class HealthCheckedResource(
 
     public bool HasPrerequisites => resource.HasPrerequisites && check.HasPrerequisites;
 
+    public string? FrequentFailures => _isStarting || maintenance.IsSet ? null : _monitor.Verdict.DescribeFrequentFailures(check.Target);
+
+    public bool ResolvesClaims => resource.ResolvesClaims;
+
+    public Task<IReadOnlyList<ResourceClaim>> ResolveClaimsAsync(CancellationToken cancellationToken) =>
+        resource.ResolveClaimsAsync(cancellationToken);
+
     public async Task StartAsync(CancellationToken cancellationToken)
     {
         await resource.StartAsync(cancellationToken);
@@ -115,6 +122,13 @@ internal sealed class HealthCheckedResource(
         _hasFailed = false;
         await resource.StopAsync(
             _isHung && settings.KillAfterMs is { } limit && limit < timeout.TotalMilliseconds ? TimeSpan.FromMilliseconds(limit) : timeout);
+    }
+
+    public async Task AbandonAsync()
+    {
+        await _monitor.StopAsync();
+        await check.CleanUpAsync();
+        await resource.AbandonAsync();
     }
 
     public void ForceStop() => resource.ForceStop();

@@ -23,6 +23,8 @@ internal sealed class ActiveDaemon
 
     public bool SupportsAttributes => _hello is { SupportsAttributes: true };
 
+    public bool SupportsClaims => _hello is { SupportsClaims: true };
+
     public bool SupportsSuspension => _hello is { SupportsSuspension: true };
 
     /// <summary>Completes once the daemon is one that sends no stop command for a failed resource. Thread-safe.</summary>

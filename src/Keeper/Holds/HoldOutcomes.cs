@@ -96,5 +96,8 @@ internal sealed class HoldOutcomes(ActiveDaemon daemon, KeeperLog log, TimeProvi
     }
 
     private void SendStopped(HeldResourceStatus ended) =>
-        daemon.Send(new KeeperEvent.Stopped(ended.Name, ended.Hold, ended.Reason, ended.State is HeldState.Failed, ended.LeaseEnded));
+        daemon.Send(new KeeperEvent.Stopped(ended.Name, ended.Hold, ended.Reason, ended.State is HeldState.Failed, ended.LeaseEnded)
+        {
+            InDoubt = ended.InDoubt,
+        });
 }

@@ -48,7 +48,24 @@ internal sealed class HoldTable(string stateFile, LeaseMonitor lease, KeeperLog 
     {
         ImmutableInterlocked.Update(ref _supervisors, held => held.Remove(supervisor));
         onChanged(_supervisors.Select(static each => each.Record.Name));
-        _exclusiveOverrides = _exclusiveOverrides.Remove(supervisor.Record.Hold);
+        _exclusiveOverrides = _exclusiveOverrides.Remove(GetKey(supervisor.Record));
+    }
+
+    /// <summary>Gives a running hold another name and ID. Returns false if the next keeper would not find it under those.</summary>
+    public bool TryRename(ResourceSupervisor supervisor, HoldIdentity next)
+    {
+        var before = supervisor.Record;
+        var first = before.StartedAs ?? new HoldIdentity(before.Name, before.Hold);
+        supervisor.UpdateRecord(record => record with { Name = next.Name, Hold = next.Hold, StartedAs = first });
+        if (TrySave(out var failure))
+        {
+            onChanged(_supervisors.Select(static each => each.Record.Name));
+            return true;
+        }
+
+        log.WriteLine(failure);
+        supervisor.UpdateRecord(record => record with { Name = before.Name, Hold = before.Hold, StartedAs = before.StartedAs });
+        return false;
     }
 
     public void CompleteAdoption() => _isAdopting = false;
@@ -63,7 +80,7 @@ internal sealed class HoldTable(string stateFile, LeaseMonitor lease, KeeperLog 
         };
 
     public bool? GetExclusiveFlag(HoldRecord record) =>
-        _exclusiveOverrides.TryGetValue(record.Hold, out var isExclusive) ? isExclusive : record.Exclusive;
+        _exclusiveOverrides.TryGetValue(GetKey(record), out var isExclusive) ? isExclusive : record.Exclusive;
 
     /// <summary>Updates the exclusive flag when the daemon repeats a start command.</summary>
     /// <param name="supervisor">The supervisor of the hold that the command names.</param>
@@ -71,7 +88,7 @@ internal sealed class HoldTable(string stateFile, LeaseMonitor lease, KeeperLog 
     public void UpdateExclusiveFlag(ResourceSupervisor supervisor, bool? isExclusive)
     {
         if (isExclusive is not { } newValue || GetCurrentRecord(supervisor).Exclusive == newValue) return;
-        _exclusiveOverrides = _exclusiveOverrides.SetItem(supervisor.Record.Hold, newValue);
+        _exclusiveOverrides = _exclusiveOverrides.SetItem(GetKey(supervisor.Record), newValue);
         log.WriteLine(
             $"{supervisor.Record.Name}: "
             + $"{(newValue ? "is now exclusive (must never run on two nodes at once)" : "is no longer exclusive")}");
@@ -101,6 +118,8 @@ internal sealed class HoldTable(string stateFile, LeaseMonitor lease, KeeperLog 
             return false;
         }
     }
+
+    private static ulong GetKey(HoldRecord record) => record.StartedAs?.Hold ?? record.Hold;
 
     private bool IsExclusive(ResourceSupervisor supervisor) =>
         GetExclusiveFlag(supervisor.Record) is not false || supervisor.Suspension.Policy is { Guarded: true };

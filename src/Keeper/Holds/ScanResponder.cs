@@ -42,6 +42,17 @@ internal sealed class ScanResponder(
         if (_scanTargets.Count < KeeperDirectory.ResourcesMax) _scanTargets.Add(target);
     }
 
+    /// <summary>Probes one resource after the pending scans, even if the keeper holds it. Thread-safe.</summary>
+    public Task<ScannedState> ProbeAsync(KeeperCommand.AddScanTarget target)
+    {
+        lock (daemon.Gate)
+        {
+            var probe = _scan.ContinueWith(_ => scanner.ProbeAsync(target), TaskScheduler.Default).Unwrap();
+            _scan = probe;
+            return probe;
+        }
+    }
+
     public void QueueScan(ulong number, ChannelWriter<KeeperEvent> requester)
     {
         KeeperCommand.AddScanTarget[] requested = [.. _scanTargets];
@@ -136,7 +147,7 @@ internal sealed class ScanResponder(
             Remarks =
             [
                 .. result.Remarks ?? [],
-                .. holds.All.Select(static each => each.ConflictWarning).OfType<ScanWarning>(),
+                .. holds.All.SelectMany(static each => each.ListWarnings()),
                 .. listOtherWarnings(),
             ],
         });

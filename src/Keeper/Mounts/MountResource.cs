@@ -17,6 +17,7 @@ internal sealed class MountResource : IResource
     private readonly MountCommandRunner _commands;
     private readonly MountSourceResolver _resolver;
     private readonly MountCheck _check;
+    private readonly FileSystemIdentifier _identifier;
     private readonly MountClaimFile _claims;
     private readonly ProcessFamily _family;
     private readonly TaskCompletionSource<string> _ended = new(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -34,6 +35,7 @@ internal sealed class MountResource : IResource
         // Queries have their own runner, so that one that hangs does not keep the stop from running umount.
         var queries = new MountCommandRunner(children, () => hold.OpenCommandOutput("status"), hold.MarkerVariable, group: null, hold.Time);
         (_resolver, _check) = (new MountSourceResolver(settings, queries, calls), new MountCheck(settings, queries));
+        _identifier = new FileSystemIdentifier(children, calls);
         _claims = new MountClaimFile(Path.Combine(directory, $"mount.{hold.Record.Hold}.json"));
         _family = new ProcessFamily(hold.MarkerVariable, leader: null, group, hold.Time);
     }
@@ -51,15 +53,17 @@ internal sealed class MountResource : IResource
         !_wasSourceMissing || (_settings.IsTag && !MountSourceResolver.IsUdevRunning)
         || MountSourceResolver.DescribeAbsence(_settings) is null;
 
+    public bool ResolvesClaims => _settings.Kind == MountKind.BlockDevice;
+
+    public Task<IReadOnlyList<ResourceClaim>> ResolveClaimsAsync(CancellationToken cancellationToken) =>
+        _identifier.ResolveAsync(_settings, _hold, cancellationToken);
+
     public async Task StartAsync(CancellationToken cancellationToken)
     {
         using var cancellation = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, _forceStop.Token);
         var mounter = new Mounter(_settings, _hold, _claims, _commands, _calls, _directory);
         _claims.Delete();   // A hold of an earlier boot may have had the same ID.
-        var source = await _resolver.ResolveAsync(StartTimeout, cancellation.Token);
-        // udev may not have seen a device yet that the previous resource has just provided.
-        if (_settings.IsTag && MountSourceResolver.IsUdevRunning)
-            source ??= await _resolver.SearchAllDevicesAsync(StartTimeout, cancellation.Token);
+        var source = await _resolver.SearchAsync(StartTimeout, cancellation.Token);
         _wasSourceMissing = source is null;
         if (source is null)
             throw new ResourceException(
@@ -104,6 +108,12 @@ internal sealed class MountResource : IResource
             timeout > TimeSpan.Zero ? timeout : TimeSpan.FromMilliseconds(_hold.Record.StopTimeoutMs),
             () => timeout == TimeSpan.Zero || _forceStop.IsCancellationRequested);
         _claims.Delete();
+    }
+
+    public Task AbandonAsync()
+    {
+        _claims.Delete();
+        return Task.CompletedTask;
     }
 
     /// <remarks>Kills a running <c>fsck</c> or <c>mount</c>. <see cref="StopAsync"/> is called next and kills the users.</remarks>

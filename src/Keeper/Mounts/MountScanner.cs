@@ -7,32 +7,28 @@ namespace Membership.Keeper.Mounts;
 
 /// <summary>Finds out whether mount resources that the keeper does not hold are mounted. It accesses no mounted file system.</summary>
 /// <param name="directory">The keeper's runtime directory.</param>
-internal sealed class MountScanner(string directory, ChildProcesses children, BlockingCalls calls, KeeperLog log, TimeProvider time)
+internal sealed class MountScanner(
+    string directory, ChildProcesses children, BlockingCalls calls, ProbeWarnings warnings, TimeProvider time)
 {
     /// <summary>The longest wait for one device. A scan answers for all resources together, so a hung device delays the others.</summary>
     private static readonly TimeSpan TimeoutMax = TimeSpan.FromSeconds(5);
 
     private readonly ConcurrentDictionary<string, MountCommandRunner> _runners = [];
-    private readonly ConcurrentDictionary<string, string> _loggedDoubts = [];
     private readonly ConcurrentDictionary<string, bool> _isMissing = [];
 
     /// <summary>Returns whether the latest scan of a <c>device</c> value found that this host does not have it.</summary>
     public bool WasMissing(string device) => _isMissing.GetValueOrDefault(device);
 
-    /// <summary>Returns the state of one resource, and logs the reason if it is unknown.</summary>
+    /// <summary>Returns the state of one resource, and leaves a warning if it is unknown.</summary>
     public async Task<ScannedState> ScanAsync(string name, MountSettings settings, MountTable table)
     {
         try
         {
-            var isActive = await IsActiveAsync(name, settings, table);
-            _loggedDoubts.TryRemove(name, out _);
-            return isActive ? ScannedState.Active : ScannedState.Inactive;
+            return await IsActiveAsync(name, settings, table) ? ScannedState.Active : ScannedState.Inactive;
         }
         catch (ResourceException e)
         {
-            if (_loggedDoubts.GetValueOrDefault(name) != e.Message) log.WriteLine($"{name}: its state is unknown: {e.Message}");
-            _loggedDoubts[name] = e.Message;
-            return ScannedState.Unknown;
+            return warnings.Add(name, e.Message);
         }
     }
 

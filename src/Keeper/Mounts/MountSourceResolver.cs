@@ -31,9 +31,14 @@ internal sealed class MountSourceResolver(MountSettings settings, MountCommandRu
             ?? (settings.IsTag && !IsUdevRunning ? await SearchAllDevicesAsync(timeout, cancellationToken) : null);
     }
 
+    /// <summary>Like <see cref="ResolveAsync"/>, but also finds a device that has just appeared and that udev has not seen yet.</summary>
+    public async Task<MountSource?> SearchAsync(TimeSpan timeout, CancellationToken cancellationToken) =>
+        await ResolveAsync(timeout, cancellationToken)
+        ?? (settings.IsTag && IsUdevRunning ? await SearchAllDevicesAsync(timeout, cancellationToken) : null);
+
     /// <summary>Reads every block device of this host to find the UUID or label. Returns null if none has it.</summary>
     /// <exception cref="ResourceException">Several devices have it, or the search failed.</exception>
-    public async Task<MountSource?> SearchAllDevicesAsync(TimeSpan timeout, CancellationToken cancellationToken)
+    private async Task<MountSource?> SearchAllDevicesAsync(TimeSpan timeout, CancellationToken cancellationToken)
     {
         var result = await commands.RunAsync(
             ["blkid", "--cache-file", "/dev/null", "--output", "device", "--match-token", settings.Device], timeout, cancellationToken);

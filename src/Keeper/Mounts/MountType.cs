@@ -19,7 +19,7 @@ internal sealed class MountType : IResourceType
         var (directory, children, time) = (services.Directory, services.Children, services.Time);
         (_directory, _children) = (FileCalls.ResolvePath(directory) ?? Path.GetFullPath(directory), children);
         _calls = new BlockingCalls(time);
-        _scanner = new MountScanner(_directory, children, _calls, services.Log, time);
+        _scanner = new MountScanner(_directory, children, _calls, services.ProbeWarnings, time);
     }
 
     public ResourceDescriptor Descriptor => ResourceDescriptor.For<MountSettings>();

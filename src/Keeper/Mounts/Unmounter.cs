@@ -1,4 +1,5 @@
 using Membership.Keeper.Processes;
+using Membership.Keeper.Resources;
 using Membership.Linux;
 
 namespace Membership.Keeper.Mounts;
@@ -70,7 +71,7 @@ internal sealed class Unmounter(
         }
 
         if (disk is null || await calls.RunAsync(disk.Path, disk.DescribeUse, _timeout, CancellationToken.None) is not { } use) return null;
-        if (claim is null) return $"{use}. The cluster did not mount it, so release it by hand";
+        if (claim is null) throw new StopException(StopObstacle.Foreign, $"{use}. The cluster did not mount it, so release it by hand");
         var (namespaces, suffix) = await EndUsersAsync();
         var refusals = await UnmountInOtherNamespacesAsync(namespaces);
         return use + suffix + refusals;
@@ -91,7 +92,8 @@ internal sealed class Unmounter(
         return (
             namespaces,
             (users[false].Any() ? $"; still used by {Describe(users[false])}" : "")
-            + (users[true].Any() ? $"; used by {Describe(users[true])}, which the keeper never kills" : ""));
+            + (users[true].Any() ? $"; used by {Describe(users[true])}, which the keeper never kills" : "")
+            + string.Concat(KernelHolders.List(settings.At, disk).Select(static holder => $"; {holder}")));
     }
 
     /// <summary>Returns the other mount namespaces, and the users by whether they are protected.</summary>

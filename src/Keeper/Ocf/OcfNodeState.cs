@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using Membership.KeeperContract;
 
 namespace Membership.Keeper.Ocf;
@@ -59,4 +60,7 @@ internal sealed class OcfNodeState
             _clusterFile.Write(_cluster);
         }
     }
+
+    /// <summary>The resources with <c>trust_stop</c> that were stopped here. Their probes may report "running" all the same.</summary>
+    public ConcurrentDictionary<string, bool> TrustedStops { get; } = [];
 }

@@ -1,4 +1,5 @@
 using System.Diagnostics.CodeAnalysis;
+using Membership.Keeper.Mounts;
 using Membership.Keeper.Ocf.Shims;
 using Membership.Keeper.Processes;
 using Membership.Keeper.Resources;
@@ -17,6 +18,8 @@ internal sealed class OcfResource : IResource
     private readonly OcfNodeState _node;
     private readonly OcfMetadataCache _metadata;
     private readonly ShimServer _shims;
+    private readonly FileSystemIdentifier _fileSystems;
+    private readonly ProcessFamily _family;
     private readonly OcfAgent _agent;
     private readonly OcfActionRunner _actions;
     private readonly OcfStopper _stopper;
@@ -28,20 +31,28 @@ internal sealed class OcfResource : IResource
     private AgentMetadata? _agentMetadata;
     private Task _starting = Task.CompletedTask;   // The start action, or what a restarted keeper does instead.
     private bool _mayBeActive;
+    private bool _isOwn;   // The cluster has started or adopted what may be active.
     private bool _wasProbed;
     private bool _isDegraded;
     private volatile bool _isStopping;
     private string? _failureRequest;   // The command with which the agent has reported a failure since the last check.
 
     /// <exception cref="ResourceException">The settings are invalid.</exception>
-    public OcfResource(HoldContext hold, OcfNodeState node, OcfMetadataCache metadata, ShimServer shims, ChildProcesses children)
+    public OcfResource(
+        HoldContext hold,
+        OcfNodeState node,
+        OcfMetadataCache metadata,
+        ShimServer shims,
+        ChildProcesses children,
+        FileSystemIdentifier fileSystems)
     {
+        _fileSystems = fileSystems;
         (_hold, _settings, _node, _metadata, _shims) = (hold, OcfSettingsRules.Parse(hold.Record.Settings), node, metadata, shims);
         (_cgroup, _times) = (ControlGroup.Find(hold.Record.Group), _settings.ResolveTimes(null));
         _agent = new OcfAgent(hold.Record.Name, _settings, hold.MarkerVariable, node);
         _actions = new OcfActionRunner(_agent, hold, Path.Combine(node.Directory, $"{hold.Record.Hold}.action"), children);
-        _stopper = new OcfStopper(
-            _actions, new ProcessFamily(hold.MarkerVariable, leader: null, _cgroup, _hold.Time), _hold.Time, _killRequested.Token);
+        _family = new ProcessFamily(hold.MarkerVariable, leader: null, _cgroup, _hold.Time);
+        _stopper = new OcfStopper(_actions, _family, _settings.TrustStop, _hold.Time, _killRequested.Token);
         // Registered now, because the server also answers the calls that were made while no keeper was running.
         shims.Register(
             hold.MarkerVariable,
@@ -73,6 +84,14 @@ internal sealed class OcfResource : IResource
 
     private string Subject => $"agent {_agent.Name}";
 
+    public bool ResolvesClaims => true;
+
+    public async Task<IReadOnlyList<ResourceClaim>> ResolveClaimsAsync(CancellationToken cancellationToken) =>
+        _settings.FindEquivalentMount() is { } mount ? await _fileSystems.ResolveAsync(mount, _hold, cancellationToken)
+        : _agent.MayBeInstalled && await _metadata.GetAsync(_agent, cancellationToken) is ({ } metadata, _)
+            ? OcfClaims.List(_settings, metadata)
+        : [];
+
     public async Task StartAsync(CancellationToken cancellationToken)
     {
         if (!_agent.MayBeInstalled)
@@ -83,6 +102,8 @@ internal sealed class OcfResource : IResource
         var secretError = _agent.ReadSecrets();
         // Probe before refusing anything: a failed start reports the resource as stopped, which must be true.
         var probe = await ProbeAsync(cancellationToken);
+        if (_node.TrustedStops.TryRemove(_hold.Record.Name, out _) && _settings.TrustStop && probe.IsRunning) _mayBeActive = false;
+        _isOwn = probe.IsRunning || probe.IsPrimary;
         if (_mayBeActive)
         {
             _actions.RecordActive();
@@ -96,7 +117,7 @@ internal sealed class OcfResource : IResource
         await ValidateAsync(metadata, probe, cancellationToken);
         if (_leaseEnded.IsCancellationRequested) throw new ResourceException("the lease expired before the resource could be started");
         _actions.RecordActive();
-        _mayBeActive = true;
+        (_mayBeActive, _isOwn) = (true, true);
         // A stop request does not kill the action, because a start that is cut short leaves the most to clean up.
         var starting = _actions.RunAsync(new OcfAction("start", _times.StartTimeout), _abortStart.Token);
         _starting = starting;
@@ -105,7 +126,7 @@ internal sealed class OcfResource : IResource
 
     public void Adopt(ProcessKey? mainProcess)
     {
-        _mayBeActive = _hold.Record.State is HeldState.Running || _actions.IsRecordedActive;
+        _isOwn = _mayBeActive = _hold.Record.State is HeldState.Running || _actions.IsRecordedActive;
         _starting = TakeOverAsync();
     }
 
@@ -117,7 +138,7 @@ internal sealed class OcfResource : IResource
             new OcfAction("monitor", _times.CheckTimeout, _times.CheckInterval, _settings.CheckLevel), cancellationToken);
         if (result.IsDegraded != _isDegraded && result.IsRunning) _hold.Log($"{Subject}: {result}");
         _isDegraded = result.IsDegraded;
-        _mayBeActive |= result.IsRunning;
+        if (result.IsRunning) (_mayBeActive, _isOwn) = (true, true);
         if (Interlocked.Exchange(ref _failureRequest, null) is { } command)
             return new HealthCheckResult(Health.Exited, $"{Subject} reported a failure with {command}");
         if (result.IsRunning) return HealthCheckResult.Healthy;
@@ -161,8 +182,8 @@ internal sealed class OcfResource : IResource
         if (!_mayBeActive && !_wasProbed) await ProbeBeforeStopAsync();
         if (_mayBeActive)
         {
-            if (await _stopper.StopAsync(ChooseStopTimeout(timeout), _times.CheckTimeout) is { } doubt)
-                throw new ResourceException($"the stop failed, so the resource may still be active: {Subject}: {doubt}");
+            if (await _stopper.StopAsync(ChooseStopTimeout(timeout), _times.CheckTimeout) is { } doubt) throw DescribeFailedStop(doubt);
+            if (_settings.TrustStop) _node.TrustedStops[_hold.Record.Name] = true;
         }
         else
         {
@@ -170,11 +191,17 @@ internal sealed class OcfResource : IResource
             await _stopper.KillAsync();
         }
 
-        _shims.Unregister(_hold.MarkerVariable);
-        _node.Warnings.Remove(_hold.Record.Name, OcfWarnings.RefusedCommand);
+        Unregister();
         // The node may have left the cluster, and must not rejoin with outdated attributes.
         if (_leaseEnded.IsCancellationRequested) _node.Attributes.RemoveWrittenBy(_hold.Record.Name);
         _actions.Dispose();
+    }
+
+    public Task AbandonAsync()
+    {
+        Unregister();
+        if (_family.ListRunning().Count == 0) _actions.Dispose();
+        return Task.CompletedTask;
     }
 
     public void ForceStop()
@@ -194,6 +221,21 @@ internal sealed class OcfResource : IResource
     /// </summary>
     private TimeSpan ChooseStopTimeout(TimeSpan requested) =>
         requested == TimeSpan.Zero || requested == TimeSpan.FromMilliseconds(_hold.Record.StopTimeoutMs) ? _times.StopTimeout : requested;
+
+    private Exception DescribeFailedStop(string doubt)
+    {
+        var reason = $"the stop failed, so the resource may still be active: {Subject}: {doubt}";
+        return !_isOwn ? new StopException(StopObstacle.Foreign, reason)
+            : _stopper.WasContradicted
+                ? new StopException(StopObstacle.SurvivesFencing, $"{reason}; if this agent always does that, set trust_stop: true")
+            : new ResourceException(reason);
+    }
+
+    private void Unregister()
+    {
+        _shims.Unregister(_hold.MarkerVariable);
+        _node.Warnings.Remove(_hold.Record.Name, OcfWarnings.RefusedCommand);
+    }
 
     private void UseMetadata(AgentMetadata? metadata) => (_agentMetadata, _times) = (metadata, _settings.ResolveTimes(metadata));
 
@@ -220,7 +262,7 @@ internal sealed class OcfResource : IResource
         }
     }
 
-    /// <summary>Refuses a start that cannot work. The stop after it would fail for the same reason, and fence the node.</summary>
+    /// <summary>Refuses a start that cannot work. The stop after it would fail for the same reason, and could fence the node.</summary>
     private async Task ValidateAsync(AgentMetadata metadata, OcfResult probe, CancellationToken cancellationToken)
     {
         if (_settings.Roles && !(metadata.HasAction("promote") && metadata.HasAction("demote")))

@@ -98,6 +98,18 @@ internal sealed class OcfRoleCopy : IResource, IRoleCopy
                 await DemoteAsync();
             return await StopCopyAsync("the copy was stopped", timeout);
         }, CancellationToken.None);
+        Unregister();
+    }
+
+    public Task AbandonAsync()
+    {
+        _node.Attributes.Remove(ScoreName);
+        Unregister();
+        return _copy.AbandonAsync();
+    }
+
+    private void Unregister()
+    {
         _node.Attributes.Changed -= Publish;
         _node.Durable.Answered -= Publish;
         _registry.Remove(_name, this);

@@ -6,22 +6,14 @@ using Membership.KeeperContract;
 namespace Membership.Keeper.Ocf;
 
 /// <summary>Probes the OCF resources that the keeper does not hold. Runs one scan at a time.</summary>
-internal sealed class OcfScanner(OcfNodeState node, OcfMetadataCache metadata, ShimServer shims, ChildProcesses children, TimeProvider time)
+internal sealed class OcfScanner(
+    OcfNodeState node, OcfMetadataCache metadata, ShimServer shims, ProbeWarnings warnings, ChildProcesses children, TimeProvider time)
 {
     private readonly ScanScheduler _scheduler = new(time);
 
     /// <summary>Returns the state of each resource, by name, and leaves a warning about each one whose state is unknown.</summary>
-    public async Task<IReadOnlyDictionary<string, ScannedState>> ScanAsync(IReadOnlyList<KeeperCommand.AddScanTarget> targets)
-    {
-        var states = await _scheduler.ScanAsync([.. targets.Select(static target => (target.Name, target.Settings))], QueryAsync);
-        foreach (var warning in node.Warnings.GetAll().Where(static warning => warning.Kind == OcfWarnings.FailedProbe))
-        {
-            if (!states.TryGetValue(warning.Name, out var state) || state != ScannedState.Unknown)
-                node.Warnings.Remove(warning.Name, warning.Kind);
-        }
-
-        return states;
-    }
+    public Task<IReadOnlyDictionary<string, ScannedState>> ScanAsync(IReadOnlyList<KeeperCommand.AddScanTarget> targets) =>
+        _scheduler.ScanAsync([.. targets.Select(static target => (target.Name, target.Settings))], QueryAsync);
 
     private async Task<ScannedState> QueryAsync(string name, string settings, TimeSpan remaining, int index)
     {
@@ -31,8 +23,7 @@ internal sealed class OcfScanner(OcfNodeState node, OcfMetadataCache metadata, S
         }
         catch (ResourceException e)
         {
-            node.Warnings.Add(name, OcfWarnings.FailedProbe, $"it is unknown whether the resource runs here: {e.Message}");
-            return ScannedState.Unknown;
+            return warnings.Add(name, e.Message);
         }
     }
 
@@ -55,6 +46,8 @@ internal sealed class OcfScanner(OcfNodeState node, OcfMetadataCache metadata, S
             // The first line of a flood may begin in the middle of a secret.
             foreach (var line in text.Split('\n').Skip(pipe.WasTruncated ? 1 : 0)) agent.Output.ReadLine(line);
             var result = new OcfResult(action, exit, agent.Output.Explanation);
+            if (result.Code == OcfExitCode.NotRunning) node.TrustedStops.TryRemove(name, out _);
+            if (settings.TrustStop && result.IsRunning && node.TrustedStops.ContainsKey(name)) return ScannedState.Inactive;
             if (result.IsRunning || result.Code == OcfExitCode.FailedPromoted) return ScannedState.Active;
             return result.Code is OcfExitCode.NotRunning or OcfExitCode.NotInstalled
                 ? ScannedState.Inactive

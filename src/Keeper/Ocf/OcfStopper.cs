@@ -4,11 +4,13 @@ using Membership.Linux;
 namespace Membership.Keeper.Ocf;
 
 /// <summary>
-/// Stops an OCF resource and proves it: the stop action succeeds, then no process of the hold is left, and then a probe reports "not
-/// running". The probe comes last, because a hung child of the start action could otherwise complete its work after it.
+/// Stops an OCF resource: the stop action succeeds, then no process of the hold is left, and then a probe does not report "running". The
+/// probe comes last, because a hung child of the start action could otherwise complete its work after it.
 /// </summary>
+/// <param name="trustsStop">Omits the probe.</param>
 /// <param name="killRequested">Cancelled when the resource's processes must be killed without waiting for the timeout.</param>
-internal sealed class OcfStopper(OcfActionRunner actions, ProcessFamily family, TimeProvider time, CancellationToken killRequested)
+internal sealed class OcfStopper(
+    OcfActionRunner actions, ProcessFamily family, bool trustsStop, TimeProvider time, CancellationToken killRequested)
 {
     private static readonly TimeSpan RetryInterval = TimeSpan.FromSeconds(1);
 
@@ -17,6 +19,9 @@ internal sealed class OcfStopper(OcfActionRunner actions, ProcessFamily family, 
 
     /// <summary>Whether the stop timeout has expired.</summary>
     public bool HasTimedOut => _hasTimedOut;
+
+    /// <summary>Whether the last attempt failed only because the probe reported "running" after a successful stop action.</summary>
+    public bool WasContradicted { get; private set; }
 
     /// <summary>
     /// Repeats the stop until the timeout, because a resource that uses this one may still be stopping. Then kills the processes and makes
@@ -49,6 +54,8 @@ internal sealed class OcfStopper(OcfActionRunner actions, ProcessFamily family, 
 
     private async Task<string?> TryStopAsync(TimeSpan timeout, TimeSpan probeTimeout, Func<bool> mustKill)
     {
+        WasContradicted = false;
+
         // The stop action runs even if a process survives the kill, because it may release what that process is blocked on.
         if (mustKill()) ProcessFamily.Signal(family.ListRunning(), ProcessCalls.SignalKill);
         try
@@ -56,8 +63,10 @@ internal sealed class OcfStopper(OcfActionRunner actions, ProcessFamily family, 
             var stop = await actions.RunAsync(new OcfAction("stop", timeout), CancellationToken.None);
             if (stop.Code != OcfExitCode.Success) return stop.ToString();
             await family.TerminateAsync(sendSigterm: !mustKill(), mustKill, static () => { });
+            if (trustsStop) return null;
             var probe = await actions.RunAsync(OcfAction.Probe(probeTimeout), CancellationToken.None);
-            if (probe.Code != OcfExitCode.NotRunning) return $"stop reported success, but then {probe}";
+            WasContradicted = probe.IsRunning;
+            if (WasContradicted) return $"stop reported success, but then {probe}";
 
             // The probe may have left a child. If that is blocked in the kernel, the stop must still be seen to time out.
             await family.TerminateAsync(sendSigterm: false, static () => true, () => mustKill());

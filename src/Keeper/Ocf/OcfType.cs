@@ -1,3 +1,4 @@
+using Membership.Keeper.Mounts;
 using Membership.Keeper.Ocf.Shims;
 using Membership.Keeper.Processes;
 using Membership.Keeper.Readiness;
@@ -17,13 +18,15 @@ internal sealed class OcfType : IResourceType
     private readonly OcfMetadataCache _metadata;
     private readonly ShimServer _shims;
     private readonly OcfScanner _scanner;
+    private readonly FileSystemIdentifier _fileSystems;
 
     public OcfType(KeeperServices services)
     {
         (_node, _children, _copies) = (services.Node, services.Children, services.Copies);
         _metadata = new OcfMetadataCache(services.Directory, _children);
         _shims = new ShimServer(_node, services.Log);
-        _scanner = new OcfScanner(_node, _metadata, _shims, _children, services.Time);
+        _scanner = new OcfScanner(_node, _metadata, _shims, services.ProbeWarnings, _children, services.Time);
+        _fileSystems = new FileSystemIdentifier(_children, new BlockingCalls(services.Time));
     }
 
     public ResourceDescriptor Descriptor => ResourceDescriptor.For<OcfSettings>();
@@ -41,5 +44,5 @@ internal sealed class OcfType : IResourceType
             target with { StartsAfterOthers = false }, PrerequisiteFault.AgentMissing,
             [OcfSettingsRules.Parse(target.Settings).GetAgentName().GetPath(OcfAgentName.Root)]);
 
-    private OcfResource CreatePlain(HoldContext hold) => new(hold, _node, _metadata, _shims, _children);
+    private OcfResource CreatePlain(HoldContext hold) => new(hold, _node, _metadata, _shims, _children, _fileSystems);
 }

@@ -7,11 +7,10 @@ namespace Membership.Keeper.Ocf;
 internal sealed class OcfWarnings(KeeperLog log)
 {
     public const string RefusedCommand = "agent-command-refused";
-    public const string FailedProbe = "agent-probe-failed";
 
     private readonly ConcurrentDictionary<(string Resource, string Kind), ScanWarning> _warnings = [];
 
-    /// <summary>Raised when a warning about a refused command appears or ends. A scan's result carries those about its probes.</summary>
+    /// <summary>Raised when a warning appears or ends.</summary>
     public event Action? Changed;
 
     public IReadOnlyList<ScanWarning> GetAll() => [.. _warnings.Values.OrderBy(static warning => warning.Name, StringComparer.Ordinal)];
@@ -24,11 +23,11 @@ internal sealed class OcfWarnings(KeeperLog log)
         var warning = new ScanWarning(resource, kind, SingleLineText.Sanitize(text), "");
         if (!_warnings.TryAdd((resource, kind), warning)) return;
         log.WriteLine($"{resource}: {warning.Text}");
-        if (kind == RefusedCommand) Changed?.Invoke();
+        Changed?.Invoke();
     }
 
     public void Remove(string resource, string kind)
     {
-        if (_warnings.TryRemove((resource, kind), out _) && kind == RefusedCommand) Changed?.Invoke();
+        if (_warnings.TryRemove((resource, kind), out _)) Changed?.Invoke();
     }
 }

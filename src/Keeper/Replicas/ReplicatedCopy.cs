@@ -91,6 +91,14 @@ internal sealed class ReplicatedCopy : IResource, IRoleCopy
         _registry.Remove(_name, this);
     }
 
+    public async Task AbandonAsync()
+    {
+        await _stopping.CancelAsync();
+        Interrupt();
+        await _loop;
+        _registry.Remove(_name, this);
+    }
+
     public void ForceStop()
     {
         _data.ForceStop();

@@ -26,6 +26,14 @@ internal interface IResource
     /// </summary>
     bool RanBeforeStart => false;
 
+    /// <summary>Whether the resource may occupy things that only this host can identify.</summary>
+    bool ResolvesClaims => false;
+
+    /// <summary>Identifies them, without changing anything. Called before the start, or beside the checks after an adoption.</summary>
+    /// <exception cref="ResourceException">The host gives no answer.</exception>
+    Task<IReadOnlyList<ResourceClaim>> ResolveClaimsAsync(CancellationToken cancellationToken) =>
+        Task.FromResult<IReadOnlyList<ResourceClaim>>([]);
+
     /// <summary>Starts the resource. It must refuse to start after <see cref="ForceStop"/> has been called.</summary>
     /// <exception cref="ResourceException">The resource cannot be started.</exception>
     Task StartAsync(CancellationToken cancellationToken);
@@ -86,6 +94,14 @@ internal interface IResource
     /// called again.
     /// </summary>
     Task StopAsync(TimeSpan timeout);
+
+    /// <summary>
+    /// Ends the keeper's own work for the resource, and leaves the resource as it is. Called instead of a stop, or after a failed one.
+    /// </summary>
+    Task AbandonAsync() => Task.CompletedTask;
+
+    /// <summary>A description of health checks that fail often without failing the resource, or null. Thread-safe.</summary>
+    string? FrequentFailures => null;
 
     /// <summary>
     /// Whether a stop is still within a time limit of the resource's own, which may exceed the timeout given to <see cref="StopAsync"/>.

@@ -26,6 +26,10 @@ internal interface IResourceType
     Task<IReadOnlyDictionary<string, ScannedState>> ScanAsync(IReadOnlyList<KeeperCommand.AddScanTarget> targets) =>
         Task.FromResult<IReadOnlyDictionary<string, ScannedState>>(new Dictionary<string, ScannedState>());
 
+    /// <summary>Like <see cref="ScanAsync"/> for one resource, but answers only from evidence on the host.</summary>
+    async Task<ScannedState> ProbeAsync(KeeperCommand.AddScanTarget target) =>
+        Descriptor.CanProbe ? (await ScanAsync([target])).GetValueOrDefault(target.Name) : ScannedState.Unknown;
+
     /// <summary>Returns the check whether the resource could start here, or null if nothing can be checked without a start.</summary>
     /// <exception cref="ResourceException">The settings are invalid.</exception>
     PrerequisiteCheck? CreateReadinessCheck(KeeperCommand.AddReadinessTarget target) => null;

@@ -244,6 +244,15 @@ internal sealed class IpResource : IResource
         _neighbours?.Dispose();
     }
 
+    /// <remarks>The address stays, and no longer depends on the lease.</remarks>
+    public async Task AbandonAsync()
+    {
+        await _stopping.CancelAsync();
+        await _monitoringTask;
+        if (_isGuarded) await _guard.RemoveAsync();
+        _neighbours?.Dispose();
+    }
+
     /// <remarks>This only marks the guard as expired. <see cref="StopAsync"/> removes the address.</remarks>
     public void ForceStop() => _guard.MarkExpired();
 

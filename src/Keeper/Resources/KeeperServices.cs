@@ -22,4 +22,6 @@ internal sealed record KeeperServices(string Directory, LeasePage LeasePage, Lea
 
     /// <summary>The state of the cluster as the daemon has reported it, and the attributes that agents set.</summary>
     public OcfNodeState Node { get; } = new(Directory, Log);
+
+    public ProbeWarnings ProbeWarnings { get; } = new(Log);
 }

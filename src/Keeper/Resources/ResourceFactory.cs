@@ -1,6 +1,8 @@
+using System.Globalization;
 using Membership.Keeper.HealthChecks;
 using Membership.Keeper.Processes;
 using Membership.KeeperContract;
+using Membership.Linux;
 
 namespace Membership.Keeper.Resources;
 
@@ -9,6 +11,7 @@ internal sealed class ResourceFactory(KeeperServices services, IReadOnlyList<IRe
 {
     private readonly string _logDirectory = Path.Combine(services.Directory, "log");
     private readonly string _pipeDirectory = Path.Combine(services.Directory, "output");
+    private readonly List<ServiceOutput> _abandonedOutput = [];
 
     /// <summary>Creates the resource object for a hold, without changing anything on the node.</summary>
     /// <exception cref="ResourceException">The resource type is unknown or its settings are invalid.</exception>
@@ -31,7 +34,25 @@ internal sealed class ResourceFactory(KeeperServices services, IReadOnlyList<IRe
     /// <inheritdoc cref="IResourceType.PrepareAdoptionAsync"/>
     public async Task PrepareAdoptionAsync(IReadOnlyList<HoldRecord> records)
     {
+        DrainAbandonedOutput(records);
         foreach (var type in types) await type.PrepareAdoptionAsync([.. records.Where(record => record.Type == type.Descriptor.Name)]);
+    }
+
+    /// <summary>Returns the processes of a hold.</summary>
+    public ProcessFamily GetFamily(HoldRecord record) =>
+        new(GetMarkerVariable(record), leader: null, ControlGroup.Find(record.Group), services.Time);
+
+    /// <summary>Keeps reading the output of resources that an earlier keeper left running, which would otherwise block on it.</summary>
+    private void DrainAbandonedOutput(IReadOnlyList<HoldRecord> held)
+    {
+        foreach (var path in Directory.Exists(_pipeDirectory) ? Directory.GetFiles(_pipeDirectory) : [])
+        {
+            if (!ulong.TryParse(Path.GetFileName(path), CultureInfo.InvariantCulture, out var hold) || held.Any(each => each.Hold == hold))
+                continue;
+            var record = new HoldRecord("_abandoned", hold, "", "", 0, HeldState.Running, Trace: null);
+            if (GetFamily(record).ListRunning().Count > 0) _abandonedOutput.Add(new ServiceOutput(OpenOutput(record)));
+            else File.Delete(path);
+        }
     }
 
     private IHealthCheck CreateCheck(HoldRecord record, ResourceCommonSettings settings, HealthSettings health) =>

@@ -4,7 +4,7 @@ namespace Membership.Keeper.Resources;
 
 /// <summary>Runs the status action of scripts that the keeper does not hold. Runs one scan at a time.</summary>
 /// <param name="directory">The keeper's runtime directory.</param>
-internal sealed class ScriptScanner(string directory, ChildProcesses children, KeeperLog log, TimeProvider time)
+internal sealed class ScriptScanner(string directory, ChildProcesses children, ProbeWarnings warnings, TimeProvider time)
 {
     private readonly ScanScheduler _scheduler = new(time);
 
@@ -29,19 +29,19 @@ internal sealed class ScriptScanner(string directory, ChildProcesses children, K
                 new SpawnRequest(service.StatusCommand, "/", ProgramEnvironment.Build(service.Environment, SystemdService.QueryMarker)),
                 timeout);
             // After a timeout, the script's file system may be hung, so its existence is not checked.
-            if (exitStatus is not { } ended) return ScannedState.Unknown;
-            return service.ParseStatus(ended, text).State switch
+            if (exitStatus is not { } ended)
+                return warnings.Add(name, $"the status action of {service.Name} did not answer within {timeout.TotalSeconds:0.#} s");
+            var status = service.ParseStatus(ended, text);
+            return status.State switch
             {
                 ServiceState.Running => await GetMaskedUnitStateAsync(service, outputPipe) ?? ScannedState.Active,
                 ServiceState.Stopped => ScannedState.Inactive,
-                _ => service.IsInstalled ? ScannedState.Unknown : ScannedState.Inactive,
+                _ => service.IsInstalled ? warnings.Add(name, $"{service.Name} {status.Description}") : ScannedState.Inactive,
             };
         }
         catch (ResourceException e)
         {
-            if (!service.IsInstalled) return ScannedState.Inactive;
-            log.WriteLine($"{name}: cannot check whether it is running: {e.Message}");
-            return ScannedState.Unknown;
+            return service.IsInstalled ? warnings.Add(name, e.Message) : ScannedState.Inactive;
         }
     }
 

@@ -7,7 +7,7 @@ namespace Membership.Keeper.Resources;
 /// <summary>The resource type <c>script</c>.</summary>
 internal sealed class ScriptType(KeeperServices services) : IResourceType
 {
-    private readonly ScriptScanner _scanner = new(services.Directory, services.Children, services.Log, services.Time);
+    private readonly ScriptScanner _scanner = new(services.Directory, services.Children, services.ProbeWarnings, services.Time);
 
     public ResourceDescriptor Descriptor => ResourceDescriptor.For<ScriptSettings>();
 
@@ -27,6 +27,11 @@ internal sealed class ScriptType(KeeperServices services) : IResourceType
 
     public Task<IReadOnlyDictionary<string, ScannedState>> ScanAsync(IReadOnlyList<KeeperCommand.AddScanTarget> targets) =>
         _scanner.ScanAsync(targets.ParseValid(ScriptSettings.Parse));
+
+    public async Task<ScannedState> ProbeAsync(KeeperCommand.AddScanTarget target) =>
+        SettingsJson.TryRead<ScriptSettings>(target.Settings) is { IsMonitored: true }
+            ? (await ScanAsync([target])).GetValueOrDefault(target.Name)
+            : ScannedState.Unknown;
 
     public PrerequisiteCheck? CreateReadinessCheck(KeeperCommand.AddReadinessTarget target)
     {

@@ -240,6 +240,15 @@ internal sealed class ServiceResource : IResource
         _output?.Dispose();
     }
 
+    public Task AbandonAsync()
+    {
+        // Processes that keep running would block on a pipe that nobody reads.
+        if (_family.ListRunning().Count > 0) return Task.CompletedTask;
+        _output?.Dispose();
+        _output = null;
+        return Task.CompletedTask;
+    }
+
     /// <summary>Terminates the service's leftover processes and waits until they have exited. Returns false if there were none.</summary>
     private async Task<bool> TerminateLeftoversAsync(Func<bool> mustForce)
     {

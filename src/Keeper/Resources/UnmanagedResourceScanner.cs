@@ -6,7 +6,7 @@ namespace Membership.Keeper.Resources;
 /// Finds resources that run on this node although the cluster did not start them: started at boot, by hand, or by a socket or timer, or
 /// configured as one of the host's own addresses.
 /// </summary>
-internal sealed class UnmanagedResourceScanner(IReadOnlyList<IResourceType> types)
+internal sealed class UnmanagedResourceScanner(IReadOnlyList<IResourceType> types, ProbeWarnings warnings)
 {
     /// <summary>Queries the state of the targets. Those with invalid settings, or of a type that cannot be queried, are omitted.</summary>
     /// <param name="held">The resources that the cluster runs on this node. They are checked only for other ways of being started.</param>
@@ -17,13 +17,17 @@ internal sealed class UnmanagedResourceScanner(IReadOnlyList<IResourceType> type
         var byAddress = types.ToLookup(static type => type.Descriptor.IsAddress);
         var others = await Task.WhenAll(byAddress[false].Select(ScanTypeAsync));
         var addresses = await Task.WhenAll(byAddress[true].Select(ScanTypeAsync));
-        return new ScanFindings(
-            others.Concat(addresses).SelectMany(static each => each).DistinctBy(static each => each.Key).ToDictionary(),
-            [.. types.SelectMany(static type => type.ScanWarnings)]);
+        var states = others.Concat(addresses).SelectMany(static each => each).DistinctBy(static each => each.Key).ToDictionary();
+        return new ScanFindings(states, [.. types.SelectMany(static type => type.ScanWarnings), .. warnings.Retain(states)]);
 
         Task<IReadOnlyDictionary<string, ScannedState>> ScanTypeAsync(IResourceType type) =>
             type.ScanAsync(Select(type, type.ScansHeldResources ? [.. targets, .. held] : targets));
     }
+
+    /// <inheritdoc cref="IResourceType.ProbeAsync"/>
+    public Task<ScannedState> ProbeAsync(KeeperCommand.AddScanTarget target) =>
+        types.FirstOrDefault(type => type.Descriptor is { StopsByProgram: true } descriptor && descriptor.Name == target.Type)
+            ?.ProbeAsync(target) ?? Task.FromResult(ScannedState.Unknown);
 
     /// <inheritdoc cref="IResourceType.UpdateHostAsync"/>
     public Task UpdateHostAsync(IReadOnlyList<KeeperCommand.AddScanTarget> resources) =>

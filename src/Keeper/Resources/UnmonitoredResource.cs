@@ -39,5 +39,7 @@ internal sealed class UnmonitoredResource(IResource service, bool isStartUnfinis
 
     public Task StopAsync(TimeSpan timeout) => service.StopAsync(timeout);
 
+    public Task AbandonAsync() => service.AbandonAsync();
+
     public void ForceStop() => service.ForceStop();
 }

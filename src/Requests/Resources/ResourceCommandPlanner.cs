@@ -24,8 +24,8 @@ public sealed class ResourceCommandPlanner(IReadOnlyList<ResourceStatus> resourc
         if (_groups.ListPathToHead(resource).SkipLast(1).FirstOrDefault(static member => member.IsHeld)?.Spec.Name is { } held)
             throw Refuse(
                 "RESOURCE_HELD", held,
-                $"{name} cannot move while {(held == name ? "it" : held)} is on hold. Run `mbr resource release {held}` first, "
-                + $"or `mbr resource move {head.Spec.Name}` to move the rest of the group without it.");
+                $"{name} cannot move while {(held == name ? "it" : held)} is on hold. Run `mbr resource release {held}` first.");
+        if (target != default && target != head.Owner) StopCommandChecks.RequireUnpinned(_groups.ListFollowers(head).Prepend(head));
 
         List<Operation.ResourceCommand> commands = [];
         foreach (var follower in _groups.ListFollowers(head))

@@ -4,4 +4,6 @@ namespace Membership.ResourceTypes;
 internal sealed class BalancerDescriptor() : ResourceDescriptor<BalancerSettings>("balancer")
 {
     public override bool IsSilencedByKernel => true;
+
+    public override bool IsTiedToName => true;
 }

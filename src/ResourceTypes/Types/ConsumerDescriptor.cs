@@ -4,4 +4,6 @@ namespace Membership.ResourceTypes;
 internal sealed class ConsumerDescriptor() : ResourceDescriptor<ConsumerSettings>("consumer")
 {
     public override bool RunsInClient => true;
+
+    public override bool IsTiedToName => true;
 }

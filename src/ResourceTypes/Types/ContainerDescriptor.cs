@@ -11,4 +11,7 @@ internal sealed class ContainerDescriptor() : ResourceDescriptor<ContainerSettin
 
     public override string AddLocalFacts(string settings, LocalFacts facts) =>
         Change(settings, each => each with { Environment = facts.AddNamesTo(each.Environment) });
+
+    protected override IEnumerable<ResourceClaim> ListOwnClaims(string resource, ContainerSettings settings) =>
+        [ResourceClaim.Of(ClaimKind.InstanceName, Name, resource)];
 }

@@ -12,4 +12,7 @@ internal sealed class DrbdDescriptor() : ResourceDescriptor<DrbdSettings>("drbd"
     public override bool CanHaveRoles => true;
 
     public override bool IsMirroredPair => true;
+
+    protected override IEnumerable<ResourceClaim> ListOwnClaims(string resource, DrbdSettings settings) =>
+        [ResourceClaim.Of(ClaimKind.Device, Name, settings.Resource)];
 }

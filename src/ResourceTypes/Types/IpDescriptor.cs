@@ -10,4 +10,8 @@ internal sealed class IpDescriptor() : ResourceDescriptor<IpSettings>("ip")
     public override bool IsSilencedByKernel => true;
 
     public override bool IsAddress => true;
+
+    public override bool ServesNothingAlone => true;
+
+    protected override IEnumerable<ResourceClaim> ListOwnClaims(string resource, IpSettings settings) => settings.ListClaims();
 }

@@ -41,4 +41,10 @@ public sealed record IpSettings(
             return (address, prefixLength);
         throw new ResourceException($"{Address} is not a valid IP address; expected a value such as 10.0.0.100/24");
     }
+
+    /// <summary>Returns the claim on the address. A link-local address belongs to one interface.</summary>
+    internal ResourceClaim[] ListClaims() =>
+        IPAddress.TryParse(Address.Split('/')[0], out var address)
+            ? [ResourceClaim.Of(ClaimKind.Address, address.ToString(), address.IsIPv6LinkLocal ? Interface ?? "" : "")]
+            : [];
 }

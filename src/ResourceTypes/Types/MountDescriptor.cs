@@ -13,5 +13,9 @@ internal sealed class MountDescriptor() : ResourceDescriptor<MountSettings>("mou
 
     public override bool IsExclusiveByDefault => true;
 
-    public override bool SharesLocks(string settings) => SettingsJson.TryRead<MountSettings>(settings) is { Fstype: "gfs2" or "ocfs2" };
+    public override bool SharesLocks(string settings) => SettingsJson.TryRead<MountSettings>(settings) is { IsClusterFileSystem: true };
+
+    public override bool ServesNothingAlone => true;
+
+    protected override IEnumerable<ResourceClaim> ListOwnClaims(string resource, MountSettings settings) => settings.ListClaims();
 }

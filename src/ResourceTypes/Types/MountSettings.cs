@@ -63,6 +63,13 @@ public sealed record MountSettings(
     [JsonIgnore]
     public TimeSpan StartTimeout => TimeSpan.FromMilliseconds(StartTimeoutMs);
 
+    /// <summary>Whether the file system is made to be mounted on several nodes at once.</summary>
+    [JsonIgnore]
+    public bool IsClusterFileSystem => Fstype is "gfs2" or "ocfs2";
+
+    /// <summary>Returns the claim on the file system that has this UUID.</summary>
+    public static ResourceClaim ClaimFileSystem(string uuid) => ResourceClaim.Of(ClaimKind.FileSystem, uuid.ToUpperInvariant());
+
     /// <summary>Parses and validates the settings from JSON.</summary>
     /// <exception cref="ResourceException">The settings are invalid. The message describes the first error.</exception>
     public static MountSettings Parse(string text)
@@ -84,4 +91,18 @@ public sealed record MountSettings(
         Reader.Require(settings.Fsck is "auto" or "always" or "never", "fsck must be auto, always or never");
         return settings;
     }
+
+    internal ResourceClaim[] ListClaims() =>
+        Kind == MountKind.BlockDevice && !IsClusterFileSystem
+            ? [ResourceClaim.Of(ClaimKind.MountPoint, At), ClaimDevice()]
+            : [ResourceClaim.Of(ClaimKind.MountPoint, At)];
+
+    private ResourceClaim ClaimDevice() => Device.Split('=', '/') switch
+    {
+        ["UUID", var uuid] => ClaimFileSystem(uuid),
+        ["", "dev", "disk", "by-uuid", var uuid] => ClaimFileSystem(uuid),
+        ["", "dev", "disk", "by-id" or "by-partuuid", ..] => ResourceClaim.Of(ClaimKind.FileSystem, Device),
+        ["", "dev", "disk", "by-label", var label] => ResourceClaim.Of(ClaimKind.Device, $"LABEL={label}"),
+        _ => ResourceClaim.Of(ClaimKind.Device, Device),
+    };
 }

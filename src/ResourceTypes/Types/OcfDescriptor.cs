@@ -17,4 +17,12 @@ internal sealed class OcfDescriptor() : ResourceDescriptor<OcfSettings>("ocf")
 
     public override string AddLocalFacts(string settings, LocalFacts facts) =>
         Change(settings, each => each with { Environment = facts.AddNamesTo(each.Environment), Copy = facts.FindClonePosition() });
+
+    public override bool StopsByProgram => true;
+
+    protected override IEnumerable<ResourceClaim> ListOwnClaims(string resource, OcfSettings settings) =>
+    [
+        ResourceClaim.Of(ClaimKind.InstanceName, settings.Agent, resource),
+        .. settings.FindEquivalentMount()?.ListClaims() ?? settings.FindEquivalentAddress()?.ListClaims() ?? [],
+    ];
 }

@@ -14,4 +14,7 @@ internal sealed class PostgresDescriptor() : ResourceDescriptor<PostgresSettings
     public override string AddLocalFacts(string settings, LocalFacts facts) => Change(
         settings,
         each => each with { NodeId = facts.NodeId, StateId = facts.GetStateId(), SecretFile = facts.ResolvePath(each.SecretFile) });
+
+    protected override IEnumerable<ResourceClaim> ListOwnClaims(string resource, PostgresSettings settings) =>
+        [ResourceClaim.Of(ClaimKind.DataDirectory, settings.Data)];
 }

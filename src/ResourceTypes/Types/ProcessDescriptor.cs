@@ -7,4 +7,7 @@ internal sealed class ProcessDescriptor() : ResourceDescriptor<ProcessSettings>(
 
     public override string AddLocalFacts(string settings, LocalFacts facts) =>
         Change(settings, each => each with { Environment = facts.AddNamesTo(each.Environment) });
+
+    protected override IEnumerable<ResourceClaim> ListOwnClaims(string resource, ProcessSettings settings) =>
+        [ResourceClaim.Of(ClaimKind.Command, settings.Command)];
 }

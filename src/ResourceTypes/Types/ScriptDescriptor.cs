@@ -9,4 +9,17 @@ internal sealed class ScriptDescriptor() : ResourceDescriptor<ScriptSettings>("s
 
     public override string AddLocalFacts(string settings, LocalFacts facts) =>
         Change(settings, each => each with { Environment = facts.AddNamesTo(each.Environment) });
+
+    public override bool StopsByProgram => true;
+
+    protected override IEnumerable<ResourceClaim> ListOwnClaims(string resource, ScriptSettings settings) =>
+    [
+        ResourceClaim.Of(ClaimKind.Command, [settings.Script, .. settings.Arguments ?? []]),
+        ResourceClaim.Of(
+            ClaimKind.Script,
+            [
+                settings.Script, .. settings.Arguments ?? [], "", settings.User ?? "",
+                .. settings.Environment?.Select(static each => $"{each.Key}={each.Value}").Order(StringComparer.Ordinal).ToList() ?? [],
+            ]),
+    ];
 }

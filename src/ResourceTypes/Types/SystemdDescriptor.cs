@@ -10,4 +10,7 @@ internal sealed class SystemdDescriptor() : ResourceDescriptor<SystemdSettings>(
     public override bool CanAdopt => true;
 
     public override bool CanFreeze => true;
+
+    protected override IEnumerable<ResourceClaim> ListOwnClaims(string resource, SystemdSettings settings) =>
+        [ResourceClaim.Of(ClaimKind.Unit, settings.Unit)];
 }

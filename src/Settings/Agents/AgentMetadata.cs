@@ -19,6 +19,9 @@ public sealed record AgentParameter(string Name)
     /// <summary>Whether the agent marks the parameter as required. It may still have a default.</summary>
     public bool IsRequired { get; init; }
 
+    /// <summary>Whether the agent says that the value, alone or with others, must differ between its resources.</summary>
+    public bool IsUnique { get; init; }
+
     /// <summary>The value that the agent uses when the parameter is not set.</summary>
     public string Default { get; init; } = "";
 

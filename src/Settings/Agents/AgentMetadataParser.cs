@@ -79,6 +79,7 @@ public sealed class AgentMetadataParser
         _parameters.Add(new AgentParameter(name)
         {
             IsRequired = GetAttribute("required") is "1" or "true",
+            IsUnique = GetAttribute("unique") is "1" or "true" || GetAttribute("unique-group").Length > 0,
             IsDeprecated = GetAttribute("deprecated") is "1" or "true",
             Obsoletes = GetAttribute("obsoletes"),
         });

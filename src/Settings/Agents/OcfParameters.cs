@@ -55,4 +55,8 @@ public static partial class OcfParameters
 
     [GeneratedRegex("(pass|passwd|password|secret|token)=|://[^/:@]*:[^/@]*@", RegexOptions.IgnoreCase | RegexOptions.CultureInvariant)]
     private static partial Regex EmbeddedSecretPattern();
+
+    /// <summary>Returns true for an agent whose probe still reports "running" after a successful stop.</summary>
+    /// <param name="agent">The agent, as <c>PROVIDER:TYPE</c>.</param>
+    public static bool NeedsTrustStop(string agent) => agent == "heartbeat:aws-vpc-route53";
 }

@@ -87,6 +87,10 @@ public sealed partial class SimulatedHost
     /// <summary>Returns true if a process of the service really runs on this host, whoever started it.</summary>
     public bool RunsService(string name) => Keeper.Processes.Find(name) is not null || RunsUnmanagedCopy(name);
 
+    /// <summary>Returns the definition and the start number of each resource of which a process really runs under the keeper.</summary>
+    public IEnumerable<(ResourceSpec Spec, ulong StartNumber)> ListProcesses() =>
+        Keeper.Processes.All.Select(static process => (process.Spec, process.StartNumber));
+
     /// <summary>Returns true if the service runs on this host although the keeper did not start it.</summary>
     public bool RunsUnmanagedCopy(string name) => Unmanaged.Find(name) is not null;
 
@@ -346,6 +350,7 @@ public sealed partial class SimulatedHost
         Keeper.RepeatSuspensions();
         Keeper.ReportHungStops();
         Keeper.RepeatTroubles();
+        Keeper.RepeatClaims();
         RecallConfirmations(node);
     }
 
@@ -407,9 +412,14 @@ public sealed partial class SimulatedHost
     /// </summary>
     private bool IsKeeperConnected => _world.KeeperTiming is null || _respondedKeeperSession == _keeperSession;
 
-    void INodeObserver.StartResource(ResourceSpec spec, ulong hold)
+    void INodeObserver.StartResource(ResourceSpec spec, ulong hold, StartOptions options)
     {
-        if (IsKeeperConnected) Keeper.HandleStartCommand(spec, hold, _leaseExpiry);
+        if (IsKeeperConnected) Keeper.HandleStartCommand(spec, hold, _leaseExpiry, options);
+    }
+
+    void INodeObserver.AbandonResource(string name, ulong startNumber)
+    {
+        if (IsKeeperConnected) Keeper.HandleAbandonCommand(name, startNumber);
     }
 
     void INodeObserver.StopResource(string name, ulong hold, TimeSpan? within)
@@ -417,7 +427,7 @@ public sealed partial class SimulatedHost
         if (IsKeeperConnected) Keeper.HandleStopCommand(name, hold);
     }
 
-    void INodeObserver.SetResourceHold(string name, ulong startNumber, bool isOnHold)
+    void INodeObserver.SetResourceHold(string name, ulong startNumber, bool isOnHold, ResourceSpec? active)
     {
         if (IsKeeperConnected) Keeper.HandleHoldCommand(name, startNumber, isOnHold);
     }

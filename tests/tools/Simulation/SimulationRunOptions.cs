@@ -18,6 +18,7 @@ namespace Membership.Simulation;
 /// <param name="RideThrough">Whether the run is one of <see cref="RideThrough.RideThroughSimulator"/>, which ignores the rest.</param>
 /// <param name="Grace">Whether the keepers suspend resources in a run with keeper faults. If null, the seed decides.</param>
 /// <param name="Hiccups">Whether the run is one of <see cref="RideThrough.HiccupSimulator"/>, which ignores the rest.</param>
+/// <param name="Edits">If not null, the run is one of <see cref="Edits.EditSimulator"/>; if true, one with faults.</param>
 public sealed record SimulationRunOptions(
     int Nodes = 5,
     bool? LockContention = null,
@@ -31,7 +32,8 @@ public sealed record SimulationRunOptions(
     bool LockRestarts = false,
     bool RideThrough = false,
     bool? Grace = null,
-    bool Hiccups = false)
+    bool Hiccups = false,
+    bool? Edits = null)
 {
     /// <summary>These settings as command-line arguments.</summary>
     public string CommandLineArguments =>
@@ -39,7 +41,8 @@ public sealed record SimulationRunOptions(
         + FormatToggle(Fencing, "fencing") + FormatToggle(Services, "services") + FormatToggle(Readiness, "readiness")
         + (Placement ? " --placement" : "") + (Copies ? " --copies" : "") + (Applies ? " --applies" : "")
         + (LockRestarts ? " --lock-restarts" : "") + (RideThrough ? " --ride-through" : "") + FormatToggle(Grace, "grace")
-        + (Hiccups ? " --hiccups" : "");
+        + (Hiccups ? " --hiccups" : "")
+        + Edits switch { true => " --edits --faults", false => " --edits", null => "" };
 
     private static string FormatToggle(bool? isEnabled, string name) =>
         isEnabled switch { true => $" --{name}", false => $" --no-{name}", null => "" };

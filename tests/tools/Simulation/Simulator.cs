@@ -93,6 +93,7 @@ public static class Simulator
         if (options is { Copies: true }) return CopySimulator.Run(seed, trace, options.Grace);
         if (options is { Applies: true }) return ApplySimulator.Run(seed, trace);
         if (options is { RideThrough: true }) return RideThroughSimulator.Run(seed, trace);
+        if (options is { Edits: { } hasFaults }) return Edits.EditSimulator.Run(seed, hasFaults, trace);
         if (options is { Hiccups: true }) return HiccupSimulator.Run(seed, trace);
         if (options is { LockRestarts: true }) options = options with { LockContention = false, KeeperFaults = false, Fencing = false };
         var swarm = RandomizedRunSettings.Generate(seed, options ?? new SimulationRunOptions());

@@ -144,7 +144,7 @@ public sealed class DecisionLogTests : IFailoverEffects
         _log.RecordOutcome(_node.State);
     }
 
-    void IFailoverEffects.StartResource(ResourceSpec spec, ulong hold)
+    void IFailoverEffects.StartResource(ResourceSpec spec, ulong hold, StartOptions options)
     {
         // These tests have no keeper.
     }

@@ -155,6 +155,12 @@ public sealed class FencingPolicyTests : IFencingDemand
 
     bool IFencingDemand.CanRunElsewhere(InstanceActivity instance, NodeId node) => true;
 
+    bool IFencingDemand.WasFencedInVain(InstanceActivity instance, ulong number) => false;
+
+    void IFencingDemand.OnMemberFenced(NodeId node)
+    {
+    }
+
     bool IFencingDemand.HasReleasedAllItCan(NodeId node) => true;
 
     bool IFencingDemand.IsStarting(string name) => false;

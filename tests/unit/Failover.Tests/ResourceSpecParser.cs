@@ -36,6 +36,9 @@ internal static class ResourceSpecParser
             "type" => spec with { Type = value },
             // The default for an exclusive resource in a configuration file.
             "exclusive" => spec with { Exclusive = true, FencesOnStopFailure = true },
+            "unit" => spec with { Type = "systemd", Settings = $$"""{"unit":"{{value}}"}""" },
+            "device" => spec with { Type = "mount", Settings = $$"""{"device":"{{value.Split(':')[0]}}","at":"{{value.Split(':')[1]}}"}""" },
+            "alone" => spec with { FailsAlone = true },
             "fence" => spec with { FencesOnStopFailure = true },
             "both" => spec with { ServesBothPartitions = true },
             _ => throw new ArgumentException($"unknown resource option: {option}"),

@@ -1,6 +1,7 @@
 using Membership.Links;
 using Membership.Quorum;
 using Membership.Replication;
+using Membership.ResourceTypes;
 using Membership.Totem;
 
 namespace Membership.Failover.Tests;
@@ -63,6 +64,9 @@ internal sealed class TestNode : IReplicationEffects, IFailoverEffects
 
     /// <summary>The resources that fail on this node as soon as they are started.</summary>
     public HashSet<string> FailingResources { get; } = [];
+
+    /// <summary>What the keeper finds that a resource occupies, by resource name.</summary>
+    public Dictionary<string, ResourceClaim> ResolvedClaims { get; } = [];
 
     /// <summary>The resources that never finish starting on this node.</summary>
     public HashSet<string> ResourcesThatHangOnStart { get; } = [];
@@ -375,12 +379,28 @@ internal sealed class TestNode : IReplicationEffects, IFailoverEffects
         Settle();
     });
 
-    public void StartResource(ResourceSpec spec, ulong hold) => _keeperCommands.Enqueue(() =>
+    public void StartResource(ResourceSpec spec, ulong hold, StartOptions options) => _keeperCommands.Enqueue(() =>
     {
         _exclusiveFlags[spec.Name] = spec.Exclusive;
         if (_heldResources.TryGetValue(spec.Name, out var same) && same.Hold == hold)
         {
             _cluster.KeeperActionLog.Add($"{Id} marks {spec.Name} as {(spec.Exclusive ? "exclusive" : "non-exclusive")}");
+            return;
+        }
+
+        if (options.ContinuedNumber != 0)
+        {
+            var former = _heldResources.Single(held => held.Value.Hold == options.ContinuedNumber).Key;
+            _cluster.KeeperActionLog.Add($"{Id} renames {former} to {spec.Name}");
+            ReportStarted(spec.Name, hold);
+            ReportEnded(former, options.ContinuedNumber, hasFailed: false, leaseEnded: false, "it has a new name");
+            return;
+        }
+
+        if (ResolvedClaims.GetValueOrDefault(spec.Name) is { Key: not 0 } claim && options.AcceptedClaims?.Contains(claim) == false)
+        {
+            Failover.OnClaimsResolved(new Operation.ClaimsResolved(spec.Name, hold, [claim]), this);
+            ReportEnded(spec.Name, hold, hasFailed: false, leaseEnded: false, "the cluster first checks its claims");
             return;
         }
 
@@ -404,7 +424,13 @@ internal sealed class TestNode : IReplicationEffects, IFailoverEffects
         ReportEnded(name, hold, hasFailed: false, leaseEnded: false, "it was stopped");
     });
 
-    public void SetResourceHold(string name, ulong startNumber, bool isOnHold) => _keeperCommands.Enqueue(() =>
+    public void AbandonResource(string name, ulong startNumber) => _keeperCommands.Enqueue(() =>
+    {
+        _cluster.KeeperActionLog.Add($"{Id} abandons {name}");
+        ReportEnded(name, startNumber, hasFailed: false, leaseEnded: false, "it was given up");
+    });
+
+    public void SetResourceHold(string name, ulong startNumber, bool isOnHold, ResourceSpec? active) => _keeperCommands.Enqueue(() =>
     {
         if (!_heldResources.TryGetValue(name, out var held) || held.Hold != startNumber) return;
         if (isOnHold)

@@ -165,6 +165,12 @@ internal sealed class AgentTranslator(IReadOnlyList<ImportedNode> nodes, ImportO
             draft.Report(ImportNoteSeverity.Information,
                 $"shell_parameters allows the shell metacharacters in {string.Join(", ", forShell)}, which the agent may interpret");
         }
+        if (OcfParameters.NeedsTrustStop($"{agent.Provider}:{agent.Type}"))
+        {
+            draft.Settings.Add(("trust_stop", "true"));
+            draft.Report(ImportNoteSeverity.Information, "has trust_stop: true, because the agent reports \"running\" after its stop");
+        }
+
         RelaxValidation(draft);
     }
 

@@ -10,7 +10,7 @@ internal static class MetaAttributeTranslator
     [
         "target-role", "is-managed", "maintenance", "resource-stickiness", "priority", "requires", "description", "promotable",
         "globally-unique", "clone-max", "clone-node-max", "interleave", "collocated", "migration-threshold", "promoted-max",
-        "promoted-node-max", "master-max", "master-node-max",
+        "promoted-node-max", "master-max", "master-node-max", "critical",
     ];
 
     /// <summary>Adds <c>restarts</c> to the draft, and disables it if Pacemaker did not start it.</summary>
@@ -32,6 +32,8 @@ internal static class MetaAttributeTranslator
             draft.Report(ImportNoteSeverity.Difference,
                 "is given up on a node after its fourth failure there (restarts: 3); "
                 + "without a migration-threshold, Pacemaker kept restarting it");
+
+        if (PacemakerValues.IsFalse(draft.GetMeta("critical")) && !draft.IsClone) draft.Settings.Add(("critical", "false"));
 
         List<string> skipped = [];
         foreach (var (name, value) in draft.Definition.Meta.Where(static each => !Known.Contains(each.Key)))

@@ -86,16 +86,16 @@ public sealed class OutageHistoryTests
 
     [Theory]
     [InlineData("crash", OutageCause.Failed, "it failed on n1: exit status 1")]
-    [InlineData("move", OutageCause.OperatorMove, "an operator moved it to node n3")]
-    [InlineData("restart", OutageCause.OperatorRestart, "an operator restarted it")]
-    [InlineData("stop and start", OutageCause.OperatorStop, "an operator stopped it")]
-    [InlineData("standby", OutageCause.Standby, "n1 is in standby")]
+    [InlineData("move", StopCodes.OperatorMove, "an operator moved it to node n3")]
+    [InlineData("restart", StopCodes.OperatorRestart, "an operator restarted it")]
+    [InlineData("stop and start", StopCodes.OperatorStop, "an operator stopped it")]
+    [InlineData("standby", StopCodes.Standby, "n1 is in standby")]
     [InlineData("shutdown", OutageCause.NodeLeft, "n1 is shutting down")]
     [InlineData("power loss", OutageCause.NodeLost, "n1 is lost")]
-    [InlineData("only", OutageCause.Configuration, "the configuration changed: node n1 is not in the only: list of web")]
-    [InlineData("prefer", OutageCause.Configuration, "the configuration changed")]
-    [InlineData("type", OutageCause.Configuration, "it was restarted because its settings changed")]
-    [InlineData("keeper stop", OutageCause.NodeIneligible, "no keeper answers on node n1")]
+    [InlineData("only", StopCodes.Configuration, "the configuration changed: node n1 is not in the only: list of web")]
+    [InlineData("prefer", StopCodes.Configuration, "the configuration changed")]
+    [InlineData("type", StopCodes.Configuration, "it was restarted because its settings changed")]
+    [InlineData("keeper stop", StopCodes.NodeIneligible, "no keeper answers on node n1")]
     public void Move_is_recorded_with_its_cause(string incident, string cause, string reason)
     {
         using var lab = new RecordingCluster("web prefer=1 failback=always");

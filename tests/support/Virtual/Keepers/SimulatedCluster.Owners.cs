@@ -10,6 +10,9 @@ public sealed partial class SimulatedCluster
     /// <inheritdoc cref="SimulatedClusterOptions.Grace"/>
     public TimeSpan? Grace => _options.Grace;
 
+    /// <summary>Null if each resource is no more than its name.</summary>
+    public IServiceModel? Services { get; set; }
+
     internal UnmanagedCopyChecker UnmanagedCopyChecker => field ??= new UnmanagedCopyChecker(this);
 
     /// <summary>Operators give quorum to partitions without regard to the others, so a resource may get two owners.</summary>
@@ -60,4 +63,6 @@ public sealed partial class SimulatedCluster
         if (action != LapseAction.Silence && _lastStarters[spec.Name] is var starter && starter != host)
             throw new InvariantViolationException("I80", $"node {host.Id} resumes {spec.Name}, which node {starter.Id} has started since");
     }
+
+    internal void OnResourceRenamed(SimulatedHost host, ResourceSpec spec) => _lastStarters[spec.Name] = host;
 }

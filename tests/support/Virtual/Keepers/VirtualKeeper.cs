@@ -1,4 +1,5 @@
 using Membership.Failover;
+using Membership.ResourceTypes;
 
 namespace Membership.Virtual;
 
@@ -50,6 +51,8 @@ internal sealed partial class VirtualKeeper(SimulatedCluster world, SimulatedHos
 
         /// <summary>True while the start waits for an earlier run of the same resource to end.</summary>
         public bool IsWaitingForEarlierRun { get; set; } = true;
+
+        public IReadOnlyList<ResourceClaim>? AcceptedClaims { get; init; }
 
         public bool IsRunning { get; set; }
 
@@ -180,10 +183,10 @@ internal sealed partial class VirtualKeeper(SimulatedCluster world, SimulatedHos
     }
 
     /// <summary>Accepts the daemon's command to start a resource, issued under a lease that lasts until the given time.</summary>
-    public void HandleStartCommand(ResourceSpec spec, ulong startNumber, long until = long.MaxValue) =>
+    public void HandleStartCommand(ResourceSpec spec, ulong startNumber, long until = long.MaxValue, StartOptions options = default) =>
         RunWhenAwake(NextCommandDelay(), () =>
         {
-            StartResource(spec, startNumber, until);
+            StartResource(spec, startNumber, until, options);
             WatchLease();
         });
 
@@ -375,7 +378,7 @@ internal sealed partial class VirtualKeeper(SimulatedCluster world, SimulatedHos
     private void ReportStarted(ResourceRun start) =>
         host.DeliverToNode(host.DaemonGeneration, node => node.OnResourceStarted(host.LocalTime, start.Spec.Name, start.StartNumber, host));
 
-    private void StartResource(ResourceSpec spec, ulong startNumber, long until)
+    private void StartResource(ResourceSpec spec, ulong startNumber, long until, StartOptions options)
     {
         var name = spec.Name;
         if (_resourceRuns.TryGetValue((name, startNumber), out var known))
@@ -393,6 +396,12 @@ internal sealed partial class VirtualKeeper(SimulatedCluster world, SimulatedHos
             return;
         }
 
+        if (options.ContinuedNumber != 0)
+        {
+            Continue(spec, startNumber, options.ContinuedNumber);
+            return;
+        }
+
         if (world.Now >= _leaseEnd || (Delays is not null && world.Now >= until))
         {
             ReportEnded(new Operation.Ended(name, startNumber, true, true, "the lease is over"));
@@ -405,7 +414,7 @@ internal sealed partial class VirtualKeeper(SimulatedCluster world, SimulatedHos
             else StopResource(name, older.StartNumber);
         }
 
-        var next = new ResourceRun(spec, startNumber) { KeeperGeneration = _generation };
+        var next = new ResourceRun(spec, startNumber) { KeeperGeneration = _generation, AcceptedClaims = options.AcceptedClaims };
         _resourceRuns.Add((name, startNumber), next);
         _startCommandCounts[name] = CountStartCommands(name) + 1;
         _lastEndReports.Remove(name);
@@ -422,6 +431,13 @@ internal sealed partial class VirtualKeeper(SimulatedCluster world, SimulatedHos
             return;
         }
 
+        if (ReportClaims(next).Except(next.AcceptedClaims ?? []).Any() && next.AcceptedClaims is not null)
+        {
+            FinishResourceRun(next, hasFailed: false, leaseEnded: false, "the cluster first checks its claims");
+            return;
+        }
+
+        world.Services?.OnStarting(host, next.Spec, next.StartNumber);
         world.CheckResourceStart(host, next.Spec, next.StartNumber);
         next.IsWaitingForEarlierRun = false;
         Processes.Add(new ResourceProcesses.ResourceProcess(next.Spec, next.StartNumber));
@@ -458,7 +474,11 @@ internal sealed partial class VirtualKeeper(SimulatedCluster world, SimulatedHos
         if (!_resourceRuns.TryGetValue((name, startNumber), out var start))
             ReportEnded(new Operation.Ended(name, startNumber, false, false, "nothing of it runs here"));
         else if (start.IsWaitingForEarlierRun) FinishResourceRun(start, hasFailed: false, leaseEnded: false, "it was stopped");
-        else if (!start.IsStopping) Stop(start);
+        else if (!start.IsStopping)
+        {
+            if (Processes.Contains(startNumber)) world.Services?.OnStopping(host, start.Spec, startNumber);
+            Stop(start);
+        }
     }
 
     /// <summary>Asks a resource process to stop. It exits after a random delay, even if the keeper freezes or dies meanwhile.</summary>

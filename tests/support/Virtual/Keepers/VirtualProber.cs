@@ -29,11 +29,13 @@ internal sealed class VirtualProber(SimulatedCluster world, SimulatedHost host, 
         var observations = probe.Resources.Where(spec => delay < ProbeTimeout && !keeper.Holds(spec.Name))
             .Select(spec => (spec.Name, Copy: host.Unmanaged.Find(spec.Name), Starts: keeper.CountStartCommands(spec.Name)))
             .ToList();
+        var lookAlikes = probe.Resources.Where(spec => world.Services?.LooksActive(host, spec) == true).ToList();
         keeper.RunWhenAwake(Math.Min(delay, ProbeTimeout), () =>
         {
             observations.RemoveAll(each => each.Starts != keeper.CountStartCommands(each.Name));
             foreach (var observation in observations) RecordResult(observation.Name, observation.Copy);
-            var covered = observations.ToLookup(static each => each.Copy is not null, static each => each.Name);
+            var covered = observations.ToLookup(
+                each => each.Copy is not null || lookAlikes.Exists(spec => spec.Name == each.Name), static each => each.Name);
             world.WriteTraceLine(
                 host, $"probed: inactive [{string.Join(' ', covered[false])}], active [{string.Join(' ', covered[true])}]");
             onResult(new ActivityProbeResult(probe.Number, [.. covered[false]], [.. covered[true]]));

@@ -101,7 +101,8 @@ internal sealed class ResourceTableHarness : IFailoverEffects
     /// <summary>Serializes the resource table as it is written to disk.</summary>
     public byte[] SerializeDurableState() => Write(Table.WriteDurable);
 
-    void IFailoverEffects.StartResource(ResourceSpec spec, ulong startNumber) => ArgumentNullException.ThrowIfNull(spec);
+    void IFailoverEffects.StartResource(ResourceSpec spec, ulong startNumber, StartOptions options) =>
+        ArgumentNullException.ThrowIfNull(spec);
 
     void IFailoverEffects.StopResource(string name, ulong startNumber, TimeSpan? within) => ArgumentNullException.ThrowIfNull(name);
 

@@ -152,7 +152,7 @@ internal sealed class MaintainedCluster
     private static QuorumOptions CreateMajority(int nodes) =>
         new() { Self = new NodeId(1), Voters = [.. Enumerable.Range(1, nodes).Select(static id => new Voter(new NodeId((ushort)id), 1))] };
 
-    private static VirtualFencingOptions CreateFencingOptions(int nodes) => new()
+    public static VirtualFencingOptions CreateFencingOptions(int nodes) => new()
     {
         PowerSupplyCounts = [.. Enumerable.Repeat(1, nodes)],
         StatusAfterPowerLoss = PowerStatus.On,

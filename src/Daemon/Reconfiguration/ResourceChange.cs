@@ -1,0 +1,67 @@
+using Membership.Failover;
+using Membership.Text;
+
+namespace Membership.Daemon.Reconfiguration;
+
+/// <summary>What a new resources section means for the resources that it no longer has.</summary>
+internal sealed class ResourceChange
+{
+    private readonly IReadOnlyList<ResourceStatus> _active;
+    private readonly IReadOnlyList<ResourceSpec> _next;
+    private readonly List<ResourceStatus> _removed;
+
+    public ResourceChange(FailoverState state, IReadOnlyList<ResourceSpec> next)
+    {
+        (_active, _next) = (state.IsPrimary ? [.. state.Resources.Where(static each => !each.IsRemoved)] : [], next);
+        _removed = [.. _active.ExceptBy(next.Select(static spec => spec.Name), static each => each.Spec.Name)];
+        foreach (var added in next.ExceptBy(state.Resources.Select(static each => each.Spec.Name), static spec => spec.Name))
+        {
+            if (_removed.Find(each => each.Spec.IsRenamedAs(added)) is not { } former) continue;
+            _removed.Remove(former);
+            NewNames.Add(former.Spec.Name, added.Name);
+        }
+    }
+
+    /// <summary>The new name of each resource that is only renamed.</summary>
+    public Dictionary<string, string> NewNames { get; } = [];
+
+    /// <summary>The running resources that are removed during a hold, and those removed with them on which they stand.</summary>
+    public IEnumerable<ResourceStatus> Forgotten => _removed.Where(each => each is { Owner: not null, Spec.CanOutliveName: true }
+        && (each.IsHeld || _removed.Exists(held => held.Spec.Name == each.PinnedBy)));
+
+    /// <summary>Returns why the change must not be made, or null.</summary>
+    public string? FindRefusal()
+    {
+        var types = _active.ToDictionary(static each => each.Spec.Name, static each => each.Spec.Type);
+        var redefined = _active.Where(each => each.Spec.Exclusive
+            && _next.Any(spec => spec.Name == each.Spec.Name && (spec.Type, spec.Settings) != (each.Spec.Type, each.Spec.Settings)));
+        foreach (var held in _removed.Concat(redefined).Where(static each => each is { IsHeld: true, Owner: not null }))
+        {
+            var name = held.Spec.ConfiguredName;
+            if (_next.FirstOrDefault(spec => spec.Exclusive && spec.Name != name && IsNew(spec)) is { } added)
+                return $"removes or changes {name}, which is on hold and would keep running, and adds the exclusive {added.Name}, which may "
+                    + $"be the same service. Run `mbr resource release {name}` first, or make the two changes one after the other.";
+        }
+
+        // A conflict that the cluster already has must not block unrelated changes.
+        var known = ClaimConflict.FindAll(_active.Select(static each => each.Spec)).Select(static each => each.Claim);
+        return _active.Count == 0 ? null : ClaimConflict.FindAll(_next).ExceptBy(known, static each => each.Claim).FirstOrDefault()?.Text;
+
+        bool IsNew(ResourceSpec spec) => types.GetValueOrDefault(spec.Name) != spec.Type && !NewNames.ContainsValue(spec.Name);
+    }
+
+    /// <summary>Describes the resources that keep running, with nodes as <c>node 3</c>.</summary>
+    public IEnumerable<string> ListNotes() =>
+    [
+        .. _active.Where(each => each.Owner is not null && NewNames.ContainsKey(each.Spec.Name))
+            .Select(each => $"{each.Spec.Name} keeps running on node {each.Owner} under the name {NewNames[each.Spec.Name]}."),
+        .. Forgotten.Select(
+            each => $"{each.Spec.Name} keeps running on node {each.Owner} without the cluster, because of a hold.{DescribeSupports(each)}"),
+    ];
+
+    private string DescribeSupports(ResourceStatus forgotten) =>
+        _active.Where(each => each.PinnedBy == forgotten.Spec.Name).Except(Forgotten).Select(static each => each.Spec.Name).ToList()
+            is [_, ..] supports
+            ? $" It stands on {NameListFormatter.Join(supports)}, which the cluster may then stop or move."
+            : "";
+}

@@ -1,0 +1,50 @@
+using Membership.Failover.Activity;
+using Membership.Links;
+
+namespace Membership.Failover.Lifecycle;
+
+/// <summary>Predicts whether the safety rule would allow the starts that a stop prepares.</summary>
+internal static class StartOutlook
+{
+    /// <summary>Returns an instance that could not start on the target if this one and all that stand on it stopped now, or null.</summary>
+    /// <param name="catalog">The instances.</param>
+    /// <param name="pins">The instances that a hold keeps from stopping.</param>
+    /// <param name="entry">An instance with a grant.</param>
+    /// <param name="target">The node on which the instances would start.</param>
+    public static (InstanceEntry Entry, Refusal Refusal)? FindBlockedStart(
+        InstanceCatalog catalog, IReadOnlyDictionary<InstanceEntry, InstanceEntry> pins, InstanceEntry entry, NodeId target)
+    {
+        if (entry.Holder is not { } holder) return null;
+        foreach (var starting in ListStarts(catalog, entry, holder, target).Where(IsWanted))
+        {
+            // Under protocol version 4, a follower on another node is judged too.
+            var from = catalog.Activity.HasStopRule ? holder : starting.Holder ?? holder;
+            if (SafetyRule.CheckAfterStop(catalog.Activity, starting.Activity, target, from, WillEnd) is { } refusal)
+                return (starting, refusal);
+        }
+
+        return null;
+
+        // The stops of one change are judged as if all had finished, so that two mounts can swap their devices.
+        bool WillEnd(InstanceActivity other, Grant grant) =>
+            grant.IsStopping || other.IsForgotten
+            || ((other.IsRemoved || other.IsOutdated(grant)) && !other.IsHeld && !pins.Keys.Any(pinned => pinned.Activity == other)
+                && SafetyRule.FindDoubtAfterStop(other, grant.Node, grant.Node) is null);
+    }
+
+    /// <summary>Returns the instances that stop with this one, those that replace them, and what any of these newly stands on.</summary>
+    private static IEnumerable<InstanceEntry> ListStarts(InstanceCatalog catalog, InstanceEntry entry, NodeId holder, NodeId target)
+    {
+        if (!catalog.Activity.HasStopRule) return entry.Instance.CollectGroup().Select(instance => catalog[instance]).Where(IsActive);
+        var graph = new DependencyGraph(catalog);
+        var stopping = graph.CollectDependents(entry, holder, EdgeKind.Uses).FindAll(each => each.Holder == holder && IsActive(each));
+        var heirs = stopping.Where(static each => each.Activity.IsRemoved).SelectMany(each => Succession.ListHeirs(catalog, each));
+        return stopping.Concat(heirs).Where(IsWanted)
+            .SelectMany(each => graph.CollectSupports(each, target, EdgeKind.Requires).Where(other => other == each || other.Holder is null))
+            .Distinct();
+    }
+
+    private static bool IsActive(InstanceEntry entry) => entry.Activity.ActiveGrant is { IsStopping: false };
+
+    private static bool IsWanted(InstanceEntry entry) => entry is { Record.IsStopped: false, Activity.IsRemoved: false };
+}

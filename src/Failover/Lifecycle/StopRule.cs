@@ -1,0 +1,187 @@
+using Membership.Failover.Activity;
+using Membership.Failover.Placement;
+using Membership.Links;
+
+namespace Membership.Failover.Lifecycle;
+
+/// <summary>The clause of the stop rule that refuses a stop.</summary>
+internal enum StopRefusal : byte
+{
+    None,
+
+    /// <summary>An instance on hold stands on it.</summary>
+    Pinned,
+
+    /// <summary>The stop only prepares a start, which the safety rule would refuse.</summary>
+    StartBlocked,
+
+    /// <summary>Another copy of the same data has to restart first.</summary>
+    RollingRestart,
+
+    /// <summary>The service keeps running under a new name.</summary>
+    Renamed,
+}
+
+/// <summary>A reason to stop an instance now, and whether the stop rule accepts it.</summary>
+/// <param name="Reason">The reason.</param>
+/// <param name="Origin">The instance that the reason concerns: this one, or one on which it stands.</param>
+/// <param name="Refusal">The clause that refuses the stop, if any.</param>
+internal sealed record StopVerdict(StopReason Reason, InstanceEntry Origin, StopRefusal Refusal = StopRefusal.None)
+{
+    /// <summary>For <see cref="StopRefusal.StartBlocked"/>, the instance that could not start, and why.</summary>
+    public (InstanceEntry Entry, Refusal Refusal)? BlockedStart { get; init; }
+
+    public bool IsAllowed => Refusal == StopRefusal.None;
+}
+
+/// <summary>The one rule that allows a stop (invariant I83). Reasons are never stored ahead: each is judged in the present state.</summary>
+/// <remarks>An object serves one pass over the wishes. It remembers its verdicts, so that a chain of followers is walked once.</remarks>
+internal sealed class StopRule(InstanceCatalog catalog)
+{
+    private readonly Dictionary<InstanceEntry, StopVerdict?> _verdicts = [];
+    private readonly DependencyGraph _graph = new(catalog);
+
+    /// <summary>The unheld instances that must stay, each with the instance on hold that stands on it.</summary>
+    public IReadOnlyDictionary<InstanceEntry, InstanceEntry> Pins { get; } = new DependencyGraph(catalog).FindPins();
+
+    /// <summary>Returns the verdict if the instance's grant may be revoked now, or else null.</summary>
+    public StopVerdict? Check(InstanceEntry entry) =>
+        Judge(entry) is { IsAllowed: true } verdict && FindAwaitedDependent(entry) is null && !IsNeededByLeavingPrimary(entry)
+            ? verdict
+            : null;
+
+    /// <summary>Returns why the instance should stop, once all that stand on it have stopped. Null if it has no reason to.</summary>
+    public StopVerdict? Judge(InstanceEntry entry)
+    {
+        if (entry.Activity is not { IsHeld: false, ActiveGrant: { IsStopping: false } grant }) return null;
+        if (entry.Wish.Target == grant.Node && entry.Instance.StandsOnNothing && !entry.AwaitsStopAfterFailure && !entry.IsRestartDue(grant))
+            return null;
+        if (!_verdicts.TryAdd(entry, null)) return _verdicts[entry];   // null ends a cycle, which only damaged bytes can form
+        StopVerdict? refused = null;
+        foreach (var demand in ListReasons(entry, grant))
+        {
+            var verdict = ApplyClauses(entry, grant, demand);
+            if (verdict.IsAllowed) return _verdicts[entry] = verdict;
+            refused ??= verdict;
+        }
+
+        return _verdicts[entry] = refused;
+    }
+
+    /// <summary>Returns an instance that stands on this one and has to stop first, or null.</summary>
+    public InstanceEntry? FindAwaitedDependent(InstanceEntry entry)
+    {
+        if (entry.Holder is not { } node) return null;
+        foreach (var (other, kind) in _graph.ListDependents(entry, node))
+        {
+            var isAwaited = catalog.Activity.HasStopRule
+                ? other.Activity.FindGrant(node) is { Phase: not GrantPhase.Reserved } && (kind != EdgeKind.Follows || IsStopping(other, node))
+                : other is { Holder: not null, Activity.IsHeld: false } && (other.Holder == node || other.Instance.Leader == entry.Instance);
+            if (isAwaited) return other;
+        }
+
+        return null;
+    }
+
+    /// <summary>Returns true if something that the instance needs on the node is not there, or is about to stop.</summary>
+    public bool IsLosingSupport(InstanceEntry entry, NodeId node) => FindLostSupport(entry, node) is not null;
+
+    /// <summary>Returns true if the instance has a grant on the node that has been revoked or is about to be.</summary>
+    public bool IsStopping(InstanceEntry entry, NodeId node) =>
+        entry.Activity.FindGrant(node) is { IsStopping: true } || (entry.Holder == node && Judge(entry) is { IsAllowed: true });
+
+    /// <summary>Discards the verdicts after a grant that may have taken away a reason.</summary>
+    public void Reconsider() => _verdicts.Clear();
+
+    private IEnumerable<StopVerdict> ListReasons(InstanceEntry entry, Grant grant)
+    {
+        if (entry.AwaitsStopAfterFailure) yield return new StopVerdict(StopReason.Failed, entry);
+        if (FindDisplacement(entry, grant.Node) is { } displacement) yield return new StopVerdict(displacement, entry);
+        if (entry.IsRestartDue(grant))
+            yield return new StopVerdict(entry.Activity.IsOutdated(grant) ? StopReason.NewSettings : StopReason.OperatorRestart, entry);
+        if (FindLostSupport(entry, grant.Node) is { } lost) yield return lost;
+    }
+
+    private StopVerdict ApplyClauses(InstanceEntry entry, Grant grant, StopVerdict demand)
+    {
+        if (Pins.ContainsKey(entry)) return demand with { Refusal = StopRefusal.Pinned };
+        if (Succession.IsChangingName(catalog, entry)) return demand with { Refusal = StopRefusal.Renamed };
+        // The stop of a support has been judged together with all that stand on it.
+        if (demand.Origin != entry) return demand;
+        var isRestart = demand.Reason is StopReason.NewSettings or StopReason.OperatorRestart;
+        var preparesStart = isRestart
+            || (catalog.Activity.HasStopRule
+                && demand.Reason is StopReason.OperatorMove or StopReason.Failback or StopReason.NewLeader or StopReason.Removed);
+        var target = isRestart ? grant.Node : entry.Wish.Target ?? grant.Node;
+        if (preparesStart && grant.Phase != GrantPhase.Starting && StartOutlook.FindBlockedStart(catalog, Pins, entry, target) is { } blocked)
+            return demand with { Refusal = StopRefusal.StartBlocked, BlockedStart = blocked };
+        return isRestart && RollingRestart.FindAwaitedCopy(catalog, entry) is not null
+            ? demand with { Refusal = StopRefusal.RollingRestart }
+            : demand;
+    }
+
+    /// <summary>Returns why placement wants the instance off its node, or null.</summary>
+    private StopReason? FindDisplacement(InstanceEntry entry, NodeId node)
+    {
+        var wish = entry.Wish;
+        if (wish.Target == node) return null;
+        if (wish.Cause == PlacementCause.Removed) return StopReason.Removed;
+        if (wish.Cause == PlacementCause.Stopped) return StopReason.OperatorStop;
+        var obstacle = wish.Obstacles.Where(each => each.Node == node).Select(static each => (ObstacleKind?)each.Kind).FirstOrDefault();
+        if (obstacle == ObstacleKind.Standby) return StopReason.Standby;
+        if (obstacle == ObstacleKind.Leaving) return StopReason.NodeLeaving;
+        if (entry.Instance.Leader is { } leader && wish.Cause is PlacementCause.Colocated or PlacementCause.LeaderNotPlaced)
+        {
+            // A follower beside its leader stops only for that leader, whose own stop may be refused.
+            if (catalog[leader].Holder == node && (catalog.Activity.HasStopRule || IsLosingSupport(entry, node))) return null;
+            return DescribeMissingLeader(entry, catalog[leader]);
+        }
+
+        return obstacle switch
+        {
+            ObstacleKind.NotAmongItsNodes => StopReason.NodeNotAllowed,
+            ObstacleKind.Failed => StopReason.Failed,
+            ObstacleKind.NoCopy => StopReason.SupportLost,
+            null when wish.Cause == PlacementCause.Moved => StopReason.OperatorMove,
+            null when wish.Cause == PlacementCause.Preferred => StopReason.Failback,
+            _ => StopReason.NodeIneligible,
+        };
+    }
+
+    private StopVerdict? FindLostSupport(InstanceEntry entry, NodeId node)
+    {
+        foreach (var (support, kind) in _graph.ListSupports(entry, node))
+        {
+            if (kind == EdgeKind.Follows || support.Activity.IsHeld) continue;
+            if (support.Holder != node || support.IsBackup)
+            {
+                if (kind == EdgeKind.Requires) return new StopVerdict(DescribeMissingLeader(entry, support), entry);
+            }
+            else if (support.Activity.ActiveGrant is { IsStopping: true })
+            {
+                return new StopVerdict(StopReason.SupportLost, entry);
+            }
+            else if (Judge(support) is { IsAllowed: true } verdict)
+            {
+                return verdict;
+            }
+        }
+
+        return null;
+    }
+
+    /// <summary>Tells a support that has ended from one that a new configuration has put under a running instance.</summary>
+    private static StopReason DescribeMissingLeader(InstanceEntry entry, InstanceEntry support) =>
+        support.Activity.IsNew || (support.Holder is not null && !support.IsBackup && support.StartNumber < entry.StartNumber)
+            ? StopReason.NewLeader
+            : StopReason.SupportLost;
+
+    /// <summary>
+    /// A secondary outlasts a primary that stops with it, so that it stays in sync and the primary's last commits finish.
+    /// </summary>
+    private bool IsNeededByLeavingPrimary(InstanceEntry copy) =>
+        copy is { Spec: { CopyOf: { } name, Replication: not null }, AwaitsStopAfterFailure: false }
+        && catalog.Find(name) is { Spec.IsPrimaryRole: true, Activity.ActiveGrant: { Phase: not GrantPhase.StopFailed } grant } role
+        && catalog.Activity.Nodes.IsAnswering(grant.Node) && role is { Wish.Target: null, Activity.IsHeld: false }
+        && IsStopping(role, grant.Node);
+}

@@ -1,0 +1,142 @@
+using Membership.Failover.Activity;
+using Membership.Links;
+
+namespace Membership.Failover.Lifecycle;
+
+/// <summary>Carries running instances from one configuration into the next: renames, former edges, and instances left running.</summary>
+/// <remarks>Create it before the change, and call <see cref="Apply"/> once the activity has the new definitions.</remarks>
+internal sealed class Succession
+{
+    private readonly InstanceCatalog _catalog;
+    private readonly Dictionary<string, (ResourceSpec Spec, bool IsRemoved)> _before;
+    private readonly Dictionary<string, string[]> _supports;
+    private readonly Dictionary<string, string> _pins;
+
+    public Succession(InstanceCatalog catalog)
+    {
+        var graph = new DependencyGraph(_catalog = catalog);
+        _before = catalog.Entries.ToDictionary(static entry => entry.Name, static entry => (entry.Spec, entry.Activity.IsRemoved));
+        _pins = graph.FindPins().ToDictionary(static pin => pin.Key.Name, static pin => pin.Value.Name);
+        _supports = catalog.Entries.ToDictionary(
+            static entry => entry.Name,
+            entry => ListNodes(entry.Activity).SelectMany(node => graph.ListSupports(entry, node))
+                .Where(static edge => edge.Kind != EdgeKind.Follows).Select(static edge => edge.Other.Name).Distinct().ToArray());
+    }
+
+    /// <summary>Updates the records. The catalog must be loaded again afterwards, so that it has the former edges.</summary>
+    public void Apply()
+    {
+        var entries = _catalog.Entries;
+        List<InstanceEntry> removed = [.. entries.Where(entry => entry.Activity.IsRemoved && !_before[entry.Name].IsRemoved)];
+        Dictionary<string, string> newNames = [];
+        foreach (var renamed in entries.Where(entry => !_before.ContainsKey(entry.Name)))
+        {
+            if (removed.Find(each => each.Spec.IsRenamedAs(renamed.Spec) && each.Activity.Earlier is null) is not { } former) continue;
+            removed.Remove(former);
+            newNames.Add(former.Name, renamed.Name);
+            Inherit(renamed, former);
+        }
+
+        // A new exclusive instance may be the held one in another form, and must then wait for it.
+        var added = entries.Where(entry => entry.Spec.Exclusive && IsNewService(entry)).ToList();
+        if (added.Count == 0) Forget(removed);
+        foreach (var entry in entries.Where(entry => added.Exists(other => other != entry) && (IsChanged(entry) || !entry.Activity.IsHeld)))
+        {
+            if (entry.Activity.Earlier is { } earlier) entry.Activity.Earlier = earlier with { MayBeRenamed = true };
+        }
+
+        foreach (var entry in entries)
+        {
+            var replaced = _supports.GetValueOrDefault(entry.Name, [])
+                .Where(name => entry.Activity.IsRemoved || _catalog.Find(name) is { Activity.IsReplaced: true }).ToList();
+            entry.Record.FormerSupports = [.. replaced.Union(replaced.Where(newNames.ContainsKey).Select(name => newNames[name]))];
+            if (entry.Instance.Leader is null) entry.Record.IsUnproven = false;
+            else entry.Record.IsUnproven |= IsChanged(entry) && MayHarmGroup(entry);
+        }
+
+        foreach (var former in entries.Where(static entry => entry is { Activity.IsReplaced: true, Holder: not null }))
+        {
+            // An heir starts where the service was, as after a restart.
+            foreach (var heir in ListHeirs(_catalog, former).Where(heir => !_before.ContainsKey(heir.Name)))
+                heir.Record.Restart ??= (former.Holder.GetValueOrDefault(), 0);
+        }
+    }
+
+    /// <summary>Gives each renamed instance the running grant of its former name, as soon as that keeper answers.</summary>
+    public static void ContinueRenamed(InstanceCatalog catalog)
+    {
+        foreach (var entry in catalog.Entries)
+        {
+            if (entry.Record.RenamedFrom is null || entry.Activity.ActiveGrant is { ContinuedNumber: > 0, Phase: GrantPhase.Starting }) continue;
+            var former = FindFormerName(catalog, entry);
+            if (former is null || entry.Activity.Traits.Definition != former.Activity.Traits.Definition || former.Activity.ActiveGrant
+                is { IsStopping: true } || former.Record.Trouble is { Trouble: Trouble.Stopping or Trouble.Stuck })
+                entry.Record.RenamedFrom = null;
+            else if (former.Activity.Grants is [{ Phase: GrantPhase.Running } grant] && !entry.Activity.MayBeGranted
+                && SafetyRule.IsReady(catalog.Activity.Nodes, grant.Node))
+            {
+                catalog.Activity.ContinueGrant(entry.Activity, former.Activity, grant);
+                (entry.Record.PlacedBy, entry.Record.PlacedNumber, entry.Record.Restart) = (former.Record.PlacedBy, entry.StartNumber, null);
+            }
+        }
+    }
+
+    /// <summary>Returns the removed instance whose running service a renamed one is to take over, or null.</summary>
+    public static InstanceEntry? FindFormerName(InstanceCatalog catalog, InstanceEntry entry) =>
+        entry is { Record.RenamedFrom: { } name, Activity.IsRemoved: false }
+        && catalog.Find(name) is { Activity: { IsRemoved: true, MayBeGranted: true } } former
+            ? former
+            : null;
+
+    /// <summary>Returns the renamed instance that is to take over the running service of a removed one, or null.</summary>
+    public static InstanceEntry? FindNewName(InstanceCatalog catalog, InstanceEntry former) =>
+        former.Activity.IsRemoved ? catalog.Entries.FirstOrDefault(entry => FindFormerName(catalog, entry) == former) : null;
+
+    /// <summary>Returns true for both names of a service while its keeper is taking it from one to the other.</summary>
+    public static bool IsChangingName(InstanceCatalog catalog, InstanceEntry entry) =>
+        (FindFormerName(catalog, entry) ?? FindNewName(catalog, entry)) is { Holder: { } node } && entry.Holder == node;
+
+    /// <summary>Returns the configured instances without a grant that need something that a replaced instance occupies.</summary>
+    public static IEnumerable<InstanceEntry> ListHeirs(InstanceCatalog catalog, InstanceEntry former) =>
+        catalog.Entries.Where(entry => entry is { Holder: null, Activity.IsRemoved: false }
+            && Rivals.ListByClaim(catalog.Activity, entry.Activity).Any(rival => rival.Instance == former.Activity));
+
+    private static IEnumerable<NodeId> ListNodes(InstanceActivity activity) => activity.Grants
+        .Where(static grant => grant.Phase != GrantPhase.Reserved).Select(static grant => grant.Node)
+        .Concat(activity.GetNodesInDoubt(DoubtCause.LostGrant));
+
+    private void Inherit(InstanceEntry renamed, InstanceEntry former)
+    {
+        var (record, earlier) = (renamed.Record, former.Record);
+        (record.IsStopped, record.MovedTo, record.IsUnproven) = (earlier.IsStopped, earlier.MovedTo, earlier.IsUnproven);
+        (record.RenamedFrom, _supports[renamed.Name]) = (former.Name, _supports[former.Name]);
+        ProbeEvidence.SetHeld(_catalog.Activity, renamed.Activity, former.Activity.IsHeld);
+    }
+
+    /// <summary>Leaves the removed instances on hold running, and with them the removed instances on which they stand.</summary>
+    private void Forget(List<InstanceEntry> removed)
+    {
+        foreach (var entry in removed.Where(static entry => entry.Spec.CanOutliveName))
+        {
+            var isPinned = _pins.TryGetValue(entry.Name, out var held) && removed.Exists(each => each.Name == held);
+            if (isPinned) ProbeEvidence.SetHeld(_catalog.Activity, entry.Activity, isHeld: true);
+            entry.Activity.IsForgotten = entry.Activity.IsHeld;
+        }
+    }
+
+    private bool IsNewService(InstanceEntry entry) =>
+        _before.TryGetValue(entry.Name, out var before) ? before.Spec.Type != entry.Spec.Type : entry.Record.RenamedFrom is null;
+
+    private bool IsChanged(InstanceEntry entry) => _before.TryGetValue(entry.Name, out var before)
+        ? (before.Spec.Type, before.Spec.Settings) != (entry.Spec.Type, entry.Spec.Settings)
+        : entry.Record.RenamedFrom is null;
+
+    /// <summary>A new group that so far consists of addresses and file systems loses nothing by trying another node.</summary>
+    private bool MayHarmGroup(InstanceEntry follower)
+    {
+        var head = _catalog[follower.Instance.FindHead()];
+        return !IsNewService(head)
+            || head.Instance.CollectGroup().Except(follower.Instance.CollectGroup()).Any(
+                static other => !other.Spec.Capabilities.ServesNothingAlone);
+    }
+}

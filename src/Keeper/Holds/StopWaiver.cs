@@ -1,0 +1,59 @@
+using Membership.Keeper.Processes;
+using Membership.Keeper.Resources;
+using Membership.KeeperContract;
+
+namespace Membership.Keeper.Holds;
+
+/// <summary>What probes say about a hold whose maintenance has just ended.</summary>
+internal enum WaiverVerdict
+{
+    MustStop,
+
+    /// <summary>Nothing is running, under the recorded settings or under the active ones.</summary>
+    AlreadyStopped,
+
+    /// <summary>The service runs only under the active settings, where the next grant adopts it.</summary>
+    Replaced,
+}
+
+/// <summary>Decides whether a hold needs its stop program after maintenance, during which an operator may have removed that.</summary>
+/// <param name="probe">Probes a resource, whether or not the keeper holds it.</param>
+/// <param name="family">The processes of the hold.</param>
+internal sealed class StopWaiver(Func<KeeperCommand.AddScanTarget, Task<ScannedState>> probe, ProcessFamily family, TimeProvider time)
+{
+    private volatile Release? _release;
+
+    /// <param name="active">The resource as it is configured now, or null if it no longer is.</param>
+    public void OnReleased(KeeperCommand.AddScanTarget? active) => _release = new Release(active);
+
+    /// <summary>Reports that the service works under the recorded settings outside maintenance.</summary>
+    public void OnHealthy() => _release = null;
+
+    /// <summary>Runs the probes, once for each release. If the service has stopped, ends the processes that it has left.</summary>
+    public async Task<WaiverVerdict> DecideAsync(HoldRecord record, TimeSpan timeout, CancellationToken leaseEnded)
+    {
+        if (Interlocked.Exchange(ref _release, null) is not { Active: var active }) return WaiverVerdict.MustStop;
+        try
+        {
+            var recorded = new KeeperCommand.AddScanTarget(record.AsStarted().Name, record.Type, record.Settings);
+            var before = await probe(recorded).WaitAsync(leaseEnded);
+            if (before == ScannedState.Active) return WaiverVerdict.MustStop;
+            var now = active is not null && active != recorded && ResourceDescriptor.Named(active.Type).StopsByProgram
+                ? await probe(active).WaitAsync(leaseEnded)
+                : before;
+            if (now == ScannedState.Active && before == ScannedState.Inactive) return WaiverVerdict.Replaced;
+            if (now != ScannedState.Inactive) return WaiverVerdict.MustStop;
+        }
+        catch (OperationCanceledException)
+        {
+            return WaiverVerdict.MustStop;
+        }
+
+        var since = time.GetTimestamp();
+        await family.TerminateAsync(
+            sendSigterm: true, () => leaseEnded.IsCancellationRequested || time.GetElapsedTime(since) >= timeout, static () => { });
+        return WaiverVerdict.AlreadyStopped;
+    }
+
+    private sealed record Release(KeeperCommand.AddScanTarget? Active);
+}

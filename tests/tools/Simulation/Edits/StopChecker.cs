@@ -1,0 +1,113 @@
+using Membership.Failover;
+using Membership.ResourceTypes;
+using Membership.Virtual;
+
+namespace Membership.Simulation.Edits;
+
+/// <summary>
+/// Checks I83 and I84 from what the keepers do and what the operator has asked for. It uses nothing that the daemons report.
+/// </summary>
+internal sealed class StopChecker(SimulatedCluster world) : IServiceModel
+{
+    private readonly Dictionary<(string Type, string Settings), Service> _services = [];
+
+    /// <summary>The intent at the last rest, and each later one.</summary>
+    private readonly List<OperatorIntent> _intents = [];
+
+    /// <summary>The things whose restart was requested, and that have not stopped on each host since.</summary>
+    private readonly HashSet<(string Thing, SimulatedHost Host)> _restarts = [];
+
+    private HashSet<ulong> _heldAtRest = [];
+
+    /// <summary>A fault has been injected since the last rest. It may be the cause of any stop.</summary>
+    public bool HasFault { get; set; }
+
+    /// <summary>The things that have been stopped since the last rest.</summary>
+    public HashSet<string> StoppedThings { get; } = [];
+
+    public void OnIntent(OperatorIntent intent)
+    {
+        _intents.Add(intent);
+        foreach (var service in intent.File) _services.TryAdd((service.Type, service.Settings), service);
+    }
+
+    public void OnRestartRequested(Service service) => _restarts.UnionWith(world.Hosts.Select(host => (service.Thing, host)));
+
+    public void OnRest()
+    {
+        _intents.RemoveRange(0, _intents.Count - 1);
+        StoppedThings.Clear();
+        HasFault = false;
+        var processes = world.Hosts.SelectMany(static host => host.ListProcesses());
+        _heldAtRest = [.. processes.Where(each => _intents[0].Held.Contains(each.Spec.ConfiguredName)).Select(each => each.StartNumber)];
+    }
+
+    public IReadOnlyList<ResourceClaim> ResolveClaims(ResourceSpec spec) =>
+        Describe(spec).Disk is { } disk ? [MountSettings.ClaimFileSystem(disk)] : [];
+
+    public bool LooksActive(SimulatedHost host, ResourceSpec spec) => Describe(spec) is var probed
+        && host.ListProcesses().Select(each => Describe(each.Spec)).Any(
+            running => (running.Type, running.Thing, running.Disk) == (probed.Type, probed.Thing, probed.Disk));
+
+    public void OnStarting(SimulatedHost host, ResourceSpec spec, ulong startNumber)
+    {
+        var service = Describe(spec);
+        foreach (var other in world.Hosts)
+        {
+            foreach (var (running, _) in other.ListProcesses())
+            {
+                var rival = Describe(running);
+                var isSameThing = rival.Thing == service.Thing && (service.Disk is null ? service.IsExclusive : other == host);
+                if (isSameThing || (service.Disk is not null && rival.Disk == service.Disk))
+                    throw new InvariantViolationException(
+                        "I84", $"node {host.Id} starts {spec.Name} while node {other.Id} uses the same thing as {running.Name}");
+            }
+        }
+    }
+
+    public void OnStopping(SimulatedHost host, ResourceSpec spec, ulong startNumber)
+    {
+        var service = Describe(spec);
+        StoppedThings.Add(service.Thing);
+        if (HasFault) return;
+        if (host.ListProcesses().FirstOrDefault(each => Describe(each.Spec).Needs == service.Thing).Spec is { } user)
+            throw Violation(host, spec, $"under {user.Name}");
+        if (_heldAtRest.Contains(startNumber) && _intents.TrueForAll(intent => intent.Held.Contains(spec.ConfiguredName)))
+            throw Violation(host, spec, "although it is on hold");
+        if (!HasCause(host, spec)) throw Violation(host, spec, "although nothing asks for that");
+        _restarts.Remove((service.Thing, host));
+    }
+
+    public void OnAbandoned(SimulatedHost host, ResourceSpec spec)
+    {
+        if (!HasFault && _intents.TrueForAll(intent => intent.File.Exists(service => service.Name == spec.ConfiguredName)))
+            throw new InvariantViolationException("I83", $"node {host.Id} forgets {spec.Name}, which is configured");
+    }
+
+    public Service Describe(ResourceSpec spec) => _services[(spec.Type, spec.Settings)];
+
+    private static InvariantViolationException Violation(SimulatedHost host, ResourceSpec spec, string how) =>
+        new("I83", $"node {host.Id} stops {spec.Name} {how}");
+
+    private bool HasCause(SimulatedHost host, ResourceSpec spec)
+    {
+        var running = Describe(spec);
+        if (_restarts.Contains((running.Thing, host)) || _intents.Exists(intent => AsksForStop(intent, host, spec))) return true;
+        if (running.Needs is null) return false;
+        return host.ListProcesses().FirstOrDefault(each => Describe(each.Spec).Thing == running.Needs).Spec is not { } support
+            || HasCause(host, support);
+    }
+
+    private bool AsksForStop(OperatorIntent intent, SimulatedHost host, ResourceSpec spec)
+    {
+        var running = Describe(spec);
+
+        // A rename asks for no stop, unless it meets another change.
+        var configured = intent.File.Find(service => service.Name == spec.ConfiguredName)
+            ?? (_intents.Count == 2 && intent.FindByThing(running.Thing) is { } renamed
+                && !_intents[0].File.Exists(service => service.Name == renamed.Name) ? renamed : null);
+        return configured is null || (configured.Type, configured.Settings) != (spec.Type, spec.Settings)
+            || intent.Stopped.Contains(running.Thing) || intent.Vacated.Contains(host.Id)
+            || intent.Moves.GetValueOrDefault(running.Thing, host.Id) != host.Id;
+    }
+}
