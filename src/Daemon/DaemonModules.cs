@@ -75,7 +75,8 @@ internal sealed class DaemonModules
             CreateReconfigurationModule(reload),
             .. CreateDistributionModules(reload),
             new AdminApi(
-                RingHost, CurrentConfiguration, records, node.QuorumFormatter, reload, stopGuards, () => resources.StateHistory.Current?.State,
+                RingHost, CurrentConfiguration, records, node.QuorumFormatter, reload, stopGuards,
+                () => resources.StateHistory.Current?.State,
                 () => parts.RequestStop("an operator's request"), parts.Access.AccessControl.DescribeCaller, TimeProvider.System),
             new NodeApi(Self.Id, RingHost, CurrentConfiguration, stopGuards),
             new FaultInjectionApi(RingHost, CurrentConfiguration, parts.CommandLine.AllowFaultInjection),

@@ -163,7 +163,8 @@ public sealed class FailoverNode : IInlineReplicatedTable
     public void OnKeeperFrozen(bool isFrozen, IFailoverEffects effects) => _keeper.OnFrozen(isFrozen, effects);
 
     /// <summary>Reports what a resource in the keeper occupies beyond the claims of its settings.</summary>
-    public void OnClaimsResolved(Operation.ClaimsResolved resolved, IFailoverEffects effects) => _keeper.OnClaimsResolved(resolved, effects);
+    public void OnClaimsResolved(Operation.ClaimsResolved resolved, IFailoverEffects effects) =>
+        _keeper.OnClaimsResolved(resolved, effects);
 
     /// <summary>Reports, before <see cref="OnEnded"/>, that the resource may be active on this host although its run ends.</summary>
     public void OnEndedInDoubt(string name, IFailoverEffects effects) =>

@@ -157,7 +157,8 @@ internal sealed class ResourceFormatter(ResourceTable table)
     /// disappeared during a stop.
     /// </summary>
     public static bool IsDown(ResourceStatus resource) =>
-        resource.State is ResourceState.Failed or ResourceState.Blocked || resource is { NeedsOperator: true, State: not ResourceState.Running };
+        resource.State is ResourceState.Failed or ResourceState.Blocked
+            || resource is { NeedsOperator: true, State: not ResourceState.Running };
 
     /// <summary>Returns a reason code for JSON output. A daemon that predates the codes sends none.</summary>
     public static string FormatCode(string code) => code.Length > 0 ? code : "unspecified";

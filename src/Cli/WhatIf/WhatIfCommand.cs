@@ -91,7 +91,8 @@ internal static class WhatIfCommand
         if (simulation.Changes.Count == 0) return "No resources move.";
         var parts = new[]
         {
-            FormatServiceCount(moved, "moves", "move"), FormatServiceCount(restarted, "restarts", "restart"), FormatServiceCount(started, "starts", "start"),
+            FormatServiceCount(moved, "moves", "move"), FormatServiceCount(restarted, "restarts", "restart"),
+            FormatServiceCount(started, "starts", "start"),
             FormatServiceCount(down, "stays down until an operator intervenes", "stay down until an operator intervenes"),
             FormatServiceCount(simulation.Changes.Count - moved - restarted - started - down, "stops", "stop"),
         }

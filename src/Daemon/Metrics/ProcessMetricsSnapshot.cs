@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using Membership.Daemon.State;
 using Membership.Linux;
 
 namespace Membership.Daemon.Metrics;
@@ -32,24 +33,12 @@ internal sealed record ProcessMetricsSnapshot(
     public static ProcessMetricsSnapshot Capture(
         DaemonCounters counters, string keyFile, string stateDirectory, DaemonGauges gauges = default) => new(
         counters.TakeSnapshot(gauges.Clients), counters.Keys, GetFileAge(keyFile), gauges.CertificateTimeToExpiry, gauges.WitnessGranted,
-        GetFreeBytes(stateDirectory), Environment.CpuUsage.TotalTime, Environment.WorkingSet, ProcessStartTime);
+        DiskSpace.GetFreeBytes(stateDirectory), Environment.CpuUsage.TotalTime, Environment.WorkingSet, ProcessStartTime);
 
     private static TimeSpan? GetFileAge(string file)
     {
         var written = File.GetLastWriteTimeUtc(file);   // .NET returns the year 1601 if the file does not exist.
         return written.Year < 1970 ? null : TimeProvider.System.GetUtcNow() - written;
-    }
-
-    /// <summary>
-    /// Returns the free bytes on a directory's file system, or null if they cannot be determined. Returns 0 if the file system is read-only
-    /// (as after a disk error) or has no free inodes.
-    /// </summary>
-    public static long? GetFreeBytes(string directory)
-    {
-        if (FileCalls.StatFileSystem(directory, out var disk) != 0) return null;
-        // Some file systems do not report inode counts.
-        var canCreateFiles = !disk.IsReadOnly && (disk.TotalInodes == 0 || disk.InodesAvailable > 0);
-        return canCreateFiles ? (long)(disk.BlocksAvailable * disk.BlockBytes) : 0;
     }
 
     private static double ReadProcessStartTime()

@@ -130,5 +130,6 @@ internal static class BlockedResourceProblems
     // Not null: the resources came from this state.
     private static FailoverState GetState(ProblemFacts facts) => facts.Resources!.State;
 
-    private static Problem With(Problem problem, string next, string command) => problem with { NextStep = next, SuggestedCommand = command };
+    private static Problem With(Problem problem, string next, string command) =>
+        problem with { NextStep = next, SuggestedCommand = command };
 }

@@ -1,5 +1,6 @@
 using Membership.Configuration;
 using Membership.Daemon.Metrics;
+using Membership.Daemon.State;
 using Membership.Grpc.Tls;
 
 namespace Membership.Daemon.Problems;
@@ -22,7 +23,7 @@ internal sealed class HostInspector(string file, string stateDirectory, TimeProv
     private (TlsFiles Files, TlsCredentials Read)? _witnessCredentials;
 
     /// <summary>The free space in the state directory as a level: 0 is unknown, 1 is full, 2 is low and 3 is sufficient.</summary>
-    public int FreeSpaceLevel => ProcessMetricsSnapshot.GetFreeBytes(stateDirectory) switch
+    public int FreeSpaceLevel => DiskSpace.GetFreeBytes(stateDirectory) switch
     {
         null => 0,
         < HostProblems.StateBytesNeeded => 1,

@@ -99,7 +99,8 @@ internal static class ResourceProblems
                     "Wait. If this persists, read the keeper's log on that node.")
                 { CriticalAfter = TransitionCriticalAfter };
             case ResourceState.Failed: return CreateFailedProblem(facts, resource);
-            case ResourceState.Blocked: return BlockedResourceProblems.Advise(facts, resource, new(ProblemKind.ResourceDown, name, $"{name} is blocked: {reason}.", ""));
+            case ResourceState.Blocked: return BlockedResourceProblems.Advise(
+                facts, resource, new(ProblemKind.ResourceDown, name, $"{name} is blocked: {reason}.", ""));
             case ResourceState.Unknown when resource.Owner is null:
                 return new Problem(
                     ProblemKind.ResourceUnknown, name,
@@ -141,7 +142,8 @@ internal static class ResourceProblems
         var consequence = (count >= RepeatedFailuresMin ? $" It has failed {count} times." : "")
             + (isOverRestartLimit ? " It will not start again on a node where it has exceeded its restart limit." : "");
         return WithRetryCommand(facts, resource, new Problem(
-            ProblemKind.ResourceFailures, name, isOverRestartLimit || hasFailedCheck || count >= RepeatedFailuresMin ? ProblemLevel.Warning : ProblemLevel.Note,
+            ProblemKind.ResourceFailures, name,
+            isOverRestartLimit || hasFailedCheck || count >= RepeatedFailuresMin ? ProblemLevel.Warning : ProblemLevel.Note,
             $"{name} {DescribeFailures(facts, resource)}.{consequence}", $"{GetFailureAdvice(facts, resource)} Then clear the failures."));
     }
 

@@ -1,4 +1,3 @@
-using Membership.Daemon.Metrics;
 using Microsoft.Win32.SafeHandles;
 
 namespace Membership.Daemon.State;
@@ -15,7 +14,7 @@ internal sealed class SpaceReserve(string directory) : IDisposable
     /// <summary>Takes the space, unless it is held already or the disk has little left.</summary>
     public void Take()
     {
-        if (_file is not null || ProcessMetricsSnapshot.GetFreeBytes(directory) is not >= FreeBytesToTakeMin) return;
+        if (_file is not null || DiskSpace.GetFreeBytes(directory) is not >= FreeBytesToTakeMin) return;
         var path = Path.Combine(directory, "reserve");
         try
         {

@@ -259,7 +259,8 @@ internal sealed class WhatIfApi(DaemonContext node, ResourceOutputRouter feed) :
             var restart = from == resource.Owner && earlier is { State: ResourceState.Running } && resource.LastStop != earlier.LastStop
                 ? resource.LastStop
                 : null;
-            if (from == resource.Owner && restart is null && !cannotStart && (from is null || !scenario.Lost.Contains(from.Value))) continue;
+            if (from == resource.Owner && restart is null && !cannotStart && (from is null || !scenario.Lost.Contains(from.Value)))
+                continue;
             if (from == resource.Owner && from is { } stays && paused.Contains(stays)) continue;
             var fencing = waits.FindAll(wait => wait.Resources.Contains(resource.Spec.Name));
             var downtime = fencing.Count > 0 ? fencing.Max(static wait => wait.Shortest)

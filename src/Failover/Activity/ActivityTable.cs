@@ -69,6 +69,9 @@ internal sealed class ActivityTable(NodeEvidence nodes)
     {
         var grant = new Grant(running.Node, 0, GrantPhase.Starting, running.IsExclusiveInKeeper);
         AddGrant(instance, grant with { Terms = running.Terms, ContinuedNumber = running.Number });
+
+        // If the keeper does not take the service over, the next grant must still wait for the former name.
+        instance.IsNew = true;
         instance.ResolvedClaims = former.ResolvedClaims;
         OnClaimsChanged();
     }

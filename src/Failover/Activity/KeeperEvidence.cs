@@ -15,6 +15,7 @@ internal static class KeeperEvidence
 
         // A grant for an earlier definition says nothing about the current one.
         if (instance.IsOutdated(grant)) return;
+        instance.IsNew = false;
         instance.EndDoubt(node, DoubtCause.Unmanaged);
         instance.EndDoubt(node, DoubtCause.NotProbed);
     }

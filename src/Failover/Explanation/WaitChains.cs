@@ -1,6 +1,8 @@
 namespace Membership.Failover.Explanation;
 
-/// <summary>Follows each chain of waits between instances to its end, so that the advice names the instance that must be repaired.</summary>
+/// <summary>
+/// Follows each chain of waits between instances to its end, so that the advice names the instance that must be repaired.
+/// </summary>
 internal static class WaitChains
 {
     /// <summary>Replaces the instance for which each one waits directly by the root of its chain, and adds that root's trouble.</summary>

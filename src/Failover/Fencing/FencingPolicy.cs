@@ -180,10 +180,13 @@ internal sealed class FencingPolicy(FencingState state, ActivityTable activity, 
             return true;
         return demand.Waiting
             .Where(instance => instance.Traits.IsExclusive || instance.FindDoubt(node, DoubtCause.LostGrant) is { Terms.IsGuarded: true })
-            .Where(instance => !demand.IsKeptForHold(instance, node))
+            .Where(instance => !demand.IsKeptForHold(instance, node) && !AwaitsHeldPredecessor(instance, node))
             .SelectMany(WithPredecessor)
             .Any(instance => !instance.IsHeld && instance.Doubts.Any(doubt => doubt.Node == node && doubt.Cause != DoubtCause.NotProbed));
     }
+
+    private bool AwaitsHeldPredecessor(InstanceActivity instance, NodeId node) =>
+        activity.HasStopRule && WithPredecessor(instance).Any(other => other.IsHeld && other.HasDoubt(node, DoubtCause.LostGrant));
 
     private bool IsInGrace(NodeId node) =>
         demand.Waiting.Any(instance => instance.FindDoubt(node, DoubtCause.LostGrant) is { Terms.Kind: LapseKind.Awaited });

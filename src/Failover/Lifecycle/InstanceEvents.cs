@@ -25,7 +25,8 @@ internal static class InstanceEvents
                 break;
             case ResourceAction.Clear when command.Node == default:
                 record.Failures.Clear();
-                ClaimEvidence.ForgetResolved(entry.Activity); break;
+                ClaimEvidence.ForgetResolved(entry.Activity);
+                break;
             case ResourceAction.Clear: record.Failures.Remove(command.Node); break;
             default: break;   // an action of a later release, or a restart of an instance that is not running
         }
@@ -50,6 +51,7 @@ internal static class InstanceEvents
         KeeperEvidence.OnRunning(entry.Activity, node, number);
         if (!IsCurrent(entry, node, number)) return;
         entry.Record.Trouble = null;
+        if (entry.Record.Restart == (node, 0)) entry.Record.Restart = null;
         if (entry.Record.FencedFor?.Number != number) entry.Record.FencedFor = null;
     }
 

@@ -15,11 +15,11 @@ internal static class StartOutlook
         InstanceCatalog catalog, IReadOnlyDictionary<InstanceEntry, InstanceEntry> pins, InstanceEntry entry, NodeId target)
     {
         if (entry.Holder is not { } holder) return null;
-        foreach (var starting in ListStarts(catalog, entry, holder, target).Where(IsWanted))
+        foreach (var (starting, node) in ListStarts(catalog, entry, holder, target).Where(static start => IsWanted(start.Entry)))
         {
             // Under protocol version 4, a follower on another node is judged too.
             var from = catalog.Activity.HasStopRule ? holder : starting.Holder ?? holder;
-            if (SafetyRule.CheckAfterStop(catalog.Activity, starting.Activity, target, from, WillEnd) is { } refusal)
+            if (SafetyRule.CheckAfterStop(catalog.Activity, starting.Activity, node, from, WillEnd) is { } refusal)
                 return (starting, refusal);
         }
 
@@ -33,15 +33,20 @@ internal static class StartOutlook
     }
 
     /// <summary>Returns the instances that stop with this one, those that replace them, and what any of these newly stands on.</summary>
-    private static IEnumerable<InstanceEntry> ListStarts(InstanceCatalog catalog, InstanceEntry entry, NodeId holder, NodeId target)
+    private static IEnumerable<(InstanceEntry Entry, NodeId Node)> ListStarts(
+        InstanceCatalog catalog, InstanceEntry entry, NodeId holder, NodeId target)
     {
-        if (!catalog.Activity.HasStopRule) return entry.Instance.CollectGroup().Select(instance => catalog[instance]).Where(IsActive);
+        if (!catalog.Activity.HasStopRule)
+            return entry.Instance.CollectGroup().Select(instance => catalog[instance]).Where(IsActive).Select(each => (each, target));
         var graph = new DependencyGraph(catalog);
         var stopping = graph.CollectDependents(entry, holder, EdgeKind.Uses).FindAll(each => each.Holder == holder && IsActive(each));
         var heirs = stopping.Where(static each => each.Activity.IsRemoved).SelectMany(each => Succession.ListHeirs(catalog, each));
-        return stopping.Concat(heirs).Where(IsWanted)
-            .SelectMany(each => graph.CollectSupports(each, target, EdgeKind.Requires).Where(other => other == each || other.Holder is null))
-            .Distinct();
+        return (
+            from each in stopping.Concat(heirs).Where(IsWanted)
+            let node = entry.Activity.IsRemoved ? each.Wish.Target ?? target : target
+            from other in graph.CollectSupports(each, node, EdgeKind.Requires)
+            where other == each || other.Holder is null
+            select (other, node)).Distinct();
     }
 
     private static bool IsActive(InstanceEntry entry) => entry.Activity.ActiveGrant is { IsStopping: false };

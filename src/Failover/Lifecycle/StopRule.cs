@@ -54,7 +54,8 @@ internal sealed class StopRule(InstanceCatalog catalog)
     public StopVerdict? Judge(InstanceEntry entry)
     {
         if (entry.Activity is not { IsHeld: false, ActiveGrant: { IsStopping: false } grant }) return null;
-        if (entry.Wish.Target == grant.Node && entry.Instance.StandsOnNothing && !entry.AwaitsStopAfterFailure && !entry.IsRestartDue(grant))
+        if (entry.Wish.Target == grant.Node && entry.Instance.StandsOnNothing && !entry.AwaitsStopAfterFailure
+            && !entry.IsRestartDue(grant))
             return null;
         if (!_verdicts.TryAdd(entry, null)) return _verdicts[entry];   // null ends a cycle, which only damaged bytes can form
         StopVerdict? refused = null;
@@ -75,8 +76,10 @@ internal sealed class StopRule(InstanceCatalog catalog)
         foreach (var (other, kind) in _graph.ListDependents(entry, node))
         {
             var isAwaited = catalog.Activity.HasStopRule
-                ? other.Activity.FindGrant(node) is { Phase: not GrantPhase.Reserved } && (kind != EdgeKind.Follows || IsStopping(other, node))
-                : other is { Holder: not null, Activity.IsHeld: false } && (other.Holder == node || other.Instance.Leader == entry.Instance);
+                ? other.Activity.FindGrant(node) is { Phase: not GrantPhase.Reserved }
+                    && (kind != EdgeKind.Follows || IsStopping(other, node))
+                : other is { Holder: not null, Activity.IsHeld: false }
+                    && (other.Holder == node || other.Instance.Leader == entry.Instance);
             if (isAwaited) return other;
         }
 
@@ -113,7 +116,8 @@ internal sealed class StopRule(InstanceCatalog catalog)
             || (catalog.Activity.HasStopRule
                 && demand.Reason is StopReason.OperatorMove or StopReason.Failback or StopReason.NewLeader or StopReason.Removed);
         var target = isRestart ? grant.Node : entry.Wish.Target ?? grant.Node;
-        if (preparesStart && grant.Phase != GrantPhase.Starting && StartOutlook.FindBlockedStart(catalog, Pins, entry, target) is { } blocked)
+        if (preparesStart && grant.Phase != GrantPhase.Starting
+            && StartOutlook.FindBlockedStart(catalog, Pins, entry, target) is { } blocked)
             return demand with { Refusal = StopRefusal.StartBlocked, BlockedStart = blocked };
         return isRestart && RollingRestart.FindAwaitedCopy(catalog, entry) is not null
             ? demand with { Refusal = StopRefusal.RollingRestart }

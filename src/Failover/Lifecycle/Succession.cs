@@ -19,7 +19,7 @@ internal sealed class Succession
         _pins = graph.FindPins().ToDictionary(static pin => pin.Key.Name, static pin => pin.Value.Name);
         _supports = catalog.Entries.ToDictionary(
             static entry => entry.Name,
-            entry => ListNodes(entry.Activity).SelectMany(node => graph.ListSupports(entry, node))
+            entry => ListNodes((FindFormerName(catalog, entry) ?? entry).Activity).SelectMany(node => graph.ListSupports(entry, node))
                 .Where(static edge => edge.Kind != EdgeKind.Follows).Select(static edge => edge.Other.Name).Distinct().ToArray());
     }
 
@@ -67,7 +67,8 @@ internal sealed class Succession
     {
         foreach (var entry in catalog.Entries)
         {
-            if (entry.Record.RenamedFrom is null || entry.Activity.ActiveGrant is { ContinuedNumber: > 0, Phase: GrantPhase.Starting }) continue;
+            if (entry.Record.RenamedFrom is null || entry.Activity.ActiveGrant is { ContinuedNumber: > 0, Phase: GrantPhase.Starting })
+                continue;
             var former = FindFormerName(catalog, entry);
             if (former is null || entry.Activity.Traits.Definition != former.Activity.Traits.Definition || former.Activity.ActiveGrant
                 is { IsStopping: true } || former.Record.Trouble is { Trouble: Trouble.Stopping or Trouble.Stuck })
@@ -76,7 +77,8 @@ internal sealed class Succession
                 && SafetyRule.IsReady(catalog.Activity.Nodes, grant.Node))
             {
                 catalog.Activity.ContinueGrant(entry.Activity, former.Activity, grant);
-                (entry.Record.PlacedBy, entry.Record.PlacedNumber, entry.Record.Restart) = (former.Record.PlacedBy, entry.StartNumber, null);
+                (entry.Record.PlacedBy, entry.Record.PlacedNumber, entry.Record.Restart) =
+                    (former.Record.PlacedBy, entry.StartNumber, null);
             }
         }
     }
@@ -94,7 +96,8 @@ internal sealed class Succession
 
     /// <summary>Returns true for both names of a service while its keeper is taking it from one to the other.</summary>
     public static bool IsChangingName(InstanceCatalog catalog, InstanceEntry entry) =>
-        (FindFormerName(catalog, entry) ?? FindNewName(catalog, entry)) is { Holder: { } node } && entry.Holder == node;
+        (FindNewName(catalog, entry) ?? entry) is { Activity.ActiveGrant: { } grant } renamed && !renamed.Activity.IsOutdated(grant)
+        && FindFormerName(catalog, renamed)?.Holder == grant.Node;
 
     /// <summary>Returns the configured instances without a grant that need something that a replaced instance occupies.</summary>
     public static IEnumerable<InstanceEntry> ListHeirs(InstanceCatalog catalog, InstanceEntry former) =>

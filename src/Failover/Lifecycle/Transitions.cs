@@ -69,7 +69,9 @@ internal sealed class Transitions
         }
     }
 
-    /// <summary>The stop rule never refuses to stop a superseded grant and what stands on it. The node's daemon orders those stops.</summary>
+    /// <summary>
+    /// The stop rule never refuses to stop a superseded grant and what stands on it. The node's daemon orders those stops.
+    /// </summary>
     private static void StopSuperseded(InstanceCatalog catalog)
     {
         foreach (var entry in catalog.Entries)
@@ -90,7 +92,8 @@ internal sealed class Transitions
 
     private static void Revoke(InstanceEntry entry, in Grant grant, StopVerdict verdict)
     {
-        entry.Record.LastStop = new RecordedStop(grant.Number, grant.Node, verdict.Reason, verdict.Origin == entry ? "" : verdict.Origin.Name);
+        entry.Record.LastStop =
+            new RecordedStop(grant.Number, grant.Node, verdict.Reason, verdict.Origin == entry ? "" : verdict.Origin.Name);
         ActivityTable.Revoke(entry.Activity, grant.Node);
     }
 
@@ -156,7 +159,10 @@ internal sealed class Transitions
         if (!_catalog.Activity.TryGrant(entry.Activity, target, GrantPhase.Starting)) return;
         var record = entry.Record;
         (record.PlacedBy, record.PlacedNumber, record.IsFailbackDue, record.Trouble) = (entry.Wish.Cause, entry.StartNumber, false, null);
-        (record.Restart, record.FormerSupports, record.RenamedFrom) = (null, [], null);
+        (record.FormerSupports, record.RenamedFrom) = ([], null);
+
+        // The keeper may hand the grant back with the claims that it has resolved. The next grant goes to the same node.
+        record.Restart = _catalog.Activity.HasStopRule && record.Restart?.Node == target ? (target, 0) : null;
         ReserveFollowers(entry, target);
 
         // Followers that were to stop only because this instance ran nowhere may stay.

@@ -32,7 +32,8 @@ internal sealed class ActivityProber(ReplicaContext context, KeeperTracker keepe
 
     /// <summary>Returns the resources whose last probe gave no definite answer.</summary>
     public IEnumerable<string> ListInconclusive() =>
-        _candidates.Where(static pair => pair.Value.IsInconclusive).OrderBy(static pair => pair.Value.Index).Select(static pair => pair.Key);
+        _candidates.Where(static pair => pair.Value.IsInconclusive).OrderBy(static pair => pair.Value.Index)
+            .Select(static pair => pair.Key);
 
     /// <summary>Probes again what the resource that has ended may have made look active or unknown.</summary>
     public void OnOtherEnded()

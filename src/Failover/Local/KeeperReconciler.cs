@@ -64,7 +64,8 @@ internal sealed class KeeperReconciler(ReplicaContext context, KeeperTracker kee
         var spec = instance.Spec;
         bool? isExclusive = spec.Capabilities.RunsInClient ? null : spec.Exclusive;
         var lapse = new EntryLapse();
-        if (grant.ContinuedNumber > 0 && keeper.Entries.Values.FirstOrDefault(each => each.StartNumber == grant.ContinuedNumber) is { } former)
+        if (grant.ContinuedNumber > 0
+            && keeper.Entries.Values.FirstOrDefault(each => each.StartNumber == grant.ContinuedNumber) is { } former)
         {
             // The service keeps its policy, and the keeper would confirm one that is on its way under the former name.
             if (former.Lapse.Sent != former.Lapse.Confirmed) return;

@@ -128,7 +128,8 @@ internal sealed class KeeperTracker(ReplicaContext context, KeeperState initialS
     /// <summary>Submits the claims of an entry if the table has others.</summary>
     public static void ReportClaims(in InstanceView instance, KeeperEntry entry, IFailoverEffects effects)
     {
-        if (entry is not { AreClaimsReported: false, Claims: { } claims } || instance.ResolvedClaims?.SequenceEqual(claims) != false) return;
+        if (entry is not { AreClaimsReported: false, Claims: { } claims } || instance.ResolvedClaims?.SequenceEqual(claims) != false)
+            return;
         entry.AreClaimsReported = true;
         effects.Submit(new Operation.ClaimsResolved(instance.Name, entry.StartNumber, claims));
     }

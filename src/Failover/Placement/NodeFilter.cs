@@ -44,7 +44,8 @@ internal sealed class NodeFilter(
         for (var member = 0; member < members.Length; member++)
         {
             Obstacle? obstacle = null;
-            for (var i = 0; i < group.Count && obstacle is null; i++) obstacle = FindObstacle(group[i], members[member], taken[i], countsFailures: i == 0 || !facts[group[i].Index].IsUnproven);
+            for (var i = 0; i < group.Count && obstacle is null; i++)
+                obstacle = FindObstacle(group[i], members[member], taken[i], countsFailures: i == 0 || !facts[group[i].Index].IsUnproven);
             if (obstacle is null && needs is not null) obstacle = FindShortage(needing, needs, members[member].Node);
             if (obstacle is null && (mustBeReady || members[member].IsReadinessCertain)) obstacle = FindNotReady(group, members[member]);
             if (obstacle is { } found) obstacles.Add(found);

@@ -181,7 +181,9 @@ internal sealed class ResourceTable(TableState state, Dictionary<ulong, IReadOnl
 
     /// <summary>Returns the instances that stand directly on an instance if they run on the node.</summary>
     public IEnumerable<string> ListDependents(string name, NodeId node) =>
-        Catalog.Find(name) is { } entry ? new DependencyGraph(Catalog).ListDependents(entry, node).Select(static edge => edge.Other.Name) : [];
+        Catalog.Find(name) is { } entry
+            ? new DependencyGraph(Catalog).ListDependents(entry, node).Select(static edge => edge.Other.Name)
+            : [];
 
     /// <summary>Returns true if every quorum that can form without this node includes a disk that has the given position.</summary>
     public bool IsDurable(NodeId node, LogPosition position) => Activity.Disks.GetAwaitedDisks(Nodes, Quorum, node, position).Count == 0;

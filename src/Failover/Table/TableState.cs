@@ -137,7 +137,8 @@ internal sealed class TableState(InstanceCatalog catalog, FencingState fencing) 
     {
         foreach (var entry in Activity.HasStopRule ? catalog.Entries : [])
         {
-            if (entry.Activity.FindGrant(node) is { RequestsFencing: true } grant) entry.Record.FencedFor = (Activity.Position, grant.Number);
+            if (entry.Activity.FindGrant(node) is { RequestsFencing: true } grant)
+                entry.Record.FencedFor = (Activity.Position, grant.Number);
         }
     }
 

@@ -181,8 +181,8 @@ internal sealed class InProcessDaemon : IAsyncDisposable
         daemon.Reload = new ConfigurationReloader(daemon.Host, configuration, self.Name, keys, current);
         var stopGuards = new StopGuards(time);
         var admin = new AdminApi(
-            daemon.Host, current, records, protoQuorum, daemon.Reload, stopGuards, () => daemon.LeaveRequested.TrySetResult(),
-            (_, _) => new Proto.WhoAmIResponse { Identity = "test" }, time);
+            daemon.Host, current, records, protoQuorum, daemon.Reload, stopGuards, static () => null,
+            () => daemon.LeaveRequested.TrySetResult(), (_, _) => new Proto.WhoAmIResponse { Identity = "test" }, time);
         daemon._clientMonitor = daemon.Groups.MonitorClientsAsync(daemon._shutdown.Token);
         daemon._server = await GrpcServer.StartAsync(
             new GrpcServerSettings

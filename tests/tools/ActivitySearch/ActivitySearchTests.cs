@@ -1,3 +1,4 @@
+using Membership.ActivitySearch.Stops;
 using Xunit;
 
 namespace Membership.ActivitySearch;
@@ -6,6 +7,8 @@ namespace Membership.ActivitySearch;
 public sealed class ActivitySearchTests
 {
     public static TheoryData<string> ScenarioNames => [.. Scenarios.Short.Select(static scenario => scenario.Name)];
+
+    public static TheoryData<string> StopSearchNames => [.. StopSearch.Short.Select(static search => search.Name)];
 
     public static TheoryData<string> ExpectationNames => [.. Expectations.All.Select(static expectation => expectation.Scenario.Name)];
 
@@ -22,4 +25,13 @@ public sealed class ActivitySearchTests
     [MemberData(nameof(ExpectationNames))]
     public void The_table_waits_as_long_as_the_design_says(string name) =>
         Assert.Null(Expectations.All.Single(expectation => expectation.Scenario.Name == name).Check());
+
+    [Theory]
+    [MemberData(nameof(StopSearchNames))]
+    public void No_history_stops_an_instance_without_need_or_uses_a_thing_twice(string name)
+    {
+        var result = StopSearch.Short.Single(search => search.Name == name).Run();
+
+        Assert.True(result.Counterexample is null, result.Counterexample);
+    }
 }

@@ -121,9 +121,10 @@ public sealed class PlacementTests
     [Fact]
     public void Failing_dependent_moves_its_colocation_group_and_fails_alone_once_no_node_is_left()
     {
-        var cluster = new FailoverTestCluster(2, "ip; web with=ip restarts=0");
+        var cluster = FailoverTestCluster.CreateFormed(2, "ip; web with=ip restarts=0");
+        cluster.RunForSeconds(12);
         cluster[1].FailingResources.Add("web");
-        cluster.FormViews([1, 2]);
+        cluster[1].FailResource("web");
         cluster.RunForSeconds(2);
         Assert.Equal("ip@2 running; web@2 running", cluster.ResourceStatesText);
 

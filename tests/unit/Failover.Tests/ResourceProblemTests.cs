@@ -116,6 +116,7 @@ public sealed class ResourceProblemTests
     public void Manual_move_is_cleared_if_the_target_node_cannot_run_the_resources()
     {
         var cluster = FailoverTestCluster.CreateFormed(3, "ip prefer=1; web with=ip restarts=0");
+        cluster.RunForSeconds(12);
         cluster[2].FailingResources.Add("web");
         cluster.ActOnResource("ip", ResourceAction.Move, 2);
         cluster.RunForSeconds(0.1);

@@ -37,7 +37,8 @@ internal static class ResourceSpecParser
             // The default for an exclusive resource in a configuration file.
             "exclusive" => spec with { Exclusive = true, FencesOnStopFailure = true },
             "unit" => spec with { Type = "systemd", Settings = $$"""{"unit":"{{value}}"}""" },
-            "device" => spec with { Type = "mount", Settings = $$"""{"device":"{{value.Split(':')[0]}}","at":"{{value.Split(':')[1]}}"}""" },
+            "device" =>
+                spec with { Type = "mount", Settings = $$"""{"device":"{{value.Split(':')[0]}}","at":"{{value.Split(':')[1]}}"}""" },
             "alone" => spec with { FailsAlone = true },
             "fence" => spec with { FencesOnStopFailure = true },
             "both" => spec with { ServesBothPartitions = true },

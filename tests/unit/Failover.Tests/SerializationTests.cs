@@ -1,6 +1,7 @@
 using Membership.Links;
 using Membership.Quorum;
 using Membership.Replication;
+using Membership.ResourceTypes;
 
 namespace Membership.Failover.Tests;
 
@@ -47,6 +48,10 @@ public sealed class SerializationTests
         new Operation.Departure(["ip"], new Operation.ProbeReport(new LogPosition(1, 2), ["web"], ["db"])),
         new Operation.DepartureRecalled(new NodeId(2), 7),
         new Operation.SkipProbe("db", new NodeId(2)),
+        new Operation.ClaimsResolved("data", 7, [MountSettings.ClaimFileSystem("0f3a")]),
+        new Operation.ProbeRequired("db"),
+        new Operation.ConfirmStopped("db", new NodeId(2), 7),
+        new Operation.StayedUp("web", 7),
         new Operation.ReadinessReport([new NotReadyResource("db", NotReadyCause.NoCarrier)]),
         new Operation.AttributeReport([NodeAttribute.Create("#health-smart", "red")]),
         new Operation.FencingRequests([new FencingRequest(1, new NodeId(2), "dlm@n2")]),

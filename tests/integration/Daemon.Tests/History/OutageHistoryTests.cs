@@ -86,15 +86,15 @@ public sealed class OutageHistoryTests
 
     [Theory]
     [InlineData("crash", OutageCause.Failed, "it failed on n1: exit status 1")]
-    [InlineData("move", StopCodes.OperatorMove, "an operator moved it to node n3")]
+    [InlineData("move", StopCodes.OperatorMove, "an operator moved it")]
     [InlineData("restart", StopCodes.OperatorRestart, "an operator restarted it")]
     [InlineData("stop and start", StopCodes.OperatorStop, "an operator stopped it")]
-    [InlineData("standby", StopCodes.Standby, "n1 is in standby")]
-    [InlineData("shutdown", OutageCause.NodeLeft, "n1 is shutting down")]
+    [InlineData("standby", StopCodes.Standby, "node n1 was put in standby")]
+    [InlineData("shutdown", OutageCause.NodeLeft, "node n1 was shutting down")]
     [InlineData("power loss", OutageCause.NodeLost, "n1 is lost")]
-    [InlineData("only", StopCodes.Configuration, "the configuration changed: node n1 is not in the only: list of web")]
-    [InlineData("prefer", StopCodes.Configuration, "the configuration changed")]
-    [InlineData("type", StopCodes.Configuration, "it was restarted because its settings changed")]
+    [InlineData("only", StopCodes.Configuration, "the configuration changed: node n1 may no longer run it")]
+    [InlineData("prefer", StopCodes.Failback, "it failed back to a preferred node")]
+    [InlineData("type", StopCodes.Configuration, "its settings changed")]
     [InlineData("keeper stop", StopCodes.NodeIneligible, "no keeper answers on node n1")]
     public void Move_is_recorded_with_its_cause(string incident, string cause, string reason)
     {
@@ -135,7 +135,7 @@ public sealed class OutageHistoryTests
         lab.RunUntil(62);
 
         var end = lab.LastState(2, "web");
-        Assert.Equal(("web is running on n1, moved from n2", OutageCause.Failback), (end.Text, end.Cause));
+        Assert.Equal(("web is running on n1, moved from n2", StopCodes.Failback), (end.Text, end.Cause));
         Assert.Equal(0, lab.LastState(1, "web").SilentMs);   // n1 did not see where web ran meanwhile
         Assert.Null(lab.LastState(1, "web").Cause);
     }
@@ -147,9 +147,9 @@ public sealed class OutageHistoryTests
 
         lab.Cluster.ActOnResource("web-ip", ResourceAction.Move, 1);
 
-        Assert.Equal(OutageCause.Leader, lab.LastState(2, "web").Cause);
+        Assert.Equal(StopCodes.Leader, lab.LastState(2, "web").Cause);
         Assert.StartsWith(
-            "it runs with web-ip, which moved (an operator moved it to node n1)", lab.LastState(2, "web").Reason, StringComparison.Ordinal);
+            "it runs with web-ip, which had to stop (an operator moved it)", lab.LastState(2, "web").Reason, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -179,11 +179,9 @@ public sealed class OutageHistoryTests
         (NodeId Sender, Operation.Ended Report)[] ends =
             [(n3, new("web", 1, HasFailed: false, LeaseEnded: true, "stopped on request"))];
         var causes = new OutageCauseFinder(
-            FailoverState.Unknown, RecordingCluster.Start, new Dictionary<string, TrackedResource>(),
-            new(n3, configuration), configuration)
+            RecordingCluster.Start, new Dictionary<string, TrackedResource>(), new(n3, configuration), configuration)
         {
             Ends = ends.ToLookup(static end => end.Report.Name),
-            IsConfigurationNew = false,
             IsNewEra = false,
         };
 

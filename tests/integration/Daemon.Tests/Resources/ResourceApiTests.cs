@@ -41,6 +41,6 @@ public sealed class ResourceApiTests
         var quorumText = new QuorumProtoMapper(current, new ViewProtoMapper(current));
         return new ResourceApi(
             new ResourceOperationSubmitter(node.Host, feed, TimeProvider.System), current, feed,
-            new ResourceStateMapper(current, quorumText, quorumStates), quorumText);
+            new ResourceStateMapper(current, quorumText, quorumStates), quorumText, static () => null);
     }
 }

@@ -3,6 +3,7 @@ using Membership.Failover;
 using Membership.Links;
 using Membership.Quorum;
 using Membership.Simulation.Maintenance;
+using Membership.Tests.Edits;
 using Membership.Virtual;
 using Membership.Virtual.Witness;
 
@@ -52,7 +53,8 @@ internal sealed class EditSimulator
         foreach (var host in _world.Hosts) host.SupportedProtocolVersion = protocolVersion;
     }
 
-    private SimulatedHost Console => _world.Hosts.OrderByDescending(static host => host is { IsLeaving: false, Node.Resources.IsPrimary: true }).First();
+    private SimulatedHost Console =>
+        _world.Hosts.OrderByDescending(static host => host is { IsLeaving: false, Node.Resources.IsPrimary: true }).First();
 
     public static SimulationRunResult Run(ulong seed, bool hasFaults, Action<string>? trace, uint protocolVersion = ProtocolVersions.Newest)
     {
@@ -134,7 +136,8 @@ internal sealed class EditSimulator
         {
             if (_intent.File.Find(each => each.Name == service.Name) is not { } before) continue;
             if (intent.Stopped.Contains(before.Thing)) intent = intent with { Stopped = intent.Stopped.Add(service.Thing) };
-            if (intent.Moves.TryGetValue(before.Thing, out var target)) intent = intent with { Moves = intent.Moves.SetItem(service.Thing, target) };
+            if (intent.Moves.TryGetValue(before.Thing, out var target))
+                intent = intent with { Moves = intent.Moves.SetItem(service.Thing, target) };
         }
 
         return new Step(description, intent) { File = Service.Expand(file, _nodes) };
@@ -164,7 +167,8 @@ internal sealed class EditSimulator
                 return StopOrStartNode(_world.Hosts[node.Value - 1]);
             default:
                 var isOn = _standby.Add(node) || !_standby.Remove(node);
-                return new Step($"{(isOn ? "standby" : "online")} {node}", WithVacatedNodes()) { Commands = [new Operation.Standby(node, isOn)] };
+                return new Step(
+                    $"{(isOn ? "standby" : "online")} {node}", WithVacatedNodes()) { Commands = [new Operation.Standby(node, isOn)] };
         }
     }
 
@@ -172,14 +176,16 @@ internal sealed class EditSimulator
     {
         var stopped = _stoppedHost;
         _stoppedHost = stopped is null ? host : null;
-        var step = new Step(stopped is null ? $"stop node {host.Id}" : $"start node {stopped.Id}", WithVacatedNodes()) { IsPredictable = false };
+        var step =
+            new Step(stopped is null ? $"stop node {host.Id}" : $"start node {stopped.Id}", WithVacatedNodes()) { IsPredictable = false };
         _checker.OnIntent(step.Intent);
         if (stopped is null) host.StopCleanly();
         else stopped.Start(hasDisk: true);
         return step;
     }
 
-    private OperatorIntent WithVacatedNodes() => _intent with { Vacated = [.. _standby, .. _stoppedHost is { } host ? [host.Id] : (NodeId[])[]] };
+    private OperatorIntent WithVacatedNodes() =>
+        _intent with { Vacated = [.. _standby, .. _stoppedHost is { } host ? [host.Id] : (NodeId[])[]] };
 
     private static Step Act(ResourceAction action, string name, OperatorIntent intent, NodeId node = default) =>
         new($"{action} {name} {node}", intent) { Commands = [new Operation.ResourceCommand(name, action, node)] };
@@ -282,7 +288,8 @@ internal sealed class EditSimulator
         {
             if (host == _stoppedHost && !host.IsRunning) continue;
             if (host == _stoppedHost || host.Node?.Resources is not { IsPrimary: true, WithoutKeeper.Count: 0 } state
-                || state.ConfigurationDigest != digest || host.LastRegularView?.Members.Count != _nodes.Length - (_stoppedHost is null ? 0 : 1))
+                || state.ConfigurationDigest != digest
+                || host.LastRegularView?.Members.Count != _nodes.Length - (_stoppedHost is null ? 0 : 1))
                 return $"node {host.Id} has not settled";
             var busy = state.Resources.FirstOrDefault(resource => mustAllRun
                 ? resource.State != ResourceState.Running || resource.IsRemoved

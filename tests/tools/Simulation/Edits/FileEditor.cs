@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using Membership.Links;
+using Membership.Tests.Edits;
 using Membership.Virtual;
 
 namespace Membership.Simulation.Edits;
@@ -42,21 +43,27 @@ internal sealed class FileEditor
         var (service, other) = (file[_random.Next(file.Count)], file[_random.Next(file.Count)]);
         var (name, number) = (service.Name, ++_lastNumber);
         var retyped = service.Type switch { "script" => "process", "process" => "script", var same => same };
-        var missing = Original.Where(each => intent.FindByThing(each.Thing) is null && (each.Needs is null || intent.FindByThing(each.Needs) is not null));
+        var missing = Original.Where(
+            each => intent.FindByThing(each.Thing) is null && (each.Needs is null || intent.FindByThing(each.Needs) is not null));
         var edit = _random.Next(11) switch
         {
             0 or 1 => (file.Replace(service, service with { Name = $"{service.Thing}{number}" }), $"rename {name}"),
             2 => (file.Replace(service, service with { Type = retyped }), $"retype {name}"),
-            3 => (file.Replace(service, service with { Name = $"{service.Thing}{number}", Type = retyped, Revision = number }), $"replace {name}"),
-            4 when intent.ListDependents(service).Count() < file.Count => (file.RemoveRange(intent.ListDependents(service)), $"remove {name}"),
-            5 when missing.FirstOrDefault() is { } added => (file.Add(added with { Name = $"{added.Thing}{number}" }), $"add {added.Thing}"),
+            3 =>
+                (file.Replace(service, service with { Name = $"{service.Thing}{number}", Type = retyped, Revision = number }), $"replace {name}"),
+            4 when intent.ListDependents(service).Count() < file.Count =>
+                (file.RemoveRange(intent.ListDependents(service)), $"remove {name}"),
+            5 when missing.FirstOrDefault() is { } added =>
+                (file.Add(added with { Name = $"{added.Thing}{number}" }), $"add {added.Thing}"),
             6 or 7 when _earlier.Count > 0 => (_earlier[^1], "roll back"),
             8 when service.Disk is not null && other.Disk is not null && service != other =>
-                (file.Replace(service, service with { Disk = other.Disk }).Replace(other, other with { Disk = service.Disk }), "swap disks"),
+                (file.Replace(service, service with { Disk = other.Disk })
+                    .Replace(other, other with { Disk = service.Disk }), "swap disks"),
             8 when service.Disk is not null =>
                 (file.Add(service with { Name = $"twin{number}", Thing = $"twin{number}", Revision = number }), $"mount {name} twice"),
             9 when service.Disk is null && service.IsExclusive =>
-                (file.Replace(service, service with { Name = $"{service.Thing}{number}" }).Add(service with { Thing = $"new{number}" }), $"reuse {name}"),
+                (file.Replace(service, service with { Name = $"{service.Thing}{number}" })
+                    .Add(service with { Thing = $"new{number}" }), $"reuse {name}"),
             _ => (file.Replace(service, service with { Revision = number }), $"change {name}"),
         };
         _earlier.Add(file);

@@ -1,5 +1,6 @@
 using Membership.Failover;
 using Membership.ResourceTypes;
+using Membership.Tests.Edits;
 using Membership.Virtual;
 
 namespace Membership.Simulation.Edits;

@@ -1,7 +1,7 @@
-using Membership.Daemon.Metrics;
 using Membership.Daemon.Ring;
+using Membership.Daemon.State;
 
-namespace Membership.Daemon.State;
+namespace Membership.Daemon.Resources;
 
 /// <summary>Marks the node as unhealthy while its state disk is full, so that its resources move before the daemon has to stop.</summary>
 internal sealed class StateDiskMonitor(RingHost host, string directory, TimeProvider time) : IDaemonModule
@@ -22,7 +22,7 @@ internal sealed class StateDiskMonitor(RingHost host, string directory, TimeProv
             var wasFull = false;
             for (var timer = new HousekeepingTimer(Interval, time); await timer.WaitForNextTickAsync(cancellationToken);)
             {
-                var isFull = ProcessMetricsSnapshot.GetFreeBytes(directory) < (wasFull ? RecoveredFromBytes : FullBelowBytes);
+                var isFull = DiskSpace.GetFreeBytes(directory) < (wasFull ? RecoveredFromBytes : FullBelowBytes);
                 if (isFull != wasFull) await host.InvokeAsync(loop => loop.Node.OnStateDisk(loop.Now, isFull, loop), cancellationToken);
                 wasFull = isFull;
             }

@@ -2,7 +2,7 @@ using Membership.Failover;
 using Membership.Links;
 using Membership.ResourceTypes;
 
-namespace Membership.Simulation.Edits;
+namespace Membership.Tests.Edits;
 
 /// <summary>One entry of the simulated configuration file, with the real thing that it manages.</summary>
 /// <param name="Name">The name in the file.</param>

@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
 using Membership.Links;
 
-namespace Membership.Simulation.Edits;
+namespace Membership.Tests.Edits;
 
 /// <summary>Everything that the operator has asked for and not taken back. It is kept apart from the product's table.</summary>
 /// <param name="File">The configuration.</param>
