@@ -104,7 +104,7 @@ internal static class BlockedResourceProblems
             $"mbr node confirm-down {node}");
     }
 
-    /// <summary>Returns the advice for a silent keeper or a node in standby, if one of them is in the way.</summary>
+    /// <summary>Returns the advice if a silent keeper, a node in standby or an absent node is in the way.</summary>
     private static Problem? FindObstacleAdvice(ProblemFacts facts, ResourceStatus resource, Problem problem)
     {
         var state = GetState(facts);
@@ -113,8 +113,12 @@ internal static class BlockedResourceProblems
         if (concerned.Intersect(state.WithoutKeeper).Select(facts.NameOf).FirstOrDefault() is { } silent)
             return With(problem, $"Start or restart membership-keeper on {silent}.", KeeperProblems.RestartCommand)
                 with { NodeToRunCommandOn = silent };
-        return resource.Wanted is null && concerned.Intersect(state.Standby).Select(facts.NameOf).FirstOrDefault() is { } resting
-            ? With(problem, $"Bring {resting} online, or see `mbr why {resource.Spec.Name}`.", $"mbr node online {resting}")
+        if (resource.Wanted is not null) return null;
+        var why = $"mbr why {resource.Spec.Name}";
+        if (concerned.Intersect(state.Standby).Select(facts.NameOf).FirstOrDefault() is { } resting)
+            return With(problem, $"Bring {resting} online, or see `{why}`.", $"mbr node online {resting}");
+        return resource.Spec.Only.Where(node => !IsMember(facts, node)).Select(facts.NameOf).ToList() is [_, ..] absent
+            ? With(problem, $"Bring {NameListFormatter.Join(absent)} back, or allow another node with only:.", why)
             : null;
     }
 

@@ -15,6 +15,7 @@ internal static class StartOutlook
         InstanceCatalog catalog, IReadOnlyDictionary<InstanceEntry, InstanceEntry> pins, InstanceEntry entry, NodeId target)
     {
         if (entry.Holder is not { } holder) return null;
+        Dictionary<InstanceActivity, bool> canRestart = [];
         foreach (var (starting, node) in ListStarts(catalog, entry, holder, target).Where(static start => IsWanted(start.Entry)))
         {
             // Under protocol version 4, a follower on another node is judged too.
@@ -29,7 +30,11 @@ internal static class StartOutlook
         bool WillEnd(InstanceActivity other, Grant grant) =>
             grant.IsStopping || other.IsForgotten
             || ((other.IsRemoved || other.IsOutdated(grant)) && !other.IsHeld && !pins.Keys.Any(pinned => pinned.Activity == other)
-                && SafetyRule.FindDoubtAfterStop(other, grant.Node, grant.Node) is null);
+                && (other.IsRemoved || CanRestart(other, grant.Node)));
+
+        bool CanRestart(InstanceActivity other, NodeId node) => canRestart.TryAdd(other, true)
+            ? canRestart[other] = SafetyRule.CheckAfterStop(catalog.Activity, other, node, node, WillEnd) is null
+            : canRestart[other];
     }
 
     /// <summary>Returns the instances that stop with this one, those that replace them, and what any of these newly stands on.</summary>
@@ -40,7 +45,7 @@ internal static class StartOutlook
             return entry.Instance.CollectGroup().Select(instance => catalog[instance]).Where(IsActive).Select(each => (each, target));
         var graph = new DependencyGraph(catalog);
         var stopping = graph.CollectDependents(entry, holder, EdgeKind.Uses).FindAll(each => each.Holder == holder && IsActive(each));
-        var heirs = stopping.Where(static each => each.Activity.IsRemoved).SelectMany(each => Succession.ListHeirs(catalog, each));
+        var heirs = stopping.Where(static each => each.Activity.IsRemoved).SelectMany(each => ListPossibleHeirs(catalog, each));
         return (
             from each in stopping.Concat(heirs).Where(IsWanted)
             let node = entry.Activity.IsRemoved ? each.Wish.Target ?? target : target
@@ -48,6 +53,11 @@ internal static class StartOutlook
             where other == each || other.Holder is null
             select (other, node)).Distinct();
     }
+
+    /// <summary>Returns the instances that wait for a removed one, because they use or may be what it is.</summary>
+    private static IEnumerable<InstanceEntry> ListPossibleHeirs(InstanceCatalog catalog, InstanceEntry removed) =>
+        Succession.ListHeirs(catalog, removed).Concat(catalog.Entries.Where(
+            each => each.Holder is null && Rivals.ListPredecessors(catalog.Activity, each.Activity).Contains(removed.Activity)));
 
     private static bool IsActive(InstanceEntry entry) => entry.Activity.ActiveGrant is { IsStopping: false };
 

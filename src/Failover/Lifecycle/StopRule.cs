@@ -144,9 +144,9 @@ internal sealed class StopRule(InstanceCatalog catalog)
         return obstacle switch
         {
             ObstacleKind.NotAmongItsNodes => StopReason.NodeNotAllowed,
+            null or ObstacleKind.Failed when wish.Cause == PlacementCause.Moved => StopReason.OperatorMove,
             ObstacleKind.Failed => StopReason.Failed,
             ObstacleKind.NoCopy => StopReason.SupportLost,
-            null when wish.Cause == PlacementCause.Moved => StopReason.OperatorMove,
             null when wish.Cause == PlacementCause.Preferred => StopReason.Failback,
             _ => StopReason.NodeIneligible,
         };

@@ -22,6 +22,7 @@ public class CommandTextTests
         (new SetNodeStandbyRequest { Node = 1 }, "ran `mbr node online n1`"),
         (new SetNodeStandbyRequest { Node = 1, Standby = true }, "ran `mbr node standby n1`"),
         (new ConfirmNodeDownRequest { Node = 2 }, "ran `mbr node confirm-down n2`"),
+        (new ConfirmResourceStoppedRequest { Name = "db", Node = 2 }, "ran `mbr resource confirm-stopped db n2`"),
         (new StartResourceWithoutRequest { Name = "db", Nodes = { 1, 2 } }, "ran `mbr resource start db --without n1 --without n2`"),
         (new PromoteCopyRequest { Name = "db", Node = 2, LoseWrites = true }, "ran `mbr resource promote db n2 --lose-writes`"),
         (new RebuildCopyRequest { Name = "db", Node = 2 }, "ran `mbr resource rebuild db n2`"),

@@ -86,7 +86,7 @@ public sealed class OutageHistoryTests
 
     [Theory]
     [InlineData("crash", OutageCause.Failed, "it failed on n1: exit status 1")]
-    [InlineData("move", StopCodes.OperatorMove, "an operator moved it")]
+    [InlineData("move", StopCodes.OperatorMove, "an operator moved it to node n3")]
     [InlineData("restart", StopCodes.OperatorRestart, "an operator restarted it")]
     [InlineData("stop and start", StopCodes.OperatorStop, "an operator stopped it")]
     [InlineData("standby", StopCodes.Standby, "node n1 was put in standby")]

@@ -24,7 +24,9 @@ public sealed class ProblemDetectorsTests
     [Theory]
     [InlineData("", "node-lost:n3", "n3 is unreachable: probably the host is down or disconnected from the network.", "")]
     [InlineData("left", "node-lost:n3", "n3 was stopped and left the cluster.", "systemctl start membershipd")]
-    [InlineData("ended", "node-lost:n3", "The daemon on n3 is not running: it was killed or has crashed.", "systemctl start membershipd")]
+    [InlineData(
+        "ended", "node-lost:n3", "The daemon on n3 is not running: it was killed, has crashed or has stopped after an error.",
+        "systemctl start membershipd")]
     public void Lost_node_is_reported_with_the_known_or_likely_cause(string absenceReason, string id, string text, string command)
     {
         var problem = Assert.Single(new ProblemFactsBuilder(3).MakeNodeUnreachable(3, absenceReason).DetectProblems());

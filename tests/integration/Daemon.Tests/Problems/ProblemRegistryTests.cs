@@ -48,13 +48,25 @@ public sealed class ProblemRegistryTests
     public void Problem_reported_by_another_member_is_listed_until_that_member_leaves()
     {
         var (registry, other) = (new ProblemRegistry(N1, _time), new ProblemRegistry(N2, _time));
-        registry.ReceiveReport(N2, other.BuildReport([DiskFullProblem("n2", "full")])!);
+        var failing = new Problem(ProblemKind.ResourceChecksFail, "web", "It fails.", "Look.") { IsObservedLocally = true };
+        registry.ReceiveReport(N2, other.BuildReport([failing])!);
 
-        Assert.Equal("disk-full:n2", Assert.Single(registry.RebuildProblemList([])).Id);
+        Assert.Equal("resource-checks-fail:web", Assert.Single(registry.RebuildProblemList([])).Id);
 
         registry.SetMembers([N1]);
 
         Assert.Empty(registry.RebuildProblemList([]));
+    }
+
+    [Fact]
+    public void Full_disk_of_a_member_that_has_gone_stays_listed_as_the_likely_cause()
+    {
+        var (registry, other) = (new ProblemRegistry(N1, _time), new ProblemRegistry(N2, _time));
+        registry.ReceiveReport(N2, other.BuildReport([DiskFullProblem("n2", "full")])!);
+
+        registry.SetMembers([N1]);
+
+        Assert.Equal("Last report before n2 went away: full", Assert.Single(registry.RebuildProblemList([])).Text);
     }
 
     [Fact]

@@ -84,7 +84,8 @@ public sealed class ResourceProblemsTests
     public void Wait_for_the_probe_of_a_member_is_listed_after_a_delay_for_the_resource_and_its_follower()
     {
         var leader = CreateResourceStatus(ResourceState.Blocked, null) with { Code = ReasonCodes.NotProbed, AwaitedProbes = [N2] };
-        var follower = leader with { Spec = new ResourceSpec("ip", "ip", "{}") { With = "web" }, Code = ReasonCodes.AwaitsLeader };
+        var ip = new ResourceSpec("ip", "ip", "{}") { With = "web" };
+        var follower = leader with { Spec = ip, Code = ReasonCodes.AwaitsLeader, RootCause = "web" };
 
         Assert.Equal([true, true], Detect(leader, follower).Select(static problem => problem.ListedAfter > TimeSpan.Zero));
     }

@@ -45,10 +45,12 @@ internal static class OperatorMoves
     private static IEnumerable<Move> ListCommands(StopWorld world)
     {
         var (intent, first, second) = (world.Intent, StopWorld.Nodes[0], StopWorld.Nodes[1]);
-        foreach (var name in intent.File.Where(static service => service.Thing is "db" or "files").Select(static service => service.Name))
+        foreach (var (name, thing, _) in intent.File.Where(static service => service.Thing is "db" or "files"))
         {
+            // A release covers the former name too.
+            var others = intent.Held.Except(intent.Held.Where(held => held.StartsWith(thing, StringComparison.Ordinal)));
             yield return intent.Held.Contains(name)
-                ? Command("release", name, ResourceAction.Release, intent with { Held = intent.Held.Remove(name) })
+                ? Command("release", name, ResourceAction.Release, intent with { Held = others })
                 : Command("hold", name, ResourceAction.Hold, intent with { Held = intent.Held.Add(name) });
         }
 

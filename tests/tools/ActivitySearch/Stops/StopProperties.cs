@@ -38,6 +38,9 @@ internal static class StopProperties
 
         // A change that cannot be completed must not begin. A service that was removed and added again has no such right.
         if (!world.IsSequential || !intent.Vacated.IsEmpty || world.HasRemoved) return null;
+
+        // Only the keeper can tell that a new path leads to the other mount's disk, and it is asked only at the start.
+        if (intent.FindByThing("data") is { Disk: "b", Revision: > 0 }) return null;
         var down = file.Find(service => !world.Running.Exists(run => run.Service.Thing == service.Thing));
         return down is null ? null : $"{down.Name} was stopped for a start that is not allowed";
     }

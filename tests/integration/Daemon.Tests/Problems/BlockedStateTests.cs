@@ -1,0 +1,108 @@
+using System.Globalization;
+using System.Text.RegularExpressions;
+using Membership.Daemon.Problems;
+using Membership.Failover;
+using Membership.Failover.Tests;
+using Membership.Links;
+using Membership.Requests;
+
+namespace Membership.Daemon.Tests.Problems;
+
+/// <summary>Enters each blocked state with the real resource table, and leaves it by doing only what the status advises.</summary>
+public sealed partial class BlockedStateTests
+{
+    public static TheoryData<string> Names => [.. BlockedStates.All.Keys];
+
+    [Theory]
+    [MemberData(nameof(Names))]
+    public void Advice_ends_the_state(string name)
+    {
+        var state = BlockedStates.All[name];
+        var lab = new FailoverTestCluster(state.NodeCount, $"idle only=2; {state.Resources}", state.NodeCount == 2 ? 2 : 0);
+        lab.FormViews([.. Enumerable.Range(1, state.NodeCount)]);
+        lab.RunForSeconds(15);
+        state.Enter(lab);
+        lab.Settle();
+        Assert.Equal(state.Code, lab.StatusOf("db").Code);
+        var problem = Assert.IsType<Problem>(FindProblem(lab));
+
+        Follow(lab, state, problem);
+        lab.RunForSeconds(15);
+
+        Assert.Null(FindProblem(lab));
+        Assert.True(lab.StatusOf("db") is { State: ResourceState.Running, NeedsOperator: false }, lab.ResourceStatesText);
+        Assert.NotEqual(state.Code, lab.StatusOf("db").Code);
+    }
+
+    [Fact]
+    public void Every_reason_to_wait_has_a_state()
+    {
+        // These end with a timer or an operation in progress, or have their own tests with copies, routers and disks.
+        string[] others =
+        [
+            ReasonCodes.Removed, ReasonCodes.Held, ReasonCodes.StoppedByOperator, ReasonCodes.NodeUnavailable, ReasonCodes.AwaitsGrace,
+            ReasonCodes.Suspended, ReasonCodes.StillActive, ReasonCodes.AwaitsDisks, ReasonCodes.AwaitsTransition, ReasonCodes.WritesBlocked,
+            ReasonCodes.StatusUnknown, ReasonCodes.ExternalRestart, ReasonCodes.ForeignMaster, ReasonCodes.FailedAndStopping,
+        ];
+        var waits = typeof(ReasonCodes).GetFields().OrderBy(static field => field.MetadataToken)
+            .Select(static field => (string)field.GetRawConstantValue()!)
+            .SkipWhile(static code => code != ReasonCodes.Removed).TakeWhile(static code => code != ReasonCodes.NotAllowed);
+
+        Assert.Empty(waits.Except(others).Except(BlockedStates.All.Values.Select(static state => state.Code)));
+    }
+
+    private static Problem? FindProblem(FailoverTestCluster lab)
+    {
+        var node = lab.Nodes.First(static node => node.PartitionMembers.Length > 0 && node.Failover.State.IsPrimary);
+        var facts = new ProblemFactsBuilder(lab.Nodes.Count)
+        {
+            Resources = node.Failover.State,
+            Quorum = lab.CreateQuorumState(node, node.View),
+        }.Facts;
+        return ResourceProblems.Detect(facts)
+            .Where(static problem => problem.Subject == "db" && problem.Kind != ProblemKind.ResourceFailures)
+            .MaxBy(static problem => problem.Level);
+    }
+
+    private static void Follow(FailoverTestCluster lab, BlockedState state, Problem problem)
+    {
+        if (state.Repair is var (words, repair))
+        {
+            Assert.Contains(words, problem.NextStep, StringComparison.Ordinal);
+            repair(lab);
+        }
+
+        var commands = QuotedCommand().Matches(problem.NextStep).Select(static match => match.Groups[1].Value);
+        var command = commands.Prepend(problem.SuggestedCommand).FirstOrDefault(static each => each != "" && !each.StartsWith("mbr why"));
+        if (command is not null) Run(lab, command, problem.NodeToRunCommandOn);
+        else Assert.True(state.Repair is not null || problem.NextStep.Contains("The cluster will"), problem.NextStep);
+        Assert.True(state.Finish is null || command is null, command);
+        state.Finish?.Invoke(lab);
+    }
+
+    private static void Run(FailoverTestCluster lab, string command, string host)
+    {
+        switch (command.Split(' '))
+        {
+            case ["mbr", "node", "online", var node]: lab.SetStandby(Id(node).Value, isOn: false); break;
+            case ["mbr", "node", "confirm-down", var node]: lab.ConfirmDown(Id(node).Value); break;
+            case ["mbr", "resource", "start", var name, "--without", var node]:
+                lab.SubmitOperatorCommand(new Operation.SkipProbe(name, Id(node)));
+                break;
+            case ["mbr", "resource", "confirm-stopped", var name, var node]:
+                var quorum = lab.CreateQuorumState(lab[1], lab[1].View);
+                var stuck = StopCommandChecks.FindUnconfirmed([lab.StatusOf(name)], Id(node), quorum, node);
+                lab.SubmitOperatorCommand(new Operation.ConfirmStopped(name, Id(node), stuck.StartNumber));
+                break;
+            case ["mbr", "resource", var verb, var name, ..]: lab.ActOnResource(name, Enum.Parse<ResourceAction>(verb, true)); break;
+            case ["systemctl", "restart", "membership-keeper"]: lab[Id(host).Value].SendKeeperReport(); break;
+            case ["systemctl", "disable", "--now", var unit]: lab[Id(host).Value].StopByHand(unit.Split('.')[0]); break;
+            default: Assert.Fail($"unknown advice: {command}"); break;
+        }
+    }
+
+    private static NodeId Id(string node) => new(ushort.Parse(node[1..], CultureInfo.InvariantCulture));
+
+    [GeneratedRegex("`(mbr [^`]+)`")]
+    private static partial Regex QuotedCommand();
+}

@@ -1,0 +1,131 @@
+using Membership.Links;
+
+namespace Membership.Failover.Tests;
+
+/// <summary>Tests the stop rule and the limits of force. tests/tools/ActivitySearch combines the commands and edits exhaustively.</summary>
+public sealed class StopRuleTests
+{
+    private const string Group = "data exclusive device=/dev/a:/a prefer=1; db exclusive unit=db with=data; web with=db";
+
+    [Fact]
+    public void Standby_moves_what_it_can_and_leaves_a_held_resource_with_its_mount()
+    {
+        var cluster = FailoverTestCluster.CreateFormed(3, $"{Group}; mail prefer=1");
+        cluster.ActOnResource("db", ResourceAction.Hold);
+
+        cluster.SetStandby(1);
+
+        Assert.DoesNotContain(cluster.KeeperActionLog, static action => action is "1 stops db" or "1 stops data");
+        Assert.Equal(("db", new NodeId(2)), (cluster.StatusOf("data").PinnedBy, cluster.StatusOf("mail").Owner));
+    }
+
+    [Fact]
+    public void Rename_keeps_the_service_running()
+    {
+        var cluster = FailoverTestCluster.CreateFormed(3, Group);
+
+        cluster.ReloadResources(Group.Replace("data", "disk", StringComparison.Ordinal));
+
+        Assert.Equal(["1 renames data to disk"], cluster.KeeperActionLog);
+        Assert.Equal("disk@1 running; db@1 running; web@1 running", cluster.ResourceStatesText);
+    }
+
+    [Fact]
+    public void Removed_resource_on_hold_is_forgotten_and_not_stopped()
+    {
+        var cluster = FailoverTestCluster.CreateFormed(3, "db exclusive unit=db prefer=1; mail prefer=2");
+        cluster.ActOnResource("db", ResourceAction.Hold);
+
+        cluster.ReloadResources("mail prefer=2");
+
+        Assert.Equal(["1 abandons db"], cluster.KeeperActionLog);
+        Assert.Equal("mail@2 running", cluster.ResourceStatesText);
+    }
+
+    [Fact]
+    public void Follower_stores_the_reason_of_the_resource_that_had_to_stop()
+    {
+        var cluster = FailoverTestCluster.CreateFormed(3, Group);
+
+        cluster.ActOnResource("data", ResourceAction.Move, 2);
+
+        Assert.Equal(["1 stops web", "1 stops db", "1 stops data"], cluster.KeeperActionLog.Take(3));
+        Assert.Equal(StopCodes.OperatorMove, cluster.StatusOf("data").LastStop?.Code);
+        Assert.Equal((StopReason.OperatorMove, "data"), (cluster.StatusOf("web").LastStop?.Reason, cluster.StatusOf("web").LastStop?.Origin));
+    }
+
+    [Theory]
+    [InlineData("", 12, 2)]
+    [InlineData(" alone", 12, 1)]
+    [InlineData("", 5, 1)]
+    public void Follower_moves_its_group_only_if_it_is_critical_and_has_stayed_up(string option, int seconds, ushort node)
+    {
+        var cluster = FailoverTestCluster.CreateFormed(2, "db prefer=1");
+        cluster.ReloadResources($"db prefer=1; exporter with=db restarts=0{option}");
+        cluster.RunForSeconds(seconds);
+
+        cluster[1].FailResource("exporter");
+        cluster.RunForSeconds(1);
+
+        Assert.Equal(new NodeId(node), cluster.StatusOf("db").Owner);
+    }
+
+    [Fact]
+    public void Member_is_fenced_only_once_for_a_stop_that_fails_wherever_the_resource_does_not_start()
+    {
+        var cluster = FencingTests.CreateWithFenceDevices(3, "db exclusive prefer=1 only=1,2");
+        cluster[1].ResourcesThatHangOnStart.Add("db");
+        cluster[2].ResourcesThatHangOnStart.Add("db");
+        FailStop(cluster);
+        cluster.FormViews([2, 3]);
+        cluster.RunForSeconds(5);
+        cluster.FormViews([1, 2, 3]);
+        cluster.ActOnResource("db", ResourceAction.Move, 1);
+        cluster.RunForSeconds(5);
+
+        FailStop(cluster);
+
+        Assert.Equal(["2 switches 1 off", "2 switches 1 on"], cluster.FenceDevices.PowerCommands);
+        Assert.Equal((ReasonCodes.StopFailed, false), (cluster.StatusOf("db").Code, cluster.StatusOf("db").CausesFencing));
+    }
+
+    [Fact]
+    public void Member_is_not_fenced_for_a_failed_stop_that_would_survive_it()
+    {
+        var cluster = FencingTests.CreateWithFenceDevices(3, "db exclusive prefer=1");
+        cluster[1].ResourcesThatIgnoreStop.Add("db");
+        cluster.SetStandby(1);
+
+        var trouble = new Operation.Troubled("db", cluster.StatusOf("db").StartNumber, Trouble.Stuck, "its monitor says that it runs");
+        cluster[1].Failover.OnTroubled(trouble with { SurvivesFencing = true });
+        cluster.RunForSeconds(30);
+
+        Assert.Empty(cluster.FenceDevices.PowerCommands);
+        Assert.Equal((ReasonCodes.StopFailed, true), (cluster.StatusOf("db").Code, cluster.StatusOf("db").NeedsOperator));
+    }
+
+    [Fact]
+    public void Member_is_not_fenced_for_a_failed_stop_while_no_other_could_start_the_resource()
+    {
+        var cluster = FencingTests.CreateWithFenceDevices(3, "db exclusive unit=db prefer=1");
+        cluster[2].ResourcesWithHangingProbe.Add("db");
+        cluster[3].ResourcesWithHangingProbe.Add("db");
+        cluster.ActOnResource("db", ResourceAction.Hold);
+        cluster.ActOnResource("db", ResourceAction.Release);
+        cluster[1].ResourcesThatIgnoreStop.Add("db");
+        cluster.SetStandby(1);
+
+        cluster[1].ReportTrouble("db", Trouble.Stuck, "it is busy");
+        cluster.RunForSeconds(30);
+
+        Assert.Empty(cluster.FenceDevices.PowerCommands);
+    }
+
+    private static void FailStop(FailoverTestCluster cluster)
+    {
+        cluster[1].ResourcesThatIgnoreStop.Add("db");
+        cluster.ActOnResource("db", ResourceAction.Move, 2);
+        cluster[1].ReportTrouble("db", Trouble.Stuck, "it is busy");
+        cluster.RunForSeconds(2);
+    }
+}
