@@ -7,7 +7,6 @@ using Membership.Keeper.Suspension;
 using Membership.Keeper.Watchdog;
 using Membership.KeeperContract;
 using Membership.Linux;
-using Membership.Settings;
 
 namespace Membership.Keeper;
 

@@ -1,6 +1,5 @@
 using System.Diagnostics;
 using Membership.Daemon.State;
-using Membership.Linux;
 
 namespace Membership.Daemon.Metrics;
 

@@ -1,6 +1,5 @@
 using Membership.Failover;
 using Membership.Links;
-using Membership.Text;
 using ProblemLevel = Membership.V1.ProblemLevel;
 
 namespace Membership.Daemon.Problems;

@@ -1,5 +1,4 @@
 using Membership.Configuration;
-using Membership.Daemon.Metrics;
 using Membership.Daemon.State;
 using Membership.Grpc.Tls;
 

@@ -1,5 +1,4 @@
 using Membership.Failover;
-using Membership.Text;
 
 namespace Membership.Daemon.Reconfiguration;
 

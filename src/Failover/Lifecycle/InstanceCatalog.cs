@@ -2,7 +2,6 @@ using Membership.Failover.Activity;
 using Membership.Failover.Placement;
 using Membership.Failover.Replicas;
 using Membership.Links;
-using Membership.Quorum;
 
 namespace Membership.Failover.Lifecycle;
 

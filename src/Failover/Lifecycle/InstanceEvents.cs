@@ -118,12 +118,16 @@ internal static class InstanceEvents
             .Any(node => nodes.IsMember(node) && entry.Wish.Obstacles.All(obstacle => obstacle.Node != node));
     }
 
-    /// <summary>A hold covers both names of a renamed service. After a release, a removed instance is stopped like any other.</summary>
+    /// <summary>A hold covers all names of a renamed service. After a release, a removed instance is stopped like any other.</summary>
     private static void SetHeld(InstanceCatalog catalog, InstanceEntry entry, bool isHeld)
     {
         ProbeEvidence.SetHeld(catalog.Activity, entry.Activity, isHeld);
         entry.Activity.IsForgotten &= isHeld;
-        if (Succession.FindFormerName(catalog, entry) is { } former) ProbeEvidence.SetHeld(catalog.Activity, former.Activity, isHeld);
+        foreach (var former in catalog.Entries.Where(static each => each.Activity is { IsRemoved: true, IsForgotten: false }))
+        {
+            if (catalog.Activity.HasStopRule && former.Spec.IsRenamedAs(entry.Spec))
+                ProbeEvidence.SetHeld(catalog.Activity, former.Activity, isHeld);
+        }
     }
 
     private static bool IsCurrent(InstanceEntry entry, NodeId node, ulong number) =>

@@ -112,7 +112,10 @@ internal sealed class Succession
     {
         var (record, earlier) = (renamed.Record, former.Record);
         (record.IsStopped, record.MovedTo, record.IsUnproven) = (earlier.IsStopped, earlier.MovedTo, earlier.IsUnproven);
-        (record.RenamedFrom, _supports[renamed.Name]) = (former.Name, _supports[former.Name]);
+
+        // After two renames in a row, the service may still be running under the first name.
+        record.RenamedFrom = former.Activity.MayBeGranted ? former.Name : earlier.RenamedFrom ?? former.Name;
+        _supports[renamed.Name] = _supports[former.Name];
         ProbeEvidence.SetHeld(_catalog.Activity, renamed.Activity, former.Activity.IsHeld);
     }
 

@@ -128,8 +128,16 @@ internal sealed class Transitions
 
     private void TakeStep(InstanceEntry entry)
     {
-        if (entry.Activity.ActiveGrant is { } grant && _stops.Check(entry) is { } verdict) Revoke(entry, grant, verdict);
+        if (entry.Activity.ActiveGrant is { } grant && _stops.Check(entry) is { } verdict) Stop(entry, grant, verdict);
         else if (entry is { Holder: null, Wish.Target: { } target }) Start(entry, target);
+    }
+
+    private void Stop(InstanceEntry entry, in Grant grant, StopVerdict verdict)
+    {
+        // The stop rule has judged the start with the new settings on this node, so it must not go to a preferred one.
+        if (_catalog.Activity.HasStopRule && verdict.Reason == StopReason.NewSettings && entry.Spec.Replication is null)
+            entry.Record.Restart = (grant.Node, 0);
+        Revoke(entry, grant, verdict);
     }
 
     /// <summary>Returns true for the primary role and the copies of an OCF agent with roles.</summary>

@@ -313,6 +313,11 @@ internal sealed class FakeDaemon
             daemon.RecordAndRespondAsync(
                 request, () => new StartResourceWithoutResponse { Change = ApplyChange(request, request.Name) }, context);
 
+        public override Task<ConfirmResourceStoppedResponse> ConfirmResourceStopped(
+            ConfirmResourceStoppedRequest request, ServerCallContext context) =>
+            daemon.RecordAndRespondAsync(
+                request, () => new ConfirmResourceStoppedResponse { Change = ApplyChange(request, request.Name) }, context);
+
         public override Task<SetNodeStandbyResponse> SetNodeStandby(SetNodeStandbyRequest request, ServerCallContext context) =>
             daemon.RecordAndRespondAsync(request, () => new SetNodeStandbyResponse { Table = ApplyChange(request) }, context);
 

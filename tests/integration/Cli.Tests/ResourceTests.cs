@@ -295,6 +295,17 @@ public sealed class ResourceTests
     }
 
     [Fact]
+    public async Task Confirm_stopped_names_the_node_and_waits_until_the_resource_runs()
+    {
+        var daemon = CreateDaemon();
+
+        var run = await Run(daemon, "resource", "confirm-stopped", "web-ip", "n2");
+
+        Assert.Equal((0, "web-ip is running on n1\n"), (run.ExitCode, run.Output));
+        Assert.Equal([new ConfirmResourceStoppedRequest { Name = "web-ip", Node = 2 }], daemon.RecordedRequests);
+    }
+
+    [Fact]
     public async Task Start_without_an_unknown_node_changes_nothing()
     {
         var daemon = CreateDaemon();

@@ -25,6 +25,21 @@ public class HealthMonitorTests
         Assert.Equal(verdicts, actual);
     }
 
+    [Theory]
+    [InlineData("--+-+", false)]
+    [InlineData("--+--+", true)]
+    [InlineData("--+--+++++++", true)]
+    [InlineData("--+--+++++++++", false)]
+    public void Checks_that_fail_often_are_reported_although_the_verdict_stays(string results, bool isReported)
+    {
+        var verdict = results.Aggregate(
+            new HealthVerdict(true),
+            static (before, result) =>
+                before.After(result == '+' ? null : new CheckFailure("down"), new HealthSettings(ConfiguredFall: 3)));
+
+        Assert.Equal((true, isReported), (verdict.IsPassing, verdict.DescribeFrequentFailures("web") is not null));
+    }
+
     [Fact]
     public async Task Interval_counts_from_the_start_of_a_check_and_an_overdue_check_starts_at_once()
     {

@@ -43,6 +43,22 @@ public class MaintenanceTests
     }
 
     [Fact]
+    public async Task Script_that_was_stopped_and_replaced_during_maintenance_needs_no_stop()
+    {
+        await using var keeper = await KeeperHarness.StartAsync();
+        await using var daemon = await keeper.ConnectDaemonAsync(supportsClaims: true);
+        var script = await StartScriptInMaintenanceAsync(keeper, daemon, NeverMs);
+        File.Delete($"{script}.up");
+        File.Move(script, $"{script}2");
+
+        var active = new KeeperCommand.AddScanTarget("web", "script", $$"""{"script":"{{script}}2"}""");
+        Assert.True(await daemon.Connection.SendAsync(new KeeperCommand.SetMaintenance("web", 1, false, active), CancellationToken.None));
+        await daemon.StopResourceAsync("web", 1);
+
+        Assert.Contains("its stop action was not run", (await daemon.WaitForStoppedAsync(1)).Reason, StringComparison.Ordinal);
+    }
+
+    [Fact]
     public async Task Release_triggers_a_check_that_is_acted_on()
     {
         await using var keeper = await KeeperHarness.StartAsync();

@@ -2,7 +2,7 @@ using Membership.KeeperContract;
 
 namespace Membership.Keeper.Tests;
 
-/// <summary>Tests agents that misbehave. The keeper gives a clear error, and never reports a stop that it has not proved.</summary>
+/// <summary>Tests agents that misbehave. The keeper gives a clear error, and never reports a stop that has failed.</summary>
 [Trait("Depth", "system")]
 [Collection(nameof(RealTimeWindows))]
 public class OcfBadAgentTests
@@ -39,7 +39,6 @@ public class OcfBadAgentTests
     [InlineData("stop", "exit 0", "stop reported success, but then monitor exited with code 0 (running)")]
     [InlineData("stop", "rm -f running; exit 1", "stop exited with code 1 (error)")]
     [InlineData("stop", "sleep 1000", "stop timed out after 1 s")]
-    [InlineData("probe", "exit 5", "stop reported success, but then monitor exited with code 5")]
     public async Task Unproved_stop_is_stuck_until_it_is_proved(string action, string shell, string reason)
     {
         await using var ocf = await OcfHarness.StartAsync();

@@ -51,7 +51,7 @@ internal sealed class OcfHarness : IAsyncDisposable
         [.. Read("calls").Split('\n', StringSplitOptions.RemoveEmptyEntries).Where(static call => call != "meta-data")];
 
     /// <param name="isCurrentDaemon">
-    /// Whether the daemon supports attributes. The keeper then waits for its stop command after a running resource has failed.
+    /// Whether the daemon supports attributes and claims. The keeper then waits for its stop command after a running resource has failed.
     /// </param>
     public static async Task<OcfHarness> StartAsync(bool isCurrentDaemon = false)
     {
@@ -60,7 +60,8 @@ internal sealed class OcfHarness : IAsyncDisposable
         ExecutableFile.Write(agent, Agent);
         await File.WriteAllTextAsync(Path.Combine(root, "metadata"), Metadata);
         var keeper = await KeeperHarness.StartAsync(wrapperCommand: ["env", $"OCF_ROOT={root}"]);
-        return new OcfHarness(root, keeper, await keeper.ConnectDaemonAsync(supportsAttributes: isCurrentDaemon));
+        return new OcfHarness(
+            root, keeper, await keeper.ConnectDaemonAsync(supportsAttributes: isCurrentDaemon, supportsClaims: isCurrentDaemon));
     }
 
     /// <param name="settings">A JSON object with the settings other than the agent.</param>

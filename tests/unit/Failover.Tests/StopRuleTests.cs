@@ -51,7 +51,8 @@ public sealed class StopRuleTests
 
         Assert.Equal(["1 stops web", "1 stops db", "1 stops data"], cluster.KeeperActionLog.Take(3));
         Assert.Equal(StopCodes.OperatorMove, cluster.StatusOf("data").LastStop?.Code);
-        Assert.Equal((StopReason.OperatorMove, "data"), (cluster.StatusOf("web").LastStop?.Reason, cluster.StatusOf("web").LastStop?.Origin));
+        Assert.Equal(
+            (StopReason.OperatorMove, "data"), (cluster.StatusOf("web").LastStop?.Reason, cluster.StatusOf("web").LastStop?.Origin));
     }
 
     [Theory]

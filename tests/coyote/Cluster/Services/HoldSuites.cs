@@ -22,6 +22,8 @@ internal static class HoldSuites
             "hold-and-faults", Safety + "; a node is lost during the hold, and is not fenced for that", LoseNodeOnHold),
         new ServiceSetup(Majority, PairWithWitness).CreateSuite(
             "hold-added-service", Safety + " before adding it to the configuration, even if its node is absent", AddRunningService),
+        new ServiceSetup(Majority).CreateSuite(
+            "hold-and-standby", "I83: a hold and a standby in any order never take the address from under the service", HoldAndVacate),
     ];
 
     private static void MaintainService(ServiceScenario scenario)
@@ -96,6 +98,30 @@ internal static class HoldSuites
         run.AdvanceTime(3 * Second);
         run.RunNow(() => runner.Start(hasDisk: true));
         ExpectAdoption(scenario, runner, AddedService);
+    }
+
+    private static void HoldAndVacate(ServiceScenario scenario)
+    {
+        var run = scenario.Run;
+        scenario.Boot();
+        run.World.IsFaultFree = true;
+        IReadOnlyList<ResourceSpec> file = [DatabaseSpec with { With = Address }, new ResourceSpec(Address, "ip", "{}")];
+        foreach (var host in run.Hosts) run.RunNow(() => host.ReloadResources(file));
+        scenario.Expect("I60: the service does not join its address", () => scenario.IsSettled() && run.Hosts.Any(RunsBoth));
+        var (owner, console) = (run.Hosts.First(RunsBoth), run.ChooseHost());
+        run.AfterEachStep = () => run.Assert(
+            run.Hosts.All(static host => !host.RunsService(Database) || RunsBoth(host)), "I83: the address stops under the service");
+
+        scenario.Interleave(
+            console, () => console.SubmitOperatorCommand(new Operation.ResourceCommand(Database, ResourceAction.Hold, default)));
+        scenario.Interleave(owner, () => owner.SubmitOperatorCommand(new Operation.Standby(owner.Id, IsOn: true)));
+        run.Explore(20);
+        run.AdvanceTime(2 * Second);
+
+        scenario.AssertNeverFenced(owner, "nothing has failed");
+        run.RunNow(() => owner.SubmitOperatorCommand(new Operation.Standby(owner.Id, IsOn: false)));
+
+        static bool RunsBoth(SimulatedHost host) => host.RunsService(Database) && host.RunsService(Address);
     }
 
     /// <summary>Stops the held service by hand, and may start it on any node. Returns that node.</summary>

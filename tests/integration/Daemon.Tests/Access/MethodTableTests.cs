@@ -64,6 +64,7 @@ public sealed class MethodTableTests
     [InlineData("membership.v1.ResourceService/ActOnResource", Role.Operate, true)]
     [InlineData("membership.v1.ResourceService/ConfirmNodeDown", Role.Admin, true)]
     [InlineData("membership.v1.ResourceService/StartResourceWithout", Role.Admin, true)]
+    [InlineData("membership.v1.ResourceService/ConfirmResourceStopped", Role.Admin, true)]
     [InlineData("membership.v1.FencingService/GetMachines", Role.Read, false)]
     [InlineData("membership.v1.WhatIfService/Simulate", Role.Read, false)]
     [InlineData("membership.v1.FencingService/TestMachine", Role.Operate, false)]

@@ -41,7 +41,8 @@ public sealed partial class BlockedStateTests
         string[] others =
         [
             ReasonCodes.Removed, ReasonCodes.Held, ReasonCodes.StoppedByOperator, ReasonCodes.NodeUnavailable, ReasonCodes.AwaitsGrace,
-            ReasonCodes.Suspended, ReasonCodes.StillActive, ReasonCodes.AwaitsDisks, ReasonCodes.AwaitsTransition, ReasonCodes.WritesBlocked,
+            ReasonCodes.Suspended, ReasonCodes.StillActive, ReasonCodes.AwaitsDisks, ReasonCodes.AwaitsTransition,
+            ReasonCodes.WritesBlocked,
             ReasonCodes.StatusUnknown, ReasonCodes.ExternalRestart, ReasonCodes.ForeignMaster, ReasonCodes.FailedAndStopping,
         ];
         var waits = typeof(ReasonCodes).GetFields().OrderBy(static field => field.MetadataToken)

@@ -228,4 +228,23 @@ public class MountStartTests
         Assert.Equal("active", await bed.ScanAsync(settings));
         await bed.UnmountAsync();
     }
+
+    [MountFact]
+    public async Task Two_paths_to_one_disk_have_the_same_claim_and_nothing_is_mounted_before_it_is_accepted()
+    {
+        await using var bed = await MountTestBed.StartAsync(supportsClaims: true);
+        bed.Run("ln -s $DEV $DIR/alias");
+        List<string> claims = [];
+
+        foreach (var (hold, device) in new[] { (1UL, bed.Device.Path), (2UL, $"{bed.Folder}/alias") })
+        {
+            var start = new KeeperCommand.Start($"data{hold}", hold, "mount", bed.Settings(device: device), 10_000) { Claims = [] };
+            Assert.True(await bed.Daemon.Connection.SendAsync(start, CancellationToken.None));
+            Assert.False((await bed.Daemon.WaitForStoppedAsync(hold)).Failed);
+            claims.Add(Assert.Single(bed.Daemon.Events.OfType<KeeperEvent.ClaimsResolved>().Single(each => each.Hold == hold).Claims));
+        }
+
+        Assert.Equal(claims[0], claims[1]);
+        Assert.False(bed.IsMounted);
+    }
 }

@@ -24,6 +24,26 @@ public class MountStopTests
         Assert.False(bystander.HasExited);
     }
 
+    [MountFact]
+    public async Task Failed_stop_names_the_loop_device_that_keeps_the_file_system_busy()
+    {
+        await using var bed = await MountTestBed.StartAsync();
+        await bed.MountAsync(stopTimeoutMs: 500);
+        var loop = bed.Run("""truncate -s 1M "$AT/inner"; losetup --find --show "$AT/inner" """).Trim();
+        try
+        {
+            await bed.RequestStopAsync();
+
+            Assert.Contains($"losetup -d {loop}", await bed.WaitForProblemAsync(HeldResourceProblem.Stuck), StringComparison.Ordinal);
+        }
+        finally
+        {
+            bed.Run($"losetup --detach {loop}");
+        }
+
+        await bed.Daemon.WaitForStoppedAsync(1);
+    }
+
     [MountTheory]
     [Trait("Depth", "system")]
     [InlineData("""cp /bin/cat "$AT"; echo | cat - /dev/null >$DIR/line; exec "$AT/cat" $DIR/line -""")]

@@ -63,13 +63,13 @@ internal sealed class MountTestBed : IAsyncDisposable
         "nsenter", $"--mount=/proc/{_processes[0].Id}/ns/mnt", "env", $"DEV={Device.Path}", $"AT={At}", $"DIR={Folder}",
     ];
 
-    public static async Task<MountTestBed> StartAsync(string type = "ext4")
+    public static async Task<MountTestBed> StartAsync(string type = "ext4", bool supportsClaims = false)
     {
         var bed = new MountTestBed(type);
         await bed.SpawnAsync(["unshare", "--mount", "--propagation", "private", "sh", "-c", "mount --make-rshared / && echo && exec cat"]);
         bed._keeper = await KeeperHarness.StartAsync(
             wrapperCommand: [.. bed.Enter, $"PATH={bed.Folder}/bin:{Environment.GetEnvironmentVariable("PATH")}"]);
-        bed._daemon = await bed.Keeper.ConnectDaemonAsync();
+        bed._daemon = await bed.Keeper.ConnectDaemonAsync(supportsClaims: supportsClaims);
         return bed;
     }
 

@@ -5,7 +5,6 @@ using Membership.Quorum;
 using Membership.Simulation.Maintenance;
 using Membership.Tests.Edits;
 using Membership.Virtual;
-using Membership.Virtual.Witness;
 
 namespace Membership.Simulation.Edits;
 
