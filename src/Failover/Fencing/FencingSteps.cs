@@ -86,9 +86,9 @@ internal readonly struct FencingSteps(FencingState state, ActivityTable activity
     /// <summary>A member has departed. It may still be fenced if its keeper has not stopped an exclusive instance.</summary>
     public void OnDeparture(NodeId node)
     {
-        var record = Records.GetOrAdd(node);
+        var (record, table) = (Records.GetOrAdd(node), demand);
         record.HasLeftCleanly = !activity.Instances.Any(
-            instance => instance is { Traits.IsExclusive: true, IsHeld: false }
+            instance => instance is { Traits.IsExclusive: true, IsHeld: false } && !table.WasLeftForHold(instance, node)
                 && (instance.FindGrant(node) is not null || instance.HasDoubt(node, DoubtCause.LostGrant)));
         var leftBehind =
             from instance in activity.Instances

@@ -29,4 +29,7 @@ internal interface IFencingDemand
 
     /// <summary>Returns true if an absent node keeps the instance running because an instance on hold stands on it.</summary>
     bool IsKeptForHold(InstanceActivity instance, NodeId node);
+
+    /// <summary>Returns true if a departing node was not asked to stop the instance, because an instance on hold stands on it.</summary>
+    bool WasLeftForHold(InstanceActivity instance, NodeId node);
 }

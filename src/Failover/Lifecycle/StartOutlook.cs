@@ -57,7 +57,8 @@ internal static class StartOutlook
     /// <summary>Returns the instances that wait for a removed one, because they use or may be what it is.</summary>
     private static IEnumerable<InstanceEntry> ListPossibleHeirs(InstanceCatalog catalog, InstanceEntry removed) =>
         Succession.ListHeirs(catalog, removed).Concat(catalog.Entries.Where(
-            each => each.Holder is null && Rivals.ListPredecessors(catalog.Activity, each.Activity).Contains(removed.Activity)));
+            each => removed.Spec.Exclusive && each.Holder is null
+                && Rivals.ListPredecessors(catalog.Activity, each.Activity).Contains(removed.Activity)));
 
     private static bool IsActive(InstanceEntry entry) => entry.Activity.ActiveGrant is { IsStopping: false };
 

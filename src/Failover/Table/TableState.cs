@@ -154,6 +154,11 @@ internal sealed class TableState(InstanceCatalog catalog, FencingState fencing) 
         && Graph.CollectDependents(entry, node, EdgeKind.Uses)
             .Exists(each => each.Activity.IsHeld && each.Activity.HasDoubt(node, DoubtCause.LostGrant));
 
+    bool IFencingDemand.WasLeftForHold(InstanceActivity instance, NodeId node) =>
+        Activity.HasStopRule && catalog.Find(instance.Name) is { } entry && Graph.CollectDependents(entry, node, EdgeKind.Follows).Exists(
+            each => each.Activity.IsHeld && (each.Holder == node
+                || each.Activity.Doubts.Any(doubt => doubt.Node == node && doubt.Cause <= DoubtCause.Unmanaged)));
+
     bool IFencingDemand.IsStarting(string name) => catalog.Find(name) is
     {
         Activity.ActiveGrant.Phase: GrantPhase.Starting, Record.Trouble: null or { Trouble: Trouble.Starting },

@@ -97,13 +97,7 @@ internal sealed partial class ScriptService(ScriptSettings settings, SystemdServ
     /// <param name="queryStatus">Runs the script's status action.</param>
     public async Task<ServiceStatus> ConfirmStopAsync(StopAttempt stop, Func<Task<ServiceStatus>> queryStatus)
     {
-        if (settings.IsMonitored)
-        {
-            // A power cut would not repair a status action that gives no answer.
-            var reported = await queryStatus();
-            return reported.State == ServiceState.Unknown && stop.Exit.IsSuccess ? new(ServiceState.Stopped, "was stopped") : reported;
-        }
-
+        if (settings.IsMonitored) return await queryStatus();
         if (stop.Exit.IsSuccess)
             return settings.ConfirmsStop && !stop.RanBeforeStart
                 ? await queryStatus()

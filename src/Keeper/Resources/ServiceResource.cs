@@ -411,10 +411,13 @@ internal sealed class ServiceResource : IResource
         // active.
         if (isMasked && (HasProcesses || _hadProcesses)) return true;
         if (!mustForce) return false;
-        throw new ResourceException(
-            isMasked
-                ? $"{_service.Name} cannot stop what it started: {MaskedMessage}"
-                : $"the stop failed: {_service.Name} {status.Description}{Output.LogPipe.LastOutputSuffix}");
+        if (isMasked) throw new ResourceException($"{_service.Name} cannot stop what it started: {MaskedMessage}");
+        var failure = $"the stop failed: {_service.Name} {status.Description}{Output.LogPipe.LastOutputSuffix}";
+
+        // A power cut would not repair a status action that gives no answer after a successful stop.
+        throw status.State == ServiceState.Unknown && _service is ScriptService && (await stopping).IsSuccess
+            ? new StopException(StopObstacle.SurvivesFencing, failure)
+            : new ResourceException(failure);
     }
 
     /// <summary>

@@ -6,7 +6,7 @@ internal enum StopObstacle
     /// <summary>What may be active was neither started nor adopted by this hold.</summary>
     Foreign,
 
-    /// <summary>The stop has succeeded, and what is still reported as running would outlast a power cut.</summary>
+    /// <summary>The stop action has succeeded, and a power cut would not change what the probe says against that.</summary>
     SurvivesFencing,
 }
 

@@ -140,6 +140,8 @@ public class ScriptResourceTests
             () => daemon.Events.OfType<KeeperEvent.Stopped>().Any()
                 || (File.Exists($"{script}.stops") && File.ReadAllLines($"{script}.stops").Length == 2));
         Assert.Empty(daemon.Events.OfType<KeeperEvent.Stopped>());
+        var stuck = await daemon.WaitForEventAsync<KeeperEvent.Troubled>(static each => each.Trouble == HeldResourceProblem.Stuck);
+        Assert.Equal(stuckStatusCommand != "exit 0", stuck.SurvivesFencing);
 
         File.Delete($"{script}.stuck");
         await daemon.WaitForStoppedAsync(1);

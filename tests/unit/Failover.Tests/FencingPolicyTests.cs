@@ -182,5 +182,7 @@ public sealed class FencingPolicyTests : IFencingDemand
         new FencingSteps(_state, _activity, this).Apply(sender, operation);
     }
 
+    bool IFencingDemand.WasLeftForHold(InstanceActivity instance, NodeId node) => false;
+
     bool IFencingDemand.IsKeptForHold(InstanceActivity instance, NodeId node) => false;
 }

@@ -20,6 +20,21 @@ public sealed class StopRuleTests
     }
 
     [Fact]
+    public void Node_that_leaves_a_held_resource_and_its_mount_running_is_not_fenced_after_the_release()
+    {
+        var cluster = FencingTests.CreateWithFenceDevices(3, Group);
+        cluster.ActOnResource("db", ResourceAction.Hold);
+        cluster[1].Depart();
+        cluster.FormViews([2, 3]);
+
+        cluster.ActOnResource("db", ResourceAction.Release);
+        cluster.RunForSeconds(60);
+
+        Assert.Empty(cluster.FenceDevices.PowerCommands);
+        cluster.AssertBlocked("data", ReasonCodes.LostGrant);
+    }
+
+    [Fact]
     public void Rename_keeps_the_service_running()
     {
         var cluster = FailoverTestCluster.CreateFormed(3, Group);
