@@ -106,8 +106,10 @@ internal sealed class TableState(InstanceCatalog catalog, FencingState fencing) 
 
         ObstacleKind? FindObstacle(NodeId node, MemberStatus status)
         {
-            if (Standby.Contains(node)) return ObstacleKind.Standby;
-            if (status.IsLeaving || Nodes.Departures.ContainsKey(node)) return ObstacleKind.Leaving;
+            // A follower may stay with a held leader on a node in standby, but not on one that shuts down.
+            var isLeaving = status.IsLeaving || Nodes.Departures.ContainsKey(node);
+            if (Standby.Contains(node) && !(isLeaving && Activity.HasStopRule)) return ObstacleKind.Standby;
+            if (isLeaving) return ObstacleKind.Leaving;
             if (fencing.Evacuating.Contains(node)) return ObstacleKind.Going;
             if (Nodes.Members[node] == KeeperState.None) return ObstacleKind.NoKeeper;
             return Nodes.Members[node] == KeeperState.Starting && isAnyKeeperAnswering ? ObstacleKind.KeeperStarts : null;
