@@ -47,7 +47,16 @@ internal static class Rivals
     /// </summary>
     public static IEnumerable<InstanceActivity> ListPredecessors(ActivityTable table, InstanceActivity instance)
     {
-        if (instance is not { IsNew: true, Traits: { IsExclusive: true, RenameKey: { } key } }) return [];
+        if (instance.Traits is not { IsExclusive: true, RenameKey: { } key }) return [];
+        if (!instance.IsNew)
+        {
+            // New settings may make it the service that a removed instance of its type still is.
+            return table.HasStopRule && instance.LastGrantNumber <= instance.OutdatedThrough
+                ? table.RemovedInstances.Where(other => other != instance && other.Traits.RenameKey == key
+                    && other is { MayBeGranted: true, IsForgotten: false, Traits.IsExclusive: true })
+                : [];
+        }
+
         if (!table.HasStopRule)
             return table.RemovedInstances.Where(removed => removed != instance && removed.Traits.RenameKey == key && !removed.IsInactive);
         return table.Claims.Replaced.Where(other => other != instance && other is { MayBeGranted: true, Traits.RenameKey: { } otherKey }
