@@ -28,7 +28,6 @@ internal sealed class ChangePreview(
             dryRun.Warnings.Add($"The moves of resources could not be predicted: {error.Message}.");
         }
 
-        
         var lines = RedactedDiff.Compare(
             TextFileDecoder.Decode(dryRun.PreviousFile.ToByteArray()), TextFileDecoder.Decode(file.ToByteArray()));
         return new ChangePreview(dryRun, lines, simulation, new ResourceFormatter(table));
@@ -51,9 +50,7 @@ internal sealed class ChangePreview(
         lines.Select(LineChangeJson.From), dryRun.ChangedSecrets,
         simulation.Changes.Select(move =>
             new PredictedMoveJson(move.Name, names.GetNodeName(move.From), names.GetNodeName(move.To), move.Reason, move.NeedsOperator)),
-        dryRun.AbsentNodes, dryRun.RestartSettings,
-        dryRun.Warnings,
-        simulation.ResourceNotes);
+        dryRun.AbsentNodes, dryRun.RestartSettings, dryRun.Warnings, simulation.ResourceNotes);
 
     private string Describe(SupposedChange move) => (names.GetNodeName(move.From), names.GetNodeName(move.To)) switch
     {

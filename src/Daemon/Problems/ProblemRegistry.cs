@@ -232,7 +232,7 @@ internal sealed class ProblemRegistry(NodeId self, TimeProvider time)
 
         var members = Volatile.Read(ref _members);
         foreach (var departed in _memberReports.Keys.Where(node => members.Count > 0 && !members.Contains(node)).ToList())
-            {
+        {
             _memberReports.Remove(departed, out var last);
             if (last is not null) _lastReports[departed] = last;
         }

@@ -25,8 +25,7 @@ internal sealed class ResourceModule(
         services.MapGrpcService(new ResourceApi(
             operations, node.CurrentConfiguration, feed,
             new ResourceStateMapper(node.CurrentConfiguration, node.QuorumFormatter, node.QuorumHistory),
-            node.QuorumFormatter,
-        () => node.QuorumHistory.Current?.State));
+            node.QuorumFormatter, () => node.QuorumHistory.Current?.State));
 
     public IEnumerable<Task> Start(CancellationToken cancellationToken) =>
     [

@@ -50,7 +50,6 @@ internal sealed class ProbeCandidate(ResourceSpec spec)
             IsInconclusive = false;
         }
 
-
         // A copy that was found before the table had the resource has not been reported.
         _isDueNow |= IsActive && instance is not null && !_isInTable;
         (Spec, IsInKeeper, _isInTable) = (current, isInKeeper, instance is not null);

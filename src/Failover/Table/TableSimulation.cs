@@ -8,8 +8,8 @@ using Membership.Replication;
 namespace Membership.Failover.Table;
 
 /// <summary>
-/// Plays an event through on a private copy of the resource table, by the real rules. Every start, stop and probe on a member succeeds,
-/// except for a start on a member that is not ready for it.
+/// Plays an event through on a private copy of the resource table, by the real rules. Starts, stops and probes on members succeed,
+/// unless the table knows better: a member is not ready, a stop has failed, a probe fails or a keeper is silent.
 /// </summary>
 internal sealed class TableSimulation(ResourceTable table, QuorumState quorum)
 {

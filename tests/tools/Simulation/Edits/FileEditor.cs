@@ -50,8 +50,8 @@ internal sealed class FileEditor
             0 or 1 => (file.Replace(service, service with { Name = $"{service.Thing}{number}" }), $"rename {name}"),
             2 => (file.Replace(service, service with { Type = retyped }), $"retype {name}"),
             3 =>
-                (file.Replace(
-                    service, service with { Name = $"{service.Thing}{number}", Type = retyped, Revision = number }), $"replace {name}"),
+                (file.Replace(service, service with { Name = $"{service.Thing}{number}", Type = retyped, Revision = number }),
+                    $"replace {name}"),
             4 when intent.ListDependents(service).Count() < file.Count =>
                 (file.RemoveRange(intent.ListDependents(service)), $"remove {name}"),
             5 when missing.FirstOrDefault() is { } added =>
