@@ -45,10 +45,11 @@ internal static class OperatorMoves
     private static IEnumerable<Move> ListCommands(StopWorld world)
     {
         var (intent, first, second) = (world.Intent, StopWorld.Nodes[0], StopWorld.Nodes[1]);
-        foreach (var (name, thing, _) in intent.File.Where(static service => service.Thing is "db" or "files"))
+        foreach (var service in intent.File.Where(static service => service.Thing is "db" or "files"))
         {
-            // A release covers the former name too.
-            var others = intent.Held.Except(intent.Held.Where(held => held.StartsWith(thing, StringComparison.Ordinal)));
+            // A release also covers a former name under which the service still runs.
+            var names = world.Running.Select(static run => run.Service).Where(each => each == service with { Name = each.Name });
+            var (name, others) = (service.Name, intent.Held.Except(names.Append(service).Select(static each => each.Name)));
             yield return intent.Held.Contains(name)
                 ? Command("release", name, ResourceAction.Release, intent with { Held = others })
                 : Command("hold", name, ResourceAction.Hold, intent with { Held = intent.Held.Add(name) });
