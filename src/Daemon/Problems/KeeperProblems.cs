@@ -29,7 +29,7 @@ internal static class KeeperProblems
                 { SuggestedCommand = RestartCommand, NodeToRunCommandOn = node };
             foreach (var node in state.Standby.Where(node => facts.Configuration.FindNode(node) is not null).Select(facts.NameOf))
                 yield return new Problem(
-                    ProblemKind.Standby, node, $"{node} was put in standby by an operator and runs no services.",
+                    ProblemKind.Standby, node, $"{node} was put in standby by an operator, so no service starts there.",
                     "Bring the node online to let it run services again.")
                 { SuggestedCommand = $"mbr node online {node}" };
             foreach (var (node, attributes) in state.Attributes)

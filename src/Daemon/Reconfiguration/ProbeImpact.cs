@@ -1,6 +1,7 @@
 using Membership.Configuration;
 using Membership.Failover;
 using Membership.Links;
+using Membership.ResourceTypes;
 
 namespace Membership.Daemon.Reconfiguration;
 
@@ -35,5 +36,6 @@ internal static class ProbeImpact
         spec is { Exclusive: true, CanProbe: true }
         && !state.Resources.Any(active =>
             active is { IsRemoved: false, Spec.Exclusive: true }
-            && (active.Spec.Name, active.Spec.Type, active.Spec.Settings) == (spec.Name, spec.Type, spec.Settings));
+            && (active.Spec.Type, active.Spec.Settings) == (spec.Type, spec.Settings)
+            && (active.Spec.Name == spec.Name || !spec.ListClaims().Any(static claim => claim.Kind == ClaimKind.InstanceName)));
 }

@@ -1,4 +1,5 @@
 using Membership.Failover;
+using Membership.Links;
 
 namespace Membership.Daemon.Reconfiguration;
 
@@ -8,10 +9,12 @@ internal sealed class ResourceChange
     private readonly IReadOnlyList<ResourceStatus> _active;
     private readonly IReadOnlyList<ResourceSpec> _next;
     private readonly List<ResourceStatus> _removed;
+    private readonly IReadOnlyCollection<NodeId> _standby;
 
     public ResourceChange(FailoverState state, IReadOnlyList<ResourceSpec> next)
     {
         (_active, _next) = (state.IsPrimary ? [.. state.Resources.Where(static each => !each.IsRemoved)] : [], next);
+        _standby = state.Standby;
         _removed = [.. _active.ExceptBy(next.Select(static spec => spec.Name), static each => each.Spec.Name)];
         foreach (var added in next.ExceptBy(state.Resources.Select(static each => each.Spec.Name), static spec => spec.Name))
         {
@@ -39,7 +42,15 @@ internal sealed class ResourceChange
             var name = held.Spec.ConfiguredName;
             if (_next.FirstOrDefault(spec => spec.Exclusive && spec.Name != name && IsNew(spec)) is { } added)
                 return $"removes or changes {name}, which is on hold and would keep running, and adds the exclusive {added.Name}, which may "
-                    + $"be the same service. Run `mbr resource release {name}` first, or make the two changes one after the other.";
+                    + $"be the same service. Run `mbr resource release {name}` first. If it is another service, add it in a separate change.";
+        }
+
+        foreach (var support in _active.Where(IsDueToStop).Except(Forgotten))
+        {
+            if (Forgotten.FirstOrDefault(held => held.Spec.Name == support.PinnedBy && (held.Spec.CanProbe || !held.Spec.Exclusive))
+                is { Spec.ConfiguredName: var name })
+                return $"removes {name}, which is on hold and would keep running, but {support.Spec.Name} would then stop under it. "
+                    + $"Run `mbr resource release {name}` first, or remove both.";
         }
 
         // A conflict that the cluster already has must not block unrelated changes.
@@ -54,9 +65,13 @@ internal sealed class ResourceChange
     [
         .. _active.Where(each => each.Owner is not null && NewNames.ContainsKey(each.Spec.Name))
             .Select(each => $"{each.Spec.Name} keeps running on node {each.Owner} under the name {NewNames[each.Spec.Name]}."),
-        .. Forgotten.Select(
-            each => $"{each.Spec.Name} keeps running on node {each.Owner} without the cluster, because of a hold.{DescribeSupports(each)}"),
+        .. Forgotten.Select(each => each.Spec is { Exclusive: true, CanProbe: false }
+            ? $"{each.Spec.Name} keeps running on node {each.Owner} and stays listed until its release, because no probe could find it."
+            : $"{each.Spec.Name} keeps running on node {each.Owner} without the cluster, because of a hold.{DescribeSupports(each)}"),
     ];
+
+    private bool IsDueToStop(ResourceStatus pinned) => pinned is { PinnedBy: not null, Owner: { } node }
+        && (pinned.NeedsOperator || _standby.Contains(node) || (pinned.MovedTo ?? node) != node);
 
     private string DescribeSupports(ResourceStatus forgotten) =>
         _active.Where(each => each.PinnedBy == forgotten.Spec.Name).Except(Forgotten).Select(static each => each.Spec.Name).ToList()

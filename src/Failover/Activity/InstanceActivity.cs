@@ -50,6 +50,11 @@ internal sealed class InstanceActivity(string name, InstanceTraits traits)
     /// <summary>The instance was removed, or may still be running under an earlier definition.</summary>
     public bool IsReplaced => IsRemoved || Earlier is not null;
 
+    /// <summary>
+    /// The instance is forgotten, and its grant may end. An exclusive one that no probe could find again keeps its claims.
+    /// </summary>
+    public bool IsBeingAbandoned => IsForgotten && (Traits.CanProbe || !Traits.IsExclusive);
+
     public IReadOnlyList<Grant> Grants => _grants;
 
     /// <summary>The doubts, gravest first.</summary>

@@ -70,17 +70,24 @@ internal static class SafetyRule
     /// <param name="holder">The node of the stop. Its keeper can tell what runs there only afterwards, so its doubts do not count.</param>
     /// <param name="willEnd">Selects the grants of other instances that the same change ends.</param>
     public static Refusal? CheckAfterStop(
-        ActivityTable table, InstanceActivity instance, NodeId node, NodeId holder, Func<InstanceActivity, Grant, bool> willEnd) =>
-        FindDoubtAfterStop(instance, node, holder) is { } doubt ? new Refusal(RefusalKind.Doubted, doubt.Node, doubt.Cause)
-        : table.HasStopRule ? FindRival(table, instance, node, holder, willEnd)
-        : null;
+        ActivityTable table, InstanceActivity instance, NodeId node, NodeId holder, Func<InstanceActivity, Grant, bool> willEnd)
+    {
+        if (FindDoubtAfterStop(instance, node, holder, IsVacatedByRival) is { } doubt)
+            return new Refusal(RefusalKind.Doubted, doubt.Node, doubt.Cause);
+        return table.HasStopRule ? FindRival(table, instance, node, holder, willEnd) : null;
+
+        // A probe cannot tell the instance from a rival that has the same thing, until that rival has stopped.
+        bool IsVacatedByRival(Doubt other) => !other.IsAboutGrant && Rivals.ListByClaim(table, instance).Any(
+            rival => rival.Instance.FindGrant(other.Node) is { } grant && rival.Blocks(grant, node) && willEnd(rival.Instance, grant));
+    }
 
     /// <summary>Returns the gravest of the instance's own doubts that would refuse a grant to the node after the stop, or null.</summary>
-    public static Doubt? FindDoubtAfterStop(InstanceActivity instance, NodeId node, NodeId holder)
+    public static Doubt? FindDoubtAfterStop(InstanceActivity instance, NodeId node, NodeId holder, Func<Doubt, bool>? willEnd = null)
     {
         foreach (var doubt in instance.Doubts)
         {
-            if (Blocks(doubt, instance.Traits.IsExclusive, node) && doubt.Node != holder && instance.FindGrant(doubt.Node) is null)
+            if (Blocks(doubt, instance.Traits.IsExclusive, node) && doubt.Node != holder && instance.FindGrant(doubt.Node) is null
+                && willEnd?.Invoke(doubt) != true)
                 return doubt;
         }
 

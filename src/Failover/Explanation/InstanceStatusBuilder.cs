@@ -54,7 +54,7 @@ internal sealed class InstanceStatusBuilder(
             PinnedBy = _stops.Pins.GetValueOrDefault(entry)?.Name,
             RootCause = finding.AwaitedInstance,
             RenamedFrom = record.RenamedFrom,
-            IsForgotten = activity.IsForgotten,
+            IsForgotten = activity.IsBeingAbandoned,
             CausesFencing = activity.ActiveGrant is { } stuck && fencing.JustifiesFencing(activity, stuck),
             Claims = activity.ResolvedClaims.Count == 0 ? activity.Traits.Claims : [.. activity.Traits.Claims, .. activity.ResolvedClaims],
             Replicas = entry.Spec is { Replication: not null, CopyOf: { } role }
@@ -77,7 +77,7 @@ internal sealed class InstanceStatusBuilder(
         if (entry.Record.Trouble is { Trouble: Trouble.StoppedOnHold } && FindUnmanagedCopy(entry.Activity, "it is on hold") is { } copy)
             return copy;
         if (entry.Record.Trouble is { } trouble) return DescribeTroubled(entry, grant, trouble);
-        if (entry.Activity.IsForgotten) return new Finding(ResourceState.Running, node, StopSentences.Forgotten);
+        if (entry.Activity.IsBeingAbandoned) return new Finding(ResourceState.Running, node, StopSentences.Forgotten);
         if (Succession.IsChangingName(catalog, entry))
             return new Finding(ResourceState.Running, node, StopSentences.DescribeRename(catalog, entry));
         if (catalog.Activity.Disks.GetAwaitedDisks(Nodes, quorum, entry.Activity, grant) is { Count: > 0 } disks)
@@ -203,7 +203,7 @@ internal sealed class InstanceStatusBuilder(
         _ when FindAwaitedNode(activity, refusal) is { } node => NeedsOperator(node),
         { Kind: RefusalKind.Doubted, Cause: DoubtCause.Unmanaged } => true,
         { Kind: RefusalKind.Doubted, Cause: DoubtCause.NotProbed } => waits.IsProbeFailing(activity.Name, refusal.Node),
-        { Rival: { } rival } => rival is { IsReplaced: false } or { IsHeld: true, IsForgotten: false },
+        { Rival: { } rival } => rival is { IsReplaced: false } or { IsHeld: true, IsBeingAbandoned: false },
         _ => false,
     };
 

@@ -28,7 +28,7 @@ internal static class StartOutlook
 
         // The stops of one change are judged as if all had finished, so that two mounts can swap their devices.
         bool WillEnd(InstanceActivity other, Grant grant) =>
-            grant.IsStopping || other.IsForgotten
+            grant.IsStopping || other.IsBeingAbandoned
             || ((other.IsRemoved || other.IsOutdated(grant)) && !other.IsHeld && !pins.Keys.Any(pinned => pinned.Activity == other)
                 && (other.IsRemoved || CanRestart(other, grant.Node)));
 

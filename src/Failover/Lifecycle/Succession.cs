@@ -1,5 +1,6 @@
 using Membership.Failover.Activity;
 using Membership.Links;
+using Membership.ResourceTypes;
 
 namespace Membership.Failover.Lifecycle;
 
@@ -11,12 +12,15 @@ internal sealed class Succession
     private readonly Dictionary<string, (ResourceSpec Spec, bool IsRemoved)> _before;
     private readonly Dictionary<string, string[]> _supports;
     private readonly Dictionary<string, string> _pins;
+    private readonly ILookup<string, NodeId> _doubted;
 
     public Succession(InstanceCatalog catalog)
     {
         var graph = new DependencyGraph(_catalog = catalog);
         _before = catalog.Entries.ToDictionary(static entry => entry.Name, static entry => (entry.Spec, entry.Activity.IsRemoved));
         _pins = graph.FindPins().ToDictionary(static pin => pin.Key.Name, static pin => pin.Value.Name);
+        _doubted = catalog.Entries.SelectMany(static entry => entry.Activity.Doubts, static (entry, doubt) => (entry.Name, doubt.Node))
+            .ToLookup(static each => each.Name, static each => each.Node);
         _supports = catalog.Entries.ToDictionary(
             static entry => entry.Name,
             entry => ListNodes((FindFormerName(catalog, entry) ?? entry).Activity).SelectMany(node => graph.ListSupports(entry, node))
@@ -116,6 +120,11 @@ internal sealed class Succession
         // After two renames in a row, the service may still be running under the first name.
         record.RenamedFrom = former.Activity.MayBeGranted ? former.Name : earlier.RenamedFrom ?? former.Name;
         _supports[renamed.Name] = _supports[former.Name];
+
+        // What the probes have found out about the service still holds, unless they look for it by its name.
+        if (former.Spec.Exclusive && !renamed.Activity.Traits.Claims.Any(static claim => claim.Kind == ClaimKind.InstanceName))
+            renamed.Activity.EndDoubts(doubt => doubt.Cause == DoubtCause.NotProbed && former.Spec.MayRunOn(doubt.Node)
+                && !_doubted[former.Name].Contains(doubt.Node) && former.Activity.FindGrant(doubt.Node) is null);
         ProbeEvidence.SetHeld(_catalog.Activity, renamed.Activity, former.Activity.IsHeld);
     }
 

@@ -18,6 +18,21 @@ internal sealed class Transitions
         var entries = catalog.Entries;
         var pins = new DependencyGraph(catalog).FindPins();
         PlacementFacts[] facts = [.. entries.Select(entry => ActivitySummary.Summarize(catalog, entry, pins.ContainsKey(entry)))];
+        var steps = Place(entries, facts, members);
+
+        // A move that the stop rule will refuse is deferred, so that a follower that is down starts beside its leader meanwhile.
+        var deferred = catalog.Activity.HasStopRule ? entries.Where(IsMoveBlocked).ToList() : [];
+        foreach (var index in deferred.Select(static head => head.Instance.Index))
+            facts[index] = facts[index] with { IsPinned = true, OnlyMovableTo = null };
+        return deferred.Count == 0 ? steps : steps + Place(entries, facts, members);
+
+        bool IsMoveBlocked(InstanceEntry head) =>
+            head is { IsRunning: true, Wish: { Cause: PlacementCause.Moved or PlacementCause.Preferred, Target: { } target } }
+            && target != head.Holder && StartOutlook.FindBlockedStart(catalog, pins, head, target) is not null;
+    }
+
+    private static long Place(IReadOnlyList<InstanceEntry> entries, PlacementFacts[] facts, Candidate[] members)
+    {
         var (wishes, steps) = PlacementPlanner.Place([.. entries.Select(static entry => entry.Instance)], facts, members);
         for (var i = 0; i < wishes.Length; i++) entries[i].Wish = wishes[i];
         return steps;
@@ -107,7 +122,7 @@ internal sealed class Transitions
 
     private void Step(InstanceEntry entry)
     {
-        if (entry.Activity is { IsForgotten: true, ActiveGrant: { IsStopping: false } grant })
+        if (entry.Activity is { IsBeingAbandoned: true, ActiveGrant: { IsStopping: false } grant })
         {
             entry.Record.AbandonedNumber = grant.Number;
             Revoke(entry, grant, new StopVerdict(StopReason.Forgotten, entry));

@@ -175,7 +175,7 @@ internal sealed class ResourceTable(TableState state, Dictionary<ulong, IReadOnl
     /// <summary>Returns the instances that a node leaves running when it stops: those on hold, and those on which they stand.</summary>
     public HashSet<string> ListKeptForHolds() =>
     [
-        .. Catalog.Entries.Where(static entry => entry.Activity is { IsHeld: true, IsForgotten: false })
+        .. Catalog.Entries.Where(static entry => entry.Activity is { IsHeld: true, IsBeingAbandoned: false })
             .Concat(new DependencyGraph(Catalog).FindPins().Keys).Select(static entry => entry.Name),
     ];
 

@@ -126,7 +126,7 @@ internal sealed class TableState(InstanceCatalog catalog, FencingState fencing) 
     };
 
     bool IFencingDemand.CanRunElsewhere(InstanceActivity instance, NodeId node) =>
-        catalog.Find(instance.Name) is { } entry
+        catalog.Find(instance.Name) is { } entry && !(Activity.HasStopRule && WouldHarmOthers(entry, node))
         && Members.Any(member => member.Key != node && !member.Value.IsLeaving && Nodes.IsAnswering(member.Key)
             && !Standby.Contains(member.Key) && IsSuitable(entry, member.Key)
             && (!Activity.HasStopRule || WouldStart(entry, member.Key, node)));
@@ -172,6 +172,12 @@ internal sealed class TableState(InstanceCatalog catalog, FencingState fencing) 
         && entry.Spec.Needs.All(need => need.Amount <= need.Capacities.GetValueOrDefault(node))
         && entry.Instance.RequiredClones.TrueForAll(clone =>
             clone.FindCopyOn(node) is { } copy && !catalog[copy].Record.IsStopped && !catalog[copy].HasFailedOn(node));
+
+    /// <summary>A power cut would end an instance on hold, or a group that stays on the node although this follower has failed.</summary>
+    private bool WouldHarmOthers(InstanceEntry entry, NodeId node) =>
+        catalog.Entries.Any(each => each.Activity.IsHeld && each.Holder == node && each.Record.Trouble?.Trouble != Trouble.StoppedOnHold)
+        || ((entry.Instance.FailsAlone || entry.Record.IsUnproven) && catalog[entry.Instance.FindHead()] is { IsRunning: true } head
+            && head.Wish.Target == node && !head.AwaitsStopAfterFailure);
 
     /// <summary>Returns true if the instance and all that it runs with would start on a member once their holder is off.</summary>
     private bool WouldStart(InstanceEntry entry, NodeId member, NodeId holder) =>

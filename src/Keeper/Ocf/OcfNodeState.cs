@@ -1,4 +1,3 @@
-using System.Collections.Concurrent;
 using Membership.KeeperContract;
 
 namespace Membership.Keeper.Ocf;
@@ -20,6 +19,7 @@ internal sealed class OcfNodeState
         _cluster = _clusterFile.Read() ?? new KeeperCommand.SetClusterState("", IsQuorate: false, [], []);
         Attributes = new(new(Path.Combine(Directory, "attributes.json"), static () => BootScopedJsonContext.Default.Attributes, log));
         Warnings = new OcfWarnings(log);
+        TrustedStops = new TrustedStopMarks(Directory, log);
     }
 
     /// <summary>The directory for everything about OCF resources. It exists once an agent has been run.</summary>
@@ -61,6 +61,5 @@ internal sealed class OcfNodeState
         }
     }
 
-    /// <summary>The resources with <c>trust_stop</c> that were stopped here. Their probes may report "running" all the same.</summary>
-    public ConcurrentDictionary<string, bool> TrustedStops { get; } = [];
+    public TrustedStopMarks TrustedStops { get; }
 }

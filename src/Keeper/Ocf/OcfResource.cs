@@ -102,7 +102,7 @@ internal sealed class OcfResource : IResource
         var secretError = _agent.ReadSecrets();
         // Probe before refusing anything: a failed start reports the resource as stopped, which must be true.
         var probe = await ProbeAsync(cancellationToken);
-        if (_node.TrustedStops.TryRemove(_hold.Record.Name, out _) && _settings.TrustStop && probe.IsRunning) _mayBeActive = false;
+        if (_node.TrustedStops.Remove(_hold.Record.Name) && _settings.TrustStop && probe.IsRunning) _mayBeActive = false;
         _isOwn = probe.IsRunning || probe.IsPrimary;
         if (_mayBeActive)
         {
@@ -183,7 +183,7 @@ internal sealed class OcfResource : IResource
         if (_mayBeActive)
         {
             if (await _stopper.StopAsync(ChooseStopTimeout(timeout), _times.CheckTimeout) is { } doubt) throw DescribeFailedStop(doubt);
-            if (_settings.TrustStop) _node.TrustedStops[_hold.Record.Name] = true;
+            if (_settings.TrustStop) _node.TrustedStops.Add(_hold.Record.Name);
         }
         else
         {
@@ -199,6 +199,7 @@ internal sealed class OcfResource : IResource
 
     public Task AbandonAsync()
     {
+        if (_stopper.WasContradicted) _node.TrustedStops.Add(_hold.Record.Name);
         Unregister();
         if (_family.ListRunning().Count == 0) _actions.Dispose();
         return Task.CompletedTask;
@@ -227,7 +228,7 @@ internal sealed class OcfResource : IResource
         var reason = $"the stop failed, so the resource may still be active: {Subject}: {doubt}";
         return !_isOwn ? new StopException(StopObstacle.Foreign, reason)
             : _stopper.WasContradicted
-                ? new StopException(StopObstacle.SurvivesFencing, $"{reason}; if this agent always does that, set trust_stop: true")
+                ? new StopException(StopObstacle.SurvivesFencing, $"{reason}; if this agent always does that, set trust_stop: true, then confirm this stop")
             : new ResourceException(reason);
     }
 

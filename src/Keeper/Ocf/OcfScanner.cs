@@ -46,8 +46,8 @@ internal sealed class OcfScanner(
             // The first line of a flood may begin in the middle of a secret.
             foreach (var line in text.Split('\n').Skip(pipe.WasTruncated ? 1 : 0)) agent.Output.ReadLine(line);
             var result = new OcfResult(action, exit, agent.Output.Explanation);
-            if (result.Code == OcfExitCode.NotRunning) node.TrustedStops.TryRemove(name, out _);
-            if (settings.TrustStop && result.IsRunning && node.TrustedStops.ContainsKey(name)) return ScannedState.Inactive;
+            if (result.Code == OcfExitCode.NotRunning) node.TrustedStops.Remove(name);
+            if (settings.TrustStop && result.IsRunning && node.TrustedStops.Contains(name)) return ScannedState.Inactive;
             if (result.IsRunning || result.Code == OcfExitCode.FailedPromoted) return ScannedState.Active;
             return result.Code is OcfExitCode.NotRunning or OcfExitCode.NotInstalled
                 ? ScannedState.Inactive

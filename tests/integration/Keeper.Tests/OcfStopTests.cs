@@ -19,6 +19,21 @@ public class OcfStopTests
         Assert.Empty(ocf.Daemon.Events.OfType<KeeperEvent.Troubled>());
     }
 
+    [Fact]
+    public async Task Next_keeper_does_not_take_a_trusted_stop_for_a_running_copy()
+    {
+        const string settings = """{"trust_stop":true}""";
+        await using var ocf = await OcfHarness.StartAsync(isCurrentDaemon: true);
+        await ocf.RunResourceAsync(settings);
+        ocf.Override("stop", "exit 0");
+        await ocf.StopResourceAsync();
+
+        await ocf.RestartKeeperAsync();
+
+        var target = new KeeperCommand.AddScanTarget("db", "ocf", OcfHarness.CreateSettings(settings));
+        Assert.Empty(await ocf.Daemon.ScanUnmanagedResourcesAsync(1, target));
+    }
+
     [Theory]
     [InlineData("exit 0", true)]
     [InlineData("exit 1", false)]

@@ -39,6 +39,7 @@ internal static class ResourceSpecParser
             "unit" => spec with { Type = "systemd", Settings = $$"""{"unit":"{{value}}"}""" },
             "device" =>
                 spec with { Type = "mount", Settings = $$"""{"device":"{{value.Split(':')[0]}}","at":"{{value.Split(':')[1]}}"}""" },
+            "run" => spec with { Settings = $$"""{"command":["/bin/{{value}}"]}""" },
             "alone" => spec with { FailsAlone = true },
             "fence" => spec with { FencesOnStopFailure = true },
             "both" => spec with { ServesBothPartitions = true },

@@ -58,6 +58,50 @@ public sealed class StopRuleTests
     }
 
     [Fact]
+    public void Removed_process_on_hold_keeps_its_claim_but_delays_no_other_resource()
+    {
+        var cluster = FailoverTestCluster.CreateFormed(3, "db exclusive run=pg prefer=1; mail prefer=2");
+        cluster.ActOnResource("db", ResourceAction.Hold);
+        cluster.ReloadResources("mail prefer=2");
+
+        cluster.ReloadResources("mail prefer=2; queue exclusive run=mq prefer=2; db2 exclusive run=pg prefer=2");
+
+        Assert.Equal(["2 starts queue"], cluster.KeeperActionLog);
+        Assert.Equal(("db", true), (cluster.StatusOf("db2").RootCause, cluster.StatusOf("db2").NeedsOperator));
+    }
+
+    [Fact]
+    public void Rename_while_a_node_is_absent_needs_no_probe_there()
+    {
+        var cluster = FailoverTestCluster.CreateFormed(3, "db exclusive unit=db prefer=1");
+        cluster.FormViews([1, 2]);
+        cluster.RunForSeconds(10);
+
+        cluster.ReloadResources("db2 exclusive unit=db prefer=1");
+        cluster.SetStandby(1);
+
+        Assert.Equal("db2@2 running", cluster.ResourceStatesText);
+    }
+
+    [Theory]
+    [InlineData("db exclusive prefer=1; web prefer=1", "web")]
+    [InlineData("web prefer=1; db exclusive with=web alone", null)]
+    public void Member_is_not_fenced_for_a_failed_stop_at_the_cost_of_a_hold_or_of_a_healthy_group(string resources, string? held)
+    {
+        var cluster = FencingTests.CreateWithFenceDevices(3, resources);
+        cluster.RunForSeconds(12);
+        if (held is not null) cluster.ActOnResource(held, ResourceAction.Hold);
+        cluster[1].ResourcesThatIgnoreStop.Add("db");
+        cluster.ActOnResource("db", ResourceAction.Restart);
+
+        cluster[1].ReportTrouble("db", Trouble.Stuck, "it is busy");
+        cluster.RunForSeconds(30);
+
+        Assert.Empty(cluster.FenceDevices.PowerCommands);
+        Assert.Equal(ResourceState.Running, cluster.StatusOf("web").State);
+    }
+
+    [Fact]
     public void Follower_stores_the_reason_of_the_resource_that_had_to_stop()
     {
         var cluster = FailoverTestCluster.CreateFormed(3, Group);

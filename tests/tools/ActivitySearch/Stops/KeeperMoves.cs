@@ -26,7 +26,10 @@ internal static class KeeperMoves
         if (world.IsKeeperLate) yield return new Move("n1 answers again", Answer);
     }
 
-    /// <summary>Answers every probe that the table wants. A probe cannot tell a service from another name for the same thing.</summary>
+    /// <summary>
+    /// Answers every probe that the table wants. A probe cannot tell a service from another name for the same thing, and gives no answer
+    /// for a disk that is mounted elsewhere on its node.
+    /// </summary>
     public static void Probe(StopWorld world)
     {
         for (var hasReported = true; hasReported;)
@@ -39,6 +42,8 @@ internal static class KeeperMoves
                     where instance is { IsRemoved: false, Grant: null, Spec.CanProbe: true }
                     let probed = FindService(world, instance.Name)
                     let isActive = world.Running.Exists(each => each.Node == node && LooksLike(each.Service, probed))
+                    where isActive || probed.Disk is null
+                        || !world.Running.Exists(each => (each.Node, each.Service.Disk) == (node, probed.Disk))
                     where isActive != instance.IsUnmanagedHere
                         || (!instance.IsHeld
                             && world.Table.State.Activity.Find(instance.Name)?.HasDoubt(node, DoubtCause.NotProbed) == true)

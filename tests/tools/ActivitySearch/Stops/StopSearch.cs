@@ -42,7 +42,12 @@ public sealed record StopSearch(string Name, string Prefix, int StepCount)
     }
 
     private static StopSearch[] Create(int more) =>
-        [new("stops/any", "", 2 + more), new("stops/held", "hold db", 2 + more), new("stops/mute", "mute n2", 2 + more)];
+    [
+        new("stops/any", "", 2 + more),
+        new("stops/held", "hold db", 2 + more),
+        new("stops/mute", "mute n2", 2 + more),
+        new("stops/apart", "move data", 1 + more),
+    ];
 
     private static Move Count(Move move, bool isAtRest) => move with
     {

@@ -1,0 +1,32 @@
+using Membership.Daemon.Reconfiguration;
+using Membership.Failover;
+using Membership.Failover.Tests;
+
+namespace Membership.Daemon.Tests.Resources;
+
+/// <summary>Tests which changes of the resources are refused while <c>db</c> is on hold.</summary>
+public sealed class ResourceChangeTests
+{
+    private const string Mount = "data exclusive device=/dev/a:/a prefer=1";
+    private const string Group = $"{Mount}; db exclusive unit=db with=data";
+
+    [Theory]
+    [InlineData(Mount, false, null)]
+    [InlineData("", true, null)]
+    [InlineData($"{Mount}; db2 exclusive unit=db with=data", false, null)]
+    [InlineData($"{Group}; mq exclusive unit=mq", false, null)]
+    [InlineData(Mount, true, "data would then stop under it")]
+    [InlineData($"{Mount}; db2 exclusive unit=other", false, "may be the same service")]
+    [InlineData($"{Group}; twin exclusive unit=db", false, "use the same systemd unit")]
+    public void Change_is_refused_if_it_would_harm_or_duplicate_the_held_service(string next, bool isInStandby, string? refusal)
+    {
+        var cluster = FailoverTestCluster.CreateFormed(3, Group);
+        cluster.ActOnResource("db", ResourceAction.Hold);
+        cluster.SetStandby(1, isInStandby);
+
+        var found = new ResourceChange(cluster[1].Failover.State, ResourceSpecParser.Parse(next)).FindRefusal();
+
+        if (refusal is null) Assert.Null(found);
+        else Assert.Contains(refusal, found, StringComparison.Ordinal);
+    }
+}
