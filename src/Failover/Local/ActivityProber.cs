@@ -32,7 +32,7 @@ internal sealed class ActivityProber(ReplicaContext context, KeeperTracker keepe
 
     /// <summary>Returns the resources whose last probe gave no definite answer.</summary>
     public IEnumerable<string> ListInconclusive() =>
-        _candidates.Where(static pair => pair.Value.IsInconclusive).OrderBy(static pair => pair.Value.Index)
+        _candidates.Where(static pair => pair.Value.WouldRefuseStart).OrderBy(static pair => pair.Value.Index)
             .Select(static pair => pair.Key);
 
     /// <summary>Probes again what the resource that has ended may have made look active or unknown.</summary>
@@ -83,8 +83,9 @@ internal sealed class ActivityProber(ReplicaContext context, KeeperTracker keepe
         foreach (var (name, candidate) in probed)
         {
             var isCovered = foundActive.Contains(name) || foundInactive.Contains(name);
-            context.HasChanged |= candidate.IsInconclusive == isCovered;
+            var wasInconclusive = candidate.IsInconclusive;
             candidate.EndProbe(now, isCovered);
+            context.HasChanged |= candidate.IsInconclusive != wasInconclusive;
             if (!isCovered) continue;
             SetActive(candidate, foundActive.Contains(name));
             if (context.FindInstance(name) is not { } instance) continue;

@@ -11,6 +11,7 @@ internal sealed class ProbeCandidate(ResourceSpec spec)
     private static readonly TimeSpan LongInterval = TimeSpan.FromMinutes(10);
     private static readonly TimeSpan FirstRetryPause = TimeSpan.FromSeconds(1);
 
+    private int _unansweredCount;   // counts up to 2
     private bool _isDueNow = true;
     private bool _isInTable;
     private bool _isOnHold;
@@ -34,8 +35,13 @@ internal sealed class ProbeCandidate(ResourceSpec spec)
     /// <summary>The last probe found the resource running.</summary>
     public bool IsActive { get; set; }
 
-    /// <summary>The last probe gave no definite answer.</summary>
-    public bool IsInconclusive { get; private set; }
+    /// <summary>The last two probes gave no definite answer. One alone may have met a slow host or a unit that was stopping.</summary>
+    public bool IsInconclusive => _unansweredCount >= 2;
+
+    /// <summary>
+    /// A start would fail too. A resource that stands on others may only lack those, unless the table waits for its probe.
+    /// </summary>
+    public bool WouldRefuseStart => IsInconclusive && (WantedFrom is not null || !Spec.Supports.Any());
 
     /// <summary>The probe in flight includes the resource, and nothing has happened since that would make its result stale.</summary>
     public bool AwaitsResult { get; private set; }
@@ -47,7 +53,7 @@ internal sealed class ProbeCandidate(ResourceSpec spec)
         if (current.Type != Spec.Type || current.Settings != Spec.Settings || isInKeeper != IsInKeeper)
         {
             Invalidate();
-            IsInconclusive = false;
+            _unansweredCount = 0;
         }
 
         // A copy that was found before the table had the resource has not been reported.
@@ -70,7 +76,7 @@ internal sealed class ProbeCandidate(ResourceSpec spec)
         if (isLive && WantedFrom is { } wanted && wanted.IsAfter(_lastProbePosition))
             return _wasJustReportedActive ? _lastProbeAt + FirstRetryPause : now;
         var periodic = _lastProbeAt + (HasShortInterval ? ShortInterval : Spec.Exclusive ? ExclusiveInterval : LongInterval);
-        return WantedFrom is not null && _retryAt < periodic ? _retryAt : periodic;
+        return (WantedFrom is not null || _unansweredCount == 1) && _retryAt < periodic ? _retryAt : periodic;
     }
 
     /// <param name="position">The table position, or null outside a primary view.</param>
@@ -82,8 +88,8 @@ internal sealed class ProbeCandidate(ResourceSpec spec)
 
     public void EndProbe(Instant now, bool isCovered)
     {
-        (AwaitsResult, _lastProbeAt, IsInconclusive) = (false, now, !isCovered);
-        if (isCovered || WantedFrom is null)
+        (AwaitsResult, _lastProbeAt, _unansweredCount) = (false, now, isCovered ? 0 : Math.Min(_unansweredCount + 1, 2));
+        if (isCovered || (WantedFrom is null && IsInconclusive))
         {
             _retryPause = FirstRetryPause;
             return;

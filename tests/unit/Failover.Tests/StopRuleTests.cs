@@ -70,6 +70,19 @@ public sealed class StopRuleTests
         Assert.Equal(("db", true), (cluster.StatusOf("db2").RootCause, cluster.StatusOf("db2").NeedsOperator));
     }
 
+    [Theory]
+    [InlineData("db unit=db prefer=1", true)]
+    [InlineData("data prefer=1; db unit=db with=data", false)]
+    public void Failing_probe_makes_a_standby_unready_unless_it_may_only_lack_the_prerequisites(string resources, bool isReported)
+    {
+        var cluster = FailoverTestCluster.CreateFormed(2, resources);
+        cluster[2].ResourcesWithHangingProbe.Add("db");
+
+        cluster.RunForSeconds(15);
+
+        Assert.Equal(isReported, cluster.StatusOf("db").NotReady.Count > 0);
+    }
+
     [Fact]
     public void Rename_while_a_node_is_absent_needs_no_probe_there()
     {

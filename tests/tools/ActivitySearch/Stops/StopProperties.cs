@@ -41,6 +41,9 @@ internal static class StopProperties
 
         // Only the keeper can tell that a new path leads to the other mount's disk, and it is asked only at the start.
         if (intent.FindByThing("data") is { Disk: "b", Revision: > 0 }) return null;
+
+        // A probe that hangs looks like one that cannot answer before the other mount has given up the disk.
+        if (intent.FindByThing("data") is { Disk: "b" } && world.AreProbesMute && !intent.Moves.IsEmpty) return null;
         var down = file.Find(service => !world.Running.Exists(run => run.Service.Thing == service.Thing));
         return down is null ? null : $"{down.Name} was stopped for a start that is not allowed";
     }
