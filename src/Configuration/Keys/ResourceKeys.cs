@@ -62,7 +62,7 @@ internal static class ResourceKeys
         },
         new("critical", Flag)
         {
-            Meaning = "With `false`, a resource that runs `with` another [fails alone](resource-model.md): its failures never move the "
+            Meaning = "With `false`, a resource that runs `with` another [fails alone](failover.md#restarts-and-retries): its failures never move the "
                 + "group.",
             Default = true,
         },

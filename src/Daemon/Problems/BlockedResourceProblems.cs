@@ -17,8 +17,9 @@ internal static class BlockedResourceProblems
         var root = state.Resources.FirstOrDefault(each => each.Spec.Name == resource.RootCause) ?? resource;
         var name = root.Spec.Name;
         if (root is { Code: ReasonCodes.NotProbed, NeedsOperator: false })
-            return With(problem, "The cluster will start it when the probes have answered.", $"mbr why {name}")
-                with { ListedAfter = ProbeWaitListedAfter };
+            return With(
+                problem with { ListedAfter = ProbeWaitListedAfter }, "The cluster will start it when the probes have answered.",
+                $"mbr why {name}");
         if (root.Code == ReasonCodes.NotProbed && FindUnprobedNodes(facts, root) is [_, ..] unprobed)
             return AdviseOnProbes(facts, name, unprobed, problem);
         if (!resource.NeedsOperator) return With(problem, "The cluster will start it automatically.", "");
@@ -62,7 +63,8 @@ internal static class BlockedResourceProblems
                 resource.Spec.Name,
                 ProblemLevel.Warning,
                 $"{resource.Spec.Name} should stop on {facts.NameOf(node)}, but stays, because {held} is on hold and stands on it.",
-                $"Release the hold on {held} when its maintenance is finished.") { SuggestedCommand = $"mbr resource release {held}" }
+                $"Release the hold on {held} when its maintenance is finished.")
+            { SuggestedCommand = $"mbr resource release {held}" }
             : null;
 
     private static Problem AdviseOnFailedStop(ResourceStatus resource, string node, Problem problem)
@@ -91,9 +93,9 @@ internal static class BlockedResourceProblems
         var (state, node) = (GetState(facts), facts.NameOf(lost));
         if (state.LeftCleanly.Contains(lost))
             return With(
-                problem,
+                problem with { NodeToRunCommandOn = node },
                 $"{node} was stopped cleanly, but {name} may still be running there. Start membershipd on {node}.",
-                "systemctl start membershipd") with { NodeToRunCommandOn = node };
+                "systemctl start membershipd");
         var canBeFenced = state.Fencing.Any(each => each.Node == lost && (each.Capabilities.Count > 0 || each.Watchdog > TimeSpan.Zero));
         return With(
             problem,
@@ -110,8 +112,9 @@ internal static class BlockedResourceProblems
         var concerned = resource.AwaitedProbes.Concat(resource.Owner is { } owner ? [owner] : []).Concat(
             resource.Obstacles.Where(_ => resource.Wanted is null).Select(static obstacle => obstacle.Node)).Where(resource.Spec.MayRunOn);
         if (concerned.Intersect(state.WithoutKeeper).Select(facts.NameOf).FirstOrDefault() is { } silent)
-            return With(problem, $"Start or restart membership-keeper on {silent}.", KeeperProblems.RestartCommand)
-                with { NodeToRunCommandOn = silent };
+            return With(
+                problem with { NodeToRunCommandOn = silent }, $"Start or restart membership-keeper on {silent}.",
+                KeeperProblems.RestartCommand);
         if (resource.Wanted is not null) return null;
         var why = $"mbr why {resource.Spec.Name}";
         if (concerned.Intersect(state.Standby).Select(facts.NameOf).FirstOrDefault() is { } resting)

@@ -99,8 +99,9 @@ internal static class ResourceProblems
                     "Wait. If this persists, read the keeper's log on that node.")
                 { CriticalAfter = TransitionCriticalAfter };
             case ResourceState.Failed: return CreateFailedProblem(facts, resource);
-            case ResourceState.Blocked: return BlockedResourceProblems.Advise(
-                facts, resource, new(ProblemKind.ResourceDown, name, $"{name} is blocked: {reason}.", ""));
+            case ResourceState.Blocked:
+                return BlockedResourceProblems.Advise(
+                    facts, resource, new(ProblemKind.ResourceDown, name, $"{name} is blocked: {reason}.", ""));
             case ResourceState.Unknown when resource.Owner is null:
                 return new Problem(
                     ProblemKind.ResourceUnknown, name,

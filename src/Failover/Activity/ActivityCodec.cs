@@ -149,11 +149,9 @@ internal static class ActivityCodec
         (instance.IsHeld, instance.IsForgotten) = ((flags & HeldFlag) != 0, (flags & ForgottenFlag) != 0);
         if ((flags & ResolvedClaimsFlag) != 0) instance.ResolvedClaims = ClaimCodec.Read(ref reader);
         if ((flags & EarlierDefinitionFlag) == 0) return;
-        instance.Earlier = new EarlierDefinition(
-            ClaimCodec.Read(ref reader),
-            ClaimCodec.Read(ref reader),
-            reader.ReadBoolean(),
-            reader.ReadBoolean() ? reader.ReadUInt64() : null) { MayBeRenamed = reader.ReadBoolean() };
+        var (claims, resolved, isExclusive) = (ClaimCodec.Read(ref reader), ClaimCodec.Read(ref reader), reader.ReadBoolean());
+        ulong? through = reader.ReadBoolean() ? reader.ReadUInt64() : null;
+        instance.Earlier = new EarlierDefinition(claims, resolved, isExclusive, through) { MayBeRenamed = reader.ReadBoolean() };
     }
 
     private static Doubt AsLost(Grant grant) =>

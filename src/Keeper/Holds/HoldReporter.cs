@@ -16,7 +16,8 @@ internal sealed class HoldReporter(ActiveDaemon daemon, HoldTable holds, KeeperL
         holds.GetCurrentRecord(hold).Exclusive,
         hold.Maintenance.IsSet,
         hold.Suspension.Policy,
-        hold.Suspension.Expiry?.LastValidAt) { InDoubt = hold.IsInDoubt };
+        hold.Suspension.Expiry?.LastValidAt)
+    { InDoubt = hold.IsInDoubt };
 
     /// <summary>Sends what the inventory and <see cref="KeeperEvent.Running"/> leave out.</summary>
     public void Repeat(ResourceSupervisor hold)

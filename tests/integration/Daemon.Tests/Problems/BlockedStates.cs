@@ -84,7 +84,7 @@ internal static class BlockedStates
             static lab => FailStop(lab, "web", () => lab.ReloadResources("db only=1; web only=2 apart=db"))),
         ["room is not freed yet"] = new(
             ReasonCodes.AwaitsCapacity, "web needs=4/4,4,4 prefer=1",
-            static lab => Then(() => lab[1].ResourcesThatIgnoreStop.Add("web"), lab, "db needs=4/4,4,4 only=1; web needs=4/4,4,4 only=2"))
+            static lab => Then(() => lab[1].ResourcesThatIgnoreStop.Add("web"), lab, "web needs=4/4,4,4 only=2; db needs=4/4,4,4 only=1"))
         {
             Finish = static lab => lab[1].FailResource("web"),
         },
@@ -163,7 +163,8 @@ internal static class BlockedStates
     private static void RestartWithoutKeeper(FailoverTestCluster lab)
     {
         lab[1].Start(hasKeeper: false);
-        Then(() => Heal(lab), lab, "db");
+        Heal(lab);
+        Then(() => lab.RunForSeconds(2), lab, "db");
     }
 
     private static void MountOneDiskTwice(FailoverTestCluster lab)

@@ -166,8 +166,8 @@ internal sealed class EditSimulator
                 return StopOrStartNode(_world.Hosts[node.Value - 1]);
             default:
                 var isOn = _standby.Add(node) || !_standby.Remove(node);
-                return new Step(
-                    $"{(isOn ? "standby" : "online")} {node}", WithVacatedNodes()) { Commands = [new Operation.Standby(node, isOn)] };
+                var description = $"{(isOn ? "standby" : "online")} {node}";
+                return new Step(description, WithVacatedNodes()) { Commands = [new Operation.Standby(node, isOn)] };
         }
     }
 
