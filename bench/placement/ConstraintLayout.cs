@@ -25,7 +25,19 @@ internal sealed record ConstraintLayout(string Name, ResourceSpec[] Resources)
     ];
 
     private static ConstraintLayout Create(string name, Func<ResourceSpec, int, ResourceSpec> constrain) =>
-        new(name, [.. Enumerable.Range(0, ResourceCount).Select(i => constrain(new ResourceSpec(NameOf(i), "process", $"{i}"), i))]);
+        new(name, [.. Enumerable.Range(0, ResourceCount).Select(i => WithSettings(constrain(new(NameOf(i), "process", ""), i), i))]);
+
+    /// <summary>Gives each resource valid settings of its own, from which the table derives its claims.</summary>
+    private static ResourceSpec WithSettings(ResourceSpec spec, int i) => spec with
+    {
+        Settings = spec.Type switch
+        {
+            "ip" => $$"""{"address":"10.0.{{i / 250}}.{{1 + (i % 250)}}/16"}""",
+            "script" => $$"""{"script":"service{{i}}"}""",
+            "systemd" => $$"""{"unit":"service{{i}}"}""",
+            _ => $$"""{"command":["/bin/service{{i}}"]}""",
+        },
+    };
 
     /// <summary>A service is an exclusive disk with an exclusive database and an address, an application, and a backup elsewhere.</summary>
     private static ResourceSpec MakePartOfService(ResourceSpec spec, int i) => (i % ServiceSize) switch

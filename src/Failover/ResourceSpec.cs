@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using Membership.Links;
 using Membership.ResourceTypes;
 
@@ -133,7 +134,8 @@ public sealed record ResourceSpec(string Name, string Type, string Settings)
         where TSettings : class => Capabilities is ResourceDescriptor<TSettings> ? SettingsJson.TryRead<TSettings>(Settings) : null;
 
     /// <summary>Returns what the resource occupies, as far as its settings tell.</summary>
-    public IReadOnlyList<ResourceClaim> ListClaims() => RecordedClaims ?? Capabilities.ListClaims(ConfiguredName, Settings);
+    public IReadOnlyList<ResourceClaim> ListClaims() =>
+        RecordedClaims ?? DerivedClaims.GetValue(this, static spec => spec.Capabilities.ListClaims(spec.ConfiguredName, spec.Settings));
 
     /// <summary>Returns true if the other is this service under another name, so that a running instance keeps running.</summary>
     public bool IsRenamedAs(ResourceSpec other) =>
@@ -144,6 +146,9 @@ public sealed record ResourceSpec(string Name, string Type, string Settings)
     public bool MayRunOn(NodeId node) => Only.Count == 0 || Only.Contains(node);
 
     public const int RestartsDefault = 3;
+
+    /// <summary>The settings are parsed once. A field would take part in the record's equality and copies.</summary>
+    private static readonly ConditionalWeakTable<ResourceSpec, IReadOnlyList<ResourceClaim>> DerivedClaims = [];
 
     /// <summary>
     /// How long probe results must be stable before they count, because nodes notice the same failure at different times.

@@ -103,9 +103,8 @@ internal sealed class InstanceCatalog(ActivityTable activity)
         }
 
         Load(next);
-        if (succession is null) return;
-        succession.Apply();
-        Load(next);
+        succession?.Apply();
+        if (succession is not null && Array.Exists(_entries, static entry => entry.Record.FormerSupports.Count > 0)) Load(next);
     }
 
     public void DropInactiveRemovedInstances()

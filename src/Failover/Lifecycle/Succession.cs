@@ -1,4 +1,5 @@
 using Membership.Failover.Activity;
+using Membership.Failover.Placement;
 using Membership.Links;
 using Membership.ResourceTypes;
 
@@ -13,6 +14,7 @@ internal sealed class Succession
     private readonly Dictionary<string, string[]> _supports;
     private readonly Dictionary<string, string> _pins;
     private readonly ILookup<string, NodeId> _doubted;
+    private readonly Dictionary<InstanceEntry, List<Instance>> _services = [];   // of each new group, by its head
 
     public Succession(InstanceCatalog catalog)
     {
@@ -27,7 +29,7 @@ internal sealed class Succession
                 .Where(static edge => edge.Kind != EdgeKind.Follows).Select(static edge => edge.Other.Name).Distinct().ToArray());
     }
 
-    /// <summary>Updates the records. The catalog must be loaded again afterwards, so that it has the former edges.</summary>
+    /// <summary>Updates the records. If they then have former edges, the catalog must be loaded again.</summary>
     public void Apply()
     {
         var entries = _catalog.Entries;
@@ -51,9 +53,9 @@ internal sealed class Succession
 
         foreach (var entry in entries)
         {
-            var replaced = _supports.GetValueOrDefault(entry.Name, [])
-                .Where(name => entry.Activity.IsRemoved || _catalog.Find(name) is { Activity.IsReplaced: true }).ToList();
-            entry.Record.FormerSupports = [.. replaced.Union(replaced.Where(newNames.ContainsKey).Select(name => newNames[name]))];
+            entry.Record.FormerSupports = _supports.GetValueOrDefault(entry.Name) is [_, ..] supports
+                ? ListFormerSupports(entry, supports, newNames)
+                : [];
             if (entry.Instance.Leader is null) entry.Record.IsUnproven = false;
             else entry.Record.IsUnproven |= IsChanged(entry) && MayHarmGroup(entry);
         }
@@ -112,6 +114,12 @@ internal sealed class Succession
         .Where(static grant => grant.Phase != GrantPhase.Reserved).Select(static grant => grant.Node)
         .Concat(activity.GetNodesInDoubt(DoubtCause.LostGrant));
 
+    private string[] ListFormerSupports(InstanceEntry entry, string[] supports, Dictionary<string, string> newNames)
+    {
+        var replaced = Array.FindAll(supports, name => entry.Activity.IsRemoved || _catalog.Find(name) is { Activity.IsReplaced: true });
+        return [.. replaced.Union(replaced.Where(newNames.ContainsKey).Select(name => newNames[name]))];
+    }
+
     private void Inherit(InstanceEntry renamed, InstanceEntry former)
     {
         var (record, earlier) = (renamed.Record, former.Record);
@@ -150,8 +158,11 @@ internal sealed class Succession
     private bool MayHarmGroup(InstanceEntry follower)
     {
         var head = _catalog[follower.Instance.FindHead()];
-        return !IsNewService(head)
-            || head.Instance.CollectGroup().Except(follower.Instance.CollectGroup()).Any(
-                static other => !other.Spec.Capabilities.ServesNothingAlone);
+        if (!IsNewService(head)) return true;
+        if (!_services.TryGetValue(head, out var services))
+            _services[head] = services = head.Instance.CollectGroup().FindAll(static each => !each.Spec.Capabilities.ServesNothingAlone);
+        return !services.TrueForAll(IsWithFollower);
+
+        bool IsWithFollower(Instance other) => other == follower.Instance || (other.Leader is { } leader && IsWithFollower(leader));
     }
 }

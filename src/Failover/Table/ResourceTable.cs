@@ -82,7 +82,13 @@ internal sealed class ResourceTable(TableState state, Dictionary<ulong, IReadOnl
     public ulong GetAbsenceId(NodeId node) => Nodes.Absences.Of(node);
 
     /// <summary>Makes the resources of this node's file known. They become active once all members report the same digest.</summary>
-    public void AddConfiguration(ulong digest, IReadOnlyList<ResourceSpec> resources) => configurations[digest] = resources;
+    public void AddConfiguration(ulong digest, IReadOnlyList<ResourceSpec> resources)
+    {
+        configurations[digest] = resources;
+
+        // The claims are derived now, because all members wait for the activation.
+        foreach (var spec in resources) spec.ListClaims();
+    }
 
     public bool HasConfiguration(ulong digest) => configurations.ContainsKey(digest);
 
