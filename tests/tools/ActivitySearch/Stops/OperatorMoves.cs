@@ -33,7 +33,7 @@ internal static class OperatorMoves
         // Whether a hold passes to a name that returns depends on how soon it does. The operator sees which are shown.
         var held = world.Table.State.Catalog.Entries.Where(entry => entry.Activity.IsHeld && (before.Held.Contains(entry.Name)
             || !before.File.Exists(service => service.Name == entry.Name))).Select(static entry => entry.Name);
-        var kept = before.Held.Where(name => before.File.Exists(each => each.Name == name) && file.Exists(each => each.Name == name));
+        var kept = before.Held.Where(name => before.File.Exists(each => each.Name == name));
         return world with
         {
             EarlierFile = before.File,

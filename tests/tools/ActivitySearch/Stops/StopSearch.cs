@@ -9,7 +9,7 @@ namespace Membership.ActivitySearch.Stops;
 /// Visits every history of a few commands and edits, with the keepers' steps in every order, on the whole resource table.
 /// </summary>
 /// <param name="Name">The name of the scenario.</param>
-/// <param name="Prefix">The operator step from which the search begins, or an empty string.</param>
+/// <param name="Prefix">The operator steps from which the search begins, as a trace prints them.</param>
 /// <param name="StepCount">The number of further operator steps.</param>
 public sealed record StopSearch(string Name, string Prefix, int StepCount)
 {
@@ -46,6 +46,7 @@ public sealed record StopSearch(string Name, string Prefix, int StepCount)
         new("stops/any", "", 2 + more),
         new("stops/held", "hold db", 2 + more),
         new("stops/mute", "mute n2", 2 + more),
+        new("stops/deferred", "hold db; change data", 2),
         new("stops/apart", "move data", 1 + more),
     ];
 
@@ -78,6 +79,7 @@ public sealed record StopSearch(string Name, string Prefix, int StepCount)
         KeeperMoves.Probe(world);
         while (KeeperMoves.List(world).FirstOrDefault() is { } move) world = Apply(world, move);
         world = world with { EarlierFile = null };
-        return Prefix.Length == 0 ? world : Apply(world, OperatorMoves.List(world).Single(move => move.Text == Prefix));
+        return Prefix.Split("; ", StringSplitOptions.RemoveEmptyEntries).Aggregate(
+            world, static (current, text) => Apply(current, OperatorMoves.List(current).Single(move => move.Text == text)));
     }
 }
