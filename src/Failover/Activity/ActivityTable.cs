@@ -106,6 +106,7 @@ internal sealed class ActivityTable(NodeEvidence nodes)
         (instance.Traits, instance.IsRemoved) = (traits, false);
         _removed.Remove(instance);
         instance.IsForgotten = false;
+        if (traits is { IsExclusive: true, CanProbe: true }) instance.ExpectDoubts(nodes.AllNodes.Length);
         OnClaimsChanged();
         if (isRedefined && HasStopRule && ClaimEvidence.OnRedefined(instance, earlier)) ProbeEvidence.EndDoubtsOfHolders(instance);
         else if (isRedefined) instance.OutdatedThrough = Math.Max(instance.LastGrantNumber, LastNumberInView);

@@ -1,3 +1,4 @@
+using System.Runtime.InteropServices;
 using Membership.Links;
 using Membership.ResourceTypes;
 
@@ -123,6 +124,9 @@ internal sealed class InstanceActivity(string name, InstanceTraits traits)
         else _doubts.Insert(~index, doubt);
     }
 
+    /// <summary>Makes room for a doubt about each of so many nodes.</summary>
+    public void ExpectDoubts(int count) => _doubts.EnsureCapacity(count);
+
     public void EndDoubt(NodeId node, DoubtCause cause)
     {
         if (IndexOfDoubt(node, cause) is >= 0 and var index) _doubts.RemoveAt(index);
@@ -160,11 +164,14 @@ internal sealed class InstanceActivity(string name, InstanceTraits traits)
     /// <summary>Returns the index of the doubt, or the complement of the index at which it belongs.</summary>
     private int IndexOfDoubt(NodeId node, DoubtCause cause)
     {
-        var (low, high) = (0, _doubts.Count - 1);
-        while (low <= high)
+        var doubts = CollectionsMarshal.AsSpan(_doubts);
+        var (low, high) = (0, doubts.Length - 1);
+
+        // Doubts are mostly added in order, so the last one is compared first.
+        for (var middle = high; low <= high; middle = (low + high) / 2)
         {
-            var middle = (low + high) / 2;
-            var order = _doubts[middle].Cause != cause ? (int)_doubts[middle].Cause - (int)cause : _doubts[middle].Node.Value - node.Value;
+            ref readonly var doubt = ref doubts[middle];
+            var order = doubt.Cause != cause ? (int)doubt.Cause - (int)cause : doubt.Node.Value - node.Value;
             if (order == 0) return middle;
             if (order < 0) low = middle + 1;
             else high = middle - 1;

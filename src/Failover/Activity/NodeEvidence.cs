@@ -19,10 +19,10 @@ internal sealed class NodeEvidence
     public bool IsParted { get; set; }
 
     /// <summary>The members of the view, with the state of their keepers.</summary>
-    public SortedDictionary<NodeId, KeeperState> Members { get; private init; } = [];
+    public SortedList<NodeId, KeeperState> Members { get; private init; } = [];
 
     /// <summary>The members and the configured nodes at the start of the view.</summary>
-    public SortedSet<NodeId> AllNodes { get; private init; } = [];
+    public NodeId[] AllNodes { get; private set; } = [];
 
     /// <summary>The absent nodes that may have had the witness's votes, as of the start of the view.</summary>
     public SortedSet<NodeId> PossiblyActive { get; private init; } = [];
@@ -87,8 +87,7 @@ internal sealed class NodeEvidence
             if (Departures.GetValueOrDefault(member.Node) != member.Incarnation) Departures.Remove(member.Node);
         }
 
-        AllNodes.Clear();
-        AllNodes.UnionWith(view.ConfiguredNodes.Concat(Members.Keys));
+        AllNodes = [.. view.ConfiguredNodes.Union(Members.Keys).Order()];
         PossiblyActive.Clear();
         PossiblyActive.UnionWith(view.PossiblyActiveAbsentNodes.Where(node => !IsMember(node)));
 
@@ -100,7 +99,7 @@ internal sealed class NodeEvidence
             Departures.Remove(node);
         }
 
-        Absences.Begin(view.Position.Era, Members.Keys);
+        Absences.Begin(view.Position.Era, [.. Members.Keys]);
     }
 
     public NodeEvidence Copy() => new()
@@ -109,7 +108,7 @@ internal sealed class NodeEvidence
         IsClear = IsClear,
         IsParted = IsParted,
         Members = new(Members),
-        AllNodes = [.. AllNodes],
+        AllNodes = AllNodes,
         PossiblyActive = [.. PossiblyActive],
         Keepers = new(Keepers),
         LastSharedEras = new(LastSharedEras),

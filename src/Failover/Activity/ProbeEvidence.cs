@@ -62,7 +62,7 @@ internal static class ProbeEvidence
     /// <summary>Makes an exclusive instance wait for a probe on the node that begins from now on.</summary>
     public static void RequireProbe(ActivityTable table, InstanceActivity instance, NodeId node)
     {
-        if (instance.Traits.CanProbe && !IsRunUnderGrant(instance, node)) RaiseNotProbed(table, instance, node);
+        if (instance.Traits is { CanProbe: true, IsExclusive: true } && !IsRunUnderGrant(instance, node)) RaiseNotProbed(table, instance, node);
     }
 
     /// <summary>Like <see cref="RequireProbe"/>, for a keeper that is about to end its grant without having stopped the instance.</summary>
@@ -105,8 +105,8 @@ internal static class ProbeEvidence
     }
 
     private static bool NeedsProbes(NodeEvidence nodes, InstanceActivity instance, NodeId node) =>
-        instance is { IsRemoved: false, Traits.IsExclusive: true } && instance.Traits.MayRunOn(node) && nodes.AllNodes.Contains(node)
-        && !nodes.RunsNoResources(node);
+        instance is { IsRemoved: false, Traits.IsExclusive: true } && instance.Traits.MayRunOn(node)
+        && nodes.AllNodes.AsSpan().BinarySearch(node) >= 0 && !nodes.RunsNoResources(node);
 
     /// <summary>Returns true if the node's keeper answers for whatever copy of the current definition runs on its host.</summary>
     private static bool IsRunUnderGrant(InstanceActivity instance, NodeId node) =>

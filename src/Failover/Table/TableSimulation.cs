@@ -186,8 +186,16 @@ internal sealed class TableSimulation(ResourceTable table, QuorumState quorum)
         (Nodes.IsAnswering(grant.Node) || State.Members[grant.Node].IsKeeperLeaving)
         && (grant.Phase == GrantPhase.Stopping || (grant.Phase == GrantPhase.Starting && !instance.IsOutdated(grant)));
 
-    private void End(InstanceEntry entry, NodeId node, ulong number) =>
+    private void End(InstanceEntry entry, NodeId node, ulong number)
+    {
+        // What a probe has found of an heir on that node was this instance.
+        if (entry.Activity.IsReplaced && entry.Record.AbandonedNumber != number)
+        {
+            foreach (var heir in Succession.ListHeirs(State.Catalog, entry)) heir.Activity.EndDoubt(node, DoubtCause.Unmanaged);
+        }
+
         InstanceEvents.OnEnded(State.Catalog, entry, node, new Operation.Ended(entry.Name, number, false, false, ""));
+    }
 
     /// <summary>Returns how the cluster would fence a lost node, or null if it would need an operator or no fencing.</summary>
     private FencingForecast? PredictFencing(NodeId node)

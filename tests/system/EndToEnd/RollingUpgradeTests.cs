@@ -46,7 +46,15 @@ public sealed class RollingUpgradeTests(ITestOutputHelper output)
         foreach (var node in nodes) hosts.RunOrFail(node, $"setsid ip -oneline monitor address </dev/null >{AddressLog} 2>&1 &");
 
         foreach (var host in hosts.Names) hosts.InstallCurrentBuild(host);
-        foreach (var witness in hosts.Names.Except(nodes)) hosts.RunOrFail(witness, "systemctl restart membership-witness");
+        foreach (var witness in hosts.Names.Except(nodes))
+        {
+            hosts.RunOrFail(witness, "systemctl restart membership-witness");
+            await cluster.WaitForJsonAsync(
+                nodes[^1], "mbr quorum status", "the first decision of the restarted witness",
+                static quorum => quorum.GetProperty("witness") is var state && state.GetProperty("connected").GetBoolean()
+                    && $"{state.GetProperty("reason")}".Contains("no other partition competes", StringComparison.Ordinal));
+        }
+
         foreach (var node in nodes)
         {
             await WaitUntilSettledAsync(cluster, nodes, node, EarlierVersion);
