@@ -102,6 +102,9 @@ internal sealed class ActivityTable(NodeEvidence nodes)
     {
         var before = Find(name);
         var instance = before ?? Add(new InstanceActivity(name, traits) { IsNew = true });
+
+        // A name that returns may have passed its service to another meanwhile.
+        instance.IsNew |= HasStopRule && instance.IsRemoved;
         var (earlier, isUnknown) = (instance.Traits, before is null || before.IsRemoved || isRedefined);
         (instance.Traits, instance.IsRemoved) = (traits, false);
         _removed.Remove(instance);

@@ -62,7 +62,8 @@ internal static class ProbeEvidence
     /// <summary>Makes an exclusive instance wait for a probe on the node that begins from now on.</summary>
     public static void RequireProbe(ActivityTable table, InstanceActivity instance, NodeId node)
     {
-        if (instance.Traits is { CanProbe: true, IsExclusive: true } && !IsRunUnderGrant(instance, node)) RaiseNotProbed(table, instance, node);
+        if (instance.Traits is { CanProbe: true, IsExclusive: true } && !IsRunUnderGrant(instance, node))
+            RaiseNotProbed(table, instance, node);
     }
 
     /// <summary>Like <see cref="RequireProbe"/>, for a keeper that is about to end its grant without having stopped the instance.</summary>

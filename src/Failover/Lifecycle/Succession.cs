@@ -26,7 +26,8 @@ internal sealed class Succession
         _supports = catalog.Entries.ToDictionary(
             static entry => entry.Name,
             entry => ListNodes((FindFormerName(catalog, entry) ?? entry).Activity).SelectMany(node => graph.ListSupports(entry, node))
-                .Where(static edge => edge.Kind != EdgeKind.Follows).Select(static edge => edge.Other.Name).Distinct().ToArray());
+                .Where(static edge => edge.Kind != EdgeKind.Follows).Select(static edge => edge.Other.Name)
+                .Union(entry.Record.FormerSupports).ToArray());
     }
 
     /// <summary>Updates the records. If they then have former edges, the catalog must be loaded again.</summary>

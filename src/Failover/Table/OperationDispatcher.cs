@@ -57,7 +57,7 @@ internal readonly struct OperationDispatcher(TableState state)
                 InstanceEvents.OnResetFailures(Catalog, entry);
                 break;
             case Operation.ResourceCommand command:
-                foreach (var entry in Catalog.FindAll(command.Name)) InstanceEvents.OnCommand(Catalog, entry, command);
+                foreach (var entry in Catalog.FindAll(command.Name)) ApplyCommand(entry, command);
                 break;
             case Operation.ServerCommand command when Catalog.Find(command.Name) is { } entry:
                 entry.Record.Servers = entry.Record.Servers.After(command);
@@ -139,6 +139,14 @@ internal readonly struct OperationDispatcher(TableState state)
         }
 
         return true;
+    }
+
+    private void ApplyCommand(InstanceEntry entry, Operation.ResourceCommand command)
+    {
+        if (command.Action == ResourceAction.Release && entry is { Activity.IsHeld: true, Holder: { } node }
+            && state.Members.TryGetValue(node, out var member) && member.IsLeaving)
+            state.Members[node] = member with { WasReleasedWhileLeaving = true };
+        InstanceEvents.OnCommand(Catalog, entry, command);
     }
 
     private void ApplyInventory(NodeId sender, Operation.KeeperInventory inventory)

@@ -306,5 +306,6 @@ internal sealed class ResourceTable(TableState state, Dictionary<ulong, IReadOnl
     /// <summary>A grant is carried out only once enough disks have it, and only for the definition that the safety rule saw.</summary>
     private bool MustNotStartYet(InstanceActivity activity, in Grant grant) =>
         grant.Phase == GrantPhase.Starting
-        && (activity.IsRemoved || activity.IsOutdated(grant) || Activity.Disks.GetAwaitedDisks(Nodes, Quorum, activity, grant).Count > 0);
+        && ((activity.IsRemoved && grant.ContinuedNumber == 0) || activity.IsOutdated(grant)
+            || Activity.Disks.GetAwaitedDisks(Nodes, Quorum, activity, grant).Count > 0);
 }

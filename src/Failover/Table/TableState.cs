@@ -13,6 +13,9 @@ namespace Membership.Failover.Table;
 /// <param name="FailedProbes">The connectivity probes that fail there, as far as they count for placement.</param>
 internal sealed record MemberStatus(ulong Digest, bool IsLeaving, IReadOnlyList<string> FailedProbes)
 {
+    /// <summary>A hold on this member was released while its daemon was stopping, perhaps too late for that daemon to wait.</summary>
+    public bool WasReleasedWhileLeaving { get; init; }
+
     /// <summary>The member's latest report, which counts once it has been stable for a while.</summary>
     public IReadOnlyList<string> ReportedFailedProbes { get; init; } = FailedProbes;
 
@@ -156,10 +159,13 @@ internal sealed class TableState(InstanceCatalog catalog, FencingState fencing) 
         && Graph.CollectDependents(entry, node, EdgeKind.Uses)
             .Exists(each => each.Activity.IsHeld && each.Activity.HasDoubt(node, DoubtCause.LostGrant));
 
-    bool IFencingDemand.WasLeftForHold(InstanceActivity instance, NodeId node) =>
-        Activity.HasStopRule && catalog.Find(instance.Name) is { } entry && Graph.CollectDependents(entry, node, EdgeKind.Follows).Exists(
-            each => each.Activity.IsHeld && (each.Holder == node
-                || each.Activity.Doubts.Any(doubt => doubt.Node == node && doubt.Cause <= DoubtCause.Unmanaged)));
+    bool IFencingDemand.WasLeftForHold(InstanceActivity instance, NodeId node)
+    {
+        if (!Activity.HasStopRule || catalog.Find(instance.Name) is not { } entry) return false;
+        if (Members[node].WasReleasedWhileLeaving) return instance.FindGrant(node) is not { Phase: GrantPhase.StopFailed };
+        return Graph.CollectDependents(entry, node, EdgeKind.Follows).Exists(each => each.Activity.IsHeld
+            && (each.Holder == node || each.Activity.Doubts.Any(doubt => doubt.Node == node && doubt.Cause <= DoubtCause.Unmanaged)));
+    }
 
     bool IFencingDemand.IsStarting(string name) => catalog.Find(name) is
     {

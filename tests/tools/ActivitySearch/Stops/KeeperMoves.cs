@@ -66,7 +66,7 @@ internal static class KeeperMoves
 
         if (grant.Phase != GrantPhase.Starting) return null;
         if (hasProcess) return ("runs", next => Report(next, grant, new Operation.Runs(name, grant.Number)));
-        if (entry.Activity.IsRemoved || entry.Activity.IsOutdated(grant)) return null;
+        if ((entry.Activity.IsRemoved && grant.ContinuedNumber == 0) || entry.Activity.IsOutdated(grant)) return null;
         var claims = entry.Activity.ResolvedClaims;
         if (grant.ContinuedNumber > 0) return ("renames", next => Rename(next, name, grant));
         return ("starts", next => Start(next, name, grant, claims));

@@ -18,6 +18,18 @@ public sealed class EditTests
     }
 
     [Theory]
+    [InlineData(59040982363826, false)]   // a node stops and leaves a held service and its mount running
+    [InlineData(76637070483523, false)]   // a node in standby stops while the head of a group is held
+    [InlineData(114408378457638, false)]   // a hold is released while its node departs
+    [InlineData(192769006629715, false)]   // new settings make a resource the one that was just removed
+    [InlineData(66126045831549, false)]   // a probe takes a predecessor for its heir
+    [InlineData(47865864256901, true)]   // a move is deferred after its followers have stopped
+    [InlineData(79375408008007, true)]   // a held resource is replaced while its rename waits for the keeper
+    [InlineData(148302315272437, true)]   // a rename is rolled back while the keeper is frozen
+    [InlineData(156758125974259, true)]   // a second edit arrives while a follower is down
+    public void Rare_history_does_no_harm(ulong seed, bool hasFaults) => Assert.Empty(EditSimulator.Run(seed, hasFaults, null).Violations);
+
+    [Theory]
     [InlineData("I83", " under ")]
     [InlineData("I83", "nothing asks for that")]
     [InlineData("I84", "uses the same thing")]
