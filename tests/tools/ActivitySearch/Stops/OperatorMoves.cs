@@ -37,7 +37,7 @@ internal static class OperatorMoves
         return world with
         {
             EarlierFile = before.File,
-            HasRemoved = world.HasRemoved || file.Count < before.File.Count,
+            HasForcedStop = world.HasForcedStop || file.Count < before.File.Count,
             Intent = before with { File = file, Held = [.. held, .. kept] },
         };
     }
@@ -107,6 +107,6 @@ internal static class OperatorMoves
     private static Move Submit(string text, Operation operation, OperatorIntent intent) => new(text, next =>
     {
         next.Order(StopWorld.Nodes[0], operation);
-        return next with { Intent = intent };
+        return next with { Intent = intent, HasForcedStop = next.HasForcedStop || !intent.Vacated.IsEmpty };
     });
 }

@@ -29,6 +29,9 @@ internal static class StopProperties
         var (intent, file) = (world.Intent, world.Intent.File);
         if (intent.FindByThing("twin") is not null || !intent.Stopped.IsEmpty || world.Running.Exists(static run => run.Number == 0))
             return null;
+
+        // Only the keeper can tell that a new path leads to the other mount's disk, and it is asked only at the start.
+        if (file.Exists(static service => IsOnOtherDisk(service) && service.Revision > 0)) return null;
         if (intent.Held.IsEmpty && !world.AreProbesMute)
         {
             var missing = file.Find(service => !world.Running.Exists(run => run.Service == service && !intent.Vacated.Contains(run.Node)));
@@ -36,17 +39,16 @@ internal static class StopProperties
             return world.Running.Count == file.Count ? null : "a removed service keeps running";
         }
 
-        // A change that cannot be completed must not begin. A service that was removed and added again has no such right.
-        if (!world.IsSequential || !intent.Vacated.IsEmpty || world.HasRemoved) return null;
-
-        // Only the keeper can tell that a new path leads to the other mount's disk, and it is asked only at the start.
-        if (intent.FindByThing("data") is { Disk: "b", Revision: > 0 }) return null;
+        // A change that cannot be completed must not begin. A removal or a standby stops a service whatever follows.
+        if (!world.IsSequential || world.HasForcedStop) return null;
 
         // A probe that hangs looks like one that cannot answer before the other mount has given up the disk.
-        if (intent.FindByThing("data") is { Disk: "b" } && world.AreProbesMute && !intent.Moves.IsEmpty) return null;
+        if (world.AreProbesMute && !intent.Moves.IsEmpty && file.Concat(world.EarlierFile ?? []).Any(IsOnOtherDisk)) return null;
         var down = file.Find(service => !world.Running.Exists(run => run.Service.Thing == service.Thing));
         return down is null ? null : $"{down.Name} was stopped for a start that is not allowed";
     }
+
+    private static bool IsOnOtherDisk(Service service) => service is { Thing: "data", Disk: "b" };
 
     private static string? CheckStop(StopWorld world, RunningService run)
     {

@@ -40,8 +40,8 @@ internal sealed record StopWorld(ResourceTable Table, OperatorIntent Intent)
     /// <summary>A resource has been renamed.</summary>
     public bool HasRenamed { get; init; }
 
-    /// <summary>A service has been removed.</summary>
-    public bool HasRemoved { get; init; }
+    /// <summary>A service has been removed, or a node has been put in standby.</summary>
+    public bool HasForcedStop { get; init; }
 
     /// <summary>The number of operator steps so far, apart from the scenario's prefix.</summary>
     public int StepCount { get; init; }
@@ -79,7 +79,7 @@ internal sealed record StopWorld(ResourceTable Table, OperatorIntent Intent)
             '|', Join(entries), Join(running.Order(StringComparer.Ordinal)), Join(Intent.File.Select(Name)),
             Join(EarlierFile?.Select(Name) ?? []),
             Join(Intent.Held.Order(StringComparer.Ordinal)), Join(Intent.Stopped.Order(StringComparer.Ordinal)), Intent.Vacated.Count,
-            Intent.Moves.Count, AreProbesMute, IsKeeperLate, IsSequential, HasRenamed, HasRemoved, StepCount);
+            Intent.Moves.Count, AreProbesMute, IsKeeperLate, IsSequential, HasRenamed, HasForcedStop, StepCount);
 
         static string Name(Service service) => $"{service.Name}{service.Type}{service.Thing}{service.Disk}{service.Revision}";
     }

@@ -95,8 +95,10 @@ internal sealed class StopChecker(SimulatedCluster world) : IServiceModel
         var running = Describe(spec);
         if (_restarts.Contains((running.Thing, host)) || _intents.Exists(intent => AsksForStop(intent, host, spec))) return true;
         if (running.Needs is null) return false;
-        return host.ListProcesses().FirstOrDefault(each => Describe(each.Spec).Thing == running.Needs).Spec is not { } support
-            || HasCause(host, support);
+
+        // A service that is not exclusive may run in two forms for a while, and this one may be using either.
+        var supports = host.ListProcesses().Where(each => Describe(each.Spec).Thing == running.Needs).ToList();
+        return supports.Count == 0 || supports.Exists(support => HasCause(host, support.Spec));
     }
 
     private bool AsksForStop(OperatorIntent intent, SimulatedHost host, ResourceSpec spec)
