@@ -32,8 +32,9 @@ internal static class StartOutlook
             || ((other.IsRemoved || other.IsOutdated(grant)) && !other.IsHeld && !pins.Keys.Any(pinned => pinned.Activity == other)
                 && (other.IsRemoved || CanRestart(other, grant.Node)));
 
-        bool CanRestart(InstanceActivity other, NodeId node) => canRestart.TryAdd(other, true)
-            ? canRestart[other] = SafetyRule.CheckAfterStop(catalog.Activity, other, node, node, WillEnd) is null
+        bool CanRestart(InstanceActivity other, NodeId node) => canRestart.TryAdd(other, true) && catalog.Find(other.Name) is { } rival
+            ? canRestart[other] = ListStarts(catalog, rival, node, node).All(
+                start => SafetyRule.CheckAfterStop(catalog.Activity, start.Entry.Activity, start.Node, node, WillEnd) is null)
             : canRestart[other];
     }
 
