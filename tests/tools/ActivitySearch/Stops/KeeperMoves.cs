@@ -82,7 +82,11 @@ internal static class KeeperMoves
         }
 
         var others = world.Running.RemoveAll(each => each.Number == 0 && each.Node == grant.Node && LooksLike(each.Service, service));
-        return world with { Running = others.Add(new RunningService(grant.Node, service, grant.Number)) };
+
+        // A restart may have been requested between the grant and this start.
+        var isRestartRequested = world.Table.State.Catalog.Find(name)?.Record.Restart == (grant.Node, grant.Number);
+        var run = new RunningService(grant.Node, service, grant.Number) { IsRestartRequested = isRestartRequested };
+        return world with { Running = others.Add(run) };
     }
 
     private static StopWorld Rename(StopWorld world, string name, Grant grant)

@@ -99,10 +99,16 @@ internal sealed class EditSimulator
         var members = quorum.Members.Where(static member => member.IsPresent).Select(static member => member.Node).ToList();
         var predicted = step.IsPredictable ? forecast?.After(members, quorum, step.Commands, step.File).State : null;
         AwaitRest(step.Description);
-        if (predicted is null || wasUncertain || FileEditor.HasHiddenConflict(_intent.File)) return;
+        if (predicted is null || wasUncertain || FileEditor.HasHiddenConflict(_intent.File) || IsDiskTakenUnderAnotherPath()) return;
         if (Summarize(predicted, before).Except(Summarize(Console.Node!.Resources, before)).FirstOrDefault() is { } wrong)
             throw new InvariantViolationException("I83", $"the forecast for \"{step.Description}\" was wrong to say: {wrong}");
     }
+
+    /// <summary>Returns true if a mount still has the disk of another, by a path that only the keepers can compare.</summary>
+    private bool IsDiskTakenUnderAnotherPath() =>
+        _world.Hosts.SelectMany(static host => host.ListProcesses()).Select(each => _checker.Describe(each.Spec)).Any(
+            running => running.Disk is not null && _intent.File.Exists(
+                service => service.Disk == running.Disk && service.Thing != running.Thing && service.Revision != running.Revision));
 
     private static IEnumerable<string> Summarize(FailoverState state, FailoverState before) =>
         from resource in state.Resources
