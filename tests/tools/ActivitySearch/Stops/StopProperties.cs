@@ -82,7 +82,7 @@ internal static class StopProperties
     private static bool IsRevoked(StopWorld world, RunningService run) =>
         world.Table.State.Activity.Find(run.Service.Name)?.FindGrant(run.Node) is { IsStopping: true } grant && grant.Number == run.Number;
 
-    /// <summary>A service that was given up is found only by a probe of the same type.</summary>
+    /// <summary>A service that was given up is found only by a probe of the same type, and for the same disk.</summary>
     private static bool AreInConflict(RunningService one, RunningService other) =>
         (other.Number > 0 || LooksLike(one.Service, other.Service))
         && (one.Service.Disk is { } disk
@@ -90,5 +90,5 @@ internal static class StopProperties
             : one.Service.IsExclusive && one.Service.Thing == other.Service.Thing);
 
     private static bool LooksLike(Service one, Service other) =>
-        (one.Type, one.Thing) == (other.Type, other.Thing) && one.Type != "process";
+        (one.Type, one.Thing, one.Disk) == (other.Type, other.Thing, other.Disk) && one.Type != "process";
 }
