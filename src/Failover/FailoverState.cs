@@ -98,7 +98,7 @@ public sealed record ResourceStatus(
     /// <summary>The resource has failed to stop, and its node is about to be fenced for that.</summary>
     public bool CausesFencing { get; init; }
 
-    /// <summary>What the resource occupies: the claims of its settings, and those that a keeper has resolved.</summary>
+    /// <summary>The claims that are derived from the settings, and those that a keeper has resolved.</summary>
     public IReadOnlyList<ResourceClaim> Claims { get; init; } = [];
 }
 

@@ -28,7 +28,7 @@ public enum ClaimKind : byte
     Address = 10,
 }
 
-/// <summary>Where two instances with a common claim exclude each other.</summary>
+/// <summary>The scope in which two instances with a common claim exclude each other.</summary>
 public enum ClaimScope
 {
     /// <summary>Only until a removed or redefined instance has stopped. Configured resources may share such a claim.</summary>

@@ -3,7 +3,7 @@ using Membership.Links;
 
 namespace Membership.Daemon.Reconfiguration;
 
-/// <summary>What a new resources section means for the resources that it no longer has.</summary>
+/// <summary>Compares a new resources section with the active one: renames, forgotten resources and reasons to refuse it.</summary>
 internal sealed class ResourceChange
 {
     private readonly IReadOnlyList<ResourceStatus> _active;

@@ -2,7 +2,7 @@ using Microsoft.Win32.SafeHandles;
 
 namespace Membership.Daemon.State;
 
-/// <summary>Space in a directory, held by a file without a name, that lets the daemon go on after others have filled the disk.</summary>
+/// <summary>Reserves disk space in an unlinked file, so that the daemon can still write its state when the disk is full.</summary>
 internal sealed class SpaceReserve(string directory) : IDisposable
 {
     public const long Bytes = 1024 * 1024;

@@ -30,7 +30,7 @@ internal sealed record InstanceTraits
     /// <summary>The resources that the instance runs with.</summary>
     public IReadOnlyList<string> Supports { get; init; } = [];
 
-    /// <summary>What the instance occupies, as far as its settings tell.</summary>
+    /// <summary>The claims that are derived from the instance's settings.</summary>
     public IReadOnlyList<ResourceClaim> Claims { get; init; } = [];
 
     /// <summary>The claim that stands for the type and all settings; null if the type has no claims.</summary>

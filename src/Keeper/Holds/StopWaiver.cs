@@ -4,7 +4,7 @@ using Membership.KeeperContract;
 
 namespace Membership.Keeper.Holds;
 
-/// <summary>What probes say about a hold whose maintenance has just ended.</summary>
+/// <summary>The result of probing a resource whose maintenance has just ended.</summary>
 internal enum WaiverVerdict
 {
     MustStop,

@@ -5,7 +5,7 @@ namespace Membership.Keeper.Ocf;
 /// <summary>Derives from an agent's metadata which of its resources are the same service.</summary>
 internal static class OcfClaims
 {
-    /// <summary>What agents print in place of the resource's name when they describe a default that contains it.</summary>
+    /// <summary>The placeholders that agents use for the resource name in the default value of a parameter.</summary>
     private static readonly string[] NamePlaceholders = ["OCF_RESOURCE_INSTANCE", "RESOURCE_ID", "undef"];
 
     /// <summary>Returns the claim on the unique parameters together with the required ones, or nothing if they identify nothing.</summary>

@@ -3,7 +3,7 @@ namespace Membership.Keeper.Resources;
 /// <summary>Why a failed stop does not justify fencing the node.</summary>
 internal enum StopObstacle
 {
-    /// <summary>What may be active was neither started nor adopted by this hold.</summary>
+    /// <summary>The resource may be active, but the keeper has neither started nor adopted it.</summary>
     Foreign,
 
     /// <summary>The stop action has succeeded, and a power cut would not change what the probe says against that.</summary>

@@ -65,7 +65,7 @@ internal sealed class TestNode : IReplicationEffects, IFailoverEffects
     /// <summary>The resources that fail on this node as soon as they are started.</summary>
     public HashSet<string> FailingResources { get; } = [];
 
-    /// <summary>What the keeper finds that a resource occupies, by resource name.</summary>
+    /// <summary>The claim that the keeper resolves for each resource, by resource name.</summary>
     public Dictionary<string, ResourceClaim> ResolvedClaims { get; } = [];
 
     /// <summary>The resources that never finish starting on this node.</summary>

@@ -9,7 +9,7 @@ namespace Membership.ActivitySearch.Stops;
 /// <summary>A step of the search for needless stops. It is applied to a world that has its own copy of the table.</summary>
 internal sealed record Move(string Text, Func<StopWorld, StopWorld> Apply);
 
-/// <summary>What the keepers do with their grants, in any order.</summary>
+/// <summary>Lists the start, stop and rename steps that the keepers can take next.</summary>
 internal static class KeeperMoves
 {
     public static IEnumerable<Move> List(StopWorld world)

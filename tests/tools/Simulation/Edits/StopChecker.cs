@@ -23,9 +23,6 @@ internal sealed class StopChecker(SimulatedCluster world) : IServiceModel
     /// <summary>A fault has been injected since the last rest. It may be the cause of any stop.</summary>
     public bool HasFault { get; set; }
 
-    /// <summary>The things that have been stopped since the last rest.</summary>
-    public HashSet<string> StoppedThings { get; } = [];
-
     public void OnIntent(OperatorIntent intent)
     {
         _intents.Add(intent);
@@ -37,7 +34,6 @@ internal sealed class StopChecker(SimulatedCluster world) : IServiceModel
     public void OnRest()
     {
         _intents.RemoveRange(0, _intents.Count - 1);
-        StoppedThings.Clear();
         HasFault = false;
         var processes = world.Hosts.SelectMany(static host => host.ListProcesses());
         _heldAtRest = [.. processes.Where(each => _intents[0].Held.Contains(each.Spec.ConfiguredName)).Select(each => each.StartNumber)];
@@ -69,7 +65,6 @@ internal sealed class StopChecker(SimulatedCluster world) : IServiceModel
     public void OnStopping(SimulatedHost host, ResourceSpec spec, ulong startNumber)
     {
         var service = Describe(spec);
-        StoppedThings.Add(service.Thing);
         if (HasFault) return;
         if (host.ListProcesses().FirstOrDefault(each => Describe(each.Spec).Needs == service.Thing).Spec is { } user)
             throw Violation(host, spec, $"under {user.Name}");
