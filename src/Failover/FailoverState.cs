@@ -184,6 +184,10 @@ public sealed record FailoverState(
     /// <summary>The absent nodes that stopped cleanly and are not fenced automatically, in ascending order.</summary>
     public IReadOnlyList<NodeId> LeftCleanly { get; init; } = [];
 
+    /// <summary>Returns true for a resource that should stop on its node, but stays because one on hold stands on it.</summary>
+    public bool IsStopRefusedForHold(ResourceStatus resource) =>
+        resource is { PinnedBy: not null, Owner: { } node } && (resource.NeedsOperator || Standby.Contains(node));
+
     /// <summary>
     /// The operations since the previous state that tell why a resource ended, why a node left, or how a fencing operation ended. They are
     /// for the history; the table itself keeps only their effects.

@@ -57,7 +57,7 @@ internal static class BlockedResourceProblems
     /// <summary>Reports a resource that should leave its node, but stays for one on hold.</summary>
     public static Problem? DetectPin(ProblemFacts facts, ResourceStatus resource) =>
         resource is { State: ResourceState.Running, PinnedBy: { } held, Owner: { } node }
-        && (resource.NeedsOperator || GetState(facts).Standby.Contains(node))
+        && GetState(facts).IsStopRefusedForHold(resource)
             ? new Problem(
                 ProblemKind.ResourcePinned,
                 resource.Spec.Name,

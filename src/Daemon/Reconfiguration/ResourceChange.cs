@@ -1,5 +1,4 @@
 using Membership.Failover;
-using Membership.Links;
 
 namespace Membership.Daemon.Reconfiguration;
 
@@ -9,12 +8,12 @@ internal sealed class ResourceChange
     private readonly IReadOnlyList<ResourceStatus> _active;
     private readonly IReadOnlyList<ResourceSpec> _next;
     private readonly List<ResourceStatus> _removed;
-    private readonly IReadOnlyCollection<NodeId> _standby;
+    private readonly FailoverState _state;
 
     public ResourceChange(FailoverState state, IReadOnlyList<ResourceSpec> next)
     {
         (_active, _next) = (state.IsPrimary ? [.. state.Resources.Where(static each => !each.IsRemoved)] : [], next);
-        _standby = state.Standby;
+        _state = state;
         _removed = [.. _active.ExceptBy(next.Select(static spec => spec.Name), static each => each.Spec.Name)];
         foreach (var added in next.ExceptBy(state.Resources.Select(static each => each.Spec.Name), static spec => spec.Name))
         {
@@ -70,8 +69,8 @@ internal sealed class ResourceChange
             : $"{each.Spec.Name} keeps running on node {each.Owner} without the cluster, because of a hold.{DescribeSupports(each)}"),
     ];
 
-    private bool IsDueToStop(ResourceStatus pinned) => pinned is { PinnedBy: not null, Owner: { } node }
-        && (pinned.NeedsOperator || _standby.Contains(node) || (pinned.MovedTo ?? node) != node);
+    private bool IsDueToStop(ResourceStatus resource) => _state.IsStopRefusedForHold(resource)
+        || (resource is { PinnedBy: not null, Owner: { } node, MovedTo: { } target } && target != node);
 
     private string DescribeSupports(ResourceStatus forgotten) =>
         _active.Where(each => each.PinnedBy == forgotten.Spec.Name).Except(Forgotten).Select(static each => each.Spec.Name).ToList()

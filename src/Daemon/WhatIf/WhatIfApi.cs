@@ -91,11 +91,12 @@ internal sealed class WhatIfApi(DaemonContext node, ResourceOutputRouter feed) :
             ? ProposedConfiguration.Parse(changed, node.CurrentConfiguration.Value, members)
             : null;
         List<string> notes = [.. scenario.Notes, .. file?.Notes ?? []];
+        var change = file is null ? null : new ResourceChange(known.State, file.Configuration.Resources);
         if (file is not null
-            && (FindRefusal(known.State, file) ?? TryApplyConfiguration(file, ref simulatedInput, ref decision)) is { } rejectionReason)
+            && (DescribeRefusal(change) ?? TryApplyConfiguration(file, ref simulatedInput, ref decision)) is { } rejectionReason)
         {
             notes.Add(rejectionReason);
-            file = null;
+            (file, change) = (null, null);
         }
 
         var response = new Proto.SimulateResponse
@@ -160,7 +161,6 @@ internal sealed class WhatIfApi(DaemonContext node, ResourceOutputRouter feed) :
                     fencing, node.CurrentConfiguration.Value, hasPower: !scenario.NodesWithoutPower.Contains(fencing.Node))).ToList();
         response.Notes.Add(fenced.Select(static wait => wait.Note));
         response.Notes.Add(DescribeRefusedMoves(after, scenario).Select(node.QuorumFormatter.ReplaceNodeIdsWithNames));
-        var change = file is null ? null : new ResourceChange(known.State, file.Configuration.Resources);
         var kept = DescribeRefusedStops(known.State, after).Concat(change?.ListNotes() ?? []);
         response.ResourceNotes.Add(kept.Select(node.QuorumFormatter.ReplaceNodeIdsWithNames));
         response.Notes.Add(response.ResourceNotes);
@@ -168,10 +168,8 @@ internal sealed class WhatIfApi(DaemonContext node, ResourceOutputRouter feed) :
         return response;
     }
 
-    private static string? FindRefusal(FailoverState state, ProposedConfiguration file) =>
-        new ResourceChange(state, file.Configuration.Resources).FindRefusal() is { } reason
-            ? $"The new configuration would be refused, because it {reason}"
-            : null;
+    private static string? DescribeRefusal(ResourceChange? change) =>
+        change?.FindRefusal() is { } reason ? $"The new configuration would be refused, because it {reason}" : null;
 
     /// <summary>Describes the resources that the scenario would stop, were it not for the stop rule.</summary>
     private static IEnumerable<string> DescribeRefusedStops(FailoverState before, FailoverState after) =>
@@ -179,8 +177,8 @@ internal sealed class WhatIfApi(DaemonContext node, ResourceOutputRouter feed) :
         where IsRefused(after, resource) && !before.Resources.Any(each => each.Spec.Name == resource.Spec.Name && IsRefused(before, each))
         select $"{resource.Spec.Name} keeps running: {resource.Reason}.";
 
-    private static bool IsRefused(FailoverState state, ResourceStatus resource) => resource.Code == ReasonCodes.ChangeDeferred
-        || (resource is { PinnedBy: not null, Owner: { } owner } && (resource.NeedsOperator || state.Standby.Contains(owner)));
+    private static bool IsRefused(FailoverState state, ResourceStatus resource) =>
+        resource.Code == ReasonCodes.ChangeDeferred || state.IsStopRefusedForHold(resource);
 
     private static IEnumerable<string> DescribeRefusedMoves(FailoverState after, WhatIfScenario scenario) =>
         from move in scenario.Operations.OfType<Operation.ResourceCommand>()
