@@ -66,7 +66,7 @@ internal sealed class InstanceActivity(string name, InstanceTraits traits)
     {
         get
         {
-            foreach (var grant in _grants)
+            foreach (ref readonly var grant in CollectionsMarshal.AsSpan(_grants))
             {
                 if (!grant.IsSuperseded) return grant;
             }
@@ -94,10 +94,11 @@ internal sealed class InstanceActivity(string name, InstanceTraits traits)
     /// <summary>Returns the nodes with a doubt of this cause, in ascending order.</summary>
     public IReadOnlyList<NodeId> GetNodesInDoubt(DoubtCause cause)
     {
+        var doubts = CollectionsMarshal.AsSpan(_doubts);
         List<NodeId>? nodes = null;
-        for (var i = 0; i < _doubts.Count && _doubts[i].Cause <= cause; i++)
+        for (var i = 0; i < doubts.Length && doubts[i].Cause <= cause; i++)
         {
-            if (_doubts[i].Cause == cause) (nodes ??= []).Add(_doubts[i].Node);
+            if (doubts[i].Cause == cause) (nodes ??= new(doubts.Length - i)).Add(doubts[i].Node);
         }
 
         return nodes is null ? Array.Empty<NodeId>() : nodes;

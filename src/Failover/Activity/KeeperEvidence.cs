@@ -103,7 +103,7 @@ internal static class KeeperEvidence
         var names = held.Select(static resource => resource.Name).ToHashSet();
         foreach (var instance in table.Instances)
         {
-            EndDoubtsOfSilence(instance, node);
+            EndDoubtsOfSilence(instance, each => each == node);
 
             // A keeper that has lost its records no longer answers for what it was running.
             if (!names.Contains(instance.Name) && instance.FindGrant(node) is { } forgotten)
@@ -125,13 +125,10 @@ internal static class KeeperEvidence
         return hasStarted;
     }
 
-    /// <summary>Ends the doubts that a keeper's complete list of what it holds answers.</summary>
-    public static void EndDoubtsOfSilence(InstanceActivity instance, NodeId node)
-    {
-        instance.EndDoubt(node, DoubtCause.LostGrant);
-        instance.EndDoubt(node, DoubtCause.MayHaveActed);
-        if (!instance.Traits.CanProbe) instance.EndDoubt(node, DoubtCause.NotProbed);
-    }
+    /// <summary>Ends the doubts that the keepers of some nodes have answered with complete lists of what they hold.</summary>
+    public static void EndDoubtsOfSilence(InstanceActivity instance, Predicate<NodeId> hasAnswered) =>
+        instance.EndDoubts(doubt =>
+            (doubt.IsAboutGrant || (doubt.Cause == DoubtCause.NotProbed && !instance.Traits.CanProbe)) && hasAnswered(doubt.Node));
 
     /// <summary>
     /// Records a grant that a keeper holds. This makes no new grant: the safety rule allowed it once, and the table has lost sight of it

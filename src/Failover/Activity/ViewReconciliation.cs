@@ -137,11 +137,7 @@ internal sealed class ViewReconciliation
             LoseGrant(instance, grant.Node, grant.IsExclusiveInKeeper, grant.Terms);
         }
 
-        if (instance.Doubts.Count > 0)
-        {
-            foreach (var node in complete) KeeperEvidence.EndDoubtsOfSilence(instance, node);
-        }
-
+        if (instance.Doubts.Count > 0) KeeperEvidence.EndDoubtsOfSilence(instance, complete.Contains);
         foreach (var resource in held.OrderByDescending(static resource => resource.StartNumber))
             KeeperEvidence.Restore(_table, instance, resource);
     }

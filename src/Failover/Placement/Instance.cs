@@ -7,6 +7,7 @@ namespace Membership.Failover.Placement;
 internal sealed class Instance(int index, string name, ResourceSpec spec)
 {
     private readonly NodeId[] _only = [.. spec.Only.Order()];
+    private bool? _failsAlone;   // kept, because every placement would otherwise walk a chain once per member
 
     /// <summary>The position in the table. Instances are placed in this order.</summary>
     public int Index => index;
@@ -51,9 +52,9 @@ internal sealed class Instance(int index, string name, ResourceSpec spec)
     public bool StandsOnNothing => Leader is null && RequiredClones.Count + FormerSupports.Count + Dependencies.Count == 0;
 
     /// <summary>This follower, or one that it runs with, has <c>critical: false</c>.</summary>
-    public bool FailsAlone => Leader is { } leader && (spec.FailsAlone || leader.FailsAlone);
+    public bool FailsAlone => _failsAlone ??= Leader is { } leader && (spec.FailsAlone || leader.FailsAlone);
 
-    public bool MayRunOn(NodeId node) => _only.Length == 0 || Array.BinarySearch(_only, node) >= 0;
+    public bool MayRunOn(NodeId node) => _only.Length == 0 || _only.AsSpan().BinarySearch(node) >= 0;
 
     /// <summary>Returns the instance at the head of this one's <c>with</c> chain.</summary>
     public Instance FindHead()

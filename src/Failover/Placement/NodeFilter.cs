@@ -37,15 +37,17 @@ internal sealed class NodeFilter(
     public (List<int> Eligible, List<Obstacle> Obstacles) FindEligible(List<Instance> group, bool mustBeReady)
     {
         List<int> eligible = new(members.Length);
-        List<Obstacle> obstacles = [];
-        var taken = group.ConvertAll(FindTakenNodes);
+        List<Obstacle> obstacles = new(group[0].Spec.Only.Count > 0 ? members.Length : 0);
+        var constrained = group.FindAll(instance => !AcceptsEveryMember(instance));
+        var taken = constrained.ConvertAll(FindTakenNodes);
+        var countsFailures = constrained.ConvertAll(instance => instance == group[0] || !facts[instance.Index].IsUnproven);
         var needing = group.FindAll(instance => instance.Spec.Needs.Count > 0 && !facts[instance.Index].IsHeld);
         var needs = needing.Count == 0 ? null : CapacityLedger.Sum(needing);
         for (var member = 0; member < members.Length; member++)
         {
             Obstacle? obstacle = null;
-            for (var i = 0; i < group.Count && obstacle is null; i++)
-                obstacle = FindObstacle(group[i], members[member], taken[i], countsFailures: i == 0 || !facts[group[i].Index].IsUnproven);
+            for (var i = 0; i < constrained.Count && obstacle is null; i++)
+                obstacle = FindObstacle(constrained[i], members[member], taken[i], countsFailures[i]);
             if (obstacle is null && needs is not null) obstacle = FindShortage(needing, needs, members[member].Node);
             if (obstacle is null && (mustBeReady || members[member].IsReadinessCertain)) obstacle = FindNotReady(group, members[member]);
             if (obstacle is { } found) obstacles.Add(found);

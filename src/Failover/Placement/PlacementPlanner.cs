@@ -212,5 +212,5 @@ internal sealed class PlacementPlanner(IReadOnlyList<PlacementFacts> facts, Cand
     }
 
     /// <summary>Returns the index of a member, or a negative number if the node is absent.</summary>
-    private int IndexOf(NodeId node) => Array.BinarySearch(_nodes, node);
+    private int IndexOf(NodeId node) => _nodes.AsSpan().BinarySearch(node);
 }
