@@ -15,16 +15,21 @@ internal static class StartOutlook
         InstanceCatalog catalog, IReadOnlyDictionary<InstanceEntry, InstanceEntry> pins, InstanceEntry entry, NodeId target)
     {
         if (entry.Holder is not { } holder) return null;
-        Dictionary<InstanceActivity, bool> canRestart = [];
+        Dictionary<InstanceActivity, (InstanceEntry, Refusal)?> blockedRestarts = [];
         foreach (var (starting, node) in ListStarts(catalog, entry, holder, target).Where(static start => IsWanted(start.Entry)))
         {
             // Under protocol version 4, a follower on another node is judged too.
             var from = catalog.Activity.HasStopRule ? holder : starting.Holder ?? holder;
-            if (SafetyRule.CheckAfterStop(catalog.Activity, starting.Activity, node, from, WillEnd) is { } refusal)
-                return (starting, refusal);
+            if (Check(starting, node, from) is { } blocked) return blocked;
         }
 
         return null;
+
+        // A rival that only waits for its own restart is not the cause. Naming it would make the explanations go in a circle.
+        (InstanceEntry, Refusal)? Check(InstanceEntry starting, NodeId node, NodeId from) =>
+            SafetyRule.CheckAfterStop(catalog.Activity, starting.Activity, node, from, WillEnd) is { } refusal
+                ? (refusal.Rival is { } rival ? blockedRestarts.GetValueOrDefault(rival) : null) ?? (starting, refusal)
+                : null;
 
         // The stops of one change are judged as if all had finished, so that two mounts can swap their devices.
         bool WillEnd(InstanceActivity other, Grant grant) =>
@@ -32,10 +37,13 @@ internal static class StartOutlook
             || ((other.IsRemoved || other.IsOutdated(grant)) && !other.IsHeld && !pins.Keys.Any(pinned => pinned.Activity == other)
                 && (other.IsRemoved || CanRestart(other, grant.Node)));
 
-        bool CanRestart(InstanceActivity other, NodeId node) => canRestart.TryAdd(other, true) && catalog.Find(other.Name) is { } rival
-            ? canRestart[other] = ListStarts(catalog, rival, node, node).All(
-                start => SafetyRule.CheckAfterStop(catalog.Activity, start.Entry.Activity, start.Node, node, WillEnd) is null)
-            : canRestart[other];
+        bool CanRestart(InstanceActivity other, NodeId node)
+        {
+            if (blockedRestarts.TryAdd(other, null) && catalog.Find(other.Name) is { } rival)
+                blockedRestarts[other] = ListStarts(catalog, rival, node, node).Select(start => Check(start.Entry, start.Node, node))
+                    .FirstOrDefault(static blocked => blocked is not null);
+            return blockedRestarts[other] is null;
+        }
     }
 
     /// <summary>Returns the instances that stop with this one, those that replace them, and what any of these newly stands on.</summary>

@@ -23,6 +23,7 @@ public sealed class EditTests
     [InlineData(114408378457638, false)]   // a hold is released while its node departs
     [InlineData(192769006629715, false)]   // new settings make a resource the one that was just removed
     [InlineData(66126045831549, false)]   // a probe takes a predecessor for its heir
+    [InlineData(173690439741540, false)]   // a restart waits for a held resource by way of its own earlier form
     [InlineData(47865864256901, true)]   // a move is deferred after its followers have stopped
     [InlineData(79375408008007, true)]   // a held resource is replaced while its rename waits for the keeper
     [InlineData(148302315272437, true)]   // a rename is rolled back while the keeper is frozen
