@@ -91,7 +91,8 @@ internal sealed class InstanceCatalog(ActivityTable activity)
         {
             var before = Find(spec.Name);
             var isRedefined = before is not null && (before.Spec.Type != spec.Type || before.Spec.Settings != spec.Settings);
-            activity.Define(spec.Name, GetTraits(spec), isRedefined);
+            var defined = activity.Define(spec.Name, GetTraits(spec), isRedefined);
+            if (before is null && activity.HasStopRule && IsCloneHeld(spec.CopyOf)) ProbeEvidence.SetHeld(activity, defined, isHeld: true);
             next.Add((spec, before?.Record ?? new InstanceRecord { IsStopped = IsStoppedEverywhere(spec.ConfiguredName) }));
         }
 
@@ -128,6 +129,11 @@ internal sealed class InstanceCatalog(ActivityTable activity)
     private bool IsStoppedEverywhere(string name) =>
         FindAll(name).Where(static entry => !entry.Activity.IsRemoved).ToList() is { Count: > 0 } entries
         && entries.TrueForAll(static entry => entry.Record.IsStopped);
+
+    /// <summary>A hold on a clone also covers a copy that is added or that returns.</summary>
+    private bool IsCloneHeld(string? name) =>
+        name is not null && Array.FindAll(_entries, entry => entry.Spec.CopyOf == name) is [_, ..] copies
+        && Array.TrueForAll(copies, static copy => copy.Activity.IsHeld);
 
     public InstanceCatalog Copy()
     {

@@ -57,7 +57,7 @@ internal static class StartOutlook
         var heirs = stopping.Where(static each => each.Activity.IsRemoved).SelectMany(each => ListPossibleHeirs(catalog, each));
         return (
             from each in stopping.Concat(heirs).Where(IsWanted)
-            let node = entry.Activity.IsRemoved ? each.Wish.Target ?? target : target
+            let node = entry.Activity.IsRemoved || each.Holder is null ? each.Wish.Target ?? target : target
             from other in graph.CollectSupports(each, node, EdgeKind.Requires)
             where other == each || other.Holder is null
             select (other, node)).Distinct();

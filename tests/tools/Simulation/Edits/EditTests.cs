@@ -24,6 +24,8 @@ public sealed class EditTests
     [InlineData(192769006629715, false)]   // new settings make a resource the one that was just removed
     [InlineData(66126045831549, false)]   // a probe takes a predecessor for its heir
     [InlineData(173690439741540, false)]   // a restart waits for a held resource by way of its own earlier form
+    [InlineData(159091602049206, false)]   // an heir starts on another node than the group that stops
+    [InlineData(72029093926870, true)]   // a held clone is replaced and returns while one of its copies is inactive
     [InlineData(47865864256901, true)]   // a move is deferred after its followers have stopped
     [InlineData(79375408008007, true)]   // a held resource is replaced while its rename waits for the keeper
     [InlineData(148302315272437, true)]   // a rename is rolled back while the keeper is frozen
