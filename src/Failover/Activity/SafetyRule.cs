@@ -74,7 +74,13 @@ internal static class SafetyRule
     {
         if (FindDoubtAfterStop(instance, node, holder, IsVacatedByRival) is { } doubt)
             return new Refusal(RefusalKind.Doubted, doubt.Node, doubt.Cause);
-        return table.HasStopRule ? FindRival(table, instance, node, holder, willEnd) : null;
+        if (!table.HasStopRule) return null;
+        if (FindRival(table, instance, node, holder, willEnd) is { } refusal) return refusal;
+
+        // An instance with a grant gives it back in this view, and then needs no lease to expire.
+        return instance.ActiveGrant is not null || HaveLeasesExpired(table.Nodes, instance)
+            ? null
+            : new Refusal(RefusalKind.LeasesNotExpired);
 
         // A probe cannot tell the instance from a rival that has the same thing, until that rival has stopped.
         bool IsVacatedByRival(Doubt other) => !other.IsAboutGrant && Rivals.ListByClaim(table, instance).Any(

@@ -3,9 +3,6 @@ namespace Membership.Keeper.Processes;
 /// <summary>Drains a pipe while waiting for a process. Otherwise the process would block on a full pipe and be mistaken for hung.</summary>
 internal static class PipeDrainer
 {
-    /// <summary>If one read returns at least this many bytes, the pipe was full or soon will be, so it is polled faster.</summary>
-    private const int FastPollThresholdBytes = 32 * 1024;
-
     private static readonly TimeSpan IdleInterval = TimeSpan.FromMilliseconds(50);
     private static readonly TimeSpan BusyInterval = TimeSpan.FromMilliseconds(1);
 
@@ -17,8 +14,10 @@ internal static class PipeDrainer
         Task<ExitStatus> exited, Func<int> drain, TimeSpan timeout, TimeProvider time, CancellationToken cancellationToken)
     {
         var waiting = exited.WaitAsync(timeout, time, cancellationToken);
+
+        // The interval grows gradually, so that a writer that was only descheduled does not then wait at a full pipe.
         for (var interval = IdleInterval; await Task.WhenAny(waiting, Task.Delay(interval, time, CancellationToken.None)) != waiting;)
-            interval = drain() >= FastPollThresholdBytes ? BusyInterval : IdleInterval;
+            interval = drain() > 0 ? BusyInterval : TimeSpan.FromTicks(Math.Min(2 * interval.Ticks, IdleInterval.Ticks));
         return await waiting;
     }
 }

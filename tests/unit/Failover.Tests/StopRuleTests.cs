@@ -58,16 +58,18 @@ public sealed class StopRuleTests
     }
 
     [Fact]
-    public void Removed_process_on_hold_keeps_its_claim_but_delays_no_other_resource()
+    public void Removed_process_on_hold_delays_new_exclusive_resources_until_its_release()
     {
         var cluster = FailoverTestCluster.CreateFormed(3, "db exclusive run=pg prefer=1; mail prefer=2");
         cluster.ActOnResource("db", ResourceAction.Hold);
         cluster.ReloadResources("mail prefer=2");
 
-        cluster.ReloadResources("mail prefer=2; queue exclusive run=mq prefer=2; db2 exclusive run=pg prefer=2");
+        cluster.ReloadResources("mail prefer=2; web run=httpd prefer=2; db2 exclusive unit=pg prefer=2");
 
-        Assert.Equal(["2 starts queue"], cluster.KeeperActionLog);
+        Assert.Equal(["2 starts web"], cluster.KeeperActionLog);
         Assert.Equal(("db", true), (cluster.StatusOf("db2").RootCause, cluster.StatusOf("db2").NeedsOperator));
+        cluster.ActOnResource("db", ResourceAction.Release);
+        Assert.Equal(["2 starts web", "1 stops db", "2 starts db2"], cluster.KeeperActionLog);
     }
 
     [Theory]

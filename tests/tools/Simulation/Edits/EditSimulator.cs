@@ -53,7 +53,7 @@ internal sealed class EditSimulator
     }
 
     private SimulatedHost Console =>
-        _world.Hosts.OrderByDescending(static host => host is { IsLeaving: false, Node.Resources.IsPrimary: true }).First();
+        _world.Hosts.MaxBy(static host => (host is { IsRunning: true, IsLeaving: false }, host.Node?.Resources.IsPrimary))!;   // not empty
 
     public static SimulationRunResult Run(ulong seed, bool hasFaults, Action<string>? trace, uint protocolVersion = ProtocolVersions.Newest)
     {
@@ -201,7 +201,7 @@ internal sealed class EditSimulator
         var (host, kind) = (_world.Hosts[_random.Next(_nodes.Length)], _random.Next(6));
         var (delay, duration) = ((long)_random.NextLogUniform(1e6, 2 * Second), (long)_random.NextLogUniform(0.5 * Second, 12 * Second));
         if (_stoppedHost is not null) return;
-        (_checker.HasFault, _faultEndsAt) = (true, _world.Now + delay + duration);
+        (_checker.FaultyHost, _faultEndsAt) = (host, _world.Now + delay + duration);
         _world.ScheduleAt(_world.Now + delay, () =>
         {
             _world.TraceSink?.Invoke($"---- fault {kind} of node {host.Id} for {duration / 1_000_000} ms");

@@ -18,10 +18,15 @@ internal sealed class StopChecker(SimulatedCluster world) : IServiceModel
     /// <summary>The things whose restart was requested, and that have not stopped on each host since.</summary>
     private readonly HashSet<(string Thing, SimulatedHost Host)> _restarts = [];
 
+    /// <summary>The form of what it needs on which each service was last started on each host.</summary>
+    private readonly Dictionary<(Service User, SimulatedHost Host), Service?> _supports = [];
+
     private HashSet<ulong> _heldAtRest = [];
 
-    /// <summary>A fault has been injected since the last rest. It may be the cause of any stop.</summary>
-    public bool HasFault { get; set; }
+    /// <summary>The host that has had a fault since the last rest. That fault may be the cause of any stop.</summary>
+    public SimulatedHost? FaultyHost { get; set; }
+
+    public bool HasFault => FaultyHost is not null;
 
     public void OnIntent(OperatorIntent intent)
     {
@@ -29,12 +34,20 @@ internal sealed class StopChecker(SimulatedCluster world) : IServiceModel
         foreach (var service in intent.File) _services.TryAdd((service.Type, service.Settings), service);
     }
 
-    public void OnRestartRequested(Service service) => _restarts.UnionWith(world.Hosts.Select(host => (service.Thing, host)));
+    /// <summary>A restart also concerns what is still running under the service's name.</summary>
+    public void OnRestartRequested(Service service)
+    {
+        _restarts.UnionWith(world.Hosts.Select(host => (service.Thing, host)));
+        AllowRestarts((_, spec) => spec.ConfiguredName == service.Name);
+    }
 
     public void OnRest()
     {
+        // The table keeps no settings for a grant whose lease has ended, so a rollback does not cancel the restart of one that returns.
+        AllowRestarts((host, spec) => host == FaultyHost && _intents.Exists(intent => intent.File.Exists(
+            service => service.Name == spec.ConfiguredName && (service.Type, service.Settings) != (spec.Type, spec.Settings))));
         _intents.RemoveRange(0, _intents.Count - 1);
-        HasFault = false;
+        FaultyHost = null;
         var processes = world.Hosts.SelectMany(static host => host.ListProcesses());
         _heldAtRest = [.. processes.Where(each => _intents[0].Held.Contains(each.Spec.ConfiguredName)).Select(each => each.StartNumber)];
     }
@@ -49,6 +62,8 @@ internal sealed class StopChecker(SimulatedCluster world) : IServiceModel
     public void OnStarting(SimulatedHost host, ResourceSpec spec, ulong startNumber)
     {
         var service = Describe(spec);
+        _supports[(service, host)] =
+            host.ListProcesses().Where(each => each.Spec.Name == spec.With).Select(each => Describe(each.Spec)).FirstOrDefault();
         foreach (var other in world.Hosts)
         {
             foreach (var (running, _) in other.ListProcesses())
@@ -66,7 +81,7 @@ internal sealed class StopChecker(SimulatedCluster world) : IServiceModel
     {
         var service = Describe(spec);
         if (HasFault) return;
-        if (host.ListProcesses().FirstOrDefault(each => Describe(each.Spec).Needs == service.Thing).Spec is { } user)
+        if (host.ListProcesses().FirstOrDefault(each => Uses(host, Describe(each.Spec), service)).Spec is { } user)
             throw Violation(host, spec, $"under {user.Name}");
         if (_heldAtRest.Contains(startNumber) && _intents.TrueForAll(intent => intent.Held.Contains(spec.ConfiguredName)))
             throw Violation(host, spec, "although it is on hold");
@@ -84,6 +99,17 @@ internal sealed class StopChecker(SimulatedCluster world) : IServiceModel
 
     private static InvariantViolationException Violation(SimulatedHost host, ResourceSpec spec, string how) =>
         new("I83", $"node {host.Id} stops {spec.Name} {how}");
+
+    private void AllowRestarts(Func<SimulatedHost, ResourceSpec, bool> isConcerned) => _restarts.UnionWith(
+        from host in world.Hosts
+        from process in host.ListProcesses()
+        where isConcerned(host, process.Spec)
+        select (Describe(process.Spec).Thing, host));
+
+    /// <summary>A service that is not exclusive may run in two forms for a while. Its user needs the one on which it was started.</summary>
+    private bool Uses(SimulatedHost host, Service user, Service support) => user.Needs == support.Thing
+        && (_supports.GetValueOrDefault((user, host)) is not { } used || used == support
+            || host.ListProcesses().All(each => Describe(each.Spec) != used));
 
     private bool HasCause(SimulatedHost host, ResourceSpec spec)
     {
