@@ -34,6 +34,8 @@ internal sealed class WaitSentences(NodeEvidence nodes, FencingPolicy fencing, I
             new(ReasonCodes.AwaitsCapacity, $"it starts when the resources that are leaving node {wait.Node} have freed {wait.Other}"),
         WaitKind.EarlierForm =>
             new(ReasonCodes.PredecessorActive, $"it replaces {wait.Other}, which has not stopped on node {wait.Node} yet"),
+        WaitKind.Dependent =>
+            new(ReasonCodes.AwaitsDependency, $"{wait.Other} is to stand on it, and has to stop on node {wait.Node} first"),
         _ => throw new UnreachableException($"wait kind {wait.Kind}"),
     };
 

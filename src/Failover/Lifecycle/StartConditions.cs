@@ -30,6 +30,9 @@ internal enum WaitKind : byte
 
     /// <summary>The same resource is still active under the name that it had before it gained or lost <c>copies</c>.</summary>
     EarlierForm,
+
+    /// <summary>It is new, and an instance that is to stand on it is still running without it.</summary>
+    Dependent,
 }
 
 /// <summary>The condition that an instance is waiting for, with the node or instance concerned.</summary>
@@ -55,10 +58,29 @@ internal static class StartConditions
         if (entry.Instance.Dependencies.Find(other => !catalog[other].IsRunning) is { } dependency)
             return new StartWait(WaitKind.Dependency, Other: dependency.Name);
         if (FindCloneWait(catalog, entry.Instance, target) is { } wait) return wait;
+        if (FindDependentWait(catalog, entry, target) is { } stopFirst) return stopFirst;
         var apart = entry.Instance.ApartFrom.Find(other => IsActiveOn(catalog[other], target));
         return apart is not null
             ? new StartWait(WaitKind.Separation, Node: target, Other: apart.Name)
             : FindCapacityWait(catalog, entry, target);
+    }
+
+    /// <summary>
+    /// A file system that is mounted under a running service hides the files to which that service goes on writing. So the service stops
+    /// first, unless the probe finds the file system mounted already, or a hold leaves the service to the operator.
+    /// </summary>
+    private static StartWait? FindDependentWait(InstanceCatalog catalog, InstanceEntry entry, NodeId target)
+    {
+        if (!catalog.Activity.HasStopRule || entry is not { Activity.IsNew: true, Spec.Capabilities.AwaitsStopAfterFailure: true }
+            || entry.Activity.HasDoubt(target, DoubtCause.Unmanaged))
+            return null;
+        var graph = new DependencyGraph(catalog);
+        var running = graph.CollectDependents(entry, target, EdgeKind.Requires).Find(each => IsActiveOn(each, target));
+        if (running is null || graph.CollectDependents(entry, target, EdgeKind.Follows).Exists(static each => each.Activity.IsHeld))
+            return null;
+        return entry.Activity.HasDoubt(target, DoubtCause.NotProbed)
+            ? new StartWait(WaitKind.Refused, new Refusal(RefusalKind.Doubted, target, DoubtCause.NotProbed))
+            : new StartWait(WaitKind.Dependent, Node: target, Other: running.Name);
     }
 
     private static StartWait? FindCloneWait(InstanceCatalog catalog, Instance instance, NodeId target)

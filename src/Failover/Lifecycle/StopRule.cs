@@ -159,7 +159,8 @@ internal sealed class StopRule(InstanceCatalog catalog)
             if (kind == EdgeKind.Follows || support.Activity.IsHeld) continue;
             if (support.Holder != node || support.IsBackup)
             {
-                if (kind == EdgeKind.Requires) return new StopVerdict(DescribeMissingLeader(entry, support), entry);
+                if (kind == EdgeKind.Requires && !MayBeAdopted(support, node))
+                    return new StopVerdict(DescribeMissingLeader(entry, support), entry);
             }
             else if (support.Activity.ActiveGrant is { IsStopping: true })
             {
@@ -173,6 +174,11 @@ internal sealed class StopRule(InstanceCatalog catalog)
 
         return null;
     }
+
+    /// <summary>Returns true if an instance is to start on the node, and has been or may still be found running there.</summary>
+    private bool MayBeAdopted(InstanceEntry support, NodeId node) =>
+        catalog.Activity.HasStopRule && support is { Holder: null, Activity: var activity } && support.Wish.Target == node
+        && (activity.HasDoubt(node, DoubtCause.Unmanaged) || (activity.IsNew && activity.HasDoubt(node, DoubtCause.NotProbed)));
 
     /// <summary>Tells a support that has ended from one that a new configuration has put under a running instance.</summary>
     private static StopReason DescribeMissingLeader(InstanceEntry entry, InstanceEntry support) =>

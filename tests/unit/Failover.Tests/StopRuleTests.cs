@@ -45,6 +45,21 @@ public sealed class StopRuleTests
         Assert.Equal("disk@1 running; db@1 running; web@1 running", cluster.ResourceStatesText);
     }
 
+    [Theory]
+    [InlineData("data exclusive device=/dev/a:/a; db exclusive unit=db with=data", false, "1 stops db, 1 starts data, 1 starts db")]
+    [InlineData("db exclusive unit=db with=data; data device=/dev/a:/a", false, "1 stops db, 1 starts data, 1 starts db")]
+    [InlineData("data exclusive device=/dev/a:/a; db exclusive unit=db with=data", true, "1 starts data")]
+    [InlineData("db exclusive unit=db with=data; data exclusive device=/dev/a:/a", true, "1 starts data")]
+    public void New_file_system_is_not_mounted_under_a_running_service(string resources, bool isMounted, string actions)
+    {
+        var cluster = FailoverTestCluster.CreateFormed(3, "db exclusive unit=db prefer=1");
+        if (isMounted) cluster[1].StartByHand("data");
+
+        cluster.ReloadResources(resources);
+
+        Assert.Equal(actions, string.Join(", ", cluster.KeeperActionLog));
+    }
+
     [Fact]
     public void Removed_resource_on_hold_is_forgotten_and_not_stopped()
     {
