@@ -41,7 +41,7 @@ internal sealed class ResourceChange
             var name = held.Spec.ConfiguredName;
             if (_next.FirstOrDefault(spec => spec.Exclusive && spec.Name != name && IsNew(spec)) is { } added)
                 return $"removes or changes {name}, which is on hold and would keep running, and adds the exclusive {added.Name}, which may "
-                    + $"be the same service. Run `mbr resource release {name}` first. If it is another service, add it in an earlier change.";
+                    + $"be the same service. Run `mbr resource release {name}` first. If it is another service, add it in a separate change.";
         }
 
         foreach (var support in _active.Where(IsDueToStop).Except(Forgotten))

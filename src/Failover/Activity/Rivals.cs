@@ -53,7 +53,7 @@ internal static class Rivals
             // New settings may make it the service that a removed instance of its type still is.
             return table.HasStopRule && instance.LastGrantNumber <= instance.OutdatedThrough
                 ? table.RemovedInstances.Where(other => other != instance && other.Traits.RenameKey == key
-                    && other is { MayBeGranted: true, IsBeingAbandoned: false, Traits.IsExclusive: true })
+                    && other is { MayBeGranted: true, IsForgotten: false, Traits.IsExclusive: true })
                 : [];
         }
 
@@ -61,7 +61,7 @@ internal static class Rivals
             return table.RemovedInstances.Where(removed => removed != instance && removed.Traits.RenameKey == key && !removed.IsInactive);
         return table.Claims.Replaced.Where(other => other != instance && other is { MayBeGranted: true, Traits.RenameKey: { } otherKey }
             && (other.IsRemoved
-                ? !other.IsBeingAbandoned && (other.Traits.IsExclusive || other.Earlier is { IsExclusive: true } || otherKey == key)
+                ? !other.IsForgotten && (other.Traits.IsExclusive || other.Earlier is { IsExclusive: true } || otherKey == key)
                 : other.Earlier is { IsExclusive: true } earlier && (earlier.MayBeRenamed || !other.IsHeld)));
     }
 

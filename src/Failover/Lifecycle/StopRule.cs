@@ -99,7 +99,16 @@ internal sealed class StopRule(InstanceCatalog catalog)
     private IEnumerable<StopVerdict> ListReasons(InstanceEntry entry, Grant grant)
     {
         if (entry.AwaitsStopAfterFailure) yield return new StopVerdict(StopReason.Failed, entry);
-        if (FindDisplacement(entry, grant.Node) is { } displacement) yield return new StopVerdict(displacement, entry);
+        if (FindDisplacement(entry, grant.Node) is { } displacement)
+        {
+            yield return new StopVerdict(displacement, entry);
+
+            // That reason may have to wait for a start. These do not.
+            if (entry.Record.IsStopped) yield return new StopVerdict(StopReason.OperatorStop, entry);
+            if (entry.Wish.Eviction is { } eviction)
+                yield return new StopVerdict(eviction == ObstacleKind.Standby ? StopReason.Standby : StopReason.NodeLeaving, entry);
+        }
+
         if (entry.IsRestartDue(grant))
             yield return new StopVerdict(entry.Activity.IsOutdated(grant) ? StopReason.NewSettings : StopReason.OperatorRestart, entry);
         if (FindLostSupport(entry, grant.Node) is { } lost) yield return lost;

@@ -35,6 +35,12 @@ internal sealed class Transitions
     {
         var (wishes, steps) = PlacementPlanner.Place([.. entries.Select(static entry => entry.Instance)], facts, members);
         for (var i = 0; i < wishes.Length; i++) entries[i].Wish = wishes[i];
+        foreach (var member in members.Where(static each => each.Obstacle is ObstacleKind.Standby or ObstacleKind.Leaving))
+        {
+            foreach (var entry in entries.Where(entry => entry.Holder == member.Node && entry.Wish.Target != member.Node))
+                entry.Wish = entry.Wish with { Eviction = member.Obstacle };
+        }
+
         return steps;
     }
 

@@ -42,4 +42,7 @@ internal sealed record Wish(NodeId? Target, PlacementCause Cause, IReadOnlyList<
 
     /// <summary>A better node, to which the instance does not move yet because it or a follower could not be started there.</summary>
     public NodeId? DeferredTarget { get; init; }
+
+    /// <summary>Why the holder has to give up all its instances, such as a standby; null if it need not.</summary>
+    public ObstacleKind? Eviction { get; init; }
 }

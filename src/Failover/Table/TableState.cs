@@ -162,7 +162,12 @@ internal sealed class TableState(InstanceCatalog catalog, FencingState fencing) 
     bool IFencingDemand.WasLeftForHold(InstanceActivity instance, NodeId node)
     {
         if (!Activity.HasStopRule || catalog.Find(instance.Name) is not { } entry) return false;
-        if (Members[node].WasReleasedWhileLeaving) return instance.FindGrant(node) is not { Phase: GrantPhase.StopFailed };
+
+        // A hold or a pin may have ended after the node had decided what it leaves running.
+        var hasKeptForHolds = Nodes.RestartLeases.TryGetValue(node, out var lease)
+            && lease == new RestartLease(Nodes.Keepers[node].Incarnation, 0);
+        if (hasKeptForHolds || Members[node].WasReleasedWhileLeaving)
+            return instance.FindGrant(node) is not { Phase: GrantPhase.StopFailed };
         return Graph.CollectDependents(entry, node, EdgeKind.Follows).Exists(each => each.Activity.IsHeld
             && (each.Holder == node || each.Activity.Doubts.Any(doubt => doubt.Node == node && doubt.Cause <= DoubtCause.Unmanaged)));
     }

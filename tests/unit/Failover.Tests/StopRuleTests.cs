@@ -60,6 +60,26 @@ public sealed class StopRuleTests
         Assert.Equal(actions, string.Join(", ", cluster.KeeperActionLog));
     }
 
+    [Theory]
+    [InlineData("standby")]
+    [InlineData("node stop")]
+    [InlineData("resource stop")]
+    public void Deferred_removal_yields_to_a_command_that_prepares_no_start(string command)
+    {
+        var cluster = FailoverTestCluster.CreateFormed(3, "db exclusive run=pg prefer=1");
+        cluster.FormViews([1, 2]);
+        cluster.RunForSeconds(30);
+        cluster.ReloadResources("db2 exclusive unit=pg prefer=1");
+        Assert.Empty(cluster.KeeperActionLog);
+
+        if (command == "standby") cluster.SetStandby(1);
+        else if (command == "node stop") cluster[1].Leave();
+        else cluster.ActOnResource("db", ResourceAction.Stop);
+
+        cluster.Settle();
+        Assert.Equal(["1 stops db"], cluster.KeeperActionLog);
+    }
+
     [Fact]
     public void Removed_resource_on_hold_is_forgotten_and_not_stopped()
     {
@@ -73,18 +93,16 @@ public sealed class StopRuleTests
     }
 
     [Fact]
-    public void Removed_process_on_hold_delays_new_exclusive_resources_until_its_release()
+    public void Removed_process_on_hold_keeps_its_claim_but_delays_no_other_resource()
     {
         var cluster = FailoverTestCluster.CreateFormed(3, "db exclusive run=pg prefer=1; mail prefer=2");
         cluster.ActOnResource("db", ResourceAction.Hold);
         cluster.ReloadResources("mail prefer=2");
 
-        cluster.ReloadResources("mail prefer=2; web run=httpd prefer=2; db2 exclusive unit=pg prefer=2");
+        cluster.ReloadResources("mail prefer=2; queue exclusive run=mq prefer=2; db2 exclusive run=pg prefer=2");
 
-        Assert.Equal(["2 starts web"], cluster.KeeperActionLog);
+        Assert.Equal(["2 starts queue"], cluster.KeeperActionLog);
         Assert.Equal(("db", true), (cluster.StatusOf("db2").RootCause, cluster.StatusOf("db2").NeedsOperator));
-        cluster.ActOnResource("db", ResourceAction.Release);
-        Assert.Equal(["2 starts web", "1 stops db", "2 starts db2"], cluster.KeeperActionLog);
     }
 
     [Theory]

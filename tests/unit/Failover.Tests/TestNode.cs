@@ -260,7 +260,7 @@ internal sealed class TestNode : IReplicationEffects, IFailoverEffects
     {
         Leave();
         _cluster.Settle();
-        if (!Failover.HoldsNothing) AnnounceRestart(null);
+        if (Failover is { HasReleasedResources: true, HoldsNothing: false }) AnnounceRestart(null);
         Failover.Depart(_cluster.Now, this);
         Settle();
         _cluster.Settle();

@@ -25,9 +25,10 @@ public sealed class EditTests
     [InlineData(66126045831549, false)]   // a probe takes a predecessor for its heir
     [InlineData(173690439741540, false)]   // a restart waits for a held resource by way of its own earlier form
     [InlineData(159091602049206, false)]   // an heir starts on another node than the group that stops
-    [InlineData(247639531928654, false)]   // a process is removed during a hold, and later added as a script
     [InlineData(229751994426266, false)]   // a service runs in two forms, and its user stands on the earlier one
     [InlineData(28484755760085, false)]   // a restart is requested for a name that stands for another service until a rollback
+    [InlineData(218520461813847, false)]   // a node stops while a removal is deferred there
+    [InlineData(192796972187782, false)]   // a probe ends a pin while its node departs
     [InlineData(59523126330407, true)]   // a held clone is replaced before the leases of an absent node have expired
     [InlineData(106483310481437, true)]   // a change is rolled back while a held copy's node is absent
     [InlineData(72029093926870, true)]   // a held clone is replaced and returns while one of its copies is inactive

@@ -21,6 +21,9 @@ internal sealed class StopChecker(SimulatedCluster world) : IServiceModel
     /// <summary>The form of what it needs on which each service was last started on each host.</summary>
     private readonly Dictionary<(Service User, SimulatedHost Host), Service?> _supports = [];
 
+    /// <summary>The held services that a change has removed without adding any. Only their claims count from then on.</summary>
+    private readonly HashSet<(string Type, string Settings)> _forgotten = [];
+
     private HashSet<ulong> _heldAtRest = [];
 
     /// <summary>The host that has had a fault since the last rest. That fault may be the cause of any stop.</summary>
@@ -30,6 +33,11 @@ internal sealed class StopChecker(SimulatedCluster world) : IServiceModel
 
     public void OnIntent(OperatorIntent intent)
     {
+        if (_intents is [.., var last] && intent.File.TrueForAll(last.File.Contains))
+            _forgotten.UnionWith(
+                last.File.Except(intent.File).Where(each => last.ListDependents(each).Any(user => last.Held.Contains(user.Name)))
+                    .Select(static each => (each.Type, each.Settings)));
+        _forgotten.ExceptWith(intent.File.Select(static each => (each.Type, each.Settings)));
         _intents.Add(intent);
         foreach (var service in intent.File) _services.TryAdd((service.Type, service.Settings), service);
     }
@@ -69,7 +77,9 @@ internal sealed class StopChecker(SimulatedCluster world) : IServiceModel
             foreach (var (running, _) in other.ListProcesses())
             {
                 var rival = Describe(running);
-                var isSameThing = rival.Thing == service.Thing && (service.Disk is null ? service.IsExclusive : other == host);
+                var isUnknown = running.Type == "process" && _forgotten.Contains((running.Type, running.Settings));
+                var isSameThing =
+                    rival.Thing == service.Thing && !isUnknown && (service.Disk is null ? service.IsExclusive : other == host);
                 if (isSameThing || (service.Disk is not null && rival.Disk == service.Disk))
                     throw new InvariantViolationException(
                         "I84", $"node {host.Id} starts {spec.Name} while node {other.Id} uses the same thing as {running.Name}");
@@ -86,7 +96,8 @@ internal sealed class StopChecker(SimulatedCluster world) : IServiceModel
         if (_heldAtRest.Contains(startNumber) && _intents.TrueForAll(intent => intent.Held.Contains(spec.ConfiguredName)))
             throw Violation(host, spec, "although it is on hold");
         if (!HasCause(host, spec)) throw Violation(host, spec, "although nothing asks for that");
-        _restarts.Remove((service.Thing, host));
+        if (host.ListProcesses().Select(each => Describe(each.Spec)).All(each => each == service || each.Thing != service.Thing))
+            _restarts.Remove((service.Thing, host));
     }
 
     public void OnAbandoned(SimulatedHost host, ResourceSpec spec)
