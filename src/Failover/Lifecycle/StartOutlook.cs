@@ -35,7 +35,7 @@ internal static class StartOutlook
         bool WillEnd(InstanceActivity other, Grant grant) =>
             grant.IsStopping || other.IsBeingAbandoned
             || ((other.IsRemoved || other.IsOutdated(grant)) && !other.IsHeld && !pins.Keys.Any(pinned => pinned.Activity == other)
-                && (other.IsRemoved || CanRestart(other, grant.Node)));
+                && CanRestart(other, grant.Node));
 
         bool CanRestart(InstanceActivity other, NodeId node)
         {

@@ -100,6 +100,7 @@ internal sealed class EditSimulator
         var predicted = step.IsPredictable ? forecast?.After(members, quorum, step.Commands, step.File).State : null;
         AwaitRest(step.Description);
         if (predicted is null || wasUncertain || FileEditor.HasHiddenConflict(_intent.File) || IsDiskTakenUnderAnotherPath()) return;
+        foreach (var each in predicted.Resources) _world.TraceSink?.Invoke($"forecast: {each.Spec.Name} is {each.State}: {each.Reason}");
         if (Summarize(predicted, before).Except(Summarize(Console.Node!.Resources, before)).FirstOrDefault() is { } wrong)
             throw new InvariantViolationException("I83", $"the forecast for \"{step.Description}\" was wrong to say: {wrong}");
     }

@@ -29,6 +29,7 @@ public sealed class EditTests
     [InlineData(28484755760085, false)]   // a restart is requested for a name that stands for another service until a rollback
     [InlineData(218520461813847, false)]   // a node stops while a removal is deferred there
     [InlineData(192796972187782, false)]   // a probe ends a pin while its node departs
+    [InlineData(60107798110426, true)]   // a replacement is deferred, so what stands on it must not stop for the successor
     [InlineData(59523126330407, true)]   // a held clone is replaced before the leases of an absent node have expired
     [InlineData(106483310481437, true)]   // a change is rolled back while a held copy's node is absent
     [InlineData(72029093926870, true)]   // a held clone is replaced and returns while one of its copies is inactive
