@@ -46,7 +46,7 @@ internal sealed class Succession
 
         // A new exclusive instance may be the held one in another form, and must then wait for it.
         var added = entries.Where(entry => entry.Spec.Exclusive && IsNewService(entry)).ToList();
-        if (added.Count == 0) Forget(removed);
+        if (added.Count == 0) Forget(removed.FindAll(each => !MayHaveWaitingSuccessor(each)));
         foreach (var entry in entries.Where(entry => added.Exists(other => other != entry) && (IsChanged(entry) || !entry.Activity.IsHeld)))
         {
             if (entry.Activity.Earlier is { } earlier) entry.Activity.Earlier = earlier with { MayBeRenamed = true };
@@ -147,6 +147,10 @@ internal sealed class Succession
             entry.Activity.IsForgotten = entry.Activity.IsHeld;
         }
     }
+
+    /// <summary>An earlier change may have given its running service to an instance that has not started yet.</summary>
+    private bool MayHaveWaitingSuccessor(InstanceEntry removed) => removed.Activity.Earlier is { MayBeRenamed: true }
+        && _catalog.Entries.Any(static each => each is { Spec.Exclusive: true, Activity: { IsNew: true, IsRemoved: false } });
 
     private bool IsNewService(InstanceEntry entry) =>
         _before.TryGetValue(entry.Name, out var before) ? before.Spec.Type != entry.Spec.Type : entry.Record.RenamedFrom is null;
