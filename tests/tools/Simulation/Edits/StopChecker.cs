@@ -24,6 +24,9 @@ internal sealed class StopChecker(SimulatedCluster world) : IServiceModel
     /// <summary>The held services that a change has removed without adding any. Only their claims count from then on.</summary>
     private readonly HashSet<(string Type, string Settings)> _forgotten = [];
 
+    /// <summary>The services that a keeper has given up. They keep running, but their host no longer lists them.</summary>
+    private readonly HashSet<(Service, SimulatedHost)> _abandoned = [];
+
     private HashSet<ulong> _heldAtRest = [];
 
     /// <summary>The host that has had a fault since the last rest. That fault may be the cause of any stop.</summary>
@@ -70,8 +73,9 @@ internal sealed class StopChecker(SimulatedCluster world) : IServiceModel
     public void OnStarting(SimulatedHost host, ResourceSpec spec, ulong startNumber)
     {
         var service = Describe(spec);
-        _supports[(service, host)] =
-            host.ListProcesses().Where(each => each.Spec.Name == spec.With).Select(each => Describe(each.Spec)).FirstOrDefault();
+        _supports[(service, host)] = host.ListProcesses()
+            .Where(each => each.Spec.Name == spec.With || spec.WithCopy.Contains(each.Spec.ConfiguredName))
+            .Select(each => Describe(each.Spec)).FirstOrDefault();
         foreach (var other in world.Hosts)
         {
             foreach (var (running, _) in other.ListProcesses())
@@ -102,6 +106,7 @@ internal sealed class StopChecker(SimulatedCluster world) : IServiceModel
 
     public void OnAbandoned(SimulatedHost host, ResourceSpec spec)
     {
+        _abandoned.Add((Describe(spec), host));
         if (!HasFault && _intents.TrueForAll(intent => intent.File.Exists(service => service.Name == spec.ConfiguredName)))
             throw new InvariantViolationException("I83", $"node {host.Id} forgets {spec.Name}, which is configured");
     }
@@ -120,7 +125,7 @@ internal sealed class StopChecker(SimulatedCluster world) : IServiceModel
     /// <summary>A service that is not exclusive may run in two forms for a while. Its user needs the one on which it was started.</summary>
     private bool Uses(SimulatedHost host, Service user, Service support) => user.Needs == support.Thing
         && (_supports.GetValueOrDefault((user, host)) is not { } used || used == support
-            || host.ListProcesses().All(each => Describe(each.Spec) != used));
+            || (!_abandoned.Contains((used, host)) && host.ListProcesses().All(each => Describe(each.Spec) != used)));
 
     private bool HasCause(SimulatedHost host, ResourceSpec spec)
     {
