@@ -74,8 +74,12 @@ internal sealed class Succession
     {
         foreach (var entry in catalog.Entries)
         {
-            if (entry.Record.RenamedFrom is null || entry.Activity.ActiveGrant is { ContinuedNumber: > 0, Phase: GrantPhase.Starting })
-                continue;
+            if (entry.Record.RenamedFrom is not { } name) continue;
+
+            // After a rollback the keeper may still carry out the rename, so the first name has to wait for the second.
+            if (entry.Activity is { IsRemoved: true, MayBeGranted: true } && catalog.Find(name) is { Activity.IsRemoved: false } returned)
+                returned.Activity.IsNew = true;
+            if (entry.Activity.ActiveGrant is { ContinuedNumber: > 0, Phase: GrantPhase.Starting }) continue;
             var former = FindFormerName(catalog, entry);
             if (former is null || entry.Activity.Traits.Definition != former.Activity.Traits.Definition || former.Activity.ActiveGrant
                 is { IsStopping: true } || former.Record.Trouble is { Trouble: Trouble.Stopping or Trouble.Stuck })
