@@ -63,7 +63,11 @@ internal sealed class TableSimulation(ResourceTable table, QuorumState quorum)
         var digest = ResourceSpecCodec.Digest(resources);
         table.AddConfiguration(digest, resources);
         foreach (var (node, member) in State.Members.ToArray()) State.Members[node] = member with { Digest = digest };
+        var mistaken = ListCopiesOfRivals().ToList();
         table.ActivateAgreedConfiguration();
+
+        // With its new settings, the next probe no longer takes the rival for the instance.
+        foreach (var (instance, node) in mistaken.Except(ListCopiesOfRivals()).ToList()) instance.EndDoubt(node, DoubtCause.Unmanaged);
         table.Advance();
         ComeToRest();
     }
@@ -109,6 +113,13 @@ internal sealed class TableSimulation(ResourceTable table, QuorumState quorum)
 
         return hasAnswered;
     }
+
+    /// <summary>Returns the unmanaged copies that really are another instance with a common claim.</summary>
+    private IEnumerable<(InstanceActivity Instance, NodeId Node)> ListCopiesOfRivals() =>
+        from instance in State.Activity.Instances
+        from node in instance.GetNodesInDoubt(DoubtCause.Unmanaged)
+        where Rivals.ListByClaim(State.Activity, instance).Any(rival => rival.Instance.FindGrant(node) is not null)
+        select (instance, node);
 
     /// <summary>A node that is not a member yet joins with a keeper that holds nothing, and with the active configuration.</summary>
     private ReportingMember CreateReport(NodeId node)

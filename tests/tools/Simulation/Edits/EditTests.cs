@@ -32,6 +32,7 @@ public sealed class EditTests
     [InlineData(60107798110426, true)]   // a replacement is deferred, so what stands on it must not stop for the successor
     [InlineData(198228516099760, true)]   // a held resource is removed while its successor waits for it
     [InlineData(74184723553471, true)]   // the rename of a process is rolled back before a restarted keeper carries it out
+    [InlineData(121493541218895, false)]   // new settings end the likeness of a resource to another that is still running
     [InlineData(59523126330407, true)]   // a held clone is replaced before the leases of an absent node have expired
     [InlineData(106483310481437, true)]   // a change is rolled back while a held copy's node is absent
     [InlineData(72029093926870, true)]   // a held clone is replaced and returns while one of its copies is inactive
