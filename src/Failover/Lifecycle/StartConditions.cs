@@ -31,7 +31,7 @@ internal enum WaitKind : byte
     /// <summary>The same resource is still active under the name that it had before it gained or lost <c>copies</c>.</summary>
     EarlierForm,
 
-    /// <summary>It is new, and an instance that is to stand on it is still running without it.</summary>
+    /// <summary>It is new, and a dependent that is already running has to stop first.</summary>
     Dependent,
 }
 
@@ -66,8 +66,8 @@ internal static class StartConditions
     }
 
     /// <summary>
-    /// A file system that is mounted under a running service hides the files to which that service goes on writing. So the service stops
-    /// first, unless the probe finds the file system mounted already, or a hold leaves the service to the operator.
+    /// A running service must stop before a new mount or OCF resource starts beneath it, or it would keep writing to files that the mount
+    /// hides. This does not apply if the probe finds the resource already active, or if a dependent is on hold.
     /// </summary>
     private static StartWait? FindDependentWait(InstanceCatalog catalog, InstanceEntry entry, NodeId target)
     {

@@ -103,7 +103,7 @@ internal sealed class StopRule(InstanceCatalog catalog)
         {
             yield return new StopVerdict(displacement, entry);
 
-            // That reason may have to wait for a start. These do not.
+            // A stop for a move or a replacement can be deferred. An operator's stop, a standby and a node stop cannot.
             if (entry.Record.IsStopped) yield return new StopVerdict(StopReason.OperatorStop, entry);
             if (entry.Wish.Eviction is { } eviction)
                 yield return new StopVerdict(eviction == ObstacleKind.Standby ? StopReason.Standby : StopReason.NodeLeaving, entry);

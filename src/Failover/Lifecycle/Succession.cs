@@ -152,7 +152,7 @@ internal sealed class Succession
         }
     }
 
-    /// <summary>An earlier change may have given its running service to an instance that has not started yet.</summary>
+    /// <summary>Returns true if a new instance that has not started yet may be the removed one under another name.</summary>
     private bool MayHaveWaitingSuccessor(InstanceEntry removed) => removed.Activity.Earlier is { MayBeRenamed: true }
         && _catalog.Entries.Any(static each => each is { Spec.Exclusive: true, Activity: { IsNew: true, IsRemoved: false } });
 
