@@ -96,7 +96,7 @@ internal static class ResourceProblems
                 var step = resource.State == ResourceState.Starting ? "started" : "stopped";
                 return new Problem(
                     ProblemKind.ResourceMoving, name, ProblemLevel.Warning, $"{name} is being {step} on {owner}: {reason}.",
-                    "Wait. If this persists, read the keeper's log on that node.")
+                    $"Wait. If this persists, read the keeper's log on that node.{AnnounceFencing(facts, resource)}")
                 { CriticalAfter = TransitionCriticalAfter };
             case ResourceState.Failed: return CreateFailedProblem(facts, resource);
             case ResourceState.Blocked:
@@ -118,6 +118,13 @@ internal static class ResourceProblems
                 };
         }
     }
+
+    private static string AnnounceFencing(ProblemFacts facts, ResourceStatus resource) =>
+        resource is { State: ResourceState.Stopping, Spec: { FencesOnStopFailure: true } spec, IsHeld: false, Owner: { } node }
+        && facts.Resources!.State.Fencing.Any(each => each.Node == node && each.Capabilities.Count > 0)
+            ? $" If the stop has not succeeded after {Units.Format(spec.StopTimeout)}, {facts.NameOf(node)} may be fenced. "
+                + $"A hold on {spec.ConfiguredName} prevents that."
+            : "";
 
     public static Problem CreateFailedProblem(ProblemFacts facts, ResourceStatus resource)
     {
