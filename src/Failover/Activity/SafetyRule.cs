@@ -72,7 +72,7 @@ internal static class SafetyRule
     public static Refusal? CheckAfterStop(
         ActivityTable table, InstanceActivity instance, NodeId node, NodeId holder, Func<InstanceActivity, Grant, bool> willEnd)
     {
-        if (FindDoubtAfterStop(instance, node, holder, IsVacatedByRival) is { } doubt)
+        if (FindDoubtAfterStop(instance, node, holder, IsVacated) is { } doubt)
             return new Refusal(RefusalKind.Doubted, doubt.Node, doubt.Cause);
         if (!table.HasStopRule) return null;
         if (FindRival(table, instance, node, holder, willEnd) is { } refusal) return refusal;
@@ -82,9 +82,14 @@ internal static class SafetyRule
             ? null
             : new Refusal(RefusalKind.LeasesNotExpired);
 
-        // A probe cannot tell the instance from a rival that has the same thing, until that rival has stopped.
+        // A probe cannot tell the instance from a rival that has the same thing, or from its predecessor, until that has stopped.
+        bool IsVacated(Doubt other) => IsVacatedByRival(other) || IsVacatedByPredecessor(other);
+
         bool IsVacatedByRival(Doubt other) => !other.IsAboutGrant && Rivals.ListByClaim(table, instance).Any(
             rival => rival.Instance.FindGrant(other.Node) is { } grant && rival.Blocks(grant, node) && willEnd(rival.Instance, grant));
+
+        bool IsVacatedByPredecessor(Doubt other) => other.Cause == DoubtCause.Unmanaged && table.HasStopRule
+            && Rivals.ListPredecessors(table, instance).Any(former => former.FindGrant(other.Node) is { } grant && willEnd(former, grant));
     }
 
     /// <summary>Returns the gravest of the instance's own doubts that would refuse a grant to the node after the stop, or null.</summary>

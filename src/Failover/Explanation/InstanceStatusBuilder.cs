@@ -54,7 +54,7 @@ internal sealed class InstanceStatusBuilder(
             PinnedBy = _stops.Pins.GetValueOrDefault(entry)?.Name,
             RootCause = finding.AwaitedInstance,
             RenamedFrom = record.RenamedFrom,
-            IsForgotten = activity.IsBeingAbandoned,
+            IsForgotten = IsLeftRunning(entry),
             CausesFencing = activity.ActiveGrant is { } stuck && fencing.JustifiesFencing(activity, stuck),
             Claims = activity.ResolvedClaims.Count == 0 ? activity.Traits.Claims : [.. activity.Traits.Claims, .. activity.ResolvedClaims],
             Replicas = entry.Spec is { Replication: not null, CopyOf: { } role }
@@ -63,6 +63,10 @@ internal sealed class InstanceStatusBuilder(
             AwaitedProbes = activity.IsHeld ? [] : [.. activity.GetNodesInDoubt(DoubtCause.NotProbed).Where(node => node != entry.Holder)],
         };
     }
+
+    /// <summary>A stop that had begun before the instance was forgotten goes on.</summary>
+    private static bool IsLeftRunning(InstanceEntry entry) => entry.Activity.IsBeingAbandoned
+        && (entry.Activity.ActiveGrant is not { IsStopping: true } grant || grant.Number == entry.Record.AbandonedNumber);
 
     private Finding DescribeGranted(InstanceEntry entry, in Grant grant)
     {
@@ -77,7 +81,7 @@ internal sealed class InstanceStatusBuilder(
         if (entry.Record.Trouble is { Trouble: Trouble.StoppedOnHold } && FindUnmanagedCopy(entry.Activity, "it is on hold") is { } copy)
             return copy;
         if (entry.Record.Trouble is { } trouble) return DescribeTroubled(entry, grant, trouble);
-        if (entry.Activity.IsBeingAbandoned) return new Finding(ResourceState.Running, node, StopSentences.Forgotten);
+        if (IsLeftRunning(entry)) return new Finding(ResourceState.Running, node, StopSentences.Forgotten);
         if (Succession.IsChangingName(catalog, entry))
             return new Finding(ResourceState.Running, node, StopSentences.DescribeRename(catalog, entry));
         if (catalog.Activity.Disks.GetAwaitedDisks(Nodes, quorum, entry.Activity, grant) is { Count: > 0 } disks)

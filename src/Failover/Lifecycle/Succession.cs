@@ -44,6 +44,17 @@ internal sealed class Succession
             Inherit(renamed, former);
         }
 
+        // One that still runs with earlier settings cannot change its name. Both names stay on hold, and the release restarts it.
+        // An exclusive one needs no hold on its new name, which waits for the old one anyway.
+        foreach (var renamed in entries.Where(entry => !_before.ContainsKey(entry.Name) && !newNames.ContainsValue(entry.Name)))
+        {
+            var former = removed.Find(
+                each => each is { Activity.IsHeld: true, Spec.Exclusive: false } && each.Spec.IsRenamedAs(renamed.Spec));
+            if (former is null) continue;
+            removed.Remove(former);
+            ProbeEvidence.SetHeld(_catalog.Activity, renamed.Activity, isHeld: true);
+        }
+
         // A new exclusive instance may be the held one in another form, and must then wait for it.
         var added = entries.Where(entry => entry.Spec.Exclusive && IsNewService(entry)).ToList();
         if (added.Count == 0) Forget(removed.FindAll(each => !MayHaveWaitingSuccessor(each)));

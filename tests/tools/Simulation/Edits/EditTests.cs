@@ -33,6 +33,12 @@ public sealed class EditTests
     [InlineData(198228516099760, true)]   // a held resource is removed while its successor waits for it
     [InlineData(74184723553471, true)]   // the rename of a process is rolled back before a restarted keeper carries it out
     [InlineData(121493541218895, false)]   // new settings end the likeness of a resource to another that is still running
+    [InlineData(904387168727, false)]   // a successor's probe finds its predecessor, while a second removal waits on another node
+    [InlineData(232073511762870, false)]   // the same, for a mount under a hold
+    [InlineData(18943681495748, false)]   // a resource is held and removed while it stops
+    [InlineData(27963067466374, true)]   // a held clone gets new settings and then a new name, while one of its copies is inactive
+    [InlineData(67658166390899, true)]   // the same, and the inactive copies inherit the hold
+    [InlineData(225981689879682, false)]   // the same for an exclusive resource, whose probe finds it under its old name
     [InlineData(59523126330407, true)]   // a held clone is replaced before the leases of an absent node have expired
     [InlineData(106483310481437, true)]   // a change is rolled back while a held copy's node is absent
     [InlineData(72029093926870, true)]   // a held clone is replaced and returns while one of its copies is inactive
