@@ -1,9 +1,11 @@
 using Membership.Keeper;
+using Membership.Keeper.Mounts;
 using Membership.Keeper.Watchdog;
 using Membership.Linux;
 
 try
 {
+    if (args is [BlockReader.Option, var device]) return BlockReader.Run(device, Console.Error);
     var options = KeeperCommandLine.Parse(args);
     if (options.ShowHelp)
     {

@@ -63,6 +63,19 @@ public readonly record struct ProcessEntry(ProcessKey Key, int Parent, int Sessi
                     || !text[fields[EnvironmentEndField]].SequenceEqual(text[fields[EnvironmentStartField]])));
     }
 
+    /// <summary>Returns the first 15 characters of a process's program name. It is empty if there is no such process.</summary>
+    public static string ReadName(int process)
+    {
+        try
+        {
+            return File.ReadAllText($"/proc/{process}/comm").TrimEnd('\n');
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            return "";
+        }
+    }
+
     /// <summary>Enumerates all processes on the host.</summary>
     public static IEnumerable<ProcessEntry> EnumerateAll()
     {

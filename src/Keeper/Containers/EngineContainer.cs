@@ -73,7 +73,8 @@ internal sealed class EngineContainer : IResource
 
     private ContainerEngine Engine => new(_settings.GetProgram(), Output.QueryPipe, _children, _hold.MarkerVariable, _clientGroup);
 
-    private ProcessFamily Clients => new(_hold.MarkerVariable, leader: null, _clientGroup, _hold.Time);
+    /// <summary>The engine's clients. What they leave behind, such as a DNS server for all containers, belongs to the engine.</summary>
+    private ProcessFamily Clients => new(_hold.MarkerVariable, leader: null, _clientGroup, _hold.Time) { Programs = ["podman", "docker"] };
 
     public async Task StartAsync(CancellationToken cancellationToken)
     {

@@ -41,11 +41,10 @@ internal sealed class MountCheck(MountSettings settings, MountCommandRunner comm
         if (!ClusterFileSystem.WaitsForFencing(mount))
         {
             // statfs always reaches a file server, and stat fails on an XFS that has shut down. Neither reaches a disk.
-            yield return ($"the file system at {settings.At}", ["stat", "--file-system", "--format=", settings.At]);
-            yield return ($"the file system at {settings.At}", ["stat", "--format=", settings.At]);
+            yield return ($"the file system at {settings.At}", ["stat", "-f", "-c", "", settings.At]);
+            yield return ($"the file system at {settings.At}", ["stat", "-c", "", settings.At]);
         }
 
-        if (disk is not null)
-            yield return ($"the device {disk.Path}", ["dd", $"if={disk.Path}", "of=/dev/null", "iflag=direct", "bs=4096", "count=1"]);
+        if (disk is not null) yield return ($"the device {disk.Path}", BlockReader.GetCommand(disk.Path));
     }
 }

@@ -26,7 +26,10 @@ internal sealed class MountCommandRunner(
     private static readonly string SearchPath = $"{Environment.GetEnvironmentVariable("PATH")}:{SystemPath}";
 
     private readonly IReadOnlyList<string> _environment =
-        ProgramEnvironment.Build(new Dictionary<string, string> { ["PATH"] = SearchPath, ["LC_ALL"] = "C" }, marker);
+    [
+        .. ProgramEnvironment.Build(new Dictionary<string, string> { ["PATH"] = SearchPath, ["LC_ALL"] = "C" }, marker),
+        $"DOTNET_ROOT={Environment.GetEnvironmentVariable("DOTNET_ROOT")}",   // for a keeper that is not compiled to native code
+    ];
 
     private (string Name, ProcessKey Process)? _last;
     private long _lastEndedAt;
@@ -39,7 +42,7 @@ internal sealed class MountCommandRunner(
         SearchPath.Split(':').Where(Path.IsPathRooted).Select(directory => Path.Join(directory, name)).FirstOrDefault(File.Exists);
 
     /// <summary>Runs a program. It is killed with its process group after the timeout, or on cancellation.</summary>
-    /// <param name="command">The program's name without a directory, followed by its arguments.</param>
+    /// <param name="command">The name of a system program, or the keeper's own path, followed by the arguments.</param>
     /// <exception cref="ResourceException">The program cannot be executed.</exception>
     public async Task<MountCommandResult> RunAsync(string[] command, TimeSpan timeout, CancellationToken cancellationToken)
     {
@@ -47,15 +50,18 @@ internal sealed class MountCommandRunner(
         await time.PollUntilAsync(() => !IsLastRunning, ExitPollInterval, ExitTime - time.GetElapsedTime(_lastEndedAt), cancellationToken);
         if (IsLastRunning && _last is var (name, process))
             return new MountCommandResult(null, $"{name} (process {process.Id}) is still blocked in the kernel", "");
-        var program = FindProgram(command[0]) ?? throw new ResourceException($"the program {command[0]} is not installed");
+        var isKeeper = Path.IsPathRooted(command[0]);
+        var program = isKeeper ? command[0]
+            : FindProgram(command[0]) ?? throw new ResourceException($"the program {command[0]} is not installed");
+        var shown = isKeeper ? "the read test" : command[0];
         using var output = openOutput();
         var (exit, text) = await output.RunAsync(
             children, new SpawnRequest([program, .. command[1..]], "/", _environment, Group: group), timeout,
-            started => _last = (command[0], started), cancellationToken);
+            started => _last = (shown, started), cancellationToken);
         _lastEndedAt = time.GetTimestamp();
         cancellationToken.ThrowIfCancellationRequested();
         return new MountCommandResult(
-            exit, exit is null ? $"{command[0]} did not finish within {timeout.TotalSeconds:0.###} s" : $"{command[0]} {exit}", text);
+            exit, exit is null ? $"{shown} did not finish within {timeout.TotalSeconds:0.###} s" : $"{shown} {exit}", text);
     }
 }
 

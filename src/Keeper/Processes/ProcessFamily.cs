@@ -18,10 +18,16 @@ internal sealed class ProcessFamily(string marker, ProcessKey? leader, ControlGr
     private static readonly TimeSpan InitialPollInterval = TimeSpan.FromMilliseconds(5);
     private static readonly TimeSpan PollIntervalMax = TimeSpan.FromMilliseconds(100);
 
+    /// <summary>Servers for the whole host, which a program starts on demand with its own environment. No resource owns them.</summary>
+    private static readonly string[] HostServers = ["aardvark-dns", "dmeventd", "lvmpolld"];
+
     private readonly byte[] _marker = Encoding.UTF8.GetBytes(marker + '\0');
 
     /// <summary>The first process, which leads the session. Null if it is unknown.</summary>
     public ProcessKey? SessionLeader => leader;
+
+    /// <summary>If set, only processes whose names begin so belong to the family, with the descendants that have not left them.</summary>
+    public IReadOnlyList<string>? Programs { get; init; }
 
     /// <summary>Returns the family's processes that have not exited.</summary>
     public IReadOnlyList<ProcessKey> ListRunning()
@@ -36,7 +42,10 @@ internal sealed class ProcessFamily(string marker, ProcessKey? leader, ControlGr
         var members = new Dictionary<int, ProcessKey>();
         foreach (var entry in candidates.Where(
             entry => entry.Session == session || inGroup.Contains(entry.Key.Id) || ProcessMarker.HasMarker(entry, _marker)))
-            members.Add(entry.Key.Id, entry.Key);
+        {
+            if (entry.Session == session || IsOwnProgram(entry)) members.Add(entry.Key.Id, entry.Key);
+        }
+
         while (candidates.FirstOrDefault(entry => members.ContainsKey(entry.Parent) && !members.ContainsKey(entry.Key.Id))
             is { Key.Id: > 0 } child)
             members.Add(child.Key.Id, child.Key);
@@ -81,6 +90,10 @@ internal sealed class ProcessFamily(string marker, ProcessKey? leader, ControlGr
             _ = Libc.Close(descriptor);
         }
     }
+
+    private bool IsOwnProgram(ProcessEntry process) =>
+        ProcessEntry.ReadName(process.Key.Id) is var name
+        && (Programs?.Any(program => name.StartsWith(program, StringComparison.Ordinal)) ?? !HostServers.Contains(name));
 
     /// <summary>Returns the leader's session ID, or null if the leader is unknown or its PID has been reused.</summary>
     private int? FindSessionId(List<ProcessEntry> candidates) =>

@@ -1,4 +1,7 @@
+using System.Diagnostics;
+using System.Globalization;
 using Membership.KeeperContract;
+using Membership.Linux;
 
 namespace Membership.Keeper.Tests;
 
@@ -17,6 +20,29 @@ public class OcfStopTests
 
         Assert.False((await ocf.StopResourceAsync()).Failed);
         Assert.Empty(ocf.Daemon.Events.OfType<KeeperEvent.Troubled>());
+    }
+
+    [Fact]
+    public async Task Stop_ends_what_the_agent_has_left_behind_except_a_server_for_the_whole_host()
+    {
+        await using var ocf = await OcfHarness.StartAsync();
+        ocf.Override("start", """
+            for name in aardvark-dns helper; do
+                ln -s /bin/sleep $name; setsid ./$name 60 </dev/null >/dev/null 2>&1 & echo $! >$name.pid
+                until grep -q $name /proc/$!/comm; do :; done
+            done
+            """);
+        await ocf.RunResourceAsync();
+        using var server = Process.GetProcessById(ReadId("aardvark-dns"));
+
+        await ocf.StopResourceAsync();
+
+        var survivors = (Server: IsRunning(server.Id), Helper: IsRunning(ReadId("helper")));
+        server.Kill();
+        Assert.Equal((true, false), survivors);
+
+        int ReadId(string name) => int.Parse(ocf.Read($"{name}.pid"), CultureInfo.InvariantCulture);
+        static bool IsRunning(int process) => ProcessEntry.Read(process) is { IsZombie: false };
     }
 
     [Fact]

@@ -10,7 +10,8 @@ internal static class AttributeCommands
         // Attributes are neither dampened nor private, and there is only one set of them.
         var options = new ShimOptions(
             call.Arguments, "--name -n =", "--node -N =", "--update -U -v --update-both -B =", "--delete -D", "--query -Q", "--all -A",
-            "--private -p", "--lifetime -l =", "--delay -d =", "--section -S =", "--set -s =", "--quiet -q", "--utilization -z");
+            "--private -p", "--lifetime -l =", "--delay -d =", "--section -S =", "--set -s =", "--quiet -q", "--utilization -z",
+            "--wait -W ?");
         if (options.Has("--utilization")) throw RefuseUtilization();
         var name = RequireName(options.Get("--name"));
         var node = options.Get("--node") ?? call.Node.Cluster.Node;
@@ -30,9 +31,10 @@ internal static class AttributeCommands
     public static ShimReply RunCrmAttribute(ShimCall call)
     {
         var options = new ShimOptions(
-            call.Arguments, "--name -n --attr-name =", "--node -N -U --node-uname =", "--update -v --attr-value =", "--delete -D",
-            "--query -G --get-value", "--lifetime -l =", "--type -t =", "--set-name -s =", "--default -d =", "--quiet -q -Q",
-            "--promotion -p", "--resource -r =", "--utilization -z");
+            call.Arguments, "--name -n --attr-name =", "--node -N -U --node-uname =", "--update -v --attr-value =",
+            "--delete -D --delete-attr", "--query -G --get-value", "--lifetime -l =", "--type -t =", "--set-name -s =",
+            "--default -d =", "--quiet -q -Q", "--promotion -p ?", "--resource -r =", "--utilization -z", "--wait -W ?",
+            "--id -i --attr-id =", "--inhibit-policy-engine -!");
         if (options.Has("--utilization")) throw RefuseUtilization();
         var name = RequireName(options.Has("--promotion") ? GetPromotionScoreName(call, options) : options.Get("--name"));
         var node = options.Get("--node") ?? call.Node.Cluster.Node;

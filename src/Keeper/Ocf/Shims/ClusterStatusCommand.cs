@@ -9,7 +9,7 @@ internal static class ClusterStatusCommand
 {
     public static ShimReply Run(ShimCall call)
     {
-        var options = new ShimOptions(call.Arguments, "--one-shot -1", "--as-xml -X", "--output-as =", "--inactive -r");
+        var options = new ShimOptions(call.Arguments, "--one-shot -1", "--as-xml -X", "--output-as =", "--inactive -r", "--quiet -Q");
         if (!options.Has("--as-xml") && options.Get("--output-as") != "xml")
             throw new ShimRefusalException(ShimReply.UsageError, "only the output as XML is supported");
         var cluster = call.GetCluster();

@@ -44,7 +44,8 @@ internal static class ShimCommands
     {
         var options = new ShimOptions(
             call.Arguments, "--resource -r =", "--meta -m", "--get-parameter -g =", "--set-parameter -p =", "--delete-parameter -d =",
-            "--parameter-value -v =", "--locate -W", "--ban -B", "--fail -F", "--node -N -H =", "--utilization -z", "--quiet -Q");
+            "--parameter-value -v =", "--locate -W", "--ban -B", "--fail -F", "--node -N -H =", "--utilization -z", "--quiet -Q",
+            "--force -f");
         if (options.Has("--utilization")) throw AttributeCommands.RefuseUtilization();
         var caller = call.RequireCaller();
         var resource = options.Get("--resource") ?? caller.Agent.Instance;

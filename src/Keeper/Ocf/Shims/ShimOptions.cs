@@ -1,13 +1,16 @@
 namespace Membership.Keeper.Ocf.Shims;
 
-/// <summary>The options of one call, parsed as <c>getopt_long</c> does. The last of several values counts.</summary>
+/// <summary>The options of one call, parsed as Pacemaker's commands do. The last of several values counts.</summary>
 internal sealed class ShimOptions
 {
+    /// <summary>The options that all of Pacemaker's commands accept, and that change nothing here.</summary>
+    private static readonly string[] Common = ["--verbose -V", "--output-as ="];
+
     private readonly Dictionary<string, string> _values = [];
 
     /// <param name="known">
-    /// Each option as its spellings, separated by spaces, such as <c>--name -n</c>. A final <c>=</c> means that it takes a value.
-    /// The first spelling is the key for <see cref="Get"/>.
+    /// Each option as its spellings, separated by spaces, such as <c>--name -n</c>. A final <c>=</c> means that it takes a value,
+    /// and <c>?</c> that it may. The first spelling is the key for <see cref="Get"/>.
     /// </param>
     /// <exception cref="ShimRefusalException">An argument is not one of these options.</exception>
     public ShimOptions(IReadOnlyList<string> arguments, params string[] known)
@@ -19,6 +22,9 @@ internal sealed class ShimOptions
             else if (argument is ['-', _, ..]) ReadShort(argument, rest, known);
             else if (argument.Length > 0) throw new ShimRefusalException(ShimReply.UsageError, $"unexpected argument {argument}");
         }
+
+        if (!known.Contains("--output-as =") && Get("--output-as") is not (null or "text"))
+            throw new ShimRefusalException(ShimReply.UsageError, "only the output as text is supported");
     }
 
     public bool Has(string option) => _values.ContainsKey(option);
@@ -29,8 +35,8 @@ internal sealed class ShimOptions
     private void ReadLong(string argument, Queue<string> rest, string[] known)
     {
         var parts = argument.Split('=', 2);
-        var (key, takesValue) = Find(parts[0], known);
-        _values[key] = parts.Length > 1 ? parts[1] : takesValue ? TakeValue(parts[0], rest) : "";
+        var spellings = Find(parts[0], known);
+        _values[spellings[0]] = parts.Length > 1 ? parts[1] : TakeValue(parts[0], spellings, rest);
     }
 
     private void ReadShort(string argument, Queue<string> rest, string[] known)
@@ -38,17 +44,22 @@ internal sealed class ShimOptions
         for (var i = 1; i < argument.Length; i++)
         {
             var option = $"-{argument[i]}";
-            var (key, takesValue) = Find(option, known);
-            _values[key] = !takesValue ? "" : i + 1 < argument.Length ? argument[(i + 1)..] : TakeValue(option, rest);
-            if (takesValue) return;
+            var spellings = Find(option, known);
+            var isLast = i + 1 == argument.Length;
+            _values[spellings[0]] = isLast ? TakeValue(option, spellings, rest) : spellings[^1] == "=" ? argument[(i + 1)..] : "";
+            if (spellings[^1] == "=") return;
         }
     }
 
-    private static (string Key, bool TakesValue) Find(string option, string[] known) =>
-        known.Select(static each => each.Split(' ')).FirstOrDefault(spellings => spellings.Contains(option)) is { } found
-            ? (found[0], found[^1] == "=")
-            : throw new ShimRefusalException(ShimReply.UsageError, $"option {option} is not supported");
+    private static string[] Find(string option, string[] known) =>
+        known.Concat(Common).Select(static each => each.Split(' ')).FirstOrDefault(spellings => spellings.Contains(option))
+        ?? throw new ShimRefusalException(ShimReply.UsageError, $"option {option} is not supported");
 
-    private static string TakeValue(string option, Queue<string> rest) =>
-        rest.TryDequeue(out var value) ? value : throw new ShimRefusalException(ShimReply.UsageError, $"option {option} needs a value");
+    private static string TakeValue(string option, string[] spellings, Queue<string> rest) => spellings[^1] switch
+    {
+        "=" when rest.Count == 0 => throw new ShimRefusalException(ShimReply.UsageError, $"option {option} needs a value"),
+        "=" => rest.Dequeue(),
+        "?" when rest.TryPeek(out var next) && !next.StartsWith('-') => rest.Dequeue(),
+        _ => "",
+    };
 }

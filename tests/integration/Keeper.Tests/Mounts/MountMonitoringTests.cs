@@ -38,7 +38,7 @@ public class MountMonitoringTests
         await using var bed = await MountTestBed.StartAsync();
         await bed.MountAsync(bed.Settings(Often));
 
-        bed.ReplaceProgram("dd", "echo 'dd: error reading: Input/output error' >&2; exit 1");
+        bed.Run($"truncate --size 0 $(losetup --noheadings --output BACK-FILE {bed.Device.Path}); losetup -c {bed.Device.Path}");
 
         Assert.Contains($"the device {bed.Device.Path} cannot be read", await bed.WaitForFailureAsync(), StringComparison.Ordinal);
     }

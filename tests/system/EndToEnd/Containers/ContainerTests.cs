@@ -123,6 +123,28 @@ public sealed partial class ContainerTests(ITestOutputHelper output)
                 node, $"grep halted /srv/wiki/box; grep halted /srv/wiki/worker@{node}; if pgrep -x sleep; then exit 1; fi");
     }
 
+    [PackagedHostFact("containers")]
+    public async Task Stop_leaves_the_DNS_server_that_podman_has_started_for_all_containers()
+    {
+        const string Resource = """
+            resources:
+              - { name: first, type: container, image: localhost/wiki, command: [/usr/bin/sleep, "999"], network: back,
+                  stop_timeout: 1s, only: [n1] }
+
+            """;
+        using var hosts = await CreateHostsAsync();
+        hosts.WriteFile("n1", "/etc/containers/containers.conf", $"{PodmanConfiguration}[network]\nnetwork_backend = \"netavark\"\n");
+        await hosts.RunAsync("n1", "podman network create back");
+        foreach (var block in DocumentationTestHosts.ReadCodeBlocks(Page).TakeWhile(static block => !block.IsRepeated))
+            await hosts.RunBlockAsync(block.File is null ? block : block with { Text = block.Text.Split("resources:")[0] + Resource });
+        await hosts.RunAsync("n1", "mbr resource show first | grep running && pgrep -x aardvark-dns", isRepeated: true);
+        await hosts.RunAsync("n1", "podman run --detach --name other --network back localhost/wiki /usr/bin/sleep 999");
+
+        await hosts.RunAsync("n1", "mbr resource stop first");
+
+        await hosts.RunAsync("n1", "podman exec other /usr/bin/nslookup -type=a other.dns.podman");
+    }
+
     private async Task<DocumentationTestHosts> CreateHostsAsync()
     {
         var hosts = new DocumentationTestHosts(Nodes, output.WriteLine, packageSets: ["containers"]);
