@@ -48,8 +48,8 @@ public sealed class OcfConfigurationTests : IDisposable
     [Theory]
     [InlineData("parameters: { port: 80, tls: yes, mode: a, cookie: /x, trace_ra: 1 }", true)]
     [InlineData(
-        "parameters: { prot: 80 }", false, "6:78: resources[0].parameters.port is missing. test:web requires this parameter.",
-        "6:80: resources[0].parameters.prot is not a parameter of test:web. Did you mean port?")]
+        "parameters: { prot: 80 }", false, "8:78: resources[0].parameters.port is missing. test:web requires this parameter.",
+        "8:80: resources[0].parameters.prot is not a parameter of test:web. Did you mean port?")]
     [InlineData(
         "parameters: { port: http, tls: Yes, mode: c }", false, "port is http, but must be a whole number.",
         "tls is Yes, but must be true or false.", "mode is c, but must be a or b.")]
@@ -94,6 +94,19 @@ public sealed class OcfConfigurationTests : IDisposable
         else Assert.Contains(message, Assert.Single(findings), StringComparison.Ordinal);
     }
 
+    [Theory]
+    [InlineData("copies: all", true)]
+    [InlineData("copies: all, roles: true, may_lose_writes: true", false)]
+    public async Task Copies_of_an_agent_with_roles_get_a_warning_only_if_none_is_promoted(string keys, bool isWarned)
+    {
+        var agent = Agent.Replace("<actions>", """<actions><action name="promote"/><action name="demote"/>""", StringComparison.Ordinal);
+
+        var (result, findings) = await ReviewAsync(agent, $"parameters: {{ port: 80 }}, {keys}");
+
+        Assert.Empty(result.Errors);
+        Assert.Equal(isWarned, findings.Any(static finding => finding.Contains("No copy is promoted", StringComparison.Ordinal)));
+    }
+
     private ConfigurationResult Read(string keys)
     {
         File.WriteAllText(Path.Combine(_root, "m.yaml"), $$"""
@@ -101,6 +114,8 @@ public sealed class OcfConfigurationTests : IDisposable
             key_file: web.key
             nodes:
               - { name: n1, id: 1, links: ["127.0.0.1:5405"], watchdog: { device: /dev/watchdog } }
+              - { name: n2, id: 2, links: ["127.0.0.2:5405"], watchdog: { device: /dev/watchdog } }
+              - { name: n3, id: 3, links: ["127.0.0.3:5405"], watchdog: { device: /dev/watchdog } }
             resources:
               - { name: web, type: ocf, {{keys}} }
             """);
