@@ -37,6 +37,7 @@ AutoReqProv: no
 Requires: membership = %{version}-%{release}
 Requires: corosync >= 3.1
 Requires: libqb.so.100()(64bit)
+Requires: (policycoreutils-python-utils if selinux-policy)
 
 %description corosync
 membership-corosync serves the cpg, quorum, votequorum, cmap and cfg

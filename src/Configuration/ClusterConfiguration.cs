@@ -71,6 +71,9 @@ public sealed record ClusterConfiguration
     /// <summary>All nodes, sorted by id.</summary>
     public required IReadOnlyList<NodeConfiguration> Nodes { get; init; }
 
+    /// <summary>The nodes in the order of the file. Only corosync's clients care: fence_scsi derives its keys from it.</summary>
+    public IReadOnlyList<NodeId> NodeOrder { get; init; } = [];
+
     /// <summary>The daemon's listeners and access rules.</summary>
     public required ApiConfiguration Api { get; init; }
 

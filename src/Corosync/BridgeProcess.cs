@@ -16,8 +16,9 @@ namespace Membership.Corosync;
 /// <summary>Runs the bridge until it receives a stop signal or loses the daemon.</summary>
 internal static class BridgeProcess
 {
+    /// <param name="isIndependent">The daemon runs the bridge as a resource, and so must not end with it.</param>
     /// <exception cref="BridgeException">The bridge cannot start, or has lost the daemon.</exception>
-    public static void Run(string socketPath)
+    public static void Run(string socketPath, bool isIndependent)
     {
         if (UnixPeer.OwnUserId != 0)
             throw new BridgeException(BridgeExitCode.NotRoot, "must run as root, because corosync's clients trust no other user");
@@ -27,19 +28,31 @@ internal static class BridgeProcess
         using var term = Signals.Register(PosixSignal.SIGTERM, () => signalled.TrySetResult());
         using var interrupt = Signals.Register(PosixSignal.SIGINT, () => signalled.TrySetResult());
         using var instance = InstanceLock.Acquire();
-        using var daemon = new DaemonServices(socketPath);
-        var loop = new EventLoop();
-        using var server = new IpcServer(loop);
-        loop.Run(() => Task.WhenAny(signalled.Task, ServeAsync(loop, server, daemon)).Unwrap());
+        using var tie = isIndependent ? null : new DaemonTie(socketPath, TimeProvider.System);
+        ServeUntil(signalled.Task, socketPath, tie);
+        tie?.StopDaemon();
         BridgeLog.Write("stopped");
     }
 
-    private static async Task ServeAsync(EventLoop loop, IpcServer server, DaemonServices daemon)
+    private static void ServeUntil(Task signalled, string socketPath, DaemonTie? tie)
+    {
+        using var daemon = new DaemonServices(socketPath);
+        var loop = new EventLoop();
+        using var server = new IpcServer(loop);
+        loop.Run(() => Task.WhenAny(signalled, ServeAsync(loop, server, daemon, tie)).Unwrap());
+    }
+
+    private static async Task ServeAsync(EventLoop loop, IpcServer server, DaemonServices daemon, DaemonTie? tie)
     {
         var stop = new DaemonStop(daemon, new ShutdownVote(TimeProvider.System));
         try
         {
-            var cluster = new ClusterMonitor(daemon, await daemon.WaitForSettingsAsync(), loop, TimeProvider.System);
+            if (tie is not null) loop.Supervise(tie.SendHeartbeatsAsync());
+            var settings = await daemon.WaitForSettingsAsync(() => tie?.TryTie());
+            if (tie is { IsTied: false })
+                BridgeLog.Write("the running membershipd is too old to stop with the bridge, so this node stays a member. Restart it.");
+            var gate = new ViewGate(tie is null ? null : new StartWait(settings));
+            var cluster = new ClusterMonitor(daemon, settings, gate, loop, TimeProvider.System);
             var watching = Task.WhenAny(cluster.WatchQuorumAsync(), cluster.WatchSettingsAsync(), stop.AnswerQuestionsAsync()).Unwrap();
             if (await Task.WhenAny(watching, cluster.WaitForRevisionAsync(1)) != watching)
             {
@@ -71,7 +84,7 @@ internal static class BridgeProcess
         cluster.SettingsChanged += UpdateKeys;
         cluster.ViewChanged += _ => UpdateKeys();
         server.IsAdmitted = access.IsAdmitted;
-        server.Listen("cmap", connection => new CmapHandler(connection, store));
+        server.Listen("cmap", connection => new CmapHandler(connection, store, cluster));
         server.Listen("cfg", connection => new CfgHandler(connection, cluster, stop, access));
         server.Listen("quorum", connection => new QuorumHandler(connection, cluster));
         server.Listen("votequorum", connection => new VoteQuorumHandler(connection, cluster));

@@ -4,11 +4,12 @@ using Membership.Corosync.Hosting;
 
 const string DefaultSocket = "/run/membership/api.sock";
 const string Help = $"""
-    Usage: membership-corosync [--socket PATH]
+    Usage: membership-corosync [--independent] [--socket PATH]
 
     Serves corosync's cpg, quorum, votequorum, cmap and cfg interfaces on top of membershipd, for Pacemaker, dlm_controld and other
-    programs that were written for corosync. Run it as root, instead of corosync, on every node.
+    programs that were written for corosync. Run it as root, instead of corosync, on every node. The daemon stops with it.
 
+      --independent   Leave the daemon running at the end. Only for a bridge that the daemon runs as a resource.
       --socket PATH   The daemon's socket (default: MBR_SOCKET, or {DefaultSocket}).
       --version       Print the version.
       --help          Print this text.
@@ -18,7 +19,8 @@ const string Help = $"""
 
 try
 {
-    switch (args)
+    var isIndependent = args.Contains("--independent");
+    switch (args.Where(static argument => argument != "--independent").ToArray())
     {
         case ["--help" or "-h"]:
             Console.Out.WriteLine(Help);
@@ -28,10 +30,11 @@ try
             Console.Out.WriteLine($"membership-corosync {version?.Split('+')[0]}");
             break;
         case ["--socket", { Length: > 0 } socket]:
-            BridgeProcess.Run(socket);
+            BridgeProcess.Run(socket, isIndependent);
             break;
         case []:
-            BridgeProcess.Run(Environment.GetEnvironmentVariable("MBR_SOCKET") is { Length: > 0 } configured ? configured : DefaultSocket);
+            BridgeProcess.Run(
+                Environment.GetEnvironmentVariable("MBR_SOCKET") is { Length: > 0 } configured ? configured : DefaultSocket, isIndependent);
             break;
         default:
             throw new BridgeException(BridgeExitCode.Usage, $"invalid arguments: {string.Join(' ', args)}. See: membership-corosync --help");

@@ -4,6 +4,7 @@ using Membership.Daemon.Groups;
 using Membership.Daemon.History;
 using Membership.Daemon.Locks;
 using Membership.Daemon.Metrics;
+using Membership.Daemon.Nodes;
 using Membership.Daemon.Problems;
 using Membership.Daemon.Reconfiguration;
 using Membership.Daemon.Resources;
@@ -61,6 +62,8 @@ internal sealed record DaemonModuleDependencies
     public required WitnessClientSupervisor Witness { get; init; }
 
     public required SystemdNotifier ServiceManager { get; init; }
+
+    public required BridgeTie BridgeTie { get; init; }
 
     /// <summary>Begins a clean shutdown. The argument is the reason that is logged.</summary>
     public required Action<string> RequestStop { get; init; }

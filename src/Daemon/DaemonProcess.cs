@@ -10,6 +10,7 @@ using Membership.Daemon.History;
 using Membership.Daemon.HostNames;
 using Membership.Daemon.Locks;
 using Membership.Daemon.Metrics;
+using Membership.Daemon.Nodes;
 using Membership.Daemon.Problems;
 using Membership.Daemon.Reconfiguration;
 using Membership.Daemon.Resources;
@@ -42,6 +43,7 @@ namespace Membership.Daemon;
 internal sealed class DaemonProcess
 {
     private const string SigTerm = "SIGTERM";
+    private const string BridgeStop = "the stop of membership-corosync";
 
     /// <summary>The timeout for leaving the ring gracefully.</summary>
     private static readonly TimeSpan LeaveTimeout = TimeSpan.FromSeconds(5);
@@ -86,7 +88,7 @@ internal sealed class DaemonProcess
         (_commandLine, _loggers, _startupConfiguration, _self) = (commandLine, loggers, configuration, self);
         _currentConfiguration = new CurrentConfiguration(configuration);
         _logger = loggers.CreateLogger("membershipd");
-        _socketPath = Path.GetFullPath(commandLine.SocketPath ?? configuration.Api.Socket ?? CommandLine.DefaultSocket);
+        _socketPath = commandLine.ResolveSocketPath(configuration.Api.Socket);
         var views = new ViewHistory();
         _records = new RingEventStores(
             new DeliveryLog(), views, new QuorumHistory(views), new PendingChanges(), new GroupEventRouter(self.Id, _groupLog),
@@ -103,6 +105,9 @@ internal sealed class DaemonProcess
     /// <exception cref="DaemonStartException">The daemon cannot start.</exception>
     public static async Task<int> RunAsync(CommandLine commandLine)
     {
+        commandLine = commandLine.WithStateDirectory(StateLocation.Resolve(commandLine.StateDirectory));
+        var (bridge, isStopped) = await BridgeWait.RunAsync(commandLine);
+        if (isStopped) return ExitCode.Ok;
         var result = ConfigurationCheck.Read(commandLine.ConfigFile, commandLine.NodeName);
         if (result.Configuration is not { } configuration)
             throw new DaemonStartException(ExitCode.Configuration, string.Join('\n', result.Errors));
@@ -118,7 +123,7 @@ internal sealed class DaemonProcess
         if (MemoryLock.LockUsedPages() is { } reason) Log.MemoryNotLocked(daemon._logger, self.Name, reason);
         try
         {
-            return await daemon.RunAsync();
+            return await daemon.RunAsync(bridge);
         }
         finally
         {
@@ -127,7 +132,7 @@ internal sealed class DaemonProcess
         }
     }
 
-    private async Task<int> RunAsync()
+    private async Task<int> RunAsync(TiedBridge? bridge)
     {
         using var failures = BackgroundTaskSupervisor.SubscribeToFailures(
             _logger, _stopRequested, static exception => exception is RingStoppedException);
@@ -179,6 +184,7 @@ internal sealed class DaemonProcess
             host, identity, _records.QuorumStates,
             new QuorumProtoMapper(_currentConfiguration, new ViewProtoMapper(_currentConfiguration), witness.GetState), _counters,
             _commandLine.StateDirectory, _logger);
+        using var bridgeSocket = BridgeSocket.Open(_socketPath, access.AccessControl.Roles.AllowsOtherUsers);
         var code = await ServeAsync(new DaemonModuleDependencies
         {
             DaemonContext = node,
@@ -200,6 +206,9 @@ internal sealed class DaemonProcess
             Access = access,
             Witness = witness,
             ServiceManager = _serviceManager,
+            BridgeTie = new BridgeTie(
+                bridgeSocket, bridge, new BridgeMark(_commandLine.StateDirectory), () => _currentConfiguration.Value.Timing.LinkDownTimeout,
+                OnBridgeEnded, _logger, TimeProvider.System),
             RequestStop = reason => _stopRequested.TrySetResult(reason),
         });
         if (host.Completion.IsCompletedSuccessfully) state.ReleaseUnusedSequences(host.HighestUsedRingSequence);
@@ -242,21 +251,23 @@ internal sealed class DaemonProcess
         var isExpelled = _expelled.Task.IsCompleted;
         if (isExpelled) await node.Host.DisposeAsync();   // no handover and no clean departure, so that the other nodes see a crash
         var signal = _stopRequested.Task.IsCompleted && !isExpelled ? await _stopRequested.Task : null;
+        // systemd stops the bridge first when it restarts the daemon.
+        var mayRestart = signal is SigTerm or BridgeStop;
         _serviceManager.NotifyStopping();
         if (signal is not null)
         {
-            foreach (var module in modules) await module.HandOverAsync(signal == SigTerm);
+            foreach (var module in modules) await module.HandOverAsync(mayRestart);
         }
 
         // This ends all lock grants on this node, so it follows the resources, which may need locks in order to stop.
-        if (signal == SigTerm && _lockEventRouter.Clients.Count > 0 && await ShutdownHandover.MayRestartAsync())
+        if (mayRestart && _lockEventRouter.Clients.Count > 0 && await ShutdownHandover.MayRestartAsync())
             await new LockRestartHandover(_self.Name, node.Host, _lockEventRouter, _logger).HandOverAsync();
 
         // Messages are accepted until now, because a resource may need its process groups in order to stop, as dlm does for an unmount.
         await leaving.CancelAsync();
         // With resources, the departure is the last step of their handover.
         if (signal is not null && !built.Resources.HasBegunHandover)
-            await ShutdownHandover.DepartWithoutResourcesAsync(_self.Name, node.Host, signal == SigTerm, _logger);
+            await ShutdownHandover.DepartWithoutResourcesAsync(_self.Name, node.Host, mayRestart, _logger);
 
         var exit = await LeaveRingAsync(node.Host, signal);
         using var limit = new CancellationTokenSource(ServerStopTimeout);
@@ -346,6 +357,15 @@ internal sealed class DaemonProcess
         ExitCode.Expelled,
         $"{_currentConfiguration.GetDisplayName(by)} expelled this node from the cluster "
         + $"({Printable.Escape(reason, Expulsion.ReasonLengthMax)}). Find the cause in that node's log before you start the daemon again."));
+
+    private void OnBridgeEnded(BridgeEnd end)
+    {
+        if (end.Failure is null) _stopRequested.TrySetResult(BridgeStop);
+        else if (!_stopRequested.Task.IsCompleted)
+            _expelled.TrySetResult(new RingThreadExit(
+                ExitCode.Expelled,
+                $"membership-corosync {end.Failure}, so this node has failed for corosync's clients. See journalctl -u corosync."));
+    }
 
     private void OnRingEvent(RingEvent ringEvent)
     {

@@ -84,6 +84,10 @@ public sealed class FailoverNode : IInlineReplicatedTable
     /// <summary>True if this node runs an exclusive resource, which nobody else could start if no daemon returned.</summary>
     public bool HoldsExclusive => _keeper.Entries.Keys.Any(name => _context.FindInstance(name) is { Spec.Exclusive: true, IsHeld: false });
 
+    /// <summary>The name of a resource on this node that cannot survive a restart of the daemon, or null.</summary>
+    public string? ResourceThatEndsWithDaemon => _keeper.Entries.Keys.FirstOrDefault(
+        name => _context.FindInstance(name) is { Spec: var spec } && spec.Capabilities.EndsWithDaemon(spec.Settings));
+
     /// <summary>True if no resource is left on this node.</summary>
     public bool HoldsNothing => _keeper.Entries.Count == 0;
 

@@ -96,6 +96,9 @@ public sealed partial class MembershipNode
     /// <summary>True if this node runs an exclusive resource, which would stay blocked if the daemon did not return.</summary>
     public bool HoldsExclusiveResource => _resources.Failover.HoldsExclusive;
 
+    /// <inheritdoc cref="FailoverNode.ResourceThatEndsWithDaemon"/>
+    public string? ResourceThatEndsWithDaemon => _resources.Failover.ResourceThatEndsWithDaemon;
+
     /// <summary>
     /// Announces a daemon restart during which the resources keep running. Once <see cref="IsRestartAcknowledged"/> is true, extend their
     /// lease by the given time, counted from before this call, then call <see cref="Leave"/>. Returns false if the other nodes would not

@@ -120,13 +120,15 @@ internal static partial class ErrorCatalogue
     public static readonly ErrorEntry SocketMissing = new("MB1201", ExitCode.Unreachable,
         "cannot reach the daemon: there is no socket at {socket}",
         "the daemon is not running on this host or listens on another socket; "
+        + "on a node with Pacemaker, it waits for its bridge (systemctl start corosync); "
         + "a witness host has no such socket (systemctl status membership-witness)",
-        "start the daemon (systemctl start membershipd; if that fails, run mbr doctor), or specify its socket with --socket PATH or "
-        + "MBR_SOCKET; for development, run membershipd --dev");
+        "start the daemon (systemctl start membershipd, or corosync on a node with Pacemaker; if that fails, run mbr doctor), "
+        + "or specify its socket with --socket PATH or MBR_SOCKET; for development, run membershipd --dev");
 
     public static readonly ErrorEntry ConnectionRefused = new("MB1202", ExitCode.Unreachable,
         "cannot reach the daemon at {socket}: connection refused",
-        "the socket file exists but nothing is listening: the daemon exited without removing it, or is still starting",
+        "the socket file exists but nothing is listening: the daemon exited without removing it, or is still starting; "
+        + "on a node with Pacemaker, it waits for its bridge (systemctl start corosync)",
         "check the daemon's state (systemctl status membershipd) and log (journalctl -u membershipd)");
 
     public static readonly ErrorEntry SocketPermissionDenied = new("MB1203", ExitCode.Denied,

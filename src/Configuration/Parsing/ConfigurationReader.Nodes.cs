@@ -16,6 +16,7 @@ public sealed partial class ConfigurationReader
     private readonly Dictionary<ushort, int> _seenNodeIds = [];
     private readonly Dictionary<LinkAddress, int> _seenLinkAddresses = [];
 
+    /// <summary>Returns the nodes in the order of the file.</summary>
     private List<NodeConfiguration> ReadNodes(YamlMapBinder file, string? self)
     {
         const string Remedy = "Use a list with one entry per node, such as - { name: n1, id: 1, links: [\"10.0.0.1:5405\"] }.";
@@ -33,7 +34,7 @@ public sealed partial class ConfigurationReader
             if (file.ReadSection(items[i], $"nodes[{i}]", Remedy, NodeKeys.Node) is { } map) nodes.Add(ReadNode(map));
         }
         CheckNodesConsistent(file, nodes, self);
-        return SharedFenceDevices.DisableAmbiguous([.. nodes.OrderBy(n => n.Id)]);
+        return nodes;
     }
 
     private NodeConfiguration ReadNode(YamlMapBinder map)

@@ -94,7 +94,8 @@ public sealed partial class ConfigurationReader
 
     private ClusterConfiguration BindConfiguration(YamlMapBinder file, string? self)
     {
-        var nodes = ReadNodes(file, self);
+        var listed = ReadNodes(file, self);
+        var nodes = SharedFenceDevices.DisableAmbiguous([.. listed.OrderBy(static node => node.Id)]);
         var linkCount = nodes.Count == 0 ? 1 : nodes[0].Links.Count;
         var quorum = ReadQuorum(file, nodes);
         var timing = ReadTiming(file);
@@ -112,6 +113,7 @@ public sealed partial class ConfigurationReader
             Ring = ReadRing(file),
             Quorum = quorum,
             Nodes = nodes,
+            NodeOrder = listed.ConvertAll(static node => node.Id),
             Api = ReadApi(file),
             Telemetry = ReadTelemetry(file),
             Resources = ReadResources(file, nodes, quorum, timing),

@@ -18,18 +18,14 @@ internal sealed class LinkReports(ClusterMonitor cluster)
 
     private IReadOnlyList<string> OwnAddresses => FindAddresses(cluster.Settings.Node);
 
-    /// <summary>The response has one address family, so it omits links of another family than the first.</summary>
+    /// <summary>Returns only the first address. dlm passes all to the kernel, which refuses TCP if it gets more than one.</summary>
     public async Task<IpcMessage> GetAddressesAsync(uint node)
     {
         await cluster.RefreshAsync();   // A node with a host name may have just joined from a new address.
-        var addresses = (node == 0 ? OwnAddresses : FindAddresses(node)).Where(static each => IPAddress.IsValid(each))
-            .Select(IPAddress.Parse).ToList();
-        if (addresses is not [{ AddressFamily: var family }, ..]) return new IpcMessage(AddressesResponse, CsError.NotExist).Zeros(8);
-        addresses.RemoveAll(address => address.AddressFamily != family);
-        var response = new IpcMessage(AddressesResponse)
-            .Packed(family == AddressFamily.InterNetwork ? Libc.AfInet : Libc.AfInet6).Packed(addresses.Count);
-        foreach (var address in addresses) response.Bytes(address.GetAddressBytes(), AddressBytes);
-        return response;
+        if ((node == 0 ? OwnAddresses : FindAddresses(node)) is not [var first, ..] || !IPAddress.TryParse(first, out var address))
+            return new IpcMessage(AddressesResponse, CsError.NotExist).Zeros(8);
+        return new IpcMessage(AddressesResponse).Packed(address.AddressFamily == AddressFamily.InterNetwork ? Libc.AfInet : Libc.AfInet6)
+            .Packed(1).Bytes(address.GetAddressBytes(), AddressBytes);
     }
 
     public async Task<IpcMessage> GetNodeStatusAsync(uint node, uint version)

@@ -5,14 +5,15 @@ using Membership.V1;
 namespace Membership.Corosync.Cluster;
 
 /// <summary>Follows the daemon's quorum state and settings. Its loops throw <see cref="RpcException"/> if the daemon is lost.</summary>
-internal sealed class ClusterMonitor(DaemonServices daemon, GetSettingsResponse settings, EventLoop loop, TimeProvider time)
+internal sealed class ClusterMonitor(DaemonServices daemon, GetSettingsResponse settings, ViewGate gate, EventLoop loop, TimeProvider time)
 {
     private static readonly TimeSpan SettingsInterval = TimeSpan.FromSeconds(1);
+
+    private static readonly TimeSpan DeparturePollInterval = TimeSpan.FromMilliseconds(100);
 
     /// <summary>A silent daemon counts as lost this long after the other nodes must have excluded it.</summary>
     private static readonly TimeSpan SilenceMargin = TimeSpan.FromSeconds(10);
 
-    private readonly ViewGate _gate = new();
     private TaskCompletionSource _nextReport = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
     /// <summary>Raised with the previous state when <see cref="View"/> has changed.</summary>
@@ -24,16 +25,29 @@ internal sealed class ClusterMonitor(DaemonServices daemon, GetSettingsResponse 
 
     public GetSettingsResponse Settings { get; private set; } = settings;
 
-    public ReportedView View => _gate.Reported;
+    public ReportedView View => gate.Reported;
 
     public async Task WatchQuorumAsync()
     {
         using var call = daemon.Quorum.WatchQuorum(new WatchQuorumRequest());
         while (await call.ResponseStream.MoveNext(CancellationToken.None))
         {
-            if (call.ResponseStream.Current.Quorum is { } record && _gate.Observe(record) is { } delay)
-                loop.Supervise(ReportAsync(record, delay));
+            if (call.ResponseStream.Current.Quorum is { } record) Observe(record);
         }
+    }
+
+    /// <summary>Ends the wait for absent nodes, in the daemon and in the bridge.</summary>
+    public async Task CancelWaitForAllAsync()
+    {
+        await daemon.Admin.CancelWaitForAllAsync(new CancelWaitForAllRequest());
+        await AcceptQuorumAsync();
+    }
+
+    /// <summary>Ends the bridge's own wait, because an operator has decided about quorum. Returns when clients see the result.</summary>
+    public async Task AcceptQuorumAsync()
+    {
+        if (gate.CancelWait() is { } record) Observe(record);
+        await CatchUpAsync();
     }
 
     /// <summary>Picks up reloads, and detects a frozen daemon.</summary>
@@ -73,18 +87,32 @@ internal sealed class ClusterMonitor(DaemonServices daemon, GetSettingsResponse 
         while (View.Quorum.Revision < revision) await _nextReport.Task;
     }
 
+    private void Observe(Quorum record)
+    {
+        if (gate.Observe(record) is { } delay) loop.Supervise(ReportAsync(record, delay));
+    }
+
+    /// <summary>The bridge of a daemon that has left cleanly has ended, so its lease no longer matters to corosync's clients.</summary>
+    private async Task<bool> MayOthersLookQuorateAsync()
+    {
+        if (gate.ListNodesThatMayLookQuorate() is not { } others) return true;
+        if (others.Count == 0) return false;
+        var status = await daemon.Status.GetStatusAsync(new GetStatusRequest());
+        return others.Except(status.Nodes.Where(static node => node.Absence == "left").Select(static node => node.Node)).Any();
+    }
+
     private async Task ReportAsync(Quorum record, TimeSpan delay)
     {
-        // Timers follow a coarser clock than leases, and can fire a few milliseconds early.
         var start = time.GetTimestamp();
-        for (var left = delay; left > TimeSpan.Zero; left = delay - time.GetElapsedTime(start))
-            await Task.Delay(left + TimeSpan.FromMilliseconds(1), time);
+        while (time.GetElapsedTime(start) < delay && gate.IsLatest(record) && await MayOthersLookQuorateAsync())
+            await Task.Delay(DeparturePollInterval, time);
         var previous = View;
-        if (!_gate.TryReport(record)) return;
+        if (!gate.TryReport(record)) return;
         if (View.DiffersFrom(previous))
             BridgeLog.Write(
                 $"ring {View.Ring.Representative:x}.{View.Ring.Sequence:x} has the nodes {string.Join(", ", View.Ring.Members)} "
-                + $"and is {(record.Quorate ? "quorate" : "not quorate")}");
+                + $"and is {(View.Quorum.Quorate ? "quorate" : "not quorate")}"
+                + (View.IsWaitingForAll ? ", because it waits for all nodes (pcs quorum unblock ends the wait)" : ""));
         ViewChanged?.Invoke(previous);
         _nextReport.SetResult();
         _nextReport = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);

@@ -26,14 +26,18 @@ internal sealed class DaemonServices(string socketPath) : IDisposable
     public QuorumService.QuorumServiceClient Quorum => new(_channel);
 
     /// <summary>Waits until the daemon has started, and returns its settings.</summary>
+    /// <param name="tie">Called before each attempt, because the daemon may be waiting for it, and after the last one.</param>
     /// <exception cref="BridgeException">The daemon is too old.</exception>
-    public async Task<GetSettingsResponse> WaitForSettingsAsync()
+    public async Task<GetSettingsResponse> WaitForSettingsAsync(Action tie)
     {
         for (var isFirstAttempt = true; ; isFirstAttempt = false)
         {
             try
             {
-                return await Nodes.GetSettingsAsync(new GetSettingsRequest());
+                tie();
+                var settings = await Nodes.GetSettingsAsync(new GetSettingsRequest());
+                tie();
+                return settings;
             }
             catch (RpcException failure) when (failure.StatusCode == StatusCode.Unimplemented)
             {

@@ -23,8 +23,13 @@ internal sealed record CorosyncRing(uint Representative, ulong Sequence, IReadOn
 internal sealed record ReportedView(
     CorosyncRing Ring, Quorum Quorum, IReadOnlyList<uint> Joined, IReadOnlyList<uint> Left, IReadOnlyList<uint> Known)
 {
+    public const string WaitingFlag = "waiting-for-all";
+
     /// <summary>The state before the first report. No client can connect until then.</summary>
     public static ReportedView None { get; } = new(new CorosyncRing(0, 0, []), new Quorum(), [], [], []);
+
+    /// <summary>Quorum waits for absent nodes, because of wait_for_all or at the first start of the cluster.</summary>
+    public bool IsWaitingForAll => !Quorum.Quorate && Quorum.Flags.Any(static flag => flag is WaitingFlag or "no-record");
 
     public bool HasOtherRingThan(ReportedView previous) => Ring.Sequence != previous.Ring.Sequence;
 

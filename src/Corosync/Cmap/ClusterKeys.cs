@@ -21,7 +21,9 @@ internal sealed class ClusterKeys(CmapStore store)
             ["runtime.votequorum.this_node_id"] = CmapValue.Of(settings.Node),
         };
         AddQuorum(settings.Quorum);
-        foreach (var (position, node) in settings.Nodes.Index())
+        if (settings.Quorum.WaitForAll || view.IsWaitingForAll)
+            _keys["runtime.votequorum.wait_for_all_status"] = CmapValue.Of(view.IsWaitingForAll);
+        foreach (var (position, node) in settings.Nodes.OrderBy(static node => node.Position).Index())
         {
             AddNode($"nodelist.node.{position}", node);
             if (node.Node == settings.Node) _keys["nodelist.local_node_pos"] = CmapValue.Of((uint)position);

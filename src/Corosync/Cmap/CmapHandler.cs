@@ -1,3 +1,4 @@
+using Membership.Corosync.Cluster;
 using Membership.Corosync.Ipc;
 
 namespace Membership.Corosync.Cmap;
@@ -8,22 +9,33 @@ internal sealed class CmapHandler : IIpcHandler
     private const int ChangeEvent = 9, SetMapResponse = 10;
     private const int Deleted = 1, Modified = 2, Added = 4, ByPrefix = 8;
 
+    /// <summary>Writing this key is a command, which <c>pcs quorum unblock</c> gives. The key is not stored.</summary>
+    private const string CancelWaitKey = "quorum.cancel_wait_for_all";
+
     private readonly IpcConnection _connection;
     private readonly CmapStore _store;
+    private readonly ClusterMonitor _cluster;
     private readonly HandleTable<Queue<string>> _iterators = new();
     private readonly HandleTable<KeyTracker> _trackers = new();
 
-    public CmapHandler(IpcConnection connection, CmapStore store)
+    public CmapHandler(IpcConnection connection, CmapStore store, ClusterMonitor cluster)
     {
-        (_connection, _store) = (connection, store);
+        (_connection, _store, _cluster) = (connection, store, cluster);
         store.Changed += OnChanged;
     }
 
     private enum CmapCall { Set, Delete, Get, Adjust, IterateStart, IterateNext, IterateEnd, TrackAdd, TrackDelete, SetMap }
 
-    public void Handle(IpcReader request) => _connection.Respond((CmapCall)request.Id switch
+    public void Handle(IpcReader request)
     {
-        CmapCall.Set => new IpcMessage(request.Id, Set(request)),
+        if ((CmapCall)request.Id == CmapCall.Set) Set(request);
+        else _connection.Respond(Answer(request));
+    }
+
+    public void Dispose() => _store.Changed -= OnChanged;
+
+    private IpcMessage Answer(IpcReader request) => (CmapCall)request.Id switch
+    {
         CmapCall.Delete => new IpcMessage(request.Id, _store.Write(request.Name(), null)),
         CmapCall.Get => Get(request),
         CmapCall.Adjust => new IpcMessage(request.Id, Adjust(request.Name(), request.Field<int>())),
@@ -38,14 +50,22 @@ internal sealed class CmapHandler : IIpcHandler
         // The only other map holds the statistics of corosync's internals.
         CmapCall.SetMap => new IpcMessage(SetMapResponse, request.Field<int>() == 0 ? CsError.Ok : CsError.NotSupported),
         _ => new IpcMessage(0, CsError.InvalidParam),
-    });
+    };
 
-    public void Dispose() => _store.Changed -= OnChanged;
-
-    private CsError Set(IpcReader request)
+    private void Set(IpcReader request)
     {
         var (key, length, type) = (request.Name(), request.Field<ulong>(), request.Field<CmapType>());
-        return CmapValue.TryCreate(type, request.Bytes(length)) is { } value ? _store.Write(key, value) : CsError.InvalidParam;
+        if (CmapValue.TryCreate(type, request.Bytes(length)) is not { } value) _connection.Respond(request.Id, CsError.InvalidParam);
+        else if (key != CancelWaitKey) _connection.Respond(request.Id, _store.Write(key, value));
+        else if (value.IsSameAs(CmapValue.Of(false))) _connection.Respond(request.Id);
+        else if (!value.IsSameAs(CmapValue.Of(true))) _connection.Respond(request.Id, CsError.InvalidParam);
+        else _connection.RespondLater(request.Id, CancelWaitAsync(request.Id));
+    }
+
+    private async Task<IpcMessage> CancelWaitAsync(int response)
+    {
+        await _cluster.CancelWaitForAllAsync();
+        return new IpcMessage(response);
     }
 
     // A capacity of 0 asks for the length and the type only.

@@ -82,7 +82,7 @@ internal sealed class VoteQuorumHandler : IIpcHandler
     private async Task<IpcMessage> ConfirmAsync(Task change)
     {
         await change;
-        await _cluster.CatchUpAsync();
+        await _cluster.AcceptQuorumAsync();
         return new IpcMessage(StatusResponse);
     }
 

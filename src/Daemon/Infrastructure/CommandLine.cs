@@ -129,6 +129,10 @@ internal sealed record CommandLine
     /// <summary>The options that cannot be combined with --dev.</summary>
     private static readonly string[] ClusterOnlyOptions = ["--config", "--node", "--keeper-dir", "--witness", "--check-config", "--replay"];
 
+    /// <summary>Returns the absolute path of the API socket.</summary>
+    /// <param name="configured">The value of <c>api.socket</c>, if any.</param>
+    public string ResolveSocketPath(string? configured) => Path.GetFullPath(SocketPath ?? configured ?? DefaultSocket);
+
     /// <summary>Parses the arguments. <c>--option VALUE</c> and <c>--option=VALUE</c> are equivalent.</summary>
     /// <exception cref="DaemonStartException">Exit code 64. The message names the invalid argument and the expected form.</exception>
     public static CommandLine Parse(IReadOnlyList<string> arguments)
@@ -183,6 +187,8 @@ internal sealed record CommandLine
         if (line.PlaintextEndpoint is not null) throw UsageError("--listen requires --dev; a cluster node uses api.tcp with mutual TLS");
         return line.RunAsWitness ? ApplyWitnessDefaults(line, seen) : line;
     }
+
+    public CommandLine WithStateDirectory(string directory) => this with { StateDirectory = directory };
 
     /// <summary>Returns this command line with the files of a development daemon filled in.</summary>
     public CommandLine WithDevelopmentFiles(string configFile, string nodeName, string stateDirectory, string defaultSocket) => this with

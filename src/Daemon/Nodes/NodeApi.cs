@@ -15,7 +15,9 @@ using Proto = Membership.V1;
 namespace Membership.Daemon.Nodes;
 
 /// <summary>Implements NodeService (proto/membership/v1/node.proto).</summary>
-internal sealed class NodeApi(NodeId self, RingHost host, CurrentConfiguration configuration, StopGuards guards)
+/// <param name="getFileOrder">Returns the nodes in the order of this node's file.</param>
+internal sealed class NodeApi(
+    NodeId self, RingHost host, CurrentConfiguration configuration, StopGuards guards, Func<IReadOnlyList<NodeId>> getFileOrder)
     : Proto.NodeService.NodeServiceBase, IDaemonModule
 {
     private const int GuardsMax = 64;
@@ -88,6 +90,7 @@ internal sealed class NodeApi(NodeId self, RingHost host, CurrentConfiguration c
         Node = node.Id.Value,
         Name = node.Name,
         Votes = node.Votes,
+        Position = (uint)getFileOrder().TakeWhile(each => each != node.Id).Count(),
         Addresses = { node.Links.Select(link => configuration.ResolvedNames.FindAddress(link)?.ToString() ?? link.Host) },
     };
 

@@ -65,4 +65,8 @@ internal static partial class KeeperSessionLog
 
     [LoggerMessage(EventId = 5006, Level = LogLevel.Error, Message = "Node {Node}: failed to start the keeper: {Reason}")]
     public static partial void StartFailed(ILogger logger, string node, string reason);
+
+    [LoggerMessage(EventId = 5015, Level = LogLevel.Information, Message =
+        "Node {Node}: stopping this node's resources first, because {Resource} cannot run while the daemon restarts.")]
+    public static partial void StoppingBeforeRestart(ILogger logger, string node, string resource);
 }

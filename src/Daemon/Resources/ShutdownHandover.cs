@@ -69,7 +69,8 @@ internal sealed class ShutdownHandover(
         try
         {
             // Otherwise the resources are stopped.
-            if (isSignal && await GetRestartGracePeriodAsync() is { } gracePeriod && await TryKeepResourcesRunningAsync(gracePeriod))
+            if (isSignal && await GetRestartGracePeriodAsync() is { } gracePeriod && await CanResourcesSurviveRestartAsync()
+                && await TryKeepResourcesRunningAsync(gracePeriod))
                 return;
             await StopLocalResourcesAsync();
             // Resources that an operator put on hold keep running.
@@ -114,6 +115,14 @@ internal sealed class ShutdownHandover(
         UnitJob.NoUnit when Environment.ProcessId != 1 && await IsWrongGuessHarmlessAsync() => UncertainRestartGracePeriod,
         _ => null,
     };
+
+    /// <summary>The other nodes fence a node whose lock manager fails, so it stops in order, after its file systems.</summary>
+    private async Task<bool> CanResourcesSurviveRestartAsync()
+    {
+        var resource = await host.QueryAsync(static ring => ring.Node.ResourceThatEndsWithDaemon, CancellationToken.None);
+        if (resource is not null) KeeperSessionLog.StoppingBeforeRestart(logger, node, resource);
+        return resource is null;
+    }
 
     /// <summary>
     /// Without a systemd unit, a restart is possible but not certain. If no daemon follows, exclusive resources would be down until this

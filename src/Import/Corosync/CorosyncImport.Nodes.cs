@@ -53,7 +53,9 @@ internal sealed partial class CorosyncImport
         for (var index = 0; index < drafts.Count; index++)
             nodes.Add(ReadNode(drafts[index], ids[index], common, Port));
         ReportNodeConflicts(drafts, nodes);
-        return [.. nodes.OrderBy(static node => node.Id)];
+
+        // The order is kept, because fence_scsi derives its keys from it.
+        return nodes;
     }
 
     // Reads the corosync 1 format for networks without multicast, in which each interface section lists the addresses of all nodes.

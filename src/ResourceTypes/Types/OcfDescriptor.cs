@@ -18,6 +18,8 @@ internal sealed class OcfDescriptor() : ResourceDescriptor<OcfSettings>("ocf")
     public override string AddLocalFacts(string settings, LocalFacts facts) =>
         Change(settings, each => each with { Environment = facts.AddNamesTo(each.Environment), Copy = facts.FindClonePosition() });
 
+    public override bool EndsWithDaemon(string settings) => SettingsJson.TryRead<OcfSettings>(settings) is { Agent: "membership:dlm" };
+
     public override bool StopsByProgram => true;
 
     protected override IEnumerable<ResourceClaim> ListOwnClaims(string resource, OcfSettings settings) =>

@@ -56,6 +56,14 @@ public sealed class CorosyncImportTests : IDisposable
         return await Run(["config", "import", _scratch["corosync.conf"], .. extraArguments]);
     }
 
+    [Fact]
+    public async Task Nodes_keep_their_order()
+    {
+        var run = await Import(ThreeNodeConfig.Replace("nodeid: 1", "nodeid: 7", StringComparison.Ordinal));
+
+        Assert.Matches("(?s)id: 7,.*id: 2,.*id: 3,", run.Output);
+    }
+
     [Theory]
     [Trait("Depth", "daemons")]
     [MemberData(nameof(Samples))]

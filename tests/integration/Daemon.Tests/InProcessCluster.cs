@@ -197,7 +197,7 @@ internal sealed class InProcessDaemon : IAsyncDisposable
                 map.MapGrpcService(new QuorumApi(daemon.Host, daemon.QuorumStates, protoQuorum, incarnation.ShortId));
                 map.MapGrpcService(new LockApi(daemon.Host, locks, new LockSessionNameSigner(() => keys), time, daemon._fastPath));
                 map.MapGrpcService(admin);
-                map.MapGrpcService(new NodeApi(self.Id, daemon.Host, current, stopGuards));
+                map.MapGrpcService(new NodeApi(self.Id, daemon.Host, current, stopGuards, () => current.Value.NodeOrder));
             },
             CancellationToken.None);
         return daemon;

@@ -21,7 +21,9 @@ public class CmapTests
         settings.Quorum = new ConfiguredQuorum();
         keys.Update(settings, ReportedView.None);
 
-        Assert.Equal([("quorum.two_node", false), ("runtime.votequorum.two_node", true)], changes);
+        Assert.Equal(
+            [("quorum.two_node", false), ("runtime.votequorum.wait_for_all_status", false), ("runtime.votequorum.two_node", true)],
+            changes);
     }
 
     [Fact]

@@ -59,11 +59,129 @@ public class ViewGateTests
         Assert.Empty(_gate.Reported.Left.Concat(_gate.Reported.Joined));
     }
 
-    private void Report(Quorum record)
+    [Fact]
+    public void Bridge_that_starts_on_a_daemon_with_quorum_alone_waits_until_it_has_seen_its_peer()
     {
-        Assert.Equal(TimeSpan.Zero, _gate.Observe(record));
-        Assert.True(_gate.TryReport(record));
+        var gate = CreateWaitingGate(2, waitForAll: true);
+
+        Report(CreateRecordOfPair(4, [1]), gate);
+        Assert.Equal((false, true), (gate.Reported.Quorum.Quorate, gate.Reported.IsWaitingForAll));
+
+        Report(CreateRecordOfPair(8, [1, 2]), gate);
+        Report(CreateRecordOfPair(12, [1]), gate);
+        Assert.Equal((true, false), (gate.Reported.Quorum.Quorate, gate.Reported.IsWaitingForAll));
     }
+
+    [Fact]
+    public void Cancelled_wait_gives_quorum_without_a_new_record()
+    {
+        var gate = CreateWaitingGate(2, waitForAll: true);
+        Report(CreateRecordOfPair(4, [1]), gate);
+
+        Report(gate.CancelWait()!, gate);
+
+        Assert.True(gate.Reported.Quorum.Quorate);
+    }
+
+    [Theory]
+    [InlineData(2UL, 1UL)]
+    [InlineData(8UL, 4UL)]
+    public void Votes_that_were_changed_before_the_start_give_no_quorum_to_a_minority(ulong expected, ulong ownVotes)
+    {
+        var gate = CreateWaitingGate(5);
+
+        Report(Change(4, [1]), gate);
+        Report(Change(8, [1, 2]), gate);
+        Assert.Equal((false, true), (gate.Reported.Quorum.Quorate, gate.Reported.IsWaitingForAll));
+
+        Report(Change(12, [1, 2, 3]), gate);
+        Assert.True(gate.Reported.Quorum.Quorate);
+
+        Quorum Change(ulong ring, uint[] members)
+        {
+            var record = CreateRecordOfFive(ring, members);
+            (record.VotesExpected, record.Members[0].Votes) = (expected, ownVotes);
+            return record;
+        }
+    }
+
+    [Fact]
+    public void Votes_that_are_changed_after_the_start_count()
+    {
+        var gate = CreateWaitingGate(5);
+        Report(CreateRecordOfFive(4, [1]), gate);
+
+        Report(new Quorum(CreateRecordOfFive(4, [1])) { VotesExpected = 1, Quorate = true }, gate);
+
+        Assert.True(gate.Reported.Quorum.Quorate);
+    }
+
+    [Fact]
+    public void Only_nodes_that_were_seen_may_look_quorate_if_all_members_stayed_together()
+    {
+        _gate.Observe(CreateRecordOfFive(8, [1, 2, 3, 4], joined: [4]));
+        _gate.Observe(CreateRecordOfFive(12, [1, 2]));
+
+        Assert.Equal([3U, 4U], _gate.ListNodesThatMayLookQuorate()!.Order());
+    }
+
+    [Fact]
+    public void Nobody_else_looks_quorate_at_the_start_of_all_nodes()
+    {
+        var gate = new ViewGate();
+
+        gate.Observe(CreateRecordOfFive(4, [1, 2, 3, 4, 5], joined: [1, 2, 3, 4, 5]));
+
+        Assert.Empty(gate.ListNodesThatMayLookQuorate()!);
+    }
+
+    [Fact]
+    public void Removed_node_may_look_quorate_until_a_quorate_view_without_it_is_reported()
+    {
+        var record = CreateRecordOfPair(8, [1, 2]);
+
+        _gate.Observe(record);
+        Assert.Equal([3U], _gate.ListNodesThatMayLookQuorate());
+
+        _gate.TryReport(record);
+        Assert.Empty(_gate.ListNodesThatMayLookQuorate()!);
+    }
+
+    [Theory]
+    [InlineData("a member has been away")]
+    [InlineData("quorum was lost")]
+    [InlineData("there is a witness")]
+    public void Any_absent_node_may_look_quorate_if(string history)
+    {
+        if (history == "quorum was lost") Report(new Quorum(CreateRecordOfFive(8, [1, 2, 3])) { Quorate = false });
+        var record = CreateRecordOfFive(12, [1, 2, 3], joined: history == "a member has been away" ? [3] : []);
+        if (history == "there is a witness") record.Witness = new WitnessState();
+
+        _gate.Observe(record);
+
+        Assert.Null(_gate.ListNodesThatMayLookQuorate());
+    }
+
+    private void Report(Quorum record, ViewGate? gate = null)
+    {
+        Assert.Equal(TimeSpan.Zero, (gate ?? _gate).Observe(record));
+        Assert.True((gate ?? _gate).TryReport(record));
+    }
+
+    private static ViewGate CreateWaitingGate(int nodes, bool waitForAll = false) => new(new StartWait(new GetSettingsResponse
+    {
+        Quorum = new ConfiguredQuorum { WaitForAll = waitForAll },
+        Nodes = { Enumerable.Range(1, nodes).Select(static node => new ConfiguredNode { Node = (uint)node, Votes = 1 }) },
+    }));
+
+    private static Quorum CreateRecordOfPair(ulong ring, uint[] members) =>
+        new(CreateRecord(ring, members)) { Quorate = true, VotesExpected = 2, Members = { ListVoters(2) } };
+
+    private static Quorum CreateRecordOfFive(ulong ring, uint[] members, uint[]? joined = null) =>
+        new(CreateRecord(ring, members, joined)) { VotesExpected = 5, Members = { ListVoters(5) } };
+
+    private static IEnumerable<QuorumMember> ListVoters(int count) =>
+        Enumerable.Range(1, count).Select(static node => new QuorumMember { Node = (uint)node, Votes = 1 });
 
     private static Quorum CreateRecord(ulong ring, uint[] members, uint[]? joined = null) => new()
     {

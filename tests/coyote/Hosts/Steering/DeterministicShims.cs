@@ -56,6 +56,10 @@ public static class DeterministicShims
     public static Task<T> Run<T>(Func<T> get, CancellationToken cancellationToken) =>
         Task.Factory.StartNew(get, cancellationToken, TaskCreationOptions.None, World.Scheduler);
 
+    /// <summary>Replaces <c>Task.Run</c>. Runs the action as a step that the explorer schedules.</summary>
+    public static Task Run(Action act, CancellationToken cancellationToken) =>
+        Task.Factory.StartNew(act, cancellationToken, TaskCreationOptions.None, World.Scheduler);
+
     /// <summary>Replaces <c>ThreadPool.UnsafeQueueUserWorkItem</c>. Runs the work item as an actor that the explorer schedules.</summary>
     public static bool UnsafeQueueUserWorkItem<T>(Action<T> act, T state, bool preferLocal)
     {

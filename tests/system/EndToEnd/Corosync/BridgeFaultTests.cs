@@ -64,12 +64,39 @@ public sealed class BridgeFaultTests(ITestOutputHelper output) : IAsyncLifetime,
         await _cluster.SignalAsync("n1", "member", "STOP");   // Otherwise the client cleans up.
         await _cluster.SignalAsync("n1", Server, "KILL");
         await _cluster.WaitForExitAsync("n1", Server);
+        await _cluster.WaitAsync("n1", $"! {IsDaemonRunning}");
         await _cluster.RunAsync("n1", "ls -d /dev/shm/qb-*");
 
         await _cluster.StartServerAsync("n1");
 
         await _cluster.WaitAsync("n1", "client cpg");
         await _cluster.WaitAsync("n1", "! ls /dev/shm | grep ^qb-");
+    }
+
+    [PackagedHostFact("pacemaker", "corosync")]
+    public async Task Daemon_that_starts_without_its_bridge_waits_until_the_mark_is_deleted()
+    {
+        Assert.Equal("0", await _cluster.StopServerAsync("n1"));
+        await _cluster.RunAsync("n1", $"if {IsDaemonRunning}; then exit 1; fi; systemctl start membershipd");
+
+        await _cluster.WaitAsync("n1", "grep 'joins the cluster only with membership-corosync' /var/lib/log");
+        Assert.Contains("systemctl start corosync", await _cluster.RunAsync("n1", "! mbr status 2>&1"), StringComparison.Ordinal);
+
+        await _cluster.RunAsync("n1", "rm /var/lib/membership/corosync-bridge");
+        await _cluster.WaitAsync("n1", "mbr quorum status");
+    }
+
+    [PackagedHostFact("pacemaker", "corosync")]
+    public async Task Independent_bridge_leaves_the_daemon_running()
+    {
+        await _cluster.StopServerAsync("n1");
+        await _cluster.RunAsync("n1", "rm /var/lib/membership/corosync-bridge; systemctl start membershipd");
+        await _cluster.SpawnAsync("n1", Server, "membership-corosync --independent");
+        await _cluster.WaitAsync("n1", "corosync-quorumtool -s");
+
+        Assert.Equal("0", await _cluster.StopServerAsync("n1"));
+
+        await _cluster.RunAsync("n1", "mbr quorum status; test ! -e /var/lib/membership/corosync-bridge");
     }
 
     [PackagedHostFact("pacemaker", "corosync")]

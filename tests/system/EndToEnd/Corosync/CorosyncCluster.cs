@@ -11,6 +11,10 @@ internal sealed class CorosyncCluster : IDisposable
     /// <summary>The job that serves the clients: corosync or the bridge.</summary>
     public const string Server = "server";
 
+    /// <summary>A command that succeeds while the host's daemon runs.</summary>
+    public const string IsDaemonRunning =
+        "grep -qs '^State:\\s*[^Z[:space:]]' /proc/$(cat /run/membershipd.pid 2>/dev/null || echo 0)/status";
+
     private readonly bool _isRealCorosync;
 
     public CorosyncCluster(int nodes, Action<string> output, bool isRealCorosync = false)
@@ -26,6 +30,9 @@ internal sealed class CorosyncCluster : IDisposable
     public IReadOnlyList<string> Names { get; }
 
     public DocumentationTestHosts Hosts { get; }
+
+    /// <summary>Lists the nodes in corosync.conf from the highest id to the lowest.</summary>
+    public bool IsListReversed { get; init; }
 
     /// <summary>A directory that the test and all hosts can write to.</summary>
     public string SharedDirectory { get; } = Directory.CreateTempSubdirectory("membership-corosync.").FullName;
@@ -58,13 +65,24 @@ internal sealed class CorosyncCluster : IDisposable
         {
             Hosts.Network.SetAllLinksPlugged(Hosts.GetHostNumber(host), plugged: true);
             await StartServerAsync(host);
-            if (!_isRealCorosync) await RunAsync(host, "systemctl start membershipd");
         }
 
         foreach (var host in Names) await WaitAsync(host, $"corosync-quorumtool -s | grep 'Total votes: *{Names.Count}'");
     }
 
-    public Task StartServerAsync(string host) => SpawnAsync(host, Server, _isRealCorosync ? "corosync -f" : "membership-corosync");
+    /// <summary>Does what <c>systemctl start corosync</c> does.</summary>
+    public async Task StartServerAsync(string host)
+    {
+        if (!_isRealCorosync) await RunAsync(host, $"{IsDaemonRunning} || systemctl start membershipd");
+        await SpawnAsync(host, Server, _isRealCorosync ? "corosync -f" : "membership-corosync");
+    }
+
+    /// <summary>Does what <c>systemctl stop corosync</c> does, and returns the exit code.</summary>
+    public async Task<string> StopServerAsync(string host)
+    {
+        await SignalAsync(host, Server, "TERM");
+        return await WaitForExitAsync(host, Server);
+    }
 
     public Task<string> RunAsync(string host, string script) => Hosts.RunAsync(host, script);
 
@@ -105,6 +123,8 @@ internal sealed class CorosyncCluster : IDisposable
         UnexpectedErrorCollector.ThrowIfAnyIn(logged);
     }
 
+    private static string FormatNode(string name) => $"node {{\nname: {name}\nnodeid: {name[1..]}\nring0_addr: 10.0.0.{name[1..]}\n}}";
+
     private string FormatConfiguration() => $$"""
         totem {
             version: 2
@@ -113,7 +133,7 @@ internal sealed class CorosyncCluster : IDisposable
             token: 2000
         }
         nodelist {
-        {{string.Join('\n', Names.Select(static name => $"node {{\nname: {name}\nnodeid: {name[1..]}\nring0_addr: 10.0.0.{name[1..]}\n}}"))}}
+        {{string.Join('\n', (IsListReversed ? Names.Reverse() : Names).Select(FormatNode))}}
         }
         quorum {
             provider: corosync_votequorum

@@ -55,6 +55,28 @@ public sealed partial class CorosyncComparisonTests(ITestOutputHelper output)
     });
 
     [PackagedHostFact("pacemaker", "corosync")]
+    public Task Node_whose_server_is_stopped_or_frozen_is_no_member_and_has_no_vote() => CompareAsync(3, static async cluster =>
+    {
+        await cluster.StopServerAsync("n3");
+        var stopped = await cluster.WaitAsync("n1", $"corosync-quorumtool -s | grep 'Total votes: *2'; {PrintQuorum}");
+        await cluster.SignalAsync("n2", CorosyncCluster.Server, "STOP");
+        return [stopped, await cluster.WaitAsync("n1", $"({PrintQuorum}) | grep 'Total votes: *1'; {PrintQuorum}")];
+    });
+
+    [PackagedHostFact("pacemaker", "corosync")]
+    public Task Node_of_a_pair_that_starts_alone_waits_until_it_is_unblocked() => CompareAsync(2, static async cluster =>
+    {
+        const string PrintWait = "corosync-cmapctl -g runtime.votequorum.wait_for_all_status";
+        var together = await cluster.RunAsync("n2", PrintWait);
+        await cluster.StopServerAsync("n2");
+        cluster.Hosts.Network.SetAllLinksPlugged(cluster.Hosts.GetHostNumber("n2"), plugged: false);
+        await cluster.StartServerAsync("n2");
+        var alone = await cluster.WaitAsync("n2", $"({PrintQuorum}) | grep 'Quorate: *No'; {PrintWait}");
+        await cluster.RunAsync("n2", "corosync-cmapctl -s quorum.cancel_wait_for_all u8 1");
+        return [together, alone, await cluster.WaitAsync("n2", $"corosync-quorumtool -s | grep 'Quorate: *Yes'; {PrintWait}")];
+    });
+
+    [PackagedHostFact("pacemaker", "corosync")]
     public Task Callbacks_are_the_same_when_processes_and_nodes_come_and_go() => CompareAsync(3, static async cluster =>
     {
         foreach (var watcher in Watchers) await cluster.SpawnAsync("n1", watcher, $"client watch-{watcher} shop");
@@ -106,8 +128,7 @@ public sealed partial class CorosyncComparisonTests(ITestOutputHelper output)
     [PackagedHostFact("pacemaker", "corosync")]
     public Task Other_users_are_refused_until_they_are_admitted() => CompareAsync(1, static async cluster =>
     {
-        await cluster.SignalAsync("n1", CorosyncCluster.Server, "TERM");
-        var stopped = await cluster.WaitForExitAsync("n1", CorosyncCluster.Server);
+        var stopped = await cluster.StopServerAsync("n1");
         cluster.Hosts.WriteFile("n1", "/etc/corosync/uidgid.d/test", "uidgid {\n    uid: daemon\n}\n");
         await cluster.StartServerAsync("n1");
         await cluster.WaitAsync("n1", "corosync-quorumtool -s");
@@ -139,7 +160,7 @@ public sealed partial class CorosyncComparisonTests(ITestOutputHelper output)
 
         async Task<string[]> RecordAsync(bool isRealCorosync)
         {
-            using var cluster = new CorosyncCluster(nodes, output.WriteLine, isRealCorosync);
+            using var cluster = new CorosyncCluster(nodes, output.WriteLine, isRealCorosync) { IsListReversed = true };
             await cluster.StartAsync();
             var lines = Normalize(string.Join('\n', await scenario(cluster))).Split('\n');
             foreach (var line in lines) output.WriteLine($"{(isRealCorosync ? "corosync" : "bridge")}> {line}");
