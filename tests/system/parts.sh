@@ -8,7 +8,8 @@
 
 system_parts=(owners python-faults cluster fencing diagnosis migration routers pacemaker corosync browser agents containers databases
     postgresql-manual balancer install upgrade package native network-recipes guests guest-storage guest-nfs guest-drbd guest-drbd-witness
-    guest-drbd-procedures guest-drbd-settings guest-gfs2 guest-ocfs2 guest-serial-ipvs rpm distributed-lock host-names scale)
+    guest-drbd-procedures guest-drbd-settings guest-gfs2 guest-ocfs2 guest-serial-ipvs rpm distributed-lock host-names scale stand-in
+    debian-13 guest-gfs2-pacemaker)
 
 # A part selects the tests whose full name contains one of these strings.
 declare -A system_filters=(
@@ -28,7 +29,9 @@ declare -A system_filters=(
     [postgresql-manual]='EndToEnd.Databases.PostgresManualTests'
     [distributed-lock]='DistributedLock.Tests.'
     [upgrade]='EndToEnd.RollingUpgradeTests'
-    [package]='Packages.Tests.Debian.'
+    [package]='Packages.Tests.Debian.DebianPackageTests'
+    [stand-in]='Packages.Tests.Debian.StandInTests'
+    [debian-13]='Packages.Tests.Debian.Debian13Tests'
 )
 
 # The parts that run the native programs build those themselves, and need nothing else.
@@ -172,10 +175,17 @@ system_guest-drbd-settings() { tests/system/Guests/run.sh drbd-settings; }
 
 # Cluster file systems on the kernel's lock manager.
 system_guest-gfs2() { tests/system/Guests/run.sh gfs2; }
+system_guest-gfs2-pacemaker() { tests/system/Guests/run.sh gfs2-pacemaker; }
 system_guest-ocfs2() { tests/system/Guests/run.sh ocfs2; }
 
 # Builds the Debian package, and installs, upgrades and removes it on three Debian systems without .NET.
 system_package() { run_system_part package '^tests/integration/Packages.Tests/'; }
+
+# One operator's script under systemd, on corosync and on the bridge.
+system_stand-in() { run_system_part stand-in '^tests/integration/Packages.Tests/'; }
+
+# The package, the agents, the shims and Pacemaker in the versions of Debian 13.
+system_debian-13() { run_system_part debian-13 '^tests/integration/Packages.Tests/'; }
 
 # The development daemon, client credentials, and the README's lock examples with installed packages, also on .NET 8.
 system_install() { run_system_part install '^tests/integration/(Samples|Packages).Tests/'; }

@@ -39,6 +39,7 @@ install_program "$daemon" usr/sbin
 install_program "$keeper" usr/sbin
 if [[ -f $MEMBERSHIP_COROSYNC ]]; then install_program "$(readlink -f "$MEMBERSHIP_COROSYNC")" usr/sbin; fi
 cp -r "$root/packaging/corosync/files/." "$files"
+install -D -m 644 "$root/packaging/corosync/corosync.service" "$files/usr/lib/systemd/system/corosync.service.d/membership.conf"
 install -D -t "$files/usr/lib/membership" "$(dirname "$keeper")"/{ocf-shim,drbd-fence-peer}
 mke2fs -q -t ext4 -O ^has_journal -d "$files" "$1" "$(($(du -sm "$files" | cut -f1) * 5 / 4 + 8))M" >/dev/null
 rm -r "$files"

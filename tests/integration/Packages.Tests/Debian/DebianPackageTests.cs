@@ -1,7 +1,7 @@
 using Membership.Cli.Tests.Docs;
-using Membership.Namespaces;
 using Xunit;
 using Xunit.Abstractions;
+using static Membership.Packages.Tests.Debian.DebianSystem;
 
 namespace Membership.Packages.Tests.Debian;
 
@@ -12,7 +12,6 @@ public sealed class DebianPackageTests(ITestOutputHelper output)
 {
     private const string PrintVirtualIpOwner = "until ssh -o ConnectTimeout=5 10.0.0.100 hostname; do sleep 0.1; done";
     private const string FetchPage = @"(exec 3<>/dev/tcp/10.0.0.100/80 && printf 'GET / HTTP/1.0\r\n\r\n' >&3 && grep 'to nginx' <&3)";
-    private static readonly TimeSpan ScriptTimeout = TimeSpan.FromMinutes(20);   // Native compilation takes most of this time.
     private static readonly string[] Names = ["n1", "n2", "n3"];
 
     [Trait("Depth", "system")]
@@ -20,60 +19,22 @@ public sealed class DebianPackageTests(ITestOutputHelper output)
     public async Task Setup_guides_install_clusters_that_fail_over_a_virtual_ip_and_upgrade()
     {
         var sections = ReadPage("first-cluster.md");
-        var folder = Directory.CreateTempSubdirectory("membership-debian-").FullName;
-        try
-        {
-            Run(
-                "tests/integration/Packages.Tests/Debian/tree.sh", Path.Combine(folder, "tree"), BuildPackage(folder),
-                Assert.Single(sections["Install"]).Text);
-            await OnFreshHostsAsync(folder, Names, hosts => FollowTutorialAsync(hosts, sections));
-            await OnFreshHostsAsync(folder, ["n1", "n2", "witness"], hosts => SetUpPairWithWitnessAsync(hosts, sections));
-            await OnFreshHostsAsync(folder, Names, FollowManualSetupAsync);
-        }
-        finally
-        {
-            Directory.Delete(folder, recursive: true);
-        }
+        using var system = new DebianSystem(output.WriteLine);
+        system.Build(Debian12, Assert.Single(sections["Install"]).Text);
+
+        await system.OnFreshHostsAsync(Names, hosts => FollowTutorialAsync(hosts, sections));
+        await system.OnFreshHostsAsync(["n1", "n2", "witness"], hosts => SetUpPairWithWitnessAsync(hosts, sections));
+        await system.OnFreshHostsAsync(Names, FollowManualSetupAsync);
     }
 
     [Trait("Depth", "system")]
     [DebootstrapFact]
     public async Task Pacemaker_changes_to_Membership_and_back_with_its_services_running_and_survives_an_upgrade()
     {
-        var folder = Directory.CreateTempSubdirectory("membership-debian-").FullName;
-        try
-        {
-            var packages = Run("packaging/debian/build.sh", Path.Combine(folder, "packages")).Split('\n');
-            Run("tests/integration/Packages.Tests/Debian/tree.sh", Path.Combine(folder, "tree"), packages[0], PacemakerChangeover.Install);
-            File.Copy(packages[1], Path.Combine(folder, "tree/root", Path.GetFileName(packages[1])));
-            using var hosts = new DebianTestHosts(folder, Names, output.WriteLine);
-            await Task.WhenAll(Names.Select(hosts.BootAsync));
+        using var system = new DebianSystem(output.WriteLine);
+        system.Build(Debian12, PacemakerChangeover.Install);
 
-            new PacemakerChangeover(hosts, Names).Run();
-        }
-        finally
-        {
-            Directory.Delete(folder, recursive: true);
-        }
-    }
-
-    private static ILookup<string, DocumentCommand> ReadPage(string name) =>
-        MarkdownCommands.ReadBySection(File.ReadAllText(Path.Combine(ExecutablesUnderTest.RepositoryRoot, "docs/operating", name)));
-
-    // MEMBERSHIP_DEB names a package that was built earlier.
-    private string BuildPackage(string folder) =>
-        Environment.GetEnvironmentVariable("MEMBERSHIP_DEB")
-        ?? Run("packaging/debian/build.sh", Path.Combine(folder, "packages")).Split('\n')[0];
-
-    private async Task OnFreshHostsAsync(string folder, string[] names, Func<DebianTestHosts, Task> test)
-    {
-        using (var hosts = new DebianTestHosts(folder, names, output.WriteLine))
-        {
-            await Task.WhenAll(names.Select(hosts.BootAsync));
-            await test(hosts);
-        }
-
-        foreach (var name in names) Directory.Delete(Path.Combine(folder, name), recursive: true);
+        await system.OnFreshHostsAsync(Names, static hosts => Task.Run(new PacemakerChangeover(hosts, Names).Run));
     }
 
     private static async Task FollowTutorialAsync(DebianTestHosts hosts, ILookup<string, DocumentCommand> sections)
@@ -114,7 +75,7 @@ public sealed class DebianPackageTests(ITestOutputHelper output)
 
     // Powers off the host that owns the virtual IP and checks that another host takes it over. The old owner must rejoin by itself after a
     // reboot.
-    private static async Task FailOverVirtualIpAsync(DebianTestHosts hosts)
+    internal static async Task FailOverVirtualIpAsync(DebianTestHosts hosts)
     {
         var owner = hosts.Run("n1", PrintVirtualIpOwner).Trim();
         var survivor = Names.First(name => name != owner);
@@ -154,23 +115,4 @@ public sealed class DebianPackageTests(ITestOutputHelper output)
         sed -i 's/^Version: .*/&1/' newer/DEBIAN/control &&
         dpkg-deb --build -Znone newer membership_newer.deb
         """;
-
-    private string Run(string script, params ReadOnlySpan<string> arguments)
-    {
-        var (code, printed, error) = ExternalCommand.Execute(
-            "env", ScriptTimeout, ["-C", ExecutablesUnderTest.RepositoryRoot, script, .. arguments]);
-        output.WriteLine($"{script}\n{printed}{error}");
-        Assert.True(code == 0, $"{script} exited with code {code}");
-        return string.Join('\n', printed.Split('\n').SkipWhile(static line => !line.StartsWith('/')));
-    }
-
-    [AttributeUsage(AttributeTargets.Method)]
-    private sealed class DebootstrapFactAttribute : FactAttribute
-    {
-        public DebootstrapFactAttribute()
-        {
-            if (NamespaceTestRequirements.DescribeMissing("debootstrap", "gcc", "dpkg-deb", "nsenter", "pgrep") is { } reason)
-                Skip = reason;
-        }
-    }
 }

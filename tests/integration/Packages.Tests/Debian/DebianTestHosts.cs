@@ -18,6 +18,7 @@ internal sealed class DebianTestHosts : IDisposable
     private static readonly TimeSpan RetryInterval = TimeSpan.FromMilliseconds(500);
 
     private readonly string _folder;
+    private readonly string _disks;
     private readonly IReadOnlyList<string> _names;
     private readonly Action<string> _output;
     private readonly VirtualNetwork _network;
@@ -32,6 +33,7 @@ internal sealed class DebianTestHosts : IDisposable
     public DebianTestHosts(string folder, IReadOnlyList<string> names, Action<string> output)
     {
         (_folder, _names, _output) = (folder, names, output);
+        _disks = Directory.CreateDirectory(Path.Combine(folder, Path.GetRandomFileName())).FullName;
         _network = new VirtualNetwork(names.Count, 1);
         File.WriteAllLines(
             Path.Combine(folder, "tree/etc/hosts"),
@@ -44,7 +46,7 @@ internal sealed class DebianTestHosts : IDisposable
         _network.SetAllLinksPlugged(GetHostNumber(host), plugged: true);
         var boot = Process.Start(
             Path.Combine(ExecutablesUnderTest.RepositoryRoot, "tests/integration/Packages.Tests/Debian/boot.sh"),
-            [host, _network.GetNamespaceName(GetHostNumber(host)), Path.Combine(_folder, "tree"), Path.Combine(_folder, host)]);
+            [host, _network.GetNamespaceName(GetHostNumber(host)), Path.Combine(_folder, "tree"), Path.Combine(_disks, host)]);
         var initPid = "";
         await Eventually.HoldsAsync($"systemd on {host}", StateTimeout, () =>
         {
@@ -53,7 +55,7 @@ internal sealed class DebianTestHosts : IDisposable
             return initPid.Length > 0 && File.Exists($"/proc/{initPid}/root/run/systemd/private");
         });
         _running[host] = (boot, initPid);
-        Run(host, "systemctl is-system-running --wait");
+        Run(host, "systemctl is-system-running --wait || { systemctl status --failed --no-pager; false; }");
     }
 
     /// <summary>Powers off a host abruptly. Its disk keeps its contents.</summary>
@@ -64,6 +66,21 @@ internal sealed class DebianTestHosts : IDisposable
         lost.Boot.WaitForExit();
         lost.Boot.Dispose();
     }
+
+    /// <summary>Stops all processes of a host for a while, as a hypervisor may.</summary>
+    public async Task PauseAsync(string host, TimeSpan duration)
+    {
+        var freezer = $"/proc/{_running[host].First}/root/sys/fs/cgroup/cgroup.freeze";
+        await File.WriteAllTextAsync(freezer, "1");
+        await Task.Delay(duration);
+        await File.WriteAllTextAsync(freezer, "0");
+    }
+
+    public void Unplug(string host) => _network.SetAllLinksPlugged(GetHostNumber(host), plugged: false);
+
+    /// <summary>Returns the files in a folder of each running host, by their paths on this machine.</summary>
+    public string[] ListFiles(string folder) =>
+        [.. _running.Values.Select(host => $"/proc/{host.First}/root{folder}").Where(Directory.Exists).SelectMany(Directory.GetFiles)];
 
     /// <summary>Runs documented commands in order. An invitation stays open while the next command uses its token as TOKEN.</summary>
     public async Task TypeAsync(IEnumerable<DocumentCommand> commands)
@@ -125,11 +142,13 @@ internal sealed class DebianTestHosts : IDisposable
         }
 
         _network.Dispose();
+        Directory.Delete(_disks, recursive: true);
     }
 
     private int GetHostNumber(string host) => _names.ToList().IndexOf(host) + 1;
 
-    private (int Code, string Output, string Error) Execute(string host, string text) => ExternalCommand.Execute(
+    /// <summary>Runs a command that may fail, without logging it.</summary>
+    public (int Code, string Output, string Error) Execute(string host, string text) => ExternalCommand.Execute(
         "nsenter", CommandTimeout, "--target", _running[host].First, "--all", "--root", "env", "--ignore-environment", "HOME=/root",
         "PATH=/usr/sbin:/usr/bin:/sbin:/bin", "bash", "-uo", "pipefail", "-c",
         $"cd /root\n{text.Replace("10.0.0.", "10.98.0.", StringComparison.Ordinal)}");

@@ -1,5 +1,4 @@
 using Membership.Cli.Tests.Docs;
-using Membership.Namespaces;
 using Xunit;
 
 namespace Membership.Packages.Tests.Debian;
@@ -13,12 +12,6 @@ internal sealed class PacemakerChangeover(DebianTestHosts hosts, IReadOnlyList<s
         + " && systemctl disable corosync pacemaker pcsd pcsd-ruby";
 
     private const string StartPacemaker = """
-        {
-            printf 'totem {\nversion: 2\ncluster_name: shop\n}\nquorum {\nprovider: corosync_votequorum\n}\n'
-            printf 'system {\nsched_rr: no\nmove_to_root_cgroup: no\n}\nnodelist {\n'
-            for id in 1 2 3; do printf 'node {\nname: n%s\nnodeid: %s\nring0_addr: 10.0.0.%s\n}\n' $id $id $id; done
-            echo '}'
-        } >/etc/corosync/corosync.conf
         printf '[Service]\nExecStart=/bin/sleep infinity\n' >/etc/systemd/system/web.service
         systemctl enable --now corosync pacemaker
         """;
@@ -51,13 +44,22 @@ internal sealed class PacemakerChangeover(DebianTestHosts hosts, IReadOnlyList<s
 
     private const string Corosync = "/usr/sbin/corosync", Bridge = "/usr/sbin/membership-corosync";
 
-    private readonly ILookup<string, DocumentCommand> _sections = MarkdownCommands.ReadBySection(
-        File.ReadAllText(Path.Combine(ExecutablesUnderTest.RepositoryRoot, "docs/operating/corosync-clients.md")));
+    private readonly ILookup<string, DocumentCommand> _sections = DebianSystem.ReadPage("corosync-clients.md");
+
+    /// <summary>Returns the command that writes the corosync.conf of so many nodes.</summary>
+    public static string WriteCorosyncConf(int nodes) => $$"""
+        {
+            printf 'totem {\nversion: 2\ncluster_name: shop\n}\nquorum {\nprovider: corosync_votequorum\n}\n'
+            printf 'system {\nsched_rr: no\nmove_to_root_cgroup: no\n}\nnodelist {\n'
+            for id in $(seq {{nodes}}); do printf 'node {\nname: n%s\nnodeid: %s\nring0_addr: 10.0.0.%s\n}\n' $id $id $id; done
+            echo '}'
+        } >/etc/corosync/corosync.conf
+        """;
 
     public void Run()
     {
         Assert.Equal(["Change over", "pcs and crmsh", "Stop, restart and upgrade", "The way back"], _sections.Select(each => each.Key));
-        foreach (var name in names) hosts.Run(name, StartPacemaker);
+        foreach (var name in names) hosts.Run(name, $"{WriteCorosyncConf(names.Count)}\n{StartPacemaker}");
         hosts.Run("n1", WaitForAllNodes);
         hosts.Run("n1", ConfigureResources);
         var (unit, service) = (hosts.Run("n1", "systemctl cat corosync"), IdentifyService("n1"));

@@ -1,13 +1,15 @@
 #!/usr/bin/env bash
 # Becomes a machine: its first process is systemd, its network a namespace, its disk what it has changed in a tree that others share.
 #   boot.sh NAME NAMESPACE TREE DISK      ends with the machine; DISK outlasts it
-# The kernel's own settings are read-only there, and what Debian does by itself (timers, file system checks) is off.
+# The kernel's own settings are read-only there, and what Debian does by itself (timers, file system checks, modules) is off.
 set -euo pipefail
 name=$1 namespace=$2 tree=$3 disk=$4
 
 mkdir -p "$disk/changes/etc/systemd/system" "$disk/work" "$disk/root"
 echo "$name" >"$disk/changes/etc/hostname"
-for unit in timers.target e2scrub_reap.service; do ln -sf /dev/null "$disk/changes/etc/systemd/system/$unit"; done
+for unit in timers.target e2scrub_reap.service systemd-modules-load.service; do
+    ln -sf /dev/null "$disk/changes/etc/systemd/system/$unit"
+done
 group=$(findmnt --noheadings --types cgroup2 --output TARGET | head -n 1)/$namespace
 mkdir -p "$group"
 echo $$ >"$group/cgroup.procs"

@@ -1,11 +1,11 @@
 #!/usr/bin/env bash
 # Makes a Debian system in a folder: the smallest one, then what the words behind it install, then what lets three copies of it be machines (boot.sh).
-#   tree.sh TREE PACKAGE COMMAND...      PACKAGE is the file that COMMAND finds in the current folder
+#   tree.sh RELEASE TREE PACKAGE COMMAND...      PACKAGE is the file that COMMAND finds in the current folder
 set -euo pipefail
-tree=$1 package=$2
-shift 2
+release=$1 tree=$2 package=$3
+shift 3
 
-debootstrap --variant=minbase "$(. /etc/os-release && echo "$VERSION_CODENAME")" "$tree" "$(apt-get indextargets --format '$(SITE)' | head -n 1)"
+debootstrap --variant=minbase "$release" "$tree" "$(apt-get indextargets --format '$(SITE)' | head -n 1)"
 echo 'APT::Get::Assume-Yes "true";' >"$tree/etc/apt/apt.conf"
 printf '#!/bin/sh\nexit 101\n' >"$tree/usr/sbin/policy-rc.d"     # in a tree nothing may be started
 chmod +x "$tree/usr/sbin/policy-rc.d"

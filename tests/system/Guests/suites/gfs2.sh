@@ -59,6 +59,7 @@ page_restarts_a_daemon_without_fencing() {
     local mark
     mark=$(event_mark)
     type_page cluster-file-systems.md 'Maintain a node'
+    grep -a 'cannot run while the daemon restarts' "$LAB/n2.journal"
     await_recovery n2
     expect_fenced "$mark"
 }
