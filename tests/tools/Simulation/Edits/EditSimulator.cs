@@ -161,6 +161,7 @@ internal sealed class EditSimulator
                 var held = _intent.Held.Order(StringComparer.Ordinal).First();
                 return Act(ResourceAction.Release, held, _intent with { Held = _intent.Held.Remove(held) });
             case 3 or 4 when !head.IsClone:
+                _checker.OnMoveRequested(head.Name, node);
                 return Act(ResourceAction.Move, head.Name, _intent with { Moves = _intent.Moves.SetItem(head.Thing, node) }, node);
             case 5:
                 _checker.OnRestartRequested(service);

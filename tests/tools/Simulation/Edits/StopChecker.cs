@@ -1,4 +1,5 @@
 using Membership.Failover;
+using Membership.Links;
 using Membership.ResourceTypes;
 using Membership.Tests.Edits;
 using Membership.Virtual;
@@ -27,6 +28,9 @@ internal sealed class StopChecker(SimulatedCluster world) : IServiceModel
     /// <summary>The services that a keeper has given up. They keep running, but their host no longer lists them.</summary>
     private readonly HashSet<(Service, SimulatedHost)> _abandoned = [];
 
+    /// <summary>The last move under each name. A name that returns by a rollback still has it, whatever its successor was told.</summary>
+    private readonly Dictionary<string, NodeId> _movesByName = [];
+
     private HashSet<ulong> _heldAtRest = [];
 
     /// <summary>The host that has had a fault since the last rest. That fault may be the cause of any stop.</summary>
@@ -51,6 +55,8 @@ internal sealed class StopChecker(SimulatedCluster world) : IServiceModel
         _restarts.UnionWith(world.Hosts.Select(host => (service.Thing, host)));
         AllowRestarts((_, spec) => spec.ConfiguredName == service.Name);
     }
+
+    public void OnMoveRequested(string name, NodeId target) => _movesByName[name] = target;
 
     public void OnRest()
     {
@@ -131,6 +137,7 @@ internal sealed class StopChecker(SimulatedCluster world) : IServiceModel
     {
         var running = Describe(spec);
         if (_restarts.Contains((running.Thing, host)) || _intents.Exists(intent => AsksForStop(intent, host, spec))) return true;
+        if (_movesByName.GetValueOrDefault(spec.ConfiguredName, host.Id) != host.Id) return true;
         if (running.Needs is null) return false;
 
         // A service that is not exclusive may run in two forms for a while, and this one may be using either.
