@@ -58,6 +58,10 @@ internal sealed class Succession
         // A new exclusive instance may be the held one in another form, and must then wait for it.
         var added = entries.Where(entry => entry.Spec.Exclusive && IsNewService(entry)).ToList();
         if (added.Count == 0) Forget(removed.FindAll(each => !MayHaveWaitingSuccessor(each)));
+
+        // A forgotten instance that is still listed is a predecessor again once it has an heir, whose settings may change before it starts.
+        foreach (var rival in added.SelectMany(entry => Rivals.ListByClaim(_catalog.Activity, entry.Activity)))
+            rival.Instance.IsForgotten = rival.Instance.IsBeingAbandoned;
         foreach (var entry in entries.Where(entry => added.Exists(other => other != entry) && (IsChanged(entry) || !entry.Activity.IsHeld)))
         {
             if (entry.Activity.Earlier is { } earlier) entry.Activity.Earlier = earlier with { MayBeRenamed = true };

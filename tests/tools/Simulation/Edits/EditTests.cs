@@ -40,6 +40,7 @@ public sealed class EditTests
     [InlineData(67658166390899, true)]   // the same, and the inactive copies inherit the hold
     [InlineData(225981689879682, false)]   // the same for an exclusive resource, whose probe finds it under its old name
     [InlineData(23665910411252, false)]   // a replaced resource returns with the move that it had before
+    [InlineData(76634249293778, false)]   // a forgotten process is added again, and gets another command while it waits
     [InlineData(59523126330407, true)]   // a held clone is replaced before the leases of an absent node have expired
     [InlineData(106483310481437, true)]   // a change is rolled back while a held copy's node is absent
     [InlineData(72029093926870, true)]   // a held clone is replaced and returns while one of its copies is inactive
