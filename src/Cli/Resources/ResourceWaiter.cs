@@ -13,6 +13,9 @@ internal sealed class ResourceWaiter(CommandContext context, MembershipClient da
 {
     private static readonly TimeSpan TimeoutMax = TimeSpan.FromHours(24);
 
+    /// <summary>A keeper counts as silent after 2 s, which a busy host can cause. A command gives up on it only after this time.</summary>
+    private static readonly TimeSpan SilentKeeperTimeout = TimeSpan.FromSeconds(15);
+
     private readonly Dictionary<string, string> _lastProgress = [];
 
     /// <summary>Creates the <c>--wait</c> option.</summary>
@@ -143,29 +146,40 @@ internal sealed class ResourceWaiter(CommandContext context, MembershipClient da
             throw CreateNotReachedError(misplaced, new ResourceFormatter(table).Describe(misplaced));
     }
 
+    private static bool IsDownForSilentKeeper(ResourceTable table, List<string> names) =>
+        table.Resources.Any(static resource => resource.Code == "keeper-silent")
+        && FindResources(table, names).Exists(ResourceFormatter.IsDown);
+
     private static CliException CreateNotReachedError(ResourceStatus resource, string detail) =>
         new(ErrorCatalogue.ResourceTargetNotReached, ("resource", resource.Name), ("detail", detail));
 
     private async Task<ResourceTable> WaitUntilSettledAsync(
         ResourceTable changed, List<string> names, Func<ResourceStatus, bool> isSettled, CancellationToken cancellationToken)
     {
-        var table = changed;
+        var (table, awaitsKeeper) = (changed, false);
         using var timeoutSource = new CancellationTokenSource(timeout, context.Host.Time);
-        using var linkedSource = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, timeoutSource.Token);
+        using var keeperSource = new CancellationTokenSource(Timeout.InfiniteTimeSpan, context.Host.Time);
+        using var linkedSource =
+            CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, timeoutSource.Token, keeperSource.Token);
         try
         {
             await using var tables = new WatchStream<ResourceTable>(
                 context, "waiting for the current resource state", daemon.Resources.WatchAsync, linkedSource.Token);
-            while (!ReportProgress(table, names, isSettled))
+            while (true)
             {
+                var hasSettled = ReportProgress(table, names, isSettled);
+                if (hasSettled && !IsDownForSilentKeeper(table, names)) return table;
+                if (hasSettled != awaitsKeeper) keeperSource.CancelAfter(hasSettled ? SilentKeeperTimeout : Timeout.InfiniteTimeSpan);
+                awaitsKeeper = hasSettled;
                 var next = await tables.NextAsync();
                 if (ResourceConvergence.IncludesChange(next, changed.Era, changed.Place)) // Ignore tables older than the change.
                     table = next;
             }
-            return table;
         }
         catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
         {
+            if (awaitsKeeper) return table;
+
             // Without quorum, all of them may have settled.
             var unsettled = FindResources(table, names).OrderBy(isSettled).ThenBy(ResourceConvergence.IsSettled).First();
             var detail = table.Quorate ? new ResourceFormatter(table).Describe(unsettled) : "this partition has no quorum";

@@ -1,5 +1,6 @@
 using Grpc.Core;
 using Membership.Cli.Text;
+using Membership.Tests;
 using Membership.V1;
 
 namespace Membership.Cli.Tests;
@@ -439,6 +440,28 @@ public sealed class ResourceTests
         Assert.StartsWith(
             "MB1309 web-ip has not reached its target state after 50ms: web-ip is stopping on n1: it is told to end\n", run.Error,
             StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData(true, 0)]
+    [InlineData(false, 1)]
+    public async Task Stop_fails_for_a_silent_keeper_only_if_it_stays_silent(bool doesAnswer, int exitCode)
+    {
+        var daemon = CreateDaemon();
+        daemon.OnResourceChange = (_, table) =>
+        {
+            var resource = table.Resources[0];
+            (resource.Stopped, resource.Wanted) = (true, 0);
+            if (doesAnswer) daemon.ResourceUpdates.Add(NextTable(table, ResourceState.Stopped, 0));
+            (resource.State, resource.Code, resource.NeedsOperator) = (ResourceState.Unknown, "keeper-silent", true);
+        };
+        var clock = new ControlledClock();
+        var setup = new MbrSetup(FakeConnector.ForDaemon(daemon)) { Time = clock };
+
+        var running = MbrRun.RunWithSetupAsync(setup, "resource", "stop", "web-ip", "--wait", "24h", "--timeout", "1h");
+        var run = await (doesAnswer ? running : clock.AdvanceUntilCompletedAsync(running, TimeSpan.FromSeconds(1)));
+
+        Assert.Equal(exitCode, run.ExitCode);
     }
 
     [Fact]
