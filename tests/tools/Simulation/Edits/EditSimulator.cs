@@ -96,6 +96,7 @@ internal sealed class EditSimulator
         var (node, wasUncertain) = (Console.Node!, FileEditor.HasHiddenConflict(_intent.File));
         var (forecast, before, quorum) = (node.FailoverForecast, node.Resources, node.Quorum);
         var step = TakeStep();
+        wasUncertain |= IsNameTakingOverFromAnotherNode();
         var members = quorum.Members.Where(static member => member.IsPresent).Select(static member => member.Node).ToList();
         var predicted = step.IsPredictable ? forecast?.After(members, quorum, step.Commands, step.File).State : null;
         AwaitRest(step.Description);
@@ -103,6 +104,19 @@ internal sealed class EditSimulator
         foreach (var each in predicted.Resources) _world.TraceSink?.Invoke($"forecast: {each.Spec.Name} is {each.State}: {each.Reason}");
         if (Summarize(predicted, before).Except(Summarize(Console.Node!.Resources, before)).FirstOrDefault() is { } wrong)
             throw new InvariantViolationException("I83", $"the forecast for \"{step.Description}\" was wrong to say: {wrong}");
+    }
+
+    /// <summary>
+    /// Returns true if a running name now stands for a service that runs on another node under another name. It starts on either node,
+    /// depending on which of the two stops first.
+    /// </summary>
+    private bool IsNameTakingOverFromAnotherNode()
+    {
+        var running = _world.Hosts.SelectMany(
+            static host => host.ListProcesses(),
+            (host, each) => (Host: host, Name: each.Spec.ConfiguredName, _checker.Describe(each.Spec).Thing)).ToList();
+        return _intent.File.Exists(service => running.Exists(own => own.Name == service.Name && own.Thing != service.Thing
+            && running.Exists(other => other.Thing == service.Thing && other.Host != own.Host)));
     }
 
     /// <summary>Returns true if a mount still has the disk of another, by a path that only the keepers can compare.</summary>
