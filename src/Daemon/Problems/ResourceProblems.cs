@@ -122,8 +122,7 @@ internal static class ResourceProblems
     private static string AnnounceFencing(ProblemFacts facts, ResourceStatus resource) =>
         resource is { State: ResourceState.Stopping, Spec: { FencesOnStopFailure: true } spec, IsHeld: false, Owner: { } node }
         && facts.Resources!.State.Fencing.Any(each => each.Node == node && each.Capabilities.Count > 0)
-            ? $" If the stop has not succeeded after {Units.Format(spec.StopTimeout)}, {facts.NameOf(node)} may be fenced. "
-                + $"A hold on {spec.ConfiguredName} prevents that."
+            ? $" If the stop fails or times out, {facts.NameOf(node)} may be fenced. A hold on {spec.ConfiguredName} prevents that."
             : "";
 
     public static Problem CreateFailedProblem(ProblemFacts facts, ResourceStatus resource)

@@ -136,13 +136,13 @@ public sealed class ResourceProblemsTests
     public void Stop_that_can_end_in_fencing_announces_it(bool fencesOnFailure, bool hasDevice, bool isAnnounced)
     {
         var stopping = CreateResourceStatus(ResourceState.Stopping, 2);
-        var spec = stopping.Spec with { FencesOnStopFailure = fencesOnFailure, StopTimeout = TimeSpan.FromSeconds(8) };
+        var spec = stopping.Spec with { FencesOnStopFailure = fencesOnFailure };
         NodeFencingState owner = new(N2, hasDevice ? [KeyValuePair.Create(N3, new FenceCapability(N2, true, true, ""))] : []);
         var state = CreateFailoverState(stopping with { Spec = spec }) with { Fencing = [owner] };
 
         var advice = Assert.Single(ResourceProblems.Detect(new ProblemFactsBuilder(3) { Resources = state }.Facts)).NextStep;
 
-        Assert.Equal(isAnnounced, advice.Contains("after 8s, n2 may be fenced. A hold on web prevents that.", StringComparison.Ordinal));
+        Assert.Equal(isAnnounced, advice.Contains("n2 may be fenced. A hold on web prevents that.", StringComparison.Ordinal));
     }
 
     private static List<Problem> Detect(params ResourceStatus[] resources) =>
