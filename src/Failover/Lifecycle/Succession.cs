@@ -14,6 +14,7 @@ internal sealed class Succession
     private readonly Dictionary<string, string[]> _supports;
     private readonly Dictionary<string, string> _pins;
     private readonly ILookup<string, NodeId> _doubted;
+    private readonly ILookup<string, InstanceActivity> _rivalsOfNew;
     private readonly Dictionary<InstanceEntry, List<Instance>> _services = [];   // of each new group, by its head
 
     public Succession(InstanceCatalog catalog)
@@ -23,6 +24,9 @@ internal sealed class Succession
         _pins = graph.FindPins().ToDictionary(static pin => pin.Key.Name, static pin => pin.Value.Name);
         _doubted = catalog.Entries.SelectMany(static entry => entry.Activity.Doubts, static (entry, doubt) => (entry.Name, doubt.Node))
             .ToLookup(static each => each.Name, static each => each.Node);
+        _rivalsOfNew = catalog.Entries.Where(static entry => entry is { Spec.Exclusive: true, Activity.IsNew: true })
+            .SelectMany(entry => Rivals.ListByClaim(catalog.Activity, entry.Activity), static (entry, rival) => (entry.Name, rival))
+            .ToLookup(static each => each.Name, static each => each.rival.Instance);
         _supports = catalog.Entries.ToDictionary(
             static entry => entry.Name,
             entry => ListNodes((FindFormerName(catalog, entry) ?? entry).Activity).SelectMany(node => graph.ListSupports(entry, node))
@@ -59,9 +63,9 @@ internal sealed class Succession
         var added = entries.Where(entry => entry.Spec.Exclusive && IsNewService(entry)).ToList();
         if (added.Count == 0) Forget(removed.FindAll(each => !MayHaveWaitingSuccessor(each)));
 
-        // A forgotten instance that is still listed is a predecessor again once it has an heir, whose settings may change before it starts.
-        foreach (var rival in added.SelectMany(entry => Rivals.ListByClaim(_catalog.Activity, entry.Activity)))
-            rival.Instance.IsForgotten = rival.Instance.IsBeingAbandoned;
+        // A forgotten instance that is still listed becomes a predecessor again if the heir that waits for it changes its claims.
+        foreach (var rival in entries.Where(IsChanged).SelectMany(entry => _rivalsOfNew[entry.Name]))
+            rival.IsForgotten = rival.IsBeingAbandoned;
         foreach (var entry in entries.Where(entry => added.Exists(other => other != entry) && (IsChanged(entry) || !entry.Activity.IsHeld)))
         {
             if (entry.Activity.Earlier is { } earlier) entry.Activity.Earlier = earlier with { MayBeRenamed = true };
