@@ -51,7 +51,7 @@ internal static class BridgeProcess
             var settings = await daemon.WaitForSettingsAsync(() => tie?.TryTie());
             if (tie is { IsTied: false })
                 BridgeLog.Write("the running membershipd is too old to stop with the bridge, so this node stays a member. Restart it.");
-            var gate = new ViewGate(tie is null ? null : new StartWait(settings));
+            var gate = new ViewGate(tie is null ? null : new FirstQuorumWait(settings));
             var cluster = new ClusterMonitor(daemon, settings, gate, loop, TimeProvider.System);
             var watching = Task.WhenAny(cluster.WatchQuorumAsync(), cluster.WatchSettingsAsync(), stop.AnswerQuestionsAsync()).Unwrap();
             if (await Task.WhenAny(watching, cluster.WaitForRevisionAsync(1)) != watching)

@@ -4,7 +4,7 @@ namespace Membership.Corosync.Cluster;
 
 /// <summary>Decides which of the daemon's quorum records are reported to clients, and when. Performs no I/O.</summary>
 /// <param name="wait">Null for a bridge that the daemon runs as a resource, which follows the daemon's quorum from the start.</param>
-internal sealed class ViewGate(StartWait? wait = null)
+internal sealed class ViewGate(FirstQuorumWait? wait = null)
 {
     /// <summary>The reported members that have been in every view since the last report, without a restart.</summary>
     private HashSet<uint> _continuous = [];

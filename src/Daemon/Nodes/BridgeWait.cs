@@ -40,7 +40,7 @@ internal static class BridgeWait
             manager.NotifyAlive();
             if (ReadConfigurationIfWaiting(commandLine, mark) is not null) continue;
             await stop.CancelAsync();
-            await Task.WhenAny(accepting);
+            await ((Task)accepting).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             return (accepting.IsCompletedSuccessfully ? await accepting : null, false);
         }
 

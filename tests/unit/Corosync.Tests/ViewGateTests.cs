@@ -168,7 +168,7 @@ public class ViewGateTests
         Assert.True((gate ?? _gate).TryReport(record));
     }
 
-    private static ViewGate CreateWaitingGate(int nodes, bool waitForAll = false) => new(new StartWait(new GetSettingsResponse
+    private static ViewGate CreateWaitingGate(int nodes, bool waitForAll = false) => new(new FirstQuorumWait(new GetSettingsResponse
     {
         Quorum = new ConfiguredQuorum { WaitForAll = waitForAll },
         Nodes = { Enumerable.Range(1, nodes).Select(static node => new ConfiguredNode { Node = (uint)node, Votes = 1 }) },

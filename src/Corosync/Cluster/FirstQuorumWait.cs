@@ -7,7 +7,7 @@ namespace Membership.Corosync.Cluster;
 /// and it remembers changes of the votes across a restart, which corosync forgets.
 /// </summary>
 /// <param name="settings">The daemon's settings at the start of the bridge.</param>
-internal sealed class StartWait(GetSettingsResponse settings)
+internal sealed class FirstQuorumWait(GetSettingsResponse settings)
 {
     // A daemon that starts with its bridge applies wait_for_all itself.
     private bool _awaitsPeer = settings.Quorum.WaitForAll;
