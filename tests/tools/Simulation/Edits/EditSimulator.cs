@@ -102,6 +102,8 @@ internal sealed class EditSimulator
         AwaitRest(step.Description);
         if (predicted is null || wasUncertain || FileEditor.HasHiddenConflict(_intent.File) || IsDiskTakenUnderAnotherPath()) return;
         foreach (var each in predicted.Resources) _world.TraceSink?.Invoke($"forecast: {each.Spec.Name} is {each.State}: {each.Reason}");
+        foreach (var each in Console.Node!.Resources.Resources)   // not null: the cluster is at rest
+            _world.TraceSink?.Invoke($"outcome: {each.Spec.Name} is {each.State} on [{each.Owner}]: {each.Reason}");
         if (Summarize(predicted, before).Except(Summarize(Console.Node!.Resources, before)).FirstOrDefault() is { } wrong)
             throw new InvariantViolationException("I83", $"the forecast for \"{step.Description}\" was wrong to say: {wrong}");
     }
@@ -125,10 +127,12 @@ internal sealed class EditSimulator
             running => running.Disk is not null && _intent.File.Exists(
                 service => service.Disk == running.Disk && service.Thing != running.Thing && service.Revision != running.Revision));
 
+    /// <summary>An unmanaged copy is left out, because a forecast runs no probes.</summary>
     private static IEnumerable<string> Summarize(FailoverState state, FailoverState before) =>
         from resource in state.Resources
         let stop = before.Resources.FirstOrDefault(each => each.Spec.Name == resource.Spec.Name)?.LastStop
-        select $"{resource.Spec.Name} is on [{resource.Owner}]{(resource.LastStop == stop ? "" : " after a stop")}";
+        let owner = resource.Code == ReasonCodes.Unmanaged ? null : resource.Owner
+        select $"{resource.Spec.Name} is on [{owner}]{(resource.LastStop == stop ? "" : " after a stop")}";
 
     private Step TakeStep()
     {

@@ -49,6 +49,8 @@ public sealed class EditTests
     [InlineData(79375408008007, true)]   // a held resource is replaced while its rename waits for the keeper
     [InlineData(148302315272437, true)]   // a rename is rolled back while the keeper is frozen
     [InlineData(156758125974259, true)]   // a second edit arrives while a follower is down
+    [InlineData(223173668643161, true)]   // a hold follows a rename and its rollback, and then makes a removed process a forgotten one
+    [InlineData(45933788541522, true)]   // the probe of a held name finds the service that still runs under another
     public void Rare_history_does_no_harm(ulong seed, bool hasFaults) => Assert.Empty(EditSimulator.Run(seed, hasFaults, null).Violations);
 
     [Theory]

@@ -25,6 +25,9 @@ internal sealed class StopChecker(SimulatedCluster world) : IServiceModel
     /// <summary>The held services that a change has removed without adding any. Only their claims count from then on.</summary>
     private readonly HashSet<(string Type, string Settings)> _forgotten = [];
 
+    /// <summary>The things that were put on hold and not released. A hold may follow its service through a rename.</summary>
+    private readonly HashSet<string> _heldThings = [];
+
     /// <summary>The services that a keeper has given up. They keep running, but their host no longer lists them.</summary>
     private readonly HashSet<(Service, SimulatedHost)> _abandoned = [];
 
@@ -42,9 +45,12 @@ internal sealed class StopChecker(SimulatedCluster world) : IServiceModel
     {
         if (_intents is [.., var last] && intent.File.TrueForAll(last.File.Contains))
             _forgotten.UnionWith(
-                last.File.Except(intent.File).Where(each => last.ListDependents(each).Any(user => last.Held.Contains(user.Name)))
+                last.File.Except(intent.File).Where(each => last.ListDependents(each).Any(user => _heldThings.Contains(user.Thing)))
                     .Select(static each => (each.Type, each.Settings)));
         _forgotten.ExceptWith(intent.File.Select(static each => (each.Type, each.Settings)));
+        if (_intents is [.., var before] && before.File == intent.File)
+            _heldThings.ExceptWith(ListHeldThings(before).Except(ListHeldThings(intent)));
+        _heldThings.UnionWith(ListHeldThings(intent));
         _intents.Add(intent);
         foreach (var service in intent.File) _services.TryAdd((service.Type, service.Settings), service);
     }
@@ -118,6 +124,9 @@ internal sealed class StopChecker(SimulatedCluster world) : IServiceModel
     }
 
     public Service Describe(ResourceSpec spec) => _services[(spec.Type, spec.Settings)];
+
+    private static IEnumerable<string> ListHeldThings(OperatorIntent intent) =>
+        intent.File.Where(service => intent.Held.Contains(service.Name)).Select(static service => service.Thing);
 
     private static InvariantViolationException Violation(SimulatedHost host, ResourceSpec spec, string how) =>
         new("I83", $"node {host.Id} stops {spec.Name} {how}");
