@@ -175,6 +175,8 @@ internal sealed class KeeperSession(
                     work.Add(StopDaemonOnFailure(CompleteHandshakeAsync(
                         holding, watchdogController, Task.WhenAll(firstProbe.Task, watchdogController.FirstResponse), ended.Token)));
                 }
+                else if (events.Current is KeeperEvent.Inventory unversioned)
+                    await ReportInventoryAsync(unversioned, watchdogController, cancellationToken);
                 else await HandleEventAsync(events.Current, cancellationToken);
             }
 
@@ -321,7 +323,7 @@ internal sealed class KeeperSession(
         try
         {
             if (!holding.Resources.Any(IsActive)) await Task.WhenAny(first, Task.Delay(FirstScanTimeout, time, cancellationToken));
-            await HandleEventAsync(watchdogController.WithCurrentTimeout(holding), cancellationToken);
+            await ReportInventoryAsync(holding, watchdogController, cancellationToken);
         }
         catch (Exception exception) when (exception is OperationCanceledException or RingStoppedException)
         {
@@ -329,14 +331,17 @@ internal sealed class KeeperSession(
         }
     }
 
+    private Task ReportInventoryAsync(KeeperEvent.Inventory holding, KeeperWatchdogClient watchdog, CancellationToken cancellationToken)
+    {
+        KeeperSessionLog.Connected(logger, node, directory, holding.Resources.Count(IsActive));
+        feed.SetKeeperStatus(true, holding.Version);
+        return host.InvokeAsync(loop => ReportKeeperState(loop, holding, watchdog), cancellationToken);
+    }
+
     private Task HandleEventAsync(KeeperEvent keeperEvent, CancellationToken cancellationToken)
     {
         switch (keeperEvent)
         {
-            case KeeperEvent.Inventory holding:
-                KeeperSessionLog.Connected(logger, node, directory, holding.Resources.Count(IsActive));
-                feed.SetKeeperStatus(true, holding.Version);
-                return host.InvokeAsync(loop => ReportKeeperState(loop, holding), cancellationToken);
             case KeeperEvent.Running running:
                 return host.InvokeAsync(loop => loop.Node.OnResourceStarted(loop.Now, running.Name, running.Hold, loop), cancellationToken);
             case KeeperEvent.Stopped stopped:
@@ -390,9 +395,9 @@ internal sealed class KeeperSession(
     /// Reports the keeper's state to the node: first the resources that ended without the node's knowledge, then those still active. The
     /// node treats all others as lost.
     /// </summary>
-    private void ReportKeeperState(RingLoop loop, KeeperEvent.Inventory holding)
+    private void ReportKeeperState(RingLoop loop, KeeperEvent.Inventory holding, KeeperWatchdogClient watchdog)
     {
-        loop.Node.OnWatchdog(loop.Now, TimeSpan.FromMilliseconds(holding.WatchdogMs), loop);
+        watchdog.ReportTimeout(loop);
         foreach (var ended in holding.Resources.Where(resource => !IsActive(resource)))
         {
             var stopped = new KeeperEvent.Stopped(ended.Name, ended.Hold, ended.Reason, ended.State == HeldState.Failed, ended.LeaseEnded);

@@ -32,11 +32,9 @@ internal sealed class KeeperWatchdogClient(
     /// <summary>Completes when the keeper first reports the watchdog status.</summary>
     public Task FirstResponse => _firstResponse.Task;
 
-    /// <summary>
-    /// Returns the keeper's initial report with the current watchdog timeout, because the watchdog may have been armed since that report.
-    /// </summary>
-    public KeeperEvent.Inventory WithCurrentTimeout(KeeperEvent.Inventory holding) =>
-        holding with { WatchdogMs = Volatile.Read(ref _timeoutMs) };
+    /// <summary>Tells the node the latest timeout. It is read on the ring thread, so a late report cannot undo a newer one.</summary>
+    public void ReportTimeout(RingLoop loop) =>
+        loop.Node.OnWatchdog(loop.Now, TimeSpan.FromMilliseconds(Volatile.Read(ref _timeoutMs)), loop);
 
     /// <summary>Handles the keeper's report that it has armed the watchdog, or why it has not.</summary>
     public async Task HandleStatusAsync(KeeperEvent.WatchdogStatus status, CancellationToken cancellationToken)
@@ -45,8 +43,7 @@ internal sealed class KeeperWatchdogClient(
         feed.WatchdogStatus = status;
         if (status.WatchdogMs > 0) KeeperSessionLog.WatchdogArmed(logger, node, status.Reason);
         else if (getConfiguredWatchdog() is not null) KeeperSessionLog.WatchdogUnusable(logger, node, status.Reason);
-        await host.InvokeAsync(
-            loop => loop.Node.OnWatchdog(loop.Now, TimeSpan.FromMilliseconds(status.WatchdogMs), loop), cancellationToken);
+        await host.InvokeAsync(ReportTimeout, cancellationToken);
         _firstResponse.TrySetResult();
     }
 

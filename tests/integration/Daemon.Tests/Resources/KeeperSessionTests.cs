@@ -12,6 +12,7 @@ using Membership.KeeperContract;
 using Membership.Links;
 using Membership.Node;
 using Membership.ResourceTypes;
+using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
 
 namespace Membership.Daemon.Tests.Resources;
@@ -29,7 +30,43 @@ public sealed class KeeperSessionTests : IDisposable
     }
 
     [Fact]
-    public async Task Resource_is_probed_and_started_and_its_hold_reaches_the_keeper()
+    public Task Resource_is_probed_and_started_and_its_hold_reaches_the_keeper() => PlayAsync(NullLogger.Instance, async keeper =>
+    {
+        Assert.True((await keeper.ReceiveAsync<KeeperCommand.Hello>()).SupportsMaintenance);
+        await keeper.SendAsync(new KeeperEvent.Inventory([], "1", SupportsMaintenance: true, ReportsInactive: true));
+        var target = await keeper.ReceiveAsync<KeeperCommand.AddScanTarget>();
+        Assert.Contains(LocalFacts.NodeNameVariable, target.Settings, StringComparison.Ordinal);
+        var start = await keeper.ReceiveAsync<KeeperCommand.Start>();
+        await keeper.SendAsync(new KeeperEvent.Running("db", start.Hold));
+        await keeper.Host.InvokeAsync(
+            static loop => loop.Node.Operate(loop.Now, new Operation.ResourceCommand("db", ResourceAction.Hold, default), loop),
+            _limit.Token);
+
+        Assert.Equal(new KeeperCommand.SetMaintenance("db", start.Hold, true), await keeper.ReceiveAsync<KeeperCommand.SetMaintenance>());
+        await keeper.SendAsync(new KeeperEvent.Troubled("db", start.Hold, HeldResourceProblem.StoppedInMaintenance, "is not running"));
+        await keeper.WaitForStateAsync(static state => state.Resources is [{ Owner: null }]);
+    });
+
+    [Fact]
+    public async Task Watchdog_that_is_armed_while_the_inventory_is_on_its_way_stays_known()
+    {
+        var log = new StallingLog(eventId: 5001);   // "connected to the keeper"
+        await PlayAsync(log, async keeper =>
+        {
+            await keeper.SendAsync(new KeeperEvent.Inventory([], "1", Fences: true, ReportsInactive: true));
+            await log.HasStalled.Task.WaitAsync(_limit.Token);
+            await keeper.SendAsync(new KeeperEvent.WatchdogStatus(10_000, "armed"));
+            await keeper.WaitForStateAsync(static state => state.Fencing.Any(static node => node.Watchdog > TimeSpan.Zero));
+            log.MayContinue.SetResult();
+
+            await keeper.SendAsync(new KeeperEvent.Running("db", (await keeper.ReceiveAsync<KeeperCommand.Start>()).Hold));
+            var state = await keeper.WaitForStateAsync(static state => state.Resources is [{ State: ResourceState.Running }]);
+
+            Assert.Equal(TimeSpan.FromSeconds(10), Assert.Single(state.Fencing).Watchdog);
+        });
+    }
+
+    private async Task PlayAsync(ILogger logger, Func<PlayedKeeper, Task> play)
     {
         using var listener = new Socket(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified);
         listener.Bind(new UnixDomainSocketEndPoint(KeeperDirectory.GetSocketPath(_directory.FullName)));
@@ -38,37 +75,10 @@ public sealed class KeeperSessionTests : IDisposable
         using var state = StateDirectory.Open(Path.Combine(_directory.FullName, "state"), acceptNewIdentity: false);
         await using var host = await StartNodeAsync(feed, state);
         var session = new KeeperSession(
-            _directory.FullName, "n1", new NodeId(1), "1", host, feed, static () => null, null, NullLogger.Instance, TimeProvider.System)
+            _directory.FullName, "n1", new NodeId(1), "1", host, feed, static () => null, null, logger, TimeProvider.System)
             .RunAsync(_limit.Token);
-        await using var keeper = new NetworkStream(await listener.AcceptAsync(_limit.Token), ownsSocket: true);
-        var lines = new LineReader(keeper);
-        ValueTask SendAsync(KeeperEvent keeperEvent) => keeper.WriteAsync(KeeperJson.SerializeLine(keeperEvent));
-        async Task<T> ReceiveAsync<T>()
-        {
-            while (true)
-            {
-                var line = await lines.ReadAsync(_limit.Token) ?? throw new EndOfStreamException();
-                Assert.True(KeeperJson.TryRead(line.Span, out KeeperCommand? command, out _));
-                if (command is T wanted) return wanted;
-                if (command is KeeperCommand.Scan scan) await SendAsync(new KeeperEvent.ScanResult(scan.Number, [], [], ["db"]));
-            }
-        }
-
-        Assert.True((await ReceiveAsync<KeeperCommand.Hello>()).SupportsMaintenance);
-        await SendAsync(new KeeperEvent.Inventory([], "1", SupportsMaintenance: true, ReportsInactive: true));
-        var target = await ReceiveAsync<KeeperCommand.AddScanTarget>();
-        Assert.Contains(LocalFacts.NodeNameVariable, target.Settings, StringComparison.Ordinal);
-        var start = await ReceiveAsync<KeeperCommand.Start>();
-        await SendAsync(new KeeperEvent.Running("db", start.Hold));
-        await host.InvokeAsync(
-            static loop => loop.Node.Operate(loop.Now, new Operation.ResourceCommand("db", ResourceAction.Hold, default), loop),
-            _limit.Token);
-
-        Assert.Equal(new KeeperCommand.SetMaintenance("db", start.Hold, true), await ReceiveAsync<KeeperCommand.SetMaintenance>());
-        await SendAsync(new KeeperEvent.Troubled("db", start.Hold, HeldResourceProblem.StoppedInMaintenance, "is not running"));
-        for (var revision = feed.StateHistory.LastRevision;
-            feed.StateHistory.Current?.State.Resources is not [{ Owner: null }]; revision = feed.StateHistory.LastRevision)
-            await feed.StateHistory.WaitForNewerRevisionAsync(revision, _limit.Token);
+        await using var stream = new NetworkStream(await listener.AcceptAsync(_limit.Token), ownsSocket: true);
+        await play(new PlayedKeeper(stream, host, feed, _limit.Token));
         await _limit.CancelAsync();
         await session;
     }
@@ -99,5 +109,55 @@ public sealed class KeeperSessionTests : IDisposable
         return RingHost.Start(
             new RingHostOptions { Peers = [new RingPeer(self, configuration.Nodes[0].Links)], Self = self }, start, new AesGcmSuite(),
             new RingObserver(self, incarnation.ShortId, records, static _ => { }, resources: feed), state);
+    }
+
+    private sealed class PlayedKeeper(Stream stream, RingHost host, ResourceOutputRouter feed, CancellationToken limit)
+    {
+        private readonly LineReader _lines = new(stream);
+
+        public RingHost Host => host;
+
+        public ValueTask SendAsync(KeeperEvent keeperEvent) => stream.WriteAsync(KeeperJson.SerializeLine(keeperEvent), limit);
+
+        public async Task<T> ReceiveAsync<T>()
+        {
+            while (true)
+            {
+                var line = await _lines.ReadAsync(limit) ?? throw new EndOfStreamException();
+                Assert.True(KeeperJson.TryRead(line.Span, out KeeperCommand? command, out _));
+                if (command is T wanted) return wanted;
+                if (command is KeeperCommand.Scan scan) await SendAsync(new KeeperEvent.ScanResult(scan.Number, [], [], ["db"]));
+            }
+        }
+
+        public async Task<FailoverState> WaitForStateAsync(Func<FailoverState, bool> holds)
+        {
+            while (true)
+            {
+                var revision = feed.StateHistory.LastRevision;
+                if (feed.StateHistory.Current?.State is { } state && holds(state)) return state;
+                await feed.StateHistory.WaitForNewerRevisionAsync(revision, limit);
+            }
+        }
+    }
+
+    /// <summary>Stalls the thread that logs one event, as a lack of CPU time would.</summary>
+    private sealed class StallingLog(int eventId) : ILogger
+    {
+        private readonly int _eventId = eventId;
+
+        public TaskCompletionSource HasStalled { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
+
+        public TaskCompletionSource MayContinue { get; } = new();
+
+        public IDisposable? BeginScope<TState>(TState state) where TState : notnull => null;
+
+        public bool IsEnabled(LogLevel logLevel) => true;
+
+        public void Log<TState>(
+            LogLevel logLevel, EventId eventId, TState state, Exception? exception, Func<TState, Exception?, string> formatter)
+        {
+            if (eventId.Id == _eventId && HasStalled.TrySetResult()) MayContinue.Task.Wait(InProcessCluster.WaitTimeout);
+        }
     }
 }
