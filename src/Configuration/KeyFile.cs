@@ -7,7 +7,8 @@ using Membership.Links;
 namespace Membership.Configuration;
 
 /// <summary>
-/// Parses the cluster's key file. Each line has the form <c>id active|accepted base64(32 bytes)</c>, and <c>#</c> starts a comment.
+/// Parses and formats the cluster's key file. Each line has the form <c>id active|accepted|retired base64(32 bytes)</c>, and <c>#</c>
+/// starts a comment.
 /// </summary>
 /// <remarks>Error messages give the line and key id, and never include any part of a secret.</remarks>
 public static class KeyFile
@@ -82,7 +83,8 @@ public static class KeyFile
             if (text.IsEmpty) continue;
             var wrong = ParseLine(text, out var number, secret);
             if (wrong is LineError.None) wrong = CheckDuplicates(keys, (byte)number, secret);
-            if (wrong is LineError.None) keys.Add(new ClusterKey((byte)number, IsActiveKeyLine(text), secret.ToArray()));
+            if (wrong is LineError.None)
+                keys.Add(new((byte)number, HasState(text, "active"u8), secret.ToArray()) { IsRetired = HasState(text, "retired"u8) });
             else errors.Add(line, (wrong, number), static what => FormatLineError(what.wrong, what.number));
         }
         CryptographicOperations.ZeroMemory(secret);
@@ -102,6 +104,14 @@ public static class KeyFile
         return errors.HasNoErrors ? keys : [];
     }
 
+    /// <summary>Returns the content of a key file.</summary>
+    public static string Format(IEnumerable<ClusterKey> keys) =>
+        "# Keys of a membership cluster: id active|accepted base64. The same on every node; readable by the daemon alone.\n"
+        + string.Concat(keys.Select(static key => $"{key.Id} {GetState(key)} {Convert.ToBase64String(key.Secret)}\n"));
+
+    /// <summary>Returns the second field of a key's line.</summary>
+    public static string GetState(ClusterKey key) => key.Active ? "active" : key.IsRetired ? "retired" : "accepted";
+
     // Does not allocate, because a garbage file can have a line every two bytes. "number" returns the key id, or the field count if that
     // count is wrong.
     private static LineError ParseLine(ReadOnlySpan<byte> text, out int number, Span<byte> secret)
@@ -112,19 +122,19 @@ public static class KeyFile
         if (!Utf8Parser.TryParse(text[fields[0]], out byte id, out var used) || used != text[fields[0]].Length || id == 0)
             return LineError.Id;
         number = id;
-        if (!text[fields[1]].SequenceEqual("active"u8) && !text[fields[1]].SequenceEqual("accepted"u8)) return LineError.State;
+        if (!HasState(text, "active"u8) && !HasState(text, "accepted"u8) && !HasState(text, "retired"u8)) return LineError.State;
         var status = Base64.DecodeFromUtf8(text[fields[2]], secret, out var consumed, out var written);
         if (status != System.Buffers.OperationStatus.Done || consumed != text[fields[2]].Length || written != SecretBytes)
             return LineError.Secret;
         return IsWeakSecret(secret) ? LineError.Weak : LineError.None;
     }
 
-    // Requires a line that ParseLine has accepted.
-    private static bool IsActiveKeyLine(ReadOnlySpan<byte> text)
+    // Requires a line with three fields.
+    private static bool HasState(ReadOnlySpan<byte> text, ReadOnlySpan<byte> state)
     {
         Span<Range> fields = stackalloc Range[4];
         SplitFields(text, fields);
-        return text[fields[1]].SequenceEqual("active"u8);
+        return text[fields[1]].SequenceEqual(state);
     }
 
     private static LineError CheckDuplicates(List<ClusterKey> keys, byte id, ReadOnlySpan<byte> secret)

@@ -30,6 +30,7 @@ namespace Membership.KeeperContract;
 [JsonDerivedType(typeof(AttributeAnswer), "attribute-answer")]
 [JsonDerivedType(typeof(SetBalancers), "balancers")]
 [JsonDerivedType(typeof(CheckInstall), "check-install")]
+[JsonDerivedType(typeof(InstallKeys), "install-keys")]
 [JsonDerivedType(typeof(Install), "install")]
 public abstract record KeeperCommand
 {
@@ -318,7 +319,19 @@ public abstract record KeeperCommand
     /// </param>
     public sealed record Install(
         string ConfigurationFile, string Version, byte[] Content, IReadOnlyDictionary<string, byte[]> Secrets,
-        IReadOnlyList<string> KeyFiles, long Until) : KeeperCommand;
+        IReadOnlyList<string> KeyFiles, long Until) : KeeperCommand
+    {
+        /// <summary>The configuration file holds a password, so users other than its owner and group must not read it.</summary>
+        [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+        public bool IsPrivate { get; init; }
+    }
+
+    /// <summary>Durably replaces the cluster's key file on a managed node. The keeper responds with an install result.</summary>
+    /// <param name="ConfigurationFile">The absolute path of the configuration file.</param>
+    /// <param name="Name">The name of the key file, which must exist in the same directory.</param>
+    /// <param name="Content">The new content.</param>
+    /// <param name="Until">As for <see cref="Install"/>.</param>
+    public sealed record InstallKeys(string ConfigurationFile, string Name, byte[] Content, long Until) : KeeperCommand;
 }
 
 /// <summary>The action that a fencing operation performs on a node's power.</summary>

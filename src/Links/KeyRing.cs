@@ -26,6 +26,7 @@ internal sealed class KeyRing : IDisposable
     /// </exception>
     public KeyRing(IReadOnlyList<ClusterKey> keys, string clusterName, ICipherSuite ciphers)
     {
+        keys = [.. keys.Where(static key => !key.IsRetired)];
         if (keys.Count is 0 or > ClusterKey.KeysMax)
             throw new ArgumentException($"expected 1 to {ClusterKey.KeysMax} keys, got {keys.Count}", nameof(keys));
         if (keys.Count(key => key.Active) != 1) throw new ArgumentException("exactly one key must be active", nameof(keys));

@@ -21,6 +21,9 @@ public sealed record ClusterKey(byte Id, bool Active, byte[] Secret)
 {
     /// <summary>The maximum number of keys in the key ring.</summary>
     public const int KeysMax = 8;
+
+    /// <summary>Datagrams with this key are dropped. It still identifies the witness's clients and older lock sessions.</summary>
+    public bool IsRetired { get; init; }
 }
 
 /// <summary>

@@ -328,6 +328,26 @@ public sealed partial class MembershipNode : IDisposable
         EndInput();
     }
 
+    /// <summary>Replaces the cluster key on all nodes. <see cref="INodeObserver.ApplyDone"/> reports the result.</summary>
+    /// <param name="now">The current time.</param>
+    /// <param name="id">A random id in the form of a digest.</param>
+    /// <param name="seal">Encrypts the new key for the public key of a <see cref="KeyInventory"/>.</param>
+    /// <param name="effects">Receives the effects.</param>
+    public void RotateKey(Instant now, string id, Func<byte[], byte[]> seal, INodeEffects effects)
+    {
+        BeginInput(now, effects);
+        Distribution.RotateKey(now, id, seal);
+        EndInput();
+    }
+
+    /// <summary>Asks whether all members accept a key. <see cref="INodeObserver.ApplyDone"/> reports the result.</summary>
+    public void OfferKey(Instant now, string fingerprint, byte keyId, INodeEffects effects)
+    {
+        BeginInput(now, effects);
+        Distribution.OfferKey(now, fingerprint, keyId);
+        EndInput();
+    }
+
     /// <summary>Reports the result of <see cref="INodeObserver.RunDistributionTask"/>.</summary>
     public void OnDistributionTaskDone(Instant now, DistributionTask task, DistributionTaskResult result, INodeEffects effects)
     {

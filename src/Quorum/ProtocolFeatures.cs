@@ -45,4 +45,10 @@ public static class ProtocolFeatures
 
     /// <summary>One rule allows each stop, and instances exclude each other by their claims.</summary>
     public const uint StopRule = ProtocolVersions.V5;
+
+    /// <summary>Nodes carry out the steps of a key rotation, and answer the offer of a key.</summary>
+    public const uint KeyRotation = ProtocolVersions.V5;
+
+    /// <summary>Keepers replace the references to secret files in the settings of a resource.</summary>
+    public const uint SecretReferences = ProtocolVersions.V5;
 }

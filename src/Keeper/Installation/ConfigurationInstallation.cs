@@ -24,7 +24,7 @@ internal static class ConfigurationInstallation
     /// <param name="afterOperation">Called after each file operation, which is where a crash can interrupt the work.</param>
     public static void Run(KeeperCommand.Install command, Action<string> log, Action? afterOperation = null)
     {
-        if (LeasePage.MonotonicNowNs >= command.Until) throw new ResourceException("the request expired before the keeper could begin.");
+        RequireInTime(command.Until);
         if (InstalledVersion.Parse(command.Version) is not { } version || version.FileDigest != InstalledVersion.DigestOf(command.Content))
             throw new ResourceException("the configuration file does not match the digest of its version.");
         var sizeBytes = command.Content.Length + command.Secrets.Values.Sum(static content => content.LongLength);
@@ -41,7 +41,7 @@ internal static class ConfigurationInstallation
         List<FileReplacement> files =
         [
             .. command.Secrets.Select(static secret => new FileReplacement(secret.Key, secret.Value)),
-            new(name, command.Content, KeepsPermissions: true),
+            new(name, command.Content, KeepsPermissions: true, command.IsPrivate),
             new(ManagedDirectory.InstalledVersionName, Encoding.UTF8.GetBytes(version.Format())),
         ];
         if (aside is not null) files.Insert(0, aside);
@@ -49,6 +49,21 @@ internal static class ConfigurationInstallation
         directory.Replace(files, afterOperation);
         log($"installed version {version.Version} of {command.ConfigurationFile}"
             + (aside is null ? "" : $"; the locally edited file was saved as {aside.Name}"));
+    }
+
+    /// <summary>Replaces the key file, which keeps its owner and mode.</summary>
+    public static void ReplaceKeys(KeeperCommand.InstallKeys command)
+    {
+        RequireInTime(command.Until);
+        using var directory = Open(command.ConfigurationFile, command.Content.Length, out var name);
+        RequirePlainName(command.Name);
+        if (command.Name == name) throw ReservedNameError(name);
+        directory.Replace([new FileReplacement(command.Name, command.Content, KeepsPermissions: true, IsPrivate: true)], null);
+    }
+
+    private static void RequireInTime(long until)
+    {
+        if (LeasePage.MonotonicNowNs >= until) throw new ResourceException("the request expired before the keeper could begin.");
     }
 
     private static TrustedDirectory Open(string configurationFile, long sizeBytes, out string name)

@@ -17,6 +17,9 @@ internal sealed class InstallCommandHandler(KeeperLog log, TimeProvider time)
     public Task HandleAsync(KeeperCommand.Install install, ChannelWriter<KeeperEvent> events) =>
         RunAsync(() => ConfigurationInstallation.Run(install, log.WriteLine), events);
 
+    public Task HandleAsync(KeeperCommand.InstallKeys keys, ChannelWriter<KeeperEvent> events) =>
+        RunAsync(() => ConfigurationInstallation.ReplaceKeys(keys), events);
+
     private async Task RunAsync(Action work, ChannelWriter<KeeperEvent> events)
     {
         try

@@ -6,7 +6,14 @@ namespace Membership.Keeper.Installation;
 
 /// <summary>The new content of one file.</summary>
 /// <param name="KeepsPermissions">The file keeps its present owner, group and mode. Otherwise it is the keeper's, with mode 0600.</param>
-internal sealed record FileReplacement(string Name, byte[] Content, bool KeepsPermissions = false);
+/// <param name="IsPrivate">Other users lose the permissions that they had.</param>
+internal sealed record FileReplacement(string Name, byte[] Content, bool KeepsPermissions = false, bool IsPrivate = false)
+{
+    private const UnixFileMode Others = UnixFileMode.OtherRead | UnixFileMode.OtherWrite | UnixFileMode.OtherExecute;
+
+    /// <summary>The permissions that the new file does not inherit.</summary>
+    public UnixFileMode DroppedMode => UnixFileMode.SetUser | UnixFileMode.SetGroup | (IsPrivate ? Others : UnixFileMode.None);
+}
 
 /// <summary>A configuration directory that only root or the keeper's user can change, and in which one of them put the marker.</summary>
 /// <remarks>
@@ -149,7 +156,7 @@ internal sealed class TrustedDirectory : IDisposable
         afterOperation?.Invoke();
         // An unprivileged keeper may be unable to set the group. The mode then stays 0600, so that no other group gains access.
         if (file.KeepsPermissions && present is not null && FileCalls.TryCopyOwnership(DescriptorOf(present), descriptor))
-            File.SetUnixFileMode(handle, File.GetUnixFileMode(present) & ~(UnixFileMode.SetUser | UnixFileMode.SetGroup));
+            File.SetUnixFileMode(handle, File.GetUnixFileMode(present) & ~file.DroppedMode);
         if (!FileCalls.TryWrite(descriptor, file.Content) || FileCalls.Sync(descriptor) != 0)
             throw CreateError(Libc.Errno, "write", PathOf(file.Name));
         afterOperation?.Invoke();

@@ -18,8 +18,8 @@ public enum ApplyOutcome
     Unknown,
 }
 
-/// <summary>The result of <see cref="MembershipNode.ApplyBundle"/>.</summary>
-/// <param name="Digest">The digest of the bundle.</param>
+/// <summary>The result of <see cref="MembershipNode.ApplyBundle"/>, or of a change of keys.</summary>
+/// <param name="Digest">See <see cref="DistributionMessage.Digest"/>.</param>
 /// <param name="Outcome">The outcome.</param>
 /// <param name="Reason">Explains any outcome other than a commit.</param>
 public sealed record ApplyResult(string Digest, ApplyOutcome Outcome, NodeText Reason);

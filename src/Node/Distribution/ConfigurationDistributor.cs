@@ -17,6 +17,7 @@ public sealed class ConfigurationDistributor
     private readonly BundleTransfers _transfers;
     private readonly ApplyCoordinator _apply;
     private readonly InstallLoop _install;
+    private readonly KeyCoordinator _keys;
     private RingId? _ring;   // null outside a regular view
 
     internal ConfigurationDistributor(NodeId self, QuorumNode quorum, LayerEffectRouter router)
@@ -25,6 +26,7 @@ public sealed class ConfigurationDistributor
         _transfers = new BundleTransfers(self, this);
         _apply = new ApplyCoordinator(quorum, _transfers, router);
         _install = new InstallLoop(self, quorum, _transfers, router);
+        _keys = new KeyCoordinator(quorum, router);
     }
 
     /// <summary>The committed version; null if none was ever applied.</summary>
@@ -45,13 +47,19 @@ public sealed class ConfigurationDistributor
 
     internal long MalformedCount { get; private set; }
 
-    internal Instant NextDeadline => _apply.NextDeadline < _install.NextDeadline ? _apply.NextDeadline : _install.NextDeadline;
+    internal bool IsInView => _ring is not null;
+
+    internal Instant NextDeadline => Earlier(Earlier(_apply.NextDeadline, _install.NextDeadline), _keys.NextDeadline);
 
     /// <inheritdoc cref="ApplyCoordinator.FindRefusal"/>
     public ApplyResult? FindRefusal(DesiredVersion version) => _apply.FindRefusal(version);
 
     internal void Apply(Instant now, DesiredVersion version, Bundle bundle, bool mayOverwrite) =>
         _apply.Begin(now, version, bundle, mayOverwrite ? TransferPurpose.StageAndOverwrite : TransferPurpose.Stage);
+
+    internal void RotateKey(Instant now, string id, Func<byte[], byte[]> seal) => _keys.BeginRotation(now, id, seal);
+
+    internal void OfferKey(Instant now, string fingerprint, byte keyId) => _keys.BeginOffer(now, fingerprint, keyId);
 
     internal void OnCommitDone(NodeText? refusal) => _apply.OnCommitDone(refusal);
 
@@ -60,6 +68,7 @@ public sealed class ConfigurationDistributor
         _ring = view.IsTransitional ? null : view.Id.Ring;
         _transfers.Clear();
         _apply.OnViewChanged();
+        _keys.OnViewChanged();
         _install.ForgetMembers();
     }
 
@@ -70,6 +79,8 @@ public sealed class ConfigurationDistributor
         if (message is null || ring != _ring) return;
         _apply.OnMessage(now, sender, message);
         if (message is DistributionMessage.Progress progress) _install.OnProgress(sender, progress);
+        if (message is DistributionMessage.KeyStep step) _keys.OnStep(step);
+        if (message is DistributionMessage.KeyAnswer answer) _keys.OnAnswer(now, sender, answer);
         if (message is not DistributionMessage.Chunk chunk || _transfers.Receive(sender, chunk) is not { } bundle) return;
         var mayOverwrite = chunk.Purpose == TransferPurpose.StageAndOverwrite;
         if (chunk.Purpose == TransferPurpose.Supply) _install.OnBundle(bundle);
@@ -83,6 +94,9 @@ public sealed class ConfigurationDistributor
             case DistributionTask.Stage stage: Send(new DistributionMessage.Answer(stage.Bundle.Digest, result.Error ?? "")); break;
             case DistributionTask.Load load: _install.OnLoaded(now, load.Digest, result.Loaded); break;
             case DistributionTask.Install install: _install.OnInstalled(now, install.Version.Digest, result.Error); break;
+            case DistributionTask.ChangeKeys { Step: var step }:
+                Send(new DistributionMessage.KeyAnswer(step.Digest, step.Phase, result.Error ?? "", result.Keys ?? KeyInventory.Empty));
+                break;
             default: throw new UnreachableException($"unknown task {task.GetType().Name}");
         }
     }
@@ -91,6 +105,7 @@ public sealed class ConfigurationDistributor
     internal void Settle(Instant now)
     {
         _apply.OnTick(now);
+        _keys.OnTick(now);
         _apply.Settle();
         _install.Settle(now);
     }
@@ -99,4 +114,6 @@ public sealed class ConfigurationDistributor
     {
         if (_ring is { } ring) ((IQuorumEffects)_router).Submit(message.ToBytes(ring));
     }
+
+    private static Instant Earlier(Instant one, Instant other) => one < other ? one : other;
 }

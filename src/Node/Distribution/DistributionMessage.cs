@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using Membership.Links;
 using Membership.Quorum;
 using Membership.Totem;
 
@@ -17,7 +18,7 @@ public enum TransferPurpose : byte
     Supply = 3,
 }
 
-/// <summary>A message about one bundle. It is valid only on the ring on which it was sent.</summary>
+/// <summary>A message about one bundle or one change of keys. It is valid only on the ring on which it was sent.</summary>
 /// <remarks>
 /// The messages use the quorum service. Older releases drop unknown messages of that service, but would pass those of an unknown service,
 /// with their secrets, to clients. See docs/protocol/wire.md, "Managed configuration".
@@ -34,9 +35,11 @@ public abstract record DistributionMessage
         Chunk = 1,
         Answer = 2,
         Progress = 3,
+        KeyStep = 4,
+        KeyAnswer = 5,
     }
 
-    /// <summary>The digest of the bundle.</summary>
+    /// <summary>The digest of the bundle, the id of the key rotation, or the fingerprint of the offered key.</summary>
     public string Digest { get; }
 
     /// <summary>Returns null if the message is malformed.</summary>
@@ -52,6 +55,11 @@ public abstract record DistributionMessage
                 new Chunk(digest, purpose, reader.ReadUInt32(), reader.ReadBoolean(), reader.ReadBlob().ToArray()),
             MessageKind.Answer => new Answer(digest, reader.ReadString()),
             MessageKind.Progress => new Progress(digest, reader.ReadBoolean(), reader.ReadBoolean(), reader.ReadString()),
+            MessageKind.KeyStep when (KeyPhase)reader.ReadByte() is var phase && Enum.IsDefined(phase) =>
+                new KeyStep(digest, phase, reader.ReadByte(), reader.ReadBlob().ToArray(), ReadEnvelopes(ref reader)),
+            MessageKind.KeyAnswer when (KeyPhase)reader.ReadByte() is var phase && Enum.IsDefined(phase) => new KeyAnswer(
+                digest, phase, reader.ReadString(),
+                new KeyInventory(reader.ReadBlob().ToArray(), reader.ReadBlob().ToArray(), reader.ReadBlob().ToArray())),
             _ => null,
         };
         return marker == Marker && reader.IsComplete && DesiredVersion.IsDigest(digest) ? message : null;
@@ -82,10 +90,44 @@ public abstract record DistributionMessage
                 writer.WriteBoolean(progress.IsInstalled);
                 writer.WriteString(progress.Error);
                 break;
+            case KeyStep step: Write(writer, step); break;
+            case KeyAnswer answer: Write(writer, answer); break;
             default: throw new UnreachableException($"unknown message {GetType().Name}");
         }
 
         return writer.ToArray();
+    }
+
+    private static void Write(StateWriter writer, KeyStep step)
+    {
+        writer.WriteByte((byte)MessageKind.KeyStep);
+        writer.WriteByte((byte)step.Phase);
+        writer.WriteByte(step.KeyId);
+        writer.WriteBlob(step.KeptIds);
+        writer.WriteUInt16((ushort)step.Envelopes.Count);
+        foreach (var (node, content) in step.Envelopes)
+        {
+            writer.WriteUInt16(node.Value);
+            writer.WriteBlob(content);
+        }
+    }
+
+    private static void Write(StateWriter writer, KeyAnswer answer)
+    {
+        writer.WriteByte((byte)MessageKind.KeyAnswer);
+        writer.WriteByte((byte)answer.Phase);
+        writer.WriteString(answer.Refusal);
+        writer.WriteBlob(answer.Inventory.Ids);
+        writer.WriteBlob(answer.Inventory.ActiveIds);
+        writer.WriteBlob(answer.Inventory.PublicKey);
+    }
+
+    private static List<KeyEnvelope> ReadEnvelopes(ref StateReader reader)
+    {
+        List<KeyEnvelope> envelopes = [];
+        for (var left = reader.ReadCount(sizeof(ushort) + sizeof(uint)); left > 0; left--)
+            envelopes.Add(new KeyEnvelope(new NodeId(reader.ReadUInt16()), reader.ReadBlob().ToArray()));
+        return envelopes;
     }
 
     /// <summary>A part of a bundle.</summary>
@@ -97,4 +139,16 @@ public abstract record DistributionMessage
 
     /// <summary>The sender's progress with the desired version. The error is empty unless its last installation failed.</summary>
     public sealed record Progress(string Digest, bool HasBundle, bool IsInstalled, string Error) : DistributionMessage(Digest);
+
+    /// <summary>One phase of a key rotation, which every member carries out and answers.</summary>
+    /// <param name="Digest">See <see cref="DistributionMessage.Digest"/>.</param>
+    /// <param name="Phase">What to do.</param>
+    /// <param name="KeyId">The new key; 0 in a survey.</param>
+    /// <param name="KeptIds">For <see cref="KeyPhase.Add"/>: the keys that some node may still encrypt with.</param>
+    /// <param name="Envelopes">For <see cref="KeyPhase.Add"/>: the new key, for each configured node.</param>
+    public sealed record KeyStep(string Digest, KeyPhase Phase, byte KeyId, byte[] KeptIds, IReadOnlyList<KeyEnvelope> Envelopes)
+        : DistributionMessage(Digest);
+
+    /// <summary>The sender's answer to a step. The refusal is empty if the step is on its disk and in effect.</summary>
+    public sealed record KeyAnswer(string Digest, KeyPhase Phase, string Refusal, KeyInventory Inventory) : DistributionMessage(Digest);
 }

@@ -26,9 +26,13 @@ public abstract record DistributionTask
     /// Stores and installs a committed version unless it is installed already, and then reloads the file if it has changed.
     /// </summary>
     public sealed record Install(DesiredVersion Version, Bundle Bundle) : DistributionTask;
+
+    /// <summary>Carries out a phase of a key rotation, first on disk and then in the node. Tasks must be performed in order.</summary>
+    public sealed record ChangeKeys(DistributionMessage.KeyStep Step) : DistributionTask;
 }
 
 /// <summary>The result of a <see cref="DistributionTask"/>.</summary>
 /// <param name="Error">The reason why the task failed, or null.</param>
 /// <param name="Loaded">The bundle that a <see cref="DistributionTask.Load"/> found.</param>
-public readonly record struct DistributionTaskResult(string? Error = null, Bundle? Loaded = null);
+/// <param name="Keys">The result of a <see cref="KeyPhase.Survey"/>.</param>
+public readonly record struct DistributionTaskResult(string? Error = null, Bundle? Loaded = null, KeyInventory? Keys = null);
