@@ -1,9 +1,9 @@
+using Membership.Keeper.Fencing;
 using Membership.Keeper.Holds;
 using Membership.Keeper.Resources;
 using Membership.Keeper.Suspension;
 using Membership.KeeperContract;
 using Membership.Linux;
-using Membership.Settings;
 
 namespace Membership.Keeper;
 
@@ -81,7 +81,7 @@ internal sealed partial class ResourceSupervisor
     {
         if (_resource.AddressConflict is { } conflict) yield return new ScanWarning(Record.Name, "claimed", conflict, "");
         if (Record.State is HeldState.Running && _resource.FrequentFailures is { } failures)
-            yield return new ScanWarning(Record.Name, "checks-fail", RepeatedSecrets.Hide(failures, Record.Settings), "");
+            yield return new ScanWarning(Record.Name, "checks-fail", SecretFile.Hide(failures, Record.Settings), "");
     }
 
     /// <summary>Whether any part of the resource may still be active on this node.</summary>
@@ -202,7 +202,7 @@ internal sealed partial class ResourceSupervisor
     private void ReportSlowStop(HeldResourceProblem kind, string reason)
     {
         if (kind == HeldResourceProblem.Stuck)
-            StateDescription = RepeatedSecrets.Hide($"the stop failed and is being retried: {reason}", Record.Settings);
+            StateDescription = SecretFile.Hide($"the stop failed and is being retried: {reason}", Record.Settings);
         if (kind == HeldResourceProblem.Stuck || Problem is null) ReportProblem(kind, reason);
     }
 
@@ -283,7 +283,7 @@ internal sealed partial class ResourceSupervisor
     private void SetState(HeldState state, string reason)
     {
         UpdateRecord(record => record with { State = state });
-        (StateDescription, Problem) = (RepeatedSecrets.Hide(reason, Record.Settings), null);
+        (StateDescription, Problem) = (SecretFile.Hide(reason, Record.Settings), null);
         _onStateChanged(this);
     }
 }

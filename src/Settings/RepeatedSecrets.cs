@@ -15,7 +15,7 @@ public static class RepeatedSecrets
         {
             using var document = JsonDocument.Parse(json);
             return List(document.RootElement, isSecret: false)
-                .Where(static secret => secret.Length >= LengthMin)
+                .Where(static secret => secret.Length >= LengthMin && !SecretReferences.IsIn(secret))
                 .OrderByDescending(static secret => secret.Length)
                 .Aggregate(message, static (rest, secret) => rest.Replace(secret, InlineSecrets.Placeholder, StringComparison.Ordinal));
         }

@@ -20,7 +20,7 @@ public static class ConfigurationCheck
     {
         var result = await OcfConfigurationReview.ReviewAsync(await ReadWithAgentsAsync(file, content, self), file, OcfAgentName.Root);
         result = await ReplicationReview.ReviewAsync(VirtualRouterReview.Review(result, file), file);
-        return CheckLinkNetworks(CheckCertificates(CheckSecretFiles(CheckKeyFile(result))));
+        return CheckLinkNetworks(CheckCertificates(CheckSecretFiles(CheckKeyFile(SecretReferenceReview.Review(result, file)))));
     }
 
     // A file that uses fence agents is parsed a second time with the agents' metadata, so that parameter errors get a source location.

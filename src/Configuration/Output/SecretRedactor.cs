@@ -133,7 +133,9 @@ public static partial class SecretRedactor
 
     /// <summary>Replaces the credentials of HTTP URLs, or the whole value if it is a secret or contains another one.</summary>
     private static string RedactValue(string value, bool isSecret, Func<string, string> replace) =>
-        isSecret || InlineSecrets.ContainsSecret(UrlRedactor.Redact(value)) ? replace(value) : UrlRedactor.Redact(value, replace);
+        SecretReferences.IsWhole(value) ? value
+        : isSecret || InlineSecrets.ContainsSecret(UrlRedactor.Redact(value)) ? replace(value)
+        : UrlRedactor.Redact(value, replace);
 
     /// <summary>Redacts the text between two values: comments, and whatever follows the first YAML document.</summary>
     /// <param name="previous">The key or value before the gap. YAML reads an unquoted password that starts with # as a comment.</param>

@@ -1,10 +1,11 @@
 using System.Text;
 using Membership.Linux;
+using Membership.Settings;
 using Microsoft.Win32.SafeHandles;
 
 namespace Membership.Keeper.Fencing;
 
-/// <summary>Reads a file that contains one secret of a fence device, such as its password.</summary>
+/// <summary>Reads a file that contains one secret, such as a password.</summary>
 internal static class SecretFile
 {
     private const int BytesMax = 1024;
@@ -34,6 +35,28 @@ internal static class SecretFile
         if (length > BytesMax || secret.Length == 0 || secret.Any(char.IsControl))
             throw new ResourceException($"secret file {path} must contain only the secret, as one line of 1 to {BytesMax} bytes");
         return secret;
+    }
+
+    /// <summary>Returns the text with the secrets to which it refers.</summary>
+    /// <exception cref="ResourceException">A file cannot be used.</exception>
+    public static string Expand(string text) => SecretReferences.Expand(text, Read);
+
+    /// <summary>Hides the passwords that a resource's settings contain or refer to, where a message repeats them.</summary>
+    public static string Hide(string message, string settings)
+    {
+        foreach (var file in SecretReferences.ListFiles(settings))
+        {
+            try
+            {
+                message = message.Replace(Read(file), InlineSecrets.Placeholder, StringComparison.Ordinal);
+            }
+            catch (ResourceException)
+            {
+                // No program has received that secret, and the message may be about this very file.
+            }
+        }
+
+        return RepeatedSecrets.Hide(message, settings);
     }
 
     private static int Read(SafeFileHandle file, byte[] bytes, string path)

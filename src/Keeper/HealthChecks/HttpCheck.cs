@@ -1,5 +1,7 @@
 using System.Net.Sockets;
 using System.Text;
+using Membership.Keeper.Fencing;
+using Membership.Settings;
 
 namespace Membership.Keeper.HealthChecks;
 
@@ -11,7 +13,6 @@ namespace Membership.Keeper.HealthChecks;
 /// <param name="tls">Secures the connection, or null for plain HTTP, which then loads no TLS code.</param>
 internal sealed class HttpCheck(Uri url, HealthSettings settings, HealthCheckTls? tls, TimeProvider time) : IHealthCheck
 {
-    private readonly byte[] _request = BuildRequest(url, settings);
     private readonly byte[] _expected = Encoding.UTF8.GetBytes(settings.Expect ?? "");
 
     public string Target { get; } = $"{url.Scheme}://{url.Authority}{url.AbsolutePath}";
@@ -22,14 +23,19 @@ internal sealed class HttpCheck(Uri url, HealthSettings settings, HealthCheckTls
     {
         try
         {
+            var request = BuildRequest(url, settings);
             await using var connection = new NetworkStream(await TcpCheck.ConnectAsync(url, cancellationToken), ownsSocket: true);
             await using var stream = tls is null ? connection : await tls.AuthenticateAsync(connection, cancellationToken);
-            await stream.WriteAsync(_request, cancellationToken);
+            await stream.WriteAsync(request, cancellationToken);
             var (status, hasText) = await HttpResponseReader.ReadAsync(stream, _expected, time, cancellationToken);
             return settings.AcceptsStatus(status)
                 ? hasText ? null : "the response does not contain the expected text"
                 : $"status {status}, expected {string.Join(" or ", settings.Status ?? ["2xx"])}"
                     + (status / 100 == 3 ? " (redirects are not followed)" : "");
+        }
+        catch (ResourceException e)
+        {
+            return e.Message;
         }
         catch (SocketException e)
         {
@@ -45,10 +51,12 @@ internal sealed class HttpCheck(Uri url, HealthSettings settings, HealthCheckTls
     {
         // HTTP/1.0 rules out chunked encoding, which could split the expected text.
         var version = settings.Expect is null ? "1.1" : "1.0";
-        var request = new StringBuilder($"GET {url.PathAndQuery} HTTP/{version}\r\nHost: {settings.Host ?? url.Authority}\r\n");
+        var target = SecretReferences.Expand(url.PathAndQuery, static file => Uri.EscapeDataString(SecretFile.Read(file)));
+        var request = new StringBuilder($"GET {target} HTTP/{version}\r\nHost: {settings.Host ?? url.Authority}\r\n");
         if (url.UserInfo.Length > 0)
         {
-            var credentials = Uri.UnescapeDataString(url.UserInfo.Contains(':') ? url.UserInfo : $"{url.UserInfo}:");
+            var credentials = SecretFile.Expand(Uri.UnescapeDataString(url.UserInfo));
+            if (!credentials.Contains(':')) credentials += ":";
             request.Append("Authorization: Basic ").Append(Convert.ToBase64String(Encoding.UTF8.GetBytes(credentials))).Append("\r\n");
         }
 

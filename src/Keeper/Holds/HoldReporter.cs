@@ -1,5 +1,5 @@
+using Membership.Keeper.Fencing;
 using Membership.KeeperContract;
-using Membership.Settings;
 
 namespace Membership.Keeper.Holds;
 
@@ -39,7 +39,7 @@ internal sealed class HoldReporter(ActiveDaemon daemon, HoldTable holds, KeeperL
     {
         if (hold.Problem is not var (kind, reason)) return;
         var record = hold.Record;
-        reason = RepeatedSecrets.Hide(reason, record.Settings);
+        reason = SecretFile.Hide(reason, record.Settings);
         log.WriteLine($"{record.Name}: {reason}");
         if (!daemon.SupportsMaintenance && kind is HeldResourceProblem.CheckFailsInMaintenance or HeldResourceProblem.StoppedInMaintenance)
             kind = HeldResourceProblem.Unknown;

@@ -1,3 +1,4 @@
+using Membership.Keeper.Fencing;
 using Membership.Linux;
 
 namespace Membership.Keeper.Processes;
@@ -33,11 +34,18 @@ internal sealed class ChildProcesses
         ProcessKey key;
         // Spawning blocks until the child calls exec, and no child is reaped meanwhile. So a hung file system must not be touched here.
         if (!_fileSystemProber.IsResponsive(program.Directory, program.Command[0])) program = program.WithNonBlockingWrapper;
+        var withSecrets = program with
+        {
+            Command = [.. program.Command.Select(SecretFile.Expand)],
+            Environment = [.. program.Environment.Select(SecretFile.Expand)],
+        };
         lock (_gate)
         {
             // The lock prevents the child from being reaped before it is registered, so it is always visible in /proc.
             var errno = 0;
-            var process = program.Group is { } group ? SpawnInside(group, () => program.Spawn(out errno)) : program.Spawn(out errno);
+            var process = program.Group is { } group
+                ? SpawnInside(group, () => withSecrets.Spawn(out errno))
+                : withSecrets.Spawn(out errno);
             if (process == 0) throw new ResourceException($"cannot start {program.Command[0]}: {DescribeSpawnError(program, errno)}");
             key = ProcessEntry.Read(process)?.Key ?? new ProcessKey(process, 0);
             _exitsByPid.Add(process, exited);

@@ -84,6 +84,24 @@ public class HttpCheckTests
     }
 
     [Fact]
+    public async Task Password_and_token_come_from_a_secret_file_that_is_read_for_each_check()
+    {
+        await using var server = new FakeHttpServer(FakeHttpServer.Status(200));
+        var file = Path.GetTempFileName();
+        await File.WriteAllTextAsync(file, "p@ss/&\n");
+        var secret = Settings.SecretReferences.Resolve("${secret_file:db.secret}", _ => file);
+        var settings = new HealthSettings(Http: $"http://ann:{secret}@{server.Endpoint}/?token={secret}", Host: "h");
+
+        Assert.Null(await CheckAsync(settings));
+        File.Delete(file);
+
+        Assert.StartsWith($"cannot read secret file {file}", await CheckAsync(settings), StringComparison.Ordinal);
+        Assert.StartsWith(
+            $"GET /?token=p%40ss%2F%26 HTTP/1.1\nHost: h\nAuthorization: Basic {Convert.ToBase64String("ann:p@ss/&"u8)}\n",
+            Assert.Single(server.Requests), StringComparison.Ordinal);
+    }
+
+    [Fact]
     public async Task Tcp_check_passes_only_while_the_port_is_open()
     {
         HealthSettings settings;
