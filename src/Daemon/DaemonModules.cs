@@ -45,12 +45,13 @@ internal sealed class DaemonModules
         var slowClients = new SlowClientLog(Logger, TimeProvider.System);
         var keeper = new KeeperActivation(
             RingHost, StartupConfiguration, CurrentConfiguration, resources, parts.OpenKeeperDirectory, CreateKeeperSession);
+        var keys = new KeyRequests(node, records.Distribution);
         var reload = new ConfigurationReloader(RingHost, StartupConfiguration, Self.Name, parts.Keys, CurrentConfiguration, reloaded =>
         {
             if (reloaded.Installed is { } installed) ReportKeysReloaded(reloaded.InUse, installed);
-            parts.Access.ApplyReloadedFile(reloaded.LastValidFile);
+            if (reloaded.LastValidFile is { } file) parts.Access.ApplyReloadedFile(file);
         })
-        { Keeper = keeper };
+        { Keeper = keeper, OfferKey = keys.OfferAsync };
         var problems = CreateProblemMonitor(reload);
         _membership = CreateMembershipApi(problems, slowClients, leaving);
         _groups = CreateGroupApi(slowClients, fastPath, leaving);
@@ -73,7 +74,7 @@ internal sealed class DaemonModules
             problems,
             whatIf,
             CreateReconfigurationModule(reload),
-            .. CreateDistributionModules(reload),
+            .. CreateDistributionModules(reload, keys),
             new AdminApi(
                 RingHost, CurrentConfiguration, records, node.QuorumFormatter, reload, stopGuards,
                 () => resources.StateHistory.Current?.State,
@@ -148,7 +149,7 @@ internal sealed class DaemonModules
         }
     }
 
-    private IDaemonModule[] CreateDistributionModules(ConfigurationReloader reload)
+    private IDaemonModule[] CreateDistributionModules(ConfigurationReloader reload, KeyRequests keys)
     {
         var (node, queue) = (_parts.DaemonContext, _parts.RingRecords.Distribution);
         var (directory, store) = (new ManagedDirectory(StartupConfiguration.FilePath), new BundleStore(node.StateDirectory));
@@ -157,7 +158,7 @@ internal sealed class DaemonModules
         return
         [
             new DistributionWorker(node, directory, queue, store, review, CreateConfigurationInstaller(reload), reload),
-            new ConfigurationApi(node, directory, store, review, applier, reload, _parts.Access.AccessControl),
+            new ConfigurationApi(node, directory, store, review, applier, keys, reload, _parts.Access.AccessControl),
         ];
     }
 

@@ -1,5 +1,4 @@
 using System.Diagnostics;
-using System.Net;
 using System.Runtime.InteropServices;
 using System.Security.Cryptography;
 using Membership.Configuration;
@@ -111,12 +110,7 @@ internal sealed class DaemonProcess
         var result = ConfigurationCheck.Read(commandLine.ConfigFile, commandLine.NodeName);
         if (result.Configuration is not { } configuration)
             throw new DaemonStartException(ExitCode.Configuration, string.Join('\n', result.Errors));
-        var self = (commandLine.NodeName is { } name ? configuration.FindNode(name) : LocalNodeDetector.Detect(configuration.Nodes))
-            ?? throw new DaemonStartException(
-                ExitCode.InputOutput,   // systemd retries on this code: a host may boot before its switch and have no address yet
-                $"{commandLine.ConfigFile}: this host ({Dns.GetHostName()}) matches none of the nodes "
-                + $"{string.Join(", ", configuration.Nodes.Select(node => node.Name))} by host name or by current IP address. "
-                + $"Correct the node names, or start with --node NAME.");
+        var self = StartupIdentity.Choose(commandLine, configuration);
         using var loggers = LogSetup.CreateLoggerFactory(commandLine.LogFormat ?? LogSetup.DefaultFormat, commandLine.LogLevel);
         var daemon = new DaemonProcess(commandLine, loggers, configuration, self);
         foreach (var warning in result.Warnings) Log.ConfigurationWarning(daemon._logger, warning.ToString());
@@ -285,6 +279,8 @@ internal sealed class DaemonProcess
             var state = StateDirectory.Open(
                 _commandLine.StateDirectory, _commandLine.AcceptNewIdentity, onWriteFailed: _counters.RecordDiskError);
             if (state.LoadWarning is { } warning) Log.StateDirectoryWarning(_logger, _commandLine.StateDirectory, warning);
+            if (StartupIdentity.Record(_commandLine, _startupConfiguration, _self) is { } failure)
+                Log.StateDirectoryWarning(_logger, _commandLine.StateDirectory, failure);
             return state;
         }
         catch (StateDirectoryException error)

@@ -19,6 +19,7 @@ try
     }
     if (line.ReplayFile is { } file) return DecisionReplayProgram.Run(file, Console.Out);
     if (line.IsDevelopment) return await DevelopmentProcess.RunAsync(line);
+    if (line.CopiesCredentials) return CopiedCredentials.CopyAll(line.ConfigFile);
     if (line.RunAsWitness)
         return line.CheckConfig ? WitnessProcess.ValidateConfiguration(line, Console.Out) : await WitnessProcess.RunAsync(line);
     if (!line.CheckConfig) return await DaemonProcess.RunAsync(line);

@@ -127,6 +127,8 @@ internal sealed class AccessControl
         var needed = method is null ? "none" : RoleText.Format(method.RequiredRole);
         var message = method is null
             ? $"{methodName} declares no role in its proto file, so all calls to it are denied. This is a bug; please report it."
+            : methodName.Contains(".ConfigurationService/", StringComparison.Ordinal)
+            ? $"only root on a node may read or change the managed configuration; you are {caller.Identity}."
             : $"{methodName} requires the role {needed}; you are {caller.Identity} with the role {RoleText.Format(role)} ({because}). "
               + $"{DescribeRemedy(caller, method.RequiredRole)}";
         return RichError.Of(StatusCode.PermissionDenied, DeniedReason, message,

@@ -27,6 +27,7 @@ internal sealed class BundleReview(DaemonContext node, ManagedDirectory director
             ?? CheckManualSettings(changes)
             ?? CheckSecretNames(file, content)
             ?? CheckAbsentNodes(file)
+            ?? NextStartReview.FindRefusal(file, node.Identity.Self, reload.LastValidFile)
             ?? await CheckQuorumAsync(file, cancellationToken)
             ?? await CheckPrerequisitesAsync(result, content);
         return (refusal, changes);
@@ -37,12 +38,14 @@ internal sealed class BundleReview(DaemonContext node, ManagedDirectory director
     {
         var installed = directory.ReadInstalledVersion();
         if (ReadFile() is { } file && !file.SequenceEqual(content.File) && IsEdited(file, installed)) return directory.ConfigurationFile;
-        if (store.LoadContent(installed?.BundleDigest) is not { } previous) return null;
+
+        // Before the first installation, any secret that differs is this node's own.
+        var previous = store.LoadContent(installed?.BundleDigest)?.Secrets;
         return (
             from secret in content.Secrets
             let path = Path.Combine(directory.Location, secret.Key)
             where BundledSecrets.Read(path) is { } local && !local.SequenceEqual(secret.Value)
-                && !local.SequenceEqual(previous.Secrets.GetValueOrDefault(secret.Key) ?? [])
+                && !local.SequenceEqual(previous?.GetValueOrDefault(secret.Key) ?? [])
             select path).FirstOrDefault();
     }
 

@@ -66,9 +66,13 @@ internal static class BundledSecrets
         {
             ("secret_file", YamlScalar path) => [path.Text],
             ("secret_files", YamlMap paths) => paths.Entries.Select(static each => (each.Value as YamlScalar)?.Text ?? ""),
-            ("parameters" or "environment" or "attributes", _) => [],   // the operator chooses these keys
+            ("parameters" or "environment" or "attributes", _) => FindInValues(entry.Value),   // the operator chooses these keys
             _ => FindReferences(entry.Value),
         }),
+        YamlScalar scalar => SecretReferences.ListFiles(scalar.Text),
         _ => [],
     };
+
+    private static IEnumerable<string> FindInValues(YamlNode node) =>
+        (node as YamlMap)?.Entries.SelectMany(static entry => FindReferences(entry.Value as YamlScalar)) ?? [];
 }

@@ -1,5 +1,6 @@
 using Google.Protobuf;
 using Grpc.Core;
+using Membership.Configuration;
 using Membership.Daemon.Access;
 using Membership.Daemon.Reconfiguration;
 using Membership.Daemon.Streams;
@@ -22,6 +23,7 @@ internal sealed class ConfigurationApi(
     BundleStore store,
     BundleReview review,
     ConfigurationApplier applier,
+    KeyRequests keys,
     ConfigurationReloader reload,
     AccessControl access) : Proto.ConfigurationService.ConfigurationServiceBase, IDaemonModule
 {
@@ -38,6 +40,21 @@ internal sealed class ConfigurationApi(
     public override Task<Proto.ApplyConfigurationResponse> ApplyConfiguration(
         Proto.ApplyConfigurationRequest request, ServerCallContext context) =>
         ServeRootAsync(context, user => applier.ApplyAsync(request, $"{user}@{node.Identity.Self.Name}", context.CancellationToken));
+
+    public override Task<Proto.RotateKeyResponse> RotateKey(Proto.RotateKeyRequest request, ServerCallContext context) =>
+        ServeRootAsync(context, async _ =>
+        {
+            if (!directory.IsManaged)
+                throw RichError.Of(StatusCode.FailedPrecondition, "NOT_MANAGED", DistributionWorker.UnmanagedError).ToException();
+            if (await keys.RotateAsync(context.CancellationToken) is { } reason)
+                throw RichError.Of(StatusCode.FailedPrecondition, "ROTATION_STOPPED", reason).ToException();
+            return new Proto.RotateKeyResponse
+            {
+                KeyId = reload.Keys.First(static key => key.Active).Id,
+                WitnessKeyId = node.CurrentConfiguration.Value.Quorum.Witness?.Enrollment?.KeyId ?? 0,
+                Nodes = { node.CurrentConfiguration.Value.Nodes.Where(static each => !each.IsNonVotingMember).Select(each => each.Name) },
+            };
+        });
 
     private static Proto.BundleVersion ToProto(DesiredVersion version, IEnumerable<StoredVersion> stored) => new()
     {

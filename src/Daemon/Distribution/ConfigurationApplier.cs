@@ -29,8 +29,8 @@ internal sealed class ConfigurationApplier(
     {
         if (!directory.IsManaged)
             throw Refuse("NOT_MANAGED", "this node is not managed. Run mbr cluster manage on each node, or copy the file and reload.");
-        var content = ReadContent(request.Content ?? new Proto.ConfigurationBundleContent());
-        var bundle = content.Pack();
+        var (file, content) = ReadContent(request.Content ?? new Proto.ConfigurationBundleContent());
+        var bundle = new Bundle(content.Pack());
         if (bundle.Content.Length > Bundle.BytesMax)
             throw ApiErrors.InvalidArgument("CONFIGURATION_INVALID", $"the file and its secrets exceed {Units.Format(Bundle.BytesMax)}.");
 
@@ -46,6 +46,10 @@ internal sealed class ConfigurationApplier(
 
         response.Version = version.Version;
         AddConsequences(response, changes, quorum);
+        var running = quorum.View?.Members.Select(static member => member.Node).ToList() ?? [];
+        var before = QuorumImpact.DescribeTolerance(node.CurrentConfiguration.Value, running);
+        if (QuorumImpact.DescribeTolerance(file, running) is var after && after != before)
+            (response.QuorumBefore, response.QuorumAfter) = (before, after);
         if (!request.DryRun) await CommitAsync(version, bundle, request.Overwrite, cancellationToken);
         return response;
     }
@@ -53,15 +57,15 @@ internal sealed class ConfigurationApplier(
     private static RpcException Refuse(string code, string message) =>
         RichError.Of(StatusCode.FailedPrecondition, code, message).ToException();
 
-    private BundleContent ReadContent(Proto.ConfigurationBundleContent content)
+    private (ClusterConfiguration File, BundleContent Content) ReadContent(Proto.ConfigurationBundleContent content)
     {
         var result = ConfigurationReader.Read(directory.ConfigurationFile, content.File.Span, null);
         if (result.MissingPassword is { } missing
             && SecretRedactor.FindPlaceholder(directory.ConfigurationFile, reload.LastValidFile.FileContent) is null)
             throw ApiErrors.InvalidArgument("CONFIGURATION_INVALID", missing.ToString());
-        return BundledSecrets.Collect(
-            result.Configuration ?? throw ApiErrors.InvalidArgument("CONFIGURATION_INVALID", string.Join('\n', result.Errors.Take(10))),
-            content.Secrets.ToDictionary(static secret => secret.Key, static secret => secret.Value.ToByteArray()));
+        var file = result.Configuration
+            ?? throw ApiErrors.InvalidArgument("CONFIGURATION_INVALID", string.Join('\n', result.Errors.Take(10)));
+        return (file, BundledSecrets.Collect(file, content.Secrets.ToDictionary(each => each.Key, each => each.Value.ToByteArray())));
     }
 
     // No edit can start from a version that this node is unable to install, so the operator may replace that version unseen.
@@ -106,7 +110,7 @@ internal sealed class ConfigurationApplier(
         var done = await node.Host.InvokeAsync(
             loop =>
             {
-                var awaited = queue.AwaitResult(bundle.Digest);
+                var awaited = queue.AwaitResult(bundle.Digest, out _);
                 loop.Node.ApplyBundle(loop.Now, version, bundle, mayOverwrite, loop);
                 return awaited;
             },

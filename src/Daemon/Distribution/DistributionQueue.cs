@@ -8,8 +8,8 @@ namespace Membership.Daemon.Distribution;
 internal sealed class DistributionQueue
 {
     /// <summary>
-    /// The number of waiting tasks at which further proposals are dropped, so that their senders time out. The node issues only one task of
-    /// any other kind at a time, and that task is never dropped.
+    /// The number of waiting tasks at which further proposals and key steps are dropped, so that their senders time out. The node issues
+    /// only one task of any other kind at a time, and that task is never dropped.
     /// </summary>
     private const int ProposalsMax = 16;
 
@@ -20,12 +20,16 @@ internal sealed class DistributionQueue
 
     public void Enqueue(DistributionTask task)
     {
-        if (task is not DistributionTask.Stage || Tasks.Count < ProposalsMax) _tasks.Writer.TryWrite(task);
+        if (task is not (DistributionTask.Stage or DistributionTask.ChangeKeys) || Tasks.Count < ProposalsMax) _tasks.Writer.TryWrite(task);
     }
 
-    /// <summary>Returns the result of the apply of a bundle. Call this before the apply begins.</summary>
-    public Task<ApplyResult> AwaitResult(string digest) =>
-        (_applies[digest] = new TaskCompletionSource<ApplyResult>(TaskCreationOptions.RunContinuationsAsynchronously)).Task;
+    /// <summary>Returns the result of an apply or of a change of keys. Call this on the ring thread, before the request begins.</summary>
+    /// <param name="isNew">False if the same request is in progress already.</param>
+    public Task<ApplyResult> AwaitResult(string digest, out bool isNew)
+    {
+        isNew = _applies.TryAdd(digest, new TaskCompletionSource<ApplyResult>(TaskCreationOptions.RunContinuationsAsynchronously));
+        return _applies[digest].Task;
+    }
 
     public void Complete(ApplyResult result)
     {

@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using Membership.Configuration;
 using Membership.Daemon.Reconfiguration;
 using Membership.Daemon.Resources;
 using Membership.Daemon.Ring;
@@ -30,14 +31,15 @@ internal sealed class DistributionWorker(
 
     private async Task RunAsync(CancellationToken cancellationToken)
     {
+        using var keys = new KeyStepRunner(node, directory, installer, reload);
         try
         {
             while (true)
             {
                 var task = await queue.Tasks.ReadAsync(cancellationToken);
-                var result = await PerformAsync(task, cancellationToken);
+                var result = await PerformAsync(task, keys, cancellationToken);
                 if (result.Error is { } error) result = new(Printable.Escape(error.ReplaceLineEndings(" "), ErrorLengthMax));
-                if (task is not DistributionTask.Stage) LogError(result.Error);
+                if (task is DistributionTask.Load or DistributionTask.Install) LogError(result.Error);
                 await node.Host.InvokeAsync(loop => loop.Node.OnDistributionTaskDone(loop.Now, task, result, loop), cancellationToken);
             }
         }
@@ -47,13 +49,15 @@ internal sealed class DistributionWorker(
         }
     }
 
-    private async Task<DistributionTaskResult> PerformAsync(DistributionTask task, CancellationToken cancellationToken)
+    private async Task<DistributionTaskResult> PerformAsync(DistributionTask task, KeyStepRunner keys, CancellationToken cancellationToken)
     {
         try
         {
             return task switch
             {
                 DistributionTask.Load load => new(Loaded: store.Load(load.Digest)),
+                DistributionTask.ChangeKeys { Step: var step } when step.Phase == KeyPhase.Offer || directory.IsManaged =>
+                    await keys.RunAsync(step, cancellationToken),
                 _ when !directory.IsManaged => new(UnmanagedError),
                 DistributionTask.Stage stage => new(await StageAsync(stage, cancellationToken)),
                 DistributionTask.Install install => new(await InstallAsync(install, cancellationToken)),
@@ -68,7 +72,7 @@ internal sealed class DistributionWorker(
 
     private async Task<string?> StageAsync(DistributionTask.Stage stage, CancellationToken cancellationToken)
     {
-        var content = BundleContent.Unpack(stage.Bundle);
+        var content = BundleContent.Unpack(stage.Bundle.Content.Span);
         if (await review.ReviewAsync(content, cancellationToken) is ({ } refusal, _)) return refusal;
         if (stage.Sender != node.LocalNodeId && !stage.MayOverwrite && review.FindEditedFile(content) is { } edited)
             return $"{edited} was edited by hand. Run mbr config apply on that node first, or replace the file with --overwrite.";
@@ -84,7 +88,7 @@ internal sealed class DistributionWorker(
         store.Save(install.Bundle, version);
         if (installed?.BundleDigest != version.Digest)
         {
-            var content = BundleContent.Unpack(install.Bundle);
+            var content = BundleContent.Unpack(install.Bundle.Content.Span);
             var record = new InstalledVersion(version.Version, version.Digest, InstalledVersion.DigestOf(content.File));
             if (await installer.InstallAsync(directory, record, content.File, content.Secrets, cancellationToken) is { } error)
                 return error;
@@ -99,7 +103,7 @@ internal sealed class DistributionWorker(
     /// <summary>Stores the loaded file as version 0, so that the first apply can be rolled back.</summary>
     private void SaveOriginalFiles()
     {
-        var original = BundledSecrets.Collect(reload.LastValidFile).Pack();
+        var original = new Bundle(BundledSecrets.Collect(reload.LastValidFile).Pack());
         store.Save(original, new DesiredVersion(0, original.Digest, ""));
     }
 

@@ -38,6 +38,7 @@ internal static class MbrCommandFormatter
         SetExpectedVotesRequest expected => $"quorum set-expected {expected.Votes}",
         CancelWaitForAllRequest => "quorum cancel-wait-for-all",
         ReloadRequest { Everywhere: true } => "config reload",
+        RotateKeyRequest => "key rotate",
         ApplyConfigurationRequest apply => apply.Overwrite ? "config apply --overwrite" : "config apply",
         HideProblemRequest { ForMs: 0 } problem => $"problem show {Escape(problem.Id)}",
         HideProblemRequest problem => $"problem hide {Escape(problem.Id)} --for {FormatDuration(problem.ForMs)}",

@@ -50,6 +50,7 @@ internal sealed record CommandLine
           --listen HOST:PORT       with --dev: also accept clients over TCP, without encryption or authentication
           --witness                run as a quorum witness on a third site instead of as a node; uses
                                    {DefaultWitnessConfig} and {DefaultWitnessStateDirectory}
+          --copy-credentials       with --witness, for its systemd unit: copy its files to $RUNTIME_DIRECTORY and exit
           --check-config [FILE]    validate the configuration, print all errors and exit: 0 = valid, 78 = invalid
           --effective              with --check-config: print all effective values, including derived ones
           --json                   with --check-config: print JSON
@@ -96,6 +97,9 @@ internal sealed record CommandLine
     /// <summary>True to run as a witness instead of a node. A witness has its own configuration file and gRPC service.</summary>
     public bool RunAsWitness { get; private init; }
 
+    /// <summary>True to copy the witness's files for its unprivileged user, instead of running it.</summary>
+    public bool CopiesCredentials { get; private init; }
+
     /// <summary>True to run a single node for development, with a generated configuration.</summary>
     public bool IsDevelopment { get; private init; }
 
@@ -115,7 +119,7 @@ internal sealed record CommandLine
     private static readonly string[] KnownOptions =
     [
         "--config", "--node", "--state-dir", "--keeper-dir", "--socket", "--page", "--allow-fault-injection", "--log-format", "--log-level",
-        "--accept-new-identity", "--dev", "--listen",
+        "--accept-new-identity", "--dev", "--listen", "--copy-credentials",
         "--version", "--help", "--check-config", "--effective", "--json", "--witness", "--replay",
     ];
 
@@ -174,6 +178,7 @@ internal sealed record CommandLine
                 case "--json": line = line with { JsonOutput = true }; break;
                 case "--replay": line = line with { ReplayFile = ReadValue() }; break;
                 case "--witness": line = line with { RunAsWitness = true }; break;
+                case "--copy-credentials": line = line with { CopiesCredentials = true }; break;
                 case "--check-config":
                     if (optional is not null && inlineValue is null) i++;
                     line = line with { CheckConfig = true, ConfigFile = optional ?? line.ConfigFile };
@@ -183,6 +188,7 @@ internal sealed record CommandLine
         }
         if (!line.CheckConfig && (line.ShowEffectiveConfiguration || line.JsonOutput))
             throw UsageError($"{(line.ShowEffectiveConfiguration ? "--effective" : "--json")} requires --check-config");
+        if (line is { CopiesCredentials: true, RunAsWitness: false }) throw UsageError("--copy-credentials requires --witness");
         if (line.IsDevelopment) return ApplyDevelopmentOptions(line, seen);
         if (line.PlaintextEndpoint is not null) throw UsageError("--listen requires --dev; a cluster node uses api.tcp with mutual TLS");
         return line.RunAsWitness ? ApplyWitnessDefaults(line, seen) : line;
@@ -215,7 +221,7 @@ internal sealed record CommandLine
 
     private static bool IsFlag(string name) =>
         name is "--allow-fault-injection" or "--accept-new-identity" or "--version" or "--help" or "--effective" or "--json" or "--witness"
-            or "--dev";
+            or "--dev" or "--copy-credentials";
 
     private static IPEndPoint ParseEndpoint(string option, string text) =>
         NodeAddress.TryParseEndPoint(text, out var at) && at.Port != 0

@@ -25,7 +25,8 @@ internal sealed class DaemonCounters(TimeProvider time)
     public IReadOnlyList<(int Id, bool IsActive)> Keys => Volatile.Read(ref _keys);
 
     /// <summary>Replaces the list of loaded cluster keys.</summary>
-    public void SetKeys(IReadOnlyList<ClusterKey> keys) => Volatile.Write(ref _keys, [.. keys.Select(key => ((int)key.Id, key.Active))]);
+    public void SetKeys(IReadOnlyList<ClusterKey> keys) =>
+        Volatile.Write(ref _keys, [.. keys.Where(static key => !key.IsRetired).Select(key => ((int)key.Id, key.Active))]);
 
     /// <summary>Counts a call that was denied because the caller lacks the required role.</summary>
     public void RecordDeniedCall(string rpc, string role)

@@ -1,9 +1,10 @@
 using System.Globalization;
+using Membership.Configuration;
 using Membership.Links;
 
 namespace Membership.Daemon.Problems;
 
-/// <summary>Detects differences between the members: clock skew, mixed versions and mismatched configuration files.</summary>
+/// <summary>Detects clock skew, mixed versions, and mismatched or circular configurations.</summary>
 internal static class ClusterProblems
 {
     /// <summary>
@@ -14,7 +15,11 @@ internal static class ClusterProblems
 
     /// <summary>Returns the clock, version and configuration problems.</summary>
     public static IEnumerable<Problem> Detect(ProblemFacts facts) =>
-        [.. DetectClockSkew(facts), .. DetectMixedVersions(facts), .. DetectPendingConfiguration(facts)];
+        [.. DetectClockSkew(facts), .. DetectMixedVersions(facts), .. DetectPendingConfiguration(facts), .. DetectCircles(facts)];
+
+    private static IEnumerable<Problem> DetectCircles(ProblemFacts facts) =>
+        HealthCircle.FindAll(facts.Configuration.Resources).Select(static circle =>
+            new Problem(ProblemKind.ResourceCircle, circle.Leader, circle.Text, "Remove that check.") { SuggestedCommand = circle.Remedy });
 
     /// <summary>
     /// Detects clock skew. With three or more nodes, it blames each clock that is far from the median. With two, it reports the pair,

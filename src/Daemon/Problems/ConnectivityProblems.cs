@@ -16,6 +16,7 @@ internal static class ConnectivityProblems
     public static IEnumerable<Problem> Detect(ProblemFacts facts)
     {
         if (facts.Ring is not { } ring || facts.Connectivity is not { } connectivity) return [];
+        if (IdentityProblems.ExplainsSilence(facts, ring)) return [];
         var outdated = FindExcludedNodesWithOtherFile(facts, ring, connectivity);
         return connectivity.DisconnectedPairs
             .Where(pair => !outdated.Contains(pair.Left) && !outdated.Contains(pair.Right))

@@ -16,6 +16,11 @@ internal static class DistributionProblems
             { SuggestedCommand = $"mbr cluster invite --node {self}", IsObservedLocally = true };
         }
 
+        if (facts.KeyFileError is { } keys)
+            yield return new Problem(
+                ProblemKind.ConfigurationFileError, $"{facts.Self.Name}:keys", $"The key file of {facts.Self.Name} {keys.Text}",
+                "Do not restart its daemon until a reload has accepted the key file.")
+            { SuggestedCommand = facts.IsManaged ? "mbr key rotate" : "" };
         if (!facts.IsManaged || facts.Ring?.Distribution is not { } state) yield break;
         if (state.IsBundleMissing)
             yield return new Problem(

@@ -15,6 +15,7 @@ internal static class NodeProblems
     public static IEnumerable<Problem> Detect(ProblemFacts facts)
     {
         if (facts.Ring is not { } ring || facts.Connectivity is not { } connectivity) yield break;
+        if (IdentityProblems.ExplainsSilence(facts, ring)) yield break;
         var nodes = ring.Configuration.Nodes;
         var others = nodes.Count - 1;
         var wrongKeyNodes = FindWrongKeyNodes(ring);
@@ -68,7 +69,8 @@ internal static class NodeProblems
 
     private static Problem CreateWrongKeyProblem(ProblemFacts facts, string node) => new(
         ProblemKind.WrongKey, node, $"{node} uses a different cluster key from {facts.Self.Name}, so its packets cannot be decrypted.",
-        $"Copy the key file ({facts.Configuration.KeyFile}) from another node to {node}, then restart its daemon.")
+        $"Copy the key file ({facts.Configuration.KeyFile}) from another node to {node}, then restart its daemon."
+        + (facts.IsManaged ? " If that host was replaced, run `mbr cluster leave --force` on it instead." : ""))
     { SuggestedCommand = "systemctl restart membershipd", NodeToRunCommandOn = node };
 
     private static Problem CreateLocalWrongKeyProblem(ProblemFacts facts) =>

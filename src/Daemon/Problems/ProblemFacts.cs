@@ -40,6 +40,9 @@ internal sealed record ProblemFacts(
     /// <summary>True if the configuration file has changed since the daemon last loaded it.</summary>
     public bool IsReloadNeeded { get; init; }
 
+    /// <summary>Why a reload has refused the key file, or null.</summary>
+    public ConfigurationError? KeyFileError { get; init; }
+
     /// <summary>True if this node has opted in to <c>mbr config apply</c>.</summary>
     public bool IsManaged { get; init; }
 

@@ -60,6 +60,7 @@ internal sealed class ProblemFactsCollector(
             IsManaged = new Settings.ManagedDirectory(reload.LastValidFile.FilePath).IsManaged,
             IsJoinUnfinished = reload.LastValidFile.FindNode(self.Id) is { Votes: 0 }
                 && File.Exists(new Settings.ManagedDirectory(reload.LastValidFile.FilePath).UnfinishedSetupFile),
+            KeyFileError = reload.KeyFileError,
             SettingsAwaitingRestart = reload.SettingsAwaitingRestart,
             IsReloadNeeded = hostFacts.ConfigurationText is { } text
                 && _isFileChanged.Get(text, reload.LastValidFile, loaded => text != EffectiveConfiguration.FormatForComparison(loaded)),

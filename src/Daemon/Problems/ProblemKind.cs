@@ -80,6 +80,10 @@ internal sealed record ProblemKind(string Name, params ProblemLevel[] Levels)
     public static readonly ProblemKind NodeSlow = new("node-slow", Note);
     public static readonly ProblemKind Disturbance = new("disturbance", Note);
     public static readonly ProblemKind NodeFileOutdated = new("node-file-differs", Warning);
+    public static readonly ProblemKind NodeRemoved = new("node-removed", Warning);
+    public static readonly ProblemKind NodeUnknown = new("node-unknown", Note);
+    public static readonly ProblemKind LinkUnbound = new("link-unbound", Warning);
+    public static readonly ProblemKind ResourceCircle = new("resource-circle", Warning);
     public static readonly ProblemKind NameUnresolved = new("name-unresolved", Warning);
     public static readonly ProblemKind NameMismatch = new("name-mismatch", Note);
     public static readonly ProblemKind Witness = new("witness", Warning);
@@ -128,6 +132,7 @@ internal sealed record ProblemKind(string Name, params ProblemLevel[] Levels)
         NodeUnhealthy, Partition, KeeperVersion, NftToolMissing, LinkDown, LinkLowMtu, NameUnresolved, NameMismatch, Witness,
         DiskFull, DiskLow, DiskFailing, ConfigurationFileError, ConfigurationNotApplied, ConfigurationNotInstalled, RestartNeeded,
         JoinUnfinished, ResourcesSectionMismatch, LinkSlow, NodeSlow, Disturbance, NodeFileOutdated,
+        NodeRemoved, NodeUnknown, LinkUnbound, ResourceCircle,
         CertificateExpiring, ClockSkew, UpgradeIncomplete, MixedVersions, RingThreadStalls, ClientSlow, FaultInjection, ReportUnreadable,
     ];
 }

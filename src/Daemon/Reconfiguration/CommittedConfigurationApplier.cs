@@ -35,6 +35,7 @@ internal sealed class CommittedConfigurationApplier(
     private NodeText _waitReason = NodeText.Empty;
     private NodeText _loggedWaitReason = NodeText.Empty;
     private VoterSet? _loggedActiveVoterSet;
+    private ClusterConfiguration? _fileWithWitness;
 
     /// <summary>
     /// Returns the configuration to start with. The committed configuration takes precedence over the file, but the file supplies any
@@ -86,7 +87,7 @@ internal sealed class CommittedConfigurationApplier(
     {
         var state = await host.QueryAsync(static ring => ring.Node.Configuration, cancellationToken);
         LogActiveChange(state);
-        var local = start with { Quorum = reload.LastValidFile.Quorum };   // the node-local witness settings come from the latest file
+        var local = start with { Quorum = ChooseLocalQuorumSettings() };
         if (CanonicalConfigurationParser.Parse(local, state.Active.ClusterConfigurationText, out var error) is not { } active)
         {
             Log.ConfigurationNotUnderstood(logger, self.Name, error);
@@ -109,6 +110,16 @@ internal sealed class CommittedConfigurationApplier(
             },
             cancellationToken);
         onApplied(active);
+    }
+
+    /// <summary>
+    /// The credentials for the witness come from the latest file that has one. They outlast a file without it, because the change that
+    /// removes the witness may need its votes.
+    /// </summary>
+    private QuorumConfiguration ChooseLocalQuorumSettings()
+    {
+        if (reload.LastValidFile is { Quorum.Witness: not null } file) _fileWithWitness = file;
+        return (_fileWithWitness ?? start).Quorum;
     }
 
     /// <summary>

@@ -1,9 +1,10 @@
-using System.Security.Cryptography;
 using Membership.Configuration;
 using Membership.Daemon.Configuration;
 using Membership.Daemon.Ring;
 using Membership.Failover;
 using Membership.Links;
+using Membership.Quorum;
+using Membership.Settings;
 using Proto = Membership.V1;
 
 namespace Membership.Daemon.Reconfiguration;
@@ -11,9 +12,9 @@ namespace Membership.Daemon.Reconfiguration;
 /// <summary>Describes what a reload applied without a restart.</summary>
 /// <param name="InUse">The keys now in use. A concurrent reload may have replaced them since.</param>
 /// <param name="Installed">The keys that this reload installed; null if it left the keys unchanged.</param>
-/// <param name="LastValidFile">The parsed configuration file, or its errors.</param>
+/// <param name="LastValidFile">The parsed configuration file, or its errors; null if only the keys were changed.</param>
 internal sealed record ReloadOutcome(
-    IReadOnlyList<ClusterKey> InUse, IReadOnlyList<ClusterKey>? Installed, ConfigurationResult LastValidFile);
+    IReadOnlyList<ClusterKey> InUse, IReadOnlyList<ClusterKey>? Installed, ConfigurationResult? LastValidFile);
 
 /// <summary>
 /// Reloads the configuration and key files and reports how they differ from the running settings. On request it installs the keys and
@@ -39,9 +40,13 @@ internal sealed class ConfigurationReloader(
     private ClusterConfiguration? _file;   // null until the first successful reload
     private readonly ConfigurationComparisonCache<IReadOnlyList<string>> _awaitingRestart = new();
     private int _reloadCount;
+    private ConfigurationError? _keyFileError;
 
     /// <summary>Connects to the keeper before a file that needs one is announced. Null if the node runs nothing.</summary>
     public IKeeperActivation? Keeper { get; init; }
+
+    /// <summary>Asks the members whether they accept a key. Returns null, or the reason why this node must not encrypt with it.</summary>
+    public Func<ClusterKey, CancellationToken, Task<string?>>? OfferKey { get; init; }
 
     /// <summary>The configuration file as of its last read without errors.</summary>
     public ClusterConfiguration LastValidFile => Volatile.Read(ref _file) ?? running;
@@ -60,6 +65,9 @@ internal sealed class ConfigurationReloader(
     /// <summary>The path of the key file.</summary>
     public string KeyFilePath => running.KeyFile;
 
+    /// <summary>Why the key file was last refused. A restart would load it nevertheless.</summary>
+    public ConfigurationError? KeyFileError => Volatile.Read(ref _keyFileError);
+
     /// <summary>The keys in use.</summary>
     public IReadOnlyList<ClusterKey> Keys => Volatile.Read(ref _keys);
 
@@ -76,7 +84,7 @@ internal sealed class ConfigurationReloader(
         response.Mistakes.Add(errors.Select(ToProtoError));
         if (keys is not null && await CheckKeysStillInUseAsync(keyFile, keys, cancellationToken) is { } keyInUseError)
             response.Mistakes.Add(ToProtoError(keyInUseError));
-        if (keys is not null && CompareKeys(Keys, keys) is { } difference)
+        if (keys is not null && KeyImpact.Compare(Keys, keys) is { } difference)
         {
             difference.NeedsRestart = keyFile != running.KeyFile;
             response.Differences.Add(difference);
@@ -125,6 +133,14 @@ internal sealed class ConfigurationReloader(
         return response;
     }
 
+    /// <summary>Installs the keys of a rotation, which has established that they are safe.</summary>
+    public async Task InstallKeysAsync(IReadOnlyList<ClusterKey> keys, CancellationToken cancellationToken)
+    {
+        await ReplaceKeysAsync(keys, cancellationToken);
+        Volatile.Write(ref _keyFileError, null);
+        applied?.Invoke(new ReloadOutcome(Keys, keys, null));
+    }
+
     /// <summary>Connects to the keeper if the file is the first to need it, without announcing the file. Returns the errors.</summary>
     public async Task<IReadOnlyList<Proto.ConfigurationMistake>> PrepareKeeperAsync(CancellationToken cancellationToken) =>
         Keeper is { IsComplete: false } ? (await ReadAndActivateKeeperAsync(cancellationToken)).Response.Mistakes : [];
@@ -138,27 +154,20 @@ internal sealed class ConfigurationReloader(
         return list.HasNoErrors ? keys : null;
     }
 
-    /// <summary>
-    /// Returns an error if the new keys omit one that a member still sends with, because this node would drop the member's packets,
-    /// or the one that the witness depends on.
-    /// </summary>
+    /// <summary>Returns an error if this node could not talk to a member or to the witness with the new keys.</summary>
     private async Task<ConfigurationError?> CheckKeysStillInUseAsync(
         string file, IReadOnlyList<ClusterKey> next, CancellationToken cancellationToken)
     {
         if (current.Value.Quorum.Witness?.Enrollment?.CheckKeys(file, next) is { } witnessError) return witnessError;
         var used = await host.InvokeAsync(static loop => loop.MemberKeyIds, cancellationToken);
-        var lost = used.Where(each => Keys.FirstOrDefault(key => key.Id == each.Key) is { } known && !next.Any(key => IsSame(key, known)))
-            .ToList();
-        return lost.Count == 0 ? null : new ConfigurationError(file, 0, 0, "",
-            $"does not contain key {lost[0].Key}, "
-            + $"which is still in use by "
-            + $"{string.Join(", ", lost.Where(each => each.Key == lost[0].Key).Select(each => current.NameOf(each.Node)))}. "
-            + $"This node would drop those packets, so the keys were not changed. "
-            + $"Keep the old key as accepted until all nodes have loaded the new key and use it.");
+        var reason = KeyImpact.CheckDroppedKeys(Keys, next, used, current.GetDisplayName);
+        if (reason is null && OfferKey is not null && KeyImpact.FindNewActiveKey(Keys, next) is { } key
+            && await OfferKey(key, cancellationToken) is { } refusal)
+            reason = KeyImpact.DescribeRefusedKey(key, refusal);
+        var error = reason is null ? null : new ConfigurationError(file, 0, 0, "", reason);
+        Volatile.Write(ref _keyFileError, error);
+        return error;
     }
-
-    private static bool IsSame(ClusterKey one, ClusterKey other) =>
-        one.Id == other.Id && CryptographicOperations.FixedTimeEquals(one.Secret, other.Secret);
 
     /// <summary>
     /// Replaces the keys. Reloads can overlap, so <see cref="Keys"/> is updated together with the node, on the ring thread.
@@ -199,13 +208,14 @@ internal sealed class ConfigurationReloader(
     public async Task<(ConfigurationResult File, Proto.ReloadResponse Response)> CompareAsync(
         Func<ConfigurationResult> readFile, CancellationToken cancellationToken)
     {
-        var (resources, members, unknownNodes) = await host.InvokeAsync(
+        var (resources, members, unknownNodes, version) = await host.InvokeAsync(
             static loop => (loop.Node.Resources, loop.Node.View?.Members.Select(static member => member.Node).ToList() ?? [],
-                loop.UnconfiguredNodes), cancellationToken);
+                loop.UnconfiguredNodes, loop.Node.Quorum.ProtocolVersion), cancellationToken);
         // Read last, so that the later of two overlapping reloads announces the newer file.
         var file = readFile();
         if (file.Configuration is { } read
-            && (CheckNodeIdsUnchanged(read, members) ?? CheckWitnessChange(read, members) ?? CheckResources(read, resources)) is { } error)
+            && (CheckNodeIdsUnchanged(read, members) ?? CheckWitnessChange(read, members) ?? CheckResources(read, resources)
+                ?? CheckSecretReferences(read, members.Count > 1 ? version : ProtocolVersions.Newest)) is { } error)
             file = new ConfigurationResult(null, [error], file.Warnings);
         var response = new Proto.ReloadResponse();
         response.Mistakes.Add(file.Errors.Select(ToProtoError));
@@ -218,6 +228,8 @@ internal sealed class ConfigurationReloader(
             [
                 ProbeImpact.WarnOfAbsentNodes(configuration, resources, runningNodes),
                 QuorumImpact.WarnOfAbsentVoters(configuration, voters, runningNodes),
+                QuorumImpact.WarnOfLostVotes(configuration, current.Value, members),
+                .. HealthCircle.FindAll(configuration.Resources).Select(static circle => $"{circle.Text} Run: {circle.Remedy}"),
             ];
             response.Caution = string.Join(' ', cautions.Where(static caution => caution.Length > 0));
         }
@@ -242,6 +254,13 @@ internal sealed class ConfigurationReloader(
 
     private static ConfigurationError? CheckResources(ClusterConfiguration file, FailoverState state) =>
         new ResourceChange(state, file.Resources).FindRefusal() is { } reason ? new(file.FilePath, 0, 0, "resources", reason) : null;
+
+    private static ConfigurationError? CheckSecretReferences(ClusterConfiguration file, uint version) =>
+        version < ProtocolFeatures.SecretReferences
+            && file.Resources.FirstOrDefault(static spec => SecretReferences.IsIn(spec.Settings)) is { } user
+            ? new(file.FilePath, 0, 0, "resources",
+                $"has ${{secret_file:...}} in {user.ConfiguredName}. Finish the upgrade of all nodes first.")
+            : null;
 
     private ConfigurationError? CheckWitnessChange(ClusterConfiguration file, List<NodeId> members) =>
         members.Count > 0 && QuorumImpact.CheckWitnessReplacement(file, current.Value, members) is { } reason
@@ -283,20 +302,6 @@ internal sealed class ConfigurationReloader(
         LastValidFile.Resources.FirstOrDefault(each => each.Name == spec.Name) is { } own
             ? spec with { FencesOnStopFailure = own.FencesOnStopFailure, MustNotFreeze = own.MustNotFreeze, Parameters = own.Parameters }
             : spec with { FencesOnStopFailure = spec.Exclusive };
-
-    // Secrets are compared, never shown.
-    private static Proto.ConfigurationDifference? CompareKeys(IReadOnlyList<ClusterKey> now, IReadOnlyList<ClusterKey> file)
-    {
-        var (before, after) = (Describe(now), Describe(file));
-        if (before != after) return new Proto.ConfigurationDifference { What = "keys", Running = before, File = after };
-        var isSame = now.All(key => file.Any(other => IsSame(other, key)));
-        return isSame
-            ? null
-            : new Proto.ConfigurationDifference { What = "keys", Running = before, File = $"{after}, with different secrets" };
-    }
-
-    private static string Describe(IEnumerable<ClusterKey> keys) =>
-        string.Join(", ", keys.OrderBy(key => key.Id).Select(key => $"{key.Id} {(key.Active ? "active" : "accepted")}"));
 
     private static Proto.ConfigurationMistake ToProtoError(ConfigurationError error) => new()
     {

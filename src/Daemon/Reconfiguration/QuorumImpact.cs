@@ -35,6 +35,31 @@ internal static class QuorumImpact
             + $"It is safer to start membershipd on {names} first, with the new file. It then waits outside the cluster until you reload.");
     }
 
+    /// <summary>Returns a warning if the file takes the votes of a running node or of the witness; otherwise an empty string.</summary>
+    /// <param name="file">The new configuration.</param>
+    /// <param name="active">The active configuration.</param>
+    /// <param name="running">The nodes that are running.</param>
+    public static string WarnOfLostVotes(ClusterConfiguration file, ClusterConfiguration active, IReadOnlyCollection<NodeId> running)
+    {
+        var losing = active.Nodes.Where(node => node is { IsNonVotingMember: false, Votes: > 0 } && running.Contains(node.Id)
+            && file.FindNode(node.Id) is not { Votes: > 0 }).Select(static node => node.Name).ToList();
+        if (active.Quorum.Witness is not null && file.Quorum.Witness is null) losing.Add("the witness");
+        return losing.Count == 0 ? "" : $"{NameListFormatter.Join(losing)} will no longer vote.";
+    }
+
+    /// <summary>Describes the votes that quorum needs, and how many of the running nodes can fail without its loss.</summary>
+    public static string DescribeTolerance(ClusterConfiguration configuration, IReadOnlyCollection<NodeId> running)
+    {
+        var voters = configuration.Nodes.Where(static node => !node.IsNonVotingMember).ToList();
+        var full = QuorumRule.DecideWithAllPresent(configuration.CreateQuorumOptions(voters[0].Id));
+        var votes = voters.Where(node => running.Contains(node.Id)).Select(static node => node.Votes).OrderDescending().ToList();
+        var failures = Enumerable.Range(1, Math.Max(votes.Count - 1, 0)).Count(
+            lost => votes.Skip(lost).Aggregate(configuration.Quorum.Witness?.Votes ?? 0, static (sum, each) => sum + each) >= full.Needed);
+        return string.Create(
+            CultureInfo.InvariantCulture,
+            $"needs {full.Needed} of {full.Expected} votes, and survives {Plural.Format(failures, "node failure")}");
+    }
+
     /// <summary>
     /// Returns an error if the file replaces the witness while this partition needs the witness's votes for quorum; otherwise null.
     /// </summary>

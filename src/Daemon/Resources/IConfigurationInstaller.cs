@@ -13,4 +13,7 @@ internal interface IConfigurationInstaller
     Task<string?> InstallAsync(
         ManagedDirectory directory, InstalledVersion version, ReadOnlyMemory<byte> file, IReadOnlyDictionary<string, byte[]> secrets,
         CancellationToken cancellationToken);
+
+    /// <summary>Durably replaces the key file with this name in the configuration directory. Returns null or an error.</summary>
+    Task<string?> InstallKeysAsync(ManagedDirectory directory, string name, string content, CancellationToken cancellationToken);
 }

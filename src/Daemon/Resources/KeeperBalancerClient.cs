@@ -3,13 +3,15 @@ using Membership.Daemon.Ring;
 using Membership.Failover;
 using Membership.KeeperContract;
 using Membership.ResourceTypes;
+using Membership.Settings;
 
 namespace Membership.Daemon.Resources;
 
 /// <summary>Exchanges the state of the balancers' servers between the resource table and the keeper, over one connection.</summary>
 /// <param name="getConfigured">Returns the resources in this node's file. An address may start before the table is published.</param>
 internal sealed class KeeperBalancerClient(
-    KeeperConnection link, RingHost host, ResourceHistory states, Func<IReadOnlyList<ResourceSpec>> getConfigured)
+    KeeperConnection link, RingHost host, ResourceHistory states, Func<IReadOnlyList<ResourceSpec>> getConfigured,
+    Func<string, string> resolvePath)
 {
     private readonly Channel<bool> _sendingSlot = Channel.CreateBounded<bool>(1);
     private volatile bool _isSupported;
@@ -82,8 +84,8 @@ internal sealed class KeeperBalancerClient(
         {
             var status = resources.FirstOrDefault(each => each.Spec.Name == spec.Name);
             return new BalancerDefinition(
-                spec.Name, status?.StartNumber ?? 0, spec.Settings, [.. addresses[FindHead(spec.Name)]],
-                [.. ListConditions(status?.Servers ?? ServerPool.Empty)]);
+                spec.Name, status?.StartNumber ?? 0, SecretReferences.Resolve(spec.Settings, resolvePath),
+                [.. addresses[FindHead(spec.Name)]], [.. ListConditions(status?.Servers ?? ServerPool.Empty)]);
         }));
 
         // The names come from two configurations, which together might have a cycle.

@@ -1,4 +1,6 @@
 using System.Net.Sockets;
+using System.Text;
+using Membership.Configuration;
 using Membership.KeeperContract;
 using Membership.Settings;
 
@@ -21,6 +23,8 @@ internal sealed class KeeperInstallClient(
 
     private readonly Lock _launching = new();
 
+    private static long Until => LeasePage.MonotonicNowNs + (long)InstallTimeout.TotalNanoseconds;
+
     public async Task<string?> CheckAsync(ManagedDirectory directory, long sizeBytes, CancellationToken cancellationToken) =>
         KeeperDirectory.CheckInstallSize(sizeBytes)
         ?? await RequestAsync(new KeeperCommand.CheckInstall(directory.ConfigurationFile, sizeBytes), CheckTimeout, cancellationToken);
@@ -30,11 +34,16 @@ internal sealed class KeeperInstallClient(
         CancellationToken cancellationToken)
     {
         if (KeeperDirectory.CheckInstallSize(file.Length + secrets.Values.Sum(static each => each.LongLength)) is { } error) return error;
-        var until = LeasePage.MonotonicNowNs + (long)InstallTimeout.TotalNanoseconds;
-        return await RequestAsync(
-            new KeeperCommand.Install(directory.ConfigurationFile, version.Format(), file.ToArray(), secrets, getKeyFiles(), until),
-            InstallTimeout, cancellationToken);
+        var text = Encoding.UTF8.GetString(file.Span);
+        var install =
+            new KeeperCommand.Install(directory.ConfigurationFile, version.Format(), file.ToArray(), secrets, getKeyFiles(), Until);
+        return await RequestAsync(install with { IsPrivate = SecretRedactor.RedactFile(text) != text }, InstallTimeout, cancellationToken);
     }
+
+    public Task<string?> InstallKeysAsync(ManagedDirectory directory, string name, string content, CancellationToken cancellationToken) =>
+        RequestAsync(
+            new KeeperCommand.InstallKeys(directory.ConfigurationFile, name, Encoding.UTF8.GetBytes(content), Until), InstallTimeout,
+            cancellationToken);
 
     private async Task<string?> RequestAsync(KeeperCommand command, TimeSpan timeout, CancellationToken cancellationToken)
     {

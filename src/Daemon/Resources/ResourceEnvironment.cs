@@ -1,6 +1,7 @@
 using Membership.Failover;
 using Membership.KeeperContract;
 using Membership.ResourceTypes;
+using Membership.Settings;
 
 namespace Membership.Daemon.Resources;
 
@@ -24,8 +25,10 @@ internal static class ResourceEnvironment
             _ => command,
         };
 
-        string Complete(string name, string type, string settings) => ResourceDescriptor.Named(type)
-            .AddLocalFacts(settings, facts with { ResourceName = name, FindClonePosition = () => FindPosition(name, configured) });
+        string Complete(string name, string type, string settings) => SecretReferences.Resolve(
+            ResourceDescriptor.Named(type)
+                .AddLocalFacts(settings, facts with { ResourceName = name, FindClonePosition = () => FindPosition(name, configured) }),
+            facts.ResolvePath);
     }
 
     private static ClonePosition? FindPosition(string name, IReadOnlyList<ResourceSpec> configured)

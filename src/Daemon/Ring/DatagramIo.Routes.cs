@@ -14,7 +14,12 @@ internal sealed partial class DatagramIo
     /// </summary>
     private const int FailedRouteChecksPerSecondMax = 200;
 
+    private static readonly TimeSpan NoticeInterval = TimeSpan.FromMilliseconds(20);
+
     private readonly UnconfiguredNodes _unconfiguredNodes = new();
+    private readonly UnconfiguredNodes _disowningNodes = new();
+    private NodeTable _nodes;
+    private Instant _nextNoticeAt;
     private Instant _routeCheckWindowStart;
     private int _failedRouteChecks;
     // The unverified sender whose datagram is being processed. A null link means none.
@@ -22,6 +27,9 @@ internal sealed partial class DatagramIo
 
     /// <summary>The unconfigured nodes that recently sent handshakes. See <see cref="IRingTransport.UnconfiguredNodes"/>.</summary>
     public IReadOnlyList<NodeId> UnconfiguredNodes => _unconfiguredNodes.GetRecent(_now);
+
+    /// <inheritdoc cref="IRingTransport.DisowningNodes"/>
+    public IReadOnlyList<NodeId> DisowningNodes => _disowningNodes.GetRecent(_now);
 
     /// <summary>
     /// Dispatches a datagram that may have arrived on a new route, and updates the sender's route if the datagram is verified. This happens
@@ -33,11 +41,17 @@ internal sealed partial class DatagramIo
     /// <param name="reader">Authenticates and processes the datagram.</param>
     private void DispatchWithRouteCheck(in PeerRoute route, int owner, ReadOnlySpan<byte> datagram, IDatagramHandler reader)
     {
+        if (owner != PeerAddressBook.NoPeer && UnknownNodeNotice.Read(datagram) == _nodes[_selfPosition])
+        {
+            _disowningNodes.Record(_nodes[owner], _now);
+            return;
+        }
+
         var hasHeader = CleartextHeader.TryRead(datagram, out var header);
         if (!hasHeader || header.Link.Index >= _addressBooks.Length || !_addressBooks[0].TryGetPosition(header.Sender, out var position)
             || position == _selfPosition)
         {
-            if (hasHeader && header.IsHandshake) _unconfiguredNodes.RecordHandshake(header.Sender, _now);
+            if (hasHeader && header.IsHandshake) OnUnconfiguredNode(header.Sender, route);
             reader.OnDatagram(route.Socket, owner, datagram);
             return;
         }
@@ -58,6 +72,15 @@ internal sealed partial class DatagramIo
             else _failedRouteChecks++;
             _unverifiedSender = default;
         }
+    }
+
+    private void OnUnconfiguredNode(NodeId sender, in PeerRoute route)
+    {
+        _unconfiguredNodes.Record(sender, _now);
+        if (_now < _nextNoticeAt || _nodes.TryGetPosition(sender, out _) || !route.Address.IsKnown) return;
+        _nextNoticeAt = _now + NoticeInterval;
+        var notice = UnknownNodeNotice.Create(sender);
+        _sockets[route.Socket.Index].SendTo(route.Address, notice, notice.Length);
     }
 
     private bool IsConfiguredAddress(int position, in SocketEndpoint address)

@@ -67,7 +67,7 @@ internal sealed partial class DatagramIo : IDisposable
     /// <summary>Sets up the state of each link without opening any sockets.</summary>
     public DatagramIo(NodeTable nodes, RingHostOptions options, PacketLossInjector? faults)
     {
-        _selfPosition = nodes.GetPosition(options.Self);
+        (_nodes, _selfPosition) = (nodes, nodes.GetPosition(options.Self));
         _bindRetryInterval = options.BindRetryInterval;
         _faults = faults;
         _routeChanged = options.RouteChanged;
@@ -118,6 +118,7 @@ internal sealed partial class DatagramIo : IDisposable
     public void Reconfigure(NodeTable nodes, IReadOnlyList<RingPeer> peers, int self)
     {
         _selfPosition = self;
+        _nodes = nodes;
         foreach (var book in _addressBooks) book.Reconfigure(nodes, peers);
         foreach (var socket in _sockets) socket.Reconfigure(self);
     }

@@ -60,6 +60,9 @@ internal interface IRingTransport : IDisposable
     /// </summary>
     IReadOnlyList<NodeId> UnconfiguredNodes => [];
 
+    /// <summary>The nodes that have recently replied with an <see cref="UnknownNodeNotice"/>.</summary>
+    IReadOnlyList<NodeId> DisowningNodes => [];
+
     /// <summary>
     /// Applies a new set of nodes or addresses. From now on, positions refer to <paramref name="nodes"/>. Local addresses and sockets are
     /// kept, as are the tripwires to remaining nodes.

@@ -24,7 +24,11 @@ internal sealed record RingThreadExit(int Code, string Message);
 /// <param name="Tripwires">The nodes with an established tripwire connection.</param>
 /// <param name="Iterations">The number of ring loop iterations since the start.</param>
 internal readonly record struct RingQueryContext(
-    MembershipNode Node, Instant Now, IReadOnlyList<LinkCounters> LinkCounters, NodeSet Tripwires, long Iterations);
+    MembershipNode Node, Instant Now, IReadOnlyList<LinkCounters> LinkCounters, NodeSet Tripwires, long Iterations)
+{
+    /// <summary>For the facts that are too costly to copy for every query.</summary>
+    public IRingTransport? Transport { get; init; }
+}
 
 /// <summary>
 /// Runs a node on one dedicated thread, the ring thread. Feeds the node datagrams, timer ticks and commands, and executes its effects.

@@ -83,6 +83,8 @@ internal sealed class RingSockets : IRingTransport
 
     public IReadOnlyList<NodeId> UnconfiguredNodes => _io.UnconfiguredNodes;
 
+    public IReadOnlyList<NodeId> DisowningNodes => _io.DisowningNodes;
+
     public void Reconfigure(Instant now, NodeTable nodes, IReadOnlyList<RingPeer> peers)
     {
         var self = nodes.GetPosition(_self.Node);

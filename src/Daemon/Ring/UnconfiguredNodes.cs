@@ -3,8 +3,8 @@ using Membership.Links;
 namespace Membership.Daemon.Ring;
 
 /// <summary>
-/// Tracks nodes that send handshakes but are not in this node's configuration yet, so they are running and waiting to join. The claims are
-/// unauthenticated and are used only for hints to the operator.
+/// Tracks the nodes that were heard recently, although one side's configuration lacks the other. The claims are unauthenticated and are
+/// used only for hints to the operator.
 /// </summary>
 internal sealed class UnconfiguredNodes
 {
@@ -14,10 +14,10 @@ internal sealed class UnconfiguredNodes
     private readonly Dictionary<NodeId, Instant> _lastHandshakeAt = [];
 
     /// <summary>
-    /// Records a handshake from a node. If the list already has the maximum cluster size, a new node is ignored and expired entries are
+    /// Records a datagram from a node. If the list already has the maximum cluster size, a new node is ignored and expired entries are
     /// removed.
     /// </summary>
-    public void RecordHandshake(NodeId node, Instant now)
+    public void Record(NodeId node, Instant now)
     {
         if (_lastHandshakeAt.Count < NodeTable.NodesMax || _lastHandshakeAt.ContainsKey(node)) _lastHandshakeAt[node] = now;
         else

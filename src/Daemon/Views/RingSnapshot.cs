@@ -39,6 +39,15 @@ internal sealed record RingSnapshot(
     /// <summary>The state of the managed configuration, or null if no version was ever applied.</summary>
     public DistributionSnapshot? Distribution { get; init; }
 
+    /// <inheritdoc cref="IRingTransport.UnconfiguredNodes"/>
+    public IReadOnlyList<NodeId> UnconfiguredNodes { get; init; } = [];
+
+    /// <inheritdoc cref="IRingTransport.DisowningNodes"/>
+    public IReadOnlyList<NodeId> DisowningNodes { get; init; } = [];
+
+    /// <summary>The links whose socket cannot be bound.</summary>
+    public IReadOnlyList<LinkId> UnboundLinks { get; init; } = [];
+
     /// <summary>Copies the current ring state. Call only on the ring thread.</summary>
     /// <param name="ring">The ring thread's state.</param>
     /// <param name="states">The membership state of each node.</param>
@@ -64,6 +73,9 @@ internal sealed record RingSnapshot(
             Distribution = DistributionSnapshot.Capture(ring.Node),
             TimeSinceLastStall = metrics.GetTimeSinceLastStall(ring.Now),
             LastDisturbance = metrics.LastDisturbance,
+            UnconfiguredNodes = ring.Transport?.UnconfiguredNodes ?? [],
+            DisowningNodes = ring.Transport?.DisowningNodes ?? [],
+            UnboundLinks = [.. ring.LinkCounters.Where(static link => !link.IsBound).Select(static link => link.Link)],
         };
 
     // These counter names are documented in docs/operating/status.md and must not change.

@@ -122,7 +122,7 @@ internal static class WitnessProcess
     {
         try
         {
-            return TlsCredentials.Load(configuration.Tls);
+            return TlsCredentials.Load(CopiedCredentials.ChooseReadable(configuration.Tls));
         }
         catch (TlsFileException unusable)
         {

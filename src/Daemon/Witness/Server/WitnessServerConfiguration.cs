@@ -43,7 +43,7 @@ internal sealed record WitnessServerConfiguration(IPEndPoint Listen, TlsFiles Tl
         byte[] bytes;
         try
         {
-            bytes = YamlReader.ReadFile(file);
+            bytes = YamlReader.ReadFile(CopiedCredentials.ChooseReadable(file));
         }
         catch (Exception failed) when (failed is IOException or UnauthorizedAccessException)
         {

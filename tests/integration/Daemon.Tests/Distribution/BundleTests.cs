@@ -21,7 +21,7 @@ public sealed class BundleTests : IDisposable
 
         var (first, second) = (content.Pack(), content.Pack());
 
-        Assert.NotEqual(first.Digest, second.Digest);
+        Assert.NotEqual(new Bundle(first).Digest, new Bundle(second).Digest);
         Assert.Equal(content.File, BundleContent.Unpack(first).File);
         Assert.Empty(content.ListSecretsChangedFrom(BundleContent.Unpack(first)));
     }

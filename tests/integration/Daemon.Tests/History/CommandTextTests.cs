@@ -38,6 +38,7 @@ public class CommandTextTests
         (new SetVotesRequest { Node = 2, Votes = 3 }, "ran `mbr quorum set-votes n2 3`"),
         (new SetExpectedVotesRequest { Votes = 2 }, "ran `mbr quorum set-expected 2`"),
         (new CancelWaitForAllRequest(), "ran `mbr quorum cancel-wait-for-all`"),
+        (new RotateKeyRequest(), "ran `mbr key rotate`"),
         (new ApplyConfigurationRequest(), "ran `mbr config apply`"),
         (new ReloadRequest { Apply = true, Everywhere = true }, "ran `mbr config reload`"),
         (new ReloadRequest { Apply = true }, "reloaded the local configuration file"),

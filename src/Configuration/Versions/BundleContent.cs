@@ -1,13 +1,12 @@
 using System.Security.Cryptography;
-using Membership.Node.Distribution;
 using Membership.Quorum;
 
-namespace Membership.Daemon.Distribution;
+namespace Membership.Configuration;
 
-/// <summary>The files in a <see cref="Bundle"/>.</summary>
+/// <summary>The files of one version of the managed configuration.</summary>
 /// <param name="File">The configuration file, byte for byte.</param>
 /// <param name="Secrets">The secret files beside it, by name.</param>
-internal sealed record BundleContent(byte[] File, IReadOnlyDictionary<string, byte[]> Secrets)
+public sealed record BundleContent(byte[] File, IReadOnlyDictionary<string, byte[]> Secrets)
 {
     private const byte Format = 1;
 
@@ -15,9 +14,9 @@ internal sealed record BundleContent(byte[] File, IReadOnlyDictionary<string, by
     private const int SaltBytes = 32;
 
     /// <exception cref="InvalidDataException">The bundle has an unknown format.</exception>
-    public static BundleContent Unpack(Bundle bundle)
+    public static BundleContent Unpack(ReadOnlySpan<byte> bundle)
     {
-        var reader = new StateReader(bundle.Content.Span);
+        var reader = new StateReader(bundle);
         if (reader.ReadByte() != Format || reader.ReadBlob().Length != SaltBytes) reader.MarkFailed();
         var file = reader.ReadBlob().ToArray();
         Dictionary<string, byte[]> secrets = [];
@@ -27,8 +26,8 @@ internal sealed record BundleContent(byte[] File, IReadOnlyDictionary<string, by
             : throw new InvalidDataException("the bundle has a format that this release cannot read. Upgrade this node.");
     }
 
-    /// <summary>Creates a bundle with a new digest.</summary>
-    public Bundle Pack()
+    /// <summary>Returns the bytes of a bundle, which has a new digest each time.</summary>
+    public byte[] Pack()
     {
         var writer = new StateWriter();
         writer.WriteByte(Format);
@@ -41,7 +40,7 @@ internal sealed record BundleContent(byte[] File, IReadOnlyDictionary<string, by
             writer.WriteBlob(secret);
         }
 
-        return new Bundle(writer.ToArray());
+        return writer.ToArray();
     }
 
     /// <summary>Returns the names of the secrets that the other content lacks or has with another value.</summary>
