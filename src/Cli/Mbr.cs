@@ -60,14 +60,17 @@ internal static class Mbr
         root.Subcommands.Add(StatusCommand.Create(host));
         root.Subcommands.Add(CreateCommandGroup(
             "cluster", "Create a cluster, and add nodes or a witness with a one-time token.", ClusterInitCommand.Create(host),
-            InviteCommand.Create(host), JoinCommand.Create(host), ManageCommands.CreateManageCommand(host),
+            InviteCommand.Create(host), JoinCommand.Create(host), LeaveCommand.Create(host), ManageCommands.CreateManageCommand(host),
             ManageCommands.CreateUnmanageCommand(host)));
+        root.Subcommands.Add(CreateCommandGroup(
+            "witness", "Add or remove the witness, which lets either node of a pair continue alone.", InviteCommand.CreateForWitness(host),
+            FenceChangeCommands.CreateRemoveWitnessCommand(host)));
         root.Subcommands.Add(CreateCommandGroup(
             "problem", "List cluster problems and how to fix them, or hide a known problem.", ProblemCommands.CreateListCommand(host),
             ProblemCommands.CreateHideCommand(host), ProblemCommands.CreateShowCommand(host)));
         root.Subcommands.Add(CreateCommandGroup(
             "node", "List and manage the configured nodes.", NodeListCommand.Create(host), NodeChangeCommands.CreateAddCommand(host),
-            NodeChangeCommands.CreateRemoveCommand(host), NodeStopCommand.Create(host),
+            NodeChangeCommands.CreateRemoveCommand(host), InviteCommand.CreateForReplacement(host), NodeStopCommand.Create(host),
             NodeResourceCommands.CreateStandbyCommand(host), WithAlias(NodeResourceCommands.CreateOnlineCommand(host), "unstandby"),
             NodeResourceCommands.CreateConfirmDownCommand(host)));
         root.Subcommands.Add(CreateCommandGroup(
@@ -78,7 +81,8 @@ internal static class Mbr
             CopyCommands.CreatePromoteCommand(host), CopyCommands.CreateRebuildCommand(host),
             ResourceCommands.CreateReleaseCommand(host), ResourceCommands.CreateConfirmStoppedCommand(host),
             WithAlias(ResourceCommands.CreateClearCommand(host), "cleanup"),
-            ResourceChangeCommands.CreateAddCommand(host), ResourceChangeCommands.CreateRemoveCommand(host),
+            ResourceChangeCommands.CreateAddCommand(host), ResourceChangeCommands.CreateSetCommand(host),
+            ResourceChangeCommands.CreateRemoveCommand(host),
             ResourceAgentsCommand.Create(host)));
         root.Subcommands.Add(CreateCommandGroup(
             "balancer", "Show, drain and weight the servers of load balancers.", BalancerCommands.Create(host)));
@@ -90,7 +94,8 @@ internal static class Mbr
         root.Subcommands.Add(PageCommand.Create(host));
         root.Subcommands.Add(CreateCommandGroup("fence", "Fence nodes (STONITH), test fence devices and show the fencing history.",
             FenceCommands.CreateListCommand(host), FenceCommands.CreateTestCommand(host), FenceCommands.CreatePowerOffCommand(host),
-            FenceCommands.CreatePowerOnCommand(host), FenceRequestCommand.Create(host), FenceCommands.CreateHistoryCommand(host)));
+            FenceCommands.CreatePowerOnCommand(host), FenceRequestCommand.Create(host), FenceCommands.CreateHistoryCommand(host),
+            FenceChangeCommands.CreateAddCommand(host), FenceChangeCommands.CreateRemoveCommand(host)));
         root.Subcommands.Add(CreateCommandGroup(
             "lock", "Acquire, inspect and release cluster-wide locks.",
             LockRunCommand.Create(host), LockInspectionCommands.CreateListCommand(host), LockInspectionCommands.CreateShowCommand(host),
@@ -114,12 +119,13 @@ internal static class Mbr
         root.Subcommands.Add(CreateCommandGroup(
             "bench", "Measure the throughput and latency of the ring and of process groups.", BenchCommand.CreateRingCommand(host),
             BenchCommand.CreateCpgCommand(host)));
-        root.Subcommands.Add(CreateCommandGroup("key", "Generate the cluster's encryption keys.", KeyGenerateCommand.Create(host)));
+        root.Subcommands.Add(CreateCommandGroup(
+            "key", "Rotate or generate the cluster's encryption key.", KeyRotateCommand.Create(host), KeyGenerateCommand.Create(host)));
         root.Subcommands.Add(CreateCommandGroup(
             "config", "Create, import, check, change, compare and reload the configuration.", ConfigCommands.CreateCheckCommand(host),
             ConfigCommands.CreateShowCommand(host), ConfigReloadCommand.Create(host), ConfigDiffCommand.Create(host),
             ConfigApplyCommands.CreateApplyCommand(host), ConfigEditCommand.Create(host),
-            ConfigApplyCommands.CreateRollbackCommand(host), ConfigVersionsCommand.Create(host),
+            ConfigRollbackCommand.Create(host), ConfigVersionsCommand.Create(host),
             ConfigInitCommand.Create(host), ConfigImportCommand.Create(host)));
         root.Subcommands.Add(CreateCommandGroup(
             "check", "Run health checks for a monitoring system such as Nagios or Prometheus.", CheckCommands.CreateProblemsCommand(host),
@@ -165,6 +171,13 @@ internal static class Mbr
         if (parse.Action is not HelpAction && UsageErrors.Describe(parse) is { } problem)
             throw new CliException(ErrorCatalogue.InvalidCommandLine,
                 ("problem", problem), ("help", $"{UsageErrors.GetCommandPath(parse.CommandResult)} --help"));
+
+        if (parse is { Action: HelpAction, CommandResult.Command: { Subcommands.Count: > 0 } listed })
+        {
+            if (listed is RootCommand root) CommandList.WriteRoot(host.Out, root);
+            else CommandList.WriteGroup(host.Out, listed);
+            return ExitCode.Ok;
+        }
 
         var invocation = new InvocationConfiguration
         {

@@ -22,6 +22,9 @@ internal sealed record KeyFileEntry(int Id, byte[] Secret)
     /// <summary>Whether the key file marks this key as the one that encrypts.</summary>
     public bool IsActive { get; init; }
 
+    /// <summary>Whether the key no longer decrypts.</summary>
+    public bool IsRetired { get; init; }
+
     /// <summary>Reads all keys, active and accepted, from a key file. Error messages never include any part of a secret.</summary>
     public static IReadOnlyList<KeyFileEntry> Read(string file)
     {
@@ -52,7 +55,9 @@ internal sealed record KeyFileEntry(int Id, byte[] Secret)
 
     /// <summary>Formats the key as one line of a key file.</summary>
     public string Render(bool isActive) =>
-        string.Create(CultureInfo.InvariantCulture, $"{Id} {(isActive ? "active" : "accepted")} {Convert.ToBase64String(Secret)}");
+        string.Create(
+            CultureInfo.InvariantCulture,
+                $"{Id} {(isActive ? "active" : IsRetired ? "retired" : "accepted")} {Convert.ToBase64String(Secret)}");
 
     private static KeyFileEntry Parse(string file, int line, string text)
     {
@@ -64,13 +69,17 @@ internal sealed record KeyFileEntry(int Id, byte[] Secret)
             [var id, _, _]
                 when !int.TryParse(id, NumberStyles.None, CultureInfo.InvariantCulture, out var number) || number is < 1 or > IdMax =>
                 $"the key id is not a number from 1 to {IdMax}",
-            [_, not ("active" or "accepted"), _] => "the state is neither active nor accepted",
+            [_, not ("active" or "accepted" or "retired"), _] => "the state is neither active nor accepted",
             [_, _, var base64] when !Convert.TryFromBase64String(base64, secret, out var written) || written != SecretBytes =>
                 $"the secret is not {SecretBytes} bytes in base64",
             _ => null,
         };
         if (problem is not null)
             throw new CliException(ErrorCatalogue.BadKeyFile, ("file", file), ("line", line), ("problem", problem));
-        return new KeyFileEntry(int.Parse(fields[0], CultureInfo.InvariantCulture), secret) { IsActive = fields[1] == "active" };
+        return new KeyFileEntry(int.Parse(fields[0], CultureInfo.InvariantCulture), secret)
+        {
+            IsActive = fields[1] == "active",
+            IsRetired = fields[1] == "retired",
+        };
     }
 }

@@ -19,7 +19,7 @@ internal static class KeyGenerateCommand
         };
         var accepted = new Option<string[]>("--accepted")
         {
-            Description = "Keep accepting the keys in this key file, for key rotation. May be repeated.",
+            Description = "Keep accepting the keys in this key file. May be repeated. A managed cluster uses mbr key rotate instead.",
             HelpName = "OLDFILE",
             AllowMultipleArgumentsPerToken = true,
         };

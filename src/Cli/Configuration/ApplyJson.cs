@@ -22,7 +22,8 @@ internal sealed record ApplyJson(
 /// <summary>The consequences of a configuration change.</summary>
 internal record ChangePreviewJson(
     IEnumerable<LineChangeJson> Lines, IEnumerable<string> ChangedSecrets, IEnumerable<PredictedMoveJson> Moves,
-    IEnumerable<string> AbsentNodes, IEnumerable<string> RestartSettings, IEnumerable<string> Warnings, IEnumerable<string> Kept);
+    IEnumerable<string> AbsentNodes, IEnumerable<string> RestartSettings, IEnumerable<string> Warnings, IEnumerable<string> Kept,
+    string QuorumBefore, string QuorumAfter);
 
 /// <summary>A line that an edit adds (<c>new</c>) or removes (<c>old</c>).</summary>
 internal sealed record LineChangeJson(

@@ -24,7 +24,9 @@ internal sealed class ApplyWorkflow(ManagedConfigurationClient client, ApplyOpti
         if (!response.Unchanged) Print(preview.Describe());
         if (!response.Unchanged && !options.IsDryRun)
         {
-            await ConfirmAsync(response.Version, cancellationToken);
+            var question = change.Question ?? $"Apply this as version {response.Version} on all nodes?";
+            if (!options.IsConfirmed) await Prompt.RequireConfirmationAsync(_context, question, cancellationToken);
+            if (change.Prepare is { } prepare) await prepare(cancellationToken);
             response = await ApplyAsync(isDryRun: false, cancellationToken);
             IsCommitted = !response.Unchanged;
         }
@@ -62,15 +64,6 @@ internal sealed class ApplyWorkflow(ManagedConfigurationClient client, ApplyOpti
             var file = TextFileDecoder.Decode(change.File.ToByteArray());
             throw error.With(SecretRedactor.RedactMessage(error.Message, file), error.Fix);
         }
-    }
-
-    private async Task ConfirmAsync(ulong version, CancellationToken cancellationToken)
-    {
-        if (options.IsConfirmed) return;
-        if (!Prompt.IsAvailable(_context))
-            throw new CliException(ErrorCatalogue.ChangeNotConfirmed, ("problem", "--yes is required with --json or without a terminal"));
-        if (!await Prompt.ConfirmAsync(_context.Host, $"Apply this as version {version} on all nodes?", cancellationToken))
-            throw new CliException(ErrorCatalogue.ChangeNotConfirmed, ("problem", "the change was not confirmed"));
     }
 
     private async Task WaitAsync(ulong version, CancellationToken cancellationToken)

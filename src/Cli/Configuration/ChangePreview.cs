@@ -40,6 +40,7 @@ internal sealed class ChangePreview(
         .. dryRun.ChangedSecrets.Select(static name => $"secret changed: {name}"),
         .. simulation.Changes.Select(move => $"predicted: {Describe(move)}"),
         .. simulation.ResourceNotes.Select(static note => $"predicted: {note}"),
+        .. dryRun.QuorumAfter is "" ? [] : (string[])[$"quorum now: {dryRun.QuorumBefore}", $"quorum afterwards: {dryRun.QuorumAfter}"],
         .. dryRun.AbsentNodes.Select(static name => $"absent: {name} cannot check this change now"),
         .. dryRun.RestartSettings.Select(static setting => $"restart needed: {setting} takes effect when the daemon restarts"),
         .. dryRun.Warnings.Select(static warning => $"warning: {warning}"),
@@ -50,7 +51,7 @@ internal sealed class ChangePreview(
         lines.Select(LineChangeJson.From), dryRun.ChangedSecrets,
         simulation.Changes.Select(move =>
             new PredictedMoveJson(move.Name, names.GetNodeName(move.From), names.GetNodeName(move.To), move.Reason, move.NeedsOperator)),
-        dryRun.AbsentNodes, dryRun.RestartSettings, dryRun.Warnings, simulation.ResourceNotes);
+        dryRun.AbsentNodes, dryRun.RestartSettings, dryRun.Warnings, simulation.ResourceNotes, dryRun.QuorumBefore, dryRun.QuorumAfter);
 
     private string Describe(SupposedChange move) => (names.GetNodeName(move.From), names.GetNodeName(move.To)) switch
     {

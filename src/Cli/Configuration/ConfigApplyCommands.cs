@@ -3,7 +3,7 @@ using Google.Protobuf;
 
 namespace Membership.Cli.Configuration;
 
-/// <summary>Implements <c>mbr config apply</c> and <c>mbr config rollback</c>, which replace the whole file on all nodes.</summary>
+/// <summary>Implements <c>mbr config apply</c>, which replaces the whole file on all nodes.</summary>
 internal static class ConfigApplyCommands
 {
     /// <summary>Builds <c>config apply</c>.</summary>
@@ -31,29 +31,6 @@ internal static class ConfigApplyCommands
             var content = ByteString.CopyFrom(AtomicallyEditedFile.ReadContent(path));
             if (!options.MayOverwrite && Path.GetFullPath(path) != state.File) ManagedConfigurationClient.ThrowIfEdited(state);
             var change = new ConfigurationChange(content, parse.GetValue(baseVersion) ?? state.InstalledVersion);
-            await new ApplyWorkflow(client, options, change).RunAsync(cancellationToken);
-        });
-    }
-
-    /// <summary>Builds <c>config rollback</c>.</summary>
-    public static Command CreateRollbackCommand(CliHost host)
-    {
-        var number = new Argument<ulong?>("N")
-        {
-            Description = "The version to restore (default: the previous one). See mbr config versions.",
-            Arity = ArgumentArity.ZeroOrOne,
-        };
-        var command = new Command(
-            "rollback", "Apply an earlier configuration file as a new version. Secret files keep their present content.") { number };
-        return ApplyOptions.AddTo(command, host, async (context, options, parse, cancellationToken) =>
-        {
-            await using var client = await ManagedConfigurationClient.ConnectAsync(context, cancellationToken);
-            var state = await client.GetInstalledStateAsync(cancellationToken);
-            var latest = state.Desired?.Version
-                ?? throw new CliException(ErrorCatalogue.NoSuchVersion, ("detail", "no version has been applied yet"));
-            if (!options.MayOverwrite) ManagedConfigurationClient.ThrowIfEdited(state);
-            var earlier = await client.ReadBundleAsync(parse.GetValue(number) ?? latest - 1, includeSecrets: false, cancellationToken);
-            var change = new ConfigurationChange(earlier.File, state.InstalledVersion);
             await new ApplyWorkflow(client, options, change).RunAsync(cancellationToken);
         });
     }

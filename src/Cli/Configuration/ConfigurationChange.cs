@@ -19,6 +19,12 @@ internal sealed record ConfigurationChange(ByteString File, ulong BaseVersion)
     /// <summary>The resource whose stop the command waits for.</summary>
     public string? RemovedResource { get; init; }
 
+    /// <summary>Replaces the usual question.</summary>
+    public string? Question { get; init; }
+
+    /// <summary>Runs between the confirmation and the commit.</summary>
+    public Func<CancellationToken, Task>? Prepare { get; init; }
+
     /// <summary>The steps that remain for the operator.</summary>
     public IReadOnlyList<string> NextSteps { get; init; } = [];
 }

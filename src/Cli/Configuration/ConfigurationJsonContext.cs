@@ -15,4 +15,5 @@ namespace Membership.Cli.Configuration;
 [JsonSerializable(typeof(ConfigurationVersionsJson))]
 [JsonSerializable(typeof(NodeListChangeJson))]
 [JsonSerializable(typeof(NodeStopJson))]
+[JsonSerializable(typeof(LocalRollbackJson))]
 internal sealed partial class ConfigurationJsonContext : JsonSerializerContext;

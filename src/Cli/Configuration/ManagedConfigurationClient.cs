@@ -1,6 +1,7 @@
 using Google.Protobuf;
 using Grpc.Core;
 using Membership.Client;
+using Membership.Configuration;
 using Membership.V1;
 
 namespace Membership.Cli.Configuration;
@@ -67,6 +68,21 @@ internal sealed class ManagedConfigurationClient : IAsyncDisposable
         return CallAsync(Context, "reading a version", call => Service.GetConfigurationBundleAsync(request, call), cancellationToken);
     }
 
+    /// <summary>Returns the files of a stored version with their secrets, or null if this node lacks it.</summary>
+    public async Task<BundleContent?> FindBundleAsync(ulong version, CancellationToken cancellationToken)
+    {
+        try
+        {
+            var bundle = await ReadBundleAsync(version, includeSecrets: true, cancellationToken);
+            return new BundleContent(
+                bundle.File.ToByteArray(), bundle.Secrets.ToDictionary(each => each.Key, each => each.Value.ToByteArray()));
+        }
+        catch (CliException error) when (error.Entry == ErrorCatalogue.NoSuchVersion)
+        {
+            return null;
+        }
+    }
+
     /// <summary>Commits the text as the version after <paramref name="baseVersion"/>.</summary>
     public Task<ApplyConfigurationResponse> ApplyAsync(string text, ulong baseVersion, CancellationToken cancellationToken) => ApplyAsync(
         new ApplyConfigurationRequest { Content = new() { File = ByteString.CopyFromUtf8(text) }, BaseVersion = baseVersion },
@@ -87,6 +103,11 @@ internal sealed class ManagedConfigurationClient : IAsyncDisposable
                 ErrorCatalogue.ApplyOutcomeUnknown, error, ("detail", error is CliException ? error.Message : "mbr was interrupted"));
         }
     }
+
+    /// <summary>Replaces the cluster key on all nodes.</summary>
+    public Task<RotateKeyResponse> RotateKeyAsync(CancellationToken cancellationToken) => CallAsync(
+        Context with { Timeout = Context.Timeout + ApplyTime }, "rotating the key",
+        call => Service.RotateKeyAsync(new RotateKeyRequest(), call), cancellationToken);
 
     /// <summary>Waits until a committed version, or a later one, is active on all members.</summary>
     public Task<ManagedConfiguration> WaitUntilActiveAsync(ulong version, TimeSpan limit, CancellationToken cancellationToken) =>
@@ -163,6 +184,7 @@ internal sealed class ManagedConfigurationClient : IAsyncDisposable
         "CONFIGURATION_REFUSED" => ErrorCatalogue.ConfigurationRefused,
         "CONFIGURATION_CONFLICT" => ErrorCatalogue.ConfigurationConflict,
         "OUTCOME_UNKNOWN" => ErrorCatalogue.ApplyOutcomeUnknown,
+        "ROTATION_STOPPED" => ErrorCatalogue.RotationStopped,
         "VERSION_NOT_FOUND" => ErrorCatalogue.NoSuchVersion,
         _ => failure.Reason == MembershipReason.Denied ? ErrorCatalogue.LocalRootRequired : null,
     };

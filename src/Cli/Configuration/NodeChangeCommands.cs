@@ -60,12 +60,12 @@ internal static class NodeChangeCommands
         return WithEdit(command, host, (parse, file, text) =>
         {
             var node = FindNode(text.ListedNodes, parse.GetRequiredValue(name));
-            var after = text.WithoutNode(node);
+            var after = NodeRemoval.Apply(file, text, node);
             return new NodeListChange(
                 "removed", node, after, NodeChangeInstructions.AfterRemoving(file, new NodeListEditor(file, after), node),
                 [
-                    $"on {node.Name}, run: systemctl disable --now membershipd",
-                    $"rotate the cluster key and the passwords, because {node.Name} still has them",
+                    $"on {node.Name}, run: mbr cluster leave --force",
+                    $"run mbr key rotate and change the passwords, because {node.Name} still has them",
                 ]);
         });
     }

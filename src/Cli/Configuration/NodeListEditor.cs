@@ -60,12 +60,13 @@ internal sealed partial class NodeListEditor
     /// </summary>
     public uint ChooseId(string name)
     {
-        var former = FindRemovedNodes().ToList();
-        var formerEntry = former.Find(node => node.Name == name);
-        return formerEntry is not null && _nodes.TrueForAll(node => node.Id != formerEntry.Id)
-            ? formerEntry.Id
-            : _nodes.Select(static node => node.Id).Concat(former.Select(static node => node.Id)).Append(0U).Max() + 1;
+        var former = FindRemovedNodes().FirstOrDefault(node => node.Name == name);
+        return former is not null && _nodes.TrueForAll(node => node.Id != former.Id) ? former.Id : ChooseUnusedId();
     }
+
+    /// <summary>Returns the highest id ever assigned plus 1.</summary>
+    public uint ChooseUnusedId() =>
+        _nodes.Select(static node => node.Id).Concat(FindRemovedNodes().Select(static node => node.Id)).Append(0U).Max() + 1;
 
     /// <summary>Returns the configuration text with the node added.</summary>
     public string WithNode(NodeListEntry node)

@@ -1,4 +1,5 @@
 using System.CommandLine;
+using Membership.Client;
 using Membership.V1;
 
 namespace Membership.Cli.Configuration;
@@ -48,11 +49,7 @@ internal static class NodeStopCommand
             if (parse.GetValue(node) is { } name && name != status.NodeName)
                 throw new CliException(
                     ErrorCatalogue.ConnectedToWrongNode, ("node", name), ("socket", endpoint), ("self", status.NodeName));
-            var request = new LeaveRequest { Force = parse.GetValue(force) };
-            await context.WithinTimeoutAsync(
-                "asking the daemon to leave",
-                token => daemon.CallAsync("Leaving", call => daemon.RawAdminService.LeaveAsync(request, call), token),
-                cancellationToken);
+            await RequestAsync(context, daemon, new LeaveRequest { Force = parse.GetValue(force) }, cancellationToken);
             var observerEndpoint = endpoint == context.Socket ? null : context.Socket;
             await WaitForExitAsync(context, status, endpoint, observerEndpoint, limit, cancellationToken);
             context.WriteResult(
@@ -61,6 +58,21 @@ internal static class NodeStopCommand
             return ExitCode.Ok;
         });
     }
+
+    /// <summary>Stops the command's own daemon, and waits until it has exited.</summary>
+    public static async Task StopAsync(CommandContext context, MembershipClient daemon, CancellationToken cancellationToken)
+    {
+        var status = await context.ReadStatusAsync(daemon, cancellationToken);
+        await RequestAsync(context, daemon, new LeaveRequest(), cancellationToken);
+        await WaitForExitAsync(context, status, context.Socket, null, WaitMax, cancellationToken);
+    }
+
+    private static Task<LeaveResponse> RequestAsync(
+        CommandContext context, MembershipClient daemon, LeaveRequest request, CancellationToken cancellationToken) =>
+        context.WithinTimeoutAsync(
+            "asking the daemon to leave", token =>
+                daemon.CallAsync("Leaving", call => daemon.RawAdminService.LeaveAsync(request, call), token),
+            cancellationToken);
 
     // The daemon has exited when its endpoint is unreachable or a different incarnation responds. With --at, first wait until the daemon at
     // --socket reports a view without the node.

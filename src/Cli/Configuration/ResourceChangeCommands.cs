@@ -3,7 +3,7 @@ using Membership.ResourceTypes;
 
 namespace Membership.Cli.Configuration;
 
-/// <summary>Implements <c>mbr resource add</c> and <c>mbr resource remove</c>, which edit the managed configuration.</summary>
+/// <summary>Implements <c>mbr resource add</c>, <c>set</c> and <c>remove</c>, which edit the managed configuration.</summary>
 internal static class ResourceChangeCommands
 {
     /// <summary>Builds <c>resource add</c>.</summary>
@@ -33,6 +33,41 @@ internal static class ResourceChangeCommands
             };
             await new ApplyWorkflow(client, options, change).RunAsync(cancellationToken);
         });
+    }
+
+    /// <summary>Builds <c>resource set</c>.</summary>
+    public static Command CreateSetCommand(CliHost host)
+    {
+        var name = new Argument<string>("RESOURCE") { Description = "The name of the resource." };
+        var settings = new Argument<string[]>("SETTING")
+        {
+            Description = "KEY=VALUE, as for mbr resource add. The other keys keep their values.",
+            Arity = ArgumentArity.ZeroOrMore,
+        };
+        var unset = new Option<string[]>("--unset") { Description = "Remove a key, so that its default applies.", HelpName = "KEY" };
+        var command = new Command("set", "Change the settings of a resource in a managed cluster.") { name, settings, unset };
+        return ApplyOptions.AddTo(command, host, async (context, options, parse, cancellationToken) =>
+        {
+            var changed = (parse.GetValue(settings) ?? []).Select(ResourceDefinition.ParseSetting).ToList();
+            var removed = parse.GetValue(unset) ?? [];
+            if (changed.Count + removed.Length == 0) throw CreateSetError("give at least one KEY=VALUE or --unset KEY");
+            await using var client = await ManagedConfigurationClient.ConnectAsync(context, cancellationToken);
+            var start = await client.ReadBaseAsync(cancellationToken);
+            string[] resource = ["resources", parse.GetRequiredValue(name)];
+            new ResourceListEditor(start.File, start.Text).Require(resource[1]);
+            var editor = new SettingEditor(start.File, start.Text);
+            foreach (var key in removed)
+            {
+                string[] path = [.. resource, .. key.Split('.')];
+                editor = editor.Find(path) is null ? throw CreateSetError($"{resource[1]} does not set {key}") : editor.With(path, null);
+            }
+
+            editor = changed.Aggregate(editor, (each, setting) => each.With([.. resource, .. setting.Path], setting.Value));
+            await new ApplyWorkflow(client, options, new ConfigurationChange(editor.Text, start)).RunAsync(cancellationToken);
+        });
+
+        static CliException CreateSetError(string problem) =>
+            new(ErrorCatalogue.InvalidCommandLine, ("problem", problem), ("help", "mbr resource set --help"));
     }
 
     /// <summary>Builds <c>resource remove</c>.</summary>

@@ -12,6 +12,10 @@ internal static partial class ResourceDefinition
     public static MappingSpan Parse(string name, string type, IEnumerable<string> settings) =>
         Nest([new(["name"], CreateScalar(name)), new(["type"], CreateScalar(type)), .. settings.Select(ParseSetting)], depth: 0);
 
+    /// <summary>Parses such settings into a map that begins with the given key.</summary>
+    public static MappingSpan ParseMap(string? firstKey, string firstValue, IEnumerable<string> settings) =>
+        Nest([.. firstKey is null ? [] : (Setting[])[new([firstKey], CreateScalar(firstValue))], .. settings.Select(ParseSetting)], 0);
+
     /// <summary>Formats a value on one line, as YAML in flow style or as JSON.</summary>
     public static string Format(YamlSpan value, bool asJson) => value switch
     {
@@ -27,7 +31,8 @@ internal static partial class ResourceDefinition
         : char.IsControl(character) || (char.IsSeparator(character) && character != ' ') ? $"\\u{(int)character:x4}"
         : $"{character}";
 
-    private static Setting ParseSetting(string setting, int index)
+    /// <summary>Parses one setting of the form KEY=VALUE. The index is its position among the arguments.</summary>
+    public static Setting ParseSetting(string setting, int index)
     {
         if (setting.Split('=', 2) is not [var key, var value] || !KeyPattern().IsMatch(key))
             throw CreateError(
@@ -58,12 +63,13 @@ internal static partial class ResourceDefinition
         return new MappingSpan(entries, IsFlow: true, 0, 0);
     }
 
-    private static ScalarSpan CreateScalar(string text) => new(text, ScalarStyle.Any, 0, 0);
+    public static ScalarSpan CreateScalar(string text) => new(text, ScalarStyle.Any, 0, 0);
 
     private static CliException CreateError(string problem) =>
         new(ErrorCatalogue.InvalidCommandLine, ("problem", problem), ("help", "mbr resource add --help"));
 
-    private sealed record Setting(string[] Path, YamlSpan Value);
+    /// <summary>A value, and the keys that lead to it.</summary>
+    public sealed record Setting(string[] Path, YamlSpan Value);
 
     [GeneratedRegex(@"^\w[\w-]*(\.[\w-]+){0,7}\z")]
     private static partial Regex KeyPattern();

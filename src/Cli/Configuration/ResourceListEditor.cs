@@ -55,13 +55,22 @@ internal sealed partial class ResourceListEditor
     /// <summary>Returns the text without the resource. Only the comments on the resource's own lines are removed with it.</summary>
     public string WithoutResource(string name)
     {
-        var names = _items.Select(static item => (item as MappingSpan)?.GetScalarText("name")).ToList();
-        var index = names.IndexOf(name);
-        if (index < 0 || _section?.Value is not SequenceSpan list)
-            throw new CliException(
-                ErrorCatalogue.NoSuchResource, ("resource", name), ("names", string.Join(", ", names.DefaultIfEmpty("none"))));
-        var edited = list.IsFlow ? RemoveFromFlowList(index) : RemoveFromBlockList(_items[index], _section.Key);
+        var index = Require(name);
+        var edited = _section is { Value: SequenceSpan { IsFlow: false }, Key: var key }
+            ? RemoveFromBlockList(_items[index], key)
+            : RemoveFromFlowList(index);
         return Verify(edited, _items.Where((_, each) => each != index));
+    }
+
+    /// <summary>Returns the position of a resource in the list.</summary>
+    /// <exception cref="CliException">The file has no such resource.</exception>
+    public int Require(string name)
+    {
+        var names = _items.Select(static item => (item as MappingSpan)?.GetScalarText("name")).ToList();
+        return names.IndexOf(name) is >= 0 and var index
+            ? index
+            : throw new CliException(
+                ErrorCatalogue.NoSuchResource, ("resource", name), ("names", string.Join(", ", names.DefaultIfEmpty("none"))));
     }
 
     private string RemoveFromBlockList(YamlSpan item, YamlSpan key)

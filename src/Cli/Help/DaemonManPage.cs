@@ -28,6 +28,7 @@ internal static class DaemonManPage
             + "(default ~/.local/state/membership/dev-UID), where the SDK and mbr find it unless the host is a cluster node."),
         ("--listen", "HOST:PORT", "With --dev: also accept clients over TCP with the role app, without encryption or authentication."),
         ("--witness", "", "Run as a witness (quorum arbitrator) on a third site instead of as a node. Requires a witness configuration."),
+        ("--copy-credentials", "", "With --witness, for its systemd unit: copy its files to $RUNTIME_DIRECTORY for its user, and exit."),
         ("--check-config", "[FILE]", "Validate the configuration, print all errors and exit: 0 if valid, 78 if not."),
         ("--effective", "", "With --check-config: print every effective value, including derived ones."),
         ("--json", "", "With --check-config: print JSON."),

@@ -22,7 +22,7 @@ internal static partial class ErrorCatalogue
         DaemonExecutableMissing, DaemonExecutableFailed,
         MessageOrderViolated, BenchmarkMeasuredNothing,
         NotManaged, LocalRootRequired, ProposedConfigurationInvalid, ConfigurationRefused, ConfigurationConflict, ApplyOutcomeUnknown,
-        ApplyTimedOut, NoSuchVersion, FileEditedByHand, ChangeNotConfirmed, EditorFailed,
+        ApplyTimedOut, NoSuchVersion, FileEditedByHand, ChangeNotConfirmed, EditorFailed, RotationStopped,
         MalformedToken, InvitationUnreachable, WrongInvitation, TokenRejected, JoinFailed, InvitationExpired, CannotListenForJoin,
         HostInUse, SetupFailed,
         NoFreeDemoPort, InternalError,

@@ -3,6 +3,11 @@ namespace Membership.Cli.Run;
 /// <content>The errors of <c>mbr cluster</c>.</content>
 internal static partial class ErrorCatalogue
 {
+    public static readonly ErrorEntry RotationStopped = new("MB1842", ExitCode.BadData,
+        "the key rotation is not complete: {detail}",
+        "each step needs every node; the nodes keep communicating wherever the rotation has stopped",
+        "remove the obstacle named above, then repeat mbr key rotate");
+
     public static readonly ErrorEntry MalformedToken = new("MB1851", ExitCode.Usage,
         "the token is incomplete or damaged",
         "a token is one long word that begins with mbr1_, and a part of it was lost in copying",
@@ -41,7 +46,7 @@ internal static partial class ErrorCatalogue
     public static readonly ErrorEntry HostInUse = new("MB1858", ExitCode.Configuration,
         "this host already belongs to a cluster: {path} exists",
         "with an earlier configuration or state, the host could mix up two clusters",
-        "to reuse the host, remove it from its cluster, stop its service, and delete {file} and {state}");
+        "to reuse the host, run mbr cluster leave, or stop its service and delete {file} and {state}");
 
     public static readonly ErrorEntry SetupFailed = new("MB1859", ExitCode.Failed,
         "{problem}",

@@ -10,6 +10,15 @@ internal static class Prompt
     /// <summary>Returns true if an operator reads the command's output and can reply.</summary>
     public static bool IsAvailable(CommandContext context) => !context.Json && !context.Host.InputIsRedirected;
 
+    /// <summary>Asks about a change for which <c>--yes</c> was not given, and throws unless the operator agrees.</summary>
+    public static async Task RequireConfirmationAsync(CommandContext context, string question, CancellationToken cancellationToken)
+    {
+        if (!IsAvailable(context))
+            throw new CliException(ErrorCatalogue.ChangeNotConfirmed, ("problem", "--yes is required with --json or without a terminal"));
+        if (!await ConfirmAsync(context.Host, question, cancellationToken))
+            throw new CliException(ErrorCatalogue.ChangeNotConfirmed, ("problem", "the change was not confirmed"));
+    }
+
     /// <summary>Asks a question on standard error. Any reply other than y or yes declines.</summary>
     public static async Task<bool> ConfirmAsync(CliHost host, string question, CancellationToken cancellationToken)
     {

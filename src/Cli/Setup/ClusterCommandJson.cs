@@ -33,3 +33,15 @@ internal sealed record SetupProgressJson(string Progress) : IJsonDocument
 {
     JsonTypeInfo IJsonDocument.TypeInfo => SetupJsonContext.Default.SetupProgressJson;
 }
+
+/// <summary>The output of <c>mbr key rotate</c>.</summary>
+internal sealed record RotatedKeyJson(uint KeyId, IEnumerable<string> Nodes, uint? WitnessKeyId) : IJsonDocument
+{
+    JsonTypeInfo IJsonDocument.TypeInfo => SetupJsonContext.Default.RotatedKeyJson;
+}
+
+/// <summary>The last line of <c>mbr cluster leave</c>.</summary>
+internal sealed record LeftClusterJson(bool Left, IEnumerable<string> Deleted, string SavedConfiguration) : IJsonDocument
+{
+    JsonTypeInfo IJsonDocument.TypeInfo => SetupJsonContext.Default.LeftClusterJson;
+}

@@ -9,6 +9,12 @@ internal sealed class ClusterEditor(CommandContext context, ManagedConfiguration
     /// <summary>The time limit of each step, such as the start of a node or the installation of a version.</summary>
     private static readonly TimeSpan StepTimeout = TimeSpan.FromSeconds(60);
 
+    public CommandContext Context => context;
+
+    /// <summary>Tells the cluster that an absent node's host is off, so that its exclusive resources can start elsewhere.</summary>
+    public Task ConfirmDownAsync(uint node, CancellationToken cancellationToken) =>
+        context.WithinTimeoutAsync("changing the node", token => client.Daemon.Resources.ConfirmDownAsync(node, token), cancellationToken);
+
     public Task<ManagedConfiguration> ReadStateAsync(CancellationToken cancellationToken) => client.GetStateAsync(cancellationToken);
 
     public Task<V1.Quorum> ReadQuorumAsync(CancellationToken cancellationToken) =>
@@ -29,13 +35,14 @@ internal sealed class ClusterEditor(CommandContext context, ManagedConfiguration
     /// <summary>Makes the edited file the desired version, and waits until the members have installed it.</summary>
     /// <param name="edit">Must be idempotent: it is repeated if it returns null, or if another version or view interferes.</param>
     /// <param name="onCommit">Is called as soon as the edit is committed.</param>
+    /// <param name="explainTimeout">Returns the error for an edit that has returned null for too long.</param>
     public async Task<SettledCluster> EditAsync(
-        Func<SettledCluster, ClusterFile?> edit, Action? onCommit, CancellationToken cancellationToken)
+        Func<SettledCluster, ClusterFile?> edit, Action? onCommit, Func<SettledCluster, CliException?>? explainTimeout,
+        CancellationToken cancellationToken)
     {
         if (!await WaitAsync(token => TryCommitAsync(edit, token), cancellationToken))
-            throw SetupReports.Fail(
-                "another join or change of the cluster is still in progress",
-                "if mbr node list shows an absent node without votes, complete its join or remove it");
+            throw explainTimeout?.Invoke(await ReadSettledAsync(cancellationToken))
+                ?? SetupReports.Fail("another change of the cluster is still in progress", "repeat the command when it has ended");
         onCommit?.Invoke();
         return await ReadSettledAsync(cancellationToken);
     }

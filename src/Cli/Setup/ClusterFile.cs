@@ -44,8 +44,19 @@ internal sealed class ClusterFile(string path, string text)
     /// <summary>Adds a node without votes.</summary>
     public ClusterFile WithNode(string name, IReadOnlyList<LinkAddress> links)
     {
-        var added = new NodeListEditor(Location, _list.WithNode(new NodeListEntry(name, _list.ChooseId(name), links, 0)));
+        var added = new NodeListEditor(Location, _list.WithNode(new NodeListEntry(name, _list.ChooseUnusedId(), links, 0)));
         return new ClusterFile(Location, added.WithoutHostSettings(name));
+    }
+
+    /// <summary>Moves a node to another host. Its fence devices are dropped, because they would power off the old one.</summary>
+    public ClusterFile WithOtherHost(string name, IReadOnlyList<LinkAddress> links)
+    {
+        var editor = new SettingEditor(Location, Text).With(["nodes", name, "fence"], null);
+        if (FindNode(name)?.Links.SequenceEqual(links) != true)
+            editor = editor.With(
+                ["nodes", name, "links"],
+                    new SequenceSpan([.. links.Select(link => ResourceDefinition.CreateScalar($"{link}"))], true, 0, 0));
+        return new ClusterFile(Location, editor.Text);
     }
 
     public ClusterFile WithVotes(string name, ulong votes) =>

@@ -7,6 +7,9 @@ namespace Membership.Cli.Setup;
 /// <summary>The options with which <c>init</c> and <c>join</c> describe this host.</summary>
 internal sealed class HostOptions
 {
+    public const string WitnessFile = "/etc/membership/witness.yaml";
+    public const string WitnessStateDirectory = "/var/lib/membership-witness";
+
     private readonly Option<string?> _name = new("--name")
     {
         Description = "The name of this node (default: the host name up to the first dot).",
@@ -62,8 +65,8 @@ internal sealed class HostOptions
         if (usesSystemd && !context.Host.InspectLocalHost().HasFile("/run/systemd/private"))
             throw SetupReports.Fail("systemd is not running on this host", "add --no-start, and start the daemon yourself");
         var defaults = isWitness
-            ? (File: "/etc/membership/witness.yaml", State: "/var/lib/membership-witness", Unit: "membership-witness")
-            : (File: ConfigCommands.DefaultFile, State: "/var/lib/membership", Unit: "membershipd");
+            ? (File: WitnessFile, State: WitnessStateDirectory, Unit: "membership-witness")
+            : (File: ConfigCommands.DefaultFile, State: LocalVersions.DefaultStateDirectory, Unit: "membershipd");
         return new HostSetup(context, file ?? defaults.File, state ?? defaults.State, usesSystemd ? defaults.Unit : null);
     }
 }

@@ -1,5 +1,6 @@
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
+using Membership.Cli.Configuration;
 using Membership.Configuration;
 using Membership.Linux;
 using Membership.Settings;
@@ -134,7 +135,7 @@ internal sealed class HostSetup : IDisposable
         return $"{identity.ExportCertificatePem()}\n{key.ExportPkcs8PrivateKeyPem()}\n";
     }
 
-    private static async Task RunSystemctlAsync(string verb, string unit, CancellationToken cancellationToken)
+    public static async Task RunSystemctlAsync(string verb, string unit, CancellationToken cancellationToken)
     {
         var run = await new CapturedProgram(["systemctl", "--quiet", verb, unit], SystemctlTimeout).RunAsync(cancellationToken);
         if (run.End == ProgramEnd.CannotStart)

@@ -7,7 +7,9 @@ using Membership.Settings;
 
 namespace Membership.Cli.Setup;
 
-/// <summary>Implements <c>mbr cluster invite</c>, which prints a token and admits one node or witness.</summary>
+/// <summary>
+/// Implements <c>mbr cluster invite</c>, <c>witness add</c> and <c>node replace</c>, which print a token and admit one host.
+/// </summary>
 internal sealed class InviteCommand
 {
     /// <summary>The daemon's tripwires use TCP port 5405.</summary>
@@ -57,15 +59,52 @@ internal sealed class InviteCommand
         }.WithSystemDaemon(host, invite.RunAsync);
     }
 
-    private async Task<int> RunAsync(CommandContext context, ParseResult parse, CancellationToken cancellationToken)
+    /// <summary>Builds <c>witness add</c>.</summary>
+    public static Command CreateForWitness(CliHost host)
     {
-        var lifetime = OptionValues.ParseDuration(parse, _expires, TimeSpan.FromSeconds(1), TimeSpan.FromHours(24));
-        var port = OptionValues.RequireInRange(parse, _port, 0, IPEndPoint.MaxPort);
+        var invite = new InviteCommand();
+        return new Command("add", "Invite a witness, or a host that replaces it. The same as mbr cluster invite --witness.")
+        {
+            invite._address, invite._port, invite._expires,
+        }.WithSystemDaemon(host, (context, parse, token) => invite.ServeAsync(context, parse, CreateWitnessHandler, true, token));
+    }
+
+    /// <summary>Builds <c>node replace</c>.</summary>
+    public static Command CreateForReplacement(CliHost host)
+    {
+        var (invite, node) = (new InviteCommand(), new Argument<string>("NAME") { Description = "The node whose host is lost." });
+        var yes = new Option<bool>("--yes") { Description = "Confirm that the old host is off and will not start again." };
+        return new Command("replace", "Invite a new host in place of a lost one. The node keeps its name, its votes and its resources.")
+        {
+            node, yes, invite._address, invite._port, invite._expires,
+        }.WithSystemDaemon(host, (context, parse, token) => invite.ServeAsync(
+            context, parse,
+            (cluster, present) => NodeReplacement.PrepareAsync(cluster, present, parse.GetRequiredValue(node), parse.GetValue(yes), token),
+            isWitness: false, token));
+    }
+
+    private static Task<JoinHandler> CreateWitnessHandler(ClusterEditor cluster, SettledCluster present) =>
+        Task.FromResult<JoinHandler>(WitnessAdmission.Create(cluster.Context, cluster, present).HandleAsync);
+
+    private Task<int> RunAsync(CommandContext context, ParseResult parse, CancellationToken cancellationToken)
+    {
         var votes = OptionValues.RequireInRange(_votes.Name, parse.GetValue(_votes) ?? 1, 0UL, QuorumCommands.VotesPerNodeMax);
         var name = parse.GetValue(_node) is { } text ? HostOptions.RequireName(_node.Name, text) : null;
         var isWitness = parse.GetValue(_witness);
         if (isWitness && (name is not null || parse.GetValue(_votes) is not null))
             throw CreateUsageError("--witness cannot be combined with --node or --votes");
+        return ServeAsync(context, parse, isWitness ? CreateWitnessHandler : CreateNodeHandler, isWitness, cancellationToken);
+
+        Task<JoinHandler> CreateNodeHandler(ClusterEditor cluster, SettledCluster present) =>
+            Task.FromResult<JoinHandler>(NodeAdmission.Create(context, cluster, present, name, votes).HandleAsync);
+    }
+
+    private async Task<int> ServeAsync(
+        CommandContext context, ParseResult parse, Func<ClusterEditor, SettledCluster, Task<JoinHandler>> createHandler, bool isWitness,
+        CancellationToken cancellationToken)
+    {
+        var lifetime = OptionValues.ParseDuration(parse, _expires, TimeSpan.FromSeconds(1), TimeSpan.FromHours(24));
+        var port = OptionValues.RequireInRange(parse, _port, 0, IPEndPoint.MaxPort);
         var chosen = parse.GetValue(_address) is not { } host ? null
             : AddressLiteral.ParseLink(host) is { Port: 0 } link ? link
             : throw CreateUsageError("--address must be an IP address or a DNS name, without a port");
@@ -73,9 +112,7 @@ internal sealed class InviteCommand
         await using var client = await ManagedConfigurationClient.ConnectAsync(context, cancellationToken);
         var cluster = new ClusterEditor(context, client);
         var present = await cluster.ReadSettledAsync(cancellationToken);
-        JoinHandler handler = isWitness
-            ? WitnessAdmission.Create(context, cluster, present).HandleAsync
-            : NodeAdmission.Create(context, cluster, present, name, votes).HandleAsync;
+        var handler = await createHandler(cluster, present);
         var address = chosen ?? present.Self.Links[0];
         using var invitation = new Invitation(
             new IPEndPoint(await FindListenAddressAsync(context, address, cancellationToken), port), context.Host.Time,
@@ -108,7 +145,10 @@ internal sealed class InviteCommand
         try
         {
             var local = context.Host.InspectLocalHost().Addresses.Select(static each => each.Address);
-            return (await Dns.GetHostAddressesAsync(address.Host, cancellationToken)).Intersect(local).FirstOrDefault()
+            var resolved = await Dns.GetHostAddressesAsync(address.Host, cancellationToken);
+
+            // Debian resolves a host's own name to 127.0.1.1, which says nothing about the address that other hosts get.
+            return resolved.Intersect(local).FirstOrDefault() ?? (resolved.Any(IPAddress.IsLoopback) ? IPAddress.Any : null)
                 ?? throw SetupReports.Fail($"{address.Host} resolves to no network address of this host", "choose one with --address");
         }
         catch (SocketException error)

@@ -1,4 +1,5 @@
 using System.Security.Cryptography;
+using Membership.Cli.Configuration;
 using Membership.Settings;
 
 namespace Membership.Cli.Setup;

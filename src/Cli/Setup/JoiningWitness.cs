@@ -1,3 +1,4 @@
+using Membership.Cli.Configuration;
 using Membership.Import;
 using Membership.Settings;
 
@@ -15,6 +16,12 @@ internal sealed class JoiningWitness(HostSetup setup) : IJoiningHost
     private readonly string _identityFile = Path.Combine(setup.Files.Location, IdentityName);
 
     public string? IdentityFile => setup.IsConfigured ? _identityFile : null;
+
+    /// <summary>Returns the files that a join has written beside this configuration, or null if no join has written it.</summary>
+    public static string[]? ListFiles(string configurationFile) =>
+        File.Exists(configurationFile) && DurableFile.ReadText(configurationFile).StartsWith(Heading, StringComparison.Ordinal)
+            ? [.. new[] { IdentityName, AuthorityName }.Select(name => Path.Join(Path.GetDirectoryName(configurationFile), name))]
+            : null;
 
     public JoinRequest Describe(JoinRequest request)
     {

@@ -23,6 +23,9 @@ internal sealed class NodeAdmission
     private NodeAdmission(CommandContext context, ClusterEditor cluster, string? name, ulong votes) =>
         (_context, _cluster, _name, _votes) = (context, cluster, name, votes);
 
+    /// <summary>The node moves to the joining host, whatever addresses that has.</summary>
+    public bool IsReplacement { get; set; }
+
     /// <summary>Throws if the cluster cannot admit the node in its present state.</summary>
     public static NodeAdmission Create(CommandContext context, ClusterEditor cluster, SettledCluster present, string? name, ulong votes)
     {
@@ -33,6 +36,7 @@ internal sealed class NodeAdmission
         else if (present.File.QuorumMode == "two-node")
             throw SetupReports.Fail("quorum.mode is two-node, which allows no third node", "first set mode: majority with mbr config edit");
         else present.RequireAllVoters(AbsenceConsequence);
+        if (FindUnfinishedJoin(present, name) is { } unfinished) context.ReportProgress($"warning: {unfinished.Message}; {unfinished.Fix}");
         return new NodeAdmission(context, cluster, name, votes);
     }
 
@@ -56,10 +60,12 @@ internal sealed class NodeAdmission
         if (request.IsConfigured && !KeyFileEntry.Read(present.File.KeyFile).Any(key =>
             CryptographicOperations.FixedTimeEquals(HMACSHA256.HashData(key.Secret, request.Secret), request.KeyProof)))
             throw SetupReports.Fail(
-                $"{request.Name} has the files of another cluster", "stop its daemon, and delete its configuration and state directory");
+                $"{request.Name} has the files of another cluster", "run mbr cluster leave --force on it");
 
         _context.ReportProgress($"adding {request.Name}");
-        present = await _cluster.EditAsync(current => AddNode(current, request), () => _name = request.Name, cancellationToken);
+        present = await _cluster.EditAsync(
+            current => AddNode(current, request), () => _name = request.Name, current => FindUnfinishedJoin(current, request.Name),
+            cancellationToken);
         _isPrepared = true;
         // A node in the view receives its files from the ring.
         if (present.IsPresent(request.Name)) return await CompleteAsync(request, cancellationToken);
@@ -80,56 +86,74 @@ internal sealed class NodeAdmission
             present.RequireAllVoters(AbsenceConsequence);
             // Joins take turns: a node that has received its files could not enter a ring with a node that those files lack.
             if (!file.Nodes.All(other => present.IsPresent(other.Name))) return null;
-            var addresses = request.Addresses.Count > 0 ? request.Addresses : AddressChooser.ChooseForJoiningNode(
-                present.Self.Links, _context.Host.InspectLocalHost().Addresses, request.HostAddresses);
-            var links = NodeAddressParser.Read(name, addresses, file.Nodes);
-            return FindForeignAddress(links, request) is { } foreign
-                ? throw SetupReports.Fail($"{foreign} is not an address of {name}", "correct --address")
-                : file.WithNode(name, links);
+            return file.WithNode(name, ChooseLinks(present, request));
         }
 
         if (present.IsPresent(name) && !request.IsConfigured) throw CreateRunningError(name);
         if (_name is null)
             throw SetupReports.Fail(
                 $"the cluster already has a node {name}", $"join with another --name, or use a token of mbr cluster invite --node {name}");
-        if (FindForeignAddress(node.Links, request) is not null
-            || (request.Addresses.Count > 0 && !NodeAddressParser.Read(name, request.Addresses, [node]).SequenceEqual(node.Links)))
+        var hasOtherLinks = FindForeignAddress(node.Links, request) is not null
+            || (request.Addresses.Count > 0 && !NodeAddressParser.Read(name, request.Addresses, [node]).SequenceEqual(node.Links));
+        if (IsReplacement) return file.WithOtherHost(name, hasOtherLinks ? ChooseLinks(present, request) : node.Links);
+        if (hasOtherLinks)
             throw SetupReports.Fail(
                 $"{name} is configured with other addresses ({string.Join(", ", node.Links)})",
-                $"first change them with mbr config edit, or run mbr node remove {name}");
+                $"to move it to this host, use a token of mbr node replace {name}");
         return file;
     }
+
+    private IReadOnlyList<LinkAddress> ChooseLinks(SettledCluster present, JoinRequest request)
+    {
+        var addresses = request.Addresses.Count > 0 ? request.Addresses : AddressChooser.ChooseForJoiningNode(
+            present.Self.Links, _context.Host.InspectLocalHost().Addresses, request.HostAddresses);
+        var links = NodeAddressParser.Read(request.Name, addresses, [.. present.File.Nodes.Where(node => node.Name != request.Name)]);
+        return FindForeignAddress(links, request) is { } foreign
+            ? throw SetupReports.Fail($"{foreign} is not an address of {request.Name}", "correct --address")
+            : links;
+    }
+
+    private static CliException? FindUnfinishedJoin(SettledCluster present, string? name) =>
+        present.File.Nodes.FirstOrDefault(
+            node => node.Votes == 0 && node.Name != name && !present.IsPresent(node.Name)) is { Name: var other }
+            ? SetupReports.Fail(
+                $"the join of {other} is not complete, and joins take turns",
+                $"if it was abandoned, run mbr node remove {other}, or continue it with mbr cluster invite --node {other}")
+            : null;
 
     private async Task<JoinReply> CompleteAsync(JoinRequest request, CancellationToken cancellationToken)
     {
         var name = request.Name;
         _context.ReportProgress($"waiting for {name} to enter the view");
-        await _cluster.WaitAsync(
-            async token => (await _cluster.ReadStateAsync(token)).Nodes.Any(node => node.Name == name && node.Present), cancellationToken);
-        var present = await _cluster.EditAsync(current => GrantVotes(current, name), null, cancellationToken);
+        var present = await _cluster.EditAsync(
+            current => GrantVotes(current, name), null, current => ExplainAbsence(current, name), cancellationToken);
         var links = GetNode(present, name).Links.Select(static link => link.ToString());
         return new JoinReply(Result: new JoinedHost(present.File.Cluster, name, [.. links], [.. ListWarnings(present, request)]));
     }
 
-    private ClusterFile GrantVotes(SettledCluster present, string name)
+    private ClusterFile? GrantVotes(SettledCluster present, string name) =>
+        GetNode(present, name) is var node && !present.IsPresent(name) ? null
+        : node.Votes == 0 ? present.File.WithVotes(name, _votes)
+        : present.File;
+
+    private static CliException? ExplainAbsence(SettledCluster present, string name)
     {
-        var node = GetNode(present, name);
-        if (present.IsPresent(name)) return node.Votes == 0 ? present.File.WithVotes(name, _votes) : present.File;
         var ports = present.File.Nodes.SelectMany(static each => each.Links).Select(static link => link.Port).Distinct();
-        throw SetupReports.Fail(
-            $"{name} ({string.Join(", ", node.Links)}) has not entered the view",
+        return present.IsPresent(name) ? null : SetupReports.Fail(
+            $"{name} ({string.Join(", ", GetNode(present, name).Links)}) has not entered the view",
             $"check that its daemon runs, and open UDP and TCP port {string.Join(", ", ports)} between all nodes");
     }
 
-    private static IEnumerable<string> ListWarnings(SettledCluster present, JoinRequest request)
+    private IEnumerable<string> ListWarnings(SettledCluster present, JoinRequest request)
     {
         var file = present.File;
+        if (IsReplacement) yield return "the old host still has the cluster key and the passwords. Run: mbr key rotate";
         if (file is { TotalVotes: 2, Witness: null, QuorumMode: "majority" } && file.Quorum?.Find("tie_breaker") is null)
             yield return "quorum now needs both nodes. Add a third node (mbr cluster invite) or a witness (mbr cluster invite --witness).";
         if (file.TotalVotes % 2 == 1 && file.Witness?.GetScalarText("algorithm") == "ffsplit")
-            yield return "with an odd number of votes the witness has no tie to break. Delete quorum.witness with mbr config edit.";
+            yield return "with an odd number of votes the witness has no tie to break. Remove it: mbr witness remove";
         if (file.Nodes.Any(node => file.HasFencing(node.Name)) && !file.HasFencing(request.Name))
-            yield return $"{request.Name} cannot be fenced. Add its fence device or watchdog with mbr config edit.";
+            yield return $"{request.Name} cannot be fenced. Add its fence device or watchdog: mbr fence add";
         if (request.Version != VersionCommand.CurrentVersion)
             yield return $"{request.Name} has version {request.Version}, but {present.Self.Name} has {VersionCommand.CurrentVersion}.";
     }

@@ -17,7 +17,9 @@ internal sealed record SettledCluster(ManagedConfiguration State, GetStatusRespo
     public void RequireAllVoters(string consequence)
     {
         if (File.Nodes.FirstOrDefault(node => node.Votes != 0 && !IsPresent(node.Name)) is { Name: var absent })
-            throw SetupReports.Fail($"{absent} is absent, so {consequence}", $"first start {absent}, or run mbr node remove {absent}");
+            throw SetupReports.Fail(
+                $"{absent} is absent, so {consequence}",
+                $"first start {absent}; or, if it is lost, run mbr node replace {absent} or mbr node remove {absent}");
         if (!Status.Quorate) throw SetupReports.Fail($"this node has no quorum: {Status.QuorumReason}", "see mbr quorum status");
     }
 }

@@ -10,4 +10,6 @@ namespace Membership.Cli.Setup;
 [JsonSerializable(typeof(JoinedHostJson))]
 [JsonSerializable(typeof(ManagedStateJson))]
 [JsonSerializable(typeof(SetupProgressJson))]
+[JsonSerializable(typeof(RotatedKeyJson))]
+[JsonSerializable(typeof(LeftClusterJson))]
 internal sealed partial class SetupJsonContext : JsonSerializerContext;

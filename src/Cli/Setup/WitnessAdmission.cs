@@ -56,7 +56,7 @@ internal sealed class WitnessAdmission
         if (request.IsConfigured && !isKnown)
             throw SetupReports.Fail(
                 "the joining host is already a witness, but not that of this cluster",
-                "if no cluster uses it, stop membership-witness there, and delete witness.yaml and the state directory");
+                "if no cluster uses it, run mbr cluster leave --force there");
         var address = ChooseAddress(request, isKnown ? file.Witness?.GetScalarText("address") : null);
         if (file.Nodes.FirstOrDefault(node => node.Links.Any(link => link.Host == address.Host)) is { } node)
             throw SetupReports.Fail($"the witness would fail together with {node.Name}, whose address it has", "use a third host");
@@ -100,7 +100,7 @@ internal sealed class WitnessAdmission
                 RequireSuitable(present);
                 return present.File.WithWitness(witness.Address, witness.Fingerprint, witness.Key.Id);
             },
-            null, cancellationToken);
+            null, null, cancellationToken);
         _context.ReportProgress("waiting for the witness's vote, which a new witness withholds for one lease");
         V1.WitnessState? state = null;
         var isGranted = await _cluster.WaitAsync(

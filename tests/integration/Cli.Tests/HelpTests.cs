@@ -241,6 +241,17 @@ public sealed partial class HelpTests : IDisposable
     }
 
     [Fact]
+    public async Task Command_list_has_each_command_once_on_a_short_line()
+    {
+        var listed = CommandList.Sections.SelectMany(static section => section.Commands).Select(static command => command.Name);
+
+        var all = CommandTree.SelfAndDescendants().Select(static each => each.Path.Split(' ')[0]).Where(static name => name.Length > 0);
+        Assert.Equal(all.Distinct().Order(), listed.Order());
+        Assert.All((await Run("--help")).Output.Split('\n').Where(static line => line.StartsWith(' ')),
+            static line => Assert.True(line.Length <= 80));
+    }
+
+    [Fact]
     public void Daemon_man_page_lists_exactly_the_daemons_options()
     {
         var help = File.ReadAllText(Path.Combine(SourceTree.Root, "src/Daemon/Infrastructure/CommandLine.cs")).Split("\"\"\"")[1];

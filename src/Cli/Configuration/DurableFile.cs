@@ -3,7 +3,7 @@ using System.Text;
 using Membership.Linux;
 using Microsoft.Win32.SafeHandles;
 
-namespace Membership.Cli.Setup;
+namespace Membership.Cli.Configuration;
 
 /// <summary>File operations that a crash leaves complete or undone, and that reach the disk in the order of the calls.</summary>
 internal static class DurableFile

@@ -1,0 +1,136 @@
+using System.CommandLine;
+using Membership.Configuration;
+using Membership.Settings;
+using Membership.Text;
+using Membership.V1;
+
+namespace Membership.Cli.Configuration;
+
+/// <summary>Implements <c>mbr config rollback</c>.</summary>
+/// <remarks>
+/// Without quorum or a daemon, it restores only this node's file. The voters and their votes are in the state directory, which it never
+/// changes, so a restored file cannot make a second partition quorate.
+/// </remarks>
+internal static class ConfigRollbackCommand
+{
+    /// <summary>Builds the command.</summary>
+    public static Command Create(CliHost host)
+    {
+        var number = new Argument<ulong?>("N")
+        {
+            Description = "The version to restore (default: the previous one). See mbr config versions.",
+            Arity = ArgumentArity.ZeroOrOne,
+        };
+        var command = new Command(
+            "rollback",
+            "Apply an earlier configuration file as a new version. Secret files keep their present content. "
+            + "Without quorum or a daemon, restore the file on this node only.") { number };
+        var files = new NodeFileOptions(command);
+        return ApplyOptions.AddTo(command, host, async (context, options, parse, cancellationToken) =>
+        {
+            if (await TryConnectAsync(context, error => files.IsDaemonStopped(error, context, parse), cancellationToken) is not { } client)
+            {
+                var local = files.Open(parse);
+                var state = local.ReadState();
+                var version = Choose(parse.GetValue(number), state, state.InstalledVersion);
+                await RestoreAsync(context, options, state, version, local.Find(version), cancellationToken);
+                return;
+            }
+
+            await using (client) await RollBackAsync(client, options, parse.GetValue(number), cancellationToken);
+        });
+    }
+
+    /// <summary>Returns null if the daemon of a managed node is not running.</summary>
+    public static async Task<ManagedConfigurationClient?> TryConnectAsync(
+        CommandContext context, Func<CliException, bool> isStopped, CancellationToken cancellationToken)
+    {
+        try
+        {
+            return await ManagedConfigurationClient.ConnectAsync(context, cancellationToken);
+        }
+        catch (CliException error) when (isStopped(error))
+        {
+            return null;
+        }
+    }
+
+    private static async Task RollBackAsync(
+        ManagedConfigurationClient client, ApplyOptions options, ulong? number, CancellationToken cancellationToken)
+    {
+        var context = client.Context;
+        var quorum = await client.PollAsync(
+            token => context.WithinTimeoutAsync("reading quorum", client.Daemon.GetQuorumAsync, token),
+            static each => each.Quorate, context.Timeout, cancellationToken);
+        var state = await client.GetInstalledStateAsync(cancellationToken);
+        var version = Choose(number, state, quorum.Quorate ? state.Desired?.Version ?? 0 : state.InstalledVersion);
+        if (!quorum.Quorate)
+        {
+            await RestoreAsync(
+                context, options, state, version, await client.FindBundleAsync(version, cancellationToken), cancellationToken);
+            return;
+        }
+
+        var earlier = await client.ReadBundleAsync(version, includeSecrets: false, cancellationToken);
+        if (!options.MayOverwrite && !HasContent(state.File, earlier.File.Span)) ManagedConfigurationClient.ThrowIfEdited(state);
+        await new ApplyWorkflow(client, options, new ConfigurationChange(earlier.File, state.InstalledVersion)).RunAsync(cancellationToken);
+    }
+
+    private static ulong Choose(ulong? number, ManagedConfiguration state, ulong latest) =>
+        !state.Managed ? throw new CliException(ErrorCatalogue.NotManaged)
+        : latest == 0 ? throw new CliException(ErrorCatalogue.NoSuchVersion, ("detail", "no version has been applied yet"))
+        : number ?? latest - 1;
+
+    private static async Task RestoreAsync(
+        CommandContext context, ApplyOptions options, ManagedConfiguration state, ulong version, BundleContent? earlier,
+        CancellationToken cancellationToken)
+    {
+        if (earlier is null) throw new CliException(ErrorCatalogue.NoSuchVersion, ("detail", $"this node does not have version {version}"));
+        var present = File.Exists(state.File) ? DurableFile.Read(state.File) : [];
+        var lines = RedactedDiff.Compare(DurableFile.Decode(present), DurableFile.Decode(earlier.File));
+        var check = await ConfigurationCheck.CheckAsync(state.File, earlier.File, null);
+        if (check.Errors is [var error, ..]) throw new CliException(ErrorCatalogue.ProposedConfigurationInvalid, ("detail", $"{error}"));
+        Print(
+        [
+            .. lines.Select(static line => line.ToString()),
+            "warning: this node has no quorum or no daemon, so only its own file is restored. "
+            + "The voters and the resources stay as they are until the cluster has agreed on the rollback.",
+        ]);
+        string[] next = options.IsDryRun ? [] :
+        [
+            "do the same on the other nodes that cannot join, and run systemctl restart membershipd on each",
+            $"when the cluster has quorum again, run on one of them: mbr config rollback {version}",
+        ];
+        if (!options.IsDryRun)
+        {
+            if (!options.IsConfirmed)
+                await Prompt.RequireConfirmationAsync(context, $"Restore version {version} on this node only?", cancellationToken);
+            Replace(state, present, earlier.File);
+        }
+
+        Print([options.IsDryRun
+            ? "dry run: nothing was changed" : $"restored version {version} as {state.File}", .. next.Select(each => $"next: {each}")]);
+        if (context.Json)
+            await context.Host.Out.WriteLineAsync(JsonText.Format(
+                new LocalRollbackJson(version, Local: true, Committed: false, !options.IsDryRun, lines.Select(LineChangeJson.From), next)));
+
+        void Print(string[] output)
+        {
+            foreach (var line in context.Json ? [] : output) context.Host.Out.WriteLine(Escape.ForTerminal(line));
+        }
+    }
+
+    /// <summary>A file that was edited by hand is in no version, so it is saved first.</summary>
+    private static void Replace(ManagedConfiguration state, byte[] present, byte[] content)
+    {
+        if (present.AsSpan().SequenceEqual(content)) return;
+        if (state.Edited && present.Length > 0)
+            DurableFile.Write($"{state.File}.edited-{InstalledVersion.DigestOf(present)[..12]}", present, NewFile.SecretMode);
+        var text = DurableFile.Decode(content);
+        var isPrivate = present.Length == 0 || SecretRedactor.RedactFile(text) != text;
+        DurableFile.Write(state.File, content, isPrivate ? NewFile.SecretMode : File.GetUnixFileMode(state.File));
+    }
+
+    private static bool HasContent(string file, ReadOnlySpan<byte> content) =>
+        File.Exists(file) && content.SequenceEqual(DurableFile.Read(file));
+}

@@ -1,0 +1,88 @@
+using Membership.Cli.Configuration;
+using Membership.Linux;
+using Membership.Settings;
+
+namespace Membership.Cli.Setup;
+
+/// <summary>Deletes what <c>init</c> or <c>join</c> has put on a node or a witness. Files that an operator manages are refused.</summary>
+/// <param name="configurationFile">Is renamed last, so that an interrupted cleanup can be repeated.</param>
+/// <param name="stateDirectory">Is emptied.</param>
+/// <param name="files">The other files, in the order of their deletion.</param>
+/// <param name="units">The systemd units, in the order in which they stop.</param>
+internal sealed class HostCleanup(string configurationFile, string stateDirectory, string[] files, string[] units)
+{
+    private static readonly TimeSpan ExitTimeout = TimeSpan.FromSeconds(15);
+
+    public IReadOnlyList<string> Paths => [stateDirectory, .. files.Where(File.Exists)];
+
+    public static HostCleanup Plan(LocalVersions node, bool mayBeWitness)
+    {
+        var (directory, file) = (node.Files, node.Files.ConfigurationFile);
+        if (mayBeWitness && !File.Exists(file) && JoiningWitness.ListFiles(HostOptions.WitnessFile) is { } witnessFiles)
+            return new(HostOptions.WitnessFile, HostOptions.WitnessStateDirectory, witnessFiles, ["membership-witness"]);
+        if (!File.Exists(file))
+            throw SetupReports.Fail($"{file} does not exist", "this host is in no cluster, so nothing needs to be done");
+        if (!directory.IsManaged) throw new CliException(ErrorCatalogue.NotManaged);
+        var secrets = node.ReadState().Stored.SelectMany(version => node.Find(version.Version)?.Secrets.Keys ?? []).Distinct();
+        string[] keys = [ClusterFile.Read(file).KeyFile, .. secrets.Select(name => Path.Join(directory.Location, name))];
+        return new(
+            file, node.StateDirectory,
+            [.. keys.SelectMany(static key => new[] { key, $"{key}.old" }), directory.InstalledVersionFile, directory.UnfinishedSetupFile],
+            ["membershipd", "membership-keeper"]);
+    }
+
+    public async Task StopUnitsAsync(CancellationToken cancellationToken)
+    {
+        foreach (var unit in units)
+        {
+            await HostSetup.RunSystemctlAsync("disable", unit, cancellationToken);
+            await HostSetup.RunSystemctlAsync("stop", unit, cancellationToken);
+        }
+    }
+
+    /// <summary>Deletes the files once no daemon uses them, and returns the new name of the configuration.</summary>
+    public async Task<string> RunAsync(TimeProvider time, CancellationToken cancellationToken)
+    {
+        try
+        {
+            for (var began = time.GetTimestamp(); IsStateLocked();
+                await Task.Delay(TimeSpan.FromMilliseconds(100), time, cancellationToken))
+            {
+                if (time.GetElapsedTime(began) > ExitTimeout)
+                    throw SetupReports.Fail($"a daemon is still using {stateDirectory}", "stop it, then repeat the command");
+            }
+
+            foreach (var file in files.Where(File.Exists)) DurableFile.Delete(file);
+            EmptyStateDirectory();
+            var saved = $"{configurationFile}.left";
+            File.Move(configurationFile, saved, overwrite: true);
+            DurableFile.Delete(new ManagedDirectory(configurationFile).MarkerFile);
+            return saved;
+        }
+        catch (Exception error) when (error is IOException or UnauthorizedAccessException)
+        {
+            throw new CliException(ErrorCatalogue.CannotWriteFile, error, ("file", stateDirectory), ("detail", error.Message));
+        }
+    }
+
+    private bool IsStateLocked()
+    {
+        var descriptor = FileCalls.Open(Path.Join(stateDirectory, "lock"), FileCalls.ReadOnly | FileCalls.CloseOnExec, 0);
+        if (descriptor < 0) return false;
+        var isLocked = FileCalls.Lock(descriptor, FileCalls.LockExclusive | FileCalls.LockNonblocking) != 0;
+        _ = Libc.Close(descriptor);
+        return isLocked;
+    }
+
+    /// <summary>Only a directory with a daemon's lock file is touched, so a mistyped path loses nothing. That file goes last.</summary>
+    private void EmptyStateDirectory()
+    {
+        if (!File.Exists(Path.Join(stateDirectory, "lock"))) return;
+        var entries = new DirectoryInfo(stateDirectory).GetFileSystemInfos().OrderBy(static entry => entry.Name == "lock");
+        foreach (var entry in entries.Where(static entry => entry is FileInfo || entry.Name == "configurations"))
+        {
+            if (entry is DirectoryInfo inner) inner.Delete(recursive: true);
+            else entry.Delete();
+        }
+    }
+}

@@ -1,0 +1,93 @@
+using System.CommandLine;
+using Membership.Cli.Configuration;
+using Membership.Cli.Resources;
+using Membership.V1;
+
+namespace Membership.Cli.Setup;
+
+/// <summary>Implements <c>mbr cluster leave</c>, the reverse of <c>init</c> and <c>join</c>. It can be repeated at any point.</summary>
+internal static class LeaveCommand
+{
+    private const string Question = "Stop this host's daemon for good, and delete its key, its secret files and its state?";
+
+    /// <summary>Builds the command.</summary>
+    public static Command Create(CliHost host)
+    {
+        var force = new Option<bool>("--force")
+        {
+            Description = "Do not change the cluster, and only clean up this host: after mbr node remove, or on a former witness.",
+        };
+        var command = new Command("leave", "Move this node's resources away, remove it from the cluster, and delete its key and state.")
+        {
+            force,
+        };
+        var files = new NodeFileOptions(command);
+        return ApplyOptions.AddTo(command, host, async (context, options, parse, cancellationToken) =>
+        {
+            await using var client =
+                await ConfigRollbackCommand.TryConnectAsync(
+                    context, error => files.IsDaemonStopped(error, context, parse), cancellationToken);
+            var state = client is null ? null : await client.GetStateAsync(cancellationToken);
+            if (state is not null && state.File != ConfigCommands.DefaultFile && !files.AreGiven(parse))
+                throw SetupReports.Fail($"the daemon uses {state.File}", "name its state directory with --state-dir");
+            var usesSystemd = !files.AreGiven(parse) && host.InspectLocalHost().HasFile("/run/systemd/private");
+            var cleanup = HostCleanup.Plan(files.Open(parse, state?.File), mayBeWitness: !files.AreGiven(parse));
+            var isConfirmed = options.IsConfirmed;
+            if (!parse.GetValue(force))
+                isConfirmed |= await RemoveFromClusterAsync(
+                    client ?? throw SetupReports.Fail(
+                        "no daemon is running here, so the cluster cannot be told",
+                        "run mbr node remove or mbr witness remove on a member, then mbr cluster leave --force here"),
+                    options, cancellationToken);
+            if (options.IsDryRun)
+            {
+                context.ReportProgress($"would delete {string.Join(", ", cleanup.Paths)}");
+                return;
+            }
+
+            if (!isConfirmed) await Prompt.RequireConfirmationAsync(context, Question, cancellationToken);
+            if (usesSystemd) await cleanup.StopUnitsAsync(cancellationToken);
+            else if (client is not null) await NodeStopCommand.StopAsync(context, client.Daemon, cancellationToken);
+            var deleted = cleanup.Paths;
+            var saved = await cleanup.RunAsync(host.Time, cancellationToken);
+            context.WriteResult(
+                () => new LeftClusterJson(Left: true, deleted, saved),
+                    $"this host has left the cluster; its configuration is saved as {saved}");
+        });
+    }
+
+    /// <summary>Returns true if the operator has confirmed the command meanwhile.</summary>
+    private static async Task<bool> RemoveFromClusterAsync(
+        ManagedConfigurationClient client, ApplyOptions options, CancellationToken cancellationToken)
+    {
+        var start = await client.ReadBaseAsync(cancellationToken);
+        var (nodes, status) =
+            (new NodeListEditor(start.File, start.Text), await client.Context.ReadStatusAsync(client.Daemon, cancellationToken));
+        if (nodes.ListedNodes.FirstOrDefault(node => node.Id == status.Node) is not { } self || nodes.ListedNodes.Count == 1) return false;
+        var change = new ConfigurationChange(NodeRemoval.Apply(start.File, nodes, self), start)
+        {
+            Question = $"Apply this on all nodes? {Question}",
+            Prepare = token => VacateAsync(client, self.Id, options.Wait, token),
+        };
+        var wait = options.Wait > TimeSpan.Zero ? options.Wait : client.Context.Timeout;   // the others may need this node's vote for it
+        await new ApplyWorkflow(client, options with { Wait = wait }, change).RunAsync(cancellationToken);
+        return true;
+    }
+
+    private static async Task VacateAsync(ManagedConfigurationClient client, uint node, TimeSpan limit, CancellationToken cancellationToken)
+    {
+        var context = client.Context;
+        if ((await ReadAsync(cancellationToken)).Resources.Count == 0) return;
+        context.ReportProgress("moving the resources to other nodes");
+        await context.WithinTimeoutAsync(
+            "changing the node", token => client.Daemon.Resources.SetStandbyAsync(node, standby: true, token), cancellationToken);
+        var table =
+            await client.PollAsync(ReadAsync, each => each.Resources.All(resource => resource.Owner != node), limit, cancellationToken);
+        if (table.Resources.FirstOrDefault(resource => resource.Owner == node) is { } left)
+            throw SetupReports.Fail(
+                $"this node is now in standby, but {new ResourceFormatter(table).Describe(left)}",
+                    $"see mbr why {left.Name}, then repeat the command");
+
+        Task<ResourceTable> ReadAsync(CancellationToken token) => ResourceTableReader.ReadAsync(context, client.Daemon, token);
+    }
+}

@@ -1,0 +1,125 @@
+using System.Net;
+using System.Net.Sockets;
+using Membership.Namespaces;
+using Xunit;
+
+namespace Membership.EndToEnd.Managed;
+
+/// <summary>Changes that would fail only at the next start, the way back from them, and nodes that leave.</summary>
+[Trait("Depth", "system")]
+public sealed class RepairTests : IAsyncLifetime, IAsyncDisposable
+{
+    private readonly ManagedCluster _cluster = new();
+
+    public Task InitializeAsync() => _cluster.Daemons.StartAllAsync();
+
+    public ValueTask DisposeAsync() => _cluster.DisposeAsync();
+
+    async Task IAsyncLifetime.DisposeAsync() => await DisposeAsync();
+
+    [Fact]
+    public async Task Address_or_port_that_the_next_start_could_not_bind_is_refused()
+    {
+        using var taken = new TcpListener(IPAddress.Loopback, 0);
+        taken.Start();
+
+        await _cluster.RunAsync(1, _cluster.PrepareApply($"api: {{ page: \"{taken.LocalEndpoint}\" }}\n"), 65, "api.page could not use");
+        await _cluster.RunAsync(
+            1, PrepareReplacing("127.0.2.12", "203.0.113.12"), 65, "n2 refused", "does not have the address 203.0.113.12");
+    }
+
+    [Fact]
+    public async Task Rollback_without_daemons_restores_the_addresses_and_then_becomes_a_version()
+    {
+        await _cluster.RunAsync(1, PrepareReplacing("127.0.2.", "127.0.3."), 0, "restart needed");
+        foreach (var node in ManagedCluster.Nodes) _cluster.Daemons.Kill(node);
+
+        await _cluster.RunAsync(1, $"config versions {Files(1)}", 0, "changed links of n1");
+        foreach (var node in ManagedCluster.Nodes)
+            await _cluster.RunAsync(node, $"config rollback --yes {Files(node)}", 0, "restored version 0", "mbr config rollback 0");
+        foreach (var node in ManagedCluster.Nodes)
+        {
+            _cluster.Daemons.Start(node);
+            await WaitForAsync(node, "quorum status", $"{node} of 3 votes");
+        }
+
+        await _cluster.RunAsync(2, "config rollback 0 --yes", 0, "version 2 is active");
+
+        _cluster.AssertFiles("");
+    }
+
+    [Fact]
+    public async Task Rollback_without_quorum_does_not_restore_the_votes_with_which_this_node_was_quorate_alone()
+    {
+        await _cluster.RunAsync(1, PrepareReplacing("id: 1, votes: 1", "id: 1, votes: 3"));
+        await _cluster.RunAsync(1, "config rollback --yes", 0, "quorum afterwards: needs 2 of 3 votes, and survives 1 node failure");
+        _cluster.Daemons.Kill(2);
+        _cluster.Daemons.Kill(3);
+        await WaitForAsync(1, "status", "NO QUORUM");
+
+        await _cluster.RunAsync(1, "config rollback --yes", 0, "only its own file", "restored version 1");
+        _cluster.Daemons.Kill(1);
+        _cluster.Daemons.Start(1);
+
+        await WaitForAsync(1, "quorum status", "1 of 3 votes");
+        await _cluster.RunAsync(1, "quorum status", 2);
+    }
+
+    [Fact]
+    public async Task Removed_node_is_named_on_both_sides_and_can_clean_up()
+    {
+        await _cluster.RunAsync(1, "resource add a consumer prefer=n3 --yes");
+        _cluster.Daemons.Kill(3);
+        await _cluster.Daemons.WaitForQuorateViewAsync();
+        await _cluster.RunAsync(
+            1, "node remove n3 --yes --config " + _cluster.GetPath(1) + " --socket " + _cluster.Daemons.GetSocketPath(1));
+
+        _cluster.Daemons.Start(3);
+
+        Assert.DoesNotContain("cable", await WaitForAsync(3, "problem list", "node-removed:n3"), StringComparison.Ordinal);
+        await WaitForAsync(1, "problem list", "node-unknown:3");
+        await _cluster.RunAsync(3, $"cluster leave --yes {Files(3)}", 65, "no quorum");
+        await _cluster.RunAsync(3, $"cluster leave --force --yes {Files(3)}", 0, "has left");
+        Assert.False(File.Exists(_cluster.GetPath(3, "cluster.key")));
+    }
+
+    [Fact]
+    public async Task Node_that_leaves_hands_its_resources_over_and_keeps_no_secret()
+    {
+        _cluster.Write(1, "db.secret", "planted-password\n");
+        var script = _cluster.GetPath(1, "service");
+        await File.WriteAllTextAsync(script, $"printenv PGPASSWORD >{_cluster.Daemons.Folder}/$MEMBERSHIP_NODE.seen; exec sleep 600\n");
+        var added = await _cluster.RunAsync(
+            1, $"resource add a process command=[/bin/sh,{script}] environment.PGPASSWORD=${{secret_file:db.secret}} prefer=[n3,n2] --yes");
+
+        await _cluster.RunAsync(3, $"cluster leave --yes {Files(3)}", 0, "prefer: [n2]", "has left");
+
+        var seen = Path.Combine(_cluster.Daemons.Folder, "n2.seen");
+        await Eventually.HoldsAsync(
+            "a has its password on n2", ManagedCluster.WaitTimeout, () =>
+                File.Exists(seen) && File.ReadAllText(seen) == "planted-password\n");
+        Assert.DoesNotContain("planted", added + await _cluster.RunAsync(1, "resource show a --json"), StringComparison.Ordinal);
+        Assert.False(File.Exists(_cluster.GetPath(3, "db.secret")) || Directory.Exists(_cluster.GetBundleDirectory(3)));
+        await _cluster.RunAsync(1, "quorum status", 0, "2 of 2 votes");
+    }
+
+    private string Files(int node) =>
+        $"--config {_cluster.GetPath(node)} --state-dir {Path.Combine(_cluster.Daemons.Folder, $"state{node}")}";
+
+    private string PrepareReplacing(string old, string next)
+    {
+        var path = Path.Combine(_cluster.Daemons.Folder, Path.GetRandomFileName());
+        File.WriteAllText(path, _cluster.Original.Replace(old, next, StringComparison.Ordinal));
+        return $"config apply {path} --yes";
+    }
+
+    private async Task<string> WaitForAsync(int node, string command, string expected)
+    {
+        var text = "";
+        await Eventually.HoldsAsync(
+            $"{command} on n{node} shows {expected}", ManagedCluster.WaitTimeout,
+            async () => (text = (await _cluster.ExecuteAsync(node, command)).Text).Contains(expected, StringComparison.Ordinal),
+            () => $"{text}\n{_cluster.Daemons.Log}");
+        return text;
+    }
+}
