@@ -213,10 +213,11 @@ internal sealed class SystemdHosts : IAsyncDisposable
         File.Exists(GetPathOnDisk(hostName, "/var/console")) ? File.ReadAllText(GetPathOnDisk(hostName, "/var/console")) : "";
 
     /// <summary>
-    /// Returns a packaged unit file, adapted to a systemd user instance, which has a different boot target and no journal.
+    /// Returns a packaged unit file, adapted to a systemd user instance, which has a different boot target, no journal and no other users.
     /// </summary>
     private static string ReadUnitFile(string name) =>
         File.ReadAllText(Path.Combine(ExecutablesUnderTest.RepositoryRoot, $"packaging/systemd/{name}.service"))
+            .Replace("DynamicUser=yes\nCapabilityBoundingSet=\n", "", StringComparison.Ordinal)
             .Replace("multi-user.target", "default.target", StringComparison.Ordinal)
             .Replace(
                 "[Service]\n", "[Service]\nStandardOutput=append:/var/console\nStandardError=append:/var/console\n",
