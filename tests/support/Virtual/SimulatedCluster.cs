@@ -321,7 +321,7 @@ public sealed partial class SimulatedCluster
                 .Select(voter => voter.Node)
                 .Distinct());
         return new NodeStartOptions(
-            CreateLinkOptions(host.Id, host.KnownNodes, activeOptions.LinkDownTimeout, host.Keys),
+            CreateLinkOptions(host.Id, host.KnownNodes, activeOptions.LinkDownTimeout, host.LoadKeyFile(null)),
             CreateTotemOptions(host.Id, host.KnownNodes, activeOptions),
             host.ConfigurationFile with
             {

@@ -75,7 +75,15 @@ public sealed partial class SimulatedHost
 
     void INodeObserver.RunDistributionTask(DistributionTask task) => Installer?.Enqueue(task);
 
-    void INodeObserver.ApplyDone(ApplyResult result) => _world.Managed?.Checker.OnApplyDone(this, result);
+    void INodeObserver.ApplyDone(ApplyResult result) => _world.Managed?.OnDone(this, result);
+
+    /// <summary>Loads the key file, for a daemon that starts or during an input of the given node.</summary>
+    internal IReadOnlyList<ClusterKey> LoadKeyFile(MembershipNode? node)
+    {
+        Keys = KeyFile;
+        node?.ReplaceKeys(LocalTime, Keys, this);
+        return Keys;
+    }
 
     private NodeSet ToClusterNodeSet(NodeSet set) =>
         ReferenceEquals(KnownNodes, _world.Nodes) ? set : _world.Nodes.TranslateSetFrom(set, KnownNodes);

@@ -56,6 +56,9 @@ public sealed partial class SimulatedHost : INodeEffects, INodeObserver
     /// <summary>The contents of this host's cluster key file.</summary>
     public IReadOnlyList<ClusterKey> Keys { get; private set; } = SimulatedCluster.InitialKeys;
 
+    /// <summary>The keys with which the next daemon starts.</summary>
+    public IReadOnlyList<ClusterKey> KeyFile { get; set; } = SimulatedCluster.InitialKeys;
+
     /// <summary>The running node, or null while the daemon is not running.</summary>
     public MembershipNode? Node { get; private set; }
 
@@ -219,7 +222,7 @@ public sealed partial class SimulatedHost : INodeEffects, INodeObserver
     /// <summary>Replaces the cluster key file and makes the daemon reload it, as an operator would.</summary>
     public void ReplaceKeys(IReadOnlyList<ClusterKey> keys)
     {
-        Keys = keys;
+        Keys = KeyFile = keys;
         if (GetAwakeNode() is not { } node) return;
         _world.WriteTraceLine(this, $"reads keys ({string.Join(',', keys.Select(key => $"{key.Id}{(key.Active ? " active" : "")}"))})");
         node.ReplaceKeys(LocalTime, keys, this);

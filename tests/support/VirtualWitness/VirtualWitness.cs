@@ -38,6 +38,9 @@ public sealed class VirtualWitness
         foreach (var client in _clients) Tick(client);
     }
 
+    /// <summary>The clients take the witness and the votes from their active configuration, instead of the initial ones.</summary>
+    public bool FollowsConfiguration { get; set; }
+
     /// <summary>The members of the ring that had the votes last; empty before the first grant.</summary>
     public IReadOnlyList<Totem.ViewMember> GrantMembers => _persistedGrant?.Members ?? [];
 
@@ -102,6 +105,7 @@ public sealed class VirtualWitness
             return;
         }
         if (client.Generation != host.DaemonGeneration) client.Start(host.DaemonGeneration);
+        if (FollowsConfiguration && !Follow(client, node.Configuration.Active.Options)) return;
         var lease = client.Lease!; // not null: the client has been started
         if (host.LastRegularView is { } view
             && lease.RecordObservation(new ViewObservation(view, client.WasQuorate, node.Quorum)
@@ -116,6 +120,20 @@ public sealed class VirtualWitness
         if (client.Session is null && client.CanReachWitness) Connect(client, lease);
         if (client.Session is { } session && lease.TakeDueReport(Now) is { } report) Send(client, () => OnReport(client, session, report));
         NotifyNode(client, lease);
+    }
+
+    /// <summary>Starts a new session for other votes, as the daemon's supervisor does. Returns false if there is no witness.</summary>
+    private bool Follow(ClientState client, QuorumOptions active)
+    {
+        var digest = $"{active.Witness} {string.Join(' ', active.Voters)}";
+        if (client.Hello!.Digest != digest)   // not null: the client has been started
+        {
+            DropSession(client);
+            if (active.Witness == WitnessAlgorithm.None) client.Start(client.Generation);
+            client.Reconfigure(digest, active);
+        }
+
+        return active.Witness != WitnessAlgorithm.None;
     }
 
     /// <summary>Returns the newest voting configuration number on a host's disk.</summary>
@@ -240,6 +258,12 @@ public sealed class VirtualWitness
         public bool HasNotified { get; set; }
 
         public (WitnessResponse? Belief, Instant Until) NotifiedResponse { get; set; }
+
+        public void Reconfigure(string digest, QuorumOptions active)
+        {
+            Hello = Hello! with { Digest = digest };   // not null: the client has been started
+            Lease!.UpdateSettings(Hello, active.Voters.ToDictionary(static voter => voter.Node.Value, static voter => voter.Votes));
+        }
 
         public void Start(int generation)
         {

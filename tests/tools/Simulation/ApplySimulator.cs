@@ -59,7 +59,7 @@ internal sealed class ApplySimulator
         (_cluster, _quorum) = (new ManagedCluster(_world), _world.GetInitialConfiguration(quorum.Self));
         trace?.Invoke($"{options.NodeCount} nodes, {quorum.Mode}, witness {quorum.Witness}, tie-breaker {quorum.TieBreaker}");
 
-        // The simulated witness knows only the initial votes.
+        // Until the life cycle begins, the simulated witness knows only the initial votes.
         var witness = quorum.Witness == WitnessAlgorithm.None ? null : new VirtualWitness(_world, quorum.Witness, quorum.WitnessVotes);
         _changesVoters = witness is null && quorum.Mode != QuorumMode.TwoNode && _random.Chance(0.6);
         _world.History.RequiresSingleQuoratePartition = witness is null && !_changesVoters
@@ -121,6 +121,8 @@ internal sealed class ApplySimulator
         Converge();
         if (_cluster.Checker.Results[^1] is { Outcome: not ApplyOutcome.Committed } last)
             throw new InvariantViolationException("I73", $"an apply without faults ended as {last.Outcome}: {last.Reason}");
+        _world.History.RequiresSingleQuoratePartition = false;   // that check counts the initial votes
+        new LifeCycleSteps(_world, _cluster, _runner.Witness, _quorum, _random.Fork(2), Advance, Converge).Run();
     }
 
     /// <summary>Plans one apply or two concurrent ones, and faults that strike during staging, the commit or the installation.</summary>

@@ -13,17 +13,24 @@ internal sealed class ManagedCluster
     /// <summary>Must be called before the hosts start.</summary>
     public ManagedCluster(SimulatedCluster world)
     {
-        (_world, Checker) = (world, new ApplyChecker(world));
+        (_world, Checker, Keys) = (world, new ApplyChecker(world), new VirtualKeyRotation(world));
         Installers = [.. world.Hosts.Select(host => new VirtualInstaller(world, host, this))];
         world.Managed = this;
     }
 
     public ApplyChecker Checker { get; }
 
+    public VirtualKeyRotation Keys { get; }
+
     /// <summary>The installer of each host, by position.</summary>
     public IReadOnlyList<VirtualInstaller> Installers { get; }
 
     public VirtualBundle GetFile(string digest) => _files[digest];
+
+    public void OnDone(SimulatedHost host, ApplyResult result)
+    {
+        if (!Keys.TryFinish(host, result)) Checker.OnApplyDone(host, result);
+    }
 
     /// <summary>Applies an edit of the host's installed file. Does nothing if its daemon is not running.</summary>
     /// <param name="host">The host on which the operator works.</param>

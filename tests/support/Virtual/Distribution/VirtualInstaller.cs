@@ -42,6 +42,13 @@ internal sealed class VirtualInstaller(SimulatedCluster world, SimulatedHost hos
         if (_tasks.Count == 1) AfterDiskAccess(PerformNext);
     }
 
+    /// <summary>Writes the files of a version to a host whose daemon is not running, as <c>mbr cluster join</c> does.</summary>
+    public void Join(VirtualBundle file)
+    {
+        ReplaceFile(file);
+        Installed = file;
+    }
+
     /// <summary>Copies a file to the host and reloads it, as an operator would.</summary>
     public void CopyByHand(VirtualBundle file) => host.DeliverToNode(host.DaemonGeneration, node =>
     {
@@ -56,6 +63,7 @@ internal sealed class VirtualInstaller(SimulatedCluster world, SimulatedHost hos
         {
             case DistributionTask.Load load: Complete(node, new(Loaded: _stored.GetValueOrDefault(load.Digest))); break;
             case var _ when !IsManaged: Complete(node, new("the node is not managed")); break;
+            case DistributionTask.ChangeKeys { Step: var step }: ChangeKeys(node, step); break;
             case DistributionTask.Stage when world.Now < RefusesUntil: Complete(node, new("a program is missing")); break;
             case DistributionTask.Stage stage:
                 _stored[stage.Bundle.Digest] = stage.Bundle;
@@ -68,6 +76,25 @@ internal sealed class VirtualInstaller(SimulatedCluster world, SimulatedHost hos
                 else AfterDiskAccess(_ => WriteFile(file));
                 break;
             default: throw new UnreachableException("unknown task");
+        }
+    }
+
+    private void ChangeKeys(MembershipNode node, DistributionMessage.KeyStep step)
+    {
+        var secret = step.Envelopes.FirstOrDefault(each => each.Node == host.Id)?.Content ?? [];
+        if (step.Phase == KeyPhase.Survey) Complete(node, new(Keys: KeyInventory.Of([.. host.Keys, .. host.KeyFile], [])));
+        else if ((step.Phase == KeyPhase.Add && secret is []) || KeyRingChange.Apply(host.Keys, step, secret, [1]) is not { } keys)
+            Complete(node, new("it lacks the new key"));
+        else
+        {
+            host.KeyFile = keys;
+            cluster.Keys.Check();
+            AfterDiskAccess(next =>
+            {
+                host.LoadKeyFile(next);
+                cluster.Keys.Check();
+                Complete(next, default);
+            });
         }
     }
 
