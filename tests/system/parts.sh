@@ -9,7 +9,7 @@
 system_parts=(owners python-faults cluster fencing diagnosis migration routers pacemaker corosync browser agents containers databases
     postgresql-manual balancer install upgrade package native network-recipes guests guest-storage guest-nfs guest-drbd guest-drbd-witness
     guest-drbd-procedures guest-drbd-settings guest-gfs2 guest-ocfs2 guest-serial-ipvs rpm distributed-lock host-names scale stand-in
-    debian-13 guest-gfs2-pacemaker)
+    debian-13 guest-gfs2-pacemaker year)
 
 # A part selects the tests whose full name contains one of these strings.
 declare -A system_filters=(
@@ -30,6 +30,7 @@ declare -A system_filters=(
     [distributed-lock]='DistributedLock.Tests.'
     [upgrade]='EndToEnd.RollingUpgradeTests'
     [package]='Packages.Tests.Debian.DebianPackageTests'
+    [year]='Packages.Tests.Debian.YearTests'
     [stand-in]='Packages.Tests.Debian.StandInTests'
     [debian-13]='Packages.Tests.Debian.Debian13Tests'
 )
@@ -180,6 +181,9 @@ system_guest-ocfs2() { tests/system/Guests/run.sh ocfs2; }
 
 # Builds the Debian package, and installs, upgrades and removes it on three Debian systems without .NET.
 system_package() { run_system_part package '^tests/integration/Packages.Tests/'; }
+
+# A year of changes and reboots with the real package, typed from the manual.
+system_year() { run_system_part year '^tests/integration/Packages.Tests/'; }
 
 # One operator's script under systemd, on corosync and on the bridge.
 system_stand-in() { run_system_part stand-in '^tests/integration/Packages.Tests/'; }

@@ -17,6 +17,8 @@ internal sealed class DebianTestHosts : IDisposable
     private static readonly TimeSpan StateTimeout = TimeSpan.FromSeconds(90);
     private static readonly TimeSpan RetryInterval = TimeSpan.FromMilliseconds(500);
 
+    private static readonly string[] Invitations = ["mbr cluster invite", "mbr witness add", "mbr node replace"];
+
     private readonly string _folder;
     private readonly string _disks;
     private readonly IReadOnlyList<string> _names;
@@ -88,7 +90,7 @@ internal sealed class DebianTestHosts : IDisposable
         var pending = new Queue<DocumentCommand>(commands);
         while (pending.TryDequeue(out var command))
         {
-            if (!command.Text.StartsWith("mbr cluster invite", StringComparison.Ordinal))
+            if (!Invitations.Any(start => command.Text.StartsWith(start, StringComparison.Ordinal)))
             {
                 Run(command);
                 continue;
