@@ -10,6 +10,9 @@ public static partial class SecretReferences
 {
     public static bool IsIn(string text) => text.Contains("secret_file:", StringComparison.Ordinal) && Pattern().IsMatch(text);
 
+    /// <summary>Returns true if the text has a reference, or what was probably meant to be one.</summary>
+    public static bool Resembles(string text) => ResemblancePattern().IsMatch(text);
+
     /// <summary>Returns true if the text is one reference and nothing else.</summary>
     public static bool IsWhole(string text) => IsIn(text) && Pattern().Match(text).Length == text.Length;
 
@@ -24,6 +27,9 @@ public static partial class SecretReferences
         IsIn(text) ? Pattern().Replace(text, match => read(GetFile(match))) : text;
 
     private static string GetFile(Match match) => Uri.UnescapeDataString(match.Groups[1].Value);
+
+    [GeneratedRegex(@"\$\{secre[a-z_-]*: ?[\w/.]")]
+    private static partial Regex ResemblancePattern();
 
     // A URL has its braces encoded. A name cannot begin like a modifier of the shell, as in ${secret_file:-default}.
     [GeneratedRegex(@"\$(?:\{|%7B)secret_file:([A-Za-z/%][A-Za-z0-9_./%~-]*?)(?:\}|%7D)")]

@@ -31,9 +31,9 @@ internal static class ConfigRollbackCommand
             if (await TryConnectAsync(context, error => files.IsDaemonStopped(error, context, parse), cancellationToken) is not { } client)
             {
                 var local = files.Open(parse);
-                var state = local.ReadState();
-                var version = Choose(parse.GetValue(number), state, state.InstalledVersion);
-                await RestoreAsync(context, options, state, version, local.Find(version), cancellationToken);
+                await RestoreAsync(
+                    context, options, local.ReadState(), parse.GetValue(number), each =>
+                        Task.FromResult(local.Find(each)), cancellationToken);
                 return;
             }
 
@@ -63,14 +63,13 @@ internal static class ConfigRollbackCommand
             token => context.WithinTimeoutAsync("reading quorum", client.Daemon.GetQuorumAsync, token),
             static each => each.Quorate, context.Timeout, cancellationToken);
         var state = await client.GetInstalledStateAsync(cancellationToken);
-        var version = Choose(number, state, quorum.Quorate ? state.Desired?.Version ?? 0 : state.InstalledVersion);
         if (!quorum.Quorate)
         {
-            await RestoreAsync(
-                context, options, state, version, await client.FindBundleAsync(version, cancellationToken), cancellationToken);
+            await RestoreAsync(context, options, state, number, each => client.FindBundleAsync(each, cancellationToken), cancellationToken);
             return;
         }
 
+        var version = Choose(number, state, state.Desired?.Version ?? 0);
         var earlier = await client.ReadBundleAsync(version, includeSecrets: false, cancellationToken);
         if (!options.MayOverwrite && !HasContent(state.File, earlier.File.Span)) ManagedConfigurationClient.ThrowIfEdited(state);
         await new ApplyWorkflow(client, options, new ConfigurationChange(earlier.File, state.InstalledVersion)).RunAsync(cancellationToken);
@@ -81,10 +80,22 @@ internal static class ConfigRollbackCommand
         : latest == 0 ? throw new CliException(ErrorCatalogue.NoSuchVersion, ("detail", "no version has been applied yet"))
         : number ?? latest - 1;
 
+    /// <summary>
+    /// The last change of an edited file is that edit, so the installed version is restored. A file that was already rolled back stays.
+    /// </summary>
+    private static async Task<ulong> ChooseLocallyAsync(ulong? number, ManagedConfiguration state, Func<ulong, Task<BundleContent?>> find)
+    {
+        var version = Choose(number, state, state.InstalledVersion);
+        if (number is not null || !state.Edited) return version;
+        return await find(version) is { } previous && HasContent(state.File, previous.File) ? version : state.InstalledVersion;
+    }
+
     private static async Task RestoreAsync(
-        CommandContext context, ApplyOptions options, ManagedConfiguration state, ulong version, BundleContent? earlier,
+        CommandContext context, ApplyOptions options, ManagedConfiguration state, ulong? number, Func<ulong, Task<BundleContent?>> find,
         CancellationToken cancellationToken)
     {
+        var version = await ChooseLocallyAsync(number, state, find);
+        var earlier = await find(version);
         if (earlier is null) throw new CliException(ErrorCatalogue.NoSuchVersion, ("detail", $"this node does not have version {version}"));
         var present = File.Exists(state.File) ? DurableFile.Read(state.File) : [];
         var lines = RedactedDiff.Compare(DurableFile.Decode(present), DurableFile.Decode(earlier.File));
@@ -96,7 +107,7 @@ internal static class ConfigRollbackCommand
             "warning: this node has no quorum or no daemon, so only its own file is restored. "
             + "The voters and the resources stay as they are until the cluster has agreed on the rollback.",
         ]);
-        string[] next = options.IsDryRun ? [] :
+        string[] next = options.IsDryRun ? [] : version == state.InstalledVersion ? ["run systemctl restart membershipd"] :
         [
             "do the same on the other nodes that cannot join, and run systemctl restart membershipd on each",
             $"when the cluster has quorum again, run on one of them: mbr config rollback {version}",

@@ -5,7 +5,7 @@ namespace Membership.Cli.Configuration;
 /// <summary>Removes a node from the text of a configuration, with the settings that make no sense without it. Does no I/O.</summary>
 internal static class NodeRemoval
 {
-    /// <summary>A resource that could run only on that node keeps its setting, so that the check of the file names it.</summary>
+    /// <exception cref="CliException">A resource can run only on that node.</exception>
     public static string Apply(string file, NodeListEditor nodes, NodeListEntry node)
     {
         var editor = new SettingEditor(file, nodes.WithoutNode(node));
@@ -23,7 +23,11 @@ internal static class NodeRemoval
                 var value = editor.Find(["resources", name, key]);
                 IReadOnlyList<YamlSpan> items = value is ScalarSpan ? [value] : (value as SequenceSpan)?.Items ?? [];
                 var kept = items.Where(item => (item as ScalarSpan)?.Text != node.Name).ToList();
-                if (kept.Count == items.Count || (kept.Count == 0 && key != "prefer")) continue;
+                if (kept.Count == items.Count) continue;
+                if (kept.Count == 0 && key != "prefer")
+                    throw new CliException(
+                        ErrorCatalogue.CannotEditConfiguration, ("file", file),
+                        ("problem", $"{name} can run only on {node.Name}; first change its key {key}, or remove it"));
                 editor = editor.With(["resources", name, key], kept.Count == 0 ? null : new SequenceSpan(kept, IsFlow: true, 0, 0));
             }
         }

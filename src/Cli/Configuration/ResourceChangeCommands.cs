@@ -1,4 +1,5 @@
 using System.CommandLine;
+using Membership.Configuration;
 using Membership.ResourceTypes;
 
 namespace Membership.Cli.Configuration;
@@ -63,7 +64,9 @@ internal static class ResourceChangeCommands
             }
 
             editor = changed.Aggregate(editor, (each, setting) => each.With([.. resource, .. setting.Path], setting.Value));
-            await new ApplyWorkflow(client, options, new ConfigurationChange(editor.Text, start)).RunAsync(cancellationToken);
+            var isConsumer = editor.Find([.. resource, "type"]) is ScalarSpan type && ResourceDescriptor.Named(type.Text).RunsInClient;
+            var change = new ConfigurationChange(editor.Text, start) { AddedResource = isConsumer ? null : resource[1] };
+            await new ApplyWorkflow(client, options, change).RunAsync(cancellationToken);
         });
 
         static CliException CreateSetError(string problem) =>

@@ -78,6 +78,7 @@ internal sealed class HostCleanup(string configurationFile, string stateDirector
     private void EmptyStateDirectory()
     {
         if (!File.Exists(Path.Join(stateDirectory, "lock"))) return;
+        if (new DirectoryInfo(Path.Join(stateDirectory, "keeper", "log")) is { Exists: true } output) output.Delete(recursive: true);
         var entries = new DirectoryInfo(stateDirectory).GetFileSystemInfos().OrderBy(static entry => entry.Name == "lock");
         foreach (var entry in entries.Where(static entry => entry is FileInfo || entry.Name == "configurations"))
         {

@@ -33,7 +33,8 @@ internal static class LeaveCommand
             var usesSystemd = !files.AreGiven(parse) && host.InspectLocalHost().HasFile("/run/systemd/private");
             var cleanup = HostCleanup.Plan(files.Open(parse, state?.File), mayBeWitness: !files.AreGiven(parse));
             var isConfirmed = options.IsConfirmed;
-            if (!parse.GetValue(force))
+            if (parse.GetValue(force)) await RequireNoVoterAsync(client, state, cancellationToken);
+            else
                 isConfirmed |= await RemoveFromClusterAsync(
                     client ?? throw SetupReports.Fail(
                         "no daemon is running here, so the cluster cannot be told",
@@ -54,6 +55,16 @@ internal static class LeaveCommand
                 () => new LeftClusterJson(Left: true, deleted, saved),
                     $"this host has left the cluster; its configuration is saved as {saved}");
         });
+    }
+
+    private static async Task RequireNoVoterAsync(
+        ManagedConfigurationClient? client, ManagedConfiguration? state, CancellationToken cancellationToken)
+    {
+        if (client is null || state is null) return;
+        var status = await client.Context.ReadStatusAsync(client.Daemon, cancellationToken);
+        if (status is { Quorate: true, View.Members.Count: > 1 }
+            && ClusterFile.Read(state.File).FindNode(status.NodeName) is { Votes: not 0 })
+            throw SetupReports.Fail($"{status.NodeName} is a voting member, which the others would miss", "omit --force");
     }
 
     /// <summary>Returns true if the operator has confirmed the command meanwhile.</summary>

@@ -1,6 +1,7 @@
 using Membership.Configuration;
 using Membership.Daemon.Reconfiguration;
 using Membership.Daemon.Views;
+using Membership.Daemon.Witness.Client;
 using Membership.Quorum;
 using Membership.Settings;
 using Proto = Membership.V1;
@@ -29,7 +30,9 @@ internal sealed class BundleReview(DaemonContext node, ManagedDirectory director
             ?? CheckAbsentNodes(file)
             ?? NextStartReview.FindRefusal(file, node.Identity.Self, reload.LastValidFile)
             ?? await CheckQuorumAsync(file, cancellationToken)
-            ?? await CheckPrerequisitesAsync(result, content);
+            ?? await CheckPrerequisitesAsync(result, content)
+            ?? await WitnessTrial.FindRefusalAsync(
+                file, node.CurrentConfiguration.Value, node.Identity.Self, node.Identity.Incarnation, cancellationToken);
         return (refusal, changes);
     }
 

@@ -33,6 +33,9 @@ internal sealed class HostInspector(string file, string stateDirectory, TimeProv
     /// <summary>The time at which the configuration file was last written, in UTC.</summary>
     public DateTime ConfigurationWriteTime => File.GetLastWriteTimeUtc(file);
 
+    /// <summary>The time at which a file beside it, such as a secret, was last created or deleted.</summary>
+    public DateTime DirectoryWriteTime => Directory.GetLastWriteTimeUtc(Path.GetDirectoryName(Path.GetFullPath(file)) ?? "/");
+
     /// <summary>A count that changes when a fence agent's metadata query completes.</summary>
     public int CompletedAgentQueries => _agents.CompletedQueryCount;
 

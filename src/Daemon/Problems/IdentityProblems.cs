@@ -59,6 +59,7 @@ internal static class IdentityProblems
                 ProblemKind.LinkUnbound, $"{link}:{facts.Self.Name}",
                 $"{facts.Self.Name} cannot use {address} for link {link}: the host does not have that address, or the port is taken.",
                 $"Add the address to the host, or {(facts.IsManaged ? "run `mbr config rollback`" : "correct the configuration")}.")
+            { IsObservedLocally = true }
             : null;
 
     /// <summary>The nodes that this node can reach know the running node that it lacks, because their configuration differs.</summary>

@@ -40,6 +40,9 @@ internal sealed record ProblemFacts(
     /// <summary>True if the configuration file has changed since the daemon last loaded it.</summary>
     public bool IsReloadNeeded { get; init; }
 
+    /// <summary>A secret file that a resource would need on this node and that does not exist, or null.</summary>
+    public string? MissingSecretFile { get; init; }
+
     /// <summary>Why a reload has refused the key file, or null.</summary>
     public ConfigurationError? KeyFileError { get; init; }
 

@@ -1,5 +1,6 @@
 using Membership.Configuration;
 using Membership.Daemon.Configuration;
+using Membership.Daemon.Distribution;
 using Membership.Daemon.Metrics;
 using Membership.Daemon.Reconfiguration;
 using Membership.Daemon.Resources;
@@ -33,8 +34,9 @@ internal sealed class ProblemFactsCollector(
     bool allowsFaults)
 {
     private readonly ConfigurationComparisonCache<bool> _isFileChanged = new();
+    private readonly ConfigurationComparisonCache<IReadOnlyList<string>> _secretFiles = new();
 
-    /// <summary>Returns a hash of local state, used to detect changes cheaply. Costs two system calls.</summary>
+    /// <summary>Returns a hash of local state, used to detect changes cheaply. Costs three system calls.</summary>
     /// <remarks>
     /// The hash changes when the free space level changes, when the keeper connects, disconnects, freezes or has new findings, and when the
     /// configuration file is written or reloaded, or the state of a host name changes.
@@ -43,7 +45,8 @@ internal sealed class ProblemFactsCollector(
         HashCode.Combine(
             hostInspector.FreeSpaceLevel, resources.IsKeeperResponding,
             resources.IsKeeperFrozen || resources.TimeSinceKeeperMessage > KeeperProblems.FrozenAfter,
-            hostInspector.ConfigurationWriteTime, hostInspector.CompletedAgentQueries, reload.ReloadCount, configuration.ResolvedNames,
+            (hostInspector.ConfigurationWriteTime, hostInspector.DirectoryWriteTime), hostInspector.CompletedAgentQueries,
+            reload.ReloadCount, configuration.ResolvedNames,
             resources.ScanWarnings.Aggregate(0, static (hash, remark) => HashCode.Combine(hash, remark.Name, remark.Kind)));
 
     /// <summary>Collects the current facts. Waits at most <see cref="RingSnapshotSource{T}.QueryTimeout"/> for the ring thread.</summary>
@@ -60,6 +63,8 @@ internal sealed class ProblemFactsCollector(
             IsManaged = new Settings.ManagedDirectory(reload.LastValidFile.FilePath).IsManaged,
             IsJoinUnfinished = reload.LastValidFile.FindNode(self.Id) is { Votes: 0 }
                 && File.Exists(new Settings.ManagedDirectory(reload.LastValidFile.FilePath).UnfinishedSetupFile),
+            MissingSecretFile = _secretFiles.Get(self, reload.LastValidFile, file => [.. BundledSecrets.ListResourcePaths(file, self.Id)])
+                .FirstOrDefault(static path => !File.Exists(path)),
             KeyFileError = reload.KeyFileError,
             SettingsAwaitingRestart = reload.SettingsAwaitingRestart,
             IsReloadNeeded = hostFacts.ConfigurationText is { } text

@@ -109,7 +109,7 @@ internal static class QuorumProblems
         yield return new Problem(
             ProblemKind.Witness, witness.Address, $"{char.ToUpperInvariant(trouble[0])}{trouble[1..]}.",
             isDisconnected
-                ? "Start the witness, or check the network path to it."
+                ? "Start the witness, or check the network path to it. If it is running, its log says why it rejects this node."
                 : "Run `mbr quorum status` to see which nodes have the witness's votes.")
         {
             SuggestedCommand = isDisconnected ? "systemctl start membership-witness" : "",

@@ -229,6 +229,7 @@ internal sealed class ConfigurationReloader(
                 ProbeImpact.WarnOfAbsentNodes(configuration, resources, runningNodes),
                 QuorumImpact.WarnOfAbsentVoters(configuration, voters, runningNodes),
                 QuorumImpact.WarnOfLostVotes(configuration, current.Value, members),
+                .. SecretReferenceReview.ListLiteralValues(file),
                 .. HealthCircle.FindAll(configuration.Resources).Select(static circle => $"{circle.Text} Run: {circle.Remedy}"),
             ];
             response.Caution = string.Join(' ', cautions.Where(static caution => caution.Length > 0));

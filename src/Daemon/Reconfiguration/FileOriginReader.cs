@@ -22,7 +22,7 @@ internal static class FileOriginReader
             objection = new ConfigurationError(
                 file.FilePath, 0, 0, "",
                 $"the file was edited after version {installed.Version} was installed. "
-                + "Run mbr config apply on this node to bring the change to all nodes.");
+                + "Run mbr config apply on this node to bring the change, or a local rollback, to all nodes.");
         }
         catch (Exception error) when (error is IOException or UnauthorizedAccessException)
         {

@@ -72,6 +72,10 @@ public sealed class YearTests(ITestOutputHelper output)
         await TypeUnnoticedAsync(hosts, "Rotate the cluster key");
         Assert.NotEqual(key, hosts.Run("n1", "grep ' active ' /etc/membership/web.key"));
         hosts.Run("witness", RestartOnStateOfRoot);
+
+        // The witness now trusts only the new key, so the version before its second invitation would lose its votes.
+        await hosts.TypeAsync(ReadPage("joining.md")["Add a witness"]);
+        hosts.Run("n1", "! mbr config rollback --yes 2>refusal && grep 'does not accept these credentials' refusal");
         await RebootInTurnAsync(hosts, "witness", "n1", "n2");
 
         hosts.PowerOff("n2");

@@ -103,6 +103,49 @@ public sealed class RepairTests : IAsyncLifetime, IAsyncDisposable
         await _cluster.RunAsync(1, "quorum status", 0, "2 of 2 votes");
     }
 
+    [Fact]
+    public async Task Rollback_of_a_file_with_a_typo_undoes_only_the_typo()
+    {
+        await _cluster.RunAsync(1, _cluster.PrepareApply("# one\n"));
+        _cluster.Daemons.Kill(2);
+        _cluster.Write(2, "membership.yaml", _cluster.Read(2) + "bogus: [\n");
+
+        var text = await _cluster.RunAsync(2, $"config rollback --yes {Files(2)}", 0, "restored version 1");
+
+        Assert.DoesNotContain("mbr config rollback", text, StringComparison.Ordinal);
+        _cluster.AssertFiles("# one\n");
+    }
+
+    [Fact]
+    public async Task Removed_node_that_is_still_a_member_is_named_on_both_sides()
+    {
+        await _cluster.RunAsync(3, $"cluster leave --force --yes {Files(3)}", 1, "voting member");
+
+        await _cluster.RunAsync(1, $"node remove n3 --yes --config {_cluster.GetPath(1)}", 0, "warning: n3 will no longer vote");
+
+        await WaitForAsync(1, "problem list", "node-removed:n3");
+        await WaitForAsync(3, "problem list", "node-removed:n3");
+    }
+
+    [Fact]
+    public async Task Secret_that_is_deleted_or_misspelt_and_a_setting_that_breaks_the_service_are_reported()
+    {
+        const string Add = "resource add a process command=[/bin/sleep,600] --yes environment.PGPASSWORD=";
+        _cluster.Write(1, "db.secret", "planted-password\n");
+        await _cluster.RunAsync(1, Add + "${secret-file:db.secret} --dry-run", 0, "is taken literally");
+        await _cluster.RunAsync(1, Add + "${secret_file:db.secret}");
+
+        File.Delete(_cluster.GetPath(2, "db.secret"));
+        await WaitForAsync(1, "problem list", "db.secret is missing on n2");
+        await _cluster.RunAsync(1, "config apply --overwrite --yes");
+
+        Assert.Equal("planted-password\n", _cluster.Read(2, "db.secret"));
+        await _cluster.RunAsync(1, "resource set a command=[/bin/nonesuch] --yes", 1);
+        await _cluster.RunAsync(1, "resource set a command=[/bin/sleep,700] --yes", 0, "a is running");
+        await _cluster.RunAsync(1, "resource stop a");
+        await _cluster.RunAsync(1, "resource set a command=[/bin/sleep,800] --yes");
+    }
+
     private string Files(int node) =>
         $"--config {_cluster.GetPath(node)} --state-dir {Path.Combine(_cluster.Daemons.Folder, $"state{node}")}";
 
