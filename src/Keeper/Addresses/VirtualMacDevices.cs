@@ -19,6 +19,9 @@ internal sealed class VirtualMacDevices(string directory, InterfaceMonitor inter
     /// <summary>Without these, the parent would use its own MAC address for the virtual IP in ARP replies and requests.</summary>
     private static readonly (string Name, int Minimum)[] ParentSettings = [("arp_ignore", 1), ("arp_announce", 2)];
 
+    /// <summary>Replies leave through the parent, so a strict reverse path filter would drop every request.</summary>
+    private static readonly (string Name, int Value)[] DeviceSettings = [("arp_ignore", 1), ("rp_filter", 2)];
+
     private readonly Lock _gate = new();
     private readonly List<(string Device, string Parent)> _uses = [];
 
@@ -58,6 +61,35 @@ internal sealed class VirtualMacDevices(string directory, InterfaceMonitor inter
         lock (_gate) return _uses.Find(use => use.Device == mac.Device).Parent is { } parent ? new GuardedMac(mac.Address, parent) : null;
     }
 
+    /// <summary>Restores and returns the kernel settings that another program has changed, as udev does for each new device.</summary>
+    /// <exception cref="ResourceException">A setting cannot be restored.</exception>
+    public List<string> RestoreSettings(VirtualMac mac, string parent)
+    {
+        List<string> restored = [];
+        lock (_gate)
+        {
+            WithFileErrors(mac, () =>
+            {
+                try
+                {
+                    restored.AddRange(RaiseParentSettings(parent));
+                    foreach (var (name, value) in DeviceSettings)
+                    {
+                        if (File.ReadAllText(GetPath("ipv4", mac.Device, name)).Trim() == $"{value}") continue;
+                        File.WriteAllText(GetPath("ipv4", mac.Device, name), $"{value}");
+                        restored.Add($"{name} of {mac.Device}");
+                    }
+                }
+                catch (IOException e) when (e is DirectoryNotFoundException or FileNotFoundException)
+                {
+                    // The device is gone, which the watch of the address reports.
+                }
+            });
+        }
+
+        return restored;
+    }
+
     /// <exception cref="ResourceException">The device cannot be deleted. The use then still counts.</exception>
     public void Release(VirtualMac mac, string parent)
     {
@@ -72,15 +104,7 @@ internal sealed class VirtualMacDevices(string directory, InterfaceMonitor inter
     private void Create(VirtualMac mac, HostInterface parent)
     {
         Delete(mac);
-        foreach (var (name, minimum) in ParentSettings)
-        {
-            var (setting, backup) = (GetPath("ipv4", parent.Name, name), GetBackupPath(parent.Name, name));
-            var original = File.ReadAllText(setting);
-            if (int.TryParse(original, out var value) && value >= minimum) continue;
-            File.WriteAllText(backup, original);
-            File.WriteAllText(setting, $"{minimum}");
-        }
-
+        RaiseParentSettings(parent.Name);
         var kind = Netlink.BuildAttribute(1, "macvlan\0"u8.ToArray());
         var mode = Netlink.BuildAttribute(2, Netlink.BuildAttribute(1, BitConverter.GetBytes(BridgeMode)));
         Send(
@@ -89,12 +113,28 @@ internal sealed class VirtualMacDevices(string directory, InterfaceMonitor inter
             Netlink.BuildAttribute(ParentAttribute, BitConverter.GetBytes(parent.Index)),
             Netlink.BuildAttribute(InfoAttribute, kind, mode));
 
-        // Replies leave through the parent, so a strict reverse path filter would drop every request.
-        Configure("ipv4", mac.Device, parent.Name, ("arp_ignore", 1), ("rp_filter", 2));
+        Configure("ipv4", mac.Device, parent.Name, DeviceSettings);
         // An address that is derived from the MAC address would be the same on all nodes.
         if (File.Exists(GetPath("ipv6", parent.Name, "forwarding")))
             Configure("ipv6", mac.Device, parent.Name, ("addr_gen_mode", 1), ("accept_ra", 0));
         Send(mac, "start", NewLink, 0, UpFlag);
+    }
+
+    /// <summary>Returns the names of the settings that were too low.</summary>
+    private List<string> RaiseParentSettings(string parent)
+    {
+        List<string> raised = [];
+        foreach (var (name, minimum) in ParentSettings)
+        {
+            var (setting, backup) = (GetPath("ipv4", parent, name), GetBackupPath(parent, name));
+            var original = File.ReadAllText(setting);
+            if (int.TryParse(original, out var value) && value >= minimum) continue;
+            File.WriteAllText(backup, original);
+            File.WriteAllText(setting, $"{minimum}");
+            raised.Add($"{name} of {parent}");
+        }
+
+        return raised;
     }
 
     private static void Configure(string family, string device, string parent, params ReadOnlySpan<(string Name, int Value)> settings)

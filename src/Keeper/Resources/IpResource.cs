@@ -63,6 +63,8 @@ internal sealed class IpResource : IResource
     /// <summary>The interval between checks of an address that is missing or has no carrier during maintenance.</summary>
     private static readonly TimeSpan MaintenancePollInterval = TimeSpan.FromMilliseconds(250);
 
+    private static readonly TimeSpan KernelSettingsInterval = TimeSpan.FromSeconds(1);
+
     private readonly IPAddress _address;
     private int _prefixLength;         // If not configured, 0 until the interface is known.
     private readonly string? _interfaceName;
@@ -103,6 +105,9 @@ internal sealed class IpResource : IResource
         ((_address, _prefixLength), _interfaceName) = (settings.GetAddress(), settings.Interface);
         (_interfaces, _listenerPool, _macDevices, var routers) = services;
         (_mac, _guard, _maintenance, _log) = (IpType.FindMac(settings), guard(_address), maintenance, log);
+
+        // The device of a virtual MAC has no link-local address of its own, so this one must provide the route for the replies.
+        if (_mac is not null && _address.IsIPv6LinkLocal && _prefixLength > 64) _prefixLength = 64;
         _router = new RouterSeat(
             routers, record.Name, () => _guard.RemainingLeaseMs > 0, AnnounceAddress,
             () => _ended.TrySetResult($"{_address} was left to the other routers"));
@@ -312,6 +317,7 @@ internal sealed class IpResource : IResource
     private void StartMonitoring(HostInterface nic, long? takenAt) => _monitoringTask = Task.WhenAll(
         Task.Run(() => RunAsync(() => _guard.MaintainAsync(AnnounceAddress, _stopping.Token))),
         Task.Run(() => RunAsync(() => WatchInterfaceAsync(nic))),
+        Task.Run(() => RunAsync(WatchKernelSettingsAsync)),
         Task.Run(() => RunAsync(AnnounceAsync)),
         Task.Run(() => RunAsync(() => WatchConflictsAsync(nic, takenAt))));
 
@@ -355,6 +361,16 @@ internal sealed class IpResource : IResource
             SetHealth(HealthCheckResult.Healthy);
             AnnounceAddress();
             await Task.Delay(RemovalRetryInterval, _time, _stopping.Token);   // Avoid a busy loop if something keeps removing the address.
+        }
+    }
+
+    private async Task WatchKernelSettingsAsync()
+    {
+        while (_mac is not null && _guard.Mac is { Interface: var parent })
+        {
+            await Task.Delay(KernelSettingsInterval, _time, _stopping.Token);
+            if (!_maintenance.IsSet && _macDevices.RestoreSettings(_mac, parent) is [_, ..] restored)
+                _log($"restored {string.Join(", ", restored)} after another program changed that");
         }
     }
 

@@ -42,7 +42,7 @@ public sealed class GatewayTests(ITestOutputHelper output) : RouterTest(output)
     }
 
     [RootFact]
-    public async Task Gateway_survives_a_keeper_restart_a_reloaded_rule_set_and_a_deleted_route()
+    public async Task Gateway_survives_a_keeper_restart_a_reloaded_rule_set_changed_sysctls_and_a_deleted_route()
     {
         await StartGatewayAsync();
         var before = await WaitForStateAsync("gw", ResourceState.Running);
@@ -53,6 +53,10 @@ public sealed class GatewayTests(ITestOutputHelper output) : RouterTest(output)
         await pinger.WaitForRepliesAsync();
         Run(1, "{ echo flush ruleset; nft list ruleset; } | nft -f -");
         await pinger.WaitForRepliesAsync();
+        Run(1, "cd /proc/sys/net/ipv4/conf; echo 1 >vm.gw/rp_filter; echo 0 >l0/arp_ignore");
+        await Eventually.HoldsAsync(
+            "restored sysctls", WaitTimeout, () =>
+                Run(1, "cd /proc/sys/net/ipv4/conf; cat vm.gw/rp_filter l0/arp_ignore").Trim() == "2\n1");
 
         Assert.Equal(before.Hold, (await WaitForStateAsync("gw", ResourceState.Running)).Hold);
         Assert.DoesNotContain("uses nftables transactions", Cluster.FormatAllLogs(), StringComparison.Ordinal);
