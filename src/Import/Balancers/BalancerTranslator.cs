@@ -18,6 +18,7 @@ internal sealed class BalancerTranslator(ImportOptions options, List<ImportNote>
     private const int ServersInClusterMax = 1024;
     private const int FtpPort = 21;
     private const double PersistenceSecondsMax = 24 * 3600;
+    private const double IdleSecondsMin = 60;
 
     private readonly HashSet<IPAddress> _nodeAddresses =
         [.. options.Nodes.SelectMany(static node => node.Links).Select(static link => IPEndPoint.Parse(link).Address)];
@@ -50,6 +51,8 @@ internal sealed class BalancerTranslator(ImportOptions options, List<ImportNote>
             Report(ImportNoteSeverity.Difference, service.Origin, "persistence is limited to 24 hours");
         if (service.PersistenceSeconds >= 1)
             settings.Add(("persistence", ImportRules.FormatSeconds(Math.Min(service.PersistenceSeconds, PersistenceSecondsMax))));
+        if (service.IdleSeconds is { } idle && !isNat)
+            settings.Add(("idle_timeout", ImportRules.FormatSeconds(Math.Clamp(idle, IdleSecondsMin, PersistenceSecondsMax))));
         settings.AddRange(FormatServers(service.Servers, endPoint));
         if (service.Fallback is { } fallback)
         {

@@ -24,11 +24,15 @@ internal sealed class KeepalivedServiceReader(
 
     private IEnumerable<VirtualService> ReadServices(KeepalivedLine section)
     {
-        var protocol = section.MarkUsed().ConsumeLastChild("protocol")?.Value.ToLowerInvariant() ?? "tcp";
+        var protocol = section.MarkUsed().ConsumeLastChild("protocol")?.Value.ToLowerInvariant();
+        if (protocol is null)
+            Report(ImportNoteSeverity.Decision, section, "it names no protocol, so it is UDP, as in keepalived 2.2; check that");
+        protocol ??= "udp";
         var forwarding = ReadForwarding(Consume(section, "lvs_method", "lb_kind"), IpvsForwarding.Nat);
         var service = new VirtualService(section.Origin, ParseEndPoint(section))
         {
             Protocol = protocol,
+            IdleSeconds = ReadIdleSeconds(protocol),
             Scheduler = Consume(section, "lvs_sched", "lb_algo")?.Value ?? "wlc",
             HashesPort = Consume(section, "sh-port", "mh-port", "flag-2") is not null,
             PersistenceSeconds = section.ConsumeLastChild("persistence_timeout") is { } persistence
@@ -51,6 +55,17 @@ internal sealed class KeepalivedServiceReader(
         return group.MarkUsed().Children.SelectMany(entry =>
             ExpandRange(entry.MarkUsed()).Select(endPoint => service with { Origin = entry.Origin, EndPoint = endPoint }));
     }
+
+    // The format is: lvs_timeouts [tcp SECONDS] [tcpfin SECONDS] [udp SECONDS]
+    private int? ReadIdleSeconds(string protocol) =>
+        lines.Where(static line => line.Key == "global_defs").SelectMany(static section => section.Children)
+            .LastOrDefault(static line => line.Key == "lvs_timeouts") is { } timeouts
+        && int.TryParse(
+            timeouts.Words.SkipWhile(word => word != protocol).ElementAtOrDefault(1), NumberStyles.None, CultureInfo.InvariantCulture,
+            out var seconds)
+        && seconds > 0
+            ? seconds
+            : null;
 
     // The end of a range replaces the last part of the address: 10.0.0.3-10, or in hexadecimal fd00::2-f.
     private static IEnumerable<IPEndPoint?> ExpandRange(KeepalivedLine entry)

@@ -18,6 +18,9 @@ internal sealed record VirtualService(ImportSourceLine Origin, IPEndPoint? EndPo
     /// <summary>How long a client stays with its server, or 0 for no persistence.</summary>
     public double PersistenceSeconds { get; init; }
 
+    /// <summary>How long a silent connection is remembered, or null for the default.</summary>
+    public int? IdleSeconds { get; init; }
+
     /// <summary>The real servers.</summary>
     public required IReadOnlyList<RealServer> Servers { get; init; }
 

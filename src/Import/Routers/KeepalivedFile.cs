@@ -78,6 +78,13 @@ internal static partial class KeepalivedFile
         return root.Children;
     }
 
+    /// <summary>Splits a command into its words. Double quotes keep a word together.</summary>
+    public static List<string> SplitCommand(string command) =>
+        [.. CommandWordPattern().Matches(command).Select(static word => word.Value.Replace("\"", "", StringComparison.Ordinal))];
+
+    [GeneratedRegex("""(?:"[^"]*"|[^ ])+""")]
+    private static partial Regex CommandWordPattern();
+
     private static void ParseLine(ImportSourceLine line, Stack<KeepalivedLine> openSections, List<ImportNote> notes)
     {
         var words = new List<string>();
@@ -115,12 +122,18 @@ internal static partial class KeepalivedFile
     private static char GetNextQuoteState(char quote, char letter) =>
         quote == letter ? '\0' : quote == '\0' && letter is '"' or '\'' ? letter : quote;
 
+    // Any other backslash is kept, because it may belong to a regular expression.
+    private static bool IsEscape(string line, int index, char quote) =>
+        quote != '\0' && line[index] == '\\' && index + 1 < line.Length && line[index + 1] == quote;
+
     private static string WithoutComment(string line)
     {
         var quote = '\0';
         for (var index = 0; index < line.Length; index++)
             if (quote == '\0' && line[index] is '#' or '!')
                 return line[..index];
+            else if (IsEscape(line, index, quote))
+                index++;
             else
                 quote = GetNextQuoteState(quote, line[index]);
         return line;
@@ -130,8 +143,14 @@ internal static partial class KeepalivedFile
     {
         var word = new StringBuilder();
         var quote = '\0';
-        foreach (var letter in line)
+        for (var index = 0; index < line.Length; index++)
         {
+            if (IsEscape(line, index, quote))
+            {
+                word.Append(line[++index]);
+                continue;
+            }
+            var letter = line[index];
             var before = quote;
             quote = GetNextQuoteState(quote, letter);
             if (quote != before)

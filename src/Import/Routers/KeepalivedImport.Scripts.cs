@@ -65,8 +65,11 @@ internal sealed partial class KeepalivedImport
     // The command is a single word, quoted if it contains spaces, and may be followed by a user name.
     private List<string>? ParseCommand(KeepalivedLine line, string destination)
     {
-        var words = line.Value.Split(' ', StringSplitOptions.RemoveEmptyEntries).ToList();
-        if (words.Count == 0 || line.Value.AsSpan().ContainsAny(ShellMetacharacters))
+        var words = KeepalivedFile.SplitCommand(line.Value);
+
+        // A track script becomes a probe, whose arguments cannot contain spaces.
+        var needsQuotes = line.Key == "script" && words.Exists(static word => word.Length == 0 || word.Contains(' '));
+        if (words.Count == 0 || needsQuotes || line.Value.AsSpan().ContainsAny(ShellMetacharacters))
         {
             Report(
                 ImportNoteSeverity.Decision, line.Origin,

@@ -55,6 +55,7 @@ internal sealed partial class KeepalivedImport
             MergeSyncGroup(group.MarkUsed(), routers);
         foreach (var script in _lines.Where(static line => line.Key == "vrrp_script"))
             _trackScripts.ReportProbeOptions(script);
+        foreach (var section in _lines.Where(static line => line.Key == "global_defs")) ReportGlobalSettings(section);
         KeepalivedUnusedLines.Report(_lines, _notes);
         foreach (var router in routers.Where(static router => !HasResources(router)))
             Report(
@@ -241,10 +242,19 @@ internal sealed partial class KeepalivedImport
             Report(kind, line.Origin, $"{line.Origin.Text}: {reason}");
             line.IsReported = true;
         }
-        if (line.Key is "global_defs" && line.ConsumeLastChild("lvs_sync_daemon") is { } sync)
-            ReportUnsupportedKeyword(sync);
-        if (line.Key is "global_defs" && line.ConsumeLastChild("script_user") is { Value: not "root" } user)
+    }
+
+    // Each setting gets its own note, so that none hides behind one about the section. Those without one are listed as unused.
+    private void ReportGlobalSettings(KeepalivedLine section)
+    {
+        if (section.MarkUsed().ConsumeLastChild("script_user") is { Value: not "root" } user)
             Report(ImportNoteSeverity.Difference, user.Origin, $"{user.Origin.Text}: scripts run as root");
+        foreach (var line in section.Children.Where(static line => !line.IsUsed))
+        {
+            if (KeepalivedKeywords.FindGlobalNote(line.Key) is not var (kind, reason)) continue;
+            Report(kind, line.Origin, $"{line.Origin.Text}: {reason}");
+            line.IsReported = true;
+        }
     }
 
     private void Report(ImportNoteSeverity kind, ImportSourceLine at, string text) => _notes.Add(ImportNote.At(at, kind, text));

@@ -57,6 +57,8 @@ internal sealed class KeepalivedWireReader(IReadOnlyList<KeepalivedLine> lines, 
             (version == "3" && seconds is < 0.1 or > 40, "an advert_int from 0.1 to 40"),
             ((authentication is not null && (type != "PASS" || string.IsNullOrEmpty(password)))
                 || instance.ConsumeLastChild("auth_hmac") is not null, "no authentication, or auth_type PASS with an auth_pass"),
+            (instance.Children.Exists(static line => line.Key == "use_vmac") && instance.ConsumeLastChild("vmac_xmit_base") is not null
+                && router.PeerAddresses.Count == 0, "multicast without vmac_xmit_base, with which keepalived would not hear the cluster"),
             (group is { Value: not ("224.0.0.18" or "ff02::12") }, "the standard multicast group"),
         ];
         foreach (var (_, need) in requirements.Where(static each => each.IsUnmet))

@@ -111,5 +111,5 @@ public sealed class BalancerImportTests : IDisposable
         _harness.AssertRefusedAsync(Ldirectord + line, expected);
 
     private static string Keepalived(string service, string server) =>
-        $"{Instance}virtual_server 10.0.0.100 80 {{\n{service}\nreal_server 10.0.0.11 8080 {{\n{server}\n}}\n}}\n";
+        $"{Instance}virtual_server 10.0.0.100 80 {{\nprotocol TCP\n{service}\nreal_server 10.0.0.11 8080 {{\n{server}\n}}\n}}\n";
 }

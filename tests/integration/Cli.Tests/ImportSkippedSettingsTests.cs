@@ -5,6 +5,8 @@ public sealed class ImportSkippedSettingsTests : IDisposable
 {
     private const string Nodes = "n1=10.0.0.1,n2=10.0.0.2";
 
+    private const string DirectService = "virtual_server 10.0.0.100 514 {\nlb_kind DR\nreal_server 10.0.0.11 514 {\n}\n}";
+
     private readonly ScratchDirectory _scratch = new();
 
     public void Dispose() => _scratch.Dispose();
@@ -22,6 +24,12 @@ public sealed class ImportSkippedSettingsTests : IDisposable
     [InlineData("vrrp_sync_group G {\ngroup {\nA\nB\n}\n}", "", "already belongs to an earlier group: B")]
     [InlineData("vrrp_instance B {\n}", "", "vrrp_instance B: not imported")]
     [InlineData("", "authentication auth_type PASS auth_pass geheim", "auth_pass: all cluster traffic")]
+    [InlineData("global_defs {\nrouter_id a\nstartup_script /bin/a\n}", "", "startup_script /bin/a: it no longer runs")]
+    [InlineData("global_defs {\nsmtp_server a\nnew_keyword 1\n}", "", "new_keyword 1: not imported")]
+    [InlineData("", "notify_master \"/bin/a \\\"b # c\\\" d\"", "started: [\"/bin/a\", \"b # c\", \"d\"]")]
+    [InlineData("vrrp_script s {\nscript \"/bin/sh -c \\\"test -d /\\\"\"\n}", "track_script {\ns\n}", "because the command needs a shell")]
+    [InlineData(DirectService, "", "protocol: udp")]
+    [InlineData("global_defs {\nlvs_timeouts tcp 900 udp 7200\n}\n" + DirectService, "", "idle_timeout: 7200s")]
     public async Task Keepalived_settings_are_imported_or_reported_as_skipped(string sections, string settings, string expected)
     {
         await File.WriteAllTextAsync(_scratch["keepalived.conf"],

@@ -51,6 +51,10 @@ internal static class OperationTranslator
         if (stops.GetValueOrDefault("on-fail") is "block" or "ignore")
             draft.Settings.Add(("on_stop_failure", "block"));
 
+        skipped.AddRange(
+            from each in draft.Definition.Operations
+            where each.Name is "promote" or "demote" && each.Settings.ContainsKey("timeout")
+            select $"op {each.Name} timeout={each.Settings["timeout"]}");
         skipped.AddRange(monitor is null ? [] : FindUnused("monitor", checks, "restart"));
         skipped.AddRange(FindUnused("start", starts, "restart").Concat(FindUnused("stop", stops, "fence", "block")));
         if (skipped.Count > 0)

@@ -41,7 +41,12 @@ internal static partial class ReplicationTranslator
 
         // With datadir, PAF's pgdata is the directory of the configuration.
         var (home, separateData) = (Take("pgdata") ?? "/var/lib/pgsql/data", Take("datadir"));
-        var config = ConfigOption().Match(Take(isPaf ? "start_opts" : "start_opt") ?? "") is { Success: true } option
+        var optionsName = isPaf ? "start_opts" : "start_opt";
+        var startOptions = Take(optionsName) ?? "";
+        if (ConfigOption().Replace(startOptions, "").Split(' ').Any(static word => word.Trim('"', '\'') is not ("" or "-c" or "--")))
+            draft.Report(ImportNoteSeverity.Decision,
+                $"of {optionsName}, only config_file is imported. Move a port to the key port, and other settings to parameters");
+        var config = ConfigOption().Match(startOptions) is { Success: true } option
             ? option.Groups[1].Value
             : Take("config") ?? (separateData is null ? null : $"{home}/postgresql.conf");
         (draft.Type, draft.Data) = ("postgresql", (separateData ?? home).TrimEnd('/'));
