@@ -28,12 +28,12 @@ internal static class ConfigRollbackCommand
         var files = new NodeFileOptions(command);
         return ApplyOptions.AddTo(command, host, async (context, options, parse, cancellationToken) =>
         {
-            if (await TryConnectAsync(context, error => files.IsDaemonStopped(error, context, parse), cancellationToken) is not { } client)
+            var local = files.Open(parse);
+            bool IsStopped(CliException error) => files.IsDaemonStopped(error, context, parse) && local.Files.IsManaged;
+            if (await TryConnectAsync(context, IsStopped, cancellationToken) is not { } client)
             {
-                var local = files.Open(parse);
-                await RestoreAsync(
-                    context, options, local.ReadState(), parse.GetValue(number), each =>
-                        Task.FromResult(local.Find(each)), cancellationToken);
+                Task<BundleContent?> Find(ulong version) => Task.FromResult(local.Find(version));
+                await RestoreAsync(context, options, local.ReadState(), parse.GetValue(number), Find, cancellationToken);
                 return;
             }
 
@@ -119,8 +119,8 @@ internal static class ConfigRollbackCommand
             Replace(state, present, earlier.File);
         }
 
-        Print([options.IsDryRun
-            ? "dry run: nothing was changed" : $"restored version {version} as {state.File}", .. next.Select(each => $"next: {each}")]);
+        Print([options.IsDryRun ? "dry run: nothing was changed" : $"restored version {version} as {state.File}"]);
+        Print([.. next.Select(static step => $"next: {step}")]);
         if (context.Json)
             await context.Host.Out.WriteLineAsync(JsonText.Format(
                 new LocalRollbackJson(version, Local: true, Committed: false, !options.IsDryRun, lines.Select(LineChangeJson.From), next)));

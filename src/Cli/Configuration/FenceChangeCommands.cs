@@ -52,8 +52,8 @@ internal static class FenceChangeCommands
             var (name, program) = (RequireNode(editor, parse.GetRequiredValue(node)), parse.GetValue(agent));
             if (program == Watchdog) return Remove(editor, ["nodes", name, Watchdog], $"{name} has no watchdog");
             var levels = ReadLevels(editor, name);
-            return levels.Sum(
-                level => level.RemoveAll(each => program is null || (each as MappingSpan)?.GetScalarText("agent") == program)) > 0
+            bool IsMeant(YamlSpan device) => program is null || (device as MappingSpan)?.GetScalarText("agent") == program;
+            return levels.Sum(level => level.RemoveAll(IsMeant)) > 0
                 ? WithLevels(editor, name, levels.FindAll(static level => level.Count > 0))
                 : throw CreateError($"{name} has no {program ?? "fence"} device");
         }, static _ => []);
@@ -83,7 +83,8 @@ internal static class FenceChangeCommands
     {
         var names = ListItems(editor.Find(["nodes"])).Select(static item => (item as MappingSpan)?.GetScalarText("name")).ToList();
         return names.Contains(name)
-            ? name : throw new CliException(ErrorCatalogue.NoSuchNode, ("node", name), ("names", string.Join(", ", names)));
+            ? name
+            : throw new CliException(ErrorCatalogue.NoSuchNode, ("node", name), ("names", string.Join(", ", names)));
     }
 
     private static List<List<YamlSpan>> ReadLevels(SettingEditor editor, string node) =>

@@ -26,6 +26,8 @@ internal sealed class NodeFileOptions
 
     public bool AreGiven(ParseResult parse) => (parse.GetValue(_file) ?? parse.GetValue(_stateDirectory)) is not null;
 
+    public bool HasStateDirectory(ParseResult parse) => parse.GetValue(_stateDirectory) is not null;
+
     /// <param name="runningFile">The file of the running daemon, if there is one.</param>
     public LocalVersions Open(ParseResult parse, string? runningFile = null) => new(
         new ManagedDirectory(Path.GetFullPath(runningFile ?? parse.GetValue(_file) ?? ConfigCommands.DefaultFile)),
@@ -34,5 +36,5 @@ internal sealed class NodeFileOptions
     /// <summary>Returns true if the error means that the daemon of these files is not running.</summary>
     public bool IsDaemonStopped(CliException error, CommandContext context, ParseResult parse) =>
         (error.Entry == ErrorCatalogue.SocketMissing || error.Entry == ErrorCatalogue.ConnectionRefused)
-        && (AreGiven(parse) || context.SocketOption is null);
+        && (AreGiven(parse) || context.Socket == CommonOptions.DefaultSocket);
 }

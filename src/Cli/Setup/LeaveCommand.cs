@@ -28,10 +28,11 @@ internal static class LeaveCommand
                 await ConfigRollbackCommand.TryConnectAsync(
                     context, error => files.IsDaemonStopped(error, context, parse), cancellationToken);
             var state = client is null ? null : await client.GetStateAsync(cancellationToken);
-            if (state is not null && state.File != ConfigCommands.DefaultFile && !files.AreGiven(parse))
-                throw SetupReports.Fail($"the daemon uses {state.File}", "name its state directory with --state-dir");
+            var local = files.Open(parse, state?.File);
+            if (local.Files.ConfigurationFile != ConfigCommands.DefaultFile && !files.HasStateDirectory(parse))
+                throw SetupReports.Fail($"the node uses {local.Files.ConfigurationFile}", "name its state directory with --state-dir");
             var usesSystemd = !files.AreGiven(parse) && host.InspectLocalHost().HasFile("/run/systemd/private");
-            var cleanup = HostCleanup.Plan(files.Open(parse, state?.File), mayBeWitness: !files.AreGiven(parse));
+            var cleanup = HostCleanup.Plan(local, mayBeWitness: !files.AreGiven(parse));
             var isConfirmed = options.IsConfirmed;
             if (parse.GetValue(force)) await RequireNoVoterAsync(client, state, cancellationToken);
             else
@@ -53,7 +54,7 @@ internal static class LeaveCommand
             var saved = await cleanup.RunAsync(host.Time, cancellationToken);
             context.WriteResult(
                 () => new LeftClusterJson(Left: true, deleted, saved),
-                    $"this host has left the cluster; its configuration is saved as {saved}");
+                $"this host has left the cluster; its configuration is saved as {saved}");
         });
     }
 

@@ -119,6 +119,7 @@ public sealed class RepairTests : IAsyncLifetime, IAsyncDisposable
     [Fact]
     public async Task Removed_node_that_is_still_a_member_is_named_on_both_sides()
     {
+        await _cluster.RunAsync(3, "cluster leave --yes", 1, "--state-dir");
         await _cluster.RunAsync(3, $"cluster leave --force --yes {Files(3)}", 1, "voting member");
 
         await _cluster.RunAsync(1, $"node remove n3 --yes --config {_cluster.GetPath(1)}", 0, "warning: n3 will no longer vote");
@@ -144,6 +145,24 @@ public sealed class RepairTests : IAsyncLifetime, IAsyncDisposable
         await _cluster.RunAsync(1, "resource set a command=[/bin/sleep,700] --yes", 0, "a is running");
         await _cluster.RunAsync(1, "resource stop a");
         await _cluster.RunAsync(1, "resource set a command=[/bin/sleep,800] --yes");
+    }
+
+    [Fact]
+    public async Task Fence_devices_are_added_as_levels_and_removed()
+    {
+        var agent = _cluster.GetPath(1, "agent");
+        await File.WriteAllTextAsync(agent, "#!/bin/sh\n[ \"$2\" = metadata ] && exit 1\ncat >/dev/null; echo 'Status: ON'\n");
+        File.SetUnixFileMode(agent, UnixFileMode.UserRead | UnixFileMode.UserExecute);
+        string Device(int plug) => $"{{ agent: {agent}, cuts: power, plug: {plug} }}";
+
+        await _cluster.RunAsync(1, $"fence add n2 {agent} cuts=power plug=1 --yes", 0, $"fence: {Device(1)}");
+        await _cluster.RunAsync(1, $"fence add n2 {agent} cuts=power plug=1 --yes", 0, "nothing to apply");
+        await _cluster.RunAsync(1, $"fence add n2 {agent} cuts=power plug=2 --same-level --yes", 0, $"[[{Device(1)}, {Device(2)}]]");
+        await _cluster.RunAsync(1, $"fence add n2 {agent} cuts=power plug=3 --yes", 0, $"{Device(2)}], {Device(3)}]");
+        await _cluster.RunAsync(3, "fence remove n2 fence_ipmilan --yes", 64, "n2 has no fence_ipmilan device");
+        await _cluster.RunAsync(3, "fence remove n2 --yes");
+
+        _cluster.AssertFiles("");
     }
 
     private string Files(int node) =>
