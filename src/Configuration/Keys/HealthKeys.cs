@@ -109,6 +109,14 @@ internal static class HealthKeys
         {
             Meaning = "A port, or `true` for the server's `port` or else the first of `ports`.",
         },
+        new("dns", AnyText)
+        {
+            Meaning = "A domain name. The server must answer a query for it over UDP without an error.",
+        },
+        new("smtp", OneOf(Constant(true), AnyText))
+        {
+            Meaning = "The server must greet and accept `HELO` with this name, or with the node's host name for `true`.",
+        },
         new("command", Command)
         {
             Meaning = "The program finds the server in the variables `MEMBERSHIP_SERVER` and `MEMBERSHIP_PORT`.",
@@ -121,11 +129,17 @@ internal static class HealthKeys
         },
         new("port", Port)
         {
-            Meaning = "The port for `http` and `https`.",
+            Meaning = "The port for `http`, `https`, `dns` and `smtp`.",
+        },
+        new("record", Choice([.. DnsQuestion.RecordTypes.Keys]))
+        {
+            Meaning = "The record type that `dns` asks for.",
+            Default = "SOA",
         },
         new("expect", Scalar)
         {
-            Meaning = "A text that the first 64 KiB of the body must contain. The request then uses HTTP/1.0.",
+            Meaning = "A text that the first 64 KiB of the body must contain. The request then uses HTTP/1.0. With `dns`, an IP address "
+                + "that the answer must contain.",
         },
     ])
     {

@@ -13,7 +13,7 @@ internal static class BalancerAddressResolver
     /// <summary>Replaces the balancers in the list.</summary>
     public static void Resolve(List<(ResourceSpec Spec, YamlMapBinder Map)> resources)
     {
-        Dictionary<(string Address, string Protocol, int Port), string> owners = [];
+        List<(string Name, BalancerSettings Settings)> earlier = [];
         var serverCount = 0;
         for (var i = 0; i < resources.Count; i++)
         {
@@ -23,12 +23,11 @@ internal static class BalancerAddressResolver
             settings = settings with { Address = address.ToString() };
             resources[i] = (spec with { Settings = SettingsJson.Write(settings) }, map);
             CheckServers(settings, address, map);
-            foreach (var service in settings.Ports.Select(port => (settings.Address, settings.Protocol, Port: port)))
-            {
-                if (!owners.TryAdd(service, spec.Name))
-                    map.AddError("ports", $"lists {service.Port}, which {owners[service]} already balances on {address}. Remove one.");
-            }
-
+            CheckPorts(settings, earlier, map);
+            earlier.Add((spec.Name, settings));
+            foreach (var network in settings.SourceNat?.Where(each => each.Contains(':', StringComparison.Ordinal) != settings.IsIpv6)
+                ?? [])
+                map.AddError("source_nat", $"has {network}, but the virtual IP is {address}. Use networks of the same IP version.");
             serverCount += settings.Servers.Count;
             if (serverCount > ServersInClusterMax)
                 map.AddError("servers", $"exceeds the maximum of {ServersInClusterMax} servers in all balancers. Remove some.");
@@ -47,6 +46,17 @@ internal static class BalancerAddressResolver
         if (!IPAddress.TryParse(virtualIp.Address.Split('/')[0], out var address)) return null;
         if (address.IsIPv6LinkLocal) map.AddError("with", $"is {leader.Name}, whose address is link-local. Balance a routable address.");
         return address;
+    }
+
+    private static void CheckPorts(BalancerSettings settings, List<(string Name, BalancerSettings Settings)> earlier, YamlMapBinder map)
+    {
+        var neighbours =
+            earlier.FindAll(other => (other.Settings.Address, other.Settings.Protocol) == (settings.Address, settings.Protocol));
+        foreach (var ports in settings.ListPorts())
+        {
+            if (neighbours.Find(other => other.Settings.ListPorts().Any(ports.Overlaps)).Name is { } owner)
+                map.AddError("ports", $"lists {ports}, which {owner} already balances on {settings.Address}. Remove one.");
+        }
     }
 
     private static void CheckServers(BalancerSettings settings, IPAddress virtualIp, YamlMapBinder map)

@@ -9,8 +9,9 @@ namespace Membership.Configuration;
 /// <summary>The keys of <c>type: balancer</c>.</summary>
 internal sealed class BalancerReader() : ResourceReader(Table)
 {
-    public const int ServersMax = 64;
-    private const int PortsMax = 16;
+    public const int ServersMax = 1024;
+
+    private static readonly ValueShape PortOrRange = OneOf(Port, TextLike("^[0-9]+-[0-9]+$"));
 
     public static readonly KeySection Server = new("server",
     [
@@ -36,6 +37,10 @@ internal sealed class BalancerReader() : ResourceReader(Table)
         {
             Meaning = "Overrides the balancer's `health`.",
         },
+        new("notify", Map(BalancerNotifyReader.ServerKeys))
+        {
+            Meaning = "Overrides the balancer's commands for this server.",
+        },
     ])
     {
         Example = """{ "address": "10.0.0.12" }""",
@@ -59,9 +64,9 @@ internal sealed class BalancerReader() : ResourceReader(Table)
 
     private static readonly KeySection Table = new(NameOf<BalancerSettings>(),
     [
-        new("ports", OneOf(Port, ListOf(Port, min: 1, max: PortsMax)))
+        new("ports", OneOf(PortOrRange, ListOf(PortOrRange, min: 1, max: BalancerPortReader.EntriesMax)))
         {
-            Meaning = "The ports of the virtual IP that are balanced.",
+            Meaning = "The ports of the virtual IP that are balanced as one service. A range is written as `30000-30100`.",
             IsRequired = true,
         },
         new("protocol", Choice("tcp", "udp"))
@@ -73,6 +78,16 @@ internal sealed class BalancerReader() : ResourceReader(Table)
         {
             Meaning = "The forwarding method: direct routing or NAT.",
             Default = "direct",
+        },
+        new("source_nat", OneOf(Flag, ListOf(AnyText, min: 1)))
+        {
+            Meaning = "With `nat`, replaces the address of all clients (`true`), or of those in the listed networks, with the director's.",
+            DefaultText = "`false`",
+        },
+        new("local_clients", Flag)
+        {
+            Meaning = "With `direct`, also balances the connections that programs on the director open. `nat` always does.",
+            DefaultText = "`true` if a server is a node",
         },
         new("scheduler", Choice("hash", "source", "round-robin"))
         {
@@ -95,6 +110,11 @@ internal sealed class BalancerReader() : ResourceReader(Table)
             Meaning = "The servers, each as an IP address or a map.",
             IsRequired = true,
         },
+        new("min_servers", Number(1, ServersMax))
+        {
+            Meaning = "While fewer servers take new connections, the fallback gets them all, or they are refused.",
+            Default = 1,
+        },
         new("fallback", OneOf(AnyText, Map(Fallback)))
         {
             Meaning = "An address, or `address` and `port`. It is not checked, and is used while no server takes new connections. "
@@ -112,6 +132,10 @@ internal sealed class BalancerReader() : ResourceReader(Table)
             Meaning = "The check of each server, or `none`.",
             DefaultText = "`{ tcp: true }`; `none` for `udp`",
         },
+        new("notify", Map(BalancerNotifyReader.Keys))
+        {
+            Meaning = "Commands that the director runs when a server or the service changes its state.",
+        },
     ])
     {
         Summary = "a [load balancer](load-balancing.md) on a virtual IP",
@@ -125,19 +149,28 @@ internal sealed class BalancerReader() : ResourceReader(Table)
         if (map.Find("copies") is not null) map.AddError("copies", "is not valid for a balancer, which follows its address. Delete it.");
         if (map.Find("exclusive") is YamlScalar { Text: "true" })
             map.AddError("exclusive", "is not valid for a balancer, which forwards only where its address is. Delete it.");
-        var (ports, protocol, method) = (ReadPorts(map), map.ReadWord("protocol"), map.ReadWord("method"));
+        var (ports, protocol, method) = (BalancerPortReader.Read(map), map.ReadWord("protocol"), map.ReadWord("method"));
         var (isTcp, isNat) = (protocol == "tcp", method == "nat");
         if (isNat && map.Find("idle_timeout") is not null)
             map.AddError("idle_timeout", "is valid only with method direct. With nat, the kernel's conntrack timeouts apply. Delete it.");
-        var servers = new BalancerServerReader(map, nodes, ports, isNat);
+        var sourceNat = ReadSourceNat(map, isNat);
+        var reader = new BalancerServerReader(map, nodes, ports, isNat, hasSourceNat: sourceNat is not null);
+        var (servers, fallback) = (reader.ReadServers(), reader.ReadFallback());
+        var ranges = ports.FindAll(static each => each.First < each.Last);
 
         // Complete adds the address.
-        return SettingsJson.Write(new BalancerSettings("", ports, protocol, method, map.ReadWord("scheduler"), servers.ReadServers())
+        return SettingsJson.Write(new BalancerSettings(
+            "", [.. ports.Except(ranges).Select(static each => each.First)], protocol, method, map.ReadWord("scheduler"), servers)
         {
             PersistenceMs = map.ReadMillisecondsIfSet("persistence"),
             ConfiguredIdleTimeoutMs = isNat ? null : map.ReadMilliseconds("idle_timeout", FromMinutes(isTcp ? 15 : 5)),
             ServerCheck = ServerCheckReader.Read(map) ?? (isTcp ? ServerCheckReader.CreateDefault() : new()),
-            Fallback = servers.ReadFallback(),
+            Fallback = fallback,
+            PortRanges = ranges.Count > 0 ? ranges : null,
+            SourceNat = sourceNat,
+            LocalClients = map.ReadBool("local_clients", fallback: reader.HasServerOnNode) && !isNat,
+            MinServers = ReadMinServers(map, servers.Count),
+            Notify = BalancerNotifyReader.Read(map, isServer: false),
         });
     }
 
@@ -156,19 +189,29 @@ internal sealed class BalancerReader() : ResourceReader(Table)
         return null;
     }
 
-    private static List<int> ReadPorts(YamlMapBinder map)
+    private static List<string>? ReadSourceNat(YamlMapBinder map, bool isNat)
     {
-        const string Example = "Example: ports: [80, 443].";
-        if (map.Require("ports", Example) is YamlList { Items.Count: 0 or > PortsMax })
-            map.AddError("ports", $"must list 1 to {PortsMax} ports. {Example}");
-        List<int> ports = [];
-        foreach (var (_, at, path) in map.ReadStringOrStrings("ports", "a port number", Example).Take(PortsMax))
+        const string Example = "Examples: source_nat: true or source_nat: [10.0.1.0/24].";
+        if (map.Find("source_nat") is not { } value || (value is YamlScalar && !map.ReadBool("source_nat", fallback: false))) return null;
+        if (!isNat)
+            map.AddError("source_nat", "needs method: nat, because direct routing does not change packets. Set that, or delete it.");
+        if (value is YamlScalar) return [];
+        if (value is YamlList { Items.Count: 0 }) map.AddError("source_nat", $"is an empty list. {Example}");
+        List<string> networks = [];
+        foreach (var (text, at, path) in map.ReadStringOrStrings("source_nat", "a network", Example))
         {
-            var port = (int)map.ReadNumber(at, path, 1, ushort.MaxValue, 0);
-            if (ports.Contains(port)) map.Errors.Add(at, path, $"is {port}, which is already in the list. Delete the duplicate.");
-            else if (port > 0) ports.Add(port);
+            if (!text.Contains('%', StringComparison.Ordinal) && IPNetwork.TryParse(text, out var network)) networks.Add($"{network}");
+            else map.Errors.Add(at, path, $"is {Printable.Quote(text)}, but must be a network with its prefix length. {Example}");
         }
 
-        return ports;
+        return networks;
+    }
+
+    private static int? ReadMinServers(YamlMapBinder map, int serverCount)
+    {
+        var minimum = (int)map.ReadNumber("min_servers");
+        if (minimum > Math.Max(1, serverCount))
+            map.AddError("min_servers", $"is {minimum}, but the balancer has only {serverCount}. Lower it, or add servers.");
+        return minimum > 1 ? minimum : null;
     }
 }

@@ -5,12 +5,16 @@ namespace Membership.Configuration;
 
 /// <summary>Parses the servers and the fallback of one <c>balancer</c> resource.</summary>
 /// <param name="ports">The balancer's own ports.</param>
-internal sealed class BalancerServerReader(YamlMapBinder map, IReadOnlyList<NodeConfiguration> nodes, List<int> ports, bool isNat)
+internal sealed class BalancerServerReader(
+    YamlMapBinder map, IReadOnlyList<NodeConfiguration> nodes, List<PortRange> ports, bool isNat, bool hasSourceNat)
 {
     private const int ServersMax = BalancerReader.ServersMax;
     private const string ServersExample = "Example: servers: [10.0.0.11, { address: 10.0.0.12, weight: 2 }].";
 
     private readonly HashSet<(IPAddress Address, int? Port)> _seenServers = [];
+
+    /// <summary>Whether one of the servers that were read has the address of a node's link.</summary>
+    public bool HasServerOnNode { get; private set; }
 
     public List<ServerSettings> ReadServers()
     {
@@ -28,6 +32,7 @@ internal sealed class BalancerServerReader(YamlMapBinder map, IReadOnlyList<Node
                 ConfiguredWeight = (int)server.ReadNumber("weight"),
                 DrainsOnFailure = server.ReadWord("on_failure", onFailure) == "drain",
                 Check = ServerCheckReader.Read(server),
+                Notify = BalancerNotifyReader.Read(server, isServer: true),
             });
         }
 
@@ -49,11 +54,16 @@ internal sealed class BalancerServerReader(YamlMapBinder map, IReadOnlyList<Node
         server.Require("address", "Example: address: 10.0.0.11.");
         var port = ReadServerPort(server);
         if (BalancerReader.ReadAddress(server) is not { } address) return null;
-        if (nodes.FirstOrDefault(node => node.Links.Any(link => address.Equals(link.Address))) is { } owner
-            && !IPAddress.IsLoopback(address))
-            server.AddError("address", $"is {address}, which belongs to node {owner.Name}. Run the servers on hosts outside the cluster.");
+        var owner = IPAddress.IsLoopback(address)
+            ? null : nodes.FirstOrDefault(node => node.Links.Any(link => address.Equals(link.Address)));
+        HasServerOnNode |= owner is not null;
+        if (owner is not null && isNat && !hasSourceNat)
+            server.AddError(
+                "address",
+                $"is {address}, which belongs to node {owner.Name}, so its replies would bypass the director. "
+                + "Use method: direct, or set source_nat: true.");
         else if (IPAddress.IsLoopback(address) && !mayBeLocal)
-            server.AddError("address", $"is {address}, but only the fallback may run on the director. Use the address of another host.");
+            server.AddError("address", $"is {address}, but only the fallback may be a loopback address. Use the node's own address.");
         else if (!_seenServers.Add((address, port)))
             server.AddError("address", $"is {address}, which is already a server of this balancer. Delete the duplicate.");
         return new ServerSettings(address.ToString(), port);
@@ -63,9 +73,10 @@ internal sealed class BalancerServerReader(YamlMapBinder map, IReadOnlyList<Node
     private int? ReadServerPort(YamlMapBinder server)
     {
         var port = (int)server.ReadNumber("port");
-        if (port == 0 || (ports is [var only] && only == port)) return null;
+        if (port == 0 || (ports is [var only] && only == new PortRange(port, port))) return null;
         if (!isNat) server.AddError("port", "needs method: nat, because direct routing does not change packets. Set that, or delete it.");
-        else if (ports.Count > 1) server.AddError("port", "needs a balancer with a single port. Define one balancer for each port.");
+        else if (ports.Sum(static each => each.Last - each.First + 1) > 1)
+            server.AddError("port", "needs a balancer with a single port. Define one balancer for each port.");
         return port;
     }
 }

@@ -12,6 +12,10 @@ namespace Membership.ResourceTypes;
 /// <param name="Fallback">The server that is used while no other takes new connections.</param>
 /// <param name="PersistenceMs">How long a client address stays with its server, or null for no persistence.</param>
 /// <param name="ConfiguredIdleTimeoutMs">How long direct routing remembers a silent connection.</param>
+/// <param name="PortRanges">The ports that are balanced besides <paramref name="Ports"/>.</param>
+/// <param name="SourceNat">The networks of the clients whose address is translated. Empty means all clients, and null none.</param>
+/// <param name="LocalClients">Direct routing also balances the connections that programs on the director open.</param>
+/// <param name="MinServers">With fewer servers for new connections, none of them is used.</param>
 public sealed record BalancerSettings(
     string Address,
     IReadOnlyList<int> Ports,
@@ -22,7 +26,12 @@ public sealed record BalancerSettings(
     int? PersistenceMs = null,
     [property: JsonPropertyName("idle_timeout_ms")] int? ConfiguredIdleTimeoutMs = null,
     ServerCheckSettings? ServerCheck = null,
-    [property: JsonPropertyOrder(2)] ServerSettings? Fallback = null)
+    [property: JsonPropertyOrder(2)] ServerSettings? Fallback = null,
+    IReadOnlyList<PortRange>? PortRanges = null,
+    IReadOnlyList<string>? SourceNat = null,
+    bool LocalClients = false,
+    int? MinServers = null,
+    BalancerNotifications? Notify = null)
 {
     public const int DefaultIdleTimeoutMs = 900_000;
 
@@ -39,18 +48,38 @@ public sealed record BalancerSettings(
     public bool IsIpv6 => Address.Contains(':', StringComparison.Ordinal);
 
     public IEnumerable<ServerSettings> ListServersAndFallback() => Fallback is null ? Servers : Servers.Append(Fallback);
+
+    /// <summary>Returns the single ports, followed by the ranges.</summary>
+    public IEnumerable<PortRange> ListPorts() => Ports.Select(static port => new PortRange(port, port)).Concat(PortRanges ?? []);
 }
+
+/// <summary>Consecutive ports, including both ends.</summary>
+public sealed record PortRange(int First, int Last)
+{
+    public bool Overlaps(PortRange other) => First <= other.Last && other.First <= Last;
+
+    public override string ToString() => First == Last ? $"{First}" : $"{First}-{Last}";
+}
+
+/// <summary>The commands that the director runs when a server or the whole service changes its state.</summary>
+public sealed record BalancerNotifications(
+    IReadOnlyList<string>? ServerUp = null,
+    IReadOnlyList<string>? ServerDown = null,
+    IReadOnlyList<string>? Available = null,
+    IReadOnlyList<string>? Unavailable = null);
 
 /// <summary>One real server of a balancer.</summary>
 /// <param name="Address">The server's own address. A loopback address stands for the director.</param>
 /// <param name="Port">The port to which NAT translates, or null to keep the port.</param>
 /// <param name="DrainsOnFailure">The server keeps its connections while its health check fails.</param>
+/// <param name="Notify">Commands that replace those of the balancer for this server.</param>
 public sealed record ServerSettings(
     string Address,
     int? Port = null,
     [property: JsonPropertyName("weight")] int? ConfiguredWeight = null,
     bool DrainsOnFailure = false,
-    ServerCheckSettings? Check = null)
+    ServerCheckSettings? Check = null,
+    BalancerNotifications? Notify = null)
 {
     [JsonIgnore]
     public int Weight => ConfiguredWeight ?? 1;
@@ -64,4 +93,7 @@ public sealed record ServerSettings(
 /// <param name="Health">A resource's <c>health</c> settings whose target lacks scheme, host and port. Null means no check.</param>
 /// <param name="Address">The address to check, or null for the server's.</param>
 /// <param name="Port">The port to check, or null for the server's.</param>
-public sealed record ServerCheckSettings(HealthSettings? Health = null, string? Address = null, int? Port = null);
+/// <param name="Dns">A query that replaces the TCP check in <paramref name="Health"/>.</param>
+/// <param name="SmtpName">The name for an SMTP greeting that follows the TCP check. Empty means the node's host name.</param>
+public sealed record ServerCheckSettings(
+    HealthSettings? Health = null, string? Address = null, int? Port = null, DnsQuestion? Dns = null, string? SmtpName = null);
