@@ -19,11 +19,20 @@ public enum NotReadyCause : byte
 
     /// <summary>The probe gives no definite answer, so the keeper would refuse the start.</summary>
     ProbeFails = 9,
+    ForwardingOff = 10,
+
+    /// <summary>The node must first listen for a master among the VRRP or CARP routers. This ends by itself.</summary>
+    RouterListening = 11,
 }
 
 /// <summary>A resource that one node's keeper could not start now.</summary>
 public readonly record struct NotReadyResource(string Name, NotReadyCause Cause)
 {
+    /// <summary>Replaces the causes that members without the stop rule cannot read with the nearest one that they can.</summary>
+    internal static NotReadyResource[] WithFirstCauses(IReadOnlyList<NotReadyResource> resources) =>
+        [.. resources.Select(
+            static each => each.Cause > NotReadyCause.ImageMissing ? each with { Cause = NotReadyCause.NoCarrier } : each)];
+
     internal static void WriteAll(StateWriter writer, IReadOnlyList<NotReadyResource> resources)
     {
         writer.WriteUInt16((ushort)resources.Count);
@@ -67,6 +76,8 @@ public readonly record struct NotReadyNode(NodeId Node, NotReadyCause Cause)
         NotReadyCause.AgentMissing => (ReasonCodes.AgentMissing, "its OCF agent is not installed"),
         NotReadyCause.DeviceMissing => (ReasonCodes.DeviceMissing, "its device does not exist"),
         NotReadyCause.ImageMissing => (ReasonCodes.ImageMissing, "its container image is missing"),
+        NotReadyCause.ForwardingOff => (ReasonCodes.ForwardingOff, "IP forwarding is off"),
+        NotReadyCause.RouterListening => (ReasonCodes.RouterListening, "it is still listening for other routers"),
         NotReadyCause.ProbeFails => (ReasonCodes.ProbeFails, "its probe cannot tell whether it is running"),
         _ => throw new UnreachableException($"cause {Cause}"),
     };

@@ -101,6 +101,8 @@ public static class ReasonCodes
     public const string AgentMissing = "agent-missing";
     public const string DeviceMissing = "device-missing";
     public const string ImageMissing = "image-missing";
+    public const string ForwardingOff = "forwarding-off";
+    public const string RouterListening = "router-listening";
     public const string ProbeFails = "probe-fails";
 
     // Why this node cannot report on an instance, or another node cannot run it. The daemon sets these.

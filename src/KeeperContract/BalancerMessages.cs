@@ -6,12 +6,16 @@ namespace Membership.KeeperContract;
 /// <param name="Hold">The latest hold of the balancer that the daemon knew when it read <paramref name="Servers"/>.</param>
 /// <param name="Addresses">The <c>ip</c> resources of its group. While the keeper holds one, it reserves the balancer's ports.</param>
 /// <param name="Servers">The servers about which the cluster has recorded anything.</param>
+/// <param name="IsStopped">The balancer is not meant to run on any node.</param>
+/// <param name="RunsElsewhere">It is running on another node, which has therefore announced the address.</param>
 public sealed record BalancerDefinition(
     string Name,
     ulong Hold,
     [property: JsonConverter(typeof(JsonTextConverter))] string Settings,
     IReadOnlyList<string> Addresses,
-    IReadOnlyList<ServerCondition> Servers);
+    IReadOnlyList<ServerCondition> Servers,
+    bool IsStopped = false,
+    bool RunsElsewhere = false);
 
 /// <summary>The operator's settings for one server of a balancer, and its health.</summary>
 /// <param name="Weight">The operator's weight, or null for the configured one.</param>

@@ -35,4 +35,10 @@ public enum PrerequisiteFault
 
     [JsonStringEnumMemberName("image-missing")]
     ImageMissing,
+
+    [JsonStringEnumMemberName("forwarding-off")]
+    ForwardingOff,
+
+    [JsonStringEnumMemberName("router-listening")]
+    RouterListening,
 }

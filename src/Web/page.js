@@ -173,13 +173,14 @@ function drawProblems() {
 
 function drawBalancers() {
   const balancers = isOld() || past || game ? [] : cluster.balancers ?? [];
+  const titles = ['Server', 'Mode', 'Health', 'Weight', 'Connections'];
   const row = server => h('tr', { class: server.health === 'down' && 'bad' },
     [server.name, server.mode, server.failure ? `down: ${server.failure}` : server.health || '–', server.weight, server.connections ?? '–']
-      .map(value => h('td', {}, `${value}`)));
+      .map((value, column) => h('td', { 'data-title': titles[column] }, `${value}`)));
   $('balancers').hidden = !balancers.length;
   $('balancers').replaceChildren(...balancers.flatMap(balancer => [
     h('h2', {}, `Servers of ${balancer.name}`),
-    h('table', {}, h('tr', {}, ['Server', 'Mode', 'Health', 'Weight', 'Connections'].map(title => h('th', { scope: 'col' }, title))),
+    h('table', {}, h('tr', {}, titles.map(title => h('th', { scope: 'col' }, title))),
       balancer.servers.map(row))]));
 }
 

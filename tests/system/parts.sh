@@ -7,7 +7,8 @@
 # the part "cluster" runs every test with [Trait("Depth", "system")] that no other part selects, so no such test is left out.
 
 system_parts=(owners python-faults cluster fencing diagnosis migration routers pacemaker corosync browser agents containers databases
-    postgresql-manual balancer install upgrade package native network-recipes guests guest-storage guest-nfs guest-drbd guest-drbd-witness
+    postgresql-manual balancer balancer-layouts balancer-firewalls
+    install upgrade package native network-recipes guests guest-storage guest-nfs guest-drbd guest-drbd-witness
     guest-drbd-procedures guest-drbd-settings guest-gfs2 guest-ocfs2 guest-serial-ipvs rpm distributed-lock host-names scale stand-in
     debian-13 guest-gfs2-pacemaker year)
 
@@ -151,6 +152,12 @@ system_distributed-lock() {
 
 # Load balancing in network namespaces, through drains, failed servers, a frozen director and a power loss.
 system_balancer() { tests/system/Balancer/run.sh; }
+
+# Nodes that both balance and serve, and a balancer with a thousand servers.
+system_balancer-layouts() { tests/system/Balancer/layouts.sh; }
+
+# Balancers and a virtual MAC address beside Debian's ufw and firewalld.
+system_balancer-firewalls() { tests/system/Balancer/firewalls.sh; }
 
 # Debian guests under QEMU, and a virtual machine that fails over between them. Builds the guests' image and the native programs.
 system_guests() { tests/system/Guests/run.sh machines virtual-machines; }

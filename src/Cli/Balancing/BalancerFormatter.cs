@@ -15,11 +15,13 @@ internal static class BalancerFormatter
         {
             var balancer = resource.Balancer;
             var persistence = DurationAndSizeText.FormatDuration(TimeSpan.FromMilliseconds(balancer.PersistenceMs));
+            var ports = string.Join(',', balancer.Ports.Select(static port => $"{port}").Concat(balancer.PortRanges));
             if (screen.Height > 0) screen.AddLine();
             screen.AddLine(new StyledSpan(
                 $"{resource.Name} is {text.FormatState(resource)}: {balancer.Address} {balancer.Protocol} "
-                + $"{string.Join(',', balancer.Ports)}, {balancer.Method}, {balancer.Scheduler}"
-                + (balancer.PersistenceMs > 0 ? $", persistence {persistence}" : "")));
+                + $"{ports}, {balancer.Method}, {balancer.Scheduler}"
+                + (balancer.PersistenceMs > 0 ? $", persistence {persistence}" : "")
+                + (balancer.MinServers > 1 ? $", at least {balancer.MinServers} servers" : "")));
             var table = new Table("SERVER", "MODE", "HEALTH", "WEIGHT", "CONNECTIONS");
             foreach (var server in balancer.Servers) table.AddRow(CreateRow(balancer, server));
             table.WriteTo(screen);

@@ -13,7 +13,7 @@ internal sealed record BalancerListJson(IEnumerable<BalancerJson> Balancers) : I
 /// <summary>A load balancer with its servers. The director is the node that runs it.</summary>
 internal sealed record BalancerJson(
     string Name, string State, string? Director, string Address, IEnumerable<uint> Ports, string Protocol, string Method, string Scheduler,
-    long PersistenceMs, IEnumerable<BalancerServerJson> Servers)
+    long PersistenceMs, IEnumerable<BalancerServerJson> Servers, IEnumerable<string> PortRanges, uint MinServers)
 {
     public static BalancerJson From(ResourceStatus resource, ResourceFormatter names)
     {
@@ -21,7 +21,8 @@ internal sealed record BalancerJson(
         return new(
             resource.Name, resource.State.ToString().ToLowerInvariant(), Director: names.GetNodeName(resource.Owner), balancer.Address,
             balancer.Ports, balancer.Protocol, balancer.Method, balancer.Scheduler, balancer.PersistenceMs,
-            balancer.Servers.Select(server => BalancerServerJson.From(balancer, server)));
+            balancer.Servers.Select(server => BalancerServerJson.From(balancer, server)), balancer.PortRanges,
+                Math.Max(1, balancer.MinServers));
     }
 }
 

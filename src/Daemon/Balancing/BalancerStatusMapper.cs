@@ -13,15 +13,24 @@ internal static class BalancerStatusMapper
         if (resource.Spec.FindSettings<BalancerSettings>() is not { } settings) return null;
         var pool = resource.Servers;
         var isObserved = resource.State == ResourceState.Running && pool.ObservedBy == resource.StartNumber;
-        var servers = settings.ListServersAndFallback()
-            .Select(server => ToProto(server, pool.GetIntent(server.Name), isObserved ? pool.FindObservation(server.Name) : null))
-            .ToList();
+        var intents = pool.Intents.ToLookup(static each => each.Server);
+        var observations = (isObserved ? pool.Observations : []).ToLookup(static each => each.Applied.Server);
+        List<Proto.BalancerServer> servers =
+        [
+            .. from server in settings.ListServersAndFallback()
+               let name = server.Name
+               select ToProto(server, intents[name].FirstOrDefault() ?? new(name), observations[name].FirstOrDefault()),
+        ];
+        if (servers.Take(settings.Servers.Count).Count(static each => each.Serving) < settings.MinServers)
+            servers.ForEach(static each => each.Serving = false);
         if (settings.Fallback is not null)
             (servers[^1].Fallback, servers[^1].Serving) = (true, isObserved && !servers.SkipLast(1).Any(static each => each.Serving));
         return new Proto.BalancerStatus
         {
             Address = settings.Address,
             Ports = { settings.Ports.Select(static port => (uint)port) },
+            PortRanges = { settings.PortRanges?.Select(static range => $"{range}") ?? [] },
+            MinServers = (uint)(settings.MinServers ?? 1),
             Protocol = settings.Protocol,
             Method = settings.Method,
             Scheduler = settings.Scheduler,

@@ -17,7 +17,8 @@ internal static class BalancerProblems
         if (!servers.Exists(static each => each.Serving))
             yield return new Problem(
                 ProblemKind.BalancerEmpty, name,
-                $"{name} has no server for new connections, so "
+                $"{name} has {(balancer.MinServers > 1 ? $"fewer than {balancer.MinServers} servers" : "no server")} "
+                + "for new connections, so "
                 + (balancer.Servers[^1] is { Fallback: true } last ? $"they go to the fallback {last.Name}." : "it refuses them."),
                 "Repair or enable a server.");
         if (servers.FindAll(static each => each is { Mode: BalancerServerMode.Enabled, Health: BalancerServerHealth.Down }) is

@@ -101,6 +101,9 @@ internal static class KeeperProblems
             "checks-fail" => new Problem(
                 ProblemKind.ResourceChecksFail, finding.Name, text,
                 "Repair the service or what it depends on. The cluster restarts it only when enough checks fail in a row."),
+            "firewall-drops" => new Problem(
+                ProblemKind.FirewallDrops, $"{finding.Name}:{self}", text,
+                $"Set IPv6_rpfilter=no in /etc/firewalld/firewalld.conf on {self}, and reload firewalld."),
             "router-mismatch" => new Problem(
                 ProblemKind.RouterMismatch, finding.Name, text,
                 "Both routers can be the master. Make their settings agree, or give unrelated routers different ids."),

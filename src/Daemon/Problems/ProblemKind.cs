@@ -21,6 +21,7 @@ internal sealed record ProblemKind(string Name, params ProblemLevel[] Levels)
     public static readonly ProblemKind ResourceUnknown = new("resource-unknown", Critical, Warning);
     public static readonly ProblemKind ResourceMoving = new("resource-moving", Warning, Critical);
     public static readonly ProblemKind AddressConflict = new("resource-elsewhere", Critical);
+    public static readonly ProblemKind FirewallDrops = new("firewall-drops", Warning);
     public static readonly ProblemKind RouterMismatch = new("router-mismatch", Critical);
     public static readonly ProblemKind RouterPackets = new("router-packets", Warning);
     public static readonly ProblemKind ResourceFailures = new("resource-failures", Note, Warning);

@@ -21,7 +21,8 @@ internal static class ReadinessProblems
             if (resource is not { NotReady.Count: > 0, Owner: { } owner, IsStopped: false, IsRemoved: false }) continue;
             groups ??= new ColocationGroups(state.Resources);
             var head = groups.FindHead(resource);
-            var notReady = resource.NotReady.Where(each => !IsExcludedAnyway(head, each.Node)).ToList();
+            var notReady = resource.NotReady
+                .Where(each => each.Cause != NotReadyCause.RouterListening && !IsExcludedAnyway(head, each.Node)).ToList();
             if (notReady.Count == 0) continue;
 
             // The head's obstacles cover its whole group: a standby must be ready for all of it.
@@ -42,6 +43,7 @@ internal static class ReadinessProblems
         {
             NotReadyCause.InterfaceMissing or NotReadyCause.NoCarrier => "Check the cable and the interface",
             NotReadyCause.DeviceMissing => "Attach the device",
+            NotReadyCause.ForwardingOff => "Set the sysctl net.ipv4.ip_forward or net.ipv6.conf.all.forwarding to 1",
             NotReadyCause.ProbeFails => "Repair its probe",
             _ => InstallAdvice,
         }).Distinct().ToList() is [var common] ? common : InstallAdvice;

@@ -2,6 +2,7 @@ using System.Threading.Channels;
 using Membership.Daemon.Ring;
 using Membership.Failover;
 using Membership.KeeperContract;
+using Membership.Links;
 using Membership.ResourceTypes;
 using Membership.Settings;
 
@@ -10,7 +11,7 @@ namespace Membership.Daemon.Resources;
 /// <summary>Exchanges the state of the balancers' servers between the resource table and the keeper, over one connection.</summary>
 /// <param name="getConfigured">Returns the resources in this node's file. An address may start before the table is published.</param>
 internal sealed class KeeperBalancerClient(
-    KeeperConnection link, RingHost host, ResourceHistory states, Func<IReadOnlyList<ResourceSpec>> getConfigured,
+    KeeperConnection link, NodeId self, RingHost host, ResourceHistory states, Func<IReadOnlyList<ResourceSpec>> getConfigured,
     Func<string, string> resolvePath)
 {
     private readonly Channel<bool> _sendingSlot = Channel.CreateBounded<bool>(1);
@@ -85,7 +86,9 @@ internal sealed class KeeperBalancerClient(
             var status = resources.FirstOrDefault(each => each.Spec.Name == spec.Name);
             return new BalancerDefinition(
                 spec.Name, status?.StartNumber ?? 0, SecretReferences.Resolve(spec.Settings, resolvePath),
-                [.. addresses[FindHead(spec.Name)]], [.. ListConditions(status?.Servers ?? ServerPool.Empty)]);
+                [.. addresses[FindHead(spec.Name)]], [.. ListConditions(status?.Servers ?? ServerPool.Empty)],
+                IsStopped: status?.State is null or ResourceState.Stopped,
+                RunsElsewhere: status is { State: ResourceState.Running } && status.Owner != self);
         }));
 
         // The names come from two configurations, which together might have a cycle.
@@ -96,11 +99,15 @@ internal sealed class KeeperBalancerClient(
         }
     }
 
-    private static IEnumerable<ServerCondition> ListConditions(ServerPool pool) =>
-        from intent in pool.Intents.Union(pool.Observations.Select(each => pool.GetIntent(each.Applied.Server)))
-        select new ServerCondition(
-            intent.Server, intent.Mode == ServerMode.Drained, intent.Mode == ServerMode.Disabled, intent.Weight,
-            pool.FindObservation(intent.Server)?.Failure);
+    private static IEnumerable<ServerCondition> ListConditions(ServerPool pool)
+    {
+        var observations = pool.Observations.ToLookup(static each => each.Applied.Server);
+        return
+            from intent in pool.Intents.UnionBy(observations.Select(static each => new ServerIntent(each.Key)), static each => each.Server)
+            select new ServerCondition(
+                intent.Server, intent.Mode == ServerMode.Drained, intent.Mode == ServerMode.Disabled, intent.Weight,
+                observations[intent.Server].FirstOrDefault()?.Failure);
+    }
 
     private static ServerObservation ToObservation(ServerCondition server)
     {

@@ -39,7 +39,8 @@ internal sealed class KeeperMonitor(
                 sending = state.ConfigurationDigest == watchedDigest
                     ? SendChangesAsync(cancellationToken)
                     : SendTargetsAsync(
-                        state.ConfigurationDigest == 0 ? startupResources : [.. state.Resources.Select(static each => each.Spec)]);
+                        state.ConfigurationDigest == 0 ? startupResources : [.. state.Resources.Select(static each => each.Spec)],
+                        cancellationToken);
                 watchedDigest = state.ConfigurationDigest;
             }
             while (await timer.WaitForNextTickAsync(cancellationToken));
@@ -56,8 +57,10 @@ internal sealed class KeeperMonitor(
         await routers.SendIfChangedAsync(cancellationToken);
     }
 
-    private async Task SendTargetsAsync(IReadOnlyList<ResourceSpec> resources)
+    /// <summary>The routers go first, because an address is not ready until its router has listened.</summary>
+    private async Task SendTargetsAsync(IReadOnlyList<ResourceSpec> resources, CancellationToken cancellationToken)
     {
+        await routers.SendIfChangedAsync(cancellationToken);
         foreach (var command in KeeperReadiness.CreateCommands(resources, self))
         {
             if (!await link.SendAsync(command, CancellationToken.None)) return;

@@ -44,6 +44,8 @@ internal static class KeeperReadiness
         PrerequisiteFault.AgentMissing => NotReadyCause.AgentMissing,
         PrerequisiteFault.DeviceMissing => NotReadyCause.DeviceMissing,
         PrerequisiteFault.ImageMissing => NotReadyCause.ImageMissing,
+        PrerequisiteFault.ForwardingOff => NotReadyCause.ForwardingOff,
+        PrerequisiteFault.RouterListening => NotReadyCause.RouterListening,
         _ => throw new UnreachableException($"fault {fault}"),
     };
 }

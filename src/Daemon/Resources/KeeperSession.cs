@@ -130,7 +130,7 @@ internal sealed class KeeperSession(
             if (!await link.SendAsync(hello, cancellationToken)) return false;
             using var ended = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
             var clusterState = CreateStatePublisher?.Invoke(link);
-            var balancers = new KeeperBalancerClient(link, host, feed.StateHistory, GetConfiguredResources, ResolvePath);
+            var balancers = new KeeperBalancerClient(link, self, host, feed.StateHistory, GetConfiguredResources, ResolvePath);
             var routers = new RouterPublisher(link, self, host, feed.StateHistory, GetConfiguredResources, ResolvePath);
             var sending = ForwardCommandsAsync(link, commands, clusterState, routers, balancers, ended.Token);
             var firstProbe = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);

@@ -91,6 +91,7 @@ internal sealed class InstanceCatalog(ActivityTable activity)
         {
             var before = Find(spec.Name);
             var isRedefined = before is not null && (before.Spec.Type != spec.Type || before.Spec.Settings != spec.Settings);
+            if (isRedefined && activity.HasStopRule && before is { Holder: null }) InstanceEvents.OnResetFailures(this, before);
             var defined = activity.Define(spec.Name, GetTraits(spec), isRedefined);
             if (before is null && activity.HasStopRule && IsCloneHeld(spec.CopyOf)) ProbeEvidence.SetHeld(activity, defined, isHeld: true);
             next.Add((spec, before?.Record ?? new InstanceRecord { IsStopped = IsStoppedEverywhere(spec.ConfiguredName) }));

@@ -67,6 +67,13 @@ internal sealed class Netlink(int protocol) : IDisposable
         }
     }
 
+    /// <summary>Returns the value of a nested attribute, which is empty if there is none.</summary>
+    public static ReadOnlyMemory<byte> FindAttribute(ReadOnlyMemory<byte> attributes, params ReadOnlySpan<int> path)
+    {
+        foreach (var type in path) attributes = ParseAttributes(attributes).FirstOrDefault(each => each.Type == type).Value;
+        return attributes;
+    }
+
     /// <summary>Splits a datagram into messages and returns the header fields and body of each.</summary>
     public static IEnumerable<(int Type, int Flags, int Number, ReadOnlyMemory<byte> Body)> Messages(ReadOnlyMemory<byte> all)
     {

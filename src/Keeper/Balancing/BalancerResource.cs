@@ -8,9 +8,11 @@ namespace Membership.Keeper.Balancing;
 /// <summary>One hold of a balancer. It keeps the rules in step with the servers' health and the operator's settings.</summary>
 [SuppressMessage("Design", "CA1001", Justification = "The token source has no timer or wait handle, and StopAsync may be repeated.")]
 internal sealed class BalancerResource(
-    BalancerSettings settings, IReadOnlyList<ServerMonitor> monitors, BalancerTable table, BalancerType type, HoldContext hold) : IResource
+    BalancerSettings settings, IReadOnlyList<ServerMonitor> monitors, ServerNotifier notifier, BalancerTable table, BalancerType type,
+    HoldContext hold) : IResource
 {
     private static readonly TimeSpan RefreshInterval = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan ForwardingCheckInterval = TimeSpan.FromSeconds(1);
 
     private readonly TaskCompletionSource<string> _ended = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly TaskCompletionSource _forwarding = new(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -18,8 +20,9 @@ internal sealed class BalancerResource(
     private readonly AsyncSignal _changed = new(hold.Time);
     private readonly List<Task> _workers = [];   // Added to only by _steering.
     private readonly ConnectionCounter _counter = new(
-        settings, RuleLoader.GetTableName(hold.Record.Name), servers => type.Report(new(hold.Record.Name, hold.Record.Hold, servers)),
-        hold.Time);
+        settings, RuleLoader.GetTableName(hold.Record.Name), table,
+        servers => type.Report(new(hold.Record.Name, hold.Record.Hold, servers)), hold.Time);
+    private TurnJournal? _journal;
     private Task? _steering;
 
     public TimeSpan? HealthCheckInterval => null;
@@ -57,21 +60,21 @@ internal sealed class BalancerResource(
         await _steering;
         type.Configured -= _changed.Set;
         await Task.WhenAll(_workers);
+        _journal?.Dispose();
         if (await table.ForwardAsync(null) is { } failure) throw new ResourceException(failure);
     }
 
     /// <summary>The guard of the address has already stopped the traffic.</summary>
     public void ForceStop() => _stopping.CancelAsync().LogOnFailure($"stopping {hold.Record.Name}");
 
-    private string? FindObstacle()
-    {
-        var forwarding = settings.IsIpv6 ? "net/ipv6/conf/all/forwarding" : "net/ipv4/ip_forward";
-        if (settings.IsNat && File.ReadAllText($"/proc/sys/{forwarding}") is ['0', ..])
-            return $"method nat needs IP forwarding, which is off on this node. Set the sysctl {forwarding.Replace('/', '.')} to 1";
-        return monitors.FirstOrDefault(static each => !each.HasPrerequisites) is { } monitor
+    private string? FindObstacle() => FindForwardingObstacle()
+        ?? (monitors.FirstOrDefault(static each => !each.HasPrerequisites) is { } monitor
             ? $"the program, user or CA file for the health check of {monitor.Name} is missing on this node"
-            : null;
-    }
+            : null);
+
+    private string? FindForwardingObstacle() => type.Host.FindDisabledForwarding(settings) is { } sysctl
+        ? $"method nat needs IP forwarding, which is off on this node. Set the sysctl {sysctl} to 1"
+        : null;
 
     /// <summary>Runs work until the stop. Its failure fails the resource.</summary>
     private async Task RunAsync(Func<CancellationToken, Task> work)
@@ -93,46 +96,66 @@ internal sealed class BalancerResource(
     private async Task SteerAsync(CancellationToken cancellationToken)
     {
         type.Configured += _changed.Set;
-        var definition = await WaitForDefinitionAsync(cancellationToken);
-        _workers.Add(RunAsync(_counter.RunAsync));
-        foreach (var monitor in monitors)
-            _workers.Add(RunAsync(token => monitor.RunAsync(GetCondition(definition, monitor).Failure, _changed.Set, token)));
-
+        var configured = await WaitForDefinitionAsync(cancellationToken);
+        StartWorkers(configured);
+        var terms = new RuleTerms(settings);
         List<ServerCondition> reported = [];
         List<PlannedServer> plan = [];
         BalancerRules? rules = null;
         while (true)
         {
-            definition = FindDefinition() ?? definition;
-            var conditions = monitors.Select(monitor => GetCondition(definition, monitor) with { Failure = monitor.Failure }).ToList();
-            var next = PlannedServer.Plan(settings, conditions);
+            configured = FindDefinition() ?? configured;
+            var conditions = monitors.Select(monitor => configured.GetCondition(monitor.Name) with { Failure = monitor.Failure }).ToList();
+            var next = PlannedServer.Plan(settings, conditions, type.Host.ListLocalServers(settings));
             if (rules is null || !next.SequenceEqual(plan))
             {
                 _counter.OnLoading();
-                (plan, rules) = (next, new BalancerRules(settings, next));
+                (plan, rules, reported) = (next, BalancerRules.Forward(terms, next, _journal?.Group), []);
             }
 
             cancellationToken.ThrowIfCancellationRequested();
             if (await table.ForwardAsync(rules) is { } failure) throw new ResourceException(failure);
             _forwarding.TrySetResult();
             if (!conditions.SequenceEqual(reported)) _counter.OnLoaded(plan, reported = conditions);
+            notifier.OnLoaded(plan, conditions);
             await _changed.WaitAsync(RefreshInterval, cancellationToken);
         }
     }
 
-    private async Task<BalancerDefinition> WaitForDefinitionAsync(CancellationToken cancellationToken)
+    private void StartWorkers(ConfiguredBalancer configured)
+    {
+        _journal = TurnJournal.Open(hold.Record.Name, settings, table.Memory, hold.Log);
+        if (_journal is not null) _workers.Add(RunAsync(_journal.RunAsync));
+        if (settings.IsNat) _workers.Add(RunAsync(WatchForwardingAsync));
+        notifier.Inherit(monitors.Select(monitor => configured.GetCondition(monitor.Name)));
+        _workers.AddRange(RunAsync(_counter.RunAsync), RunAsync(notifier.RunAsync));
+        foreach (var monitor in monitors)
+            _workers.Add(RunAsync(token => monitor.RunAsync(configured.GetCondition(monitor.Name).Failure, _changed.Set, token)));
+    }
+
+    /// <summary>A reload of the host's sysctls may turn forwarding off and on again, so one observation is not enough.</summary>
+    private async Task WatchForwardingAsync(CancellationToken cancellationToken)
+    {
+        string? previous = null;
+        while (true)
+        {
+            await Task.Delay(ForwardingCheckInterval, hold.Time, cancellationToken);
+            var obstacle = FindForwardingObstacle();
+            if (obstacle is not null && previous is not null) throw new ResourceException(obstacle);
+            previous = obstacle;
+        }
+    }
+
+    private async Task<ConfiguredBalancer> WaitForDefinitionAsync(CancellationToken cancellationToken)
     {
         while (true)
         {
-            if (FindDefinition() is { } definition) return definition;
+            if (FindDefinition() is { } configured) return configured;
             await _changed.WaitAsync(Timeout.InfiniteTimeSpan, cancellationToken);
         }
     }
 
     /// <summary>A definition from before this hold was granted may lack a drain (I70).</summary>
-    private BalancerDefinition? FindDefinition() =>
-        type.FindDefinition(hold.Record.Name) is { } definition && definition.Hold >= hold.Record.Hold ? definition : null;
-
-    private static ServerCondition GetCondition(BalancerDefinition definition, ServerMonitor monitor) =>
-        definition.Servers.FirstOrDefault(each => each.Name == monitor.Name) ?? new ServerCondition(monitor.Name);
+    private ConfiguredBalancer? FindDefinition() =>
+        type.Find(hold.Record.Name) is { } configured && configured.Definition.Hold >= hold.Record.Hold ? configured : null;
 }

@@ -1,16 +1,19 @@
 namespace Membership.Keeper.Balancing;
 
 /// <summary>
-/// Decides what the nftables table of one balancer contains: the rules of the running balancer, else its reservation, else nothing.
+/// Decides what the nftables table of one balancer contains: the rules of the running balancer, else those for the time
+/// in which it does not run here, else nothing.
 /// </summary>
 /// <remarks>Thread-safe. Changes reach the kernel one at a time. Their tasks complete with null, or with the reason of a failure.</remarks>
-internal sealed class BalancerTable(RuleLoader loader, Action<string> log)
+internal sealed class BalancerTable(RuleLoader loader, ConnectionMemory memory, Action<string> log)
 {
     private readonly Lock _gate = new();
-    private BalancerRules? _reservation;
+    private BalancerRules? _idle;
     private BalancerRules? _forwarding;
     private bool _isAdopted;
     private Task<string?> _latest = Task.FromResult<string?>(null);
+
+    public ConnectionMemory Memory => memory;
 
     /// <summary>Completes when all changes so far have been attempted.</summary>
     public Task Settled => Volatile.Read(ref _latest);
@@ -22,12 +25,12 @@ internal sealed class BalancerTable(RuleLoader loader, Action<string> log)
     }
 
     /// <summary>Sets the rules for the time in which the balancer does not run. A failure is logged.</summary>
-    public void Reserve(BalancerRules? reservation)
+    public void SetIdleRules(BalancerRules? rules)
     {
         lock (_gate)
         {
-            if (reservation?.Text == _reservation?.Text) return;
-            _reservation = reservation;
+            if (rules?.Text == _idle?.Text) return;
+            _idle = rules;
             _latest = UpdateAsync(_latest);
         }
     }
@@ -43,12 +46,9 @@ internal sealed class BalancerTable(RuleLoader loader, Action<string> log)
     }
 
     /// <summary>Undoes the work of a firewall reload, which can remove the table or bring back a saved one. A failure is logged.</summary>
-    public void Repair()
+    public Task RepairAsync()
     {
-        lock (_gate)
-        {
-            if (_latest.IsCompleted) _latest = UpdateAsync(_latest);
-        }
+        lock (_gate) return _latest = UpdateAsync(_latest);
     }
 
     private async Task<string?> UpdateAsync(Task<string?> previous)
@@ -58,15 +58,15 @@ internal sealed class BalancerTable(RuleLoader loader, Action<string> log)
         lock (_gate)
         {
             if (_isAdopted) return null;
-            rules = _forwarding ?? _reservation;
+            rules = _forwarding ?? _idle;
         }
 
         var failure = await TryLoadAsync(rules);
         if (failure is not null && failure != previousFailure) log(failure);
-        if (failure is null || rules is not { IsReservation: true }) return failure;
+        if (failure is null || rules is not { Purpose: RulePurpose.Reservation }) return failure;
 
         // Forwarding must stop even if the ports cannot be reserved.
-        lock (_gate) _reservation = null;
+        lock (_gate) _idle = null;
         return await TryLoadAsync(null);
     }
 

@@ -6,14 +6,18 @@ using Membership.KeeperContract;
 namespace Membership.Keeper.Balancing;
 
 /// <summary>The resource type <c>balancer</c>. It also reserves a balancer's ports for as long as the keeper holds its address.</summary>
-/// <remarks>The caller must not overlap calls of <see cref="Configure"/> and <see cref="SetHeldResources"/>.</remarks>
 internal sealed class BalancerType(KeeperServices services) : IResourceType
 {
-    private static readonly TimeSpan RepairInterval = TimeSpan.FromMilliseconds(500);
+    /// <summary>Notifications report most changes at once. This interval is for failed loads and for changed addresses.</summary>
+    private static readonly TimeSpan RepairInterval = TimeSpan.FromSeconds(2);
+
+    /// <summary>Bounds the work if another program keeps removing the tables.</summary>
+    private static readonly TimeSpan RepairPause = TimeSpan.FromMilliseconds(20);
 
     private readonly string _scripts = Path.GetFullPath(Path.Join(services.Directory, "balancers"));
     private readonly ConcurrentDictionary<string, BalancerTable> _tables = [];
-    private Dictionary<string, (BalancerDefinition Definition, BalancerRules Reservation)> _configured = [];
+    private readonly Lock _gate = new();
+    private Dictionary<string, ConfiguredBalancer> _configured = [];
     private IEnumerable<string> _held = [];
     private Task? _repairing;
 
@@ -23,6 +27,8 @@ internal sealed class BalancerType(KeeperServices services) : IResourceType
     public event Action<KeeperEvent>? Observed;
 
     public ResourceDescriptor Descriptor => ResourceDescriptor.For<BalancerSettings>();
+
+    public BalancerHost Host { get; } = new(services.Interfaces);
 
     /// <summary>Completes when the kernel has the reservations for the resources that are held now.</summary>
     public Task Settled => Task.WhenAll(_tables.Values.Select(static table => table.Settled));
@@ -34,24 +40,30 @@ internal sealed class BalancerType(KeeperServices services) : IResourceType
             .Select((server, index) => new ServerMonitor(settings, server, index, hold, services.Children)).ToList();
         var table = GetTable(hold.Record.Name);
         if (hold.Record.State is HeldState.Running) table.Adopt();
-        return new BalancerResource(settings, monitors, table, this, hold);
+        return new BalancerResource(settings, monitors, new ServerNotifier(settings, hold, services.Children), table, this, hold);
     }
 
-    public PrerequisiteCheck? CreateReadinessCheck(KeeperCommand.AddReadinessTarget target) =>
-        new(target.Name, ReadsFiles: true, static () => RuleLoader.NftPath is null ? PrerequisiteFault.ProgramMissing : null);
+    public PrerequisiteCheck? CreateReadinessCheck(KeeperCommand.AddReadinessTarget target)
+    {
+        var settings = BalancerSettingsValidator.Parse(target.Name, target.Settings);
+        return new(target.Name, ReadsFiles: true, () =>
+            RuleLoader.NftPath is null ? PrerequisiteFault.ProgramMissing
+            : Host.FindDisabledForwarding(settings) is not null ? PrerequisiteFault.ForwardingOff
+            : null);
+    }
 
-    public BalancerDefinition? FindDefinition(string name) => Volatile.Read(ref _configured).GetValueOrDefault(name).Definition;
+    public ConfiguredBalancer? Find(string name) => Volatile.Read(ref _configured).GetValueOrDefault(name);
 
     public void Report(KeeperEvent.ServersObserved observation) => Observed?.Invoke(observation);
 
     public void Configure(KeeperCommand.SetBalancers command)
     {
-        Dictionary<string, (BalancerDefinition Definition, BalancerRules Reservation)> configured = [];
+        Dictionary<string, ConfiguredBalancer> configured = [];
         foreach (var each in command.Balancers)
         {
             try
             {
-                configured[each.Name] = (each, new BalancerRules(BalancerSettingsValidator.Parse(each.Name, each.Settings), plan: null));
+                configured[each.Name] = new ConfiguredBalancer(each, BalancerSettingsValidator.Parse(each.Name, each.Settings), Host);
                 _ = GetTable(each.Name);
             }
             catch (ResourceException e)
@@ -60,30 +72,32 @@ internal sealed class BalancerType(KeeperServices services) : IResourceType
             }
         }
 
-        Volatile.Write(ref _configured, configured);
-        UpdateReservations();
+        lock (_gate) SetIdleRules(configured);
         if (_repairing is null) StartRepairing();
         Configured?.Invoke();
     }
 
     public void SetHeldResources(IEnumerable<string> names)
     {
-        _held = names;
-        UpdateReservations();
+        lock (_gate)
+        {
+            _held = [.. names];
+            SetIdleRules(_configured);
+        }
     }
 
-    private void UpdateReservations()
+    private void SetIdleRules(Dictionary<string, ConfiguredBalancer> configured)
     {
-        foreach (var (name, table) in _tables)
-            table.Reserve(
-                _configured.TryGetValue(name, out var known) && _held.Any(known.Definition.Addresses.Contains) ? known.Reservation : null);
+        Volatile.Write(ref _configured, configured);
+        foreach (var (name, table) in _tables) table.SetIdleRules(configured.GetValueOrDefault(name)?.GetIdleRules(_held));
     }
 
-    private BalancerTable GetTable(string name)
+    private BalancerTable GetTable(string name) => _tables.GetOrAdd(name, _ =>
     {
         void Log(string text) => services.Log.WriteLine($"{name}: {text}");
-        return _tables.GetOrAdd(name, _ => new BalancerTable(new RuleLoader(name, _scripts, services.Children, Log), Log));
-    }
+        var memory = new ConnectionMemory(services.Time);
+        return new BalancerTable(new RuleLoader(name, _scripts, memory, services.Children, Log), memory, Log);
+    });
 
     /// <summary>Includes the tables that the previous keeper has left.</summary>
     private void StartRepairing()
@@ -97,10 +111,13 @@ internal sealed class BalancerType(KeeperServices services) : IResourceType
 
     private async Task RepairAsync()
     {
+        var changed = new AsyncSignal(services.Time);
+        RuleSetWatcher.RunAsync(changed.Set, services.Log.WriteLine).StopProcessOnFailure("watching the nftables rules");
         while (true)
         {
-            foreach (var table in _tables.Values) table.Repair();
-            await Task.WhenAll(Settled, Task.Delay(RepairInterval, services.Time));
+            await Task.WhenAll([.. _tables.Values.Select(static table => table.RepairAsync()), Task.Delay(RepairPause, services.Time)]);
+            if (await changed.WaitAsync(RepairInterval, CancellationToken.None)) continue;
+            lock (_gate) SetIdleRules(_configured.ToDictionary(static each => each.Key, each => each.Value.Refresh(Host)));
         }
     }
 }

@@ -2,6 +2,7 @@ using System.Buffers.Binary;
 using System.Net;
 using Membership.Keeper.Addresses;
 using Membership.Linux;
+using static Membership.Keeper.Addresses.Netlink;
 
 namespace Membership.Keeper.Balancing;
 
@@ -16,8 +17,9 @@ internal sealed class NatConnections(Netlink kernel, BalancerSettings settings)
     private const int ProtocolNumber = 1, SourcePort = 2, DestinationPort = 3;
     private const int TcpInfo = 1, TcpState = 1, Established = 3;
 
-    private readonly byte[] _header = [NftablesSets.GetFamily(settings.IsIpv6), 0, 0, 0];
+    private readonly byte[] _header = [NftablesReader.GetFamily(settings.IsIpv6), 0, 0, 0];
     private readonly byte[] _virtualIp = IPAddress.Parse(settings.Address).GetAddressBytes();
+    private readonly List<PortRange> _ports = [.. settings.ListPorts()];
     private readonly int _sourceAddress = settings.IsIpv6 ? 3 : 1;   // The destination has the next number.
 
     /// <summary>Counts the open connections of each server, and deletes the entries that lead anywhere else.</summary>
@@ -30,7 +32,7 @@ internal sealed class NatConnections(Netlink kernel, BalancerSettings settings)
             static server => server.Settings.Name);
         var counts = names.Values.ToDictionary(static name => name, static _ => 0u);
         List<byte[]> deletions = [];
-        Require(kernel.SendAndReceive(OnEntry, Netlink.BuildMessage(GetEntry, Netlink.RequestFlag | Netlink.DumpFlag, _header)));
+        Require(kernel.SendAndReceive(OnEntry, BuildMessage(GetEntry, RequestFlag | DumpFlag, _header)));
         foreach (var deletion in deletions.TakeWhile(_ => isCurrent())) Require(kernel.SendAndReceive(deletion));
         return counts;
 
@@ -39,33 +41,26 @@ internal sealed class NatConnections(Netlink kernel, BalancerSettings settings)
             var entry = body[4..];
             if (FindServer(entry) is not { } server) return;
             if (!names.TryGetValue(server, out var name)) deletions.Add(BuildDeletion(entry));
-            else if (Find(entry, ProtocolInfo, TcpInfo, TcpState).Span is [] or [<= Established]) counts[name]++;
+            else if (FindAttribute(entry, ProtocolInfo, TcpInfo, TcpState).Span is [] or [<= Established]) counts[name]++;
         }
     }
 
     /// <summary>Returns where an entry leads, with the port if that is translated. Returns null for an entry of another service.</summary>
     private (IPAddress Address, int? Port)? FindServer(ReadOnlyMemory<byte> entry)
     {
-        if (!Find(entry, OriginalTuple, Addresses, _sourceAddress + 1).Span.SequenceEqual(_virtualIp)
-            || Find(entry, OriginalTuple, Transport, ProtocolNumber).Span[0] != (settings.IsTcp ? 6 : 17))
+        if (!FindAttribute(entry, OriginalTuple, Addresses, _sourceAddress + 1).Span.SequenceEqual(_virtualIp)
+            || FindAttribute(entry, OriginalTuple, Transport, ProtocolNumber).Span[0] != (settings.IsTcp ? 6 : 17))
             return null;
-        int port = BinaryPrimitives.ReadUInt16BigEndian(Find(entry, OriginalTuple, Transport, DestinationPort).Span);
-        if (!settings.Ports.Contains(port)) return null;
-        int serverPort = BinaryPrimitives.ReadUInt16BigEndian(Find(entry, ReplyTuple, Transport, SourcePort).Span);
-        return (new IPAddress(Find(entry, ReplyTuple, Addresses, _sourceAddress).Span), serverPort == port ? null : serverPort);
+        int port = BinaryPrimitives.ReadUInt16BigEndian(FindAttribute(entry, OriginalTuple, Transport, DestinationPort).Span);
+        if (!_ports.Exists(each => each.First <= port && port <= each.Last)) return null;
+        int serverPort = BinaryPrimitives.ReadUInt16BigEndian(FindAttribute(entry, ReplyTuple, Transport, SourcePort).Span);
+        return (new IPAddress(FindAttribute(entry, ReplyTuple, Addresses, _sourceAddress).Span), serverPort == port ? null : serverPort);
     }
 
-    private byte[] BuildDeletion(ReadOnlyMemory<byte> entry) => Netlink.BuildMessage(
-        DeleteEntry, Netlink.RequestFlag | Netlink.AcknowledgeFlag, _header,
-        Netlink.BuildAttribute(NestedFlag | OriginalTuple, Find(entry, OriginalTuple).ToArray()),
-        Find(entry, Zone) is { IsEmpty: false } zone ? Netlink.BuildAttribute(Zone, zone.ToArray()) : []);
-
-    /// <summary>Returns the value of a nested attribute, which is empty if there is none.</summary>
-    private static ReadOnlyMemory<byte> Find(ReadOnlyMemory<byte> attributes, params ReadOnlySpan<int> path)
-    {
-        foreach (var type in path) attributes = Netlink.ParseAttributes(attributes).FirstOrDefault(each => each.Type == type).Value;
-        return attributes;
-    }
+    private byte[] BuildDeletion(ReadOnlyMemory<byte> entry) => BuildMessage(
+        DeleteEntry, RequestFlag | AcknowledgeFlag, _header,
+        BuildAttribute(NestedFlag | OriginalTuple, FindAttribute(entry, OriginalTuple).ToArray()),
+        FindAttribute(entry, Zone) is { IsEmpty: false } zone ? BuildAttribute(Zone, zone.ToArray()) : []);
 
     private static void Require(int errno)
     {

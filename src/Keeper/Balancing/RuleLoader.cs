@@ -7,14 +7,15 @@ namespace Membership.Keeper.Balancing;
 
 /// <summary>Puts the rules of one balancer into the kernel. Calls must not overlap.</summary>
 /// <param name="directory">Holds the script <c>NAME.nft</c> while the table may exist, so that the next keeper knows of it.</param>
-internal sealed class RuleLoader(string name, string directory, ChildProcesses children, Action<string> log) : IDisposable
+internal sealed class RuleLoader(string name, string directory, ConnectionMemory memory, ChildProcesses children, Action<string> log)
+    : IDisposable
 {
-    private static readonly TimeSpan LoadTimeout = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan LoadTimeout = TimeSpan.FromSeconds(50);
 
     private readonly string _table = GetTableName(name);
     private readonly string _script = Path.Join(directory, $"{name}.nft");
     private Netlink? _kernel;
-    private (string Text, List<ListedTable> Tables)? _loaded;
+    private (BalancerRules Rules, List<ListedTable> Tables)? _loaded;
 
     public static string? NftPath => MountCommandRunner.FindProgram("nft");
 
@@ -22,29 +23,38 @@ internal sealed class RuleLoader(string name, string directory, ChildProcesses c
 
     public static string GetTableName(string balancer) => $"membership_balancer_{balancer}";
 
-    /// <summary>Replaces the rules in one transaction, unless the kernel has them. Sets that are still used keep their entries.</summary>
+    /// <summary>Replaces the rules in one transaction, unless the kernel has them. Maps that are still used keep their entries.</summary>
     /// <exception cref="ResourceException">The rules cannot be loaded.</exception>
     public async Task LoadAsync(BalancerRules rules)
     {
-        var tables = ListTables();
-        if (_loaded is { } loaded && loaded.Text == rules.Text)
-        {
-            if (tables.Count > 0 && tables.SequenceEqual(loaded.Tables)) return;
-            log("restoring the nftables table, which was removed or replaced (for example by nft flush ruleset)");
-        }
-
+        var (tables, terms) = (ListTables(), rules.Terms);
+        if (IsIntact(tables) && _loaded?.Rules.Text == rules.Text) return;
         _loaded = null;
-        var (table, isIpv6) = ($"{rules.Family} {_table}", rules.Family == "ip6");
-        Delete(tables.Where(each => each.Family != NftablesSets.GetFamily(isIpv6)));
+        var (table, isIpv6) = ($"{terms.Family} {_table}", terms.Settings.IsIpv6);
+        Delete(tables.Where(each => each.Family != NftablesReader.GetFamily(isIpv6)));
+        if (rules.Purpose == RulePurpose.Server) memory.Clear();
+        var restores = memory.IsLost && rules.Purpose == RulePurpose.Forwarding;
 
-        // A reservation keeps all sets, so that connections survive a restart of the balancer.
-        var unused = rules.IsReservation ? [] : new NftablesSets(Kernel, isIpv6, _table).ListNames().Except(rules.Sets);
+        // Many entries take long to load. Meanwhile packets are dropped, and the entries of a saved rule set are out of date.
+        if (restores)
+            await RunNftAsync(
+                [$"add table {table}", $"delete table {table}", $"table {table} {{", rules.CreateReservation().Text, "}"]);
+
+        // A reservation keeps all maps, so that connections survive a restart of the balancer.
+        var reader = new NftablesReader(Kernel, isIpv6, _table);
         await RunNftAsync(
         [
-            $"add table {table}", $"flush table {table}", .. unused.Select(set => $"delete set {table} {set}"),
+            $"add table {table}", $"flush table {table}",
+            .. reader.ListChains().Except(rules.Content.Chains).Select(chain => $"delete chain {table} {chain}"),
+            .. rules.Purpose == RulePurpose.Reservation
+                ? [] : reader.ListSets().Except(rules.Content.Maps).Select(set => $"delete set {table} {set}"),
             $"table {table} {{", rules.Text, "}",
+            .. from map in restores ? rules.Content.Maps : []
+               from elements in memory.FormatElements(map).Chunk(1000)
+               select $"add element {table} {map} {RuleTerms.FormatSet(elements)}",
         ]);
-        _loaded = (rules.Text, ListTables());
+        if (restores) memory.IsLost = false;
+        _loaded = (rules, ListTables());
     }
 
     /// <summary>Removes the table, if there is one. This does not need the <c>nft</c> program.</summary>
@@ -52,6 +62,7 @@ internal sealed class RuleLoader(string name, string directory, ChildProcesses c
     public void Remove()
     {
         _loaded = null;
+        memory.Clear();
 
         // A keeper without the privilege has loaded nothing, and its stop must succeed.
         Delete(ListTables(toleratedErrno: File.Exists(_script) ? 0 : Libc.Eperm));
@@ -59,6 +70,22 @@ internal sealed class RuleLoader(string name, string directory, ChildProcesses c
     }
 
     public void Dispose() => _kernel?.Dispose();
+
+    /// <summary>Returns whether the kernel still has the rules that were last loaded. Logs what has happened to them.</summary>
+    private bool IsIntact(List<ListedTable> tables)
+    {
+        if (_loaded is not var (rules, loadedTables)) return false;
+        if (tables.Count == 0 || !tables.SequenceEqual(loadedTables))
+        {
+            log("restoring the nftables table, which was removed or replaced (for example by nft flush ruleset)");
+            memory.IsLost = true;
+            return false;
+        }
+
+        if (new NftablesReader(Kernel, rules.Terms.Settings.IsIpv6, _table).CountRules() == rules.Content.RuleCount) return true;
+        log("restoring the rules of the nftables table, which another program has changed");
+        return false;
+    }
 
     private async Task RunNftAsync(string[] lines)
     {

@@ -22,7 +22,7 @@ internal sealed class ServerMonitor
     {
         (Name, _log, _time) = (server.Name, hold.Log, hold.Time);
         if ((server.Check ?? balancer.ServerCheck) is not { Health: { } health } check) return;
-        var target = new IPEndPoint(IPAddress.Parse(check.Address ?? server.Address), check.Port ?? server.Port ?? balancer.Ports[0]);
+        var target = new IPEndPoint(IPAddress.Parse(check.Address ?? server.Address), check.Port ?? server.Port ?? balancer.FirstPort);
         health = health with
         {
             Http = health.Http is null ? null : $"http://{target}{health.Http}",
@@ -36,6 +36,8 @@ internal sealed class ServerMonitor
                 ? new CommandCheck(
                     command, new ResourceCommonSettings(health, Environment: environment), hold.MarkerVariable, children,
                     () => hold.OpenCommandOutput($"check{index}"), _time)
+                : check.Dns is { } question ? new DnsCheck(target, question, _time)
+                : check.SmtpName is { } name ? new SmtpCheck(health.GetUrl(), name)
                 : ResourceFactory.CreateNetworkCheck(health, _time),
             health);
     }

@@ -4,18 +4,22 @@ namespace Membership.Keeper.Balancing;
 /// <remarks>Directors of different releases must compute the same slots, or a failover between them would break connections.</remarks>
 internal static class SlotTable
 {
-    public const int SlotCount = 1024;
+    /// <summary>Gives each server at least 16 slots on average.</summary>
+    public static int GetSlotCount(int configuredServers) => configuredServers <= 64 ? 1024 : 16_384;
+
+    public static ulong Hash(string name) => name.Aggregate(0UL, static (hash, character) => Mix(hash + character));
 
     /// <summary>Weighted rendezvous hashing: a change of one server moves only slots to or from that server.</summary>
-    public static PlannedServer[] FillByHash(IReadOnlyList<PlannedServer> servers)
+    public static PlannedServer[] FillByHash(IReadOnlyList<PlannedServer> servers, int slotCount)
     {
-        var (owners, scores) = (new PlannedServer[SlotCount], new double[SlotCount]);
+        var (owners, scores) = (new PlannedServer[slotCount], new double[slotCount]);
         foreach (var server in servers)
         {
-            var seed = server.Settings.Name.Aggregate(0UL, static (hash, character) => Mix(hash + character));
-            for (var slot = 0; slot < SlotCount; slot++)
+            var seed = Hash(server.Settings.Name);
+            for (var slot = 0; slot < slotCount; slot++)
             {
                 var draw = ((Mix(seed + (ulong)slot) >> 16) + 0.5) / (1UL << 48);
+                if (2 * server.Weight < scores[slot] * (1 - draw)) continue;   // It cannot win, because -log(draw) > 1 - draw.
                 var score = -server.Weight / Math.Log(draw);
                 if (score > scores[slot]) (owners[slot], scores[slot]) = (server, score);
             }
@@ -25,13 +29,13 @@ internal static class SlotTable
     }
 
     /// <summary>Returns one round of weighted round robin, with each server's turns spread evenly. Large weights are scaled down.</summary>
-    public static PlannedServer[] FillInTurns(IReadOnlyList<PlannedServer> servers)
+    public static PlannedServer[] FillInTurns(IReadOnlyList<PlannedServer> servers, int slotCount)
     {
-        var total = Math.Max(SlotCount, servers.Sum(static server => server.Weight));
+        var total = Math.Max(slotCount, servers.Sum(static server => server.Weight));
         return
         [
             .. from server in servers
-               let turns = Math.Max(1, server.Weight * SlotCount / total)
+               let turns = Math.Max(1, (int)((long)server.Weight * slotCount / total))
                from turn in Enumerable.Range(0, turns)
                orderby (turn + 0.5) / turns
                select server,

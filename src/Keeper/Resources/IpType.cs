@@ -18,6 +18,10 @@ internal sealed class IpType(KeeperServices services) : IResourceType
 
     public ResourceDescriptor Descriptor => ResourceDescriptor.For<IpSettings>();
 
+    public bool ScansHeldResources => true;
+
+    public IReadOnlyList<ScanWarning> ScanWarnings { get; private set; } = [];
+
     private InterfaceMonitor Interfaces => services.Interfaces;
 
     /// <summary>Returns the virtual MAC address in the settings, or null if there is none.</summary>
@@ -38,7 +42,9 @@ internal sealed class IpType(KeeperServices services) : IResourceType
     public Task<IReadOnlyDictionary<string, ScannedState>> ScanAsync(IReadOnlyList<KeeperCommand.AddScanTarget> targets)
     {
         Dictionary<string, ScannedState> states = [];
-        foreach (var (name, settings) in targets.ParseValid(IpSettings.Parse))
+        var addresses = targets.ParseValid(IpSettings.Parse);
+        ScanWarnings = FindFirewallWarnings(addresses);
+        foreach (var (name, settings) in addresses)
         {
             // During a migration, the other router runs on a node. The election takes the address from it.
             var isActive = services.Routers.Find(name) is null
@@ -71,6 +77,16 @@ internal sealed class IpType(KeeperServices services) : IResourceType
         }
     }
 
+    private static List<ScanWarning> FindFirewallWarnings(List<(string Name, IpSettings Settings)> addresses)
+    {
+        var exposed = addresses.FindAll(static each => each.Settings.Mac is not null && each.Settings.Address.Contains(':'));
+        return exposed.Count == 0 || !FirewalldReversePath.IsStrict() ? [] :
+        [
+            .. exposed.Select(static each => each.Name).Distinct().Order(StringComparer.Ordinal).Select(static name => new ScanWarning(
+                name, "firewall-drops", "firewalld's IPv6_rpfilter drops the packets that arrive for its virtual MAC address", "")),
+        ];
+    }
+
     private GuardedAddress AdoptAddress(HoldRecord record)
     {
         var settings = IpSettings.Parse(record.Settings);
@@ -85,7 +101,10 @@ internal sealed class IpType(KeeperServices services) : IResourceType
             var nic = settings.Interface is { } name ? Interfaces.GetByName(name) : Interfaces.GetByRoute(address);
             if (!Interfaces.HasCarrier(nic)) return PrerequisiteFault.NoCarrier;
             if (prefixLength == 0) _ = Interfaces.GetPrefixLength(nic, address);
-            return null;
+            return services.Routers.Find(target.Name) is not null
+                && services.Routers.MustListen(target.Name, Interfaces.GetServingInterface(settings.Interface, address))
+                ? PrerequisiteFault.RouterListening
+                : null;
         }
         catch (ResourceException)
         {

@@ -52,6 +52,11 @@ internal sealed class RouterInstance : IDisposable
         return true;
     }
 
+    /// <summary>A node that hears a master outside the cluster knows enough: it would become the backup at once.</summary>
+    public bool MustListen(HostInterface nic) => _socket?.Interface.Index == nic.Index
+        ? Now < Election.BlockedUntil && Election.FindMaster(Now) is null
+        : Findings.ListenError is null;
+
     /// <summary>Handles queued packets, changed addresses and due deadlines.</summary>
     public void Poll()
     {

@@ -71,6 +71,13 @@ internal sealed class VirtualRouters(string directory, InterfaceMonitor interfac
     /// <summary>Returns the router that advertises a resource's address, or null. Needs no lock.</summary>
     public RouterInstance? Find(string resource) => _routers.Find(router => router.Spec.Addresses.Any(each => each.Resource == resource));
 
+    /// <summary>Returns whether a start of the resource would first have to listen for a master on this interface.</summary>
+    public bool MustListen(string resource, HostInterface nic)
+    {
+        if (Find(resource) is not { } router || router.Spec.Name != resource) return false;
+        lock (Gate) return router.MustListen(nic);
+    }
+
     public bool IsEnding(RouterInstance router) => _ending.Contains(router.Spec.Name);
 
     public List<RouterSeat> ListServed(VirtualRouterSpec router) =>

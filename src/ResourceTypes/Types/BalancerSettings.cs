@@ -47,6 +47,10 @@ public sealed record BalancerSettings(
     [JsonIgnore]
     public bool IsIpv6 => Address.Contains(':', StringComparison.Ordinal);
 
+    /// <summary>The port of a server that has none of its own, for its health check.</summary>
+    [JsonIgnore]
+    public int FirstPort => ListPorts().First().First;
+
     public IEnumerable<ServerSettings> ListServersAndFallback() => Fallback is null ? Servers : Servers.Append(Fallback);
 
     /// <summary>Returns the single ports, followed by the ranges.</summary>

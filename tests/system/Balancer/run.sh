@@ -4,55 +4,26 @@
 # The client is behind a router. s11 to s13 and s20 are the servers for direct routing, s31 and s32 those for NAT.
 set -uo pipefail
 
-tests=(manual schedulers large_packets drain disable persistence health fallback reload keeper_restart firewall_reload full_set
+tests=(manual schedulers large_packets drain disable persistence health fallback reload keeper_restart firewall_reload changed_rules
+    host_firewall neighbours direct_answers forwarding_off full_set
     monitoring bad_commands move frozen_director power_loss stop)
-(($# == 0)) || tests=("$@")
-if ((EUID != 0)) || ! hash nft python3; then
-    echo "skipped: these tests need root, nftables and python3"
-    echo "0 passed, 0 failed, ${#tests[@]} skipped"
-    exit 0
-fi
-# shellcheck source=lab.sh
-. "$(dirname "$0")/lab.sh"
-traffic=$root/tests/system/Balancer/traffic.py web=10.0.0.100 app=10.0.0.101 web6=fd00::100 app6=fd00::101
+# shellcheck source=steps.sh
+. "$(dirname "$0")/steps.sh"
+web=10.0.0.100 app=10.0.0.101 web6=fd00::100 app6=fd00::101
 
-# example LANGUAGE NUMBER: prints a code block of the manual.
-example() {
-    awk -v start="\`\`\`$1" -v wanted="$2" '/^```/ { inside = $0 == start && ++seen == wanted; next } inside' \
-        "$root/docs/operating/load-balancing.md"
-}
-
-# prints PATTERN COMMAND...: the whole output must match.
-prints() {
-    local output
-    output=$("${@:2}" 2>&1) || output+=" exit $?"
-    [[ $output =~ ^$1$ ]] || { echo "${*:2}: expected '$1', got '$output'"; return 1; }
-}
-
-ask() { at client python3 "$traffic" "$@"; }
 # fetch PATH PATTERN: waits for a matching line in an HTTP response of n1.
 fetch() {
     at n1 timeout 20 bash -s "$@" <<<"exec 5<>/dev/tcp/127.0.0.1/9405
         printf 'GET %s HTTP/1.0\r\nHost: 127.0.0.1\r\n\r\n' \"\$1\" >&5 && grep -m1 \"\$2\" <&5"
 }
 
-all_applied() { mbr balancer show --json >shown && grep -q '"applied":true' shown && ! grep '"applied":false' shown; }
 move_to() { mbr resource move web-ip "$1" && mbr resource move app-ip "$1" && await all_applied; }
-route_via() { ip -n "$1" route add default via "10.0.$2.$3" && ip -n "$1" route add default via "fd00:$2::$3"; }
-
-# Opens connections, which last until the test ends, and stores their servers in $opened.
-hold() {
-    coproc ask hold "$@"
-    exec 3>&"${COPROC[1]}" 4<&"${COPROC[0]}"
-    opened=$(survivors)
-    prints '(s[0-9]+=[0-9]+ ?)+' echo "$opened"
-}
-survivors() { echo >&3 && head -1 <&4; }
-hang_up() { signal client TERM; }
 
 set_up() {
     local i
     add_host router 254 0 2 && add_host client 9 2 && route_via client 2 254
+    for i in 11 12 13 14 15 16; do ip -n client address add "10.0.2.$i/24" dev eth2; done
+    ip -n client address add fd00:2::11/64 dev eth2 nodad preferred_lft 0
     for i in 1 2 3; do add_host "n$i" "20$i" 0 1 && route_via "n$i" 0 254; done
     for i in router n1 n2 n3; do at "$i" sysctl -qw net.ipv4.ip_forward=1 net.ipv6.conf.all.forwarding=1; done
     for i in 11 12 13 20; do
@@ -199,23 +170,85 @@ test_keeper_restart() {
 }
 
 test_firewall_reload() {
-    at n2 nft list ruleset | unshare --net nft -f -    # a saved rule set must load
+    local sticky
+    at n2 nft list ruleset >saved && unshare --net nft -f saved    # a saved rule set must load
+    mbr balancer weight turns 10.0.0.11 1
+    mbr balancer enable sticky 10.0.0.11
+    mbr balancer enable sticky 10.0.0.12
+    hold "$web" 81 60 silent
+    sticky=$(for i in 1 2 3 4 5 6; do from "10.0.2.1$i" ask tcp "$web" 82 1; done)
     at n2 nft flush ruleset
+    await at n2 nft list chain ip membership_balancer_turns service
+    await at n2 nft list chain ip membership_balancer_sticky service
+    prints "$opened" survivors
+    prints "$sticky" echo "$(for i in 6 5 4 3 2 1; do from "10.0.2.1$i" ask tcp "$web" 82 1; done | tac)"
+
+    # The saved rules know none of these connections.
+    sed '1i flush ruleset' saved | at n2 nft -f -
+    await prints '.*turns: restoring the nftables table.*turns: restoring the nftables table.*' cat n2.log n2/keeper/keeper.log
+    await prints 's11=10 s12=10 s13=10' ask tcp "$web" 81 30
+    prints "$opened" survivors
     await prints 's11=[0-9]+ s12=[0-9]+ s13=[0-9]+' ask tcp "$web" 80 100
     await at n2 nft list chain ip membership_balancer_dns entry
 }
 
+test_changed_rules() {
+    at n2 nft flush chain ip membership_balancer_web-lb admitted
+    await prints 's11=[0-9]+ s12=[0-9]+ s13=[0-9]+' ask tcp "$web" 80 100
+}
+
+test_host_firewall() {
+    local address
+    at n2 nft -f - <<<'table inet host {
+        chain input { type filter hook input priority filter; ct state invalid drop; ip saddr 10.0.2.11 reject; ip6 saddr fd00:2::11 reject; }
+        chain forward { type filter hook forward priority filter; policy drop; ct state established,related accept; }; }'
+    trap 'at n2 nft delete table inet host' EXIT
+    for address in "$web" "$app"; do prints 'refused=2' from 10.0.2.11 ask tcp "$address" 80 2; done
+    for address in "$web6" "$app6"; do prints 'refused=2' from fd00:2::11 ask tcp "$address" 80 2; done
+    for address in "$web" "$app" "$web6" "$app6"; do prints '(s..|director)=1' ask tcp "$address" 80 1; done
+    hold "$web" 81 30
+    hang_up
+    await prints '0' count_connections turns
+}
+
+# Replies to a client on the servers' network would not pass the director.
+test_neighbours() {
+    at s31 ip route replace "$app" via 10.0.1.1
+    prints '(s3.=[0-9]+ ?)+' at s31 python3 "$traffic" tcp "$app" 80 8
+    prints '(s3.=[0-9]+ ?)+' at n2 python3 "$traffic" tcp "$app" 80 8
+}
+
+# The requests take another router, and the replies pass the director.
+test_direct_answers() {
+    ip -n router route add 10.0.1.0/24 via 10.0.0.201
+    prints 's31=2' ask tcp 10.0.1.31 8080 2
+    prints 's31=2' ask udp 10.0.1.31 53 2
+    ip -n router route del 10.0.1.0/24
+}
+
+test_forwarding_off() {
+    at n3 sysctl -qw net.ipv4.ip_forward=0
+    await prints '.*on n3, IP forwarding is off.*' mbr problem list
+    at n2 sysctl -qw net.ipv4.ip_forward=0
+    await prints '.*app-lb is running on n1.*' mbr balancer show app-lb
+    at n2 sysctl -qw net.ipv4.ip_forward=1
+    at n3 sysctl -qw net.ipv4.ip_forward=1
+    mbr resource clear app-lb
+    mbr resource clear dns-nat
+    await move_to n2
+}
+
 # Round robin would send the packets of a connection that it cannot remember to different servers.
 test_full_set() {
-    local set='ip membership_balancer_turns open_10.0.0.12'
+    local set='ip membership_balancer_turns open'
     mbr balancer weight turns 10.0.0.11 2
-    at n2 nft "flush set $set"
+    at n2 nft "flush map $set"
     awk -v set="$set" 'BEGIN { print "add element", set, "{"
-        for (i = 0; i < 262144; i++) print "10.0.9." i % 256, ".", int(i / 256), ". 81,"; print "}" }' | at n2 nft -f -
+        for (i = 0; i < 1048576; i++) print "10.0.9." i % 256, ".", int(i / 256), ". 81 : 1,"; print "}" }' | at n2 nft -f -
     hold "$web" 81 300
     prints 's11=.* s12=.*' echo "$opened"
     prints "$opened" survivors
-    at n2 nft "flush set $set"
+    at n2 nft "flush map $set"
 }
 
 test_monitoring() {
@@ -286,20 +319,4 @@ test_stop() {
     prints '.*not yet applied' mbr balancer enable web-lb 10.0.0.11
 }
 
-passed=0 failed=0
-for step in set_up "${tests[@]/#/test_}"; do
-    (set -e; "$step") >step.out 2>&1
-    code=$?
-    hang_up
-    if ((code == 0)); then
-        echo "passed $step"
-        passed=$((passed + 1))
-    else
-        echo "FAILED $step"
-        tail -n 12 step.out n?.log
-        failed=$((failed + 1))
-        [[ $step != set_up ]] || break
-    fi
-done
-echo "$passed passed, $failed failed, 0 skipped"
-((failed == 0))
+run_tests

@@ -2,11 +2,15 @@
 
 serve NAME ADDRESS...               TCP on ports 80 to 82 and 8080, UDP on port 53 of each address; unhealthy while NAME.sick exists
 tcp|udp ADDRESS PORT COUNT [BYTES]  makes COUNT requests from new ports, with BYTES of padding in each direction
-hold ADDRESS PORT COUNT             keeps COUNT connections busy; each input line asks which of them still get answers
+hold ADDRESS PORT COUNT [silent]    keeps COUNT connections busy or silent; each input line asks which of them still get answers
 stream ADDRESS PORT                 makes both sides of one UDP flow send for a minute
+
+The variable SOURCE sets the address from which tcp and udp send.
 """
 
 import asyncio
+import errno
+import os
 import socket
 import sys
 import threading
@@ -63,13 +67,14 @@ async def serve(name: str, addresses: list[str]) -> None:
 def ask(protocol: str, address: str, port: int, count: int, padding: int = 0) -> Iterable[str]:
     for client in [create_socket(address, socket.SOCK_STREAM if protocol == "tcp" else socket.SOCK_DGRAM) for _ in range(count)]:
         client.settimeout(TIMEOUT)
-        if protocol == "udp":
-            client.bind(("", take_unused_port()))
+        client.bind((os.environ.get("SOURCE", ""), take_unused_port() if protocol == "udp" else 0))
         try:
             client.connect((address, port))
             client.sendall(b" " * padding + b"\n")
             yield client.makefile().readline().strip()
-        except ConnectionRefusedError:
+        except OSError as error:
+            if error.errno not in (errno.ECONNREFUSED, errno.EHOSTUNREACH):  # a firewall rejects with either
+                raise
             yield "refused"
 
 
@@ -80,7 +85,7 @@ def take_unused_port() -> int:
         return 10000 + taken.tell()
 
 
-async def hold(address: str, port: int, count: int) -> None:
+async def hold(address: str, port: int, count: int, is_silent: bool) -> None:
     async def talk(number: int, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
         await asyncio.sleep(number / count / 2)
         while True:
@@ -92,6 +97,8 @@ async def hold(address: str, port: int, count: int) -> None:
                 broken[number] = "broken"
                 return
             await asyncio.sleep(0.5)
+            while is_silent and answers is current:
+                await asyncio.sleep(0.1)
 
     current: dict[int, str] = {}
     broken: dict[int, str] = {}
@@ -107,7 +114,7 @@ def main(mode: str, target: str, *rest: str) -> None:
     if mode == "serve":
         asyncio.run(serve(target, list(rest)))
     elif mode == "hold":
-        asyncio.run(hold(target, *map(int, rest)))
+        asyncio.run(hold(target, int(rest[0]), int(rest[1]), is_silent="silent" in rest))
     elif mode == "stream":
         stream(create_socket(target), (target, int(rest[0])), b"stream")
     else:

@@ -29,7 +29,7 @@ public sealed class IncidentTests
         await WaitForEventAsync(cluster, "web is running on n1", "it failed on n1: ");
 
         RunMbr(cluster, "node", "standby", "n1");
-        await WaitForEventAsync(cluster, "web is running on n", "n1 is in standby");
+        await WaitForEventAsync(cluster, "web is running on n", "n1 was put in standby");
         RunMbr(cluster, "node", "online", "n1");
         RunMbr(cluster, "resource", "move", "web", "n1");
         await WaitForEventAsync(cluster, "web is running on n1, moved from n", "an operator moved it to node n1");

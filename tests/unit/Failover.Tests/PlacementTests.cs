@@ -222,6 +222,22 @@ public sealed class PlacementTests
     }
 
     [Fact]
+    public void Corrected_settings_are_tried_at_once_after_a_failure_on_every_node()
+    {
+        var cluster = new FailoverTestCluster(2, "web restarts=0 run=typo");
+        foreach (var node in cluster.Nodes) node.FailingResources.Add("web");
+        cluster.FormViews([1, 2]);
+        cluster.RunForSeconds(2);
+        Assert.Equal(ResourceState.Failed, cluster.StatusOf("web").State);
+        foreach (var node in cluster.Nodes) node.FailingResources.Clear();
+
+        cluster.ReloadResources("web restarts=0 run=httpd");
+
+        Assert.Empty(cluster.StatusOf("web").Failures);
+        Assert.Equal("web@1 running", cluster.ResourceStatesText);
+    }
+
+    [Fact]
     public void A_resource_that_failed_everywhere_is_failed_until_an_operator_clears_it()
     {
         var cluster = new FailoverTestCluster(2, "web restarts=0");

@@ -4,7 +4,7 @@ const MARKUP = '<img src=x onerror=alert(1)><b>503</b>';
 const NODE_NAME_MAX = 'database-primary.rack-17.frankfurt-am-main.production.example.';
 const SERVICE_NAME_MAX = 'customer_portal_postgresql_primary_with_synchronous_replicas_';
 
-function createSample({ nodeName, serviceName, size, present, problems = [], notReady = [] }) {
+function createSample({ nodeName, serviceName, size, present, problems = [], notReady = [], balancers = [] }) {
   const needed = Math.floor(size / 2) + 1;
   const quorate = present >= needed;
   const nodes = Array.from({ length: size }, (_, index) => ({
@@ -19,7 +19,7 @@ function createSample({ nodeName, serviceName, size, present, problems = [], not
   return {
     picture: {
       cluster: 'sample', asked: nodes[0].name, state: quorate ? 'degraded' : 'no-quorum', next: quorate ? 'Any one node can fail.' : '',
-      quorum: { quorate, votes: present, needed, expected: size, reason }, nodes, services, problems,
+      quorum: { quorate, votes: present, needed, expected: size, reason }, nodes, services, problems, balancers,
     },
     events: [
       event('operator', `root ran \`mbr resource clear ${services[0].name}\``, ''),
@@ -40,6 +40,19 @@ const problem = (level, kind, about, text) =>
 
 /** Each sample with the texts that the page must show for it. */
 const samples = {
+  'a balancer': {
+    ...createSample({
+      nodeName: id => `n${id}`, serviceName: id => `web${id}`, size: 3, present: 3,
+      balancers: [{
+        name: 'web-lb',
+        servers: [
+          { name: '[2001:db8:aaaa:bbbb:cccc:dddd:eeee:1]:8080', mode: 'enabled', health: 'up', weight: 65535, connections: 1048576 },
+          { name: '192.168.100.212', mode: 'disabled', health: 'down', failure: `status 503, expected 2xx: ${MARKUP}`, weight: 1, connections: 0 },
+        ],
+      }],
+    }),
+    shows: ['192.168.100.212', '1048576'],
+  },
   'long names': {
     ...createSample({
       nodeName: id => `${NODE_NAME_MAX}${id}`, serviceName: id => `${SERVICE_NAME_MAX}${id}`, size: 5, present: 4,

@@ -55,10 +55,14 @@ internal static class ReadinessScenarios
             $"expected exit code {exitCode} and {string.Join(", ", texts)} from {command}, but it exited with {code}:\n{output}{error}");
     }
 
-    private static Task PredictAndPullCableAsync(SystemdHosts hosts)
+    private static async Task PredictAndPullCableAsync(SystemdHosts hosts)
     {
+        // An earlier scenario counts as repaired as soon as one standby has its unit again.
+        await Eventually.HoldsAsync("every standby to be ready", TimeSpan.FromMinutes(1), () =>
+            hosts.Execute("n2", "mbr resource show web --json") is (0, var json, _)
+                && !json.Contains("unit-missing", StringComparison.Ordinal));
         AssertOutput(hosts, "mbr whatif cable n1/A | tr -s ' '", 0, "web-ip n1 n2", "web n1 n2");
-        return RunOn(SystemdHosts.SwitchHostName, "ip link set v1l0 down")(hosts);
+        await RunOn(SystemdHosts.SwitchHostName, "ip link set v1l0 down")(hosts);
     }
 
     private static Func<SystemdHosts, Task> RunOnStandbys(string line) => hosts =>

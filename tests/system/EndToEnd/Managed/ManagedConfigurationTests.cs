@@ -127,7 +127,7 @@ public sealed class ManagedConfigurationTests : IAsyncLifetime, IAsyncDisposable
         await _cluster.RunAsync(1, $"node add n4 127.0.2.14 --yes --config {_cluster.GetPath(1)}", 0, "n4: absent", "invite --node n4");
         Assert.Contains("name: n4", _cluster.Read(3), StringComparison.Ordinal);
         await _cluster.RunAsync(1, $"node remove n4 --yes --config {_cluster.GetPath(1)}");
-        await _cluster.RunAsync(3, $"node remove n3 --yes --wait 20s --config {_cluster.GetPath(3)}", 0, "rotate the cluster key");
+        await _cluster.RunAsync(3, $"node remove n3 --yes --wait 20s --config {_cluster.GetPath(3)}", 0, "mbr key rotate");
 
         Assert.All(ManagedCluster.Nodes, node => Assert.DoesNotContain("name: n3", _cluster.Read(node), StringComparison.Ordinal));
         await _cluster.RunAsync(1, "quorum status");

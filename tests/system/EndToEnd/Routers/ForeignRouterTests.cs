@@ -44,6 +44,27 @@ public sealed class ForeignRouterTests(ITestOutputHelper output) : RouterTest(ou
         await WaitForOwnerAsync(2, other: Foreign);
     }
 
+    /// <summary>With the long interval, the returning node hears no advertisement for some seconds.</summary>
+    [LegacyProductFact(Keepalived)]
+    public async Task Old_owner_serves_until_the_returning_node_has_listened()
+    {
+        PrepareNetwork(
+            $$"""
+            resources:
+              - { name: gw, type: ip, address: {{Address}}/24, prefer: [n1, n2], failback: always, vrrp: { id: 51, interval: 15s } }
+            """, nodes: 3);
+        Node(2).Start();
+        Node(3).Start();
+        await WaitForStateAsync("gw", ResourceState.Running, owner => owner == 2, via: 2);
+
+        Node(1).Start();
+
+        await Eventually.HoldsAsync("n1 to listen while n2 serves", WaitTimeout, () =>
+            ExternalCommand.Run(ExecutablesUnderTest.CliPath, "resource", "show", "gw", "--json", "--socket", Node(2).SocketPath)
+                .Contains("router-listening", StringComparison.Ordinal) && HasAddress(2));
+        await WaitForOwnerAsync(1, other: 2);
+    }
+
     [LegacyProductFact(Keepalived)]
     public async Task Better_router_makes_the_group_a_backup_without_a_failure_until_it_disappears()
     {

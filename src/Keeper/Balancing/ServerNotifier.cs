@@ -1,0 +1,85 @@
+using System.Threading.Channels;
+using Membership.Keeper.HealthChecks;
+using Membership.Keeper.Processes;
+using Membership.Keeper.Resources;
+using Membership.KeeperContract;
+
+namespace Membership.Keeper.Balancing;
+
+/// <summary>
+/// Runs the <c>notify</c> commands of a balancer, one at a time and in the order of the events. A failure is only logged.
+/// </summary>
+internal sealed class ServerNotifier(BalancerSettings settings, HoldContext hold, ChildProcesses children)
+{
+    /// <summary>Further events are logged and dropped.</summary>
+    private const int QueuedMax = 4096;
+
+    private static readonly TimeSpan CommandTimeout = TimeSpan.FromSeconds(30);
+
+    private readonly Channel<Notification> _queue = Channel.CreateBounded<Notification>(QueuedMax);
+    private bool[] _wasDown = [];
+    private bool? _wasAvailable;
+
+    private sealed record Notification(string Event, IReadOnlyList<string> Command, ServerSettings? Server);
+
+    /// <summary>Call after each load of the rules.</summary>
+    public void OnLoaded(IReadOnlyList<PlannedServer> plan, IReadOnlyList<ServerCondition> conditions)
+    {
+        bool[] isDown = [.. conditions.Select(static each => each.Failure is { Length: > 0 })];
+        foreach (var (server, was, now) in settings.Servers.Zip(_wasDown, isDown))
+        {
+            if (now && !was) Enqueue("server_down", server.Notify?.ServerDown ?? settings.Notify?.ServerDown, server);
+            else if (was && !now) Enqueue("server_up", server.Notify?.ServerUp ?? settings.Notify?.ServerUp, server);
+        }
+
+        var isAvailable = plan.Any(server => server.Weight > 0 && server.Settings != settings.Fallback);
+        if (isAvailable && _wasAvailable != true) Enqueue("available", settings.Notify?.Available, server: null);
+        else if (!isAvailable && _wasAvailable != false) Enqueue("unavailable", settings.Notify?.Unavailable, server: null);
+        (_wasDown, _wasAvailable) = (isDown, isAvailable);
+    }
+
+    /// <summary>Sets the verdicts that the previous director has reported. Only changes from them are events.</summary>
+    public void Inherit(IEnumerable<ServerCondition> conditions) =>
+        _wasDown = [.. conditions.Select(static each => each.Failure is { Length: > 0 })];
+
+    public async Task RunAsync(CancellationToken cancellationToken)
+    {
+        while (true)
+        {
+            var notification = await _queue.Reader.ReadAsync(cancellationToken);
+            if (await RunCommandAsync(notification, cancellationToken) is { } failure)
+                hold.Log($"the {notification.Event} command {notification.Command[0]} failed: {failure}");
+        }
+    }
+
+    private void Enqueue(string name, IReadOnlyList<string>? command, ServerSettings? server)
+    {
+        if (command is not null && !_queue.Writer.TryWrite(new(name, command, server)))
+            hold.Log($"the {name} command is skipped, because {QueuedMax} commands are waiting");
+    }
+
+    private async Task<string?> RunCommandAsync(Notification notification, CancellationToken cancellationToken)
+    {
+        Dictionary<string,
+            string> environment = new() { ["MEMBERSHIP_EVENT"] = notification.Event, ["MEMBERSHIP_ADDRESS"] = settings.Address };
+        if (notification.Server is { } server)
+            (environment["MEMBERSHIP_SERVER"], environment["MEMBERSHIP_PORT"]) = (server.Address, $"{server.Port ?? settings.FirstPort}");
+        var program = new CommandCheck(
+            notification.Command, new ResourceCommonSettings(null, Environment: environment), hold.MarkerVariable, children,
+            () => hold.OpenCommandOutput("notify"), hold.Time);
+        using var timeout = new CancellationTokenSource(CommandTimeout, hold.Time);
+        using var either = CancellationTokenSource.CreateLinkedTokenSource(timeout.Token, cancellationToken);
+        try
+        {
+            return await program.RunAsync(either.Token);
+        }
+        catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
+        {
+            return $"it was killed after {CommandTimeout.TotalSeconds} s";
+        }
+        catch (ResourceException e)
+        {
+            return e.Message;
+        }
+    }
+}
