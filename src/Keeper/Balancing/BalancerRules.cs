@@ -26,6 +26,9 @@ internal sealed class BalancerRules
 
     public string Text { get; }
 
+    /// <summary>The director itself never answers on the balanced TCP ports: it neither refuses clients nor is the fallback.</summary>
+    public bool IsSilent { get; private init; }
+
     /// <param name="journalGroup">The log group that learns of each turn of round robin, or null.</param>
     public static BalancerRules Forward(RuleTerms terms, IReadOnlyList<PlannedServer> plan, int? journalGroup)
     {
@@ -46,7 +49,10 @@ internal sealed class BalancerRules
         var scheduler = new SchedulerRules(terms, text, plan);
         scheduler.AddSchedule(journalGroup);
         scheduler.AddHash();
-        return new(terms, RulePurpose.Forwarding, text);
+        return new(terms, RulePurpose.Forwarding, text)
+        {
+            IsSilent = terms.Settings.IsTcp && plan.Any(static each => each.Weight > 0) && !plan.Any(static each => each.IsDirector),
+        };
     }
 
     /// <param name="hasLocalServer">This node is also a server, whose connections must stay translated.</param>
@@ -56,7 +62,7 @@ internal sealed class BalancerRules
         text.AddHook("entry", "filter", "prerouting", RuleTerms.EntryPriority, $"{terms.Service} drop");
         if (terms.Settings.IsNat) new NatRules(terms, text).AddProtection(isReservation: true);
         if (terms.Settings.IsNat || terms.Settings.LocalClients || hasLocalServer) TranslationRules.KeepConnections(text);
-        return new(terms, RulePurpose.Reservation, text);
+        return new(terms, RulePurpose.Reservation, text) { IsSilent = terms.Settings.IsTcp };
     }
 
     /// <summary>Returns the reservation that keeps the connections of these rules.</summary>

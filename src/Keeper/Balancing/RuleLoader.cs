@@ -14,6 +14,7 @@ internal sealed class RuleLoader(string name, string directory, ConnectionMemory
 
     private readonly string _table = GetTableName(name);
     private readonly string _script = Path.Join(directory, $"{name}.nft");
+    private readonly ResetBlocker _resets = new(name, log);
     private Netlink? _kernel;
     private (BalancerRules Rules, List<ListedTable> Tables)? _loaded;
 
@@ -27,8 +28,39 @@ internal sealed class RuleLoader(string name, string directory, ConnectionMemory
     /// <exception cref="ResourceException">The rules cannot be loaded.</exception>
     public async Task LoadAsync(BalancerRules rules)
     {
-        var (tables, terms) = (ListTables(), rules.Terms);
-        if (IsIntact(tables) && _loaded?.Rules.Text == rules.Text) return;
+        var tables = ListTables();
+        if (!IsIntact(tables) || _loaded?.Rules.Text != rules.Text)
+        {
+            if (!rules.IsSilent) _resets.Remove();
+            await ReplaceAsync(rules, tables);
+        }
+
+        if (rules.IsSilent) _resets.Block(rules.Terms.Settings);
+    }
+
+    /// <summary>Removes the table, if there is one. This does not need the <c>nft</c> program.</summary>
+    /// <exception cref="ResourceException">The kernel refused.</exception>
+    public void Remove()
+    {
+        _loaded = null;
+        memory.Clear();
+
+        // A keeper without the privilege has loaded nothing, and its stop must succeed.
+        Delete(ListTables(toleratedErrno: File.Exists(_script) ? 0 : Libc.Eperm));
+        if (!File.Exists(_script)) return;
+        _resets.Remove();
+        File.Delete(_script);
+    }
+
+    public void Dispose()
+    {
+        _kernel?.Dispose();
+        _resets.Dispose();
+    }
+
+    private async Task ReplaceAsync(BalancerRules rules, List<ListedTable> tables)
+    {
+        var terms = rules.Terms;
         _loaded = null;
         var (table, isIpv6) = ($"{terms.Family} {_table}", terms.Settings.IsIpv6);
         Delete(tables.Where(each => each.Family != NftablesReader.GetFamily(isIpv6)));
@@ -56,20 +88,6 @@ internal sealed class RuleLoader(string name, string directory, ConnectionMemory
         if (restores) memory.IsLost = false;
         _loaded = (rules, ListTables());
     }
-
-    /// <summary>Removes the table, if there is one. This does not need the <c>nft</c> program.</summary>
-    /// <exception cref="ResourceException">The kernel refused.</exception>
-    public void Remove()
-    {
-        _loaded = null;
-        memory.Clear();
-
-        // A keeper without the privilege has loaded nothing, and its stop must succeed.
-        Delete(ListTables(toleratedErrno: File.Exists(_script) ? 0 : Libc.Eperm));
-        if (File.Exists(_script)) File.Delete(_script);
-    }
-
-    public void Dispose() => _kernel?.Dispose();
 
     /// <summary>Returns whether the kernel still has the rules that were last loaded. Logs what has happened to them.</summary>
     private bool IsIntact(List<ListedTable> tables)

@@ -5,7 +5,7 @@
 set -uo pipefail
 
 tests=(manual schedulers large_packets drain disable persistence health fallback reload keeper_restart firewall_reload changed_rules
-    host_firewall neighbours direct_answers forwarding_off full_set
+    busy_connections host_firewall neighbours direct_answers forwarding_off full_set
     monitoring bad_commands move frozen_director power_loss stop)
 # shellcheck source=steps.sh
 . "$(dirname "$0")/steps.sh"
@@ -192,6 +192,20 @@ test_firewall_reload() {
     await at n2 nft list chain ip membership_balancer_dns entry
 }
 
+test_busy_connections() {
+    local address
+    for address in "$web" "$web6" "$app"; do
+        (
+            hold "$address" 80 200
+            at n2 nft 'flush ruleset; table inet host { chain c { type nat hook postrouting priority srcnat; ct state new accept; }; }'
+            prints "$opened" survivors
+            hang_up
+        )
+        await prints 's..=1' ask tcp "$address" 80 1
+    done
+    at n2 nft delete table inet host
+}
+
 test_changed_rules() {
     at n2 nft flush chain ip membership_balancer_web-lb admitted
     await prints 's11=[0-9]+ s12=[0-9]+ s13=[0-9]+' ask tcp "$web" 80 100
@@ -268,6 +282,7 @@ test_move() {
     move_to n3
     prints "$opened" survivors
     await prints '' at n2 nft list tables
+    prints '0:[^:]*32766:[^:]*32767:[^:]*' at n2 ip rule
 }
 
 # The client and the servers keep sending to the frozen node, as if they had missed the announcements.

@@ -1,0 +1,68 @@
+using System.Net;
+using Membership.Keeper.Addresses;
+using Membership.Linux;
+
+namespace Membership.Keeper.Balancing;
+
+/// <summary>
+/// Routing rules that discard what the director's own TCP sends from the balanced ports. While a firewall reload has removed the table,
+/// it would answer every packet with a reset. Calls must not overlap.
+/// </summary>
+/// <remarks>The numbers come from linux/fib_rules.h.</remarks>
+internal sealed class ResetBlocker(string name, Action<string> log) : IDisposable
+{
+    private const int NewRule = 32, DeleteRule = 33;
+    private const int SourceAttribute = 2, InputAttribute = 3, PriorityAttribute = 6, TableAttribute = 15;
+    private const int ProtocolAttribute = 22, SourcePortsAttribute = 23;
+    private const byte Ipv4 = 2, Ipv6 = 10, Blackhole = 6, Tcp = 6;
+    private const int PortMax = ushort.MaxValue - 1;
+
+    /// <summary>Directly after the table of local addresses.</summary>
+    private readonly byte[] _priority = Netlink.BuildAttribute(PriorityAttribute, BitConverter.GetBytes(1));
+
+    /// <summary>A blackhole rule ignores its table, so that field tells the next keeper whose rule it is.</summary>
+    private readonly byte[] _owner =
+        Netlink.BuildAttribute(TableAttribute, BitConverter.GetBytes(unchecked((uint)SlotTable.Hash(name)) | 0x4000_0000));
+
+    private Netlink? _kernel;
+    private BalancerSettings? _blocked;
+    private int _lastErrno;
+
+    private Netlink Kernel => _kernel ??= new Netlink(Netlink.RouteProtocol);
+
+    /// <summary>Adds the rules that are missing. A failure is only logged, because the balancer works without them.</summary>
+    public void Block(BalancerSettings settings)
+    {
+        if (_blocked?.Address != settings.Address || !_blocked.ListPorts().SequenceEqual(settings.ListPorts())) Remove();
+        _blocked = settings;
+        var address = IPAddress.Parse(settings.Address).GetAddressBytes();
+        var errno = settings.ListPorts().Where(static ports => ports.First <= PortMax).Select(ports => Send(
+            NewRule, settings.IsIpv6 ? Ipv6 : Ipv4, address.Length * 8, Netlink.BuildAttribute(SourceAttribute, address),
+            Netlink.BuildAttribute(InputAttribute, "lo\0"u8.ToArray()), Netlink.BuildAttribute(ProtocolAttribute, [Tcp]),
+            Netlink.BuildAttribute(
+                SourcePortsAttribute, BitConverter.GetBytes((ushort)ports.First),
+                    BitConverter.GetBytes((ushort)Math.Min(ports.Last, PortMax)))))
+            .FirstOrDefault(static each => each is not (0 or Libc.Eexist));
+        if (errno != 0 && errno != _lastErrno)
+            log($"cannot add a routing rule ({Libc.Describe(errno)}), so a firewall reload may reset busy connections");
+        _lastErrno = errno;
+    }
+
+    /// <summary>Removes this balancer's rules, also those of a previous keeper.</summary>
+    public void Remove()
+    {
+        _blocked = null;
+        foreach (var family in (byte[])[Ipv4, Ipv6])
+        {
+            // Each request deletes one rule. It also fails if the kernel has no such rules, or if the keeper could not have added any.
+            while (Send(DeleteRule, family, sourceBits: 0) == 0) { }
+        }
+    }
+
+    public void Dispose() => _kernel?.Dispose();
+
+    private int Send(int type, byte family, int sourceBits, params ReadOnlySpan<byte[]> attributes) => Kernel.SendAndReceive(
+        Netlink.BuildMessage(
+            type, Netlink.RequestFlag | Netlink.AcknowledgeFlag | (type == NewRule ? Netlink.CreateFlag | Netlink.ExclusiveFlag : 0),
+            [family, 0, (byte)sourceBits, 0, 0, 0, 0, Blackhole, 0, 0, 0, 0], [_priority, _owner, .. attributes]));
+}
