@@ -4,12 +4,17 @@ using Membership.Settings;
 
 namespace Membership.Import.Balancers;
 
-/// <summary>The health check of a real server. Without a path or a command, it only opens a TCP connection.</summary>
+/// <summary>The health check of a real server. Without a path, a dialogue or a command, it only opens a TCP connection.</summary>
 /// <param name="Failures">The number of consecutive failures after which the server counts as failed.</param>
 internal sealed record RealServerCheck(ImportSourceLine Origin, double EverySeconds, double TimeoutSeconds, double Failures)
 {
     private const int PathLengthMax = 500;
     private const int ExpectedLengthMax = 200;
+
+    private static readonly string[] RecordTypes = ["A", "AAAA", "CNAME", "MX", "NS", "PTR", "SOA", "SRV", "TXT"];
+
+    /// <summary>The keys and YAML values of a DNS or SMTP check. Empty for other kinds.</summary>
+    public IReadOnlyList<(string Key, string Value)> Dialogue { get; init; } = [];
 
     /// <summary>The program and its arguments, or null.</summary>
     public IReadOnlyList<string>? Command { get; init; }
@@ -38,6 +43,26 @@ internal sealed record RealServerCheck(ImportSourceLine Origin, double EverySeco
     /// <summary>Returns the command that pings a server once.</summary>
     public static string[] Ping(IPAddress server) => ["/usr/bin/ping", "-c", "1", server.ToString()];
 
+    /// <summary>Returns a DNS check, or null if the name or the type of record is not valid.</summary>
+    /// <param name="expected">The IPv4 address that the answer must contain, or null.</param>
+    public RealServerCheck? WithQuery(string name, string type, string? expected)
+    {
+        if (!(name == "." || IsDomainName(name)) || !RecordTypes.Contains(type.ToUpperInvariant())) return null;
+        List<(string Key, string Value)> query = [("dns", ImportedConfiguration.Quote(name)), ("record", type.ToUpperInvariant())];
+        if (expected is not null) query.Add(("expect", ImportedConfiguration.Quote(expected)));
+        return this with { Dialogue = query };
+    }
+
+    /// <summary>Returns an SMTP check.</summary>
+    /// <param name="name">The name in HELO, or null for the node's.</param>
+    public RealServerCheck WithSmtp(string? name, List<ImportNote> notes)
+    {
+        if (name is not null && name != "false" && IsDomainName(name))
+            return this with { Dialogue = [("smtp", ImportedConfiguration.Quote(name))] };
+        if (name is not null) Report(notes, $"helo_name {name}: not imported, because it is not a host name");
+        return this with { Dialogue = [("smtp", "true")] };
+    }
+
     /// <summary>Reports a check that has no counterpart. Returns a TCP check in its place, or null for a UDP service.</summary>
     public RealServerCheck? ReplaceUnsupported(string kind, string protocol, List<ImportNote> notes)
     {
@@ -52,6 +77,7 @@ internal sealed record RealServerCheck(ImportSourceLine Origin, double EverySeco
     {
         var settings = new List<(string Key, string Value)>();
         if (Command is not null) settings.Add(("command", ImportedConfiguration.FormatList(Command)));
+        else if (Dialogue.Count > 0) settings.AddRange(Port is null ? Dialogue : [.. Dialogue, ("port", $"{Port}")]);
         else if (Path is not null && IsUsablePath(Path, notes)) settings.AddRange(FormatRequest(Path, notes));
         else settings.Add(("tcp", Port is null ? "true" : $"{Port}"));
         if (Command is null && Address is not null)
@@ -116,4 +142,8 @@ internal sealed record RealServerCheck(ImportSourceLine Origin, double EverySeco
     }
 
     private void Report(List<ImportNote> notes, string text) => notes.Add(ImportNote.At(Origin, ImportNoteSeverity.Decision, text));
+
+    private static bool IsDomainName(string name) =>
+        name.Length <= 253 && (name.EndsWith('.') ? name[..^1] : name).Split('.').All(static label =>
+            label.Length is > 0 and <= 63 && label.All(static letter => char.IsAsciiLetterOrDigit(letter) || letter is '-' or '_'));
 }

@@ -8,7 +8,7 @@ namespace Membership.Import.Routers;
 /// <param name="TimeoutSeconds">The time limit among the command's own options, or null if it has none.</param>
 internal sealed record BuiltInCheck(string Settings, double? TimeoutSeconds);
 
-/// <summary>Translates a <c>curl</c> or <c>nc</c> command to an HTTP or TCP check that passes in exactly the same cases.</summary>
+/// <summary>Translates <c>curl</c>, <c>nc</c> or <c>/dev/tcp</c> to an HTTP or TCP check that passes in exactly the same cases.</summary>
 /// <remarks>Any unknown option keeps the command as it is. So does <c>wget</c>, which follows redirects, unlike an HTTP check.</remarks>
 internal static partial class BuiltInCheckTranslator
 {
@@ -20,6 +20,7 @@ internal static partial class BuiltInCheckTranslator
         {
             "curl" => TranslateCurl(CurlPattern().Match(arguments)),
             "nc" or "ncat" or "netcat" => TranslateNetcat(NetcatPattern().Match(arguments)),
+            "bash" => TranslateNetcat(DevTcpPattern().Match(arguments)),
             _ => null,
         };
     }
@@ -63,4 +64,7 @@ internal static partial class BuiltInCheckTranslator
         \x20(?<host>localhost|127\.0\.0\.1)\x20(?<port>[1-9][0-9]{0,4})\z
         """, RegexOptions.IgnorePatternWhitespace | RegexOptions.ExplicitCapture)]
     private static partial Regex NetcatPattern();
+
+    [GeneratedRegex(@"^ -c (?<scan><) ?/dev/tcp/(?<host>localhost|127\.0\.0\.1)/(?<port>[1-9][0-9]{0,4})\z")]
+    private static partial Regex DevTcpPattern();
 }

@@ -17,7 +17,7 @@ internal static partial class CheckCommandClassifier
         var script = (machine.ReadScript(command[0]) ?? "").Split('\n').Where(static line => !line.TrimStart().StartsWith('#'));
         if (script.Append(string.Join(' ', command)).Any(ConnectivityProgramPattern().IsMatch)) return "it tests connectivity";
 
-        var hosts = command.Skip(1).Select(FindHost).OfType<string>();
+        var hosts = command.Skip(1).SelectMany(static argument => argument.Split(' ')).Select(FindHost).OfType<string>();
         if (PortScanners.Contains(program) && command.Count > 2 && char.IsAsciiLetter(command[^2][0])) hosts = hosts.Append(command[^2]);
         return hosts.FirstOrDefault(static host => !IsLocal(host)) is { } remote
             ? $"it tests {remote}, which is the same host from every node; to check each node's own service, use 127.0.0.1"
@@ -35,7 +35,7 @@ internal static partial class CheckCommandClassifier
     [GeneratedRegex(@"(?<![\w.-])(ping6?|fping6?|arping|traceroute6?)\s+(-\w|[\w$""])")]
     private static partial Regex ConnectivityProgramPattern();
 
-    // The host of a URL, or an IPv4 address with an optional port or path.
-    [GeneratedRegex(@"^[a-z]+://([^/]*@)?(?<host>\[[^\]]+\]|[^/:?#]+)|^(?<host>\d+\.\d+\.\d+\.\d+)($|[:/])")]
+    // The host of a URL or of /dev/tcp, or an IPv4 address with an optional port or path.
+    [GeneratedRegex(@"^([a-z]+://([^/]*@)?|<?/dev/tcp/)(?<host>\[[^\]]+\]|[^/:?#]+)|^(?<host>\d+\.\d+\.\d+\.\d+)($|[:/])")]
     private static partial Regex HostPattern();
 }

@@ -1,12 +1,11 @@
 using System.Globalization;
 using System.Net;
 using Membership.Import.Balancers;
-using Membership.Settings;
 
 namespace Membership.Import.Routers;
 
 /// <summary>Extracts the virtual routers from a keepalived.conf and reports every line that it does not use.</summary>
-internal sealed partial class KeepalivedImport
+internal sealed class KeepalivedImport
 {
     private const string DefaultConfigPath = "/etc/keepalived/keepalived.conf";
     private const double PrioritySkewDivisor = 256;
@@ -14,25 +13,36 @@ internal sealed partial class KeepalivedImport
     private const int DefaultPriority = 100;
 
     private readonly IReadOnlyList<KeepalivedLine> _lines;
-    private readonly LocalHostFacts _machine;
     private readonly bool _coexists;
     private readonly List<ImportNote> _notes;
+    private readonly KeepalivedCommandReader _commands;
+    private readonly KeepalivedMacDevices _macDevices;
+    private readonly KeepalivedHookReader _hooks;
+    private readonly KeepalivedTrackReader _tracks;
     private readonly TrackScriptTranslator _trackScripts;
     private readonly HashSet<string> _instancesInSyncGroups = new(StringComparer.Ordinal);
 
     private KeepalivedImport(IReadOnlyList<KeepalivedLine> lines, ImportOptions options, List<ImportNote> notes)
     {
-        (_lines, _machine, _coexists, _notes) = (lines, options.Machine, options.Coexists, notes);
-        _trackScripts = new TrackScriptTranslator(_machine, notes, ReadNumber);
+        (_lines, _coexists, _notes) = (lines, options.Coexists, notes);
+        (_commands, _macDevices) = (new KeepalivedCommandReader(options.Machine, notes), new KeepalivedMacDevices(lines));
+        _hooks = new KeepalivedHookReader(_commands, _macDevices, notes);
+        _tracks = new KeepalivedTrackReader(lines, _commands, _macDevices, notes);
+        _trackScripts = new TrackScriptTranslator(options.Machine, notes, ReadNumber);
     }
 
     /// <summary>Reads the virtual routers from one node's keepalived.conf.</summary>
     public static NodeVirtualRouters Run(string file, IReadOnlyList<KeepalivedLine> lines, ImportOptions options, List<ImportNote> notes)
     {
         var import = new KeepalivedImport(lines, options, notes);
-        var services = new KeepalivedServiceReader(
-            lines, notes, import.ReadNumber, line => import.ParseCommand(line, "the health check of the server")).Read();
-        return new(file, import.Read()) { Services = services, CandidateNames = GuessHostNames(file, lines, options.Machine) };
+        var services = new KeepalivedServiceReader(lines, notes, import.ReadNumber, import._commands).Read();
+        var host = new NodeVirtualRouters(file, import.ReadRouters())
+        {
+            Services = services,
+            CandidateNames = GuessHostNames(file, lines, options.Machine),
+        };
+        KeepalivedUnusedLines.Report(lines, notes);
+        return host;
     }
 
     // Guesses which node a file belongs to. The file at keepalived's default path belongs to this host, and router_id often contains the
@@ -42,115 +52,122 @@ internal sealed partial class KeepalivedImport
             .. new[]
             {
                 Path.GetFullPath(file) == DefaultConfigPath ? machine.HostName : null,
-                lines.FirstOrDefault(static line => line.Key == "global_defs")?.ConsumeLastChild("router_id")?.Value,
+                KeepalivedGlobals.Consume(lines, "router_id")?.Value,
             }.OfType<string>(),
         ];
 
-    private List<VirtualRouter> Read()
+    private List<VirtualRouter> ReadRouters()
     {
-        foreach (var line in _lines.Where(static line => line.Key is not ("vrrp_instance" or "vrrp_sync_group")))
-            ReportUnsupportedKeyword(line);
-        var routers = _lines.Where(static line => line.Key == "vrrp_instance").Select(ReadVrrpInstance).ToList();
-        foreach (var group in _lines.Where(static line => line.Key == "vrrp_sync_group"))
-            MergeSyncGroup(group.MarkUsed(), routers);
-        foreach (var script in _lines.Where(static line => line.Key == "vrrp_script"))
-            _trackScripts.ReportProbeOptions(script);
-        foreach (var section in _lines.Where(static line => line.Key == "global_defs")) ReportGlobalSettings(section);
-        KeepalivedUnusedLines.Report(_lines, _notes);
+        foreach (var section in _lines.Where(static line => line.Key == "global_defs")) section.MarkUsed(1);
+        if (KeepalivedGlobals.Find(_lines, "script_user") is { Value: "root" } user) user.MarkUsed();
+        var instances = _lines.Where(static line => line.Key == "vrrp_instance").ToList();
+        var routers = instances.ConvertAll(ReadVrrpInstance);
+        foreach (var group in _lines.Where(static line => line.Key == "vrrp_sync_group")) MergeSyncGroup(group.MarkUsed(), routers);
         foreach (var router in routers.Where(static router => !HasResources(router)))
-            Report(
-                ImportNoteSeverity.Difference, router.Origin,
-                $"{router.Origin.Text}: not imported; it has neither an address nor a notify script");
-        return [.. routers.Where(HasResources)];
+        {
+            var instance = instances.First(line => ReferenceEquals(line.Origin, router.Origin));
+            _notes.Add(instance.Skip(ImportNoteSeverity.Difference, "it has neither an address nor a notify script"));
+            instance.ReleaseDescendants();
+        }
+        return routers.FindAll(HasResources);
     }
 
     // An instance without an address is still imported if it has routes, or notify scripts that learn which node is the master.
-    private static bool HasResources(VirtualRouter router) => router.ResourceCount > 0;
+    private static bool HasResources(VirtualRouter router) => router.Addresses.Count + router.Routes.Count + router.Hooks.Count > 0;
 
     // A sync group fails over as a unit. Each member is colocated with the previous one, and the first member gets the probes of all
     // members.
     private void MergeSyncGroup(KeepalivedLine group, List<VirtualRouter> routers)
     {
-        var names = (group.ConsumeLastChild("group") ?? group).Children
-            .Where(line => line.Children.Count == 0 && !line.Key.StartsWith("notify", StringComparison.Ordinal))
-            .SelectMany(static line => line.MarkUsed().Words).ToList();
-        foreach (var line in group.Children.Where(line => line.Key != "group" && !names.Contains(line.Key)))
-            ReportUnsupportedKeyword(line);
-        var all = names.Select(name => routers.Find(router => router.Name == name && _instancesInSyncGroups.Add(name)))
-            .OfType<VirtualRouter>()
-            .ToList();
-        if (names.Except(all.Select(static router => router.Name)).ToList() is [_, ..] unmatchedNames)
-            Report(ImportNoteSeverity.Decision, group.Origin, $"{group.Origin.Text}: not part of the group, "
-                + $"because it is not a vrrp_instance or already belongs to an earlier group: {string.Join(", ", unmatchedNames)}");
-        if (all.Count == 0)
-            return;
+        var all = FindMembers(group, routers);
+        if (all.Count == 0) return;
         var members = all.Exists(HasResources) ? all.FindAll(HasResources) : all[..1];
         var insertIndex = routers.FindIndex(members.Contains);
+        var orphanedChecks = all.Except(members).SelectMany(static router => router.HealthChecks).ToList();
         routers.RemoveAll(members.Contains);
         for (var index = 1; index < members.Count; index++)
-            members[index] = members[index] with { ColocatedWith = members[index - 1].Name };
-        var scripts = ReadTrackedScripts(group);
-        var withoutCheck = members.FindIndex(static member => member is { Addresses.Count: > 0, HealthSettings.Count: 0 });
-        if (_trackScripts.ChooseHealthCheck(scripts, hasAddress: withoutCheck >= 0) is [_, ..] health)
-            members[withoutCheck] = members[withoutCheck] with { HealthSettings = health };
+            members[index] = members[index] with { ColocatedWith = members[index - 1].Name, Probes = [] };
+
+        var probes = all.SelectMany(static router => router.Probes).ToList();
+        if (group.ConsumeLastChild("sync_group_tracking_weight", "global_tracking") is null && all.Count > 1)
+        {
+            _notes.AddRange(probes.Where(static probe => probe.Weight != 0).Select(static probe =>
+                TrackWeightEvaluator.DescribeOmission(probe, "keepalived ignores the weights of an instance in a sync group")));
+            probes.RemoveAll(static probe => probe.Weight != 0);
+        }
+        var scripts = _tracks.ReadScripts(group);
+        var carrier = Math.Max(0, members.FindIndex(static member => member is { Addresses.Count: > 0, HealthChecks.Count: 0 }));
+        members[carrier] = members[carrier] with
+        {
+            HealthChecks = [.. members[carrier].HealthChecks, .. orphanedChecks, .. _trackScripts.Translate(scripts)],
+        };
         members[0] = members[0] with
         {
-            Probes = LimitProbes(
-                group,
-                ReadProbes(group, scripts, all.SelectMany(static router => router.Addresses))
-                    .Concat(all.SelectMany(static router => router.Probes))),
+            Probes = [.. _tracks.ReadProbes(group, scripts, all.SelectMany(static router => router.Addresses)), .. probes],
         };
-        members[^1] = members[^1] with { Hooks = [.. members[^1].Hooks, .. ReadHooks(group, "GROUP", 0)] };
+        members[^1] = members[^1] with { Hooks = [.. members[^1].Hooks, .. _hooks.Read(group, "GROUP", 0)] };
         routers.InsertRange(insertIndex, members);
     }
 
-    private List<string> LimitProbes(KeepalivedLine section, IEnumerable<string> probes)
+    // Old files list the members without a section "group".
+    private List<VirtualRouter> FindMembers(KeepalivedLine group, List<VirtualRouter> routers)
     {
-        var all = probes.Distinct().ToList();
-        foreach (var probe in all.Skip(ConfigurationLimits.HealthCommandsMax))
-            Report(
-                ImportNoteSeverity.Decision, section.Origin,
-                $"{probe}: not imported; a resource has at most {ConfigurationLimits.HealthCommandsMax} probes");
-        return [.. all.Take(ConfigurationLimits.HealthCommandsMax)];
+        var entries = group.FindLastChild("group") is null
+            ? group.Children.FindAll(line => routers.Exists(router => router.Name == line.Key))
+            : group.OpenSections("group");
+        var names = entries.SelectMany(static line => line.MarkAllUsed().Words).ToList();
+        var members = names.Select(name => routers.Find(router => router.Name == name && _instancesInSyncGroups.Add(name)))
+            .OfType<VirtualRouter>()
+            .ToList();
+        if (names.Except(members.Select(static router => router.Name)).ToList() is [_, ..] unmatchedNames)
+            Report(ImportNoteSeverity.Decision, group.Origin, $"{group.Origin.Text}: not part of the group, "
+                + $"because it is not a vrrp_instance or already belongs to an earlier group: {string.Join(", ", unmatchedNames)}");
+        return members;
     }
 
     private VirtualRouter ReadVrrpInstance(KeepalivedLine instance)
     {
         var (interval, priority, isMaster) =
             (ReadNumber(instance.ConsumeLastChild("advert_int"), 1), ReadPriority(instance), IsMaster(instance));
-        var (addresses, scripts) = (ReadAddresses(instance), ReadTrackedScripts(instance));
+        var (addresses, scripts) = (ReadAddresses(instance), _tracks.ReadScripts(instance));
         var router = new VirtualRouter(
-            instance.Value, instance.ConsumeLastChild("virtual_router_id")?.Value ?? instance.Value, instance.Origin)
+            instance.MarkUsed().Value, instance.ConsumeLastChild("virtual_router_id")?.Value ?? instance.Value, instance.Origin)
         {
             Addresses = addresses,
             Priority = priority,
             PriorityText = string.Create(CultureInfo.InvariantCulture, $"priority {priority}"),
             StartsAsMaster = isMaster,
             // Keepalived ignores nopreempt and preempt_delay with state MASTER and for the address owner.
-            Preempts = isMaster
-                || instance.Children.FindLast(static line => line.Key is "nopreempt" or "preempt")?.MarkUsed().Key != "nopreempt",
+            Preempts = isMaster || instance.FindLastChild("nopreempt", "preempt")?.MarkUsed(1).Key != "nopreempt",
             PreemptDelay = TimeSpan.FromSeconds(isMaster ? 0 : ReadNumber(instance.ConsumeLastChild("preempt_delay"), 0)),
             FailoverTimeout = TimeSpan.FromSeconds(
                 (3 * interval) + ((PrioritySkewDivisor - Math.Clamp(priority, 1, 254)) / PrioritySkewDivisor * Math.Min(interval, 1))),
-            SourceAddress = ParseAddress(
-                instance.ConsumeLastChild("unicast_src_ip")?.Value ?? instance.ConsumeLastChild("mcast_src_ip")?.Value),
-            PeerAddresses =
-                [.. instance.ConsumeSectionEntries("unicast_peer").Select(static line => ParseAddress(line.Key)).OfType<IPAddress>()],
-            Probes = LimitProbes(instance, ReadProbes(instance, scripts, addresses)),
-            HealthSettings = _trackScripts.ChooseHealthCheck(scripts, hasAddress: addresses.Count > 0),
-            Hooks = [.. ReadHooks(instance, "INSTANCE", priority)],
+            SourceAddress = ConsumeAddress(instance.FindLastChild("unicast_src_ip") ?? instance.FindLastChild("mcast_src_ip"), 1),
+            PeerAddresses = [.. instance.OpenSections("unicast_peer").Select(static line => ConsumeAddress(line, 0)).OfType<IPAddress>()],
+            Probes = _tracks.ReadProbes(instance, scripts, addresses),
+            HealthChecks = _trackScripts.Translate(scripts),
+            Hooks = _hooks.Read(instance, "INSTANCE", priority),
             Routes =
             [
-                .. instance.ConsumeSectionEntries("virtual_routes").Select(line => KeepalivedRouteReader.Read(line, _notes))
+                .. instance.OpenSections("virtual_routes").Select(line => KeepalivedRouteReader.Read(line, _macDevices, _notes))
                     .OfType<ImportedRoute>(),
             ],
         };
-        var (wire, interfaceName) = (new KeepalivedWireReader(_lines, instance, _notes), GetInterfaceName(instance));
+        var wire = new KeepalivedWireReader(_lines, instance, _macDevices, _notes);
+        var interfaceName = KeepalivedGlobals.ReadInterfaceName(_lines, instance);
         if (interfaceName is not null && ImportRules.IsValidInterfaceName(interfaceName)) router = wire.AddMac(router, interfaceName);
-        if (_coexists) router = wire.AddAdvertisement(router, interfaceName, interval);
-        foreach (var line in instance.MarkUsed().Children.Where(static line => !line.IsUsed))
-            ReportUnsupportedKeyword(line);
-        return router;
+        router = router with { Addresses = [.. router.Addresses.Select(ReplaceMacDevice)] };
+        return _coexists ? wire.AddAdvertisement(router, interfaceName, interval) : router;
+    }
+
+    // The address is on the macvlan device of another instance.
+    private ImportedVirtualIp ReplaceMacDevice(ImportedVirtualIp address)
+    {
+        if (_macDevices.FindParent(address.Interface) is not { } parent || !ImportRules.IsValidInterfaceName(parent)) return address;
+        Report(
+            ImportNoteSeverity.Difference, address.Origin,
+            $"{address.WithoutPrefixLength}: keepalived's device {address.Interface} no longer exists, so the address is on {parent}");
+        return address with { Interface = parent };
     }
 
     // The state must be exactly MASTER. A missing state is derived from the priority, and a missing priority from the state.
@@ -172,27 +189,27 @@ internal sealed partial class KeepalivedImport
     }
 
     // Some files append a prefix length.
-    private static IPAddress? ParseAddress(string? text) => text is null ? null : ImportedAddressParser.Parse(text.Split('/')[0]);
+    private static IPAddress? ConsumeAddress(KeepalivedLine? line, int wordIndex)
+    {
+        if (line?.Words.ElementAtOrDefault(wordIndex) is not { } text || ImportedAddressParser.Parse(text.Split('/')[0]) is not { } address)
+            return null;
+        line.MarkUsed(wordIndex + 1);
+        return address;
+    }
 
     private List<ImportedVirtualIp> ReadAddresses(KeepalivedLine instance)
     {
-        var advertised = instance.ConsumeSectionEntries("virtual_ipaddress");
-        var lines = advertised.Concat(instance.ConsumeSectionEntries("virtual_ipaddress_excluded"));
-        var interfaceName = GetInterfaceName(instance);
+        var advertised = instance.OpenSections("virtual_ipaddress");
+        var lines = advertised.Concat(instance.OpenSections("virtual_ipaddress_excluded"));
+        var interfaceName = KeepalivedGlobals.ReadInterfaceName(_lines, instance);
         // An address may be listed again with a label.
         return
         [
-            .. lines.Select((line, index) => ReadAddress(line, interfaceName, isAdvertised: index < advertised.Count))
+            .. lines.Select((line, index) => ReadAddress(line.MarkAllUsed(), interfaceName, isAdvertised: index < advertised.Count))
                 .OfType<ImportedVirtualIp>()
                 .DistinctBy(static address => address.Identity),
         ];
     }
-
-    private string? GetInterfaceName(KeepalivedLine instance) =>
-        (instance.ConsumeLastChild("interface")
-            ?? _lines.Where(static line => line.Key == "global_defs")
-                .Select(static line => line.ConsumeLastChild("default_interface"))
-                .LastOrDefault(static line => line is not null))?.Value;
 
     // The format is: address/length brd ADDRESS dev INTERFACE label NAME. Without a prefix length, the address is a host address (/32 or
     // /128).
@@ -233,28 +250,6 @@ internal sealed partial class KeepalivedImport
             return number;
         ReportError(line.Origin, $"{line.Origin.Text}: {line.Key} must be followed by a number");
         return fallback;
-    }
-
-    private void ReportUnsupportedKeyword(KeepalivedLine line)
-    {
-        if (KeepalivedKeywords.FindNote(line.Key) is var (kind, reason))
-        {
-            Report(kind, line.Origin, $"{line.Origin.Text}: {reason}");
-            line.IsReported = true;
-        }
-    }
-
-    // Each setting gets its own note, so that none hides behind one about the section. Those without one are listed as unused.
-    private void ReportGlobalSettings(KeepalivedLine section)
-    {
-        if (section.MarkUsed().ConsumeLastChild("script_user") is { Value: not "root" } user)
-            Report(ImportNoteSeverity.Difference, user.Origin, $"{user.Origin.Text}: scripts run as root");
-        foreach (var line in section.Children.Where(static line => !line.IsUsed))
-        {
-            if (KeepalivedKeywords.FindGlobalNote(line.Key) is not var (kind, reason)) continue;
-            Report(kind, line.Origin, $"{line.Origin.Text}: {reason}");
-            line.IsReported = true;
-        }
     }
 
     private void Report(ImportNoteSeverity kind, ImportSourceLine at, string text) => _notes.Add(ImportNote.At(at, kind, text));

@@ -1,69 +1,75 @@
+using System.IO.Enumeration;
+using static Membership.Import.ImportNoteSeverity;
+
 namespace Membership.Import.Routers;
 
-/// <summary>The explanation and note severity for each keepalived.conf keyword that has no equivalent.</summary>
+/// <summary>Explains the statements of keepalived.conf that the import has not used. Whether one is listed is not decided here.</summary>
 internal static class KeepalivedKeywords
 {
-    private const string HostNetworkReason = "not managed by the cluster; move it to the host's own network configuration";
+    private const string ProbeReaction = "not imported; a probe moves the address once its result has differed between nodes for about 7 s";
 
-    private const string ConnectionSyncReason = "connections are not synchronized. They survive a failover with direct routing and "
-        + "scheduler hash; otherwise see docs/operating/firewall-pair.md, or keep IPVS (docs/operating/ipvs.md)";
-
-    private const string FifoReason = "no changes of state are written or read any more; run the commands in a resource of type: hook";
-    private const string ServerFifoReason = "no changes of state are written or read any more; use mbr check resources for monitoring";
-
-    /// <summary>The beginnings of the keywords in <c>global_defs</c> that concern only keepalived's own mail, logs and processes.</summary>
-    private static readonly string[] HarmlessGlobals =
+    /// <summary>Each row has keywords, which may be preceded by their section and a slash, and may end in a wildcard.</summary>
+    private static readonly (string Keywords, ImportNoteSeverity Kind, string Reason)[] Explanations =
     [
-        "notification_email", "smtp_", "router_id", "lvs_id", "enable_script_security", "script_user", "max_auto_priority", "vrrp_garp_",
-        "vrrp_gna_", "vrrp_skip_check_adv_addr", "vrrp_version", "vrrp_mcast_group", "enable_snmp", "enable_traps", "process_name",
+        ("authentication", Information, "all cluster traffic is encrypted and authenticated with a new key"),
+        ("lvs_sync_daemon lvs_sync_daemon_interface", Difference,
+            "connections are not synchronized. With direct routing they survive a failover nevertheless; "
+            + "for NAT, see docs/operating/firewall-pair.md"),
+        ("net_namespace net_namespace_ipvs", Decision, "the resources run in the network namespace of membership-keeper"),
+        ("static_ipaddress static_routes static_rules", Decision,
+            "not managed by the cluster; move it to the host's own network configuration"),
+        ("track_file vrrp_track_file", Decision, "the file is no longer monitored; write a probe that checks it"),
+        ("track_bfd bfd_instance", Decision,
+            "the BFD neighbor is no longer monitored; write a probe such as \"/usr/bin/ping -c 1 10.0.0.254\""),
+        ("smtp_alert* notification_email* smtp_* no_email_faults", Difference,
+            "no email is sent; use mbr check resources in your monitoring system"),
+        ("debug log_*", Information, "membershipd logs to the journal"),
+        ("notify_fifo notify_fifo_script vrrp_notify_fifo vrrp_notify_fifo_script", Decision,
+            "no changes of state are written or read any more; run the commands in a resource of type: hook"),
+        ("lvs_notify_fifo lvs_notify_fifo_script", Decision,
+            "no changes of state are written or read any more; run the commands from the balancer's notify"),
+        ("lvs_timeouts", Difference, "tcp and udp become idle_timeout with direct routing; with NAT, conntrack's timeouts apply"),
+        ("startup_script", Decision, "it no longer runs; start it from a unit that is ordered before membershipd"),
+        ("shutdown_script", Decision, "it no longer runs; run it in ExecStopPost= of membershipd"),
+        ("notify_master_rx_lower_pri notify_deleted notify_priority_changes", Decision, "not imported; a hook has no such event"),
+        ("vrrp_startup_delay", Difference, "a node no longer waits after its start; use failback: after DURATION"),
+        ("vrrp_strict strict_mode no_accept", Decision,
+            "not imported; the owner accepts packets to its virtual IPs. If keepalived dropped them, add a firewall rule"),
+        ("use_ipvlan", Decision, "not imported; the address is added to the instance's own interface"),
+        ("dont_track_primary", Difference, "not imported; an address moves when its interface loses carrier"),
+        ("nopreempt preempt preempt_delay", Information,
+            "not imported; keepalived ignores it with state MASTER, or a later line overrides it"),
+        ("vrrp_script vrrp_track_process virtual_server_group", Difference, "not imported; nothing that is imported refers to it"),
+        ("vrrp_script/interval", Difference, "not imported; a probe runs every 2 s"),
+        ("vrrp_script/timeout", Difference, "not imported; a probe runs every 2 s and times out after 5 s"),
+        ("vrrp_script/fall vrrp_script/rise vrrp_track_process/*delay", Difference, ProbeReaction),
+        ("vrrp_script/init_fail", Information, "not imported; a probe counts from its first result"),
+        ("script_user vrrp_script/user", Difference, "not imported; scripts run as root"),
+        ("garp_* vrrp_garp_* vrrp_gna_*", Information, "not imported; a new owner announces its addresses on a fixed schedule"),
+        ("version vrrp_version vrrp_mcast_group* mcast_* unicast_* vmac_xmit_base vrrp_skip_check_adv_addr skip_check_adv_addr",
+            Information, "not imported; it concerns VRRP packets, which the nodes do not use among themselves"),
+        ("router_id lvs_id enable_script_security max_auto_priority enable_snmp* enable_traps snmp_* *process_name* *_no_swap",
+            Information, "not imported; it concerns only keepalived's own processes"),
+        ("accept sh-fallback mh-fallback", Information, "not needed; this is always the case"),
+        ("nat_mask nb_get_retry", Information, "not imported; keepalived 2 ignores it here too"),
+        ("alpha", Difference, "not imported; a server gets connections until its first check has failed"),
+        ("omega", Difference, "not imported; no notify command runs when the balancer stops"),
+        ("ha_suspend", Information, "not needed; only the director checks the servers"),
+        ("warmup", Information, "not imported; the first check is not delayed"),
+        ("persistence_granularity", Difference, "not imported; persistence applies to single client addresses"),
+        ("uthreshold lthreshold", Decision, "not imported; the number of connections to a server is not limited"),
     ];
 
-    private static readonly Dictionary<string, (ImportNoteSeverity Kind, string Reason)> Reasons = new(StringComparer.Ordinal)
+    private static readonly (string Pattern, ImportNoteSeverity Kind, string Reason)[] Patterns =
+        [.. Explanations.SelectMany(static row => row.Keywords.Split(' ').Select(pattern => (pattern, row.Kind, row.Reason)))];
+
+    /// <summary>Returns the severity and the text of the note for an unused line.</summary>
+    public static (ImportNoteSeverity Kind, string Reason) Explain(KeepalivedLine? section, KeepalivedLine line)
     {
-        ["authentication"] = (ImportNoteSeverity.Information, "all cluster traffic is encrypted and authenticated with a new key"),
-        ["lvs_sync_daemon"] = (ImportNoteSeverity.Decision, ConnectionSyncReason),
-        ["lvs_sync_daemon_interface"] = (ImportNoteSeverity.Decision, ConnectionSyncReason),
-        ["net_namespace"] = (ImportNoteSeverity.Decision, "the resources run in the network namespace of membership-keeper"),
-        ["virtual_rules"] = (ImportNoteSeverity.Decision, "routing rules do not fail over; a hook can set them"),
-        ["static_ipaddress"] = (ImportNoteSeverity.Decision, HostNetworkReason),
-        ["static_routes"] = (ImportNoteSeverity.Decision, HostNetworkReason),
-        ["static_rules"] = (ImportNoteSeverity.Decision, HostNetworkReason),
-        ["track_file"] = (ImportNoteSeverity.Decision, "the file is no longer monitored; write a probe that checks it"),
-        ["track_bfd"] = (ImportNoteSeverity.Decision,
-            "the BFD neighbor is no longer monitored; write a probe such as \"/usr/bin/ping -c 1 10.0.0.254\""),
-        ["smtp_alert"] = (ImportNoteSeverity.Difference, "no email is sent; use mbr check resources in your monitoring system"),
-        ["debug"] = (ImportNoteSeverity.Information, "membershipd logs to the journal"),
-        ["notify_fifo"] = (ImportNoteSeverity.Decision, FifoReason),
-        ["notify_fifo_script"] = (ImportNoteSeverity.Decision, FifoReason),
-        ["vrrp_notify_fifo"] = (ImportNoteSeverity.Decision, FifoReason),
-        ["vrrp_notify_fifo_script"] = (ImportNoteSeverity.Decision, FifoReason),
-        ["lvs_notify_fifo"] = (ImportNoteSeverity.Decision, ServerFifoReason),
-        ["lvs_notify_fifo_script"] = (ImportNoteSeverity.Decision, ServerFifoReason),
-        ["lvs_timeouts"] =
-            (ImportNoteSeverity.Difference, "tcp and udp become idle_timeout with direct routing; with NAT, conntrack's timeouts apply"),
-        ["startup_script"] = (ImportNoteSeverity.Decision, "it no longer runs; start it from a unit that is ordered before membershipd"),
-        ["shutdown_script"] = (ImportNoteSeverity.Decision, "it no longer runs; run it in ExecStopPost= of membershipd"),
-        ["vrrp_startup_delay"] = (ImportNoteSeverity.Difference, "a node no longer waits after its start; use failback: after DURATION"),
-    };
-
-    private static readonly string[] Translated =
-    [
-        "global_defs", "vrrp_script", "vrrp_track_process", "state", "interface", "virtual_router_id", "priority", "advert_int",
-        "nopreempt", "preempt", "preempt_delay", "virtual_ipaddress", "virtual_ipaddress_excluded", "unicast_src_ip", "unicast_peer",
-            "mcast_src_ip",
-        "track_script", "track_interface", "track_process", "virtual_server", "virtual_server_group", "virtual_routes", "use_vmac",
-        "notify", "notify_master", "notify_backup", "notify_fault", "notify_stop"];
-
-    /// <summary>Returns the note for a keyword in <c>global_defs</c>, or null if nothing is known about it.</summary>
-    public static (ImportNoteSeverity Kind, string Reason)? FindGlobalNote(string word) =>
-        Reasons.TryGetValue(word, out var reason) ? reason
-        : HarmlessGlobals.Any(start => word.StartsWith(start, StringComparison.Ordinal))
-            ? (ImportNoteSeverity.Information, "this concerns only keepalived's own mail, logs, packets or processes")
-        : null;
-
-    /// <summary>Returns the note to report for a keyword, or null if the keyword is translated elsewhere.</summary>
-    public static (ImportNoteSeverity Kind, string Reason)? FindNote(string word) =>
-        Reasons.TryGetValue(word, out var reason) ? reason
-        : Translated.Contains(word) ? null
-        : (ImportNoteSeverity.Information, "this setting has no equivalent or is not needed");
+        foreach (var (pattern, kind, reason) in Patterns)
+            if (FileSystemName.MatchesSimpleExpression(
+                pattern, pattern.Contains('/', StringComparison.Ordinal) ? $"{section?.Key}/{line.Key}" : line.Key, ignoreCase: false))
+                return (kind, reason);
+        return (Difference, "not imported; it has no equivalent, has no effect here, or another line overrides it");
+    }
 }

@@ -9,15 +9,32 @@ namespace Membership.Import.Routers;
 internal static class KeepalivedRouteReader
 {
     /// <summary>Returns the route. One with an unsupported option is reported and left out, because it would route differently.</summary>
-    public static ImportedRoute? Read(KeepalivedLine line, List<ImportNote> notes)
+    public static ImportedRoute? Read(KeepalivedLine line, KeepalivedMacDevices macDevices, List<ImportNote> notes)
     {
         var settings = new OrderedDictionary<string, string>(StringComparer.Ordinal);
-        if ((ReadOptions(line.Words, settings) ?? Validate(settings)) is not { } problem)
+        if ((ReadOptions(line.MarkAllUsed().Words, settings) ?? Validate(settings)) is not { } problem)
+        {
+            if (macDevices.FindParent(settings.GetValueOrDefault("interface")) is { } parent && ImportRules.IsValidInterfaceName(parent))
+                notes.Add(line.CreateNote(ImportNoteSeverity.Difference, ReplaceMacDevice(settings, parent)));
             return new ImportedRoute(line.Origin, [.. settings.Select(static each => (each.Key, Format(each.Key, each.Value)))]);
+        }
         notes.Add(ImportNote.At(
             line.Origin, ImportNoteSeverity.Decision,
             $"{line.Origin.Text}: not imported, because {problem}; a resource of type hook can run ip route"));
         return null;
+    }
+
+    // A gateway may be reachable only through the new macvlan device, so the kernel chooses the interface wherever it can.
+    private static string ReplaceMacDevice(OrderedDictionary<string, string> settings, string parent)
+    {
+        var device = settings["interface"];
+        if (settings.TryGetValue("via", out var via) && ImportedAddressParser.ParseUnscoped(via) is { IsIPv6LinkLocal: false })
+        {
+            settings.Remove("interface");
+            return $"keepalived's device {device} no longer exists, so the route uses the interface that reaches {via}";
+        }
+        settings["interface"] = parent;
+        return $"keepalived's device {device} no longer exists, so the route uses {parent}";
     }
 
     private static string? ReadOptions(IReadOnlyList<string> words, OrderedDictionary<string, string> settings)

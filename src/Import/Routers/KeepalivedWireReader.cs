@@ -4,14 +4,15 @@ namespace Membership.Import.Routers;
 
 /// <summary>Reads what other hosts see of a <c>vrrp_instance</c>: its virtual MAC and its advertisements.</summary>
 /// <param name="lines">The top-level statements, which contain the global defaults.</param>
-internal sealed class KeepalivedWireReader(IReadOnlyList<KeepalivedLine> lines, KeepalivedLine instance, List<ImportNote> notes)
+internal sealed class KeepalivedWireReader(
+    IReadOnlyList<KeepalivedLine> lines, KeepalivedLine instance, KeepalivedMacDevices macDevices, List<ImportNote> notes)
 {
     private const int AdvertisedMax = 64;
 
     /// <summary>Returns the router with the virtual MAC on each address that keepalived puts on the macvlan.</summary>
     public VirtualRouter AddMac(VirtualRouter router, string interfaceName)
     {
-        if (router.Addresses.Count == 0 || instance.ConsumeLastChild("use_vmac") is not { } line) return router;
+        if (router.Addresses.Count == 0 || instance.FindLastChild("use_vmac")?.MarkUsed(3) is not { } line) return router;
         var mac = line.Words.FirstOrDefault(static word => word.Contains(':', StringComparison.Ordinal))?.TrimEnd(':')
             ?? (router.Addresses[0].IsIpv6 ? "00:00:5e:00:02" : "00:00:5e:00:01");
         if (mac.Count(static letter => letter == ':') == 4 && router.WireId is { } id) mac += $":{id:x2}";
@@ -23,13 +24,13 @@ internal sealed class KeepalivedWireReader(IReadOnlyList<KeepalivedLine> lines, 
         }
         Report(
             ImportNoteSeverity.Difference, line,
-            "the MAC address stays, but its interface is now vm.RESOURCE; update the firewall rules, routes and scripts that name it");
+            "the MAC address stays, but its interface is now vm.RESOURCE; update the firewall rules and scripts that name it");
         return router with
         {
             Addresses =
             [
                 .. router.Addresses.Select(address =>
-                    address.Interface == interfaceName || address.Interface == line.Value || address.Interface == $"vrrp.{router.Id}"
+                    address.Interface == interfaceName || macDevices.FindParent(address.Interface) == interfaceName
                         ? address with { Interface = interfaceName, Mac = mac.ToLowerInvariant() }
                         : address),
             ],
@@ -43,7 +44,8 @@ internal sealed class KeepalivedWireReader(IReadOnlyList<KeepalivedLine> lines, 
         var isIpv6 = advertised.Exists(static address => address.IsIpv6);
         var configuredVersion = (instance.ConsumeLastChild("version") ?? FindGlobal("vrrp_version"))?.Value ?? "2";
         var version = isIpv6 ? "3" : configuredVersion;
-        var authentication = version == "2" ? instance.ConsumeLastChild("authentication") : null;
+        var isStrict = (instance.FindLastChild("strict_mode") ?? KeepalivedGlobals.Find(lines, "vrrp_strict")) is { IsEnabled: true };
+        var authentication = version == "2" && !isStrict ? instance.FindLastChild("authentication")?.MarkUsed(1) : null;
         var (type, password) = (authentication?.ConsumeLastChild("auth_type")?.Value, authentication?.ConsumeLastChild("auth_pass")?.Value);
         var group = instance.ConsumeLastChild("mcast_dst_ip") ?? FindGlobal(isIpv6 ? "vrrp_mcast_group6" : "vrrp_mcast_group4");
         (bool IsUnmet, string Need)[] requirements =
@@ -59,25 +61,27 @@ internal sealed class KeepalivedWireReader(IReadOnlyList<KeepalivedLine> lines, 
                 || instance.ConsumeLastChild("auth_hmac") is not null, "no authentication, or auth_type PASS with an auth_pass"),
             (instance.Children.Exists(static line => line.Key == "use_vmac") && instance.ConsumeLastChild("vmac_xmit_base") is not null
                 && router.PeerAddresses.Count == 0, "multicast without vmac_xmit_base, with which keepalived would not hear the cluster"),
+            (instance.FindLastChild("old_unicast_checksum") is { Value: not "never" }, "no old_unicast_checksum"),
+            (instance.FindLastChild("use_ipvlan") is not null, "no use_ipvlan, with which keepalived may not hear the cluster"),
             (group is { Value: not ("224.0.0.18" or "ff02::12") }, "the standard multicast group"),
         ];
         foreach (var (_, need) in requirements.Where(static each => each.IsUnmet))
             Report(ImportNoteSeverity.Mistake, instance, $"--coexist needs {need}");
+
+        foreach (var line in instance.Children.Where(static line => line.Key is "unicast_ttl" or "check_unicast_src" or "vrf"))
+            notes.Add(line.Skip(ImportNoteSeverity.Decision, "remove it from keepalived first, or it may discard the cluster's packets"));
 
         var interval = TimeSpan.FromMilliseconds(10 * Math.Round(Math.Min(seconds, 255) * 100));
         List<(string Key, string Value)> settings = [("version", version), ("interval", ImportRules.FormatSeconds(interval.TotalSeconds))];
         if (version == "3" && !isIpv6)
         {
             var plain = instance.ConsumeLastChild("v3_checksum_as_v2") ?? FindGlobal("v3_checksum_as_v2");
-            settings.Add(("checksum", plain is { Value: not ("false" or "off" or "no") } ? "plain" : "pseudo-header"));
+            settings.Add(("checksum", plain is { IsEnabled: true } ? "plain" : "pseudo-header"));
         }
         return router with { Advertisement = new ImportedAdvertisement(IsCarp: false, interval, settings, password) };
     }
 
-    private KeepalivedLine? FindGlobal(string key) =>
-        lines.Where(static line => line.Key == "global_defs").Select(line => line.ConsumeLastChild(key))
-            .LastOrDefault(static line => line is not null);
+    private KeepalivedLine? FindGlobal(string key) => KeepalivedGlobals.Consume(lines, key);
 
-    private void Report(ImportNoteSeverity kind, KeepalivedLine line, string text) =>
-        notes.Add(ImportNote.At(line.Origin, kind, $"{line.Origin.Text}: {text}"));
+    private void Report(ImportNoteSeverity kind, KeepalivedLine line, string text) => notes.Add(line.CreateNote(kind, text));
 }

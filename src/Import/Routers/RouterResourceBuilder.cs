@@ -13,20 +13,20 @@ internal sealed class RouterResourceBuilder(bool isTwoNode)
     /// <summary>The resources so far.</summary>
     public List<ImportedResource> Resources { get; } = [];
 
-    /// <summary>Adds a router's virtual IPs, routes and hooks as one group, in that order.</summary>
+    /// <summary>Adds a router's virtual IPs, checks, routes and hooks as one group, in that order.</summary>
     /// <param name="election">The settings of the router's <c>vrrp</c> or <c>carp</c> key, if it has an advertisement.</param>
     public void AddRouter(VirtualRouter router, VirtualIpPreference preference, IReadOnlyList<(string Key, string Value)> election)
     {
         var previous = router.ColocatedWith is { } other ? _lastNameByRouter[other] : null;
-        var health = router.HealthSettings;
-        void AddToGroup(ImportedResource resource)
+        var checks = new Queue<ImportedHealthCheck>(router.HealthChecks);
+        void AddToGroup(ImportedResource resource, ImportedHealthCheck? check = null)
         {
             if (previous is null) resource = resource with { SourceLines = [.. resource.SourceLines.Prepend(router.Origin).Distinct()] };
             resource = previous is null
                 ? resource.WithSettings([.. ListPlacement(router, preference)])
                 : resource.WithSettings(("with", ImportedConfiguration.Quote(previous)));
-            Add(resource.WithSettings([.. health]));
-            (previous, health, _lastNameByRouter[router.Name]) = (resource.Name, [], resource.Name);
+            Add(resource.WithSettings([.. check?.Settings ?? []]));
+            (previous, _lastNameByRouter[router.Name]) = (resource.Name, resource.Name);
         }
 
         string? advertiser = null;
@@ -41,20 +41,23 @@ internal sealed class RouterResourceBuilder(bool isTwoNode)
             else if (address.Mac is { } mac) resource = resource.WithSettings(("mac", ImportedConfiguration.Quote(mac)));
             if (advertiser is null && router.Advertisement is { } advertisement)
                 (resource, advertiser) = (WithAdvertisement(resource, advertisement, election), resource.Name);
-            AddToGroup(resource);
+            AddToGroup(resource, address == router.Addresses[0] && checks.TryDequeue(out var first) ? first : null);
         }
+        // A resource has one health check, so a hook that does nothing carries each further one. Its failure moves the group.
+        foreach (var check in checks)
+            AddToGroup(Create(router.Name, "-check", "hook", check.Origin).WithSettings([.. ListCommand("started", ["/bin/true"])]), check);
         foreach (var route in router.Routes)
             AddToGroup(Create(router.Name, "-route", "route", route.Origin).WithSettings([.. route.Settings]));
         foreach (var hook in router.Hooks)
-            AddToGroup(Create(router.Name, "-notify", "hook", hook.Origin)
+            AddToGroup(Create(router.Name, hook.Suffix, "hook", hook.Origin)
                 .WithSettings([.. ListCommand("started", hook.Started), .. ListCommand("stopped", hook.Stopped)]));
     }
 
     /// <summary>Adds a balancer. Its address must have been added.</summary>
     public void AddBalancer(ImportedBalancer balancer)
     {
-        var address = _nameByAddress[balancer.EndPoint.Address.ToString()];
-        Add(Create(address, $"-lb{balancer.EndPoint.Port}", "balancer", balancer.Origin)
+        var address = _nameByAddress[balancer.Address.ToString()];
+        Add(Create(address, $"-lb{balancer.Port}", "balancer", balancer.Origin)
             .WithSettings([("with", ImportedConfiguration.Quote(address)), .. balancer.Settings]));
     }
 
@@ -77,7 +80,8 @@ internal sealed class RouterResourceBuilder(bool isTwoNode)
             yield return ("prefer", ImportedConfiguration.FormatList(preference.PreferredNodes));
             yield return ("failback", preference.Failback);
         }
-        if (router.Probes.Count > 0) yield return ("probes", ImportedConfiguration.FormatList(router.Probes));
+        if (router.Probes.Count > 0)
+            yield return ("probes", ImportedConfiguration.FormatList(router.Probes.Select(static probe => probe.Text)));
     }
 
     private static IEnumerable<(string Key, string Value)> ListCommand(string key, IReadOnlyList<string>? command) =>

@@ -41,10 +41,10 @@ internal sealed record VirtualRouter(string Name, string Id, ImportSourceLine Or
     public IReadOnlyList<IPAddress> PeerAddresses { get; init; } = [];
 
     /// <summary>The probe commands whose success makes a node preferred.</summary>
-    public IReadOnlyList<string> Probes { get; init; } = [];
+    public IReadOnlyList<ImportedProbe> Probes { get; init; } = [];
 
-    /// <summary>The keys and YAML values that give the first virtual IP its health check. Empty if it has none.</summary>
-    public IReadOnlyList<(string Key, string Value)> HealthSettings { get; init; } = [];
+    /// <summary>The health checks. The first virtual IP gets the first, and each other one becomes a hook.</summary>
+    public IReadOnlyList<ImportedHealthCheck> HealthChecks { get; init; } = [];
 
     /// <summary>The commands that run when the node acquires or releases the virtual IPs.</summary>
     public IReadOnlyList<VirtualIpHook> Hooks { get; init; } = [];
@@ -62,8 +62,12 @@ internal sealed record VirtualRouter(string Name, string Id, ImportSourceLine Or
     public byte? WireId => byte.TryParse(Id, NumberStyles.None, CultureInfo.InvariantCulture, out var id) && id > 0 ? id : null;
 
     /// <summary>The number of resources that the router becomes.</summary>
-    public int ResourceCount => Addresses.Count + Routes.Count + Hooks.Count;
+    public int ResourceCount =>
+        Addresses.Count + Routes.Count + Hooks.Count + Math.Max(0, HealthChecks.Count - Math.Min(Addresses.Count, 1));
 }
+
+/// <summary>The keys and YAML values that give a resource a health check.</summary>
+internal sealed record ImportedHealthCheck(ImportSourceLine Origin, IReadOnlyList<(string Key, string Value)> Settings);
 
 /// <summary>The keys and YAML values of a resource of <c>type: route</c>.</summary>
 internal sealed record ImportedRoute(ImportSourceLine Origin, IReadOnlyList<(string Key, string Value)> Settings);
@@ -93,7 +97,11 @@ internal sealed record ImportedVirtualIp(string Text, string? Interface, ImportS
 }
 
 /// <summary>The commands to run when a node acquires (started) or releases (stopped) a virtual IP. Either may be null.</summary>
-internal sealed record VirtualIpHook(ImportSourceLine Origin, IReadOnlyList<string>? Started, IReadOnlyList<string>? Stopped);
+internal sealed record VirtualIpHook(ImportSourceLine Origin, IReadOnlyList<string>? Started, IReadOnlyList<string>? Stopped)
+{
+    /// <summary>What follows the router's name in the name of the resource.</summary>
+    public string Suffix { get; init; } = "-notify";
+}
 
 /// <summary>The virtual routers defined in one node's files.</summary>
 /// <param name="File">The file name, used in messages.</param>

@@ -29,7 +29,7 @@ internal sealed record VirtualRouterConfiguration(string Name, string NewKeyReas
     public ImportedConfiguration? Translate(ImportOptions options, List<ImportNote> notes)
     {
         var translator = new BalancerTranslator(options, notes);
-        List<ImportedBalancer> balancers = [.. Hosts[0].Services.Select(translator.Translate).OfType<ImportedBalancer>()];
+        var balancers = translator.Translate(Hosts[0].Services);
         var routers = AddServiceAddresses(balancers, notes);
         RemoveDuplicateNotes(notes);
         if (routers.Count > 0 && options.Nodes.Count == 0)
@@ -39,9 +39,12 @@ internal sealed record VirtualRouterConfiguration(string Name, string NewKeyReas
         if (routers.Count == 0 && !notes.Exists(static note => note.IsError))
             ReportError(
                 notes, new ImportSourceLine(Hosts[0].File, 0, ""),
-                "nothing to import, because no virtual IP was found (virtual_ipaddress in a vrrp_instance, or --addr for ucarp). "
-                + "If a script starts ucarp, pass the command line shown by ps -C ucarp -o args= after mbr config import --");
-        if (Hosts[0].Services.Count + routers.Sum(static router => router.ResourceCount) > ConfigurationLimits.ResourcesMax)
+                translator.Omitted is [var omitted, ..]
+                    ? $"nothing to import, because every virtual service is left out; {omitted.Name} is, because {omitted.Reason}"
+                    : "nothing to import, because no virtual IP was found (virtual_ipaddress in a vrrp_instance, or --addr for ucarp). "
+                      + "If a script starts ucarp, pass the command line shown by ps -C ucarp -o args= after mbr config import --");
+        if (Math.Max(Hosts[0].Services.Count, balancers.Count) + routers.Sum(static router => router.ResourceCount)
+            > ConfigurationLimits.ResourcesMax)
             ReportError(
                 notes, new ImportSourceLine(Hosts[0].File, 0, ""),
                 $"there are more than {ConfigurationLimits.ResourcesMax} virtual IPs, routes, services and hooks");
@@ -60,10 +63,15 @@ internal sealed record VirtualRouterConfiguration(string Name, string NewKeyReas
         var preferences = new VirtualIpPreferenceResolver(Hosts, nodes, options.Machine);
         foreach (var router in routers)
         {
-            var others = Hosts.Skip(1).Select(host => host.FindMatchingRouter(router)).OfType<VirtualRouter>();
+            List<VirtualRouter> definitions =
+                [router, .. Hosts.Skip(1).Select(host => host.FindMatchingRouter(router)).OfType<VirtualRouter>()];
             builder.AddRouter(
-                router with { Addresses = [.. router.Addresses.Select(address => ReconcileInterface(address, router, notes))] },
-                preferences.Resolve(router, notes), router.Advertisement?.Outrank([router, .. others], notes) ?? []);
+                router with
+                {
+                    Addresses = [.. router.Addresses.Select(address => ReconcileInterface(address, router, notes))],
+                    Probes = TrackWeightEvaluator.SelectProbes(definitions, nodes.Count, notes),
+                },
+                preferences.Resolve(router, notes), router.Advertisement?.Outrank(definitions, notes) ?? []);
         }
         balancers.ForEach(builder.AddBalancer);
         RemoveDuplicateNotes(notes);
@@ -113,9 +121,8 @@ internal sealed record VirtualRouterConfiguration(string Name, string NewKeyReas
     {
         var routers = Hosts[0].Routers.ToList();
         var known = routers.SelectMany(static router => router.Addresses).Select(static address => address.WithoutPrefixLength).ToHashSet();
-        foreach (var (origin, endPoint, _) in balancers)
+        foreach (var (origin, address) in balancers.Select(static balancer => (balancer.Origin, balancer.Address.ToString())))
         {
-            var address = endPoint.Address.ToString();
             if (!known.Add(address)) continue;
             notes.Add(ImportNote.At(
                 origin, ImportNoteSeverity.Decision,
@@ -207,10 +214,11 @@ internal sealed record VirtualRouterConfiguration(string Name, string NewKeyReas
     }
 
     // Removes notes that repeat a note from another file, because the nodes' files have most lines in common.
-    private static void RemoveDuplicateNotes(List<ImportNote> notes)
+    private void RemoveDuplicateNotes(List<ImportNote> notes)
     {
         var seen = new HashSet<ImportNote>();
         notes.RemoveAll(note => !seen.Add(note));
+        if (Hosts.Count == 1) return;
         var fileByText = new Dictionary<string, string>(StringComparer.Ordinal);
         notes.RemoveAll(note => !note.IsError && !fileByText.TryAdd(note.Text, note.File) && fileByText[note.Text] != note.File);
     }
@@ -223,16 +231,20 @@ internal sealed record VirtualRouterConfiguration(string Name, string NewKeyReas
             .. router.Addresses.Select(static address => (address.WithoutPrefixLength, address.Origin)),
             .. router.Routes.Select(static route => (route.Origin.Text, route.Origin)),
             .. router.Hooks.Select(static hook => (hook.Origin.Text, hook.Origin)),
-            .. router.Probes.Select(probe => (probe, router.Origin)),
+            .. router.Hooks.Where(static hook => hook.Stopped is not null)
+                .Select(static hook => (string.Join(' ', hook.Stopped?.TakeWhile(static word => word != "BACKUP") ?? []), hook.Origin)),
+            .. router.Probes.Select(static probe => (probe.Weight == 0 ? probe.Text : $"{probe.Text} (with a weight)", probe.Origin)),
+            .. router.HealthChecks.Select(static check => ($"health {check.Settings[0].Value}", check.Origin)),
+            .. router.Addresses.Where(static address => address.Mac is not null).Select(static each => ($"mac {each.Mac}", each.Origin)),
+            .. new[] { router.ColocatedWith }.OfType<string>().Select(other => ($"the sync group with {other}", router.Origin)),
         ];
-        static string Summarize(VirtualService service) =>
-            $"{service.EndPoint} {service.Protocol} {service.Scheduler} {service.PersistenceSeconds} {service.Fallback?.EndPoint} "
-            + string.Join(
-                ' ', service.Servers.Select(static each => (each.EndPoint, each.Forwarding, each.Weight, each.Check?.Format([]))));
+        static string Summarize(VirtualService service) => service.Summarize();
         foreach (var host in Hosts.Skip(1))
-            notes.AddRange(host.Services.ExceptBy(Hosts[0].Services.Select(Summarize), Summarize).Select(service => ImportNote.At(
-                service.Origin, ImportNoteSeverity.Decision,
-                $"{service.Origin.Text}: ignored, because {Hosts[0].File} takes precedence and lacks it or defines it differently")));
+            notes.AddRange(host.Services.ExceptBy(Hosts[0].Services.Select(Summarize), Summarize)
+                .SelectMany(static service => service.Lines.Prepend(service.Origin)).Distinct()
+                .Select(line => ImportNote.At(
+                    line, ImportNoteSeverity.Decision,
+                    $"{line.Text}: ignored, because {Hosts[0].File} takes precedence and lacks the service or defines it differently")));
         foreach (var router in Hosts.Skip(1).SelectMany(static machine => machine.Routers))
             if (Hosts[0].FindMatchingRouter(router) is { } counterpart)
                 notes.AddRange(

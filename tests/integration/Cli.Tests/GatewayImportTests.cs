@@ -19,6 +19,12 @@ public sealed class GatewayImportTests : IDisposable
     [InlineData(
         "virtual_routes { src 10.0.0.100 10.2.0.9 gw 10.0.0.9 table 7 }",
         "source: '10.0.0.100', to: '10.2.0.9/32', via: '10.0.0.9', table: 7")]
+    [InlineData("use_vmac\nvirtual_routes { 10.2.0.0/16 via 10.0.0.9 dev vrrp.51 }", "to: '10.2.0.0/16', via: '10.0.0.9', with")]
+    [InlineData("use_vmac gw\nvirtual_routes { default via fe80::9 dev gw }", "via: 'fe80::9', interface: 'eth0', with")]
+    [InlineData("use_vmac gw\ntrack_interface { gw }", "mac: '00:00:5e:00:01:33', split")]
+    [InlineData(
+        "virtual_rules { from 10.2.0.0/16 table 7 no_track }",
+        "'V-rule', type: hook, started: ['/sbin/ip', '-4', 'rule', 'add', 'from', '10.2.0.0/16', 'table', '7'], stopped")]
     [InlineData("virtual_routes { blackhole 10.2.0.0/16 }", "because blackhole has no equivalent")]
     [InlineData("virtual_routes { 10.2.0.1/16 dev eth1 }", "10.2.0.1/16 is not a network")]
     [InlineData("@lb1 priority 50\n@^lb1 priority 60", "prefer: ['lb2', 'lb1']")]
@@ -74,12 +80,14 @@ public sealed class GatewayImportTests : IDisposable
     [Theory]
     [InlineData("version 3\nadvert_int 0.5\n" + Password, "version: 3, interval: 500ms, checksum: pseudo-header, priority: 254 }")]
     [InlineData("}\nglobal_defs {\nvrrp_version 3\nv3_checksum_as_v2", "checksum: plain")]
+    [InlineData("strict_mode\n" + Password, "version: 2, interval: 1s, priority: 254 }")]
     [InlineData("state MASTER", "V (priority 255): the cluster cannot preempt this router")]
     public async Task Coexisting_router_follows_the_version_of_keepalived(string lines, string expected) =>
         Assert.Contains(expected, await _harness.ImportAsync(Instance(lines), "--coexist"), StringComparison.Ordinal);
 
     [Theory]
     [InlineData("authentication {\nauth_type AH\nauth_pass geheim\n}", "auth_type PASS")]
+    [InlineData("old_unicast_checksum", "no old_unicast_checksum")]
     [InlineData("advert_int 1.5", "whole seconds")]
     [InlineData("mcast_dst_ip 224.0.0.99", "the standard multicast group")]
     [InlineData("unicast_peer { 10.0.0.2 }", "the other node's file")]

@@ -70,13 +70,28 @@ public sealed class ImportQuotingTests : IDisposable
     [InlineData("{a:b},[c]")]
     [InlineData("#1!")]
     [InlineData("größe\U0001f642")]
-    [InlineData("c:\\d")]
+    [InlineData("$HOME*")]
     public async Task Keepalived_notify_script_arguments_with_special_characters_are_preserved(string value)
     {
         var text = await Import(
             "keepalived.conf", $"vrrp_instance V {{\nvirtual_ipaddress {{ 10.0.0.100 }}\nnotify_master \"/etc/x {value}\"\n}}");
 
         Assert.Equal(value, SecondItem(ParseYaml(text)["resources"][1]["started"]));
+    }
+
+    // keepalived 2.2.7 passed these arguments to a script.
+    [Theory]
+    [InlineData("""'/etc/x "b c"' """, "b c")]
+    [InlineData("\"/etc/x 'b c'\"", "b c")]
+    [InlineData("\"/etc/x '' a\"", "")]
+    [InlineData(""" "/etc/x 'a \"q\" b'" """, "a \"q\" b")]
+    [InlineData(""" "/etc/x c\\d" """, "cd")]
+    [InlineData(""" "/etc/x \x41\101\tb" """, "AA")]
+    public async Task Keepalived_command_loses_its_quotes_and_escapes_in_two_passes(string command, string argument)
+    {
+        var text = await Import("keepalived.conf", $"vrrp_instance V {{\nvirtual_ipaddress {{ 10.0.0.100 }}\nnotify_master {command}\n}}");
+
+        Assert.Equal(argument, SecondItem(ParseYaml(text)["resources"][1]["started"]));
     }
 
     [Theory]

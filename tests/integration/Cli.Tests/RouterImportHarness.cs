@@ -1,4 +1,6 @@
 using System.Net;
+using System.Text;
+using Membership.Configuration;
 using Membership.Import;
 using Membership.Settings;
 
@@ -25,11 +27,13 @@ internal sealed class RouterImportHarness : IDisposable
         return run;
     }
 
-    /// <summary>Returns the imported configuration, with single instead of double quotes.</summary>
+    /// <summary>Returns the imported configuration, which must be valid, with single instead of double quotes.</summary>
     public async Task<string> ImportAsync(string text, params string[] options)
     {
         var run = await TryImportAsync(text, options);
         Assert.True(run.ExitCode == 0, run.Error);
+        if (!options.Contains("--out"))
+            Assert.Empty(ConfigurationReader.Read("membership.yaml", Encoding.UTF8.GetBytes(run.Output), null).Errors);
         return run.Output.Replace('"', '\'');
     }
 

@@ -242,7 +242,7 @@ public sealed class RouterImportTests : IDisposable
     [InlineData("notify_master \"/etc/a.sh up\" nobody", "nobody is outside the quotes, so keepalived treats it as a user name")]
     [InlineData(
         "notify_master \"/etc/a.sh >/tmp/log\"",
-        "not imported, because the command needs a shell; put it in a script file and add that to a resource of type: hook")]
+        "started: [\"/bin/bash\", \"-c\", \"/etc/a.sh >/tmp/log\"]")]
     [InlineData(
         "notify_backup /etc/a.sh",
         "notify_backup /etc/a.sh: runs when a node releases the virtual IP, but no longer when a node starts as the standby")]
@@ -258,13 +258,11 @@ public sealed class RouterImportTests : IDisposable
         "/etc/ends.sh, line 3 (systemctl restart keepalived): keepalived will no longer be running, so this command has no effect or gives "
         + "a wrong result. Make the script exit with code 1")]
     [InlineData("track_script { asks }", "pidof keepalived: keepalived will no longer be running")]
-    [InlineData(
-        "track_script { slow weight 5 reverse }",
-        "slow, slow weight 5 reverse: not imported, because with reverse a successful check counts against a node")]
+    [InlineData("track_script { slow weight 5 reverse }", """env -S /bin/sh\\_-c\\_\"!\\_\\\"\\$@\\\"\"\\_sh\\_/etc/slow.sh""")]
     [InlineData("track_interface {\neth0\neth1 weight 10\n}", "probes: [\"/usr/bin/grep -q 1 /sys/class/net/eth1/carrier\"]")]
     [InlineData("track_process { web }", "probes: [\"/usr/bin/pidof haproxy\"]")]
-    [InlineData("track_script { slow }", "vrrp_script slow: weight -20, fall 3: all probes run as root every 2 s")]
-    [InlineData("track_script { slow }", "timeout 20: a probe runs every 2 s and times out after 5 s")]
+    [InlineData("track_script { slow }", "fall 3: not imported; a probe moves the address once")]
+    [InlineData("track_script { slow }", "timeout 20: not imported; a probe runs every 2 s and times out after 5 s")]
     [InlineData("virtual_ipaddress_excluded {\n10.0.0.50 label eth0:1\n}", "address: \"10.0.0.50/32\"")]
     [InlineData(
         "virtual_ipaddress_excluded {\n10.0.0.50 label eth0:1\n}",
@@ -384,7 +382,7 @@ public sealed class RouterImportTests : IDisposable
     [InlineData("vrrp_script a {\n@left script /etc/a\n}", ":2: error: @left: no node in --nodes has this name")]
     [InlineData("vrrp_instance A {\n}\ninclude some.conf", ":3: error: include some.conf: more than 500 files are included")]
     [InlineData("vrrp_instance A {\n}\ninclude none.conf", ":3: error: include none.conf: file not found; copy the included file too")]
-    [InlineData("virtual_server 10.0.0.100 80 {\n}", "some.conf: error: nothing to import, because no virtual IP was found")]
+    [InlineData("virtual_server 10.0.0.100 80 {\n}", "some.conf: error: nothing to import, because every virtual service is left out")]
     [InlineData(
         "UCARP=/usr/sbin/ucarp\n$UCARP -i eth0 -a $VIP -v 1",
         "some.conf: error: nothing to import, because no virtual IP was found (virtual_ipaddress in a vrrp_instance, or --addr for ucarp). "

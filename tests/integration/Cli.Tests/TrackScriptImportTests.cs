@@ -32,6 +32,8 @@ public sealed class TrackScriptImportTests : IDisposable
     [InlineData("curl -fL http://localhost/", """command: ["/usr/bin/curl", "-fL", "http://localhost/"]""")]
     [InlineData("wget -q --spider http://localhost/", """command: ["/usr/bin/wget", "-q", "--spider", "http://localhost/"]""")]
     [InlineData("nc -zv localhost 3306", "tcp: \"localhost:3306\"")]
+    [InlineData("</dev/tcp/127.0.0.1/6379", "tcp: \"127.0.0.1:6379\"")]
+    [InlineData("ss -l | grep -q 80", """command: ["/bin/bash", "-c", "ss -l | grep -q 80"]""")]
     [InlineData("nc -zu 127.0.0.1 53", """command: ["/usr/bin/nc", "-zu", "127.0.0.1", "53"]""")]
     public async Task Script_without_a_weight_becomes_a_health_check_that_moves_the_address_at_once(string script, string check)
     {
@@ -59,8 +61,6 @@ public sealed class TrackScriptImportTests : IDisposable
 
     [Theory]
     [Trait("Depth", "daemons")]
-    [InlineData("killall -0 haproxy", "weight 2", "chk", "its weight only ranks the nodes")]
-    [InlineData("killall -0 haproxy", "", "chk weight -20", "its weight only ranks the nodes")]
     [InlineData("/bin/ping -c 1 gateway", "", "chk", "it tests connectivity")]
     [InlineData("timeout 1 ping -c 1 gateway", "", "chk", "it tests connectivity")]
     [InlineData("/etc/gateway.sh", "", "chk", "it tests connectivity")]
@@ -78,7 +78,7 @@ public sealed class TrackScriptImportTests : IDisposable
 
     [Fact]
     [Trait("Depth", "daemons")]
-    public async Task Each_address_of_a_sync_group_gets_one_health_check()
+    public async Task Each_script_of_a_sync_group_becomes_a_health_check()
     {
         var text = await ImportAsync(
             FormatScript("a", "/etc/a") + FormatScript("b", "/etc/b") + FormatScript("c", "/etc/c")
@@ -87,7 +87,7 @@ public sealed class TrackScriptImportTests : IDisposable
 
         Assert.Matches("""name: "V".*command: \["/etc/a"\]""", text);
         Assert.Matches("""name: "W".*with: "V", health: \{ command: \["/etc/b"\]""", text);
-        Assert.Contains("c: imported as a probe, not as a health check, because no virtual IP without", text, StringComparison.Ordinal);
+        Assert.Matches("""name: "W-check", type: hook.*with: "W", health: \{ command: \["/etc/c"\]""", text);
     }
 
     [Fact]
@@ -97,8 +97,8 @@ public sealed class TrackScriptImportTests : IDisposable
         var text = await ImportAsync(
             FormatScript("chk", "curl -f http://admin:geheim@localhost/ | grep ok") + FormatInstance("V", 100, "chk"));
 
-        Assert.Contains("the command needs a shell", text, StringComparison.Ordinal);
-        Assert.DoesNotContain("geheim", text, StringComparison.Ordinal);
+        Assert.Contains("runs in a shell", text, StringComparison.Ordinal);
+        Assert.DoesNotMatch("(?m)^ *#.*geheim", text);
     }
 
     private static string FormatScript(string name, string command, string options = "") =>

@@ -101,6 +101,7 @@ internal sealed class KeepalivedUcarpTarget : ImportTarget
         "-s 10.0.0.1 ", "-a 10.0.0.100 ", "--addr=", "--preempt ", "-k 100 ", "\\\n", "iface eth0 inet static\n",
         "ucarp-vip ", "ucarp-vid 1\n", "VIP_ADDRESS=", "OPTIONS=", "\"", "#", "!", CoexistMarker, "use_vmac\n", "version 3\n", "fe80::1",
         "@n1 ", "@^n1 ", "$A", "$A=", "~SEQ(A, 2) ", "~LST(A, 1, 2) ", "lb_kind DR\n", "protocol UDP\n", "inhibit_on_failure\n", "-102",
+        "DNS_CHECK\n", "SMTP_CHECK\n", "quorum 2\n", "notify_up /bin/u\n", " weight -20", " reverse", "virtual_rules ", "'", " | ", " 0 ",
     }.Select(Encoding.ASCII.GetBytes)];
 
     // A macro or a range of a few characters can expand up to the preprocessor's limit, or to 500 resources.
@@ -154,10 +155,11 @@ internal sealed class LdirectordImportTarget : ImportTarget
     {
         "virtual=", "\treal=", "\tfallback=", "10.0.0.100", "10.0.0.1", "127.0.0.1", "[::1]", ":80", ":0", "->", " gate", " masq", " ipip",
         "\tchecktype=ping\n", "\tchecktype=3\n", "\tprotocol=udp\n", "\tservice=https\n", "\tscheduler=sh\n", "quiescent=no\n", "\"", "#",
+        "\tservice=dns\n", "\tservice=smtp\n", "fallbackcommand=/bin/f\n", ":21",
     }.Select(Encoding.ASCII.GetBytes)];
 
-    // One range of addresses becomes up to 64 servers, each with a check of its own.
-    public override long GetAllocationLimit(int length) => 16 * base.GetAllocationLimit(length);
+    // One range of addresses becomes up to 1,024 servers, each with a check of its own.
+    public override long GetAllocationLimit(int length) => 256 * base.GetAllocationLimit(length);
 
     public override IEnumerable<SeedInput> CreateSeedInputs()
     {

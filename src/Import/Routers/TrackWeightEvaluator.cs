@@ -1,0 +1,49 @@
+using Membership.Settings;
+
+namespace Membership.Import.Routers;
+
+/// <summary>Keeps the effect of keepalived's weights: a weight that could never move an address does not become a probe.</summary>
+internal static class TrackWeightEvaluator
+{
+    private const int AddressOwnerPriority = 255;
+
+    /// <summary>Returns the probes of a router, and reports the effect of each weight.</summary>
+    /// <param name="definitions">The router in the file of each node that is known. The first takes precedence.</param>
+    public static List<ImportedProbe> SelectProbes(IReadOnlyList<VirtualRouter> definitions, int nodeCount, List<ImportNote> notes)
+    {
+        var all = definitions[0].Probes;
+        var priorities = definitions.Select(static router => router.Priority ?? 0).OrderDescending().ToList();
+        int? gap = definitions.Count >= Math.Max(2, nodeCount) ? priorities[0] - priorities[1] : null;
+        var total = all.Sum(static probe => Math.Abs(probe.Weight));
+        var obstacle = priorities[0] == AddressOwnerPriority ? $"keepalived ignores weights at priority {AddressOwnerPriority}"
+            : gap is not null && !definitions.Any(static router => router.Preempts) ? "with nopreempt on all nodes, a weight moves nothing"
+            : total <= gap ? $"the weights ({total}) do not exceed the difference in priority ({gap}), so they moved nothing"
+            : null;
+        foreach (var probe in all.Where(static probe => probe.Weight != 0))
+            notes.Add(obstacle is null ? DescribeEffect(probe, gap) : DescribeOmission(probe, obstacle));
+
+        var kept = all.Where(probe => probe.Weight == 0 || obstacle is null).DistinctBy(static probe => probe.Text).ToList();
+        foreach (var probe in kept.Skip(ConfigurationLimits.HealthCommandsMax))
+            notes.Add(CreateNote(
+                probe, ImportNoteSeverity.Decision,
+                $"not imported; a resource has at most {ConfigurationLimits.HealthCommandsMax} probes"));
+        return [.. kept.Take(ConfigurationLimits.HealthCommandsMax)];
+    }
+
+    /// <summary>Returns the note for a weighted entry that had no effect on the placement.</summary>
+    public static ImportNote DescribeOmission(ImportedProbe probe, string reason) => CreateNote(
+        probe, ImportNoteSeverity.Decision,
+        $"not imported, because {reason}. If its failure should move the address, or if it must still run, add "
+        + $"probes: {ImportedConfiguration.FormatList([probe.Text])}");
+
+    private static ImportNote DescribeEffect(ImportedProbe probe, int? gap) => CreateNote(
+        probe, ImportNoteSeverity.Difference,
+        $"weight {probe.Weight} becomes a probe, so the address moves to a node where it succeeds, and stays if it fails on all nodes. "
+        + (gap is null
+            ? "keepalived did that only if the weight exceeded the difference in priority; specify every node's file to have that checked"
+            : Math.Abs(probe.Weight) > gap ? "All probes count equally"
+            : $"keepalived did that only together with other failures, because the priorities differ by {gap}"));
+
+    private static ImportNote CreateNote(ImportedProbe probe, ImportNoteSeverity kind, string text) =>
+        ImportNote.At(probe.Origin, kind, $"{probe.Origin.Text}: {text}");
+}
