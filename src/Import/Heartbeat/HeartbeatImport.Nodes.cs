@@ -71,6 +71,7 @@ internal sealed partial class HeartbeatImport
                     break;
                 case "mcast" or "mcast6" when line.Arguments.Count > 0:
                     GetOrAddMedium(line.Arguments[0], line.Origin);
+                    ReportInformation(line.Origin, $"{line.Origin.Text}: only the interface is imported; links use unicast");
                     break;
                 case "ucast" or "ucast6" when line.Arguments.Count > 1:
                     GetOrAddMedium(line.Arguments[0], line.Origin).Peers.AddRange(ParseOrResolve(line.Arguments[1]));

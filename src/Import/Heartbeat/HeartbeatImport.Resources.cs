@@ -36,6 +36,10 @@ internal sealed partial class HeartbeatImport
                 (FindLastDirective("crm") ?? FindLastDirective("pacemaker"))!.Origin,
                 "the resources are managed by Pacemaker (crm), not by haresources; add them manually under resources: "
                 + "(crm configure show lists them)");
+            var placement = _directives.Where(static line =>
+                line.Keyword is "ping" or "ping6" or "ping_group" or "respawn" or "auto_failback" or "nice_failback");
+            foreach (var line in placement.Concat(_host.Groups ?? []))
+                ReportDifference(line.Origin, $"{line.Origin.Text}: not imported, because Pacemaker manages the resources");
             return [];
         }
         if (_host.Groups is not { } groups)
@@ -90,6 +94,8 @@ internal sealed partial class HeartbeatImport
             && autoFailback.FirstArgument?.ToLowerInvariant()
                 is not ("true" or "on" or "yes" or "y" or "1" or "false" or "off" or "no" or "n" or "0" or "legacy"))
             ReportError(autoFailback.Origin, $"{autoFailback.Origin.Text}: use on, off or legacy");
+        if (autoFailback is not null && niceFailback is not null)
+            ReportInformation(niceFailback.Origin, $"{niceFailback.Origin.Text}: not imported; auto_failback overrides it");
         if (autoFailback is not null)
             origins.Add(autoFailback.Origin);
         else if (niceFailback is not null)
@@ -114,6 +120,8 @@ internal sealed partial class HeartbeatImport
             if (ipfailLines.Count > 0)
             {
                 origins.Add(line.Origin);
+                if (line is { Keyword: "ping_group", Arguments.Count: > 2 })
+                    ReportDifference(line.Origin, $"{line.Origin.Text}: each host is a probe of its own, whereas any one answered for all");
                 probes.AddRange(
                     (line.Keyword == "ping_group" ? line.Arguments.Skip(1) : line.Arguments)
                         .Select(static host => $"/usr/bin/ping -c 1 -W 1 {host}"));

@@ -14,7 +14,8 @@ internal static class CrmResourceReader
     {
         resource = resource with
         {
-            Agent = ToId(agent).Split(':', 2) switch
+            // Old scripts write an empty provider, as in lsb::nginx, and status output has ocf::heartbeat:IPaddr2.
+            Agent = ToId(agent).Replace("::", ":", StringComparison.Ordinal).Split(':', 2) switch
             {
                 ["ocf", var rest] when rest.Split(':', 2) is [var provider, var type] => new PacemakerAgent("ocf", provider, type),
                 ["ocf", var type] => new PacemakerAgent("ocf", "heartbeat", type),

@@ -10,6 +10,10 @@ internal sealed class CrmShellReader(PacemakerFile file, List<ImportNote> notes)
 
     private static readonly string[] Sections = CrmResourceReader.Sections;
 
+    /// <summary>The statements and commands of crm that define no resource and no constraint.</summary>
+    private static readonly string[] OtherStatements =
+        ["alert", "role", "user", "acl_target", "acl_group", "cib", "verify", "show", "end", "up", "quit", "exit", "bye"];
+
     private readonly Dictionary<string, List<string>> _templates = new(StringComparer.Ordinal);
 
     /// <summary>Parses the crm shell text. Invalid input is reported as import notes rather than exceptions.</summary>
@@ -93,7 +97,7 @@ internal sealed class CrmShellReader(PacemakerFile file, List<ImportNote> notes)
                 file.UnsupportedItems.Add(at(Describe(words)));
                 break;
             default:
-                file.UnsupportedItems.Add(at(Describe(words)));
+                (OtherStatements.Contains(words[0]) ? file.UnsupportedItems : file.UnknownStatements).Add(at(Describe(words)));
                 break;
         }
     }
@@ -135,7 +139,7 @@ internal sealed class CrmShellReader(PacemakerFile file, List<ImportNote> notes)
         var ownSettings = ParseSettings(at, words, ReportDeviceError);
         var inherited = ParseSettings(at, defaults, ReportDeviceError)
             .FindAll(each => !ownSettings.Exists(other => other.Name == each.Name));
-        file.FenceDevices.Add(new PacemakerFenceDevice(origin, name, type["stonith:".Length..], [.. ownSettings, .. inherited]));
+        file.FenceDevices.Add(new PacemakerFenceDevice(origin, name, type["stonith:".Length..].TrimStart(':'), [.. ownSettings, .. inherited]));
     }
 
     // The "params" keyword is optional before the first parameters.

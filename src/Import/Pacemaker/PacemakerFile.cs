@@ -96,8 +96,12 @@ internal sealed partial record PacemakerFile(string Name)
     /// <summary>The configuration elements that are not imported and are only reported, such as alerts.</summary>
     public List<ImportSourceLine> UnsupportedItems { get; } = [];
 
+    /// <summary>The statements that crm does not have. Each may be a garbled resource or constraint.</summary>
+    public List<ImportSourceLine> UnknownStatements { get; } = [];
+
     /// <summary>Returns whether the text comes from Pacemaker or its tools, even if its format cannot be imported.</summary>
-    public static bool Recognizes(string text) => IsXml(text) || CrmStatementPattern().IsMatch(text) || PcsOutputPattern().IsMatch(text);
+    public static bool Recognizes(string text) =>
+        IsXml(text) || CrmStatementPattern().IsMatch(RemoveColors(text)) || PcsOutputPattern().IsMatch(text);
 
     /// <summary>Parses a Pacemaker configuration in XML or crm shell format. Errors are added to <paramref name="notes"/>.</summary>
     public static PacemakerFile Read(string file, string text, List<ImportNote> notes)
@@ -110,7 +114,7 @@ internal sealed partial record PacemakerFile(string Name)
                 0, ImportNoteSeverity.Mistake, $"pcs commands and pcs output cannot be imported; {ExportHint}")
             { File = file });
         else
-            new CrmShellReader(parsed, notes).Read(text);
+            new CrmShellReader(parsed, notes).Read(RemoveColors(text));
         return parsed;
     }
 
@@ -119,6 +123,12 @@ internal sealed partial record PacemakerFile(string Name)
 
     /// <summary>Returns whether the text is meant to be a CIB.</summary>
     public static bool IsXml(string text) => text.TrimStart().StartsWith('<');
+
+    private static string RemoveColors(string text) => ColorCodePattern().Replace(text, "");
+
+    // A terminal's codes, also as an editor shows them, and the placeholders that crm prints when it has no terminal description.
+    [GeneratedRegex(@"(\e|\^\[)(\[[0-9;]*[mK]|\(B)|\x0f|\$\{(NORMAL|BOLD|BLACK|RED|GREEN|YELLOW|BLUE|MAGENTA|CYAN|WHITE)\}")]
+    private static partial Regex ColorCodePattern();
 
     [GeneratedRegex(@"^[ \t]*(sudo )?(crm )?(configure )?(primitive|property|rsc_template|fencing[_-]topology)\s", RegexOptions.Multiline)]
     private static partial Regex CrmStatementPattern();

@@ -194,7 +194,7 @@ internal static partial class UcarpFile
     [GeneratedRegex(@"\bucarp\b|^\s*(VIP_ADDRESS|BIND_INTERFACE)=", RegexOptions.Multiline)]
     private static partial Regex UcarpContentPattern();
 
-    [GeneratedRegex(@"^\s*([A-Z_]+)=(.*)$")]
+    [GeneratedRegex(@"^\s*(?:export\s+)?([A-Z_][A-Z0-9_]*)=(.*)$")]
     private static partial Regex AssignmentPattern();
 
     [GeneratedRegex(@"^vip-(\d+)\.conf$")]

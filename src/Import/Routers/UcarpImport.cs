@@ -90,6 +90,11 @@ internal static class UcarpImport
         var addresses = DetermineAddresses(settings, address, interfaceName, machine, Report)
             .Select(each => WithLiveConfiguration(each, machine))
             .ToList();
+        if (settings["downscript"] is { } down)
+            Report(
+                ImportNoteSeverity.Difference,
+                $"{down}: it no longer runs, because the cluster removes the virtual IP itself. If the script does more than that, "
+                + "keep it as the stopped command of a resource of type: hook");
         if (settings["shutdown"] is null)
             Report(
                 ImportNoteSeverity.Decision,

@@ -56,6 +56,10 @@ public sealed class PacemakerResourceImportTests : IDisposable
         Three + "primitive p ocf:pacemaker:ping host_list=gw\nclone k p\nlocation l a rule -inf: not_defined pingd or pingd lte 0",
         "probes: [/usr/bin/ping -c 1 -W 1 gw]")]
     [InlineData("node n1 utilization cpu=4\nprimitive a Dummy utilization cpu=2\nproperty placement-strategy=balanced", "needs: { cpu: 2 }")]
+    [InlineData("primitive a lsb::mail", "type: script, script: /etc/init.d/mail")]
+    [InlineData("primitive a ocf::heartbeat:Dummy", "agent: heartbeat:Dummy")]
+    [InlineData(Three + "\e[33mcolocation\e[0m x \e[35minf\e(B\e[m: a b", "with: b,")]
+    [InlineData("primitive a ocf:pacemaker:Stateful op start timeout=60 op promote timeout=2700\nms m a", "start_timeout: 2700s")]
     [InlineData("primitive a lsb:mail", "exclusive: true")]
     [InlineData("primitive a Dummy\nproperty stonith-enabled=false", "exclusive: false")]
     [InlineData(Disk + "\nproperty stonith-enabled=false", "exclusive: true")]
@@ -99,6 +103,8 @@ public sealed class PacemakerResourceImportTests : IDisposable
     [InlineData("primitive a Dummy meta allow-migrate=true", "there is no live migration")]
     [InlineData("primitive a Dummy meta multiple-active=block", "meta attributes that are not imported: multiple-active")]
     [InlineData("primitive a Dummy op monitor interval=5 on-fail=fence", "not imported: monitor on-fail=fence")]
+    [InlineData("primitive a Dummy op reload timeout=5 op migrate_to timeout=9", "op reload timeout=5, op migrate_to timeout=9")]
+    [InlineData("primitive a ocf:linbit:drbd drbd_resource=r0 wfc_timeout=5\nms m a", "parameters that are not imported: wfc_timeout")]
     [InlineData("primitive a Dummy\nalert mail /bin/mail", "alert mail: not imported")]
     public async Task Setting_without_an_equivalent_is_reported(string pacemaker, string expected)
     {
@@ -140,6 +146,9 @@ public sealed class PacemakerResourceImportTests : IDisposable
     public async Task Resource_that_cannot_keep_its_meaning_is_left_out_and_fails_a_strict_import(
         string pacemaker, string names, string reason)
     {
+        pacemaker = pacemaker.StartsWith('<')
+            ? pacemaker.Replace("</resources>", "<primitive id='other' class='lsb' type='x'/></resources>", StringComparison.Ordinal)
+            : $"{pacemaker}\nprimitive other Dummy";
         var (lenient, strict) = (await ImportAsync(pacemaker, "--json"), await ImportAsync(pacemaker, "--strict"));
 
         Assert.True(lenient.ExitCode == 0, lenient.Error);
@@ -147,6 +156,23 @@ public sealed class PacemakerResourceImportTests : IDisposable
         Assert.Contains(reason, lenient.Error, StringComparison.Ordinal);
         Assert.Contains("the configuration is incomplete", lenient.Error, StringComparison.Ordinal);
         Assert.Equal((65, ""), (strict.ExitCode, strict.Output));
+    }
+
+    [Fact]
+    public async Task Import_that_leaves_out_every_resource_fails()
+    {
+        var run = await ImportAsync("primitive a ocf:linbit:drbd");
+
+        Assert.Equal((65, ""), (run.ExitCode, run.Output));
+        Assert.Contains("nothing to import, because every resource is left out", run.Error, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task Unknown_statement_fails_a_strict_import()
+    {
+        const string Pacemaker = Three + "colocaton x inf: a b";
+
+        Assert.Equal((0, 65), ((await ImportAsync(Pacemaker)).ExitCode, (await ImportAsync(Pacemaker, "--strict")).ExitCode));
     }
 
     [Fact]

@@ -7,25 +7,18 @@ internal static class OperationTranslator
 {
     private const double SecondsMax = 3600;
 
-    /// <summary>The operations that are never called, or whose time limits come from the agent's metadata.</summary>
-    private static readonly string[] UnusedOperations =
-    [
-        "meta-data", "validate-all", "methods", "status", "reload", "reload-agent", "notify", "promote", "demote", "migrate_to",
-        "migrate_from",
-    ];
-
     /// <summary>Adds the settings to a draft that already has its type.</summary>
     public static void Translate(ResourceDraft draft, PacemakerClusterOptions options)
     {
         var operations = draft.Definition.Operations
-            .FindAll(static each =>
-                !UnusedOperations.Contains(each.Name) && !PacemakerValues.IsFalse(each.Settings.GetValueOrDefault("enabled")));
+            .FindAll(static each => !PacemakerValues.IsFalse(each.Settings.GetValueOrDefault("enabled")));
         var monitor = operations
             .Where(static each => each.Name == "monitor" && GetInterval(each.Settings) > 0
                 && each.Settings.GetValueOrDefault("role") != "Stopped")
             .MinBy(static each => GetInterval(each.Settings));
         var (start, stop) = (operations.Find(static each => each.Name == "start"), operations.Find(static each => each.Name == "stop"));
-        List<string> skipped = [.. operations.Except([monitor, start, stop]).Select(static each => $"op {each?.Name}")];
+        var promote = draft is { Type: "ocf", HasRoles: true } ? operations.Find(static each => each.Name == "promote") : null;
+        List<string> skipped = [.. operations.Except([monitor, start, stop, promote]).OfType<PacemakerOperation>().Select(Describe)];
 
         Dictionary<string, string> Read(PacemakerOperation? operation)
         {
@@ -45,16 +38,13 @@ internal static class OperationTranslator
         else
         {
             TranslateMonitor(draft, monitor is null ? null : checks);
-            AddDuration(draft, "start_timeout", starts.GetValueOrDefault("timeout"), 0.1);
+            AddDuration(draft, "start_timeout", SelectStartTimeout(draft, starts, promote is null ? [] : Read(promote)), 0.1);
         }
         AddDuration(draft, "stop_timeout", stops.GetValueOrDefault("timeout"), 0.1);
         if (stops.GetValueOrDefault("on-fail") is "block" or "ignore")
             draft.Settings.Add(("on_stop_failure", "block"));
 
-        skipped.AddRange(
-            from each in draft.Definition.Operations
-            where each.Name is "promote" or "demote" && each.Settings.ContainsKey("timeout")
-            select $"op {each.Name} timeout={each.Settings["timeout"]}");
+        skipped.AddRange(promote is null ? [] : FindUnused("promote", Read(promote), "restart"));
         skipped.AddRange(monitor is null ? [] : FindUnused("monitor", checks, "restart"));
         skipped.AddRange(FindUnused("start", starts, "restart").Concat(FindUnused("stop", stops, "fence", "block")));
         if (skipped.Count > 0)
@@ -63,6 +53,22 @@ internal static class OperationTranslator
                     ? ImportNoteSeverity.Decision
                     : ImportNoteSeverity.Difference,
                 $"operation settings that are not imported: {string.Join(", ", skipped.Distinct())}. A failed resource is restarted");
+    }
+
+    // Only the settings that cannot be secrets are shown with their values.
+    private static string Describe(PacemakerOperation operation) => string.Join(' ', operation.Settings
+        .Where(static each => each is not { Key: "interval", Value: "0" or "0s" })
+        .Select(static each => each.Key is "interval" or "timeout" or "role" or "on-fail" ? $"{each.Key}={each.Value}" : each.Key)
+        .Prepend($"op {operation.Name}"));
+
+    // A promotion has the time limit of the start, so that limit must suffice for both.
+    private static string? SelectStartTimeout(ResourceDraft draft, Dictionary<string, string> start, Dictionary<string, string> promote)
+    {
+        var (own, other) = (start.GetValueOrDefault("timeout"), promote.GetValueOrDefault("timeout"));
+        if (other is null || own == other)
+            return own;
+        draft.Report(ImportNoteSeverity.Difference, $"op start and op promote timeout={other} share start_timeout, which is the longer");
+        return own is not null && FenceTimeouts.ParseSeconds(own.Trim()) >= (FenceTimeouts.ParseSeconds(other.Trim()) ?? 0) ? own : other;
     }
 
     private static void TranslateMonitor(ResourceDraft draft, Dictionary<string, string>? settings)

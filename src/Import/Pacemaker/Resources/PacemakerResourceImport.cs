@@ -5,7 +5,7 @@ namespace Membership.Import.Pacemaker.Resources;
 /// </summary>
 /// <remarks>
 /// A resource that cannot keep its meaning is left out with the reason, together with everything that depends on it. That is an error
-/// only with <see cref="ImportOptions.IsStrict"/>, so that the nodes, fence devices and other resources can still be imported.
+/// only with <see cref="ImportOptions.IsStrict"/>, or if no resource is left, so that the others can still be imported.
 /// </remarks>
 internal sealed class PacemakerResourceImport
 {
@@ -32,9 +32,12 @@ internal sealed class PacemakerResourceImport
         ImportedConfiguration configuration, PacemakerFile file, ImportOptions options, List<ImportNote> notes)
     {
         var severity = options.IsStrict ? ImportNoteSeverity.Mistake : ImportNoteSeverity.Decision;
+        foreach (var statement in file.UnknownStatements)
+            notes.Add(ImportNote.At(
+                statement, severity, $"{statement.Text}: not imported, because the statement is unknown; {PacemakerFile.ExportHint}"));
         if (file.Resources.Count <= ElementsMax && file.Constraints.Count <= ConstraintsMax)
             return new PacemakerResourceImport(file, severity, notes).Translate(configuration, options);
-        notes.Add(ImportNote.At(new ImportSourceLine(file.Name, 0, ""), severity,
+        notes.Add(ImportNote.At(new ImportSourceLine(file.Name, 0, ""), ImportNoteSeverity.Mistake,
             $"no resource is imported, because the file has more than {ElementsMax} resources or {ConstraintsMax} constraints"));
         return configuration;
     }
@@ -67,6 +70,10 @@ internal sealed class PacemakerResourceImport
         foreach (var tree in forest.Trees)
             ExclusivityTranslator.Translate(tree, _cluster, configuration.QuorumSettings.Contains(("mode", "two-node")));
         var omitted = ReportFailures();
+        if (imported.Count == 0 && omitted.Count > 0 && !options.IsStrict)
+            _notes.Add(ImportNote.At(new ImportSourceLine(_file.Name, 0, ""), ImportNoteSeverity.Mistake,
+                "nothing to import, because every resource is left out for the reasons above; "
+                + "to import only the nodes and fence devices, delete the resources from a copy of the file"));
         DraftNotes.Collect(imported, forest, _notes);
         return configuration with
         {

@@ -31,6 +31,8 @@ internal static partial class ReplicationTranslator
             draft.Fail("it has its own drbdconf, and type: drbd reads /etc/drbd.conf");
         (draft.Type, draft.IsStorage, draft.Data) = ("drbd", true, resource);
         draft.Settings.Add(("resource", ImportedConfiguration.Quote(resource)));
+        if (draft.Definition.Parameters.Keys.Except(["drbd_resource", "drbdconf"]).ToList() is [_, ..] others)
+            draft.Report(ImportNoteSeverity.Difference, $"parameters that are not imported: {string.Join(", ", others)}");
         draft.ReportPlacement(PlacementCauses.Copies, ImportedDrbd.DescribeNextSteps(draft.Name, resource), ImportNoteSeverity.Decision);
     }
 
