@@ -29,8 +29,6 @@ internal sealed class BalancerTranslator(ImportOptions options, List<ImportNote>
     /// <summary>The services that were left out.</summary>
     public List<OmittedResource> Omitted { get; } = [];
 
-    private VirtualServiceValidator Validator => new(_nodeAddresses);
-
     /// <summary>Returns the balancers in file order, and lists each line of the services that are left out.</summary>
     public List<ImportedBalancer> Translate(IReadOnlyList<VirtualService> services)
     {
@@ -60,7 +58,7 @@ internal sealed class BalancerTranslator(ImportOptions options, List<ImportNote>
             return Omit(service, "a firewall mark does not tell the address and the ports", Explain(mark));
         if (_serverCount + service.Servers.Count > ServersMax)
             return Omit(service, $"all balancers together can have {ServersMax} servers");
-        if (Validator.FindObstacle(service) is { } obstacle) return Omit(service, obstacle);
+        if (VirtualServiceValidator.FindObstacle(service, _nodeAddresses) is { } obstacle) return Omit(service, obstacle);
 
         var address = service.Address!;   // The validator has checked it.
         var parts = _ports.Allocate(service, address).Chunk(PortEntriesMax).ToList();
@@ -123,7 +121,7 @@ internal sealed class BalancerTranslator(ImportOptions options, List<ImportNote>
     private RealServer? SelectFallback(VirtualService service)
     {
         if (service.Fallback is not { } fallback) return null;
-        if (Validator.FindFallbackObstacle(service, fallback) is not { } reason)
+        if (VirtualServiceValidator.FindFallbackObstacle(service, fallback) is not { } reason)
             return fallback with { Forwarding = service.Servers[0].Forwarding };
         Report(ImportNoteSeverity.Decision, fallback.Origin, $"not imported, because it {reason}");
         return null;

@@ -14,6 +14,7 @@ internal sealed class KeepalivedServiceReader(
     KeepalivedCommandReader commands)
 {
     private const int DefaultPersistenceSeconds = 360;
+    private const int GroupEntriesMax = 65_535;
 
     private readonly KeepalivedCheckReader _checks = new(notes, readNumber, commands);
 
@@ -29,10 +30,16 @@ internal sealed class KeepalivedServiceReader(
         if (lines.FirstOrDefault(line => line.Key == "virtual_server_group" && line.Value == name) is not { Children.Count: > 0 } group)
             return [service with { Obstacle = "its virtual_server_group is missing or empty" }];
 
-        // The entries of one address become one service.
-        return group.MarkUsed().Children
+        service = service with { Lines = [section.Origin, group.Origin, .. service.Lines] };
+        var entries = group.MarkUsed().Children
             .SelectMany(entry => ExpandRange(entry.MarkUsed().Key).Select(host => Locate(service, entry.Origin, host, entry.Value)))
-            .Take(ushort.MaxValue)
+            .Take(GroupEntriesMax + 1)
+            .ToList();
+        if (entries.Count > GroupEntriesMax)
+            return [service with { Obstacle = $"its group has more than {GroupEntriesMax} pairs of an address and a port" }];
+
+        // The entries of one address become one service.
+        return entries
             .GroupBy(static each => (each.Address, each.HasAllPorts, Other: each.Address is null ? each.Origin : null))
             .Select(static same => same.First() with
             {

@@ -4,11 +4,10 @@ using Membership.Settings;
 namespace Membership.Import.Balancers;
 
 /// <summary>Finds the reasons why a virtual service or its fallback cannot be imported.</summary>
-/// <param name="nodeAddresses">The addresses of the cluster's nodes.</param>
-internal sealed class VirtualServiceValidator(IReadOnlySet<IPAddress> nodeAddresses)
+internal static class VirtualServiceValidator
 {
     /// <summary>Returns a clause that follows "because", or null if the service can be imported.</summary>
-    public string? FindObstacle(VirtualService service)
+    public static string? FindObstacle(VirtualService service, IReadOnlySet<IPAddress> nodeAddresses)
     {
         if (service.Obstacle is { } known) return known;
         if (service.Address is not { } address) return "it is not defined by an IP address and a port";
@@ -29,7 +28,7 @@ internal sealed class VirtualServiceValidator(IReadOnlySet<IPAddress> nodeAddres
     }
 
     /// <summary>Returns a clause that follows "because it", or null if the fallback can be imported.</summary>
-    public string? FindFallbackObstacle(VirtualService service, RealServer fallback)
+    public static string? FindFallbackObstacle(VirtualService service, RealServer fallback)
     {
         var isLocal = fallback.EndPoint?.Address is { } address && address.AddressFamily == service.Address?.AddressFamily
             && (address.Equals(IPAddress.Loopback) || address.Equals(IPAddress.IPv6Loopback));

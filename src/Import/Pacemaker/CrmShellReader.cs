@@ -139,7 +139,8 @@ internal sealed class CrmShellReader(PacemakerFile file, List<ImportNote> notes)
         var ownSettings = ParseSettings(at, words, ReportDeviceError);
         var inherited = ParseSettings(at, defaults, ReportDeviceError)
             .FindAll(each => !ownSettings.Exists(other => other.Name == each.Name));
-        file.FenceDevices.Add(new PacemakerFenceDevice(origin, name, type["stonith:".Length..].TrimStart(':'), [.. ownSettings, .. inherited]));
+        file.FenceDevices.Add(
+            new PacemakerFenceDevice(origin, name, type["stonith:".Length..].TrimStart(':'), [.. ownSettings, .. inherited]));
     }
 
     // The "params" keyword is optional before the first parameters.

@@ -52,7 +52,7 @@ internal sealed class KeepalivedImport
             .. new[]
             {
                 Path.GetFullPath(file) == DefaultConfigPath ? machine.HostName : null,
-                KeepalivedGlobals.Consume(lines, "router_id")?.Value,
+                KeepalivedGlobals.Find(lines, "router_id")?.Value,
             }.OfType<string>(),
         ];
 
@@ -131,7 +131,7 @@ internal sealed class KeepalivedImport
             (ReadNumber(instance.ConsumeLastChild("advert_int"), 1), ReadPriority(instance), IsMaster(instance));
         var (addresses, scripts) = (ReadAddresses(instance), _tracks.ReadScripts(instance));
         var router = new VirtualRouter(
-            instance.MarkUsed().Value, instance.ConsumeLastChild("virtual_router_id")?.Value ?? instance.Value, instance.Origin)
+            instance.MarkUsed().Value, instance.FindLastChild("virtual_router_id")?.Value ?? instance.Value, instance.Origin)
         {
             Addresses = addresses,
             Priority = priority,
@@ -142,8 +142,13 @@ internal sealed class KeepalivedImport
             PreemptDelay = TimeSpan.FromSeconds(isMaster ? 0 : ReadNumber(instance.ConsumeLastChild("preempt_delay"), 0)),
             FailoverTimeout = TimeSpan.FromSeconds(
                 (3 * interval) + ((PrioritySkewDivisor - Math.Clamp(priority, 1, 254)) / PrioritySkewDivisor * Math.Min(interval, 1))),
-            SourceAddress = ConsumeAddress(instance.FindLastChild("unicast_src_ip") ?? instance.FindLastChild("mcast_src_ip"), 1),
-            PeerAddresses = [.. instance.OpenSections("unicast_peer").Select(static line => ConsumeAddress(line, 0)).OfType<IPAddress>()],
+            SourceAddress = ReadPeer(instance.FindLastChild("unicast_src_ip") ?? instance.FindLastChild("mcast_src_ip"), 1),
+            PeerAddresses =
+            [
+                .. instance.Children.Where(static line => line.Key == "unicast_peer")
+                    .SelectMany(section => (_coexists ? section.MarkUsed(1) : section).Children)
+                    .Select(line => ReadPeer(line, 0)).OfType<IPAddress>(),
+            ],
             Probes = _tracks.ReadProbes(instance, scripts, addresses),
             HealthChecks = _trackScripts.Translate(scripts),
             Hooks = _hooks.Read(instance, "INSTANCE", priority),
@@ -188,12 +193,12 @@ internal sealed class KeepalivedImport
         return DefaultPriority;
     }
 
-    // Some files append a prefix length.
-    private static IPAddress? ConsumeAddress(KeepalivedLine? line, int wordIndex)
+    // Some files append a prefix length. Without --coexist the address only identifies a node, so its line remains unused.
+    private IPAddress? ReadPeer(KeepalivedLine? line, int wordIndex)
     {
         if (line?.Words.ElementAtOrDefault(wordIndex) is not { } text || ImportedAddressParser.Parse(text.Split('/')[0]) is not { } address)
             return null;
-        line.MarkUsed(wordIndex + 1);
+        if (_coexists) line.MarkUsed(wordIndex + 1);
         return address;
     }
 

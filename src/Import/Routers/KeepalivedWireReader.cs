@@ -13,6 +13,7 @@ internal sealed class KeepalivedWireReader(
     public VirtualRouter AddMac(VirtualRouter router, string interfaceName)
     {
         if (router.Addresses.Count == 0 || instance.FindLastChild("use_vmac")?.MarkUsed(3) is not { } line) return router;
+        instance.ConsumeLastChild("virtual_router_id");
         var mac = line.Words.FirstOrDefault(static word => word.Contains(':', StringComparison.Ordinal))?.TrimEnd(':')
             ?? (router.Addresses[0].IsIpv6 ? "00:00:5e:00:02" : "00:00:5e:00:01");
         if (mac.Count(static letter => letter == ':') == 4 && router.WireId is { } id) mac += $":{id:x2}";
@@ -40,6 +41,7 @@ internal sealed class KeepalivedWireReader(
     /// <summary>Returns the router with the settings that keepalived demands of a peer. Any mismatch would leave two masters.</summary>
     public VirtualRouter AddAdvertisement(VirtualRouter router, string? interfaceName, double seconds)
     {
+        instance.ConsumeLastChild("virtual_router_id");
         var advertised = router.Addresses.Where(static address => address.IsAdvertised).ToList();
         var isIpv6 = advertised.Exists(static address => address.IsIpv6);
         var configuredVersion = (instance.ConsumeLastChild("version") ?? FindGlobal("vrrp_version"))?.Value ?? "2";

@@ -79,7 +79,7 @@ internal sealed class TrackScriptTranslator(
     {
         if (secondsToFail > ProbeReactionSeconds)
             Report(
-                section,
+                section.FindLastChild("fall", "interval") ?? section,
                 $"{section.Value}: the probe moves the address after 5 to 7 s of failures, which is before the health check has failed "
                 + "often enough; delete the probe if such a failure must be tolerated");
         if (timeout > ProbeTimeoutSeconds)

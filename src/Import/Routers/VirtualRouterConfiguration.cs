@@ -40,7 +40,7 @@ internal sealed record VirtualRouterConfiguration(string Name, string NewKeyReas
             ReportError(
                 notes, new ImportSourceLine(Hosts[0].File, 0, ""),
                 translator.Omitted is [var omitted, ..]
-                    ? $"nothing to import, because every virtual service is left out; {omitted.Name} is, because {omitted.Reason}"
+                    ? $"nothing to import, because every virtual service is left out, the first because {omitted.Reason}"
                     : "nothing to import, because no virtual IP was found (virtual_ipaddress in a vrrp_instance, or --addr for ucarp). "
                       + "If a script starts ucarp, pass the command line shown by ps -C ucarp -o args= after mbr config import --");
         if (Math.Max(Hosts[0].Services.Count, balancers.Count) + routers.Sum(static router => router.ResourceCount)

@@ -27,7 +27,8 @@ public sealed class ImportSkippedSettingsTests : IDisposable
     [InlineData("global_defs {\nrouter_id a\nstartup_script /bin/a\n}", "", "startup_script /bin/a: it no longer runs")]
     [InlineData("global_defs {\nsmtp_server a\nnew_keyword 1\n}", "", "new_keyword 1: not imported")]
     [InlineData("", "notify_master \"/bin/a \\\"b # c\\\" d\"", "started: [\"/bin/a\", \"b # c\", \"d\"]")]
-    [InlineData("vrrp_script s {\nscript \"/bin/sh -c \\\"test -d /\\\"\"\n}", "track_script {\ns\n}", "[\"/bin/sh\", \"-c\", \"test -d /\"]")]
+    [InlineData("vrrp_script s {\nscript \"/bin/sh -c \\\"test -d /\\\"\"\n}", "track_script {\ns\n}",
+        "[\"/bin/sh\", \"-c\", \"test -d /\"]")]
     [InlineData("", "state BACKUP priority 7", "state BACKUP priority 7: words that are not imported: priority 7")]
     [InlineData("", "authentication {\nauth_pas geheim\ngeheim\n}", "a line of authentication")]
     [InlineData("SSL {\npassword geheim\n}", "", "password: not imported")]
