@@ -479,7 +479,7 @@ public sealed class FailoverNode : IInlineReplicatedTable
     }
 
     /// <summary>Returns the keeper's missing prerequisites, and the resources whose probe fails for another reason.</summary>
-    private IReadOnlyList<NotReadyResource> ListNotReady() => !_context.HasStopRule ? NotReadyResource.WithFirstCauses(_keeperReadiness) :
+    private NotReadyResource[] ListNotReady() => !_context.HasStopRule ? NotReadyResource.WithFirstCauses(_keeperReadiness) :
     [
         .. _keeperReadiness.UnionBy(
             _prober.ListInconclusive().Select(static name => new NotReadyResource(name, NotReadyCause.ProbeFails)),

@@ -96,13 +96,19 @@ internal static class ResourceKeys
             Default = ResourceSpec.StopTimeoutDefault,
             DefaultText = "60s; for `ocf`, what the agent advises",
         },
-        new("probes", ListOf(AnyText, max: ConfigurationLimits.HealthCommandsMax))
+        new("probes", ListOf(OneOf(AnyText, Map(ProbeReader.Keys)), max: ConfigurationLimits.HealthCommandsMax))
         {
             Meaning = "Commands that every node runs every 2 s, such as `\"/usr/bin/ping -c 1 10.0.0.254\"`. The resource runs on the "
                 + "node where the most succeed. A difference counts once it has lasted 5 s. Nothing moves if the same probes fail on all "
-                + "nodes.",
+                + "nodes. A map gives a probe its own schedule and weight.",
             RangeText = "up to 16 commands with absolute paths, run without a shell",
             MayHoldSecrets = true,
+        },
+        new("probe_tolerance", Number(0, ProbeReader.WeightMax))
+        {
+            Meaning = "A node may run the resource while the weights of its failing `probes` exceed those of the best node by no more than "
+                + "this.",
+            Default = 0,
         },
         new("exclusive", Flag)
         {

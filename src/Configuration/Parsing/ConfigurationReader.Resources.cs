@@ -97,7 +97,7 @@ public sealed partial class ConfigurationReader
             FailbackAfter = failbackAfter,
             Restarts = (int)map.ReadNumber("restarts"),
             StopTimeout = map.ReadDuration("stop_timeout"),
-            Probes = [.. ReadCommandLines(map, "probes").Select(static words => string.Join(' ', words)).Distinct()],
+            Probes = ProbeReader.Read(map),
             Exclusive = isExclusive,
             MustNotFreeze = !map.ReadFlag("freeze"),
             ServesBothPartitions = map.ReadWord("split") == "serve-both",

@@ -1,34 +1,43 @@
+using Membership.Failover;
+
 namespace Membership.Daemon.Resources;
 
 /// <summary>
-/// Tracks which probes count as failed. A probe changes state only after two consecutive equal results, so one lost packet is not a
-/// failure. Unknown results are ignored.
+/// Tracks which probes count as failed. After its first result, a probe changes state only after <c>fall</c> or <c>rise</c> equal results
+/// in a row. Unknown results are ignored.
 /// </summary>
 internal sealed class ProbeFailureTracker
 {
-    private Dictionary<string, bool> _lastResultByProbe = [];
+    private Dictionary<string, Verdict> _verdicts = [];
 
-    /// <summary>The probes that currently count as failed, in the order in which they were run.</summary>
+    /// <param name="Contrary">The number of results in a row that contradict <paramref name="Fails"/>.</param>
+    private readonly record struct Verdict(bool Fails, int Contrary = 0);
+
+    /// <summary>The probes that currently count as failed, in the order of the outcomes.</summary>
     public IReadOnlyList<string> FailedProbes { get; private set; } = [];
 
-    /// <summary>Applies the results of one probe round. Returns true if the set of failed probes has changed.</summary>
+    /// <summary>Applies new results. Returns true if the set of failed probes has changed.</summary>
+    /// <param name="outcomes">All configured probes. One without a new result has null.</param>
     public bool ApplyProbeResults(IReadOnlyList<(string Probe, bool? Fails)> outcomes)
     {
-        string[] failed =
-        [
-            .. outcomes
-                .Where(each =>
-                    each.Fails is { } fails && _lastResultByProbe.GetValueOrDefault(each.Probe, fails) == fails
-                        ? fails
-                        : FailedProbes.Contains(each.Probe))
-                .Select(static each => each.Probe),
-        ];
-        _lastResultByProbe = outcomes
-            .Select(each => (each.Probe, Fails: each.Fails ?? (_lastResultByProbe.TryGetValue(each.Probe, out var before) ? before : null)))
-            // Not null: checked by the Where clause.
-            .Where(static each => each.Fails is not null).ToDictionary(static each => each.Probe, static each => each.Fails!.Value);
+        Dictionary<string, Verdict> verdicts = [];
+        foreach (var (probe, result) in outcomes)
+        {
+            if (_verdicts.TryGetValue(probe, out var before))
+                verdicts[probe] = result is { } fails ? Advance(probe, before, fails) : before;
+            else if (result is { } first) verdicts[probe] = new(first);
+        }
+
+        string[] failed = [.. outcomes.Select(static each => each.Probe).Where(probe => verdicts.GetValueOrDefault(probe).Fails)];
         var hasChanged = !failed.SequenceEqual(FailedProbes);
-        FailedProbes = failed;
+        (_verdicts, FailedProbes) = (verdicts, failed);
         return hasChanged;
+    }
+
+    private static Verdict Advance(string text, Verdict before, bool fails)
+    {
+        if (fails == before.Fails) return new(fails);
+        var probe = ResourceProbe.Parse(text);
+        return before.Contrary + 1 >= (fails ? probe.Fall : probe.Rise) ? new(fails) : before with { Contrary = before.Contrary + 1 };
     }
 }

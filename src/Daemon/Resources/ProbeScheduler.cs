@@ -1,6 +1,7 @@
 using Membership.Configuration;
 using Membership.Daemon.Ring;
 using Membership.Daemon.Witness.Client;
+using Membership.Failover;
 
 namespace Membership.Daemon.Resources;
 
@@ -11,13 +12,20 @@ namespace Membership.Daemon.Resources;
 /// <param name="host">Runs work on the ring thread.</param>
 /// <param name="states">Provides the active resource definitions.</param>
 /// <param name="keeper">Runs the probes outside the daemon's sandbox.</param>
-/// <param name="time">The clock that schedules the probe rounds.</param>
+/// <param name="time">The clock that schedules the probes.</param>
 internal sealed class ProbeScheduler(RingHost host, ResourceHistory states, KeeperProbeClient keeper, TimeProvider time)
 {
+    /// <summary>How soon a newly configured probe is noticed.</summary>
     private static readonly TimeSpan Interval = TimeSpan.FromSeconds(2);
-    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(5);
+
+    private static readonly TimeSpan PeriodMin = TimeSpan.FromMilliseconds(100);
 
     private readonly ProbeFailureTracker _tracker = new();
+
+    /// <summary>The next or current run of each probe. Its result says whether the probe fails, and when the next run is due.</summary>
+    private readonly Dictionary<string, Task<(bool? Fails, TimeSpan NextAt)>> _runs = [];
+
+    private TimeSpan Now => time.GetElapsedTime(0);
 
     /// <summary>Runs the probes periodically until cancelled.</summary>
     public async Task RunAsync(CancellationToken cancellationToken)
@@ -26,15 +34,13 @@ internal sealed class ProbeScheduler(RingHost host, ResourceHistory states, Keep
         {
             await keeper.FirstConnection.WaitAsync(cancellationToken);   // no resource can start on this node before a keeper connects
             var timer = new HousekeepingTimer(Interval, time);
+            Task tick = Task.CompletedTask;
             while (true)
             {
-                var probes = (states.Current?.State.Resources ?? [])
-                    .SelectMany(static resource => resource.Spec.Probes)
-                    .Distinct()
-                    .Order(StringComparer.Ordinal)
-                    .ToList();
-                if (probes.Count > 0 || _tracker.FailedProbes.Count > 0) await RunProbeRoundAsync(probes, cancellationToken);
-                await timer.WaitForNextTickAsync(cancellationToken);
+                await Task.WhenAny([tick, .. _runs.Values]);
+                cancellationToken.ThrowIfCancellationRequested();
+                if (tick.IsCompleted) tick = WaitForTickAsync(timer, cancellationToken);
+                await CollectResultsAsync(cancellationToken);
             }
         }
         catch (Exception exception) when (exception is OperationCanceledException or RingStoppedException)
@@ -43,20 +49,47 @@ internal sealed class ProbeScheduler(RingHost host, ResourceHistory states, Keep
         }
     }
 
-    private async Task RunProbeRoundAsync(List<string> probes, CancellationToken cancellationToken)
+    private static async Task WaitForTickAsync(HousekeepingTimer timer, CancellationToken cancellationToken) =>
+        await timer.WaitForNextTickAsync(cancellationToken);
+
+    private IEnumerable<string> ListProbes() => (states.Current?.State.Resources ?? []).SelectMany(static resource => resource.Spec.Probes);
+
+    private async Task CollectResultsAsync(CancellationToken cancellationToken)
     {
-        if (!_tracker.ApplyProbeResults(
-            await Task.WhenAll(probes.Select(async probe => (probe, await IsProbeFailingAsync(probe, cancellationToken))))))
-            return;
+        var probes = ListProbes().ToHashSet();
+        foreach (var (removed, _) in _runs.Where(run => run.Value.IsCompleted && !probes.Contains(run.Key)).ToList()) _runs.Remove(removed);
+        List<(string Probe, bool? Fails)> outcomes = [];
+        foreach (var probe in probes.Order(StringComparer.Ordinal))
+        {
+            if (_runs.TryGetValue(probe, out var run) && !run.IsCompleted)
+            {
+                outcomes.Add((probe, null));
+                continue;
+            }
+
+            var (fails, nextAt) = run is null ? (null, Now) : await run;
+            _runs[probe] = RunOnceAsync(probe, nextAt, cancellationToken);
+            outcomes.Add((probe, fails));
+        }
+
+        if (!_tracker.ApplyProbeResults(outcomes)) return;
         var failed = _tracker.FailedProbes;
         await host.InvokeAsync(loop => loop.Node.OnProbes(loop.Now, failed, loop), cancellationToken);
     }
 
     /// <summary>
-    /// Returns whether a probe fails, or null if the keeper is disconnected or frozen. With a keeper too old to support probes, the daemon
-    /// runs the probe itself.
+    /// The result is null if the keeper is disconnected or frozen. With a keeper too old for probes, the daemon runs the probe itself.
     /// </summary>
-    private async Task<bool?> IsProbeFailingAsync(string probe, CancellationToken cancellationToken) => keeper.IsKeeperTooOldForProbes
-        ? await HeuristicsRunner.RunAsync(new HeuristicsOptions([probe.Split(' ')], Timeout), time, cancellationToken) is not null
-        : !await keeper.RunProbeAsync(probe.Split(' '), Timeout, cancellationToken);
+    private async Task<(bool? Fails, TimeSpan NextAt)> RunOnceAsync(string text, TimeSpan at, CancellationToken cancellationToken)
+    {
+        if (at - Now is { Ticks: > 0 } wait) await Task.Delay(wait, time, cancellationToken);
+        if (!ListProbes().Contains(text)) return (null, Now);
+        var probe = ResourceProbe.Parse(text);
+        var (every, timeout) = (TimeSpan.FromMilliseconds(probe.EveryMs), TimeSpan.FromMilliseconds(probe.TimeoutMs));
+        var nextAt = Now + (every > PeriodMin ? every : PeriodMin);
+        var fails = keeper.IsKeeperTooOldForProbes
+            ? await HeuristicsRunner.RunAsync(new HeuristicsOptions([probe.Command], timeout), time, cancellationToken) is not null
+            : !await keeper.RunProbeAsync(probe.Command, timeout, cancellationToken);
+        return (fails, nextAt);
+    }
 }

@@ -30,7 +30,8 @@ public static class DecisionLogAnonymizer
 
         Dictionary<string, string> replacements = new(StringComparer.Ordinal) { [""] = "" };
         foreach (var type in types) replacements[type] = type;
-        foreach (var (number, name) in names.Index()) replacements[name] = string.Create(CultureInfo.InvariantCulture, $"r{number + 1:D4}");
+        foreach (var (number, name) in names.Index())
+            replacements[name] = ResourceProbe.Anonymize(name, string.Create(CultureInfo.InvariantCulture, $"r{number + 1:D4}"));
         return [.. steps.Select(step => step with
         {
             Bytes = Rewrite(step, MapText),

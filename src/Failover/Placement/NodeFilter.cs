@@ -174,15 +174,18 @@ internal sealed class NodeFilter(
                 : default;
     }
 
-    /// <summary>Keeps only the members with the fewest failing connectivity probes of the group and red health attributes.</summary>
+    /// <summary>Keeps only the members whose failing probes of the group and red health attributes weigh the least.</summary>
     public void DropWorseConnected(List<Instance> group, List<int> eligible, List<Obstacle> obstacles)
     {
         if (!_isAnyUnhealthy && !group.Exists(static instance => instance.Spec.Probes.Count > 0)) return;
-        var probes = group.SelectMany(static instance => instance.Spec.Probes).ToList();
-        var failed = eligible.ConvertAll(member =>
-            (Member: member, Count: probes.Count(members[member].FailedProbes.Contains) + members[member].Unhealthy.Count));
+        var probes = group.SelectMany(static instance => instance.Spec.Probes)
+            .Select(static text => (Text: text, Score: ResourceProbe.ReadScore(text))).ToList();
+        var tolerance = probes.Count == 0 ? 0 : probes.Max(static probe => probe.Score.Tolerance);
+        var unhealthyWeight = probes.Aggregate(tolerance + 1, static (most, probe) => Math.Max(most, probe.Score.Weight));
+        var failed = eligible.ConvertAll(member => (Member: member, Count: (members[member].Unhealthy.Count * unhealthyWeight)
+            + probes.Sum(probe => members[member].FailedProbes.Contains(probe.Text) ? probe.Score.Weight : 0)));
         var fewest = failed.Min(static each => each.Count);
-        foreach (var (member, count) in failed.Where(each => each.Count > fewest))
+        foreach (var (member, count) in failed.Where(each => each.Count > fewest + tolerance))
         {
             eligible.Remove(member);
             obstacles.Add(members[member].Unhealthy is [var attribute, ..]

@@ -1,5 +1,3 @@
-using System.Text;
-
 namespace Membership.Import.Routers;
 
 /// <summary>Something that keepalived tracks, as a command that ranks the nodes.</summary>
@@ -8,20 +6,28 @@ namespace Membership.Import.Routers;
 /// <param name="Weight">By how much the result changes the priority, or 0 if a failure releases the addresses.</param>
 internal sealed record ImportedProbe(ImportSourceLine Origin, IReadOnlyList<string> Command, int Weight)
 {
-    /// <summary>
-    /// The entry of <c>probes</c>. That is split at spaces, so <c>env -S</c> passes arguments that are empty or contain one.
-    /// </summary>
-    public string Text => Command.Any(static word => word.Length == 0 || word.Contains(' ', StringComparison.Ordinal))
-        ? $"/usr/bin/env -S {string.Join(@"\_", Command.Select(QuoteForEnv))}"
-        : string.Join(' ', Command);
+    /// <summary>The keys of the probe's schedule, or null for the default one.</summary>
+    public string? Schedule { get; init; }
 
-    private static string QuoteForEnv(string word)
+    /// <summary>The probe's <c>weight</c>, or null if it need not be compared with others.</summary>
+    public int? Penalty { get; init; }
+
+    /// <summary>The <c>probe_tolerance</c> of the resource.</summary>
+    public int Tolerance { get; init; }
+
+    public string Text => string.Join(' ', Command);
+
+    /// <summary>Returns the value of <c>probes</c>.</summary>
+    public static string FormatList(IEnumerable<ImportedProbe> probes) =>
+        $"[{string.Join(", ", probes.Select(static each => each.Format()))}]";
+
+    private string Format()
     {
-        if (word.Length > 0 && word.All(static letter => char.IsAsciiLetterOrDigit(letter) || letter is '/' or '-' or '.' or '_'))
-            return word;
-        var quoted = new StringBuilder("\"");
-        foreach (var letter in word)
-            quoted.Append(letter switch { ' ' => @"\_", '"' or '\\' or '$' => $"\\{letter}", _ => $"{letter}" });
-        return quoted.Append('"').ToString();
+        if (Schedule is null && Penalty is null
+            && Command.All(static word => word.Length > 0 && !word.Contains(' ', StringComparison.Ordinal)))
+            return ImportedConfiguration.Quote(Text);
+        string?[] keys =
+            [$"command: {ImportedConfiguration.FormatList(Command)}", Schedule, Penalty is { } weight ? $"weight: {weight}" : null];
+        return $"{{ {string.Join(", ", keys.OfType<string>())} }}";
     }
 }

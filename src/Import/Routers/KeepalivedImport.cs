@@ -28,7 +28,7 @@ internal sealed class KeepalivedImport
         (_commands, _macDevices) = (new KeepalivedCommandReader(options.Machine, notes), new KeepalivedMacDevices(lines));
         _hooks = new KeepalivedHookReader(_commands, _macDevices, notes);
         _tracks = new KeepalivedTrackReader(lines, _commands, _macDevices, notes);
-        _trackScripts = new TrackScriptTranslator(options.Machine, notes, ReadNumber);
+        _trackScripts = new TrackScriptTranslator(options.Machine, notes);
     }
 
     /// <summary>Reads the virtual routers from one node's keepalived.conf.</summary>

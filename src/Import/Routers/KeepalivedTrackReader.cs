@@ -29,7 +29,8 @@ internal sealed class KeepalivedTrackReader(
     private TrackedScript? ReadScript(KeepalivedLine entry)
     {
         if (FindDefinition("vrrp_script", entry, "script") is not var (section, script)) return null;
-        if (commands.Read(script) is { } command) return new TrackedScript(entry, section, CreateProbe(entry, section, command));
+        if (commands.Read(script) is { } command && ScriptSchedule.Read(section) is var schedule)
+            return new TrackedScript(entry, section, CreateProbe(entry, section, command) with { Schedule = $"{schedule}" }, schedule);
         notes.Add(entry.Skip(ImportNoteSeverity.Decision, "its script cannot be imported"));
         return null;
     }

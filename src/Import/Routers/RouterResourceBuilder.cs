@@ -80,8 +80,8 @@ internal sealed class RouterResourceBuilder(bool isTwoNode)
             yield return ("prefer", ImportedConfiguration.FormatList(preference.PreferredNodes));
             yield return ("failback", preference.Failback);
         }
-        if (router.Probes.Count > 0)
-            yield return ("probes", ImportedConfiguration.FormatList(router.Probes.Select(static probe => probe.Text)));
+        if (router.Probes.Count > 0) yield return ("probes", ImportedProbe.FormatList(router.Probes));
+        if (router.Probes is [{ Tolerance: > 0 and var tolerance }, ..]) yield return ("probe_tolerance", $"{tolerance}");
     }
 
     private static IEnumerable<(string Key, string Value)> ListCommand(string key, IReadOnlyList<string>? command) =>

@@ -7,6 +7,9 @@ internal static class TrackWeightEvaluator
 {
     private const int AddressOwnerPriority = 255;
 
+    /// <summary>The failure of an entry without a weight outweighs all others.</summary>
+    private const int FaultPenalty = 10_000;
+
     /// <summary>Returns the probes of a router, and reports the effect of each weight.</summary>
     /// <param name="definitions">The router in the file of each node that is known. The first takes precedence.</param>
     public static List<ImportedProbe> SelectProbes(IReadOnlyList<VirtualRouter> definitions, int nodeCount, List<ImportNote> notes)
@@ -27,22 +30,27 @@ internal static class TrackWeightEvaluator
             notes.Add(CreateNote(
                 probe, ImportNoteSeverity.Decision,
                 $"not imported; a resource has at most {ConfigurationLimits.HealthCommandsMax} probes"));
-        return [.. kept.Take(ConfigurationLimits.HealthCommandsMax)];
+        var mustCompare = kept.Count > 1 && kept.Exists(static probe => probe.Weight != 0);
+        return
+        [
+            .. kept.Take(ConfigurationLimits.HealthCommandsMax).Select(probe => !mustCompare ? probe
+                : probe with { Penalty = probe.Weight == 0 ? FaultPenalty : Math.Abs(probe.Weight), Tolerance = gap ?? 0 }),
+        ];
     }
 
     /// <summary>Returns the note for a weighted entry that had no effect on the placement.</summary>
     public static ImportNote DescribeOmission(ImportedProbe probe, string reason) => CreateNote(
         probe, ImportNoteSeverity.Decision,
         $"not imported, because {reason}. If its failure should move the address, or if it must still run, add "
-        + $"probes: {ImportedConfiguration.FormatList([probe.Text])}");
+        + $"probes: {ImportedProbe.FormatList([probe])}");
 
     private static ImportNote DescribeEffect(ImportedProbe probe, int? gap) => CreateNote(
-        probe, ImportNoteSeverity.Difference,
+        probe, gap is null ? ImportNoteSeverity.Difference : ImportNoteSeverity.Information,
         $"weight {probe.Weight} becomes a probe, so the address moves to a node where it succeeds, and stays if it fails on all nodes. "
         + (gap is null
             ? "keepalived did that only if the weight exceeded the difference in priority; specify every node's file to have that checked"
-            : Math.Abs(probe.Weight) > gap ? "All probes count equally"
-            : $"keepalived did that only together with other failures, because the priorities differ by {gap}"));
+            : Math.Abs(probe.Weight) > gap ? "Its failure alone is enough, as under keepalived"
+            : $"As under keepalived, it moves only together with other failures, because the priorities differ by {gap}"));
 
     private static ImportNote CreateNote(ImportedProbe probe, ImportNoteSeverity kind, string text) =>
         ImportNote.At(probe.Origin, kind, $"{probe.Origin.Text}: {text}");

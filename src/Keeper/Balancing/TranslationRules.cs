@@ -1,5 +1,3 @@
-using static Membership.Keeper.Balancing.RuleTerms;
-
 namespace Membership.Keeper.Balancing;
 
 /// <summary>The chains that replace the virtual IP with a server's address: for NAT, for local servers and for local clients.</summary>

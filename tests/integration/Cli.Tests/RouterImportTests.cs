@@ -258,11 +258,10 @@ public sealed class RouterImportTests : IDisposable
         "/etc/ends.sh, line 3 (systemctl restart keepalived): keepalived will no longer be running, so this command has no effect or gives "
         + "a wrong result. Make the script exit with code 1")]
     [InlineData("track_script { asks }", "pidof keepalived: keepalived will no longer be running")]
-    [InlineData("track_script { slow weight 5 reverse }", """env -S /bin/sh\\_-c\\_\"!\\_\\\"\\$@\\\"\"\\_sh\\_/etc/slow.sh""")]
+    [InlineData("track_script { slow weight 5 reverse }", """{ command: ["/bin/sh", "-c", "! \"$@\"", "sh", "/etc/slow.sh"]""")]
     [InlineData("track_interface {\neth0\neth1 weight 10\n}", "probes: [\"/usr/bin/grep -q 1 /sys/class/net/eth1/carrier\"]")]
     [InlineData("track_process { web }", "probes: [\"/usr/bin/pidof haproxy\"]")]
-    [InlineData("track_script { slow }", "fall 3: not imported; a probe moves the address once")]
-    [InlineData("track_script { slow }", "timeout 20: not imported; a probe runs every 2 s and times out after 5 s")]
+    [InlineData("track_script { slow }", "timeout: 20s, fall: 3, rise: 1 }]")]
     [InlineData("virtual_ipaddress_excluded {\n10.0.0.50 label eth0:1\n}", "address: \"10.0.0.50/32\"")]
     [InlineData(
         "virtual_ipaddress_excluded {\n10.0.0.50 label eth0:1\n}",

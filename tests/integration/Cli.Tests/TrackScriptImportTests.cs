@@ -66,7 +66,7 @@ public sealed class TrackScriptImportTests : IDisposable
     [InlineData("/etc/gateway.sh", "", "chk", "it tests connectivity")]
     [InlineData("curl -f http://10.0.0.1/", "", "chk", "it tests 10.0.0.1, which is the same host from every node")]
     [InlineData("nc -z db.example.org 5432", "", "chk", "it tests db.example.org")]
-    [InlineData("/etc/a", "fall 500", "chk", "its interval, timeout, fall or rise is outside the range")]
+    [InlineData("/etc/a", "interval 3000\nrise 2", "chk", "its interval and rise take longer")]
     public async Task Other_scripts_stay_probes_and_the_note_gives_the_reason(string script, string options, string entry, string reason)
     {
         var text = await ImportAsync(FormatScript("chk", script, options) + FormatInstance("V", 100, entry));

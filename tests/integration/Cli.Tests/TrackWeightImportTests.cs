@@ -10,22 +10,35 @@ public sealed class TrackWeightImportTests : IDisposable
     public void Dispose() => _harness.Dispose();
 
     [Theory]
-    [InlineData(-20, "", true, "All probes count equally")]
-    [InlineData(11, "", true, "All probes count equally")]
+    [InlineData(-20, "", true, "Its failure alone is enough")]
+    [InlineData(11, "", true, "Its failure alone is enough")]
     [InlineData(-10, "", false, "the weights (10) do not exceed the difference in priority (10)")]
     [InlineData(-6, "track_interface { eth1 weight -6 }", true, "only together with other failures")]
     [InlineData(-20, "nopreempt", false, "with nopreempt on all nodes")]
-    [InlineData(-20, "@lb1 nopreempt", true, "All probes count equally")]
+    [InlineData(-20, "@lb1 nopreempt", true, "Its failure alone is enough")]
     [InlineData(-20, "@lb1 priority 255", false, "keepalived ignores weights at priority 255")]
     [InlineData(-20, Group, false, "keepalived ignores the weights of an instance in a sync group")]
-    [InlineData(-20, Group + "sync_group_tracking_weight", true, "All probes count equally")]
+    [InlineData(-20, Group + "sync_group_tracking_weight", true, "Its failure alone is enough")]
     public async Task Weight_becomes_a_probe_only_if_it_could_move_the_address(int weight, string lines, bool isProbe, string note)
     {
         var text = await _harness.ImportAsync(Format(weight, $"@lb1 priority 110\n@lb2 priority 100\n{lines}"));
 
-        Assert.Equal(isProbe, text.Contains(", probes: ['/etc/check'", StringComparison.Ordinal));
+        Assert.Equal(isProbe, text.Contains(", probes: [{ command: ['/etc/check']", StringComparison.Ordinal));
         Assert.Contains(note, text, StringComparison.Ordinal);
         Assert.DoesNotContain("health:", text, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task Several_scripts_keep_their_schedules_and_weights()
+    {
+        var text = await _harness.ImportAsync(
+            "vrrp_script t {\nscript \"/etc/other 'a b'\"\ninterval 5\nfall 3\nrise 2\nweight 7\n}\n"
+            + Format(-6, "@lb1 priority 110\n@lb2 priority 100\ntrack_script { t }"));
+
+        Assert.Contains(
+            "probes: [{ command: ['/etc/check'], every: 1s, timeout: 1s, fall: 1, rise: 1, weight: 6 }, "
+            + "{ command: ['/etc/other', 'a b'], every: 5s, timeout: 5s, fall: 3, rise: 2, weight: 7 }], probe_tolerance: 10",
+            text, StringComparison.Ordinal);
     }
 
     [Fact]

@@ -221,6 +221,34 @@ public sealed class PlacementTests
         Assert.Equal(["1 starts web", "1 starts web", "1 starts web", "2 starts web"], cluster.KeeperActionLog);
     }
 
+    [Theory]
+    [InlineData("a", 1)]
+    [InlineData("a b", 2)]
+    [InlineData("c", 2)]
+    public void Failing_probes_move_a_resource_only_if_their_weights_exceed_the_tolerance(string failing, int owner)
+    {
+        static string Probe(string name) => new ResourceProbe([name]) { Weight = name == "c" ? 11 : 6, Tolerance = 10 }.ToString();
+        var probes = string.Join(',', "a b c".Split(' ').Select(Probe).Select(Uri.EscapeDataString));
+        var cluster = FailoverTestCluster.CreateFormed(2, $"web prefer=1 failback=always weighted={probes}");
+
+        cluster[1].FailProbes([.. failing.Split(' ').Select(Probe)]);
+        cluster.RunForSeconds(10);
+
+        Assert.Equal($"web@{owner} running", cluster.ResourceStatesText);
+    }
+
+    [Fact]
+    public void Probe_with_settings_keeps_its_words()
+    {
+        string[] words = ["/bin/sh", "-c", "test 100% = 5%20", ""];
+
+        var probe = ResourceProbe.Parse(new ResourceProbe(words) { Fall = 7 }.ToString());
+
+        Assert.Equal(words, probe.Command);
+        Assert.Equal(new ResourceProbe(probe.Command) { Fall = 7 }, probe);
+        Assert.Equal("/bin/echo 100%", new ResourceProbe(["/bin/echo", "100%"]).ToString());
+    }
+
     [Fact]
     public void Corrected_settings_are_tried_at_once_after_a_failure_on_every_node()
     {

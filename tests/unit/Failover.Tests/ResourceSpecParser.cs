@@ -32,6 +32,7 @@ internal static class ResourceSpecParser
             "failback" when value == "always" => spec with { Failback = Failback.Always },
             "failback" => spec with { Failback = Failback.After, FailbackAfter = TimeSpan.FromSeconds(ParseNumber(value.TrimEnd('s'))) },
             "restarts" => spec with { Restarts = ParseNumber(value) },
+            "weighted" => spec with { Probes = [.. value.Split(',').Select(Uri.UnescapeDataString)] },
             "probes" => spec with { Probes = value.Split(',') },
             "type" => spec with { Type = value },
             // The default for an exclusive resource in a configuration file.

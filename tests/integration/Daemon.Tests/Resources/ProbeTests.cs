@@ -24,6 +24,17 @@ public class ProbeTests
     }
 
     [Fact]
+    public void Probe_follows_its_own_fall_and_rise()
+    {
+        var (tracker, probe) = (new ProbeFailureTracker(), new Failover.ResourceProbe(["a"]) { Fall = 3, Rise = 1 }.ToString());
+        bool[] failures = [false, true, true, false, true, true, true, false];
+
+        Assert.Equal(
+            [false, false, false, false, false, false, true, true],
+                failures.Select(fails => tracker.ApplyProbeResults([(probe, fails)])).ToList());
+    }
+
+    [Fact]
     public async Task Probe_result_is_unknown_if_the_keeper_is_missing_or_disconnects()
     {
         using var probes = new KeeperProbeClient(TimeProvider.System);

@@ -1,3 +1,4 @@
+using Membership.Namespaces;
 using Xunit;
 using static Membership.EndToEnd.Diagnosis.FaultScenario;
 

@@ -1,0 +1,75 @@
+using System.Globalization;
+
+namespace Membership.Failover;
+
+/// <summary>One entry of <see cref="ResourceSpec.Probes"/>: a command whose result ranks the nodes.</summary>
+/// <remarks>
+/// The replicated text of a probe with default settings is its words, joined with spaces. Any other begins with its settings, as
+/// NAME=NUMBER, and has its words percent-encoded.
+/// </remarks>
+public sealed record ResourceProbe(IReadOnlyList<string> Command)
+{
+    private const string WeightName = "weight=", EmptyWord = "%00";
+    private const int SettingCount = 6, ScoreCount = 2;
+
+    /// <summary>What a failure counts against a node.</summary>
+    public int Weight { get; init; } = 1;
+
+    /// <summary>A node remains eligible while its failures exceed those of the best node by no more than this.</summary>
+    public int Tolerance { get; init; }
+
+    public int EveryMs { get; init; } = 2000;
+
+    public int TimeoutMs { get; init; } = 5000;
+
+    /// <summary>The number of failures in a row that count, after the first result. One lost packet is not a failure.</summary>
+    public int Fall { get; init; } = 2;
+
+    public int Rise { get; init; } = 2;
+
+    public static ResourceProbe Parse(string text)
+    {
+        ArgumentNullException.ThrowIfNull(text);
+        var words = text.Split(' ');
+        if (!HasSettings(text) || words.Length <= SettingCount) return new(words);
+        return new([.. words.Skip(SettingCount).Select(static word => word == EmptyWord ? "" : Uri.UnescapeDataString(word))])
+        {
+            Weight = ReadNumber(words[0]),
+            Tolerance = ReadNumber(words[1]),
+            EveryMs = ReadNumber(words[2]),
+            TimeoutMs = ReadNumber(words[3]),
+            Fall = ReadNumber(words[4]),
+            Rise = ReadNumber(words[5]),
+        };
+    }
+
+    /// <summary>Returns the replicated text.</summary>
+    public override string ToString()
+    {
+        if (this == new ResourceProbe(Command)
+            && Command.All(static word => word.Length > 0 && !word.Contains(' ', StringComparison.Ordinal)))
+            return string.Join(' ', Command);
+        var words = Command.Select(static word =>
+            word.Length == 0
+                ? EmptyWord : word.Replace("%", "%25", StringComparison.Ordinal).Replace(" ", "%20", StringComparison.Ordinal));
+        return string.Create(
+            CultureInfo.InvariantCulture,
+            $"{WeightName}{Weight} tolerance={Tolerance} every_ms={EveryMs} timeout_ms={TimeoutMs} fall={Fall} rise={Rise} ")
+            + string.Join(' ', words);
+    }
+
+    /// <summary>Reads the settings on which placement depends.</summary>
+    internal static (int Weight, int Tolerance) ReadScore(string text) =>
+        HasSettings(text) && text.Split(' ', ScoreCount + 1) is [var weight, var tolerance, _]
+            ? (ReadNumber(weight), ReadNumber(tolerance)) : (1, 0);
+
+    /// <summary>Returns a text with the same score, in which an alias replaces everything else.</summary>
+    internal static string Anonymize(string text, string alias) =>
+        HasSettings(text) ? string.Join(' ', text.Split(' ').Take(ScoreCount).Append(alias)) : alias;
+
+    private static bool HasSettings(string text) => text.StartsWith(WeightName, StringComparison.Ordinal);
+
+    private static int ReadNumber(string setting) =>
+        int.TryParse(setting.AsSpan(setting.IndexOf('=', StringComparison.Ordinal) + 1), NumberStyles.None, CultureInfo.InvariantCulture,
+            out var number) ? number : 0;
+}
