@@ -119,7 +119,7 @@ internal sealed record ProblemKind(string Name, params ProblemLevel[] Levels)
     public static IReadOnlyList<ProblemKind> All { get; } =
     [
         NoQuorum, RingStalled, RingForming, ResourceDown, ResourceUnknown, ResourceMoving, AddressConflict, ResourceFailures,
-        RouterMismatch, RouterPackets,
+        FirewallDrops, RouterMismatch, RouterPackets,
         ResourceStopped, ResourceOnHold, HeldResourceFaulty, ResourceCannotFailOver, UnmanagedInstance, PossibleSplitBrain,
         ResourcePinned, ResourceConflict, ResourceChecksFail,
         ResourceNotReady, ServiceStartsAutomatically, AgentCommandRefused, AgentProbeFailed,

@@ -3,30 +3,33 @@ using static Membership.Keeper.Balancing.RuleTerms;
 namespace Membership.Keeper.Balancing;
 
 /// <summary>The chains of direct routing. A packet is copied to its server once the host's input rules have accepted it.</summary>
+/// <remarks>Their verdict holds for a second, during which the connection's packets skip routing and the input hook.</remarks>
 internal sealed class DirectRules(RuleTerms terms, RuleText text, IReadOnlyList<PlannedServer> plan)
 {
+    private const string IsPlain = "tcp flags & (syn | fin | rst) == 0";
     private const string IsEnding = "tcp flags & (fin | rst) != 0";
 
     /// <summary>The most copies per second of the messages for path MTU discovery.</summary>
     private const int TooBigCopiesMax = 64_000;
 
     private readonly BalancerSettings _settings = terms.Settings;
+    private readonly List<PlannedServer> _remote = [.. plan.Where(static each => each is { IsDirector: false, IsLocal: false })];
 
     /// <param name="translates">Some connections go through <see cref="TranslationRules"/> instead.</param>
     public void Add(bool translates)
     {
         text.AddMap(OpenMap, terms.Flow);
+        text.AddMap(PassedMap, terms.Flow, $"{terms.Family} daddr");
         if (_settings.IsTcp) text.AddMap(ClosingMap, terms.Flow);
         AddEntry(translates);
 
         // The guard is removed together with the address, which can happen before these rules are.
         text.AddHook("not_local", "filter", "forward", -10, $"{terms.Service} drop");
         text.AddHook("admitted", "filter", "input", AdmittedPriority, $"{terms.Service} {(translates ? "iif != lo " : "")}goto service");
-        List<string?> known = [terms.IfMarked(Find(OpenMap, terms.Flow), plan, "goto remember"), Forget(OpenMap, terms.Flow)];
-        if (_settings.IsTcp) AddTcpService(known);
+        if (_settings.IsTcp) AddTcpService();
         else
         {
-            text.AddChain("service", [.. known, "jump schedule", "goto remember"]);
+            text.AddChain("service", [.. FindOpen(plan), "jump schedule", "goto remember"]);
 
             // Only the first fragment has ports. Any ct expression, even an unreachable one, makes the kernel reassemble datagrams.
             text.AddChain("reassemble", "ct state new accept");
@@ -39,32 +42,47 @@ internal sealed class DirectRules(RuleTerms terms, RuleText text, IReadOnlyList<
 
     private void AddEntry(bool translates)
     {
-        // Connection tracking sees no replies, so it would call a FIN invalid, and most firewalls would drop it.
-        var ending = $"{terms.Service} {IsEnding}";
-        string[] untrack = !_settings.IsTcp ? []
-            : !translates ? [$"{ending} notrack"]
-            : [$"{ending} {Find(OpenMap, terms.Flow)} meta mark set 0 notrack",
-                $"{ending} {Find(ClosingMap, terms.Flow)} meta mark set 0 notrack"];
+        var plain = _settings.IsTcp ? $"{IsPlain} " : "";
+        text.AddChain("arriving",
+        [
+            $"{plain}fib daddr type local dup to {terms.Flow} map @{PassedMap} drop",
+            .. _settings.IsTcp ? ListEndingRules(translates) : [],
+        ]);
 
         // Path MTU discovery: each server gets a copy, and ignores it unless the connection is its own.
-        var remote = plan.Where(static each => each is { IsDirector: false, IsLocal: false }).ToList();
-        var rate = Math.Min(1000, TooBigCopiesMax / Math.Max(1, remote.Count));
+        var rate = Math.Min(1000, TooBigCopiesMax / Math.Max(1, _remote.Count));
         var tooBig = _settings.IsIpv6 ? "icmpv6 type packet-too-big" : "icmp type destination-unreachable icmp code frag-needed";
         text.AddHook("entry", "filter", "prerouting", EntryPriority,
         [
-            .. untrack,
+            $"{terms.Service} goto arriving",
             $"{tooBig} {terms.Family} daddr {_settings.Address} fib daddr type local "
             + $"limit rate {rate}/second burst {rate} packets goto too_big",
         ]);
-        text.AddChain("too_big", remote.Select(static each => $"dup to {each.Settings.Address}"));
+        text.AddChain("too_big", _remote.Select(static each => $"dup to {each.Settings.Address}"));
     }
 
-    private void AddTcpService(List<string?> known)
+    /// <summary>Connection tracking sees no replies, so it would call a FIN invalid, and most firewalls would drop it.</summary>
+    private List<string?> ListEndingRules(bool translates) =>
+    [
+        terms.IfMarked($"{IsEnding} fib daddr type local {Find(OpenMap, terms.Flow)}", _remote, "goto remember"),
+        translates ? $"{IsEnding} {Find(ClosingMap, terms.Flow)} meta mark set 0 notrack" : $"{IsEnding} meta mark set 0 notrack",
+    ];
+
+    /// <summary>Sends a known connection to its server if that is one of these, and otherwise forgets it.</summary>
+    private string?[] FindOpen(IEnumerable<PlannedServer> servers) =>
+        [terms.IfMarked(Find(OpenMap, terms.Flow), servers, "goto remember"), Forget(OpenMap, terms.Flow)];
+
+    private void AddTcpService()
     {
-        text.AddChain("opening", Forget(ClosingMap, terms.Flow), "jump schedule", "goto remember");
+        // A SYN may reuse the ports of a connection whose end was missed, so it goes only to a server that takes new connections.
+        text.AddChain("opening",
+        [
+            .. FindOpen(plan.Where(static server => server.Weight > 0)), Forget(ClosingMap, terms.Flow),
+            $"delete @{PassedMap} {{ {terms.Flow} : {_settings.Address} }}", "jump schedule", "goto remember",
+        ]);
         text.AddChain("service",
         [
-            .. known, $"{IsSyn} goto opening",
+            $"{IsSyn} goto opening", .. FindOpen(plan),
             terms.IfMarked(Find(ClosingMap, terms.Flow), plan, $"{Remember(ClosingMap, terms.Flow, ShortTimeout)} goto send"),
             "jump recover", "goto remember",
         ]);
@@ -88,8 +106,13 @@ internal sealed class DirectRules(RuleTerms terms, RuleText text, IReadOnlyList<
     }
 
     /// <summary>The copy for a local server keeps its mark. It is translated, and connection tracking takes over from there.</summary>
-    private string Send(PlannedServer server) =>
-        server.IsDirector ? "meta mark set 0 accept"
-        : server.IsLocal ? $"{Forget(OpenMap, terms.Flow)} dup to {_settings.Address} drop"
-        : $"meta mark set 0 dup to {server.Settings.Address} drop";
+    private string[] Send(PlannedServer server)
+    {
+        if (server.IsDirector) return ["meta mark set 0 accept"];
+        if (server.IsLocal) return [$"{Forget(OpenMap, terms.Flow)} dup to {_settings.Address} drop"];
+
+        // The packet after a SYN must take the long way, which gives the connection its full timeout.
+        var pass = $"add @{PassedMap} {{ {terms.Flow} timeout 1s : {server.Settings.Address} }}";
+        return [_settings.IsTcp ? $"{IsPlain} {pass}" : pass, $"meta mark set 0 dup to {server.Settings.Address} drop"];
+    }
 }

@@ -80,6 +80,8 @@ internal sealed class RuleLoader(string name, string directory, ConnectionMemory
             .. reader.ListChains().Except(rules.Content.Chains).Select(chain => $"delete chain {table} {chain}"),
             .. rules.Purpose == RulePurpose.Reservation
                 ? [] : reader.ListSets().Except(rules.Content.Maps).Select(set => $"delete set {table} {set}"),
+            .. reader.ListSets().Intersect(rules.Content.Maps).Where(static set => set == RuleTerms.PassedMap)
+                .Select(set => $"flush map {table} {set}"),   // It may lead to a server that is gone.
             $"table {table} {{", rules.Text, "}",
             .. from map in restores ? rules.Content.Maps : []
                from elements in memory.FormatElements(map).Chunk(1000)

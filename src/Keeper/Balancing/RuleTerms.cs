@@ -9,6 +9,7 @@ internal sealed class RuleTerms(BalancerSettings settings)
 {
     public const string OpenMap = "open";
     public const string ClosingMap = "closing";
+    public const string PassedMap = "passed";
     public const string ClientsMap = "clients";
     public const string IsSyn = "tcp flags & (syn | ack) == syn";
     public const string ShortTimeout = "timeout 60s";

@@ -14,9 +14,10 @@ internal sealed class RuleText
 
     public int RuleCount { get; private set; }
 
-    /// <summary>Adds a map that packets fill, whose values are the marks of servers.</summary>
+    /// <summary>Adds a map that packets fill.</summary>
     /// <param name="key">The expression of its keys.</param>
-    public void AddMap(string name, string key) => AddDynamic("map", name, $"typeof {key} : meta mark");
+    /// <param name="value">The expression of its values, which identify servers.</param>
+    public void AddMap(string name, string key, string value = "meta mark") => AddDynamic("map", name, $"typeof {key} : {value}");
 
     public void AddSet(string name, string key) => AddDynamic("set", name, $"typeof {key}");
 

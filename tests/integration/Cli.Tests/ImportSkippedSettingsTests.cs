@@ -16,7 +16,7 @@ public sealed class ImportSkippedSettingsTests : IDisposable
     [InlineData("", "virtual_ipaddress {\n10.0.0.101/24 brd 10.0.0.127 dev eth1 scope link\n}",
         "options that are not imported: brd 10.0.0.127 scope link")]
     [InlineData("vrrp_script unused {\nscript /bin/true\n}", "", "vrrp_script unused: not imported")]
-    [InlineData("vrrp_script s {\nscript /bin/true\ninterval 60\nweight 2\n}", "track_script {\ns\n}", "interval 60: not imported")]
+    [InlineData("vrrp_script s {\nscript /bin/true\ninterval 6000\nweight 2\n}", "track_script {\ns\n}", "interval 6000: not imported")]
     [InlineData("vrrp_script s {\nscript /bin/true\n}", "track_script {\ns weight 20\n}", "s weight 20: weight 20 becomes a probe")]
     [InlineData("vrrp_track_process p {\nprocess nginx\nquorum 3\n}", "track_process {\np\n}", "quorum 3: not imported")]
     [InlineData("", "track_interface {\neth1 weight 5 reverse\n}", "eth1 weight 5 reverse: weight 5 becomes a probe")]

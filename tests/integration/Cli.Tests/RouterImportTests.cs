@@ -83,7 +83,7 @@ public sealed class RouterImportTests : IDisposable
             "timing: { token: 3414ms }\nquorum: { mode: two-node, wait_for_all: false, start_wait: 3414ms }\n", text,
             StringComparison.Ordinal);
         Assert.Contains("""
-              - { name: "VI_1", type: ip, address: "10.0.0.100/24", interface: "eth1", prefer: ["lb1"], failback: always, probes: ["/usr/bin/killall -0 haproxy"], health: { command: ["/usr/bin/killall", "-0", "haproxy"], every: 2s, timeout: 2s, fall: 1, rise: 1 }, restarts: 0, start_timeout: 4s, split: serve-both }
+              - { name: "VI_1", type: ip, address: "10.0.0.100/24", interface: "eth1", prefer: ["lb1"], failback: always, probes: [{ command: ["/usr/bin/killall", "-0", "haproxy"], every: 2s, timeout: 2s, fall: 1, rise: 1 }], health: { command: ["/usr/bin/killall", "-0", "haproxy"], every: 2s, timeout: 2s, fall: 1, rise: 1 }, restarts: 0, start_timeout: 4s, split: serve-both }
             """, text, StringComparison.Ordinal);
         Assert.Contains("""
             , type: ip, address: "10.0.0.101/32", interface: "eth0", with: "VI_1", split: serve-both }
@@ -203,7 +203,7 @@ public sealed class RouterImportTests : IDisposable
                 + FormatVrrpInstance("V3", 103, "track_script { chk }") + FormatVrrpInstance("V10", 110)));
 
         Assert.Contains(
-            "{ name: \"V10\", type: ip, address: \"10.0.0.110/32\", interface: \"eth0\", probes: [\"/etc/chk.sh\"], split", text,
+            "{ name: \"V10\", type: ip, address: \"10.0.0.110/32\", interface: \"eth0\", probes: [{ command: [\"/etc/chk.sh\"],", text,
             StringComparison.Ordinal);
         Assert.Contains(
             "{ name: \"V1\", type: ip, address: \"10.0.0.101/32\", interface: \"eth0\", with: \"V10\"", text, StringComparison.Ordinal);

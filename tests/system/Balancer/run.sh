@@ -4,9 +4,9 @@
 # The client is behind a router. s11 to s13 and s20 are the servers for direct routing, s31 and s32 those for NAT.
 set -uo pipefail
 
-tests=(manual schedulers large_packets drain disable persistence health fallback reload keeper_restart firewall_reload changed_rules
-    busy_connections host_firewall neighbours direct_answers forwarding_off full_set
-    monitoring bad_commands move frozen_director power_loss stop)
+tests=(manual schedulers large_packets drain disable persistence health fallback reload keeper_restart host_firewall firewall_reload
+    changed_rules busy_connections neighbours direct_answers forwarding_off full_set monitoring bad_commands move frozen_director
+    power_loss stop)
 # shellcheck source=steps.sh
 . "$(dirname "$0")/steps.sh"
 web=10.0.0.100 app=10.0.0.101 web6=fd00::100 app6=fd00::101
@@ -220,9 +220,15 @@ test_host_firewall() {
     for address in "$web" "$app"; do prints 'refused=2' from 10.0.2.11 ask tcp "$address" 80 2; done
     for address in "$web6" "$app6"; do prints 'refused=2' from fd00:2::11 ask tcp "$address" 80 2; done
     for address in "$web" "$app" "$web6" "$app6"; do prints '(s..|director)=1' ask tcp "$address" 80 1; done
-    hold "$web" 81 30
-    hang_up
+    (hold "$web" 81 30 && hang_up)
     await prints '0' count_connections turns
+
+    # A ban also applies to open connections.
+    (
+        hold "$web" 81 10
+        at n2 nft 'insert rule inet host input ip saddr 10.0.2.9 tcp dport 81 counter drop'
+        await prints '.*packets [1-9][0-9].*' at n2 nft list table inet host
+    )
 }
 
 # Replies to a client on the servers' network would not pass the director.

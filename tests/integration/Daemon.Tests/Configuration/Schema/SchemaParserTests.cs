@@ -46,7 +46,8 @@ public sealed class SchemaParserTests
     [Fact]
     public void Choices_are_those_of_the_parser() => CompareEachKey(static (section, key, forms) => (
         Extract(section.ErrorsFor(key, Nonsense), @"must be (.*)\. Use one of these").Replace(" or ", ", ", StringComparison.Ordinal),
-        string.Join(", ", forms.SelectMany(ChoicesOf))));
+        string.Join(", ", forms.SelectMany(ChoicesOf))),
+        skip: static (section, key) => key == "record" && section.Example["https"] is not null);   // It belongs to another kind of check.
 
     [Fact]
     public void Integer_ranges_are_those_of_the_parser() => CompareEachKey(static (section, key, forms) => (
