@@ -27,8 +27,13 @@ public static partial class SecretRedactor
     {
         Settings = RedactText(resource.Settings, static _ => Placeholder),
         Parameters = resource.Parameters is { } parameters ? RedactText(parameters, static _ => Placeholder) : null,
-        Probes = [.. resource.Probes.Select(InlineSecrets.Redact)],
+        Probes = [.. resource.Probes.Select(RedactProbe)],
     };
+
+    /// <summary>The text of a probe may encode the spaces by which a password is recognized.</summary>
+    private static string RedactProbe(string text) =>
+        string.Join(' ', ResourceProbe.Parse(text).Command) is var words && InlineSecrets.Redact(words) is var shown && shown != words
+            ? shown : text;
 
     /// <summary>Replaces each secret in a resource's settings, or in any other text, by the result of a function.</summary>
     public static string RedactText(string text, Func<string, string> replace)
