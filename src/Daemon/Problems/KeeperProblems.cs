@@ -103,7 +103,7 @@ internal static class KeeperProblems
                 "Repair the service or what it depends on. The cluster restarts it only when enough checks fail in a row."),
             "firewall-drops" => new Problem(
                 ProblemKind.FirewallDrops, $"{finding.Name}:{self}", text,
-                $"Set IPv6_rpfilter=no in /etc/firewalld/firewalld.conf on {self}, and reload firewalld."),
+                $"Change the firewall of {self} accordingly, and reload it."),
             "router-mismatch" => new Problem(
                 ProblemKind.RouterMismatch, finding.Name, text,
                 "Both routers can be the master. Make their settings agree, or give unrelated routers different ids."),

@@ -43,7 +43,7 @@ internal static class ReadinessProblems
         {
             NotReadyCause.InterfaceMissing or NotReadyCause.NoCarrier => "Check the cable and the interface",
             NotReadyCause.DeviceMissing => "Attach the device",
-            NotReadyCause.ForwardingOff => "Set the sysctl net.ipv4.ip_forward or net.ipv6.conf.all.forwarding to 1",
+            NotReadyCause.ForwardingOff => "Turn on IP forwarding for all interfaces",
             NotReadyCause.ProbeFails => "Repair its probe",
             _ => InstallAdvice,
         }).Distinct().ToList() is [var common] ? common : InstallAdvice;

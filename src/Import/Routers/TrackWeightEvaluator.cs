@@ -23,7 +23,7 @@ internal static class TrackWeightEvaluator
             : total <= gap ? $"the weights ({total}) do not exceed the difference in priority ({gap}), so they moved nothing"
             : null;
         foreach (var probe in all.Where(static probe => probe.Weight != 0))
-            notes.Add(obstacle is null ? DescribeEffect(probe, gap) : DescribeOmission(probe, obstacle));
+            notes.Add(obstacle is null ? DescribeEffect(probe, gap, nodeCount) : DescribeOmission(probe, obstacle));
 
         var kept = all.Where(probe => probe.Weight == 0 || obstacle is null).DistinctBy(static probe => probe.Text).ToList();
         foreach (var probe in kept.Skip(ConfigurationLimits.HealthCommandsMax))
@@ -44,13 +44,14 @@ internal static class TrackWeightEvaluator
         $"not imported, because {reason}. If its failure should move the address, or if it must still run, add "
         + $"probes: {ImportedProbe.FormatList([probe])}");
 
-    private static ImportNote DescribeEffect(ImportedProbe probe, int? gap) => CreateNote(
-        probe, gap is null ? ImportNoteSeverity.Difference : ImportNoteSeverity.Information,
+    private static ImportNote DescribeEffect(ImportedProbe probe, int? gap, int nodeCount) => CreateNote(
+        probe, gap is null || nodeCount > 2 ? ImportNoteSeverity.Difference : ImportNoteSeverity.Information,
         $"weight {probe.Weight} becomes a probe, so the address moves to a node where it succeeds, and stays if it fails on all nodes. "
         + (gap is null
             ? "keepalived did that only if the weight exceeded the difference in priority; specify every node's file to have that checked"
             : Math.Abs(probe.Weight) > gap ? "Its failure alone is enough, as under keepalived"
-            : $"As under keepalived, it moves only together with other failures, because the priorities differ by {gap}"));
+            : $"As under keepalived, it moves only together with other failures, because the priorities differ by {gap}")
+        + (nodeCount > 2 ? ". Unlike under keepalived, the address also moves to a node with a much lower priority" : ""));
 
     private static ImportNote CreateNote(ImportedProbe probe, ImportNoteSeverity kind, string text) =>
         ImportNote.At(probe.Origin, kind, $"{probe.Origin.Text}: {text}");

@@ -6,6 +6,8 @@ namespace Membership.Keeper.Balancing;
 /// <summary>Answers what a balancer needs to know about this node. Thread-safe.</summary>
 internal sealed class BalancerHost(InterfaceMonitor interfaces)
 {
+    private const int NetworksMax = 16;
+
     /// <summary>Returns the servers that have one of this node's addresses, other than a loopback address.</summary>
     public List<ServerSettings> ListLocalServers(BalancerSettings settings) =>
     [
@@ -20,10 +22,26 @@ internal sealed class BalancerHost(InterfaceMonitor interfaces)
     {
         if (!settings.IsNat) return null;
         if (settings.IsIpv6) return FindIfOff("net/ipv6/conf/all/forwarding");
+        // The kernel looks at the interface on which a packet arrives. One server stands for its network of 256 addresses.
+        var addresses = settings.ListServersAndFallback().Select(static each => each.Address)
+            .DistinctBy(static each => each[..(each.LastIndexOf('.') + 1)]);
         return FindIfOff("net/ipv4/ip_forward")
-            ?? (interfaces.FindInterfaceWithAddress(IPAddress.Parse(settings.Address)) is { } nic
-                ? FindIfOff($"net/ipv4/conf/{nic.Name}/forwarding")
-                : null);
+            ?? addresses.Take(NetworksMax).Prepend(settings.Address).Select(FindInterface).OfType<string>().Distinct()
+                .Select(static name => FindIfOff($"net/ipv4/conf/{name}/forwarding")).FirstOrDefault(static each => each is not null);
+    }
+
+    private string? FindInterface(string text)
+    {
+        try
+        {
+            var address = IPAddress.Parse(text);
+            return IPAddress.IsLoopback(address)
+                ? null : (interfaces.FindInterfaceWithAddress(address) ?? interfaces.GetByRoute(address)).Name;
+        }
+        catch (ResourceException)
+        {
+            return null;   // There is no route, which the server's health check reports.
+        }
     }
 
     private static string? FindIfOff(string sysctl)

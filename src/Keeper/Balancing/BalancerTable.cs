@@ -15,6 +15,15 @@ internal sealed class BalancerTable(RuleLoader loader, ConnectionMemory memory, 
 
     public ConnectionMemory Memory => memory;
 
+    /// <summary>The rules that the table should contain, or null.</summary>
+    public BalancerRules? Rules
+    {
+        get
+        {
+            lock (_gate) return _forwarding ?? _idle;
+        }
+    }
+
     /// <summary>Completes when all changes so far have been attempted.</summary>
     public Task Settled => Volatile.Read(ref _latest);
 

@@ -20,6 +20,7 @@ internal sealed class BalancerType(KeeperServices services) : IResourceType
     private Dictionary<string, ConfiguredBalancer> _configured = [];
     private IEnumerable<string> _held = [];
     private Task? _repairing;
+    private volatile bool _isConfigured;
 
     /// <summary>Raised after the daemon has sent definitions.</summary>
     public event Action? Configured;
@@ -29,6 +30,10 @@ internal sealed class BalancerType(KeeperServices services) : IResourceType
     public ResourceDescriptor Descriptor => ResourceDescriptor.For<BalancerSettings>();
 
     public BalancerHost Host { get; } = new(services.Interfaces);
+
+    public IReadOnlyList<ScanWarning> ScanWarnings { get; private set; } = [];
+
+    private TableInspector Inspector => field ??= new(_scripts);
 
     /// <summary>Completes when the kernel has the reservations for the resources that are held now.</summary>
     public Task Settled => Task.WhenAll(_tables.Values.Select(static table => table.Settled));
@@ -52,6 +57,29 @@ internal sealed class BalancerType(KeeperServices services) : IResourceType
             : null);
     }
 
+    /// <summary>Finds no running balancers, because only a keeper runs them. It looks after their tables.</summary>
+    public Task<IReadOnlyDictionary<string, ScannedState>> ScanAsync(IReadOnlyList<KeeperCommand.AddScanTarget> targets)
+    {
+        try
+        {
+            if (_isConfigured) RemoveOtherTables();
+            ScanWarnings =
+            [
+                .. from each in _tables.OrderBy(static each => each.Key, StringComparer.Ordinal)
+                   let text = each.Value.Rules is { Purpose: not RulePurpose.Reservation } rules
+                       ? Inspector.FindBlockedTraffic(each.Key, rules) : null
+                   where text is not null
+                   select new ScanWarning(each.Key, "firewall-drops", text, ""),
+            ];
+        }
+        catch (ResourceException e)
+        {
+            services.Log.WriteLine($"cannot check the tables of the balancers: {e.Message}");
+        }
+
+        return Task.FromResult<IReadOnlyDictionary<string, ScannedState>>(new Dictionary<string, ScannedState>());
+    }
+
     public ConfiguredBalancer? Find(string name) => Volatile.Read(ref _configured).GetValueOrDefault(name);
 
     public void Report(KeeperEvent.ServersObserved observation) => Observed?.Invoke(observation);
@@ -72,8 +100,13 @@ internal sealed class BalancerType(KeeperServices services) : IResourceType
             }
         }
 
-        lock (_gate) SetIdleRules(configured);
-        if (_repairing is null) StartRepairing();
+        lock (_gate)
+        {
+            SetIdleRules(configured);
+            if (_repairing is null) StartRepairing();
+        }
+
+        _isConfigured = true;
         Configured?.Invoke();
     }
 
@@ -98,6 +131,20 @@ internal sealed class BalancerType(KeeperServices services) : IResourceType
         var memory = new ConnectionMemory(services.Time);
         return new BalancerTable(new RuleLoader(name, _scripts, memory, services.Children, Log), memory, Log);
     });
+
+    /// <summary>A table without rules to load is removed by its next repair.</summary>
+    private void RemoveOtherTables()
+    {
+        foreach (var name in Inspector.FindOtherBalancers(_tables.Keys))
+        {
+            services.Log.WriteLine($"{name}: removing the nftables table of a balancer that is no longer configured");
+            _ = GetTable(name);
+            lock (_gate)
+            {
+                if (_repairing is null) StartRepairing();
+            }
+        }
+    }
 
     /// <summary>Includes the tables that the previous keeper has left.</summary>
     private void StartRepairing()

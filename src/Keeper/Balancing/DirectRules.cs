@@ -26,10 +26,11 @@ internal sealed class DirectRules(RuleTerms terms, RuleText text, IReadOnlyList<
         // The guard is removed together with the address, which can happen before these rules are.
         text.AddHook("not_local", "filter", "forward", -10, $"{terms.Service} drop");
         text.AddHook("admitted", "filter", "input", AdmittedPriority, $"{terms.Service} {(translates ? "iif != lo " : "")}goto service");
-        if (_settings.IsTcp) AddTcpService();
+        var count = text.AddCounter(GetAdmittedCounter(RulePurpose.Forwarding));
+        if (_settings.IsTcp) AddTcpService(count);
         else
         {
-            text.AddChain("service", [.. FindOpen(plan), "jump schedule", "goto remember"]);
+            text.AddChain("service", [count, .. FindOpen(plan), "jump schedule", "goto remember"]);
 
             // Only the first fragment has ports. Any ct expression, even an unreachable one, makes the kernel reassemble datagrams.
             text.AddChain("reassemble", "ct state new accept");
@@ -46,6 +47,7 @@ internal sealed class DirectRules(RuleTerms terms, RuleText text, IReadOnlyList<
         text.AddChain("arriving",
         [
             $"{plain}fib daddr type local dup to {terms.Flow} map @{PassedMap} drop",
+            $"{(_settings.IsTcp ? $"{IsSyn} " : "")}{text.AddCounter(GetArrivedCounter(RulePurpose.Forwarding))}",
             .. _settings.IsTcp ? ListEndingRules(translates) : [],
         ]);
 
@@ -72,20 +74,37 @@ internal sealed class DirectRules(RuleTerms terms, RuleText text, IReadOnlyList<
     private string?[] FindOpen(IEnumerable<PlannedServer> servers) =>
         [terms.IfMarked(Find(OpenMap, terms.Flow), servers, "goto remember"), Forget(OpenMap, terms.Flow)];
 
-    private void AddTcpService()
+    private void AddTcpService(string count)
     {
         // A SYN may reuse the ports of a connection whose end was missed, so it goes only to a server that takes new connections.
         text.AddChain("opening",
         [
-            .. FindOpen(plan.Where(static server => server.Weight > 0)), Forget(ClosingMap, terms.Flow),
+            count, .. FindOpen(plan.Where(static server => server.Weight > 0)), Forget(ClosingMap, terms.Flow),
             $"delete @{PassedMap} {{ {terms.Flow} : {_settings.Address} }}", "jump schedule", "goto remember",
         ]);
         text.AddChain("service",
         [
             $"{IsSyn} goto opening", .. FindOpen(plan),
             terms.IfMarked(Find(ClosingMap, terms.Flow), plan, $"{Remember(ClosingMap, terms.Flow, ShortTimeout)} goto send"),
-            "jump recover", "goto remember",
+            .. DelayUnknown(), "jump recover", "goto remember",
         ]);
+    }
+
+    /// <summary>
+    /// Under round robin the hash is a guess, and the wrong server resets the connection. This table may be a saved copy that lacks recent
+    /// connections, so the guess waits until the keeper has had time to replace it.
+    /// </summary>
+    private string[] DelayUnknown()
+    {
+        if (_settings.Scheduler != "round-robin") return [];
+        text.AddSet("delayed", terms.Flow);
+        text.AddSet("seen", terms.Flow);
+        return
+        [
+            $"{terms.Flow} @delayed drop",
+            $"{terms.Flow} != @seen add @seen {{ {terms.Flow} {ShortTimeout} }} add @delayed {{ {terms.Flow} timeout 2s }} drop",
+            $"update @seen {{ {terms.Flow} {ShortTimeout} }}",
+        ];
     }
 
     /// <summary>An update of a full map ends its rule, so each has a rule of its own.</summary>

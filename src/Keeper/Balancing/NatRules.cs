@@ -15,10 +15,14 @@ internal sealed class NatRules(RuleTerms terms, RuleText text)
         // The guard is removed together with the address, which can happen before these rules are.
         text.AddHook("entry", "filter", "prerouting", EntryPriority, $"{terms.Service} fib daddr type != local drop");
 
+        // The kernel calls a NAT chain only for the first packet of a connection.
+        var (arrived, admitted) = (GetArrivedCounter(RulePurpose.Forwarding), GetAdmittedCounter(RulePurpose.Forwarding));
+        text.AddHook("translate", "nat", "prerouting", TranslationRules.NatPriority, $"{terms.Service} {text.AddCounter(arrived)}");
+
         // A packet outside the TCP window is not translated, and the director would answer it with a reset.
         text.AddHook(
             "admitted", "filter", "input", AdmittedPriority, $"{terms.Service} ct state invalid drop",
-            $"{terms.Service} ct status & confirmed == 0 dup to {_settings.Address} drop");
+            $"{terms.Service} ct status & confirmed == 0 {text.AddCounter(admitted)} dup to {_settings.Address} drop");
         AddProtection(isReservation: false);
     }
 

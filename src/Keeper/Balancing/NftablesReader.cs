@@ -12,6 +12,7 @@ internal sealed class NftablesReader(Netlink kernel, bool isIpv6, string table)
     private const int GetChain = (10 << 8) | 4, GetRule = (10 << 8) | 7, GetSet = (10 << 8) | 10, GetElement = (10 << 8) | 13;
     private const int TableAttribute = 1, SetAttribute = 2, ChainAttribute = 3, ElementsAttribute = 3;
     private const int Key = 1, Data = 2, Expiration = 5, Value = 1;
+    private const int GetObject = (10 << 8) | 19, ObjectName = 2, ObjectData = 4, Packets = 2;
 
     /// <summary>Returns the netfilter number of an address family.</summary>
     public static byte GetFamily(bool isIpv6) => isIpv6 ? (byte)10 : (byte)2;
@@ -23,6 +24,18 @@ internal sealed class NftablesReader(Netlink kernel, bool isIpv6, string table)
     public IEnumerable<string> ListChains() => ListNames(GetChain, ChainAttribute);
 
     public int CountRules() => ListNames(GetRule, TableAttribute).Count;
+
+    /// <summary>Returns the packets of each named counter.</summary>
+    public Dictionary<string, long> ReadCounters()
+    {
+        Dictionary<string, long> counters = [];
+        _ = Dump(GetObject, [], message =>
+        {
+            if (Netlink.FindAttribute(message, ObjectData, Packets).Span is { Length: sizeof(long) } packets)
+                counters[ReadName(message, ObjectName)] = BinaryPrimitives.ReadInt64BigEndian(packets);
+        });
+        return counters;
+    }
 
     /// <summary>Returns the entries of a map of marks. A change in any table may make the list incomplete.</summary>
     /// <param name="now">The time to which the remaining timeouts are added.</param>

@@ -24,6 +24,9 @@ internal sealed class RuleLoader(string name, string directory, ConnectionMemory
 
     public static string GetTableName(string balancer) => $"membership_balancer_{balancer}";
 
+    /// <summary>Returns the empty chain that marks a table as this keeper's, also after a boot. A host may have several keepers.</summary>
+    public static string GetOwnerChain(string directory) => $"keeper_{SlotTable.Hash(directory):x16}";
+
     /// <summary>Replaces the rules in one transaction, unless the kernel has them. Maps that are still used keep their entries.</summary>
     /// <exception cref="ResourceException">The rules cannot be loaded.</exception>
     public async Task LoadAsync(BalancerRules rules)
@@ -73,16 +76,16 @@ internal sealed class RuleLoader(string name, string directory, ConnectionMemory
                 [$"add table {table}", $"delete table {table}", $"table {table} {{", rules.CreateReservation().Text, "}"]);
 
         // A reservation keeps all maps, so that connections survive a restart of the balancer.
-        var reader = new NftablesReader(Kernel, isIpv6, _table);
+        var (reader, owner) = (new NftablesReader(Kernel, isIpv6, _table), GetOwnerChain(directory));
         await RunNftAsync(
         [
             $"add table {table}", $"flush table {table}",
-            .. reader.ListChains().Except(rules.Content.Chains).Select(chain => $"delete chain {table} {chain}"),
+            .. reader.ListChains().Except([owner, .. rules.Content.Chains]).Select(chain => $"delete chain {table} {chain}"),
             .. rules.Purpose == RulePurpose.Reservation
                 ? [] : reader.ListSets().Except(rules.Content.Maps).Select(set => $"delete set {table} {set}"),
             .. reader.ListSets().Intersect(rules.Content.Maps).Where(static set => set == RuleTerms.PassedMap)
                 .Select(set => $"flush map {table} {set}"),   // It may lead to a server that is gone.
-            $"table {table} {{", rules.Text, "}",
+            $"table {table} {{", $"chain {owner} {{ }}", rules.Text, "}",
             .. from map in restores ? rules.Content.Maps : []
                from elements in memory.FormatElements(map).Chunk(1000)
                select $"add element {table} {map} {RuleTerms.FormatSet(elements)}",

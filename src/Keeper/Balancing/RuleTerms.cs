@@ -43,6 +43,12 @@ internal sealed class RuleTerms(BalancerSettings settings)
 
     public static string FormatSet<T>(IEnumerable<T> items) => $"{{ {string.Join(", ", items)} }}";
 
+    /// <summary>Returns the counter of the new connections that reach the host's input rules.</summary>
+    public static string GetArrivedCounter(RulePurpose purpose) => purpose == RulePurpose.Server ? "server_arrived" : "arrived";
+
+    /// <summary>Returns the counter of those that the rules accept.</summary>
+    public static string GetAdmittedCounter(RulePurpose purpose) => purpose == RulePurpose.Server ? "server_admitted" : "admitted";
+
     public uint GetMark(ServerSettings server) => _marks[server.Name];
 
     /// <summary>Returns a rule that applies if the mark belongs to one of the servers, or null if there are none.</summary>

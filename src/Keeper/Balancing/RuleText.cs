@@ -27,6 +27,13 @@ internal sealed class RuleText
         _lines.Add($"set {name} {{ typeof {key}; flags timeout; elements = {{ {element} }}; }}");
     }
 
+    /// <summary>Adds a counter, which keeps its value in later loads. Returns the statement that counts a packet.</summary>
+    public string AddCounter(string name)
+    {
+        _lines.Add($"counter {name} {{ }}");
+        return $"counter name {name}";
+    }
+
     /// <summary>Adds a chain that other chains jump to. Null stands for no rule.</summary>
     public void AddChain(string name, params IEnumerable<string?> rules) => Add(name, "", rules);
 

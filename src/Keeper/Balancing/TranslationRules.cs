@@ -8,8 +8,7 @@ namespace Membership.Keeper.Balancing;
 internal sealed class TranslationRules(RuleTerms terms, RuleText text, IReadOnlyList<PlannedServer> plan)
 {
     public const string OutputChain = "outgoing";
-
-    private const int NatPriority = -110;
+    public const int NatPriority = -110;
 
     private readonly BalancerSettings _settings = terms.Settings;
 
@@ -46,7 +45,12 @@ internal sealed class TranslationRules(RuleTerms terms, RuleText text, IReadOnly
             if (_settings.IsTcp) handover.Add("tcp flags & (syn | ack) != syn drop");
         }
 
-        text.AddChain("serve", [.. handover, $"dnat to {own.Address}"]);
+        var (arrived, admitted) = (RuleTerms.GetArrivedCounter(RulePurpose.Server), RuleTerms.GetAdmittedCounter(RulePurpose.Server));
+        text.AddChain("serve", [.. handover, $"{text.AddCounter(arrived)} dnat to {own.Address}"]);
+        text.AddHook(
+            "admitted", "filter", "input", RuleTerms.AdmittedPriority,
+            $"ct state new iif != lo ct original {terms.Family} daddr {_settings.Address} {terms.Protocol} dport {terms.Ports} "
+            + text.AddCounter(admitted));
     }
 
     /// <summary>A server would drop its own packets if the director sent them back, so its clients go straight to the servers.</summary>

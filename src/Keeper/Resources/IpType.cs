@@ -83,7 +83,8 @@ internal sealed class IpType(KeeperServices services) : IResourceType
         return exposed.Count == 0 || !FirewalldReversePath.IsStrict() ? [] :
         [
             .. exposed.Select(static each => each.Name).Distinct().Order(StringComparer.Ordinal).Select(static name => new ScanWarning(
-                name, "firewall-drops", "firewalld's IPv6_rpfilter drops the packets that arrive for its virtual MAC address", "")),
+                name, "firewall-drops",
+                "firewalld drops the packets for its virtual MAC address; set IPv6_rpfilter=no in /etc/firewalld/firewalld.conf", "")),
         ];
     }
 

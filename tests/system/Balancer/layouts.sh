@@ -3,12 +3,15 @@
 #   layouts.sh [TEST...]      needs root, nftables and python3; MBR and MEMBERSHIPD name other executables
 set -uo pipefail
 
-tests=(clients clients_on_nodes source_nat port_range too_few_servers thousand_servers drain move daemon_restart power_loss)
+tests=(blocked_ports clients clients_on_nodes source_nat port_range too_few_servers thousand_servers drain move
+    daemon_restart power_loss)
 # shellcheck source=steps.sh
 . "$(dirname "$0")/steps.sh"
 api=10.0.0.102 api6=fd00::102 all='s1=[0-9]+ s2=[0-9]+ s3=[0-9]+'
 
 move_to() { mbr resource move api-ip "$1" && await all_applied; }
+
+lacks_problem() { mbr problem list >problems && ! grep "$1" problems; }
 
 count_healthy() { mbr balancer show "$1" | grep -c ' up '; }
 
@@ -45,6 +48,22 @@ END
     await all_applied
     await prints '(.*member){3}.*' mbr node list
     move_to n2
+}
+
+# A node's input rules see its own address, so a rule for the virtual IP is not enough there.
+test_blocked_ports() {
+    local node
+    for node in n1 n2; do
+        at "$node" nft "table inet host { chain input { type filter hook input priority filter
+            ip daddr $api tcp dport 8080 accept; ip saddr 10.0.2.9 iif != lo ct state new tcp dport { 90, 8080 } reject; }; }"
+    done
+    prints 'refused=[0-9]+ s2=[0-9]+ s3=[0-9]+' ask tcp "$api" 8080 100
+    prints 'refused=10' ask tcp "$api" 90 10
+    await prints ".*api-lb on n1: the input rules have dropped.*own address.*" mbr problem list
+    await prints ".*hidden on n2: the input rules have dropped.*for $api.*" "$MBR" problem list --socket "$PWD/n2.sock"
+    for node in n1 n2; do at "$node" nft delete table inet host; done
+    prints "$all" ask tcp "$api" 8080 100
+    await lacks_problem 'api-lb on n1'
 }
 
 test_clients() {

@@ -5,8 +5,8 @@
 set -uo pipefail
 
 tests=(manual schedulers large_packets drain disable persistence health fallback reload keeper_restart host_firewall firewall_reload
-    changed_rules busy_connections neighbours direct_answers forwarding_off full_set monitoring bad_commands move frozen_director
-    power_loss stop)
+    changed_rules removed_balancer busy_connections neighbours direct_answers forwarding_off full_set monitoring bad_commands move
+    frozen_director power_loss stop)
 # shellcheck source=steps.sh
 . "$(dirname "$0")/steps.sh"
 web=10.0.0.100 app=10.0.0.101 web6=fd00::100 app6=fd00::101
@@ -184,6 +184,8 @@ test_firewall_reload() {
     prints "$sticky" echo "$(for i in 6 5 4 3 2 1; do from "10.0.2.1$i" ask tcp "$web" 82 1; done | tac)"
 
     # The saved rules know none of these connections.
+    hang_up
+    hold "$web" 81 200
     sed '1i flush ruleset' saved | at n2 nft -f -
     await prints '.*turns: restoring the nftables table.*turns: restoring the nftables table.*' cat n2.log n2/keeper/keeper.log
     await prints 's11=10 s12=10 s13=10' ask tcp "$web" 81 30
@@ -204,6 +206,11 @@ test_busy_connections() {
         await prints 's..=1' ask tcp "$address" 80 1
     done
     at n2 nft delete table inet host
+}
+
+test_removed_balancer() {
+    at n2 nft list table ip membership_balancer_web-lb | sed 's/balancer_web-lb/balancer_retired/; s/10.0.0.100/10.0.0.99/' | at n2 nft -f -
+    await prints '.*No such file.*' at n2 nft list table ip membership_balancer_retired
 }
 
 test_changed_rules() {
@@ -249,9 +256,9 @@ test_direct_answers() {
 test_forwarding_off() {
     at n3 sysctl -qw net.ipv4.ip_forward=0
     await prints '.*on n3, IP forwarding is off.*' mbr problem list
-    at n2 sysctl -qw net.ipv4.ip_forward=0
+    at n2 sysctl -qw net.ipv4.conf.eth1.forwarding=0
     await prints '.*app-lb is running on n1.*' mbr balancer show app-lb
-    at n2 sysctl -qw net.ipv4.ip_forward=1
+    at n2 sysctl -qw net.ipv4.conf.eth1.forwarding=1
     at n3 sysctl -qw net.ipv4.ip_forward=1
     mbr resource clear app-lb
     mbr resource clear dns-nat
