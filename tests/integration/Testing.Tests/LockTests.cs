@@ -113,7 +113,7 @@ public sealed class LockTests
         Assert.Equal(1, await leaders.Reader.ReadAsync().AsTask().WaitAsync(TestTimeout));
         var second = LeadAsync(2);
         await WaitForWaitersAsync(cluster, 1);
-        Assert.Equal([1], (await cluster.Client(3).Locks.ListAsync("scheduler")).Locks[0].Value.ToByteArray());
+        Assert.Equal([1], await WaitForValueAsync(cluster, "scheduler"));
         cluster.Partition([1], [2, 3]);
         await cluster.SettleAsync();
         await cluster.AdvanceAsync(TimeSpan.FromSeconds(5));
@@ -122,6 +122,18 @@ public sealed class LockTests
         await stop.CancelAsync();
         await Assert.ThrowsAnyAsync<OperationCanceledException>(() => first.WaitAsync(TestTimeout));
         await Assert.ThrowsAnyAsync<OperationCanceledException>(() => second.WaitAsync(TestTimeout));
+    }
+
+    /// <summary>A write is not acknowledged, so a later request of another client can overtake it.</summary>
+    private static async Task<byte[]> WaitForValueAsync(TestCluster cluster, string name)
+    {
+        using var limit = new CancellationTokenSource(TestTimeout);
+        while (true)
+        {
+            var value = (await cluster.Client(3).Locks.ListAsync(name, cancellationToken: limit.Token)).Locks[0].Value;
+            if (!value.IsEmpty) return value.ToByteArray();
+            await cluster.AdvanceAsync(TimeSpan.FromMilliseconds(1));
+        }
     }
 
     /// <summary>

@@ -55,6 +55,7 @@ public sealed class ForeignRouterTests(ITestOutputHelper output) : RouterTest(ou
             """, nodes: 3);
         Node(2).Start();
         Node(3).Start();
+        await Cluster.WaitForViewAsync(WaitTimeout, Node(2), Node(3));
         await WaitForStateAsync("gw", ResourceState.Running, owner => owner == 2, via: 2);
 
         Node(1).Start();
