@@ -15,6 +15,7 @@ using Membership.Cli.Locks;
 using Membership.Cli.Problems;
 using Membership.Cli.Resources;
 using Membership.Cli.Ring;
+using Membership.Cli.Services;
 using Membership.Cli.Setup;
 using Membership.Cli.Status;
 using Membership.Cli.Web;
@@ -101,6 +102,9 @@ internal static class Mbr
             LockRunCommand.Create(host), LockInspectionCommands.CreateListCommand(host), LockInspectionCommands.CreateShowCommand(host),
             LockInspectionCommands.CreateWaitGraphCommand(host), LockWatchCommand.Create(host), LockReleaseCommand.Create(host),
             LockBenchCommand.Create(host)));
+        root.Subcommands.Add(CreateCommandGroup(
+            "service", "Register programs under the name of a service, and find its live instances.", ServiceRegisterCommand.Create(host),
+            ServiceCommands.CreateListCommand(host), ServiceCommands.CreateWatchCommand(host)));
         root.Subcommands.Add(CreateCommandGroup(
             "link", "Show the network links between the nodes.", LinkListCommand.Create(host), LinkMatrixCommand.Create(host)));
         root.Subcommands.Add(CreateCommandGroup(

@@ -17,6 +17,9 @@ internal static class DaemonErrorCodes
     /// <summary>The lock session has ended and its locks are lost.</summary>
     public const string LocksLost = "LOCKS_LOST";
 
+    /// <summary>The lock session has ended, but its locks are reserved under the client's chosen lease.</summary>
+    public const string LocksReserved = "LOCKS_RESERVED";
+
     /// <summary>Waiting for the lock would deadlock.</summary>
     public const string LockDeadlock = "LOCK_DEADLOCK";
 

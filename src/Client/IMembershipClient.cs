@@ -6,6 +6,9 @@ public interface IMembershipClient
     /// <inheritdoc cref="MembershipClient.Locks"/>
     ILockClient Locks { get; }
 
+    /// <inheritdoc cref="MembershipClient.Services"/>
+    IServiceClient Services => throw new NotSupportedException($"{GetType().Name} does not implement {nameof(Services)}");
+
     /// <inheritdoc cref="MembershipClient.Resources"/>
     IResourceClient Resources { get; }
 
@@ -23,6 +26,10 @@ public interface IMembershipClient
 
     /// <summary>Gets the members of every process group, by group name.</summary>
     Task<IReadOnlyDictionary<string, IReadOnlyList<Member>>> GetGroupsAsync(CancellationToken cancellationToken = default);
+
+    /// <summary>Gets the members of a group with their hosts, processes and labels. A process is null where it is unknown.</summary>
+    Task<IReadOnlyDictionary<Member, ClientProcess?>> GetMemberProcessesAsync(string group, CancellationToken cancellationToken = default) =>
+        throw new NotSupportedException($"{GetType().Name} does not implement {nameof(GetMemberProcessesAsync)}");
 
     /// <inheritdoc cref="MembershipClient.WatchGroupAsync"/>
     IAsyncEnumerable<GroupUpdate> WatchGroupAsync(

@@ -56,6 +56,7 @@ public sealed class MembershipClient : IMembershipClient, IAsyncDisposable
         Problems = new ProblemClient(new ProblemService.ProblemServiceClient(calls), this);
         var locks = new LockService.LockServiceClient(calls);
         Locks = new LockClient(locks, lockDaemons ?? new LockDaemonSelector(locks, fastPath), this, options, random);
+        Services = new ServiceClient(locks, this, options.TimeProvider);
         Faults = new FaultInjection(new FaultService.FaultServiceClient(calls), this);
         RawAdminService = new AdminService.AdminServiceClient(calls);
         RawConfigurationService = new ConfigurationService.ConfigurationServiceClient(calls);
@@ -78,6 +79,9 @@ public sealed class MembershipClient : IMembershipClient, IAsyncDisposable
 
     /// <summary>Acquires and inspects cluster-wide distributed locks.</summary>
     public LockClient Locks { get; }
+
+    /// <summary>Registers this program under the name of a service, and finds the live instances of services.</summary>
+    public IServiceClient Services { get; }
 
     /// <summary>
     /// Injects faults for demonstrations and tests. The daemon must have been started with <c>--allow-fault-injection</c>.
@@ -113,6 +117,26 @@ public sealed class MembershipClient : IMembershipClient, IAsyncDisposable
     public async Task<IReadOnlyDictionary<string, IReadOnlyList<Member>>> GetGroupsAsync(CancellationToken cancellationToken = default) =>
         (await ListGroupsAsync(cancellationToken).ConfigureAwait(false))
         .ToDictionary(static group => group.Name, static IReadOnlyList<Member> (group) => Member.From(group.Members));
+
+    /// <inheritdoc/>
+    public async Task<IReadOnlyDictionary<Member, ClientProcess?>> GetMemberProcessesAsync(
+        string group, CancellationToken cancellationToken = default)
+    {
+        ArgumentException.ThrowIfNullOrEmpty(group);
+        try
+        {
+            var request = new GetGroupRequest { Group = group, WithClients = true };
+            var response = await CallAsync("Reading the group", call => _groupService.GetGroupAsync(request, call), cancellationToken)
+                .ConfigureAwait(false);
+            return new SortedDictionary<Member, ClientProcess?>(response.Group.Members
+                .Select((member, index) => (Member.From(member), ClientProcess.FromProto(response.Clients.ElementAtOrDefault(index))))
+                .ToDictionary());
+        }
+        catch (MembershipException empty) when (empty.Reason == MembershipReason.NotFound)
+        {
+            return new Dictionary<Member, ClientProcess?>();
+        }
+    }
 
     /// <summary>Gets the cluster status as the daemon currently sees it, with everything that a status screen needs.</summary>
     public Task<GetStatusResponse> GetStatusAsync(CancellationToken cancellationToken = default) =>

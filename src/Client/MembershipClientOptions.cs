@@ -53,6 +53,22 @@ public sealed record MembershipClientOptions
     public string ProgramName { get; set; } = AppDomain.CurrentDomain.FriendlyName;
 
     /// <summary>
+    /// Any text that tells operators and other programs which client this is, such as a job's name or a release. It is shown beside the
+    /// host and the process wherever the client holds a lock or is a group member. At most 128 bytes, without control characters.
+    /// </summary>
+    public string Label { get; set; } = "";
+
+    /// <summary>
+    /// How long the client keeps its locks without contact to the cluster: through a pause of this process, a partition or a crash of its
+    /// daemon. After the loss of this host, others wait that long for its locks. The limit is the cluster's <c>api.lock_lease_max</c>.
+    /// </summary>
+    /// <remarks>
+    /// Zero is the ordinary lease of about a second. The default, null, is the same except with <c>membershipd --dev</c>, where it outlasts
+    /// a breakpoint. A client with a longer lease caches no locks.
+    /// </remarks>
+    public TimeSpan? LockLease { get; set; }
+
+    /// <summary>
     /// The timeout for a single call. Default 5 s. A shorter timeout can fail on a loaded host; a longer one detects a frozen daemon later.
     /// </summary>
     public TimeSpan CallTimeout { get; set; } = TimeSpan.FromSeconds(5);
@@ -151,6 +167,8 @@ public sealed record MembershipClientOptions
             errors.Add($"{nameof(ReconnectFor)} is {ReconnectFor}; it must not be negative.");
         if (System.Text.Encoding.UTF8.GetByteCount(ProgramName) > ProgramNameBytesMax)
             errors.Add($"{nameof(ProgramName)} is longer than {ProgramNameBytesMax} bytes.");
+        if (!IsValidLabel(Label)) errors.Add($"{nameof(Label)} must have at most {LabelBytesMax} bytes and no control characters.");
+        if (LockLease < TimeSpan.Zero) errors.Add($"{nameof(LockLease)} is {LockLease}; it must not be negative or infinite.");
         if (LockPollMax < TimeSpan.Zero || LockPollMax > LockPollMaxUpperBound)
             errors.Add($"{nameof(LockPollMax)} is {LockPollMax}; it must be from zero to {LockPollMaxUpperBound}.");
         if (GroupOutstandingMax < 1) errors.Add($"{nameof(GroupOutstandingMax)} is {GroupOutstandingMax}; it must be at least 1.");
@@ -170,7 +188,23 @@ public sealed record MembershipClientOptions
         ReconnectDelayMax = Delays.ClampDelay(ReconnectDelayMax),
     };
 
-    private const int ProgramNameBytesMax = 64;
+    /// <summary>Describes this process to the daemon.</summary>
+    internal V1.ClientIdentity CreateIdentity() =>
+        new() { Host = Environment.MachineName, Pid = (uint)Environment.ProcessId, Program = ProgramName, Label = Label };
+
+    /// <summary>Passes a warning to the application on the thread pool, where it cannot delay a lease renewal.</summary>
+    internal void RaiseWarning(string text)
+    {
+        var warn = Warning ?? (static warning => System.Diagnostics.Trace.TraceWarning(warning));
+        ThreadPool.QueueUserWorkItem(_ => BackgroundWork.RunAndReportFailure(() => warn(text)));
+    }
+
+    internal static bool IsValidLabel(string? label) =>
+        label is not null && System.Text.Encoding.UTF8.GetByteCount(label) <= LabelBytesMax && !label.Any(char.IsControl);
+
+    internal const int LabelBytesMax = 128;
+    internal const int ProgramNameBytesMax = 64;
+
     private const int GroupWindowBytesMin = 64 * 1024;
     private static readonly TimeSpan LockPollMaxUpperBound = TimeSpan.FromMilliseconds(10);
 

@@ -11,6 +11,11 @@ public sealed record ApiConfiguration(string? Socket, string? Tcp, IPEndPoint? P
 {
     public const string DefaultSocket = "/run/membership/api.sock";
 
+    public static readonly TimeSpan DefaultLockLeaseMax = TimeSpan.FromSeconds(60);
+
+    /// <summary>The longest lease that a lock client may choose.</summary>
+    public TimeSpan LockLeaseMax { get; init; } = DefaultLockLeaseMax;
+
     /// <summary>How much cluster detail the web page shows to anyone who can reach it.</summary>
     public PageDetailLevel PageDetailLevel { get; init; }
 

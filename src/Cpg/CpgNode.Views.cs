@@ -40,6 +40,7 @@ public sealed partial class CpgNode
         kept.ExceptWith(view.Joined);
         _self = FindSelf(view);
         kept.Add(_self);
+        _directory.RemoveAllExcept(kept);
         _table.StageRemovalOfAllExcept(kept);
         EmitStagedChanges(GroupChangeReason.NodeDown, effects);
         if (!_table.TryGetNode(_self.Node, _self.Incarnation, out _)) _table.AddNode(_self);
@@ -66,6 +67,7 @@ public sealed partial class CpgNode
         if (!_isJoinListPending || _ownJoinListPartsInFlight > 0 || !_joinLists.IsActive) return;
         Invariant.Holds(_table.TryGetNode(_self.Node, _self.Incarnation, out var own), "CPG-1", $"node {_self.Node}");
         _isJoinListPending = false;
+        _directory.SubmitAll(effects);
         // Not null: checked above.
         _ownJoinListPartsInFlight = new JoinListWriter(_view.Ring, ControlMessageBytesMax, effects).Write(_table.GetSortedGroups(), own!);
     }

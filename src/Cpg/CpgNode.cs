@@ -1,4 +1,5 @@
 using System.Text;
+using Membership.Links;
 using Membership.Totem;
 
 namespace Membership.Cpg;
@@ -13,6 +14,7 @@ public sealed partial class CpgNode
     private readonly CpgOptions _options;
     private readonly GroupTable _table;
     private readonly LocalMemberships _localMemberships;
+    private readonly MemberDirectory _directory;
     private readonly JoinListExchange _joinLists = new();
     private readonly DeferredMessageBuffer _bufferedMessages = new();
     private readonly Dictionary<string, int> _watchCountsByGroup = [];
@@ -28,6 +30,7 @@ public sealed partial class CpgNode
         ArgumentOutOfRangeException.ThrowIfLessThan(options.MessageBytesMax, CpgOptions.MessageBytesMin, nameof(options));
         _options = options;
         _table = new GroupTable(options.Self);
+        _directory = new MemberDirectory(ControlMessageBytesMax);
         _localMemberships = new LocalMemberships(Math.Min(options.LocalMembershipsMax, CpgOptions.MembershipsPerNodeMax));
     }
 
@@ -44,6 +47,16 @@ public sealed partial class CpgNode
 
     /// <summary>Returns the members of a group in ascending order, or an empty list if the group does not exist.</summary>
     public IReadOnlyList<GroupMember> MembersOf(string group) => _table.MembersOf(group);
+
+    /// <summary>Returns the program behind a member, or null if it is unknown.</summary>
+    public ClientDescription? FindClient(GroupMember member) => _directory.Find(member);
+
+    /// <summary>Reports that all nodes understand descriptions. Until then those of the local sessions are held back.</summary>
+    public void EnableDescriptions(ICpgEffects effects) => _directory.Enable(effects);
+
+    /// <summary>Tells all nodes which program is behind a local session. Later calls for the session have no effect.</summary>
+    public void DescribeSession(uint session, ClientDescription client, ICpgEffects effects) =>
+        _directory.Describe(session, client, effects);
 
     /// <summary>
     /// Submits a join for a local session. The session becomes a member when <see cref="ICpgEffects.Changed"/> lists it as joined.
@@ -79,6 +92,7 @@ public sealed partial class CpgNode
     {
         foreach (var slots in _localMemberships.MarkSessionLeaving(session).Chunk((ControlMessageBytesMax - 2) / GroupWire.VarintBytesMax))
             SubmitLeave(slots, GroupChangeReason.ProcessDown, effects);
+        _directory.EndSession(session, effects);
     }
 
     /// <summary>
@@ -109,10 +123,16 @@ public sealed partial class CpgNode
     public void OnMessage(in Delivery delivery, ReadOnlySpan<byte> payload, ICpgEffects effects)
     {
         var isList = KindOf(payload) == GroupMessageKind.JoinList;
-        if (!_joinLists.IsActive) ApplyMessage(delivery, payload, effects);
+        if (KindOf(payload) == GroupMessageKind.Describe) OnDescription(delivery.Sender, payload);
+        else if (!_joinLists.IsActive) ApplyMessage(delivery, payload, effects);
         else if (isList) OnJoinList(delivery, payload, effects);
         else _bufferedMessages.Add(delivery, payload);
         if (isList && delivery.Sender == _options.Self) OnOwnJoinListPart(effects);
+    }
+
+    private void OnDescription(NodeId sender, ReadOnlySpan<byte> payload)
+    {
+        if (!_directory.Apply(sender, new GroupMessageReader(payload[1..]))) Counters.RecordDrop(GroupError.Malformed);
     }
 
     /// <summary>Applies a message, or drops it if the sender has not synchronised its group state with this node.</summary>

@@ -11,6 +11,7 @@ internal enum GroupMessageKind : byte
     Join = 2,
     Leave = 3,
     JoinList = 4,
+    Describe = 5,
 }
 
 /// <summary>Serializes process group messages (docs/protocol/wire.md, "Groups").</summary>

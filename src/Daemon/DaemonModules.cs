@@ -65,7 +65,9 @@ internal sealed class DaemonModules
         WebPageRequestHandler = CreateWebPage(whatIf, history, leaving);
         All =
         [
-            new LockModule(node, parts.LockEventRouter, new LockSessionNameSigner(() => reload.Keys), fastPath),
+            new LockModule(
+                node, parts.LockEventRouter, new LockSessionNameSigner(() => reload.Keys),
+                new LockLeasePolicy(() => reload.LastValidFile.Api.LockLeaseMax, parts.CommandLine.IsDevelopment), fastPath),
             Resources,
             new FencingModule(node, resources, operations),
             _membership,

@@ -76,6 +76,7 @@ internal static class DevelopmentProcess
             cluster: dev
             key_file: {{KeyName}}
             timing: lan
+            api: { lock_lease_max: 1h }
             nodes:
               - { name: {{NodeName}}, id: 1, links: ["{{link}}"] }
 

@@ -40,8 +40,12 @@ internal sealed class UpgradeableProviderHandle(string name, NamedLock target, H
         {
             ReleaseInner();
             writer = await Outermost.AcquireBehindAsync(target.AcquireExclusiveAsync, waits, linked.Token).ConfigureAwait(false);
+
+            // After a failure, the read lock is taken back, because the gate keeps out only the writers of this package.
+            if ((writer ?? await Outermost.AcquireBehindAsync(target.AcquireSharedAsync, waits: false, linked.Token).ConfigureAwait(false))
+                is { } held)
+                ReplaceInner(held);
             if (writer is null) ThrowIfNotHeld();
-            else ReplaceInner(writer);
             return writer;
         }
         catch (OperationCanceledException)

@@ -29,6 +29,8 @@ internal sealed class LockOwner(SessionId id)
     /// <summary>The session's lock entries, keyed by request number.</summary>
     public IReadOnlyDictionary<ulong, LockEntry> Locks => _locks;
 
+    public bool HoldsAnyLock => _locks.Values.Any(static entry => entry.HeldMode is not null);
+
     /// <summary>
     /// True if the session's node has left the view. The client may use its locks until its lease expires, but no member represents it.
     /// </summary>
@@ -46,9 +48,22 @@ internal sealed class LockOwner(SessionId id)
     public bool IsClosedCleanly { get; set; }
 
     /// <summary>
-    /// The session's id at the time when its daemon announced a restart. Null unless the client may be relying on that restart lease.
+    /// The session's id at the time when its client chose a lease, or its daemon announced a restart. Null unless the client may be relying
+    /// on such a long lease.
     /// </summary>
     public SessionId? ReservedFor { get; set; }
+
+    /// <summary>The duration of the client's chosen lease, or 0 if it has none.</summary>
+    public uint ChosenMilliseconds { get; set; }
+
+    /// <summary>The id of the long lease under which the locks are reserved, or null.</summary>
+    public SessionId? Lease => ChosenMilliseconds == 0 && ReservedFor is { } former ? former with { Number = 0 } : ReservedFor;
+
+    /// <summary>The session's client. Null before protocol version 5, and for a moment after the session's first request.</summary>
+    public ClientProfile? Profile { get; set; }
+
+    /// <summary>True if the session stays in the table without locks, so that its daemon need not describe it again.</summary>
+    public bool IsKeptWithoutLocks { get; set; }
 
     /// <summary>
     /// Saves the session's state for a snapshot in progress. Call this before a change: the receiver gets the state at the start of the

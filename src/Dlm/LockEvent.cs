@@ -1,3 +1,5 @@
+using Membership.Links;
+
 namespace Membership.Dlm;
 
 /// <summary>An event that must be delivered to a lock session.</summary>
@@ -24,6 +26,12 @@ public readonly record struct LockEvent(
     /// both mean once.
     /// </summary>
     public uint LocalAcquisitionsAllowed { get; init; }
+
+    /// <summary>
+    /// For a grant, whether the client's chosen lease covers it. For a loss, <see cref="ChosenLeaseState.Valid"/> if only the session has
+    /// ended, and the client may reclaim its locks.
+    /// </summary>
+    public ChosenLeaseState ChosenLease { get; init; }
 }
 
 /// <summary>The kinds of <see cref="LockEvent"/>.</summary>
@@ -52,6 +60,9 @@ public enum LockEventKind
     /// queued.
     /// </summary>
     Resumed,
+
+    /// <summary>The table has lost the locks of the lease that the session reclaims. The client must list them.</summary>
+    Unlisted,
 }
 
 /// <summary>The result of submitting a lock request at this node.</summary>
@@ -96,7 +107,14 @@ public enum LockSubmitResult
 /// <param name="Slots">The number of exclusive holders allowed at once.</param>
 /// <param name="IsCached">True if the client may be caching the lock. It then releases the lock on request, unless it is in use.</param>
 public readonly record struct LockEntryState(
-    string Name, SessionId Session, ulong Request, LockMode? Held, LockMode? Wanted, ulong Token, bool IsLost, int Slots, bool IsCached);
+    string Name, SessionId Session, ulong Request, LockMode? Held, LockMode? Wanted, ulong Token, bool IsLost, int Slots, bool IsCached)
+{
+    /// <summary>The session's client, or null if it is not known.</summary>
+    public ClientDescription? Client { get; init; }
+
+    /// <summary>The id of the long lease that covers the lock, or null.</summary>
+    public SessionId? LongLease { get; init; }
+}
 
 /// <summary>The state of one named lock, as known to this node.</summary>
 /// <param name="Name">The lock's name.</param>

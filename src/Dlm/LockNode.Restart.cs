@@ -1,13 +1,10 @@
 using Membership.Links;
-using Membership.Quorum;
 
 namespace Membership.Dlm;
 
-/// <content>The local sessions' part in a daemon restart. See <see cref="RestartLeaseTracker"/> for the safety argument.</content>
+/// <content>The local sessions' part in a daemon restart. See <see cref="LongLeaseTracker"/> for the safety argument.</content>
 public sealed partial class LockNode
 {
-    private readonly RestartLeaseTracker _restartLeases;
-    private QuorumState? _quorum;
     private bool _isRestarting;   // requests go unanswered, and clients repeat them to the next daemon
     private bool _wantsRestartLease;
 
@@ -18,19 +15,13 @@ public sealed partial class LockNode
         {
             if (!_wantsRestartLease) return LockRestartState.NothingReserved;
             if (!HasCurrentTableInPrimaryView || _isSuspended || _needsReconciliation) return LockRestartState.Pending;
-            if (!_table.HasReservations(new DaemonRunId(_self, _incarnation)))
-                return _restartLeases.HasAnnounced ? LockRestartState.NothingReserved : LockRestartState.Pending;
-            return _restartLeases.IsOwnLeaseStored && CanProtectRestartLease ? LockRestartState.Stored : LockRestartState.Pending;
+            if (!_table.HasReservations(GetSessionId(0)))
+                return _longLeases.HasAnnounced ? LockRestartState.NothingReserved : LockRestartState.Pending;
+            return _longLeases.IsOwnRestartLeaseStored && CanProtectRestartLease ? LockRestartState.Stored : LockRestartState.Pending;
         }
     }
 
-    /// <summary>True while this node knows of a restart lease of any daemon.</summary>
-    public bool HasRestartLeases => !_restartLeases.IsEmpty;
-
-    /// <summary>The time at which <see cref="AdvanceRestartLeases"/> must next be called.</summary>
-    public Instant NextRestartLeaseExpiry => _restartLeases.NextDeadline;
-
-    private bool CanProtectRestartLease => _quorum is not null && _restartLeases.CanProtectLease(_quorum);
+    private bool CanProtectRestartLease => _quorum is not null && _longLeases.CanProtectRestartLease(_quorum);
 
     /// <summary>
     /// Asks the cluster to reserve the locks of the given sessions while this daemon restarts, and stops passing on requests for locks.
@@ -70,32 +61,17 @@ public sealed partial class LockNode
         return found.ResumeOperationNumber > 0;
     }
 
-    /// <summary>Reports that a session's client has given up its restart lease, or has exited. This is always accepted.</summary>
+    /// <summary>Reports that a session's client has given up its long lease, or has exited. This is always accepted.</summary>
     /// <param name="session">The local session number.</param>
     /// <param name="now">The current time.</param>
     /// <param name="lease">The duration of an ordinary lease, which the client may just have promised to its application.</param>
     /// <param name="effects">Receives the resulting effects.</param>
     public void EndReservation(uint session, Instant now, TimeSpan lease, ILockEffects effects)
     {
-        if (Find(session) is not { } found || !(found.IsReclaiming || _wantsRestartLease)) return;
+        if (Find(session) is not { } found || !(found.IsReclaiming || _wantsRestartLease || MayHaveChosenLease(found))) return;
         found.IsReclaiming = false;
         found.RecordLease(now, now + lease);
         if (found.MayUseLocksUntil > found.ExpiresAt) found.ExpiresAt = found.MayUseLocksUntil;
         SubmitOrQueue(new LockOperation.EndReservation(session), effects);
-    }
-
-    /// <summary>Restores the last record that <see cref="AdvanceRestartLeases"/> returned in an earlier daemon run.</summary>
-    public void RestoreRestartLeases(ReadOnlySpan<byte> record) => _restartLeases.Restore(record);
-
-    /// <summary>Reports that a record from <see cref="AdvanceRestartLeases"/> is durable.</summary>
-    public void OnRestartLeasesPersisted(ReadOnlySpan<byte> record) => _restartLeases.OnPersisted(record);
-
-    /// <summary>Acknowledges and expires restart leases at the end of an input. Returns a record to persist, or null.</summary>
-    public byte[]? AdvanceRestartLeases(Instant now, ILockEffects effects)
-    {
-        if (!_restartLeases.HasWork(now)) return null;
-        var record = _restartLeases.TakeRecordToPersist();
-        foreach (var operation in _restartLeases.Advance(now, HasCurrentTableInPrimaryView)) SubmitOrQueue(operation, effects);
-        return record;
     }
 }

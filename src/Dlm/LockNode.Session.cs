@@ -1,5 +1,6 @@
 using Membership.Links;
 using Membership.Quorum;
+using Membership.Replication;
 
 namespace Membership.Dlm;
 
@@ -37,6 +38,36 @@ public sealed partial class LockNode
 
         /// <summary>True while the client relies on the restart lease of an earlier daemon, which covers no new lock.</summary>
         public bool IsReclaiming { get; set; }
+
+        /// <summary>The session's client. Null until the host has described it.</summary>
+        public ClientProfile? Profile { get; set; }
+
+        /// <summary>True if the table may list the session even without locks, so that its end must be ordered.</summary>
+        public bool MayBeInTable { get; set; }
+
+        /// <summary>True while the operation that describes the session is in flight.</summary>
+        public bool IsDescribing { get; set; }
+
+        /// <summary>The duration of the lease that the client has chosen, or 0.</summary>
+        public uint ChosenMilliseconds { get; set; }
+
+        /// <summary>The chosen lease that the client has been given or is reclaiming, or null.</summary>
+        public SessionId? ChosenLease { get; set; }
+
+        /// <summary>True if the client has been told of <see cref="ChosenLease"/> in this session.</summary>
+        public bool KnowsChosenLease { get; set; }
+
+        /// <summary>Like <see cref="MayUseLocksUntil"/>, for the chosen lease.</summary>
+        public Instant ChosenLeaseExpiresAt { get; set; }
+
+        /// <summary>The start of the view in which the client was asked for its locks, or the default value.</summary>
+        public LogPosition AskedForLocksIn { get; set; }
+
+        /// <summary>True from that question until the client's answer.</summary>
+        public bool IsAwaitingLocks { get; set; }
+
+        /// <summary>True if the client's connection has ended.</summary>
+        public bool IsDisconnected { get; set; }
 
         public bool HoldsAnyLock => Locks.Values.Any(static local => local.Held is not null);
 

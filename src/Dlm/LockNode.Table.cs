@@ -18,17 +18,29 @@ public sealed partial class LockNode
     {
         if (LockOperation.Read(operation) is not { } parsed) return;
         if (parsed is LockOperation.Sweep && sender == _self && _sweepsInFlight > 0) _sweepsInFlight--;
-        _table.Apply(position, sender, parsed);
-        if (_restartLeases.IsEmpty && parsed is not LockOperation.AnnounceRestart) return;
-        _restartLeases.OnApplied(position, sender, parsed, _table);
-        if (_haveOrdinaryLeasesExpired && !_table.EarlierLeasesExpired && !_restartLeases.CoversUnknownLocks) OnAllLeasesExpired(position);
+        if (parsed is LockOperation.Describe && sender == _self && Find(parsed.Session) is { } described) described.IsDescribing = false;
+        var admitted = _longLeases.Admit(sender, parsed);
+        // The sender of a refused restoration learns of it through reconciliation.
+        _needsReconciliation |= parsed is LockOperation.Restore && admitted is not LockOperation.Restore && sender == _self;
+        _table.Apply(position, sender, admitted);
+        if (_longLeases.IsEmpty && _table.ChangedLeases.Count == 0 && parsed is not LockOperation.AnnounceRestart) return;
+        _longLeases.OnApplied(position, sender, admitted, _table);
+        _longLeases.Follow(position, _table, _haveOrdinaryLeasesExpired);
+        if (_haveOrdinaryLeasesExpired && !_table.EarlierLeasesExpired && !_longLeases.CoversUnknownLocks) OnAllLeasesExpired(position);
+    }
+
+    void IReplicatedTable.SetProtocolVersion(uint protocolVersion)
+    {
+        var describesClients = protocolVersion >= ProtocolFeatures.ClientDescriptions;
+        _needsReconciliation |= HasCurrentTableInPrimaryView && describesClients != _describesClients;
+        _describesClients = describesClients;
     }
 
     void IReplicatedTable.BeginView(LogPosition position, IReadOnlyList<ReplicaMember> members, bool earlierLeasesExpired)
     {
         HashSet<SessionId> sessions = [], interrupted = [];
         HashSet<NodeId> outOfStep = [];
-        var restartLeases = RestartLeaseList.Empty;
+        var longLeases = LongLeaseList.Empty;
         foreach (var member in members)
         {
             var reader = new StateReader(member.Local.Span);
@@ -36,25 +48,26 @@ public sealed partial class LockNode
             if (member.ProtocolVersion >= EarlierEncodings.Versioned) ReadSessions(ref reader, member, sessions);
             if ((member.ProtocolVersion >= EarlierEncodings.LockStaleness && reader.ReadBoolean()) || member.HasDivergentState)
                 outOfStep.Add(member.Node);
-            if (member.ProtocolVersion >= EarlierEncodings.LockRestartLeases && RestartLeaseList.Read(ref reader) is var reported
-                && reported.Position.IsAfter(restartLeases.Position))
-                restartLeases = reported;
+            if (member.ProtocolVersion >= EarlierEncodings.LockRestartLeases && LongLeaseList.Read(ref reader) is var reported
+                && (reported.Position.IsAfter(longLeases.Position) || (reported.Position == longLeases.Position && reported.HasTable)))
+                longLeases = reported;
             // The bytes come from WriteLocal on another member.
             Invariant.Holds(
                 reader.IsComplete, "DLM-2",
                 $"{member.Local.Length} bytes of node {member.Node}, protocol version {member.ProtocolVersion}");
         }
 
-        _restartLeases.BeginView(position, members, restartLeases, _table);
+        _longLeases.BeginView(position, members, longLeases, _table);
         _haveOrdinaryLeasesExpired = earlierLeasesExpired;
-        earlierLeasesExpired &= !_restartLeases.CoversUnknownLocks;
+        earlierLeasesExpired &= !_longLeases.CoversUnknownLocks;
         MarkQueuedReleasesAsReplays();
         _table.BeginView(
             position, members.Select(static member => KeyValuePair.Create(member.Node, member.Incarnation)), sessions, interrupted,
             earlierLeasesExpired, outOfStep);
+        _longLeases.FollowAll(position, _table, _haveOrdinaryLeasesExpired);
         (HasCurrentTableInPrimaryView, _isSuspended, _wasInterrupted, _needsReconciliation) = (true, false, false, true);
         (_isSweeper, _sweepsInFlight) = (members[0].Node == _self, 0);
-        if (_restartLeases.CoversUnknownLocks) _table.OnIndefinitePartition(position);   // too long for a try-lock to wait
+        if (_longLeases.CoversUnknownLocks) _table.OnIndefinitePartition(position);   // too long for a try-lock to wait
     }
 
     void IReplicatedTable.OnQuorumState(QuorumState quorum) => _quorum = quorum;
@@ -62,7 +75,8 @@ public sealed partial class LockNode
     void IReplicatedTable.OnEarlierLeasesExpired(LogPosition position)
     {
         _haveOrdinaryLeasesExpired = true;
-        if (!_restartLeases.CoversUnknownLocks) OnAllLeasesExpired(position);
+        _longLeases.FollowAll(position, _table, haveOrdinaryLeasesExpired: true);
+        if (!_longLeases.CoversUnknownLocks) OnAllLeasesExpired(position);
     }
 
     private void OnAllLeasesExpired(LogPosition position)
@@ -119,7 +133,7 @@ public sealed partial class LockNode
         WriteSessions(writer, static session => !session.HasLostLocks);
         WriteSessions(writer, static session => session.HasLostLocks);
         writer.WriteBoolean(_table.MayBeStale);
-        writer.WriteRawBytes(_restartLeases.Current.ToBytes());
+        writer.WriteRawBytes(_longLeases.CreateReport().ToBytes());
     }
 
     private static void ReadSessions(ref StateReader reader, ReplicaMember member, HashSet<SessionId> sessions)

@@ -48,8 +48,8 @@ public sealed partial class LockNode : ISnapshotReplicatedTable
     /// <param name="incarnation">The short incarnation id of this daemon run.</param>
     /// <param name="resources">The resource table, which knows the absent nodes that an operator has confirmed as down.</param>
     public LockNode(NodeId self, ulong incarnation, IReplicatedTable resources) =>
-        (_self, _incarnation, _resources, _restartLeases) =
-            (self, incarnation, resources, new RestartLeaseTracker(new DaemonRunId(self, incarnation)));
+        (_self, _incarnation, _resources, _longLeases) =
+            (self, incarnation, resources, new LongLeaseTracker(new DaemonRunId(self, incarnation)));
 
     /// <summary>
     /// True if this node's lease has expired. If that happens outside a primary view, other nodes may have reassigned every lock that the
@@ -95,7 +95,7 @@ public sealed partial class LockNode : ISnapshotReplicatedTable
     /// <inheritdoc cref="LockQueue.FindOtherSlotCount"/>
     public int? FindOtherSlotCount(string name, int slots) => _table.Find(name)?.FindOtherSlotCount(slots);
 
-    bool IReplicatedTable.IsUnused => _sessions.Count == 0 && _table.IsEmpty && _restartLeases.IsEmpty;
+    bool IReplicatedTable.IsUnused => _sessions.Count == 0 && _table.IsEmpty && _longLeases.IsEmpty;
 
     IReadOnlyCollection<NodeId> IReplicatedTable.ConfirmedDown => _resources.ConfirmedDown;
 
@@ -180,6 +180,8 @@ public sealed partial class LockNode : ISnapshotReplicatedTable
         if (found.InheritedRequests.Count > 0)
             requested = [.. requested.Where(one => !found.InheritedRequests.Remove(one.Request) || !found.Locks.ContainsKey(one.Request))];
         if (requested.Count == 0) return LockSubmitResult.Accepted;
+        // A lock that a paused client has merely cached would wait for its lease.
+        if (found.ChosenMilliseconds > 0) requested = [.. requested.Select(static one => one with { IsCached = false })];
         if (requested.Any(one => found.Locks.ContainsKey(one.Request))) return LockSubmitResult.NumberInUse;
         if (_table.EntryCount + requested.Count > LockEntriesMax) return LockSubmitResult.TableFull;
         if (requested.Any(one => _table.Find(one.Name) is { EntryCount: >= EntriesPerLockMax })) return LockSubmitResult.QueueFull;
@@ -187,6 +189,7 @@ public sealed partial class LockNode : ISnapshotReplicatedTable
             return LockSubmitResult.TooManyWaiters;
         if (requested.Count > 1 && new LockOperation.AcquireBatch(session, requested).ToBytes().Length > OperationBytesMax)
             return LockSubmitResult.TooLarge;
+        DescribeIfNeeded(session, found, effects);
         var number = requested is [var only]
             ? Submit(
                 only, effects, IsUncontendedByOtherNodes(_table.Find(only.Name)) ? LatencyHint.SenderWaits : LatencyHint.AnyMemberWaits)
@@ -249,7 +252,7 @@ public sealed partial class LockNode : ISnapshotReplicatedTable
     /// <param name="effects">Receives the resulting effects.</param>
     public void CloseSession(uint session, bool isLost, ILockEffects effects)
     {
-        if (_sessions.Remove(session, out var found) && (found.Locks.Count > 0 || found.ResumeOperationNumber > 0))
+        if (_sessions.Remove(session, out var found) && (found.Locks.Count > 0 || found.ResumeOperationNumber > 0 || found.MayBeInTable))
             SubmitOrQueue(new LockOperation.Close(session, isLost), effects);
     }
 
@@ -262,7 +265,7 @@ public sealed partial class LockNode : ISnapshotReplicatedTable
             .ToList())
         {
             MarkLocksLost(lost, lost.MayUseLocksUntil);
-            effects.OnLockEvent(new LockEvent(GetSessionId(session), 0, LockEventKind.Lost));
+            effects.OnLockEvent(AddChosenLeaseState(new LockEvent(GetSessionId(session), 0, LockEventKind.Lost), lost));
         }
     }
 
@@ -335,18 +338,25 @@ public sealed partial class LockNode : ISnapshotReplicatedTable
         .Select(entry =>
             new LockEntryState(
                 queue.Name, entry.Owner.Id, entry.RequestNumber, entry.HeldMode, entry.WantedMode, entry.FencingToken,
-                entry.Owner.HasNodeLeftView, entry.SemaphoreSlots, entry.IsCached));
+                entry.Owner.HasNodeLeftView, entry.SemaphoreSlots, entry.IsCached)
+            {
+                Client = entry.Owner.HasEnded ? null : entry.Owner.Profile?.Description,
+                LongLease = entry.Owner.Lease,
+            });
 
-    /// <summary>Closes a session and notifies its client that all its locks are lost.</summary>
+    /// <summary>Closes a session and notifies its client that all its locks are lost, unless it can reclaim them.</summary>
     private void EndSession(uint session, ILockEffects effects)
     {
+        var lost = new LockEvent(GetSessionId(session), 0, LockEventKind.Lost);
+        if (_sessions.TryGetValue(session, out var found)) lost = AddChosenLeaseState(lost, found);
         CloseSession(session, isLost: true, effects);
-        effects.OnLockEvent(new LockEvent(GetSessionId(session), 0, LockEventKind.Lost));
+        effects.OnLockEvent(lost);
     }
 
     private void EndExpiredSessions(Instant now, ILockEffects effects)
     {
-        foreach (var (session, _) in _sessions.Where(session => now >= session.Value.ExpiresAt).ToList()) EndSession(session, effects);
+        foreach (var (number, session) in _sessions.Where(session => now >= session.Value.ExpiresAt).ToList())
+            OnSessionSilent(number, session, now, effects);
         NextDeadline = _sessions.Count == 0 ? Instant.Never : _sessions.Values.Min(static session => session.ExpiresAt);
     }
 
@@ -410,13 +420,14 @@ public sealed partial class LockNode : ISnapshotReplicatedTable
             session.Locks.Remove(lockEvent.Request);
         // An entry without a held mode was removed above.
         else if (lockEvent.Kind != LockEventKind.Wanted) session.Locks[lockEvent.Request] = LocalLock.ForHeldMode(local.Held!.Value);
-        effects.OnLockEvent(lockEvent);
+        effects.OnLockEvent(AddChosenLeaseState(lockEvent, session));
     }
 
     /// <summary>Completes a migration: reports to the session the locks that it took over from another node.</summary>
     private void CompleteMigration(SessionId id, Session session, ILockEffects effects)
     {
-        if (session.ResumeOperationNumber == 0) return;
+        if (session.ResumeOperationNumber == 0 || session.IsAwaitingLocks || !TryTakeOverChosenLease(id, session, effects)) return;
+        session.MayBeInTable |= _table.FindOwner(id) is not null;
         (session.ResumeOperationNumber, session.ExpiresAt, session.MayUseLocksUntil) = (0, _remoteLeasesExpireAt, _remoteLeasesExpireAt);
         if (_remoteLeasesExpireAt < NextDeadline) NextDeadline = _remoteLeasesExpireAt;
         foreach (var entry in _table.LocksOf(id).OrderBy(static entry => entry.RequestNumber))
@@ -472,7 +483,11 @@ public sealed partial class LockNode : ISnapshotReplicatedTable
         {
             var id = GetSessionId(number);
             session.IsRevoked |= _table.IsRevoked(id);
-            if (session.ResumeOperationNumber <= applied) CompleteMigration(id, session, effects);
+            if (MustReclaim(number, session)) EndSession(number, effects);
+            else if (session.ResumeOperationNumber <= applied) CompleteMigration(id, session, effects);
+            if (!_sessions.ContainsKey(number)) continue;
+            session.IsDescribing = false;
+            if (session.Locks.Count > 0) DescribeIfNeeded(number, session, effects);
             foreach (var release in _table.LocksOf(id)
                 .Where(entry => !session.Locks.ContainsKey(entry.RequestNumber))
                 .Select(entry => new LockOperation.Release(number, entry.RequestNumber, IsReplay: true))

@@ -104,17 +104,44 @@ public abstract record LockOperation(uint Session)
     /// <summary>Reserves the held locks of the sender's sessions under a restart lease, and cancels their waiting requests.</summary>
     public sealed record AnnounceRestart(uint Milliseconds, IReadOnlyList<uint> Sessions) : LockOperation(0);
 
-    /// <summary>Reports that the sender's disk has the restart leases as of a log position.</summary>
+    /// <summary>Reports that the sender's disk has the long leases as of a log position.</summary>
     public sealed record RestartLeasesStored(LogPosition Position) : LockOperation(0);
 
-    /// <summary>Moves the locks reserved for a session of an earlier daemon of the same node to this session. They stay reserved.</summary>
+    /// <summary>Moves the locks that are reserved for an earlier session of the client to this session. They stay reserved.</summary>
     public sealed record Reclaim(uint Session, SessionId Former) : LockOperation(Session);
 
-    /// <summary>Reports that a session's client no longer relies on a restart lease.</summary>
+    /// <summary>Reports that a session's client no longer relies on a long lease.</summary>
     public sealed record EndReservation(uint Session) : LockOperation(Session);
 
     /// <summary>Reports that a daemon's restart lease has expired, or that the daemon gives it to no client.</summary>
     public sealed record EndRestartLease(DaemonRunId Daemon) : LockOperation(0);
+
+    /// <summary>Names a session's client, and reserves its present and future locks under a lease of its choice.</summary>
+    /// <param name="Session">The session's number within its daemon.</param>
+    /// <param name="Profile">The client.</param>
+    /// <param name="Milliseconds">The duration of the chosen lease, or 0 for none.</param>
+    /// <param name="LeasesMax">The number of long leases in the cluster at which the session gets none.</param>
+    public sealed record Describe(uint Session, ClientProfile Profile, uint Milliseconds, ushort LeasesMax) : LockOperation(Session);
+
+    /// <summary>Ends a chosen lease, or one session's part of a restart lease.</summary>
+    /// <param name="Lease">The session for which the locks are reserved.</param>
+    /// <param name="Since">
+    /// For an expiry, the position from which the sender has timed the lease. The default value if the client has exited or given it up.
+    /// </param>
+    public sealed record EndLease(SessionId Lease, LogPosition Since = default) : LockOperation(0);
+
+    /// <summary>Enters the locks of a chosen lease into a table that has lost them, on the word of its client.</summary>
+    /// <param name="Session">The client's new session.</param>
+    /// <param name="Lease">The chosen lease.</param>
+    /// <param name="View">The start of the view in which the client was asked. In any other view its answer may be outdated.</param>
+    /// <param name="Profile">The client.</param>
+    /// <param name="Locks">All locks that the client holds.</param>
+    public sealed record Restore(uint Session, SessionId Lease, LogPosition View, ClientProfile Profile, IReadOnlyList<LockClaim> Locks)
+        : LockOperation(Session)
+    {
+        /// <summary>The duration of the lease. It is not transmitted, because every member has it in its list.</summary>
+        internal uint Milliseconds { get; init; }
+    }
 
     /// <summary>Serializes the operation for the ring.</summary>
     public byte[] ToBytes()
@@ -149,6 +176,10 @@ public abstract record LockOperation(uint Session)
             16 => new Reclaim(session, ReadSession(ref reader)),
             17 => new EndReservation(session),
             18 => new EndRestartLease(new DaemonRunId(reader.ReadNodeId(), reader.ReadUInt64())),
+            19 => new Describe(session, ClientProfile.Read(ref reader), reader.ReadUInt32(), reader.ReadUInt16()),
+            20 => new EndLease(ReadSession(ref reader), reader.ReadPosition()),
+            21 => new Restore(
+                session, ReadSession(ref reader), reader.ReadPosition(), ClientProfile.Read(ref reader), LockClaim.ReadAll(ref reader)),
             _ => null,
         };
         return reader.IsComplete && operation is not (Convert { Mode: > LockMode.Exclusive } or Write { Value.Length: > ValueBytesMax })
@@ -232,6 +263,24 @@ public abstract record LockOperation(uint Session)
                 WriteHeader(18);
                 writer.WriteNodeId(end.Daemon.Node);
                 writer.WriteUInt64(end.Daemon.Incarnation);
+                break;
+            case Describe describe:
+                WriteHeader(19);
+                describe.Profile.Write(writer);
+                writer.WriteUInt32(describe.Milliseconds);
+                writer.WriteUInt16(describe.LeasesMax);
+                break;
+            case EndLease end:
+                WriteHeader(20);
+                WriteSession(writer, end.Lease);
+                writer.WritePosition(end.Since);
+                break;
+            case Restore restore:
+                WriteHeader(21);
+                WriteSession(writer, restore.Lease);
+                writer.WritePosition(restore.View);
+                restore.Profile.Write(writer);
+                LockClaim.WriteAll(writer, restore.Locks);
                 break;
             default: throw new System.Diagnostics.UnreachableException($"unknown operation {operation}");
         }

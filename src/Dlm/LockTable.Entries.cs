@@ -24,10 +24,22 @@ internal sealed partial class LockTable
         entry.Queue.EntryCount--;
         EntryCount--;
         entry.Owner.Remove(entry);
-        if (entry.Owner.Locks.Count > 0) return;
-        EndReservation(entry.Owner);
-        if (entry.Owner.HasEnded) _endedSessions.Remove(entry.Owner);
-        else _owners.Remove(entry.Owner.Id);
+        RemoveIfUnused(entry.Owner);
+    }
+
+    /// <summary>Lets a session leave the table with its last lock, or now if it has none.</summary>
+    private void StopKeeping(LockOwner owner)
+    {
+        owner.IsKeptWithoutLocks = false;
+        RemoveIfUnused(owner);
+    }
+
+    private void RemoveIfUnused(LockOwner owner)
+    {
+        if (owner.Locks.Count > 0) return;
+        if (owner.ChosenMilliseconds == 0 || !owner.IsKeptWithoutLocks) EndReservation(owner);
+        if (owner.HasEnded) _endedSessions.Remove(owner);
+        else if (!owner.IsKeptWithoutLocks) _owners.Remove(owner.Id);
     }
 
     private void StopWaiting(LockEntry entry)

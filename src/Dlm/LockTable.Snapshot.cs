@@ -12,6 +12,7 @@ internal sealed partial class LockTable
 {
     private const int RevokedFlag = 1;
     private const int ReservedFlag = 2;
+    private const int ProfileFlag = 4;   // the entry describes a session instead of a lock
 
     private readonly Queue<byte[]> _unsentEntries = new();                                 // serialized entries that are not sent yet
     // Locks written ahead of their turn, or created after the snapshot began.
@@ -25,7 +26,11 @@ internal sealed partial class LockTable
     public ulong Digest =>
         _owners.Values.Concat(_endedSessions)
             .SelectMany(static owner => owner.Locks.Values)
-            .Aggregate(0UL, static (sum, entry) => unchecked(sum + DigestOf(entry)));
+            .Select(DigestOf)
+            .Concat(DescribedOwners.Select(DigestOf))
+            .Aggregate(0UL, static (sum, part) => unchecked(sum + part));
+
+    private IEnumerable<LockOwner> DescribedOwners => _owners.Values.Where(static owner => owner.Profile is not null);
 
     /// <summary>Starts a snapshot of the table's current state.</summary>
     public void BeginSnapshot()
@@ -33,6 +38,8 @@ internal sealed partial class LockTable
         EndSnapshot();
         _lastWrittenLockName = "";
         _snapshotNumber++;
+        foreach (var owner in DescribedOwners.OrderBy(static owner => (owner.Id.Node.Value, owner.Id.Incarnation, owner.Id.Number)))
+            SerializeProfile(owner);
     }
 
     /// <summary>Ends the snapshot in progress and frees its buffers.</summary>
@@ -68,8 +75,7 @@ internal sealed partial class LockTable
             if (reader.ReadString() is { Length: > 0 } name)
                 _queues.Add(
                     _queueBeingRead = new LockQueue(name) { Value = reader.ReadBlob().ToArray(), IsValueInDoubt = reader.ReadBoolean() });
-            if (_queueBeingRead is null) reader.MarkFailed();
-            else ReadEntry(ref reader, _queueBeingRead);
+            ReadEntry(ref reader);
         }
     }
 
@@ -104,12 +110,28 @@ internal sealed partial class LockTable
         }
     }
 
+    private void SerializeProfile(LockOwner owner)
+    {
+        var writer = new StateWriter();
+        writer.WriteString("");
+        WriteOwner(writer, owner, ProfileFlag);
+        writer.WriteUInt32(owner.ChosenMilliseconds);
+        writer.WriteBoolean(owner.IsKeptWithoutLocks);
+        owner.Profile!.Write(writer);   // called only for described sessions
+        _unsentEntries.Enqueue(writer.ToArray());
+    }
+
+    private void WriteOwner(StateWriter writer, LockOwner owner, int flags)
+    {
+        var (_, session, isRevoked, _, reservedFor) = owner.GetStateAtSnapshotStart(_snapshotNumber);
+        LockOperation.WriteSession(writer, session);
+        writer.WriteByte((byte)(flags | (isRevoked ? RevokedFlag : 0) | (reservedFor is null ? 0 : ReservedFlag)));
+        if (reservedFor is { } former) LockOperation.WriteSession(writer, former);
+    }
+
     private void WriteEntry(StateWriter writer, LockEntry entry)
     {
-        var (_, session, isRevoked, hasEnded, reservedFor) = entry.Owner.GetStateAtSnapshotStart(_snapshotNumber);
-        LockOperation.WriteSession(writer, session);
-        writer.WriteByte((byte)((isRevoked ? RevokedFlag : 0) | (reservedFor is null ? 0 : ReservedFlag)));
-        if (reservedFor is { } former) LockOperation.WriteSession(writer, former);
+        WriteOwner(writer, entry.Owner, 0);
         writer.WriteUInt64(entry.RequestNumber);
         writer.WriteUInt64(entry.FirstRequestOfWorkUnit);
         writer.WriteUInt64(entry.FencingToken);
@@ -118,17 +140,33 @@ internal sealed partial class LockTable
         writer.WriteUInt16(entry.SemaphoreSlots);
         writer.WriteBoolean(entry.IsCached);
         writer.WriteBoolean(entry.IsTryLock);
-        writer.WriteBoolean(hasEnded);
+        writer.WriteBoolean(entry.Owner.GetStateAtSnapshotStart(_snapshotNumber).HasEnded);
         writer.WriteBoolean(entry.Owner.IsClosedCleanly);
     }
 
-    private void ReadEntry(ref StateReader reader, LockQueue queue)
+    private void ReadEntry(ref StateReader reader)
     {
         var session = LockOperation.ReadSession(ref reader);
         var flags = reader.ReadByte();
-        if (flags > (RevokedFlag | ReservedFlag)) reader.MarkFailed();
+        if (flags > (RevokedFlag | ReservedFlag | ProfileFlag)) reader.MarkFailed();
         var isRevoked = (flags & RevokedFlag) != 0;
         SessionId? reservedFor = (flags & ReservedFlag) != 0 ? LockOperation.ReadSession(ref reader) : null;
+        if ((flags & ProfileFlag) != 0) ReadProfile(ref reader, session, isRevoked, reservedFor);
+        else if (_queueBeingRead is { } queue) ReadLock(ref reader, queue, session, isRevoked, reservedFor);
+        else reader.MarkFailed();
+    }
+
+    private void ReadProfile(ref StateReader reader, SessionId session, bool isRevoked, SessionId? reservedFor)
+    {
+        var (milliseconds, isKept, profile) = (reader.ReadUInt32(), reader.ReadBoolean(), ClientProfile.Read(ref reader));
+        if (reader.HasFailed) return;
+        var owner = GetOrAddOwner(session, hasEnded: false, isClosedCleanly: false);
+        (owner.IsRevoked, owner.IsKeptWithoutLocks, owner.Profile) = (isRevoked, isKept, profile);
+        if (reservedFor is { } former) _reservations.TryAdd(former, owner, milliseconds);
+    }
+
+    private void ReadLock(ref StateReader reader, LockQueue queue, SessionId session, bool isRevoked, SessionId? reservedFor)
+    {
         var (request, first, token, held, wanted) =
             (reader.ReadUInt64(), reader.ReadUInt64(), reader.ReadUInt64(), ReadMode(ref reader), ReadMode(ref reader));
         var (slots, isCached, isTryLock) = (reader.ReadUInt16(), reader.ReadBoolean(), reader.ReadBoolean());
@@ -191,6 +229,9 @@ internal sealed partial class LockTable
         if (entry.Owner.ReservedFor is { } former) sum = MixHash(MixHash(sum, former.Incarnation), former.Number);
         return sum;
     }
+
+    private static ulong DigestOf(LockOwner owner) =>
+        MixHash(MixHash(MixHash(owner.Id.Incarnation, owner.Id.Number), owner.ChosenMilliseconds), owner.IsKeptWithoutLocks ? 2UL : 1);
 
     private static ulong MixHash(ulong sum, ulong part) => unchecked((BitOperations.RotateLeft(sum, 23) ^ part) * 0x9E3779B97F4A7C15);
 }

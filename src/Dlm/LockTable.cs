@@ -44,7 +44,7 @@ internal sealed partial class LockTable
 
     public IEnumerable<LockQueue> Queues => _queues;
 
-    public bool IsEmpty => _queues.Count == 0;
+    public bool IsEmpty => _queues.Count == 0 && _owners.Count == 0;
 
     /// <summary>The total number of entries, both holders and waiters.</summary>
     public int EntryCount { get; private set; }
@@ -66,6 +66,8 @@ internal sealed partial class LockTable
     /// <summary>Returns a session's entry with the given request number, or null if there is none.</summary>
     public LockEntry? Find(SessionId session, ulong request) =>
         _owners.TryGetValue(session, out var owner) ? owner.Locks.GetValueOrDefault(request) : null;
+
+    public LockOwner? FindOwner(SessionId session) => _owners.GetValueOrDefault(session);
 
     /// <summary>Returns true if an operator has revoked the session.</summary>
     public bool IsRevoked(SessionId session) => _owners.TryGetValue(session, out var owner) && owner.IsRevoked;
@@ -95,11 +97,13 @@ internal sealed partial class LockTable
         (EarlierLeasesExpired, _mayBeHeldOutsideIndefinitely, _lastSweptLockName, _needsAnotherSweep) =
             (earlierLeasesExpired, false, null, false);
         ClearUndoLog();
-        foreach (var owner in _reservations.Owners.Where(owner => interrupted.Contains(owner.Id)).ToList()) DetachReservedLocks(owner);
+        foreach (var owner in _reservations.Owners.Where(owner => interrupted.Contains(owner.Id) && owner.HoldsAnyLock).ToList())
+            DetachReservedLocks(owner);
         if (_endedSessions.Count > 0) BeginSweep();
         _incarnations.Clear();
         foreach (var (node, incarnation) in members) _incarnations[node] = incarnation;
         foreach (var owner in _owners.Values) owner.HasNodeLeftView = !sessions.Contains(owner.Id) && !interrupted.Contains(owner.Id);
+        foreach (var owner in _owners.Values.Where(static owner => owner.HasNodeLeftView).ToList()) StopKeeping(owner);
         MayBeStale = !earlierLeasesExpired
             && sessions.Any(
                 session => outOfStep.Contains(session.Node) && LocksOf(session).Any(static entry => entry.HeldMode is not null));
@@ -171,8 +175,8 @@ internal sealed partial class LockTable
                     && (revoke.Incarnation == 0 || revoke.Incarnation == targetIncarnation):
                 RevokeSession(new SessionId(revoke.Node, targetIncarnation, revoke.Session));
                 break;
-            // Reserved locks move only through Reclaim.
-            case LockOperation.Resume resume when _owners.GetValueOrDefault(resume.Former) is { ReservedFor: not null }:
+            // Locks under a restart lease move only through Reclaim.
+            case LockOperation.Resume resume when FindOwner(resume.Former) is { ReservedFor: not null, ChosenMilliseconds: 0 }:
                 PendingEvents.Add(new LockEvent(session, 0, LockEventKind.Resumed));
                 break;
             case LockOperation.Resume resume: MigrateSession(session, resume.Former); break;
@@ -193,6 +197,7 @@ internal sealed partial class LockTable
         }
 
         EndReservation(owner);
+        StopKeeping(owner);
         if (owner.Locks.Count > LocksPerStepMax)
         {
             MarkSessionEnded(owner, isClosedCleanly);

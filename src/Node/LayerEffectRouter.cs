@@ -190,10 +190,10 @@ internal sealed class LayerEffectRouter(
         _host.Observer.LogEvent(new NodeLogEvent.TablesDiverged(node, position));
 
     public void PersistTables(PersistedTableState record) =>
-        _host.PersistTables(_tableRecord = record with { LockRestartLeases = _tableRecord.LockRestartLeases });
+        _host.PersistTables(_tableRecord = record with { LockLongLeases = _tableRecord.LockLongLeases });
 
-    public void PersistLockRestartLeases(byte[] leases) =>
-        _host.PersistTables(_tableRecord = _tableRecord with { LockRestartLeases = leases });
+    public void PersistLockLongLeases(byte[] leases) =>
+        _host.PersistTables(_tableRecord = _tableRecord with { LockLongLeases = leases });
 
     /// <summary>Moves waiting control messages into the ring's send queue, and lets the ring send them if it holds the token.</summary>
     public void DrainControlMessages()

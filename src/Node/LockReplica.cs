@@ -19,13 +19,13 @@ internal sealed class LockReplica : TableReplica, ILockEffects
     private const int ChunksPerMessage = 4;
 
     /// <param name="messageBytesMax">The ring's message size limit. The ring drops larger messages.</param>
-    /// <param name="restartLeases">The restart leases that an earlier incarnation persisted, or null if there are none.</param>
+    /// <param name="longLeases">The long leases that an earlier incarnation persisted, or null if there are none.</param>
     public LockReplica(
-        ReplicationOptions options, ulong incarnation, IReplicatedTable resources, int messageBytesMax, byte[]? restartLeases = null)
+        ReplicationOptions options, ulong incarnation, IReplicatedTable resources, int messageBytesMax, byte[]? longLeases = null)
     {
         options = options with { SnapshotChunkBytes = Math.Min(options.SnapshotChunkBytes, messageBytesMax / ChunksPerMessage) };
         Locks = new LockNode(options.Self, incarnation, resources) { OperationBytesMax = messageBytesMax - OperationHeaderBytesMax };
-        if (restartLeases is not null) Locks.RestoreRestartLeases(restartLeases);
+        if (longLeases is not null) Locks.RestoreLongLeases(longLeases);
         Replication = new ReplicationNode(
             options with { FirstMessageKind = FirstMessageKind, ServesRemoteClients = true }, incarnation, [Locks], record: null);
     }
@@ -38,7 +38,7 @@ internal sealed class LockReplica : TableReplica, ILockEffects
 
     public override DeliveryKinds DeliveryKind => DeliveryKinds.Locks;
 
-    public override Instant NextDeadline => Min(Replication.NextDeadline, Min(Locks.NextDeadline, Locks.NextRestartLeaseExpiry));
+    public override Instant NextDeadline => Min(Replication.NextDeadline, Min(Locks.NextDeadline, Locks.NextLongLeaseExpiry));
 
     /// <summary>
     /// Starts processing an input. If the lease expired, for example during a stall, all local locks are declared lost before the input can
@@ -61,7 +61,7 @@ internal sealed class LockReplica : TableReplica, ILockEffects
         if (Locks.HasPendingWork)
             Locks.ProcessPendingWork(
                 Replication.LastCompletedOperation, now + Replication.LeaseExpiryWait, hasLease: now < Replication.LeaseExpiresAt, this);
-        if (Locks.AdvanceRestartLeases(now, this) is { } leases) Router.PersistLockRestartLeases(leases);
+        if (Locks.AdvanceLongLeases(now, this) is { } leases) Router.PersistLockLongLeases(leases);
         base.EndInput(now);
     }
 

@@ -32,6 +32,10 @@ public sealed partial class MembershipNode
         return session;
     }
 
+    /// <inheritdoc cref="LockNode.DescribeSession"/>
+    public void DescribeLockClient(uint session, ClientProfile profile, TimeSpan lease) =>
+        _locks.Locks.DescribeSession(session, profile, lease);
+
     /// <summary>
     /// Renews a session's lease and returns the time until which it may use its locks. Returns null if the session has ended and lost its
     /// locks.
@@ -82,11 +86,52 @@ public sealed partial class MembershipNode
         return isAccepted;
     }
 
-    /// <summary>Reports that a session's client no longer relies on a restart lease.</summary>
+    /// <summary>Reports that a session's client no longer relies on a long lease.</summary>
     public void EndLockReservation(Instant now, uint session, INodeEffects effects)
     {
         BeginInput(now, effects);
         _locks.Locks.EndReservation(session, now, LeaseDuration, _locks);
+        EndInput();
+    }
+
+    /// <summary>Renews the lease that a session's client has chosen, in addition to <see cref="ExtendLocks"/>.</summary>
+    public ChosenLease ExtendChosenLease(Instant now, uint session, INodeEffects effects)
+    {
+        BeginInput(now, effects);
+        var lease = _locks.Locks.RenewChosenLease(session, now, _locks);
+        EndInput();
+        return lease;
+    }
+
+    /// <summary>Gives a new session the locks of a chosen lease; see <see cref="LockNode.ReclaimChosenLease"/>.</summary>
+    public void ReclaimChosenLease(Instant now, uint session, SessionId lease, INodeEffects effects)
+    {
+        BeginInput(now, effects);
+        _locks.Locks.ReclaimChosenLease(session, lease, Quorum.IsQuorate, _locks);
+        EndInput();
+    }
+
+    /// <summary>Enters a client's locks into a table that has lost them; see <see cref="LockNode.RestoreLocks"/>.</summary>
+    public void RestoreLocks(Instant now, uint session, IReadOnlyList<LockClaim> locks, INodeEffects effects)
+    {
+        BeginInput(now, effects);
+        _locks.Locks.RestoreLocks(session, locks, _locks);
+        EndInput();
+    }
+
+    /// <summary>Reports that the connection of a session's client has ended, although the client may still use its locks.</summary>
+    public void OnLockClientDisconnected(Instant now, uint session, INodeEffects effects)
+    {
+        BeginInput(now, effects);
+        _locks.Locks.OnClientDisconnected(session, _locks);
+        EndInput();
+    }
+
+    /// <summary>Frees the reserved locks of a client that has exited or has given up its long lease.</summary>
+    public void EndLockLease(Instant now, SessionId lease, INodeEffects effects)
+    {
+        BeginInput(now, effects);
+        _locks.Locks.EndLease(lease, _locks);
         EndInput();
     }
 

@@ -341,7 +341,7 @@ public sealed partial class MembershipNode
     {
         BeginInput(now, effects);
         _resources.Replication.OnPersisted(record, _resources);
-        _locks.Locks.OnRestartLeasesPersisted(record.LockRestartLeases);
+        _locks.Locks.OnLongLeasesPersisted(record.LockLongLeases);
         EndInput();
     }
 }

@@ -100,7 +100,7 @@ public sealed partial class MembershipNode : IDisposable
         SetGrace(start.Grace);
         _locks = new LockReplica(
             tables with { SnapshotChunkBytes = start.SnapshotChunkBytes, PendingOperationsMax = start.PendingLockOperationsMax },
-            start.Incarnation.ShortId, _resources.Failover, start.Totem.MessageBytesMax, start.PersistedTables?.LockRestartLeases);
+            start.Incarnation.ShortId, _resources.Failover, start.Totem.MessageBytesMax, start.PersistedTables?.LockLongLeases);
         _replicas = [_resources, _locks];
         _wiring = new LayerEffectRouter(
             start.Totem.Self, _links, _totem, _quorum, _groups, _replicas, start.Totem.Nodes, start.DecisionRecorder,
@@ -254,9 +254,10 @@ public sealed partial class MembershipNode : IDisposable
     /// Joins a local session to a group; see <see cref="CpgNode.Join"/>. If this node holds the token, the change is reported before the
     /// method returns.
     /// </summary>
-    public JoinResult JoinGroup(Instant now, uint session, uint pid, string group, INodeEffects effects)
+    public JoinResult JoinGroup(Instant now, uint session, uint pid, string group, INodeEffects effects, ClientDescription? client = null)
     {
         BeginInput(now, effects);
+        if (client is not null) _groups.DescribeSession(session, client, _wiring);
         var result = _groups.Join(session, pid, group, _wiring);
         EndInput();
         return result;
@@ -522,6 +523,7 @@ public sealed partial class MembershipNode : IDisposable
         // The state exchange of a new view may void confirmations, so they count only while the resource table is live.
         if (_resources.Replication.IsPrimary)
             _quorum.OnConfirmedDown(((IReplicatedTable)_resources.Failover).ConfirmedDown, _resources.Failover.PermanentlyDown, _wiring);
+        if (_quorum.State.ProtocolVersion >= ProtocolFeatures.ClientDescriptions) _groups.EnableDescriptions(_wiring);
         _wiring.DrainControlMessages();
         _links.Flush(_wiring);
         _expectedWakeup = NextDeadline;

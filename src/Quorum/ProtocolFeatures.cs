@@ -51,4 +51,7 @@ public static class ProtocolFeatures
 
     /// <summary>Keepers replace the references to secret files in the settings of a resource.</summary>
     public const uint SecretReferences = ProtocolVersions.V5;
+
+    /// <summary>Lock sessions and group members describe their clients, and a lock client can choose a long lease.</summary>
+    public const uint ClientDescriptions = ProtocolVersions.V5;
 }

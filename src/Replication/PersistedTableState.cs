@@ -10,16 +10,16 @@ public sealed record PersistedTableState(LogPosition Position, IReadOnlyList<byt
     /// <summary>The protocol version in which the tables are encoded. A table converts an earlier one when it reads the record.</summary>
     public uint ProtocolVersion { get; init; }
 
-    /// <summary>The lock manager's restart leases, which change independently of the tables. Null if there has never been one.</summary>
-    public byte[]? LockRestartLeases { get; init; }
+    /// <summary>The lock manager's long leases, which change independently of the tables. Null if there has never been one.</summary>
+    public byte[]? LockLongLeases { get; init; }
 
     public byte[] Encode()
     {
         var writer = new StateWriter();
         writer.WritePosition(Position);
         writer.WriteBlobs(Tables);
-        if (ProtocolVersion >= EarlierEncodings.Versioned || LockRestartLeases is not null) writer.WriteUInt32(ProtocolVersion);
-        if (LockRestartLeases is not null) writer.WriteBlob(LockRestartLeases);
+        if (ProtocolVersion >= EarlierEncodings.Versioned || LockLongLeases is not null) writer.WriteUInt32(ProtocolVersion);
+        if (LockLongLeases is not null) writer.WriteBlob(LockLongLeases);
         return writer.ToArray();
     }
 
@@ -31,7 +31,7 @@ public sealed record PersistedTableState(LogPosition Position, IReadOnlyList<byt
         if (reader.IsComplete) return record;
         record = record with { ProtocolVersion = reader.ReadUInt32() };
         if (reader.IsComplete) return record.ProtocolVersion >= EarlierEncodings.Versioned ? record : null;
-        record = record with { LockRestartLeases = reader.ReadBlob().ToArray() };
+        record = record with { LockLongLeases = reader.ReadBlob().ToArray() };
         return reader.IsComplete ? record : null;
     }
 }

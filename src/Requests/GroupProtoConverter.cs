@@ -12,6 +12,13 @@ public static class GroupProtoConverter
     public static Proto.GroupMember ToProtoMember(GroupMember member) =>
         new() { Node = member.Node.Value, Pid = member.Pid, Session = member.Session };
 
+    /// <summary>Lists the clients of a group's first members for <c>GetGroupResponse.clients</c>.</summary>
+    public static Proto.ClientIdentity[] ListClients(CpgNode groups, Proto.GetGroupRequest request) =>
+    [
+        .. groups.MembersOf(request.Group).Take(request.WithClients ? ClientIdentities.PerResponseMax : 0)
+            .Select(member => groups.FindClient(member) is { } client ? ClientIdentities.ToProto(client) : new Proto.ClientIdentity()),
+    ];
+
     /// <summary>
     /// Converts a membership change to its protobuf message. Omits the handle and the group name, which are added per reader.
     /// </summary>

@@ -30,7 +30,7 @@ public sealed class LockChangeSignal
         node.LockTablePosition, node.Locks.HasCurrentTableInPrimaryView, node.Locks.EarlierLeasesExpired, node.Quorum.IsQuorate,
         node.IsReceivingLockSnapshot, node.Locks.HasCurrentTableInPrimaryView ? 0 : node.NodesBlockingLocks.Count);
 
-    /// <summary>The inputs of <see cref="LockRequestHandler.ListLocks"/>.</summary>
+    /// <summary>The inputs of <see cref="LockListing.List"/>.</summary>
     private readonly record struct TableVersion(
         LogPosition Position, bool IsCurrent, bool EarlierLeasesExpired, bool IsQuorate, bool IsReceivingSnapshot, int BlockingNodes);
 }

@@ -14,11 +14,17 @@ public abstract class LockClientSession
     /// </summary>
     public string? EndReason { get; private set; }
 
+    /// <summary>True if the session has ended, but its client may reclaim the locks under its chosen lease.</summary>
+    public bool MayReclaim { get; private set; }
+
     /// <summary>True if the client can migrate its session to another node.</summary>
     public bool CanMigrate { get; set; }
 
     /// <summary>The client's timestamp in its latest renewal. Null unless the client accepts a restart lease.</summary>
     public ulong? RestartLeaseStart { get; set; }
+
+    /// <summary>True if the client has chosen a lease, or reclaims one.</summary>
+    public bool HasChosenLease { get; set; }
 
     /// <summary>True if other processes work under the locks, so that the exit of the client's process does not release them.</summary>
     public bool HasDependents { get; set; }
@@ -50,6 +56,7 @@ public abstract class LockClientSession
                         Value = ByteString.CopyFrom(lockEvent.Value),
                         InDoubt = lockEvent.IsInDoubt,
                         Takings = lockEvent.LocalAcquisitionsAllowed,
+                        ChosenLease = LockProtoConverter.ToCoverage(lockEvent.ChosenLease),
                     },
                 });
                 break;
@@ -67,6 +74,11 @@ public abstract class LockClientSession
                     lockEvent.Request, LockRefusal.Deadlock,
                     $"waiting would deadlock: {lockEvent.DeadlockDescription ?? "another holder is already waiting for this one"}"));
                 break;
+            case LockEventKind.Lost when lockEvent.ChosenLease == ChosenLeaseState.Valid && EndReason is null:
+                MayReclaim = true;
+                Close("this node cannot serve the session at present; its client keeps its locks until its chosen lease expires");
+                break;
+            case LockEventKind.Unlisted: Enqueue(new HoldResponse { Unlisted = new LockUnlisted() }); break;
             case LockEventKind.Lost:
                 Close("the locks of this client are lost: it did not renew its lease, it migrated to another node, "
                     + "or this node was partitioned from the cluster");
@@ -86,6 +98,11 @@ public abstract class LockClientSession
     public void UpdatePeakLockCount(int lockCount) => PeakLockCount = Math.Max(PeakLockCount, lockCount);
 
     public void RejectRequest(ulong request, LockRefusal reason, string message) => Send(CreateRefusal(request, reason, message));
+
+    /// <summary>Adds to a renewal the names of the session and of its chosen lease, if the client does not have the current ones.</summary>
+    public virtual void AddNames(LockTime time, SessionId? chosenLease)
+    {
+    }
 
     /// <summary>Marks the client as unregistered from this daemon.</summary>
     public void MarkDetached() => _detached.TrySetResult();

@@ -1,10 +1,9 @@
-using Google.Protobuf;
 using Membership.Dlm;
 using Proto = Membership.V1;
 
 namespace Membership.Requests;
 
-/// <summary>Converts lock modes and lock states to and from their protobuf form.</summary>
+/// <summary>Converts lock modes and the states of leases to and from their protobuf form.</summary>
 public static class LockProtoConverter
 {
     /// <summary>
@@ -28,27 +27,20 @@ public static class LockProtoConverter
         _ => null,
     };
 
-    /// <summary>Converts the state of one lock, with all its holders and waiters.</summary>
-    public static Proto.LockStatus ToProto(LockState state)
+    public static Proto.LockCoverage ToCoverage(ChosenLeaseState state) => state switch
     {
-        var status = new Proto.LockStatus { Name = state.Name, Value = ByteString.CopyFrom(state.Value), InDoubt = state.IsInDoubt };
-        foreach (var entry in state.Entries)
-        {
-            var protoEntry = new Proto.LockPlace
-            {
-                Node = entry.Session.Node.Value,
-                Session = entry.Session.Number,
-                Mode = ToProto(entry.Held ?? entry.Wanted),
-                Token = entry.Token,
-                Lost = entry.IsLost,
-                Slots = (uint)entry.Slots,
-                Keeps = entry.IsCached,
-            };
-            protoEntry.Election = IsElection(entry.Request);
-            if (entry.Held is not null) protoEntry.Wants = ToProto(entry.Wanted);
-            (entry.Held is null ? status.Waiting : status.Holders).Add(protoEntry);
-        }
+        ChosenLeaseState.NotChosen => Proto.LockCoverage.Unspecified,
+        ChosenLeaseState.Pending => Proto.LockCoverage.Pending,
+        ChosenLeaseState.Valid => Proto.LockCoverage.Covered,
+        _ => Proto.LockCoverage.Unavailable,
+    };
 
-        return status;
-    }
+    /// <summary>Says why a client does not get its chosen lease. Empty if it does, or will in a moment.</summary>
+    public static string DescribeLack(ChosenLeaseState state) => state switch
+    {
+        ChosenLeaseState.Unsupported => "not all nodes have been upgraded",
+        ChosenLeaseState.TooFewNodes => "the absent nodes could form a quorum that does not know of the lease",
+        ChosenLeaseState.LimitReached => "the cluster has reached its limit of clients with a long lease",
+        _ => "",
+    };
 }

@@ -12,24 +12,13 @@ public static class LockRequestHandler
     /// <summary>The message for a valid request that is rejected because the node is overloaded.</summary>
     public const string TooManyInFlightMessage = "too many lock requests are in progress on this node; try again when some have completed";
 
-    /// <summary>The maximum number of locks in one ListLocks response.</summary>
-    private const int LocksPerPageMax = 1000;
-
     /// <summary>Handles one validated request. The client receives the result immediately or later as an event.</summary>
     public static void HandleRequest(
         MembershipNode node, Instant now, INodeEffects effects, uint session, LockClientSession client, Proto.HoldRequest request)
     {
         switch (request.MessageCase)
         {
-            case Proto.HoldRequest.MessageOneofCase.Ask:
-                client.CanMigrate = request.Ask.Moves;
-                client.RestartLeaseStart = request.Ask.Reclaims ? request.Ask.Sent : null;
-                var left = (node.ExtendLocks(now, session, effects) ?? now) - now;
-                client.Send(new Proto.HoldResponse
-                {
-                    Time = new Proto.LockTime { Sent = request.Ask.Sent, RunMs = (uint)Math.Max(left.TotalMilliseconds, 0) },
-                });
-                break;
+            case Proto.HoldRequest.MessageOneofCase.Ask: Renew(node, now, effects, session, client, request.Ask); break;
             case Proto.HoldRequest.MessageOneofCase.Acquire: Acquire(node, now, effects, session, client, [request.Acquire]); break;
             case Proto.HoldRequest.MessageOneofCase.AcquireAll:
                 Acquire(node, now, effects, session, client, request.AcquireAll.Locks);
@@ -46,31 +35,29 @@ public static class LockRequestHandler
             case Proto.HoldRequest.MessageOneofCase.Use: node.UseLock(now, session, request.Use.Request, effects); break;
             case Proto.HoldRequest.MessageOneofCase.Release: node.ReleaseLock(now, session, request.Release.Request, effects); break;
             case Proto.HoldRequest.MessageOneofCase.EndRestartLease: node.EndLockReservation(now, session, effects); break;
+            case Proto.HoldRequest.MessageOneofCase.Restore:
+                node.RestoreLocks(now, session, [.. request.Restore.Locks.Select(LockRequests.ToClaim)], effects);
+                break;
             default: break;   // an unknown request type from a newer client
         }
     }
 
-    /// <summary>Lists one page of the cluster's locks, as this node knows them.</summary>
-    public static Proto.ListLocksResponse ListLocks(MembershipNode node, Proto.ListLocksRequest request)
+    private static void Renew(
+        MembershipNode node, Instant now, INodeEffects effects, uint session, LockClientSession client, Proto.LockAsk ask)
     {
-        var locks = node.Locks;
-        var awaited = node.NodesBlockingLocks;
-        // The lock table is not synchronized while nobody uses locks.
-        var isQuorate = locks.HasCurrentTableInPrimaryView
-            || (node.Quorum.IsQuorate && awaited.Count == 0 && !node.IsReceivingLockSnapshot);
-        var answer = new Proto.ListLocksResponse
+        client.CanMigrate = ask.Moves;
+        client.RestartLeaseStart = ask.Reclaims ? ask.Sent : null;
+        var left = (node.ExtendLocks(now, session, effects) ?? now) - now;
+        var chosen = client.HasChosenLease ? node.ExtendChosenLease(now, session, effects) : default;
+        var time = new Proto.LockTime
         {
-            Quorate = isQuorate,
-            Clear = locks.HasCurrentTableInPrimaryView ? locks.EarlierLeasesExpired : isQuorate,
-            Awaits = { awaited.Select(static node => (uint)node.Value) },
-            Behind = node.IsReceivingLockSnapshot,
+            Sent = ask.Sent,
+            RunMs = (uint)Math.Max(left.TotalMilliseconds, 0),
+            ChosenRunMs = (uint)chosen.Duration.TotalMilliseconds,
+            ChosenLeaseLack = LockProtoConverter.DescribeLack(chosen.State),
         };
-        var found = request.Name.Length == 0 ? locks.LocksAfter(request.After).Take(LocksPerPageMax + 1).ToList()
-            : locks.Find(request.Name) is { } only ? [only]
-            : [];
-        answer.More = found.Count > LocksPerPageMax;
-        answer.Locks.AddRange(found.Take(LocksPerPageMax).Select(LockProtoConverter.ToProto));
-        return answer;
+        client.AddNames(time, chosen.State == ChosenLeaseState.Valid ? chosen.Id : null);
+        client.Send(new Proto.HoldResponse { Time = time });
     }
 
     private static void Acquire(MembershipNode node, Instant now, INodeEffects effects, uint session, LockClientSession client,

@@ -19,6 +19,8 @@ public static class LockRequests
         Proto.HoldRequest.MessageOneofCase.Convert => Validate(request.Convert.Request, request.Convert.Mode),
         Proto.HoldRequest.MessageOneofCase.Write when request.Write.Value.Length > LockOperation.ValueBytesMax =>
             $"a lock value can have at most {LockOperation.ValueBytesMax} bytes; this one has {request.Write.Value.Length}",
+        Proto.HoldRequest.MessageOneofCase.Restore => request.Restore.Locks
+            .Select(static claim => Validate(claim.Lock ?? new Proto.LockAcquire())).FirstOrDefault(static error => error is not null),
         _ => null,
     };
 
@@ -33,6 +35,15 @@ public static class LockRequests
 
     public static LockOperation.Convert ToOperation(uint session, Proto.LockConvert request) =>
         new(session, request.Request, ToLockMode(request.Mode), !request.NoWait);
+
+    public static LockClaim ToClaim(Proto.LockClaim claim) =>
+        new(claim.Lock.Request, claim.Lock.Name, ToLockMode(claim.Lock.Mode), (ushort)Math.Max(claim.Lock.Slots, 1), claim.Token);
+
+    /// <summary>Converts the request of a watch to that of a listing. Returns null if the name or the prefix is invalid.</summary>
+    public static Proto.ListLocksRequest? ToListRequest(Proto.WatchLockRequest watch) =>
+        LockOperation.IsValidName(watch.Name.Length > 0 ? watch.Name : watch.Prefix)
+            ? new Proto.ListLocksRequest { Name = watch.Name, Prefix = watch.Prefix }
+            : null;
 
     private static string? Validate(RepeatedField<Proto.LockAcquire> locks)
     {

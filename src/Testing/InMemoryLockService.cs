@@ -29,7 +29,7 @@ internal sealed class InMemoryLockService(TestNode node, TestApplication? applic
 
     public override Task<ListLocksResponse> ListLocks(ListLocksRequest request, ServerCallContext context)
     {
-        lock (node.World.Gate) return Task.FromResult(LockRequestHandler.ListLocks(node.ProtocolStack, request));
+        lock (node.World.Gate) return Task.FromResult(LockListing.List(node.ProtocolStack, request, node.World.Now));
     }
 
     public override async Task WatchLock(
@@ -42,7 +42,7 @@ internal sealed class InMemoryLockService(TestNode node, TestApplication? applic
             Task changed;
             lock (node.World.Gate)
             {
-                state = LockRequestHandler.ListLocks(node.ProtocolStack, new ListLocksRequest { Name = request.Name });
+                state = LockListing.List(node.ProtocolStack, new ListLocksRequest { Name = request.Name, Prefix = request.Prefix });
                 changed = node.LockChanges.WaitForChange(node.ProtocolStack);
             }
 

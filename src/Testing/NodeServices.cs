@@ -41,6 +41,19 @@ internal sealed class InMemoryGroupService(TestNode node) : GroupService.GroupSe
         }
     }
 
+    public override Task<GetGroupResponse> GetGroup(GetGroupRequest request, ServerCallContext context)
+    {
+        lock (node.World.Gate)
+        {
+            var groups = node.ProtocolStack.Groups;
+            return Task.FromResult(new GetGroupResponse
+            {
+                Group = ToProtoGroup(request.Group, groups.MembersOf(request.Group)),
+                Clients = { GroupProtoConverter.ListClients(groups, request) },
+            });
+        }
+    }
+
     private static Group ToProtoGroup(string name, IReadOnlyList<Cpg.GroupMember> members) =>
         new() { Name = name, MemberCount = (uint)members.Count, Members = { members.Select(GroupProtoConverter.ToProtoMember) } };
 }

@@ -1,5 +1,6 @@
 using System.Threading.Channels;
 using Membership.Dlm;
+using Membership.Links;
 using Membership.Requests;
 using Membership.V1;
 
@@ -56,6 +57,13 @@ internal sealed class TestLockSession(TestNode node, TestApplication? applicatio
         if (LockRequests.Validate(request) is { } error)
         {
             _responses.RejectRequest(LockRequests.RequestNumberOf(request), LockRefusal.Invalid, error);
+            return;
+        }
+
+        if (request.Hello is { } hello)
+        {
+            var client = ClientIdentities.FromProto(hello.Client, new ClientDescription("", 0, "", ""));
+            node.ProtocolStack.DescribeLockClient(Number, new ClientProfile(client, []), lease: TimeSpan.Zero);
             return;
         }
 

@@ -20,6 +20,7 @@ internal sealed class TestNodeGroupSession(TestNode node, Action<Proto.GroupEven
 
     private const ulong MessageBytesMax = 16 << 20;
     private readonly List<JoinedGroup> _memberships = [];
+    private ClientDescription? _client;
     private readonly Queue<PendingReceipt> _pendingReceipts = new();
 
     /// <summary>The session number, assigned by the node.</summary>
@@ -35,7 +36,7 @@ internal sealed class TestNodeGroupSession(TestNode node, Action<Proto.GroupEven
     {
         switch (request.RequestCase)
         {
-            case Proto.GroupRequest.RequestOneofCase.Open: Open(); break;
+            case Proto.GroupRequest.RequestOneofCase.Open: Open(request.Open); break;
             case Proto.GroupRequest.RequestOneofCase.Join: Join(request.Join); break;
             case Proto.GroupRequest.RequestOneofCase.Leave: Leave(request.Leave); break;
             case Proto.GroupRequest.RequestOneofCase.Send: Send(request.Send); break;
@@ -81,8 +82,9 @@ internal sealed class TestNodeGroupSession(TestNode node, Action<Proto.GroupEven
         }
     }
 
-    private void Open()
+    private void Open(Proto.OpenSession open)
     {
+        _client = ClientIdentities.FromProto(open.Client, new ClientDescription("", 0, open.Name, ""));
         node.OpenGroupSession(this);
         var self = new Proto.GroupMember { Node = node.Id.Value, Pid = Number, Session = Number };
         write(new Proto.GroupEvent
@@ -106,7 +108,7 @@ internal sealed class TestNodeGroupSession(TestNode node, Action<Proto.GroupEven
     {
         var membership = new JoinedGroup(join.Handle, join.Group, join.WithoutOwn);
         _memberships.Add(membership);
-        var result = node.ProtocolStack.JoinGroup(node.World.Now, Number, Number, join.Group, node);
+        var result = node.ProtocolStack.JoinGroup(node.World.Now, Number, Number, join.Group, node, _client);
         if (result.Status != GroupRequestStatus.Accepted)
         {
             _memberships.Remove(membership);

@@ -1,6 +1,7 @@
 using System.CommandLine;
 using System.Globalization;
 using System.Text;
+using Membership.Cli.Locks;
 using Membership.Cli.Ring;
 using Membership.Client;
 using Membership.V1;
@@ -51,21 +52,26 @@ internal static class GroupCommands
             {
                 var name = ParseGroupName(parse, group);
                 await using var daemon = await context.ConnectAsync(cancellationToken);
+                var request = new GetGroupRequest { Group = name, WithClients = true };
                 var response = await context.WithinTimeoutAsync("reading the group", token => daemon.CallAsync(
-                    "Reading the group", call => daemon.RawGroupService.GetGroupAsync(new GetGroupRequest { Group = name }, call), token),
+                    "Reading the group", call => daemon.RawGroupService.GetGroupAsync(request, call), token),
                     cancellationToken);
-                var members = response.Group?.Members ?? [];
+                var members = (response.Group?.Members ?? [])
+                    .Select((member, index) => (Member: member, Process: ClientProcess.FromProto(response.Clients.ElementAtOrDefault(index))))
+                    .ToList();
                 var names = context.Json ? [] : await ReadNodeNamesAsync(context, daemon, cancellationToken);
                 context.WriteResult(
-                    () => new GroupMemberListJson(name, response.View?.Number ?? 0, members.Select(GroupMemberJson.From)),
+                    () => new GroupMemberListJson(name, response.View?.Number ?? 0, members.Select(static each =>
+                        new DescribedMemberJson(each.Member.Node, each.Member.Pid, each.Member.Session, ClientProcessJson.From(each.Process)))),
                     () =>
                     {
-                        var table = new Table("NODE", "PID", "SESSION");
-                        foreach (var member in members)
+                        var table = new Table("NODE", "PID", "SESSION", "PROCESS");
+                        foreach (var (member, process) in members)
                             table.AddRow(
                                 new StyledSpan(names.GetValueOrDefault(member.Node, $"#{member.Node}")),
                                 new StyledSpan(member.Pid > 0 ? member.Pid.ToString(CultureInfo.InvariantCulture) : "remote"),
-                                new StyledSpan(member.Session.ToString(CultureInfo.InvariantCulture)));
+                                new StyledSpan(member.Session.ToString(CultureInfo.InvariantCulture)),
+                                new StyledSpan(process?.ToString() ?? "-"));
                         return table.ToScreen(host.Terminal);
                     });
                 return ExitCode.Ok;

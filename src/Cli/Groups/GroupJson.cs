@@ -1,5 +1,6 @@
 using System.Text.Json.Serialization;
 using System.Text.Json.Serialization.Metadata;
+using Membership.Cli.Locks;
 using Membership.V1;
 
 namespace Membership.Cli.Groups;
@@ -21,10 +22,14 @@ internal sealed record GroupJson(
 }
 
 /// <summary>The output of <c>mbr group members</c>.</summary>
-internal sealed record GroupMemberListJson(string Group, ulong View, IEnumerable<GroupMemberJson> Members) : IJsonDocument
+internal sealed record GroupMemberListJson(string Group, ulong View, IEnumerable<DescribedMemberJson> Members) : IJsonDocument
 {
     JsonTypeInfo IJsonDocument.TypeInfo => GroupsJsonContext.Default.GroupMemberListJson;
 }
+
+/// <summary>A process in a group, with what it says about itself.</summary>
+internal sealed record DescribedMemberJson(
+    uint Node, uint Pid, uint Session, [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] ClientProcessJson? Client);
 
 /// <summary>A process in a group.</summary>
 internal sealed record GroupMemberJson(uint Node, uint Pid, uint Session)

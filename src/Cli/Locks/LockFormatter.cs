@@ -28,14 +28,34 @@ internal static class LockFormatter
         list.Behind ? "it has just joined and is still receiving the lock table"
         : list.Awaits.Count == 0 ? "its partition has no quorum"
         : $"it is waiting for the lock state of {string.Join(", ", list.Awaits.Select(node => GetNodeName(node, names)))}; "
-          + $"a version without lock support never sends it";
+          + "if that lasts, check that they run a release with locks";
+
+    /// <summary>Describes the leases that block all locks after the loss of the lock table.</summary>
+    public static string DescribeUnlistedLeases(ListLocksResponse list) =>
+        $"no lock is granted{(list.UnlistedMs > 0 ? $" for up to {FormatSeconds(list.UnlistedMs)}" : " yet")}: the daemons have restarted, "
+        + $"and {list.UnlistedLeases} long {(list.UnlistedLeases == 1 ? "lease" : "leases")} may still cover any of them. "
+        + "The wait ends sooner when the clients reconnect or exit.";
+
+    /// <summary>Describes a holder that has no session, or returns null if it has one.</summary>
+    public static string? DescribeAbsence(LockPlace entry) =>
+        entry.Reserved ? $"reserved under a long lease{(entry.ReservedMs > 0 ? $", {FormatSeconds(entry.ReservedMs)} left" : "")}"
+        : entry.Lost ? "lost"
+        : null;
+
+    public static string FormatSeconds(double milliseconds) => $"{Math.Ceiling(milliseconds / 1000):0} s";
+
+    public static string FormatProcess(ClientIdentity? client) => Client.ClientProcess.FromProto(client)?.ToString() ?? "-";
 
     public static string FormatNode(LockPlace entry, Dictionary<uint, string> names) =>
-        $"{GetNodeName(entry.Node, names)}{(entry.Lost ? " (lost)" : "")}";
+        $"{GetNodeName(entry.Node, names)}{(DescribeAbsence(entry) is { } absence ? $" ({absence})" : "")}";
 
     /// <summary>Formats a client as <c>node/session</c>, the form used in the output of all lock commands.</summary>
     public static string FormatClient(LockPlace entry, Dictionary<uint, string> names) =>
         $"{GetNodeName(entry.Node, names)}/{entry.Session}";
+
+    /// <summary>Formats a client with its process, where that is known.</summary>
+    public static string FormatClientAndProcess(LockPlace entry, Dictionary<uint, string> names) =>
+        entry.Client is null ? FormatClient(entry, names) : $"{FormatClient(entry, names)} {FormatProcess(entry.Client)}";
 
     /// <summary>Describes a deadlock: a cycle of clients that wait for each other.</summary>
     public static string DescribeDeadlock(IReadOnlyList<Client.WaitForEdge> cycle, Dictionary<uint, string> names) =>

@@ -57,7 +57,7 @@ internal static class LockInspectionCommands
 
     private static Table DrawList(IReadOnlyList<LockStatus> locks, Dictionary<uint, string> names)
     {
-        var table = new Table("LOCK", "MODE", "HELD ON", "TOKEN", "WAITING");
+        var table = new Table("LOCK", "MODE", "HELD ON", "TOKEN", "WAITING", "HELD BY");
         foreach (var each in locks)
         {
             var token = each.Holders.Count > 0 ? each.Holders.Max(static holder => holder.Token) : 0;
@@ -68,7 +68,9 @@ internal static class LockInspectionCommands
                         ? string.Join(", ", each.Holders.Select(holder => LockFormatter.FormatNode(holder, names)))
                         : "-"),
                 new StyledSpan(token > 0 ? token.ToString(CultureInfo.InvariantCulture) : "-"),
-                new StyledSpan(each.Waiting.Count.ToString(CultureInfo.InvariantCulture)));
+                new StyledSpan(each.Waiting.Count.ToString(CultureInfo.InvariantCulture)),
+                new StyledSpan(LockFormatter.FormatProcess(each.Holders.FirstOrDefault()?.Client)
+                    + (each.Holders.Count > 1 ? $" and {each.Holders.Count - 1} more" : "")));
         }
 
         return table;
@@ -76,26 +78,28 @@ internal static class LockInspectionCommands
 
     private static Table DrawDetails(IReadOnlyList<LockStatus> locks, Dictionary<uint, string> names)
     {
-        var table = new Table("PROGRAM", "MODE", "STATE", "TOKEN", "VALUE");
+        var table = new Table("PROGRAM", "MODE", "STATE", "TOKEN", "PROCESS", "VALUE");
         foreach (var each in locks)
         {
             foreach (var entry in each.Holders)
             {
-                var state = entry.Lost ? "lost"
-                    : IsConverting(entry) ? $"held, converting to {LockFormatter.GetModeName(entry.Wants)}"
-                    : entry.Keeps ? "held, released on request"
-                    : "held";
+                var state = LockFormatter.DescribeAbsence(entry)
+                    ?? (IsConverting(entry) ? $"held, converting to {LockFormatter.GetModeName(entry.Wants)}"
+                        : entry.Keeps ? "held, released on request"
+                        : entry.LeaseMs > 0 ? $"held, lease {LockFormatter.FormatSeconds(entry.LeaseMs)}"
+                        : "held");
                 table.AddRow(
                     new StyledSpan(LockFormatter.FormatClient(entry, names)), new StyledSpan(LockFormatter.FormatMode(entry)),
                     new StyledSpan(state), new StyledSpan(entry.Token > 0 ? entry.Token.ToString(CultureInfo.InvariantCulture) : "-"),
-                    new StyledSpan(entry == each.Holders[0] ? FormatValue(each) : ""));
+                    new StyledSpan(LockFormatter.FormatProcess(entry.Client)), new StyledSpan(entry == each.Holders[0] ? FormatValue(each) : ""));
             }
 
             foreach (var entry in each.Waiting)
             {
                 table.AddRow(
                     new StyledSpan(LockFormatter.FormatClient(entry, names)), new StyledSpan(LockFormatter.FormatMode(entry)),
-                    new StyledSpan(entry.Election ? "standby" : "waiting"), new StyledSpan("-"), new StyledSpan(""));
+                    new StyledSpan(entry.Election ? "standby" : "waiting"), new StyledSpan("-"),
+                    new StyledSpan(LockFormatter.FormatProcess(entry.Client)), new StyledSpan(""));
             }
         }
 
@@ -110,9 +114,10 @@ internal static class LockInspectionCommands
             foreach (var entry in each.Holders.Where(IsConverting).Concat(each.Waiting))
             {
                 var holders = each.Holders.Where(holder => holder != entry)
-                    .Select(holder => $"{LockFormatter.FormatClient(holder, names)}{(holder.Lost ? " (lost)" : "")}");
+                    .Select(holder => LockFormatter.FormatClientAndProcess(holder, names)
+                        + (LockFormatter.DescribeAbsence(holder) is { } absence ? $" ({absence})" : ""));
                 var wanted = entry.Election ? $"{each.Name} (election)" : each.Name;
-                table.AddRow(new StyledSpan(LockFormatter.FormatClient(entry, names)), new StyledSpan(wanted),
+                table.AddRow(new StyledSpan(LockFormatter.FormatClientAndProcess(entry, names)), new StyledSpan(wanted),
                     new StyledSpan(string.Join(", ", holders) is { Length: > 0 } holderText ? holderText : "-"));
             }
         }
@@ -147,7 +152,9 @@ internal static class LockInspectionCommands
                 screen.AddLine(new StyledSpan($" {bar} {conflict}", TextStyle.Warning));
         }
 
-        if (list.Quorate && !list.Clear)
+        if (list is { Quorate: true, UnlistedLeases: > 0 })
+            screen.AddLine(new StyledSpan($" {bar} {LockFormatter.DescribeUnlistedLeases(list)}", TextStyle.Warning));
+        else if (list.Quorate && !list.Clear)
             screen.AddLine(new StyledSpan(
                 $" {bar} a lost node may still hold locks: its locks, and locks that appear free, are blocked until its lease expires.",
                 TextStyle.Warning));

@@ -18,6 +18,9 @@ internal record LockJson(
 /// <summary>A client that holds a lock or waits for it.</summary>
 /// <param name="Wants">The mode to which a holder is converting.</param>
 /// <param name="TokenText">The fencing token as a string, because jq and JavaScript round large numbers.</param>
+/// <param name="LeaseMs">The client's chosen lease or restart lease.</param>
+/// <param name="Reserved">True if the holder has no session, and keeps the lock under that lease.</param>
+/// <param name="ReservedMs">The time until a reserved lock is released.</param>
 internal sealed record LockClientJson(
     string Node,
     uint Session,
@@ -28,11 +31,23 @@ internal sealed record LockClientJson(
     uint Slots,
     bool Keeps,
     bool Lost,
-    [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] bool? Election)
+    [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] bool? Election,
+    [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] ClientProcessJson? Client,
+    [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] uint? LeaseMs,
+    [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] bool? Reserved,
+    [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] uint? ReservedMs)
 {
     public static LockClientJson From(LockPlace entry, Dictionary<uint, string> names) => new(
         names.GetValueOrDefault(entry.Node, $"#{entry.Node}"), entry.Session, LockFormatter.GetModeName(entry.Mode),
         entry.Wants == LockMode.Unspecified ? null : LockFormatter.GetModeName(entry.Wants), entry.Token,
         TokenText: entry.Token.ToString(CultureInfo.InvariantCulture), entry.Slots, entry.Keeps, entry.Lost,
-        entry.HasElection ? entry.Election : null);
+        entry.HasElection ? entry.Election : null, ClientProcessJson.From(Membership.Client.ClientProcess.FromProto(entry.Client)),
+        entry.LeaseMs > 0 ? entry.LeaseMs : null, entry.Reserved ? true : null, entry.ReservedMs > 0 ? entry.ReservedMs : null);
+}
+
+/// <summary>The program behind a client, as it describes itself.</summary>
+internal sealed record ClientProcessJson(string Host, uint Pid, string Program, string Label)
+{
+    public static ClientProcessJson? From(Client.ClientProcess? process) =>
+        process is null ? null : new ClientProcessJson(process.Host, process.ProcessId, process.Program, process.Label);
 }

@@ -1,5 +1,7 @@
 using System.CommandLine;
 using Membership.Cli.Groups;
+using Membership.Client;
+using Membership.Text;
 using Membership.V1;
 
 namespace Membership.Cli.Locks;
@@ -21,40 +23,65 @@ internal static class LockReleaseCommand
             {
                 var lockName = parse.GetRequiredValue(name);
                 await using var daemon = await context.ConnectAsync(cancellationToken);
-                Task<ListLocksResponse> ReadLockAsync(CancellationToken token) => daemon.Locks.ListAsync(lockName, token);
-                var list = await context.WithinTimeoutAsync("reading the lock", ReadLockAsync, cancellationToken);
+                var list = await context.WithinTimeoutAsync(
+                    "reading the lock", token => daemon.Locks.ListAsync(lockName, token), cancellationToken);
                 var names = await GroupCommands.ReadNodeNamesAsync(context, daemon, cancellationToken);
                 var holders = list.Locks.SelectMany(static each => each.Holders).ToList();
                 if (holders.Count == 0) throw new CliException(ErrorCatalogue.LockNotHeld, ("lock", lockName));
-                foreach (var holder in holders.Where(static holder => !holder.Lost).DistinctBy(GetSessionKey))
-                    await context.WithinTimeoutAsync(
-                        "revoking the lock", token => daemon.Locks.RevokeAsync(holder.Node, holder.Session, token), cancellationToken);
+                foreach (var holder in holders.Where(CanRevoke).DistinctBy(GetSessionKey))
+                    await context.WithinTimeoutAsync("revoking the lock", token => RevokeAsync(daemon, holder, token), cancellationToken);
 
-                var (revokedSessions, tokens) = (holders.Select(GetSessionKey).ToHashSet(),
-                    holders.Select(static holder => holder.Token).Where(static token => token > 0).ToHashSet());
-                await context.WithinTimeoutAsync(
-                    $"waiting for lease expiry of {string.Join(", ", holders.Select(holder => LockFormatter.FormatClient(holder, names)))}",
-                    async token =>
-                    {
-                        while ((await ReadLockAsync(token)).Locks
-                            .SelectMany(static each => each.Holders)
-                            .Where(holder => revokedSessions.Contains(GetSessionKey(holder)) || tokens.Contains(holder.Token))
-                            .ToList() is { Count: > 0 } remaining)
-                        {
-                            // The holder has moved to another node in the meantime.
-                            foreach (var moved in remaining.Where(holder => !holder.Lost && revokedSessions.Add(GetSessionKey(holder))))
-                                await daemon.Locks.RevokeAsync(moved.Node, moved.Session, token);
-                            await Task.Delay(PollInterval, host.Time, token);
-                        }
-                    }, cancellationToken);
+                var clients = string.Join(", ", holders.Select(holder => LockFormatter.FormatClientAndProcess(holder, names)).Distinct());
+                var longest = holders.Max(GetLongLeaseWaitMs);
+                if (longest > 0 && !context.Json)
+                    await host.Error.WriteLineAsync(Escape.ForTerminal(
+                        $"mbr: {lockName} stays reserved for up to {LockFormatter.FormatSeconds(longest)} under the long lease of "
+                        + $"{clients}. It is free sooner if the client acknowledges the loss, or exits on a cluster node."));
+                var patient = context with { Timeout = context.Timeout + TimeSpan.FromMilliseconds(longest + (2 * list.ExpiryWaitMs)) };
+                await patient.WithinTimeoutAsync(
+                    $"waiting for lease expiry of {clients}", token => WaitForReleaseAsync(host, daemon, lockName, holders, token),
+                    cancellationToken);
                 context.WriteResult(
                     () => new LockReleaseJson(holders.Select(holder =>
                         new LockSessionJson(names.GetValueOrDefault(holder.Node, $"#{holder.Node}"), holder.Session))),
-                    $"revoked {lockName} and all other locks held by "
-                    + $"{string.Join(", ", holders.Select(holder => LockFormatter.FormatClient(holder, names)).Distinct())}");
+                    $"revoked {lockName} and all other locks held by {clients}");
                 return ExitCode.Ok;
             });
     }
+
+    private static async Task WaitForReleaseAsync(
+        CliHost host, MembershipClient daemon, string lockName, List<LockPlace> holders, CancellationToken cancellationToken)
+    {
+        var revokedSessions = holders.Select(GetSessionKey).ToHashSet();
+        var tokens = holders.Select(static holder => holder.Token).Where(static token => token > 0).ToHashSet();
+        while ((await daemon.Locks.ListAsync(lockName, cancellationToken)).Locks
+            .SelectMany(static each => each.Holders)
+            .Where(holder => revokedSessions.Contains(GetSessionKey(holder)) || tokens.Contains(holder.Token))
+            .ToList() is { Count: > 0 } remaining)
+        {
+            // The holder has moved to another session in the meantime.
+            foreach (var moved in remaining.Where(holder => CanRevoke(holder) && revokedSessions.Add(GetSessionKey(holder))))
+                await RevokeAsync(daemon, moved, cancellationToken);
+            await Task.Delay(PollInterval, host.Time, cancellationToken);
+        }
+    }
+
+    private static async Task RevokeAsync(MembershipClient daemon, LockPlace holder, CancellationToken cancellationToken)
+    {
+        try
+        {
+            await daemon.Locks.RevokeAsync(holder.Node, holder.Session, cancellationToken);
+        }
+        catch (MembershipException gone) when (gone.Reason == MembershipReason.NotFound)
+        {
+            // The session has ended or moved since it was listed.
+        }
+    }
+
+    /// <summary>A reserved lock is revoked too, so that its client cannot reclaim it.</summary>
+    private static bool CanRevoke(LockPlace holder) => !holder.Lost || holder.Reserved;
+
+    private static double GetLongLeaseWaitMs(LockPlace holder) => holder.Reserved ? holder.ReservedMs : holder.LeaseMs * 1.2;
 
     private static (uint Node, uint Session) GetSessionKey(LockPlace holder) => (holder.Node, holder.Session);
 }

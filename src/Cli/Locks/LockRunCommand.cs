@@ -1,6 +1,7 @@
 using System.CommandLine;
 using Membership.Cli.Groups;
 using Membership.Client;
+using Membership.Text;
 
 namespace Membership.Cli.Locks;
 
@@ -31,19 +32,23 @@ internal static class LockRunCommand
         {
             Description = "Acquire the lock in shared mode, so that other --shared commands can run at the same time.",
         };
-        return new Command(
+        var run = new Command(
             "run",
             "Run a command while holding a cluster-wide lock. Exits with the command's exit code, or with 75 if the lock was not acquired, "
-            + "or was lost and the command was killed.") { name, command, wait, shared }
+            + "or was lost and the command was killed.") { name, command, wait, shared };
+        var client = new ClientOptions(run);
+        return run
             .WithDaemon(host, async (context, parse, cancellationToken) =>
             {
                 TimeSpan? timeout = parse.GetValue(wait) is null
                     ? null
                     : OptionValues.ParseDuration(parse, wait, TimeSpan.Zero, CommonOptions.TimeoutMax);
                 var lockName = parse.GetRequiredValue(name);
-                await using var daemon = await context.ConnectAsync(cancellationToken);
+                await using var daemon = await client.ConnectAsync(
+                    context, parse, parse.GetRequiredValue(command)[0], reconnects: false, cancellationToken);
                 // Start the guard first, so that it is ready when the lock is granted.
                 using var guard = CommandGuardConnection.Start(Path.Combine(host.ProgramDirectory, "mbr"));
+                daemon.Locks.GuardProcessId = guard.GuardProcessId;
                 await using var held = await AcquireAsync(context, daemon, lockName, parse.GetValue(shared), timeout, cancellationToken);
                 using var locked = new LockedCommand(
                     held, guard,
@@ -72,7 +77,7 @@ internal static class LockRunCommand
                 && await Task.WhenAny(acquisition, Task.Delay(WaitExplanationDelay, context.Host.Time, linkedSource.Token)) != acquisition
                 && !linkedSource.IsCancellationRequested)
                 await context.Host.Error.WriteLineAsync(
-                    $"mbr: waiting: {await DescribeWaitReasonAsync(context, daemon, name, cancellationToken)}");
+                    $"mbr: waiting: {Escape.ForTerminal(await DescribeWaitReasonAsync(context, daemon, name, cancellationToken))}");
             return await acquisition;
         }
         catch (OperationCanceledException) when (timeoutSource.IsCancellationRequested && !cancellationToken.IsCancellationRequested)
@@ -94,7 +99,9 @@ internal static class LockRunCommand
         if (!list.Quorate) return $"this node cannot grant locks: {LockFormatter.DescribeWhyBlocked(list, names)}";
         if (list.Locks is [{ Holders: [_, ..] holders }])
             return $"lock {name} is held on "
-                + $"{string.Join(", ", holders.Select(holder => LockFormatter.FormatNode(holder, names)).Distinct())}";
+                + $"{string.Join(", ", holders.Select(holder => LockFormatter.FormatNode(holder, names)).Distinct())}"
+                + (holders is [{ Client: not null } only] ? $" by {LockFormatter.FormatProcess(only.Client)}" : "");
+        if (list.UnlistedLeases > 0) return LockFormatter.DescribeUnlistedLeases(list);
         return list.Clear ? $"other clients are waiting for lock {name}" : $"a lost node may still hold lock {name}";
     }
 }

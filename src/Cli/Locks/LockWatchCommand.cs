@@ -40,6 +40,7 @@ internal static class LockWatchCommand
     private static string FormatLine(ListLocksResponse state, Dictionary<uint, string> names)
     {
         if (!state.Quorate) return $"unknown to this node: {LockFormatter.DescribeWhyBlocked(state, names)}";
+        if (state.Locks.Count == 0 && state.UnlistedLeases > 0) return LockFormatter.DescribeUnlistedLeases(state);
         if (state.Locks is not [var status]) return state.Clear ? "free" : "no known holder; a lost node may still hold the lock";
         var holders = string.Join(", ", status.Holders.Select(holder => FormatHolder(holder, names)));
         List<string> parts = [status.Holders switch
@@ -57,5 +58,6 @@ internal static class LockWatchCommand
 
     private static string FormatHolder(LockPlace holder, Dictionary<uint, string> names) =>
         $"{LockFormatter.FormatClient(holder, names)} ({LockFormatter.FormatMode(holder)}, token {holder.Token}"
-        + (holder.Lost ? ", lost)" : holder.Keeps ? ", possibly cached)" : ")");
+        + (LockFormatter.DescribeAbsence(holder) is { } absence ? $", {absence})" : holder.Keeps ? ", possibly cached)" : ")")
+        + (holder.Client is null ? "" : $" {LockFormatter.FormatProcess(holder.Client)}");
 }

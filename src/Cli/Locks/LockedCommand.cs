@@ -78,6 +78,7 @@ internal sealed class LockedCommand(HeldLock held, CommandGuardConnection guard,
     private async Task RunDeadlineRenewalLoopAsync(Task ended, CancellationToken stop)
     {
         var killAt = long.MaxValue;
+        var lost = Task.Delay(Timeout.Infinite, held.Lost);   // A revoked lock is lost long before the end of a chosen lease.
         while (!ended.IsCompleted && held.RemainingLease is var remaining && remaining > TimeSpan.Zero
             && CommandDeadline.TimeUntil(killAt) > TimeSpan.Zero)
         {
@@ -92,7 +93,7 @@ internal sealed class LockedCommand(HeldLock held, CommandGuardConnection guard,
             var next = Task.Delay(
                 pause < RenewalIntervalMin ? RenewalIntervalMin : pause > RenewalIntervalMax ? RenewalIntervalMax : pause,
                 killAt == long.MaxValue ? stop : CancellationToken.None);
-            await Task.WhenAny(ended, next);
+            await Task.WhenAny(ended, next, lost);
         }
     }
 

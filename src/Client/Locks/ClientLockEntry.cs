@@ -55,6 +55,9 @@ internal sealed class ClientLockEntry(LockRequestSpec spec) : IResumableWaiter
     /// <summary>The timestamp at which this client received the grant.</summary>
     public long GrantedAt { get; private set; }
 
+    /// <summary>Whether the client's chosen lease covers the grant.</summary>
+    public LockCoverage Coverage { get; set; }
+
     public ReadOnlyMemory<byte> Value { get; set; }
 
     public bool IsValueInDoubt { get; set; }
@@ -85,8 +88,8 @@ internal sealed class ClientLockEntry(LockRequestSpec spec) : IResumableWaiter
     public Task<(bool IsGranted, LockRefused? Refused)> Completion => _completion.Task;
 
     public void RecordGrant(LockGranted granted, long now) =>
-        (FencingToken, GrantedAt, _acquisitionLimit, Value, IsValueInDoubt) =
-            (granted.Token, now, granted.Takings, granted.Value.Memory, granted.InDoubt);
+        (FencingToken, GrantedAt, _acquisitionLimit, Value, IsValueInDoubt, Coverage) =
+            (granted.Token, now, granted.Takings, granted.Value.Memory, granted.InDoubt, granted.ChosenLease);
 
     /// <summary>Discards a grant that was never used and may no longer be valid.</summary>
     public void ForgetGrant() => FencingToken = null;

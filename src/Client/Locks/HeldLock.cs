@@ -87,7 +87,7 @@ public sealed class HeldLock : IHeldLock
         if (value.Length > ValueBytesMax) throw new ArgumentException($"a lock value must be at most {ValueBytesMax} bytes", nameof(value));
         if (Entry.Spec.Mode != V1.LockMode.Exclusive)
             throw new InvalidOperationException($"{Name} is held as a reader lock, so its value cannot be written");
-        if (!_session.WriteLockValue(_requestNumber, this, value.ToArray())) throw CreateNotHeldException();
+        if (!TryWrite(value.ToArray())) throw CreateNotHeldException();
     }
 
     /// <summary>
@@ -135,6 +135,9 @@ public sealed class HeldLock : IHeldLock
 
     /// <summary>Arranges for the source to be canceled when this lock is lost. Returns false if it is already lost.</summary>
     internal bool TryCancelOnLoss(CancellationTokenSource source) => _session.TryCancelOnLoss(_requestNumber, this, source);
+
+    /// <summary>Writes a valid value. Returns false if the lock is no longer held.</summary>
+    internal bool TryWrite(byte[] value) => _session.WriteLockValue(_requestNumber, this, value);
 
     /// <summary>Declares that other processes work under this lock. See <see cref="LockSession.HasDependents"/>.</summary>
     internal void DeclareDependents() => _session.HasDependents = true;

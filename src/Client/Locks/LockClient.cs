@@ -10,8 +10,8 @@ namespace Membership.Client;
 /// </summary>
 /// <remarks>
 /// <para>
-/// A lock is lost, and <see cref="HeldLock.Lost"/> is canceled, if the daemon dies or its node is partitioned or loses quorum. Other
-/// clients can acquire the lock only after that.
+/// A lock is lost, and <see cref="HeldLock.Lost"/> is canceled, if the daemon is dead or without quorum for longer than the
+/// <see cref="MembershipClientOptions.LockLease"/>. Other clients can acquire the lock only after that.
 /// </para>
 /// <para>
 /// Locks are not reentrant and have no thread affinity. A second acquire of the same name blocks until the first is released. Two clients
@@ -35,9 +35,11 @@ public sealed class LockClient : ILockClient, IAsyncDisposable
     private readonly MembershipClient _client;
     private readonly MembershipClientOptions _options;
     private readonly Func<Random> _random;
+    private readonly LockPages _pages;
     private readonly Lock _gate = new();
     private LockSession? _session;
     private bool _isClosed;
+    private bool _hasEverConnected;
 
     internal LockClient(
         LockService.LockServiceClient service,
@@ -45,7 +47,11 @@ public sealed class LockClient : ILockClient, IAsyncDisposable
         MembershipClient client,
         MembershipClientOptions options,
         Func<Random> random) =>
-        (_service, _daemons, _client, _options, _random) = (service, daemons, client, options, random);
+        (_service, _daemons, _client, _options, _random, _pages) =
+            (service, daemons, client, options, random, new LockPages(service, client));
+
+    /// <summary>A child process that supervises work under this client's locks. Set it before the first request.</summary>
+    internal int GuardProcessId { get; set; }
 
     /// <summary>The maximum number of locks that can be acquired in one call.</summary>
     public const int TogetherMax = 1000;
@@ -270,22 +276,8 @@ public sealed class LockClient : ILockClient, IAsyncDisposable
     /// <summary>Lists the holders and waiters of each lock as currently known to the daemon, sorted by name.</summary>
     /// <param name="name">The name of the only lock to list, or null to list all.</param>
     /// <param name="cancellationToken">Cancels the wait for the response.</param>
-    public async Task<ListLocksResponse> ListAsync(string? name = null, CancellationToken cancellationToken = default)
-    {
-        var all = new ListLocksResponse();
-        do
-        {
-            var request = new ListLocksRequest { Name = name ?? "", After = all.Locks.Count > 0 ? all.Locks[^1].Name : "" };
-            var page = await _client.CallAsync("Listing locks", call => _service.ListLocksAsync(request, call), cancellationToken)
-                .ConfigureAwait(false);
-            all.Locks.AddRange(page.Locks);
-            (all.More, all.Quorate, all.Clear, all.Behind) = (page.More, page.Quorate, page.Clear, page.Behind);
-            all.Awaits.Clear();
-            all.Awaits.AddRange(page.Awaits);
-        }
-        while (all.More);
-        return all;
-    }
+    public Task<ListLocksResponse> ListAsync(string? name = null, CancellationToken cancellationToken = default) =>
+        _pages.ListAsync(new ListLocksRequest { Name = name ?? "" }, cancellationToken);
 
     /// <summary>
     /// Returns a short explanation of why a lock is not available: who holds it, and whether that client is waiting for one of this
@@ -466,13 +458,16 @@ public sealed class LockClient : ILockClient, IAsyncDisposable
             }
 
             // Repeat the request on a new session.
-            if (session.Failure is not { } failure || failure.ErrorCode == DaemonErrorCodes.LocksLost) continue;
+            if (session.Failure is not { } failure || failure.ErrorCode is DaemonErrorCodes.LocksLost or DaemonErrorCodes.LocksReserved)
+                continue;
             _daemons.SkipFailed(session.InitialDaemonIndex);
             if (session.HasGivenUp) throw failure;
             if (!session.WasConnected && ++unreached < _daemons.Count) continue;   // Try the next daemon without a delay.
             unreached = 0;
+            // A request that waits for its lock also waits for a daemon that this client has reached before.
+            var isReconnection = reconnect is null && !specs[0].NoWait && (session.HasEverConnected || _hasEverConnected);
             reconnect ??= new ReconnectPolicy(_options, _random());
-            if (session.WasConnected) reconnect.OnConnected();
+            if (session.WasConnected || isReconnection) reconnect.OnConnected();
             if (reconnect.OnFailed(_options.TimeProvider.GetElapsedTime(started), failure.Reason) is not { } pause) throw failure;
             await Task.Delay(pause, _options.TimeProvider, cancellationToken).ConfigureAwait(false);
         }
@@ -504,7 +499,9 @@ public sealed class LockClient : ILockClient, IAsyncDisposable
         lock (_gate)
         {
             ObjectDisposedException.ThrowIf(_isClosed, this);
-            if (_session is null or { HasEnded: true }) _session = new LockSession(_daemons, _options);
+            if (_session is { HasEnded: false }) return _session;
+            _hasEverConnected |= _session is { HasEverConnected: true };
+            _session = new LockSession(_daemons, _options, GuardProcessId);
             return _session;
         }
     }

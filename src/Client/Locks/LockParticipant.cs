@@ -25,6 +25,17 @@ public sealed record LockParticipant(uint Node, uint Session, LockAccess Access 
     /// <summary>Whether the client is the leader or a candidate of an election.</summary>
     public bool IsInElection { get; init; }
 
+    /// <summary>The client's host, process and label. Null if they are unknown, as during a rolling upgrade.</summary>
+    public ClientProcess? Process { get; init; }
+
+    /// <summary>The lease that the client has chosen, or its restart lease. Null if it has the ordinary lease.</summary>
+    public TimeSpan? Lease { get; init; }
+
+    /// <summary>
+    /// Whether the holder has no session at present and keeps the lock under <see cref="Lease"/>. <see cref="IsLost"/> is then true too.
+    /// </summary>
+    public bool IsReserved { get; init; }
+
     internal static LockParticipant FromProto(LockPlace entry) => new(entry.Node, entry.Session, (LockAccess)entry.Mode)
     {
         FencingToken = entry.Token == 0 ? null : entry.Token,
@@ -32,5 +43,8 @@ public sealed record LockParticipant(uint Node, uint Session, LockAccess Access 
         IsLost = entry.Lost,
         MayBeCached = entry.Keeps,
         IsInElection = entry.Election,
+        Process = ClientProcess.FromProto(entry.Client),
+        Lease = entry.LeaseMs == 0 ? null : TimeSpan.FromMilliseconds(entry.LeaseMs),
+        IsReserved = entry.Reserved,
     };
 }

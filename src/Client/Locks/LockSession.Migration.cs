@@ -23,10 +23,12 @@ internal sealed partial class LockSession
     public bool HasDependents { get; set; }
 
     /// <summary>Handles a daemon's first response, and migrates the session if this is the call that it was waiting for.</summary>
-    public void OnOpened(LockSessionCall call)
+    public void OnOpened(LockSessionCall call, LockOpened opened)
     {
         lock (_gate)
         {
+            HasEverConnected = true;
+            if (_hello.LeaseMs > 0 && !opened.ChosenLeases) _chosenLease.WarnOfLack("the daemon is an older release");
             if (call == _nextCall) TryMigrate();
         }
     }
@@ -39,7 +41,8 @@ internal sealed partial class LockSession
     {
         lock (_gate)
         {
-            if (_nextCall is null && _resumedLocks is null && CanMigrate(out _)) OpenCallToNextDaemon(_daemons.Count - 1);
+            if (_nextCall is not null || _resumedLocks is not null || TryReclaimElsewhere()) return;
+            if (CanMigrate(out _)) OpenCallToNextDaemon(_daemons.Count - 1);
         }
     }
 
@@ -62,7 +65,7 @@ internal sealed partial class LockSession
             var next = _nextCall ?? OpenCall();
             // This last renewal must cover the whole migration.
             if (_previousCall is null) _call.RenewLease(_lastRenewalToPreviousAt = _time.GetTimestamp());
-            next.ResumeSession(new LockResume { Session = name, HasDependents = HasDependents });
+            next.ResumeSession(new LockResume { Session = name, HasDependents = HasDependents }, _hello);
             // These grants have not been used yet.
             foreach (var entry in _locks.Values.Where(static entry => !entry.IsGranted)) entry.ForgetGrant();
             if (_previousCall is null) _previousCall = _call;
@@ -81,9 +84,9 @@ internal sealed partial class LockSession
         if (_hasEnded || (long)time.Sent > _lastRenewalToPreviousAt || RemainingLease <= TimeSpan.Zero) return;
         var run = TimeSpan.FromMilliseconds(time.RunMs);
         // No extension: the previous daemon has already handed the session over.
-        if (run - _time.GetElapsedTime((long)time.Sent) <= RemainingLease) return;
+        if (run - _time.GetElapsedTime((long)time.Sent) <= RemainingOrdinaryLease) return;
         (_leaseStartedAt, _leaseDuration) = ((long)time.Sent, run);
-        if (_grantedLockCount > 0) _leaseExpiry.CancelAfter(RemainingLease > TimeSpan.Zero ? RemainingLease : TimeSpan.Zero);
+        if (_grantedLockCount > 0) ScheduleLeaseExpiry();
     }
 
     /// <summary>
@@ -151,6 +154,7 @@ internal sealed partial class LockSession
     {
         LockSessionCall?[] all;
         lock (_gate) all = [_previousCall, _nextCall, _call];
+        _reclaimTimer?.Dispose();
         foreach (var call in all) call?.Abort();
     }
 }

@@ -8,7 +8,7 @@ namespace Membership.Client;
 /// The lease is renewed while there are locks or pending requests. An expired lease is never revived: the session ends and all its locks
 /// are lost. The daemon ends an unused session. A released lock is cached until another client requests it or it has been idle for a while.
 /// The next local acquire then needs no message and gets a higher token, as long as the grant allows another acquisition. Migration between
-/// daemons is in LockSession.Migration.cs, and the restart of a daemon in LockSession.Restart.cs.
+/// daemons is in LockSession.Migration.cs, and the reclaiming of locks under a long lease in LockSession.Restart.cs.
 /// </remarks>
 internal sealed partial class LockSession : IAsyncDisposable
 {
@@ -27,6 +27,8 @@ internal sealed partial class LockSession : IAsyncDisposable
     private readonly LockRequestNumberGenerator _requestNumbers = new();
     private readonly SlotConflicts _slotConflicts = new();
     private readonly CancellationTokenSource _leaseExpiry;   // Fires when the lease expires.
+    private readonly ChosenLease _chosenLease;
+    private readonly LockHello _hello;
     private LockSessionCall _call;
     private long _leaseStartedAt;        // The send timestamp of the latest renewal that got a response.
     private TimeSpan _leaseDuration;      // The lease duration, counted from that timestamp.
@@ -35,15 +37,25 @@ internal sealed partial class LockSession : IAsyncDisposable
     private int _grantedLockCount;
     private bool _hasEnded;
     private bool _isClosing;
+    private bool _awaitsCoverage;   // A grant waits for the chosen lease.
 
-    public LockSession(LockDaemonSelector daemons, MembershipClientOptions options)
+    /// <param name="daemons">The daemons that can host the session.</param>
+    /// <param name="options">The client's options.</param>
+    /// <param name="guardProcessId">A child process that supervises work under the locks, or 0.</param>
+    public LockSession(LockDaemonSelector daemons, MembershipClientOptions options, int guardProcessId = 0)
     {
-        (_daemons, _options, _time) = (daemons, options, options.TimeProvider);
+        (_daemons, _options, _time, _chosenLease) = (daemons, options, options.TimeProvider, new ChosenLease(options));
+        _hello = new LockHello { Client = options.CreateIdentity(), GuardPid = (uint)guardProcessId };
+        if (options.LockLease is { } lease) _hello.LeaseMs = (uint)Math.Min(Math.Ceiling(lease.TotalMilliseconds), uint.MaxValue);
         _leaseExpiry = new CancellationTokenSource(Timeout.InfiniteTimeSpan, TimerThread.ForBlockingCallbacks(_time));
         _internalErrors = new InternalErrorRetryBudget(options);
         _leaseExpiry.Token.UnsafeRegister(static session => ((LockSession)session!).Terminate(null), this);
         InitialDaemonIndex = _daemons.CurrentIndex;
-        lock (_gate) _call = OpenCall(TimeSpan.Zero);
+        lock (_gate)
+        {
+            _call = OpenCall(TimeSpan.Zero);
+            _call.Send(new HoldRequest { Hello = _hello });
+        }
     }
 
     /// <summary>Whether the session has ended, so that the next acquire needs a new one.</summary>
@@ -63,6 +75,9 @@ internal sealed partial class LockSession : IAsyncDisposable
 
     /// <summary>Whether the daemon has responded on the current call, or has announced its restart.</summary>
     public bool WasConnected => _call.WasConnected || HasRestartLease;
+
+    /// <summary>Whether any daemon has responded to this session.</summary>
+    public bool HasEverConnected { get; private set; }
 
     /// <summary>The error that ended the call. Null if the call is active or ended without an error.</summary>
     public MembershipException? Failure { get; private set; }
@@ -120,7 +135,7 @@ internal sealed partial class LockSession : IAsyncDisposable
             var entry = held.Entry;
             entry.ReleaseHandle(_time.GetTimestamp());
             if (entry.IsWantedByOtherClient || !IsCacheable(entry.Spec) || !entry.CanReacquire || _cachedLocks.Count >= CachedLocksMax
-                || !_cachedLocks.TryAdd((entry.Spec.Name, entry.Spec.Mode), request))
+                || entry.Coverage != LockCoverage.Unspecified || !_cachedLocks.TryAdd((entry.Spec.Name, entry.Spec.Mode), request))
                 ReleaseToDaemon(request);
         }
     }
@@ -148,7 +163,7 @@ internal sealed partial class LockSession : IAsyncDisposable
         {
             var left = IsHeld(request, held) ? RemainingLease : TimeSpan.Zero;
             // A restart lease ends early when the daemon returns, so the application must not plan with it.
-            return _restart is { } restart && left > restart.OrdinaryDuration ? restart.OrdinaryDuration : left;
+            return _restart is { IsChosenLease: false } restart && left > restart.OrdinaryDuration ? restart.OrdinaryDuration : left;
         }
     }
 
@@ -235,7 +250,12 @@ internal sealed partial class LockSession : IAsyncDisposable
     /// </summary>
     private static readonly TimeSpan ReleaseGracePeriod = TimeSpan.FromMilliseconds(20);
 
-    private TimeSpan RemainingLease => _leaseDuration - _time.GetElapsedTime(_leaseStartedAt);
+    private TimeSpan RemainingOrdinaryLease => _leaseDuration - _time.GetElapsedTime(_leaseStartedAt);
+
+    private TimeSpan RemainingLease =>
+        RemainingOrdinaryLease is var ordinary && _chosenLease.Remaining is var chosen && chosen > TimeSpan.Zero && chosen > ordinary
+            ? chosen
+            : ordinary;
 
     /// <summary>Handles a response from the daemon. Returns a newly granted request that the caller must resume, or null.</summary>
     public IResumableWaiter? HandleResponse(LockSessionCall call, HoldResponse response)
@@ -244,6 +264,8 @@ internal sealed partial class LockSession : IAsyncDisposable
         {
             if (call == _previousCall && response.Time is { } time) AcceptLeaseFromPreviousDaemon(time);
             if (call != _call) return null;   // Ignore all other responses from a previous daemon.
+            HasEverConnected = true;
+            if (response.Time is { Session.Length: > 0 } renamed) call.SessionName = renamed.Session;
         }
 
         switch (response.MessageCase)
@@ -257,6 +279,7 @@ internal sealed partial class LockSession : IAsyncDisposable
             case HoldResponse.MessageOneofCase.SlotConflict: _slotConflicts.Warn(response.SlotConflict, _options); break;
             case HoldResponse.MessageOneofCase.Wanted: OnWantedByOtherClient(response.Wanted.Request); break;
             case HoldResponse.MessageOneofCase.Resumed: CompleteMigration(); break;
+            case HoldResponse.MessageOneofCase.Unlisted: ListHeldLocks(); break;
             case HoldResponse.MessageOneofCase.Leaving: PrepareMigration(); break;
             default: break;   // An unknown response from a newer daemon.
         }
@@ -295,16 +318,15 @@ internal sealed partial class LockSession : IAsyncDisposable
         {
             var needsLease = _resumedLocks is null ? _locks.Count > 0 : _restart is { IsReclaimed: true };
             if (call != _call || _hasEnded || !needsLease) return Timeout.InfiniteTimeSpan;
-            var left = _renewalInterval - _time.GetElapsedTime(lastRenewalAt);
+            var left = (_awaitsCoverage ? ChosenLease.CoveragePollInterval : _renewalInterval) - _time.GetElapsedTime(lastRenewalAt);
             if (lastRenewalAt != 0 && left > TimeSpan.Zero) return left;
             EvictIdleLocks();
-        }
 
-        // Half the lease has passed without a response, so the daemon is frozen or unreachable. Try to migrate.
-        if (lastRenewalAt != 0 && _grantedLockCount > 0 && RemainingLease > TimeSpan.Zero && RemainingLease < _leaseDuration / 2
-            && TryMigrate())
-            return Timeout.InfiniteTimeSpan;
-        return TimeSpan.Zero;
+            // Half the lease has passed without a response, so the daemon is frozen or unreachable. Try another one.
+            var isSilent = lastRenewalAt != 0 && _grantedLockCount > 0 && _restart is null && RemainingLease > TimeSpan.Zero
+                && RemainingOrdinaryLease < _leaseDuration / 2;
+            return isSilent && (TryReclaimElsewhere() || TryMigrate()) ? Timeout.InfiniteTimeSpan : TimeSpan.Zero;
+        }
     }
 
     /// <summary>Sends a request, except during a migration, after which <see cref="CompleteMigration"/> resends the whole state.</summary>
@@ -337,13 +359,15 @@ internal sealed partial class LockSession : IAsyncDisposable
             {
                 (_leaseStartedAt, _leaseDuration) = ((long)time.Sent, TimeSpan.FromMilliseconds(time.RunMs));
                 _renewalInterval = LeaseRenewalInterval.ForLease(_leaseDuration);
+                (var isCovered, _awaitsCoverage) = (_chosenLease.Renew(time), false);
                 foreach (var (request, entry) in _locks)
                 {
+                    if (isCovered) entry.Coverage = LockCoverage.Covered;
                     TryActivateGrant(request, entry);
                     if (entry.NeedsValueResend) WriteLockValue(request, entry);
                 }
 
-                if (_grantedLockCount > 0) _leaseExpiry.CancelAfter(RemainingLease > TimeSpan.Zero ? RemainingLease : TimeSpan.Zero);
+                if (_grantedLockCount > 0) ScheduleLeaseExpiry();
                 return;
             }
         }
@@ -377,13 +401,27 @@ internal sealed partial class LockSession : IAsyncDisposable
     {
         if (_hasEnded || _leaseExpiry.IsCancellationRequested || entry.IsGranted || entry.FencingToken is null) return;
         if (_restart is not null) return;   // No new work starts under a restart lease.
-        if (RemainingLease <= _renewalInterval || (RemainingLease < _leaseDuration / 2 && _leaseStartedAt < entry.GrantedAt)) return;
+        if (entry.Coverage == LockCoverage.Pending && _time.GetElapsedTime(entry.GrantedAt) < ChosenLease.CoverageTimeout)
+        {
+            _awaitsCoverage = true;
+            _call.WakeWriter();
+            return;
+        }
+
+        var (isCovered, left) = (entry.Coverage == LockCoverage.Covered, RemainingOrdinaryLease);
+        if (!(isCovered && _chosenLease.IsFresh)
+            && (left <= _renewalInterval || (left < _leaseDuration / 2 && _leaseStartedAt < entry.GrantedAt)))
+            return;
+        if (entry.Coverage == LockCoverage.Pending) _chosenLease.WarnOfLack("too few nodes have stored it on disk");
+        if (!isCovered) _chosenLease.Discard();
         entry.IsGranted = true;
         entry.CreateHandle(this, request);
-        if (_grantedLockCount++ == 0) _leaseExpiry.CancelAfter(RemainingLease);
+        if (_grantedLockCount++ == 0 || entry.Coverage != LockCoverage.Unspecified) ScheduleLeaseExpiry();
         _warmUp ??= BackgroundWork.Start(_daemons.WarmUpNextAsync);
         _grantsToResume.Add(entry);
     }
+
+    private void ScheduleLeaseExpiry() => _leaseExpiry.CancelAfter(RemainingLease is var left && left > TimeSpan.Zero ? left : TimeSpan.Zero);
 
     private bool IsHolder(ulong request, HeldLock held) => _locks.TryGetValue(request, out var entry) && entry.ActiveHandle == held;
 
@@ -419,8 +457,11 @@ internal sealed partial class LockSession : IAsyncDisposable
     /// </summary>
     private void Terminate(MembershipException? failure)
     {
-        _ = MarkAllLost(failure);   // Not awaited: application callbacks must not block this thread.
+        bool givesUp;
+        lock (_gate) givesUp = !_hasEnded && !HasDependents && _locks.Count > 0 && _chosenLease.MayBlockOthers;
+        var lossCallbacks = MarkAllLost(failure);   // Not awaited: application callbacks must not block this thread.
         AbortCalls();
+        if (givesUp) _ = BackgroundWork.Start(() => _chosenLease.GiveUpAsync(lossCallbacks, _daemons));
     }
 
     /// <summary>Marks all locks as lost. The returned task completes when all loss callbacks have finished.</summary>

@@ -49,7 +49,7 @@ internal sealed class LockSessionCall
     public Task ReaderCompletion { get; }
 
     /// <summary>The session name with which another node can resume the session, or null until the daemon has assigned one.</summary>
-    public string? SessionName { get; private set; }
+    public string? SessionName { get; set; }
 
     /// <summary>Whether the daemon has responded on this call.</summary>
     public bool WasConnected { get; private set; }
@@ -61,10 +61,11 @@ internal sealed class LockSessionCall
     public void RenewLease(long now) => Send(_writer.CreateRenewal(now));
 
     /// <summary>Resumes a session from another daemon on this call.</summary>
-    public void ResumeSession(LockResume resume)
+    public void ResumeSession(LockResume resume, LockHello hello)
     {
-        _isReclaiming = resume.Reclaims;
+        _isReclaiming = resume.Reclaims || resume.ChosenLease;
         Send(new HoldRequest { Resume = resume });
+        Send(new HoldRequest { Hello = hello });
     }
 
     /// <summary>Wakes the writer, because a lease renewal may be needed.</summary>
@@ -139,7 +140,7 @@ internal sealed class LockSessionCall
             _writer.Start(_fastPath);
         }
 
-        _session.OnOpened(this);
+        _session.OnOpened(this, opened);
         if (_fastPath is not { } socket) return;
         // Do not spin on a single CPU, which the daemon needs to produce the response.
         if (Environment.ProcessorCount > 1) socket.SpinPolicy = new ResponseSpinPolicy(_options.LockPollMax);

@@ -1,5 +1,4 @@
 using System.Collections.Concurrent;
-using System.Diagnostics;
 using Membership.V1;
 
 namespace Membership.Client;
@@ -16,13 +15,11 @@ internal sealed class SlotConflicts
     public static string? Describe(LockSnapshot semaphore) =>
         semaphore.HasSlotConflict ? Describe(semaphore.Name, semaphore.SlotCounts) : null;
 
-    /// <summary>Passes the warning to the application on the thread pool, where it cannot delay a lease renewal.</summary>
+    /// <summary>Passes the warning to the application, unless it has had it.</summary>
     public void Warn(LockSlotConflict conflict, MembershipClientOptions options)
     {
         if (_reported.Count >= WarningsMax || !_reported.TryAdd(conflict.Name, true)) return;
-        var warn = options.Warning ?? (static text => Trace.TraceWarning(text));
-        var warning = Describe(conflict.Name, [(int)conflict.Slots, (int)conflict.OtherSlots]);
-        ThreadPool.QueueUserWorkItem(_ => BackgroundWork.RunAndReportFailure(() => warn(warning)));
+        options.RaiseWarning(Describe(conflict.Name, [(int)conflict.Slots, (int)conflict.OtherSlots]));
     }
 
     private static string Describe(string name, int[] counts) =>

@@ -23,22 +23,25 @@ internal static class WaitForGraph
         MarkElectionWaiters(all.Locks, ownElections);
         var holder = all.Locks.FirstOrDefault(status => status.Name == name)?.Holders.FirstOrDefault();
         if (!all.Quorate) return $"{name}: this node cannot grant locks now, because it is not in a quorate view that has the lock table.";
+        if (holder is null && all.UnlistedLeases > 0) return $"{name}: a client with a long lease may hold it; the daemons have restarted.";
         if (holder is null) return all.Clear ? $"{name}: the lock is free." : $"{name}: a lost node may hold it until its lease expires.";
+        if (holder.Reserved)
+            return $"{name}: reserved for up to {Math.Ceiling(holder.ReservedMs / 1000.0)} s under the long lease of {Describe(holder)}.";
         if (holder.Lost)
             return $"{name}: held by a client on node {holder.Node}, which was lost. The lock is released when its lease expires.";
-        if (own is null) return $"{name}: held by client {holder.Session} on node {holder.Node}.";
+        if (own is null) return $"{name}: held by {Describe(holder)}.";
         var self = GetClientId(own);
         if (GetClientId(holder) == self)
             return $"{name}: this client already holds it. Locks are not reentrant: a second acquire blocks until the first is released.";
         if (ownElections.Contains(name))
-            return $"{name}: client {holder.Session} on node {holder.Node} is the leader; this client is a standby.";
+            return $"{name}: {Describe(holder)} is the leader; this client is a standby.";
         var cycle = holder.Slots > 1 ? null : FindCycle(self, [new WaitForEdge(self, name, GetClientId(holder)), .. GetEdges(all.Locks)]);
         if (cycle is null)
-            return $"{name}: held by client {holder.Session} on node {holder.Node}, which is not waiting for any lock of this client.";
+            return $"{name}: held by {Describe(holder)}, which is not waiting for any lock of this client.";
         var path = cycle.Skip(1).Select(wait =>
             $"which waits for {wait.Name}, "
             + $"held by {(wait.Holder == self ? "this client" : $"client {wait.Holder.Session} on node {wait.Holder.Node}")}");
-        return $"{name}: held by client {holder.Session} on node {holder.Node}, {string.Join(", ", path)}. The clients wait for each other "
+        return $"{name}: held by {Describe(holder)}, {string.Join(", ", path)}. The clients wait for each other "
             + $"(deadlock). Acquire all locks in one call, or acquire additional locks with AcquireAlsoAsync, which detects deadlocks.";
     }
 
@@ -64,6 +67,9 @@ internal static class WaitForGraph
 
         return cycles;
     }
+
+    private static string Describe(V1.LockPlace holder) =>
+        $"client {holder.Session} on node {holder.Node}{(ClientProcess.FromProto(holder.Client) is { } process ? $" ({process})" : "")}";
 
     /// <summary>
     /// Marks election waiters for an older daemon that does not report them. The client knows its own elections and treats their other

@@ -72,6 +72,15 @@ internal static class ApiKeys
             Scope = KeyScope.Reload,
             ScopeText = "reload, or `SIGHUP` on each node",
         },
+        new("lock_lease_max", Duration(Zero, FromHours(1)))
+        {
+            Meaning = "The longest [lease that a lock client may choose](locks.md#choose-a-lease). Too high: the locks of a lost host "
+                + "stay blocked for that long.",
+            Default = ApiConfiguration.DefaultLockLeaseMax,
+            Scope = KeyScope.Reload,
+            ScopeText = "reload, or `SIGHUP` on each node",
+            Effective = static c => c.Api.LockLeaseMax,
+        },
         new("page", AnyText)
         {
             Meaning = "The HTTP listen address for [metrics and health checks](monitoring.md). Use a loopback address unless a management "

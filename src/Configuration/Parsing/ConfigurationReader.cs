@@ -239,6 +239,7 @@ public sealed partial class ConfigurationReader
             PageHostNames = ReadPageHosts(map),
             Tls = ReadTls(map),
             AllowsTls12 = map.ReadFlag("allow_tls12"),
+            LockLeaseMax = map.ReadDuration("lock_lease_max"),
             Roles = ReadRoles(map, tcp is not null),
         };
     }

@@ -7,6 +7,7 @@ using Membership.Daemon.Streams;
 using Membership.Grpc.Errors;
 using Membership.Grpc.Server;
 using Membership.KeeperContract;
+using Membership.Requests;
 using Microsoft.AspNetCore.Routing;
 using Proto = Membership.V1;
 
@@ -131,8 +132,10 @@ internal sealed class GroupApi(GroupClientDependencies services, CancellationTok
     /// <inheritdoc/>
     public override async Task<Proto.GetGroupResponse> GetGroup(Proto.GetGroupRequest request, ServerCallContext context)
     {
-        var (members, view) = await services.Host
-            .QueryAsync(ring => (ring.Node.Groups.MembersOf(request.Group), ring.Node.View), context.CancellationToken)
+        var (members, clients, view) = await services.Host
+            .QueryAsync(
+                ring => (ring.Node.Groups.MembersOf(request.Group), GroupProtoConverter.ListClients(ring.Node.Groups, request), ring.Node.View),
+                context.CancellationToken)
             .WithStoppedAsRpcError();
         if (members.Count == 0)
             throw RichError
@@ -141,6 +144,7 @@ internal sealed class GroupApi(GroupClientDependencies services, CancellationTok
                     $"group {Printable.Quote(request.Group)} has no members. List the existing groups with: mbr group list.")
                 .ToException();
         var response = new Proto.GetGroupResponse { Group = GroupListPage.ToProto(request.Group, members, withMembers: true) };
+        response.Clients.AddRange(clients);
         if (view is not null) response.View = new Proto.View { Id = view.Id.ToString(), Number = view.Number };
         return response;
     }

@@ -8,6 +8,7 @@ using Membership.Daemon.Streams;
 using Membership.Daemon.Streams.FastPath;
 using Membership.Daemon.Views;
 using Membership.Grpc.Errors;
+using Membership.Links;
 using Membership.Requests;
 using Proto = Membership.V1;
 
@@ -18,6 +19,8 @@ internal sealed partial class GroupSession
 {
     /// <summary>The maximum length of a client name, in UTF-8 bytes.</summary>
     public const int ClientNameBytesMax = 64;
+
+    private ClientDescription? _description;   // set when the session is opened
 
     /// <summary>
     /// The time within which a client must send OpenSession after starting the call. Without this limit, an idle call would occupy a
@@ -95,6 +98,11 @@ internal sealed partial class GroupSession
             ClientPid = _client is { UserId: 0 } ? request.Open.Pid : throw RichError.Of(
                 StatusCode.PermissionDenied, "ROOT_REQUIRED",
                 "only root on the Unix socket may open a session for another process. Leave OpenSession.pid unset.").ToException();
+        if (ClientIdentities.Validate(request.Open.Client) is { } error) throw ApiErrors.InvalidArgument("CLIENT_INVALID", error);
+        var observed = ObservedClient.Describe((int)ClientPid);
+        // The name of a proxy's session is that of the proxy.
+        if (request.Open is { Pid: 0, Name.Length: > 0 }) observed = observed with { Program = request.Open.Name };
+        _description = ClientIdentities.FromProto(request.Open.Client, observed);
         ClientName = Printable.Escape(request.Open.Name, ClientNameBytesMax);
         // A window of uint.MaxValue disables credits: the client relies on the stream's own flow control.
         if (request.Open.WindowBytes == uint.MaxValue) Volatile.Write(ref _windowBytes, long.MaxValue);
@@ -175,7 +183,7 @@ internal sealed partial class GroupSession
         if (_services.Router.IsMemberOrJoining(Id, join.Group)) return (GroupRequestStatus.AlreadyJoined, null!);
         var subscription = _services.Router.RegisterPendingJoin(Id, _reader, join.Group, join.Handle, join.WithoutOwn);
         subscription.IncludesViews = join.Views;
-        var result = loop.Node.JoinGroup(loop.Now, Id, ClientPid, join.Group, loop);
+        var result = loop.Node.JoinGroup(loop.Now, Id, ClientPid, join.Group, loop, _description);
         _services.Router.CompleteJoin(Id, subscription, result);
         return (result.Status, subscription);
     }

@@ -7,6 +7,7 @@ using Membership.Dlm;
 using Membership.Grpc.Errors;
 using Membership.Grpc.Server;
 using Membership.KeeperContract;
+using Membership.Links;
 using Membership.Requests;
 using Proto = Membership.V1;
 
@@ -31,6 +32,7 @@ internal sealed class LockApi : Proto.LockService.LockServiceBase
     private readonly RingHost _host;
     private readonly LockEventRouter _router;
     private readonly LockSessionNameSigner _sessionNames;
+    private readonly LockLeasePolicy _leases;
     private readonly TimeProvider _time;
     private readonly UnaryLockService _unary;
     private readonly LockWatchService _watches;
@@ -39,12 +41,14 @@ internal sealed class LockApi : Proto.LockService.LockServiceBase
     /// <param name="host">The ring thread, which owns the lock manager.</param>
     /// <param name="router">Routes lock events to the sessions.</param>
     /// <param name="names">Issues and verifies session names.</param>
+    /// <param name="leases">Decides which lease a client gets.</param>
     /// <param name="time">The clock used while waiting for a client process to exit.</param>
     /// <param name="fastPaths">The fast-path sockets for local clients; null if they are not available.</param>
     public LockApi(
-        RingHost host, LockEventRouter router, LockSessionNameSigner names, TimeProvider time, IFastPathProvider? fastPaths = null)
+        RingHost host, LockEventRouter router, LockSessionNameSigner names, LockLeasePolicy leases, TimeProvider time,
+        IFastPathProvider? fastPaths = null)
     {
-        (_host, _router, _sessionNames, _time, _fastPaths) = (host, router, names, time, fastPaths);
+        (_host, _router, _sessionNames, _leases, _time, _fastPaths) = (host, router, names, leases, time, fastPaths);
         _unary = new UnaryLockService(host, router, names, _clientLimiter, time);
         _watches = new LockWatchService(host, time);
     }
@@ -57,14 +61,16 @@ internal sealed class LockApi : Proto.LockService.LockServiceBase
         using var open = _clientLimiter.AdmitStream();
         using var fastPath = _fastPaths?.CreateOffer(context.GetUnixPeer());
         var client = new StreamingLockClient();
-        var id = await _host.InvokeAsync(loop => OpenSession(loop, client), CancellationToken.None).WithStoppedAsRpcError();
+        var observed = ClientIdentities.FromProto(null, ObservedClient.Describe(context.GetUnixPeer()));
+        var (id, name) = await _host.InvokeAsync(loop => OpenSession(loop, client, observed), CancellationToken.None)
+            .WithStoppedAsRpcError();
         var session = id.Number;
         client.Send(new Proto.HoldResponse
         {
-            Opened = new Proto.LockOpened { Session = _sessionNames.Issue(id), Lane = fastPath?.Ticket ?? ByteString.Empty },
+            Opened = new Proto.LockOpened { Session = name, Lane = fastPath?.Ticket ?? ByteString.Empty, ChosenLeases = true },
         });
         using var ends = CancellationTokenSource.CreateLinkedTokenSource(context.CancellationToken);
-        var reading = ReadRequestsAsync(session, client, requestStream, fastPath, ends.Token).WithStoppedAsRpcError();
+        var reading = ReadRequestsAsync(id, client, observed, requestStream, fastPath, ends.Token).WithStoppedAsRpcError();
         var isClosedCleanly = false;
         var exitTimeout = ProcessExitTimeout;
         try
@@ -73,7 +79,7 @@ internal sealed class LockApi : Proto.LockService.LockServiceBase
             writing.LogOnFailure("writing to a lock session");
             await await Task.WhenAny(reading, writing);
             isClosedCleanly = reading.IsCompletedSuccessfully;
-            if (client.EndReason is { } reason) throw LockErrors.LocksLost(reason);
+            if (client.EndReason is { } reason) throw client.MayReclaim ? LockErrors.LocksReserved(reason) : LockErrors.LocksLost(reason);
         }
         catch (Exception failure) when (IsEndedByDaemon(failure, context))
         {
@@ -86,18 +92,24 @@ internal sealed class LockApi : Proto.LockService.LockServiceBase
             _router.RemoveClient(session);
             await ends.CancelAsync();
             await ((Task)reading).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-            if (isClosedCleanly
-                || (!client.HasDependents && await WaitForProcessExitAsync(context.GetUnixPeer()?.ProcessId ?? 0, exitTimeout)))
-                // A stopped ring holds no locks.
-                await _host
-                    .InvokeAsync(loop => CloseSession(loop, session, isClosedCleanly), CancellationToken.None)
-                    .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            var hasEnded = isClosedCleanly
+                || (!client.HasDependents && await WaitForProcessExitAsync(context.GetUnixPeer()?.ProcessId ?? 0, exitTimeout));
+            // A stopped ring holds no locks.
+            await _host.InvokeAsync(loop => OnCallEnded(loop, session, hasEnded, isClosedCleanly), CancellationToken.None)
+                .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
+    }
+
+    public override async Task<Proto.EndLeaseResponse> EndLease(Proto.EndLeaseRequest request, ServerCallContext context)
+    {
+        var lease = _sessionNames.Verify(request.Lease) ?? throw LockErrors.UnknownSession();
+        await _host.InvokeAsync(loop => loop.Node.EndLockLease(loop.Now, lease, loop), context.CancellationToken).WithStoppedAsRpcError();
+        return new Proto.EndLeaseResponse();
     }
 
     public override async Task<Proto.TryLockResponse> TryLock(Proto.TryLockRequest request, ServerCallContext context)
     {
-        var response = await _unary.TryLockAsync(request, context.CancellationToken);
+        var response = await _unary.TryLockAsync(request, context.GetUnixPeer(), context.CancellationToken);
         if (response.Granted is not null)
             context.OnUnanswered(
                 () => _unary.ReleaseUndeliveredAsync(response).LogOnFailure("releasing a lock whose grant was not delivered"));
@@ -114,11 +126,11 @@ internal sealed class LockApi : Proto.LockService.LockServiceBase
     }
 
     public override Task<Proto.ListLocksResponse> ListLocks(Proto.ListLocksRequest request, ServerCallContext context) =>
-        _host.QueryAsync(ring => LockRequestHandler.ListLocks(ring.Node, request), context.CancellationToken).WithStoppedAsRpcError();
+        _host.QueryAsync(ring => LockListing.List(ring.Node, request, ring.Now), context.CancellationToken).WithStoppedAsRpcError();
 
     public override Task WatchLock(
         Proto.WatchLockRequest request, IServerStreamWriter<Proto.ListLocksResponse> responseStream, ServerCallContext context) =>
-        _watches.WatchAsync(request.Name, responseStream, context.CancellationToken);
+        _watches.WatchAsync(request, responseStream, context.CancellationToken);
 
     public override async Task<Proto.RevokeLocksResponse> RevokeLocks(Proto.RevokeLocksRequest request, ServerCallContext context)
     {
@@ -151,27 +163,37 @@ internal sealed class LockApi : Proto.LockService.LockServiceBase
         return loop.Node.RevokeLocks(loop.Now, entry.Session, loop);
     }
 
-    private SessionId OpenSession(RingLoop loop, StreamingLockClient client)
+    private (SessionId Id, string Name) OpenSession(RingLoop loop, StreamingLockClient client, ClientDescription observed)
     {
         var session = loop.Node.OpenLocks(loop.Now, loop);
+        loop.Node.DescribeLockClient(session, new ClientProfile(observed, []), lease: TimeSpan.Zero);
         _router.AddClient(session, client);
-        return loop.Node.Locks.GetSessionId(session);
+        var id = loop.Node.Locks.GetSessionId(session);
+        client.Names = new LockSessionNames(_sessionNames, id);
+        return (id, client.Names.IssueSessionName());
     }
 
-    private static void CloseSession(RingLoop loop, uint session, bool isClosedCleanly)
+    private static void OnCallEnded(RingLoop loop, uint session, bool hasClientEnded, bool isClosedCleanly)
     {
+        if (!hasClientEnded)
+        {
+            loop.Node.OnLockClientDisconnected(loop.Now, session, loop);
+            return;
+        }
+
         loop.Node.EndLockReservation(loop.Now, session, loop);
         loop.Node.CloseLocks(loop.Now, session, loop, isLost: !isClosedCleanly);
     }
 
     private async Task ReadRequestsAsync(
-        uint session,
+        SessionId session,
         StreamingLockClient client,
+        ClientDescription observed,
         IAsyncStreamReader<Proto.HoldRequest> requests,
         FastPathOffer? offer,
         CancellationToken cancellationToken)
     {
-        var inbox = new LockRequestQueue(_host, session, client);
+        var inbox = new LockRequestQueue(_host, session.Number, client);
         FastPathConnection<Proto.HoldRequest>? fastPath = null;
         var next = requests.MoveNext(cancellationToken);
         if (offer is not null && await Task.WhenAny(next, offer.Accepted) != next)
@@ -185,7 +207,8 @@ internal sealed class LockApi : Proto.LockService.LockServiceBase
         for (; await next; next = requests.MoveNext(cancellationToken))
         {
             var request = requests.Current;
-            if (request.Resume is { } resume) await ResumeSessionAsync(session, client, resume);
+            if (request.Resume is { } resume) await ResumeSessionAsync(session.Number, client, resume);
+            else if (request.Hello is { } hello) await GreetAsync(session, client, observed, hello);
             else if (LockRequests.Validate(request) is { } error)
                 client.RejectRequest(LockRequests.RequestNumberOf(request), Proto.LockRefusal.Invalid, error);
             else await inbox.AddAsync(request, cancellationToken);
@@ -193,6 +216,22 @@ internal sealed class LockApi : Proto.LockService.LockServiceBase
 
         // Not a clean close: the client may still be using its locks.
         if (fastPath is { HasClientCompletedStream: false }) throw new RpcException(Status.DefaultCancelled);
+    }
+
+    private Task GreetAsync(SessionId session, StreamingLockClient client, ClientDescription observed, Proto.LockHello hello)
+    {
+        if (ClientIdentities.Validate(hello.Client) is { } error) throw ApiErrors.InvalidArgument("CLIENT_INVALID", error);
+        var processes = ClientProcesses.Capture(session.Node, (int)observed.ProcessId, hello.GuardPid);
+        var profile = new ClientProfile(ClientIdentities.FromProto(hello.Client, observed), processes?.ToBytes() ?? []);
+        var lease = _leases.Choose(hello.HasLeaseMs ? hello.LeaseMs : null, isWatched: processes is not null, client.HasResumed);
+        return _host.InvokeAsync(
+            loop =>
+            {
+                var isLong = lease > loop.Node.LeaseDuration;
+                client.HasChosenLease |= isLong;
+                loop.Node.DescribeLockClient(session.Number, profile, isLong ? lease : TimeSpan.Zero);
+            },
+            CancellationToken.None).WithStoppedAsRpcError();
     }
 
     private async Task ResumeSessionAsync(uint session, StreamingLockClient client, Proto.LockResume resume)
@@ -203,12 +242,15 @@ internal sealed class LockApi : Proto.LockService.LockServiceBase
         bool Resume(RingLoop loop)
         {
             client.UpdatePeakLockCount(loop.Node.Locks.CountSessionLocks(former));
-            client.HasDependents = resume.HasDependents;
-            if (!resume.Reclaims) return loop.Node.ResumeLocks(loop.Now, session, former, loop);
+            (client.HasDependents, client.HasResumed) = (resume.HasDependents, true);
+            if (resume is { Reclaims: false, ChosenLease: false }) return loop.Node.ResumeLocks(loop.Now, session, former, loop);
 
-            // A daemon that has just started cannot count the session's locks yet.
-            if (!loop.Node.Locks.HasCurrentTableInPrimaryView) client.UpdatePeakLockCount(LockNode.LockEntriesMax);
-            return loop.Node.ReclaimLocks(loop.Now, session, former, loop);
+            // A daemon that has just started cannot count the locks yet, and the name of a chosen lease is not that of its session.
+            if (resume.ChosenLease || !loop.Node.Locks.HasCurrentTableInPrimaryView) client.UpdatePeakLockCount(LockNode.LockEntriesMax);
+            if (!resume.ChosenLease) return loop.Node.ReclaimLocks(loop.Now, session, former, loop);
+            client.HasChosenLease = true;
+            loop.Node.ReclaimChosenLease(loop.Now, session, former, loop);
+            return true;
         }
     }
 

@@ -1,3 +1,4 @@
+using System.Globalization;
 using Grpc.Core;
 using Membership.Grpc.Errors;
 using Membership.Requests;
@@ -9,6 +10,17 @@ internal static class LockErrors
 {
     /// <summary>Creates the error for a client that has lost all its locks.</summary>
     public static RpcException LocksLost(string reason) => RichError.Of(StatusCode.Aborted, "LOCKS_LOST", reason).ToException();
+
+    /// <summary>Creates the error that ends the session of a client which may reclaim its locks under its chosen lease.</summary>
+    public static RpcException LocksReserved(string reason) => RichError.Of(StatusCode.Aborted, "LOCKS_RESERVED", reason).ToException();
+
+    /// <summary>Creates the error for a chosen lease above the limit.</summary>
+    public static RpcException LeaseTooLong(TimeSpan lease, TimeSpan limit) => RichError.Of(
+        StatusCode.InvalidArgument, "LOCK_LEASE_TOO_LONG",
+        string.Create(
+            CultureInfo.InvariantCulture,
+            $"a lease of {lease.TotalSeconds} s is above this cluster's limit of {limit.TotalSeconds} s (api.lock_lease_max)"),
+        ("limit_ms", limit.TotalMilliseconds.ToString(CultureInfo.InvariantCulture))).ToException();
 
     /// <summary>Creates the error for a valid request that was rejected because too many are in flight. The client may retry.</summary>
     public static RpcException TooManyRequestsInFlight() =>

@@ -10,12 +10,17 @@ namespace Membership.Daemon.Locks;
 /// <param name="node">The local node.</param>
 /// <param name="router">Routes lock events from the ring thread to the sessions.</param>
 /// <param name="names">Issues and verifies session names.</param>
+/// <param name="leases">Decides which lease a client gets.</param>
 /// <param name="fastPaths">The fast-path sockets for local clients; null if they are not available.</param>
-internal sealed class LockModule(DaemonContext node, LockEventRouter router, LockSessionNameSigner names, IFastPathProvider? fastPaths)
+internal sealed class LockModule(
+    DaemonContext node, LockEventRouter router, LockSessionNameSigner names, LockLeasePolicy leases, IFastPathProvider? fastPaths)
     : IDaemonModule
 {
     public void MapServices(IEndpointRouteBuilder services) =>
-        services.MapGrpcService(new LockApi(node.Host, router, names, TimeProvider.System, fastPaths));
+        services.MapGrpcService(new LockApi(node.Host, router, names, leases, TimeProvider.System, fastPaths));
+
+    public IEnumerable<Task> Start(CancellationToken cancellationToken) =>
+        [new AbsentClientMonitor(node.Host, node.LocalNodeId, TimeProvider.System).RunAsync(cancellationToken)];
 
     /// <summary>
     /// Waits for clients to migrate to another node, for at most two leases: one to connect and one to complete the migration.

@@ -19,6 +19,9 @@ internal sealed class LockSessionNameSigner(Func<IReadOnlyList<ClusterKey>> keys
 
     private static ReadOnlySpan<byte> MacPurposeLabel => "membership lock session"u8;
 
+    /// <summary>The key with which names are issued now. A name is valid only while the cluster accepts its key.</summary>
+    public ClusterKey ActiveKey => keys().First(static key => key.Active);
+
     /// <summary>Returns the authenticated name of a session.</summary>
     public string Issue(SessionId session)
     {
@@ -26,7 +29,7 @@ internal sealed class LockSessionNameSigner(Func<IReadOnlyList<ClusterKey>> keys
         BinaryPrimitives.WriteUInt16LittleEndian(name, session.Node.Value);
         BinaryPrimitives.WriteUInt64LittleEndian(name[sizeof(ushort)..], session.Incarnation);
         BinaryPrimitives.WriteUInt32LittleEndian(name[(sizeof(ushort) + sizeof(ulong))..], session.Number);
-        ComputeMac(keys().First(static key => key.Active), name[..IdBytes], name[IdBytes..]);
+        ComputeMac(ActiveKey, name[..IdBytes], name[IdBytes..]);
         return Base64Url.EncodeToString(name);
     }
 

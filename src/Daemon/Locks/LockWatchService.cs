@@ -20,23 +20,23 @@ internal sealed class LockWatchService(RingHost host, TimeProvider time)
 
     private readonly StreamLimiter _watches = new(WatchesMax, "locks are being watched by");
 
-    public async Task WatchAsync(string name, IServerStreamWriter<Proto.ListLocksResponse> responses, CancellationToken cancellationToken)
+    public async Task WatchAsync(
+        Proto.WatchLockRequest watch, IServerStreamWriter<Proto.ListLocksResponse> responses, CancellationToken cancellationToken)
     {
-        if (!LockOperation.IsValidName(name))
-            throw ApiErrors.InvalidArgument("LOCK_INVALID", $"a lock name must have 1 to {LockOperation.NameBytesMax} bytes of UTF-8");
+        var request = LockRequests.ToListRequest(watch)
+            ?? throw ApiErrors.InvalidArgument("LOCK_INVALID", $"a lock name must have 1 to {LockOperation.NameBytesMax} bytes of UTF-8");
         using var open = _watches.AdmitStream();
-        var request = new Proto.ListLocksRequest { Name = name };
         Proto.ListLocksResponse? sent = null;
         while (true)
         {
             var (state, changed) = await host.InvokeAsync(Read, cancellationToken).WithStoppedAsRpcError();
-            if (!state.Equals(sent)) await responses.WriteAsync(sent = state, cancellationToken);
+            if (state.More || !state.Equals(sent)) await responses.WriteAsync(sent = state, cancellationToken);
             await Task.Delay(ComputePause(state), time, cancellationToken);
             await await Task.WhenAny(changed.WaitAsync(cancellationToken), host.Completion);
         }
 
         (Proto.ListLocksResponse, Task) Read(RingLoop loop) =>
-            (LockRequestHandler.ListLocks(loop.Node, request), loop.LockChanges.WaitForChange(loop.Node));
+            (LockListing.List(loop.Node, request), loop.LockChanges.WaitForChange(loop.Node));
     }
 
     /// <summary>

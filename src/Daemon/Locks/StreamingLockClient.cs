@@ -4,6 +4,7 @@ using System.Collections.Concurrent;
 using Google.Protobuf;
 using Grpc.Core;
 using Membership.Daemon.Streams.FastPath;
+using Membership.Dlm;
 using Membership.Grpc.Messages;
 using Membership.Requests;
 using Membership.V1;
@@ -16,11 +17,13 @@ internal sealed class StreamingLockClient : LockClientSession
     private static readonly MessageParser Parser = KnownFields.ParserOf(new HoldRequest());
 
     /// <summary>
-    /// Parses requests from a fast-path socket. All requests except Resume are cheap to handle, because they are only queued for the ring
-    /// thread.
+    /// Parses requests from a fast-path socket. All requests except Resume and Hello are cheap to handle, because they are only queued for
+    /// the ring thread.
     /// </summary>
     public static readonly FastPathRequestFormat<HoldRequest> RequestFormat =
-        new(static (in ReadOnlySequence<byte> bytes) => (HoldRequest)Parser.ParseFrom(bytes), static request => request.Resume is null);
+        new(
+            static (in ReadOnlySequence<byte> bytes) => (HoldRequest)Parser.ParseFrom(bytes),
+            static request => request is { Resume: null, Hello: null });
 
     /// <summary>
     /// The maximum number of queued responses. A client that falls this far behind is disconnected, and loses its locks when its lease
@@ -44,6 +47,14 @@ internal sealed class StreamingLockClient : LockClientSession
     private byte[] _encodeBuffer = new byte[256];
     private volatile FastPathConnection<HoldRequest>? _fastPath;
     private volatile bool _hasEnded;
+
+    /// <summary>The client's names. Set when its session is opened.</summary>
+    public LockSessionNames? Names { get; set; }
+
+    /// <summary>True if the client has taken over an earlier session.</summary>
+    public bool HasResumed { get; set; }
+
+    public override void AddNames(LockTime time, SessionId? chosenLease) => Names?.AddTo(time, chosenLease);
 
     /// <summary>Sends all further responses through the fast-path socket that the client has opened.</summary>
     public void SwitchToFastPath(FastPathConnection<HoldRequest> fastPath)

@@ -2,7 +2,9 @@ using System.Collections.Concurrent;
 using Grpc.Core;
 using Membership.Daemon.Ring;
 using Membership.Daemon.Streams;
+using Membership.Dlm;
 using Membership.Grpc.Errors;
+using Membership.Grpc.Unix;
 using Membership.Links;
 using Membership.Requests;
 using Proto = Membership.V1;
@@ -30,7 +32,8 @@ internal sealed class UnaryLockService(
     private readonly ConcurrentDictionary<string, UnaryLockClient> _sessions = new(StringComparer.Ordinal);
     private readonly SessionsEndedWithoutLocks _emptySessions = new();
 
-    public async Task<Proto.TryLockResponse> TryLockAsync(Proto.TryLockRequest request, CancellationToken cancellationToken)
+    public async Task<Proto.TryLockResponse> TryLockAsync(
+        Proto.TryLockRequest request, UnixPeer? peer, CancellationToken cancellationToken)
     {
         var acquire = new Proto.LockAcquire
         {
@@ -42,7 +45,8 @@ internal sealed class UnaryLockService(
         };
         if (LockRequests.Validate(new Proto.HoldRequest { Acquire = acquire }) is { } error)
             throw RichError.Of(StatusCode.InvalidArgument, "LOCK_INVALID", error).ToException();
-        var (client, response, began) = await SubmitAcquireAsync(request.Session, request.Request, acquire);
+        var profile = peer is null ? null : new ClientProfile(ClientIdentities.FromProto(null, ObservedClient.Describe(peer)), []);
+        var (client, response, began) = await SubmitAcquireAsync(request.Session, request.Request, acquire, profile);
         try
         {
             var outcome = await WaitForLockResponseAsync(
@@ -111,7 +115,7 @@ internal sealed class UnaryLockService(
     /// without holding locks.
     /// </summary>
     private async Task<(UnaryLockClient Program, Task<Proto.HoldResponse> Response,
-        Instant Began)> SubmitAcquireAsync(string session, ulong number, Proto.LockAcquire acquire)
+        Instant Began)> SubmitAcquireAsync(string session, ulong number, Proto.LockAcquire acquire, ClientProfile? profile)
     {
         while (true)
         {
@@ -121,6 +125,7 @@ internal sealed class UnaryLockService(
                 loop =>
                 {
                     if (!TryRenew(loop, client)) return (Instant?)null;
+                    if (profile is not null) loop.Node.DescribeLockClient(client.SessionNumber, profile, lease: TimeSpan.Zero);
                     if (number > 0 && client.WasReleasedEarly(number))
                         client.RejectRequest(number, Proto.LockRefusal.Invalid, $"lock {number} was released before its request arrived");
                     else
@@ -220,7 +225,7 @@ internal sealed class UnaryLockService(
         }
     }
 
-    private async Task<UnaryLockClient> MigrateSessionAsync(string name, Dlm.SessionId former)
+    private async Task<UnaryLockClient> MigrateSessionAsync(string name, SessionId former)
     {
         if (_sessions.TryGetValue(name, out var known)) return known;   // another call has just migrated it
         if (_emptySessions.TryTake(name)) return RegisterFormerName(name, await OpenSessionAsync(name));

@@ -270,13 +270,13 @@ internal sealed class ConfigurationReloader(
 
     /// <summary>
     /// Lists the differences between a file and the running settings. Cluster-wide settings are compared with the active configuration,
-    /// node-local ones with their startup values, and roles with the last reload.
+    /// node-local ones with their startup values, and roles and the limit of leases with the last reload.
     /// </summary>
     private IEnumerable<Proto.ConfigurationDifference> ListDifferences(ClusterConfiguration file)
     {
         var now = current.Value with
         {
-            Api = running.Api with { Roles = LastValidFile.Api.Roles },
+            Api = running.Api with { Roles = LastValidFile.Api.Roles, LockLeaseMax = LastValidFile.Api.LockLeaseMax },
             Telemetry = running.Telemetry,
             KeyFile = running.KeyFile,
         };

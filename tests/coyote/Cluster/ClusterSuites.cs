@@ -22,6 +22,6 @@ public sealed class ClusterSuites : ISuiteProvider
         [
             .. FormationSuites.All, .. MessageLossSuites.All, .. CrashSuites.All, .. PartitionSuites.All, .. SplitBrainSuites.All,
             .. ConfigurationChangeSuites.All, .. WitnessSuites.All, .. RestartSuites.All, .. ClientSuites.All,
-            .. ResourceOwnershipSuites.All, .. LockSuites.All, .. LockRestartSuites.All, .. ServiceSuites,
+            .. ResourceOwnershipSuites.All, .. LockSuites.All, .. LockRestartSuites.All, .. ChosenLeaseSuites.All, .. ServiceSuites,
         ];
 }

@@ -195,7 +195,9 @@ internal sealed class InProcessDaemon : IAsyncDisposable
             {
                 map.MapGrpcService(daemon.Groups);
                 map.MapGrpcService(new QuorumApi(daemon.Host, daemon.QuorumStates, protoQuorum, incarnation.ShortId));
-                map.MapGrpcService(new LockApi(daemon.Host, locks, new LockSessionNameSigner(() => keys), time, daemon._fastPath));
+                map.MapGrpcService(new LockApi(
+                    daemon.Host, locks, new LockSessionNameSigner(() => keys),
+                    new LockLeasePolicy(static () => TimeSpan.FromMinutes(1), isDevelopment: false), time, daemon._fastPath));
                 map.MapGrpcService(admin);
                 map.MapGrpcService(new NodeApi(self.Id, daemon.Host, current, stopGuards, () => current.Value.NodeOrder));
             },

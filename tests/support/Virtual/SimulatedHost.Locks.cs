@@ -59,7 +59,7 @@ public sealed partial class SimulatedHost
                 "I48",
                 $"at rest, {waiting} has no response or could not release: {waiting.RemainingLocksText}; "
                 + $"the lock table of node {Id} contains {string.Join("; ", node.Locks.Entries)}");
-        if (node.Locks.HasRestartLeases) throw new InvariantViolationException("I74", $"at rest, node {Id} still has a restart lease");
+        if (node.Locks.HasLongLeases) throw new InvariantViolationException("I74", $"at rest, node {Id} still has a long lease");
         // No node has activated the lock service.
         var isUnused = _world.Hosts.All(static host => host.Node?.Locks is not { HasCurrentTableInPrimaryView: true });
         if (!node.Locks.EarlierLeasesExpired && !isUnused)

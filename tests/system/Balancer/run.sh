@@ -183,9 +183,9 @@ test_firewall_reload() {
     prints "$opened" survivors
     prints "$sticky" echo "$(for i in 6 5 4 3 2 1; do from "10.0.2.1$i" ask tcp "$web" 82 1; done | tac)"
 
-    # The saved rules know none of these connections.
+    # The saved rules know none of these connections, not even an earlier one with the same address and port.
     hang_up
-    hold "$web" 81 200
+    from 10.0.2.16 hold "$web" 81 200
     sed '1i flush ruleset' saved | at n2 nft -f -
     await prints '.*turns: restoring the nftables table.*turns: restoring the nftables table.*' cat n2.log n2/keeper/keeper.log
     await prints 's11=10 s12=10 s13=10' ask tcp "$web" 81 30

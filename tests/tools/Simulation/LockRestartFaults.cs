@@ -12,7 +12,7 @@ internal static class LockRestartFaults
     private const long Second = 1_000_000_000;
     private const long DowntimeMax = 7 * Second;
 
-    private static readonly string[] LockNames = ["orders", "invoices", "mail", "stock", "prices", "reports"];
+    public static readonly string[] LockNames = ["orders", "invoices", "mail", "stock", "prices", "reports"];
 
     public static void Schedule(SimulatedCluster world, ulong seed)
     {

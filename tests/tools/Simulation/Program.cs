@@ -19,7 +19,7 @@ internal static class CommandLine
     [
         "trace", "table", "speed", "contention", "no-contention", "owners", "no-owners", "fencing", "no-fencing", "services", "no-services",
         "readiness", "no-readiness", "placement", "copies", "applies", "lock-restarts", "ride-through", "grace", "no-grace", "hiccups",
-        "edits", "faults",
+        "edits", "faults", "chosen-leases",
     ];
 
     private const string Help = """
@@ -36,6 +36,7 @@ internal static class CommandLine
         --copies                                                                 with --seeds or --seed: a replicated database in every quorum mode; its messages are acknowledged writes
         --applies                                                                with --seeds or --seed: configuration applies under faults
         --lock-restarts                                                          with --seeds or --seed: locks kept during restarts
+        --chosen-leases                                                          with --seeds or --seed: as --lock-restarts, and clients with leases of their choice
         --ride-through                                                           with --seeds or --seed: a healthy quorum must keep its leases through faults of the other nodes
         --hiccups                                                                with --seeds or --seed: disturbances shorter than the grace must do no harm
         --edits [--faults]                                                       with --seeds or --seed: commands and file edits; every stop needs a cause
@@ -71,7 +72,7 @@ internal static class CommandLine
             ParseToggle(options, "fencing"), ParseToggle(options, "services"), ParseToggle(options, "readiness"),
             ParseToggle(options, "placement") == true, options.Has("copies"), options.Has("applies"), options.Has("lock-restarts"),
             options.Has("ride-through"), ParseToggle(options, "grace"), options.Has("hiccups"),
-            options.Has("edits") ? options.Has("faults") : null);
+            options.Has("edits") ? options.Has("faults") : null, options.Has("chosen-leases"));
         if (options.Has("shrink")) return Shrink(options.GetUInt64("shrink", 0), runOptions);
         return options.Has("seed") ? RunSingleSeed(options, runOptions) : RunCampaign(options, runOptions);
     }

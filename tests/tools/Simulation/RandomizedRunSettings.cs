@@ -48,6 +48,9 @@ public sealed partial record RandomizedRunSettings
     /// <summary>Whether the run has <see cref="LockRestartFaults"/>.</summary>
     public bool HasLockRestarts { get; init; }
 
+    /// <summary>Whether the run has <see cref="ChosenLeaseFaults"/>.</summary>
+    public bool HasChosenLeases { get; init; }
+
     public required bool HasClockDrift { get; init; }
 
     /// <summary>Whether the run uses real AES-GCM instead of the keyed hash.</summary>
@@ -106,6 +109,7 @@ public sealed partial record RandomizedRunSettings
             LockClientsPerNode = new SeededRandom(seed).Fork(18).Next(4) switch { 0 or 1 => 0, 2 => 1, _ => 3 },
             LockClientsMigrate = new SeededRandom(seed).Fork(21).Chance(0.3),
             HasLockRestarts = options.LockRestarts,
+            HasChosenLeases = options.ChosenLeases,
             HasClockDrift = random.Chance(0.5),
             HasRealCipher = random.Chance(0.1),
         }, seed, options.LockContention ?? (options.KeeperFaults == true || options.Fencing == true ? false : null)), seed,

@@ -19,6 +19,7 @@ namespace Membership.Simulation;
 /// <param name="Grace">Whether the keepers suspend resources in a run with keeper faults. If null, the seed decides.</param>
 /// <param name="Hiccups">Whether the run is one of <see cref="RideThrough.HiccupSimulator"/>, which ignores the rest.</param>
 /// <param name="Edits">If not null, the run is one of <see cref="Edits.EditSimulator"/>; if true, one with faults.</param>
+/// <param name="ChosenLeases">Whether the run has <see cref="ChosenLeaseFaults"/> as well as lock restarts.</param>
 public sealed record SimulationRunOptions(
     int Nodes = 5,
     bool? LockContention = null,
@@ -33,7 +34,8 @@ public sealed record SimulationRunOptions(
     bool RideThrough = false,
     bool? Grace = null,
     bool Hiccups = false,
-    bool? Edits = null)
+    bool? Edits = null,
+    bool ChosenLeases = false)
 {
     /// <summary>These settings as command-line arguments.</summary>
     public string CommandLineArguments =>
@@ -41,7 +43,7 @@ public sealed record SimulationRunOptions(
         + FormatToggle(Fencing, "fencing") + FormatToggle(Services, "services") + FormatToggle(Readiness, "readiness")
         + (Placement ? " --placement" : "") + (Copies ? " --copies" : "") + (Applies ? " --applies" : "")
         + (LockRestarts ? " --lock-restarts" : "") + (RideThrough ? " --ride-through" : "") + FormatToggle(Grace, "grace")
-        + (Hiccups ? " --hiccups" : "")
+        + (Hiccups ? " --hiccups" : "") + (ChosenLeases ? " --chosen-leases" : "")
         + Edits switch { true => " --edits --faults", false => " --edits", null => "" };
 
     private static string FormatToggle(bool? isEnabled, string name) =>

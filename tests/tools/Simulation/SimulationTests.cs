@@ -92,6 +92,11 @@ public class SimulationTests(ITestOutputHelper output)
     public void Lock_restarts_under_faults_violate_no_invariant(ulong seed) =>
         Assert.Empty(Simulator.Run(seed, options: new SimulationRunOptions(Nodes: 3, LockRestarts: true)).Violations);
 
+    [Theory]
+    [MemberData(nameof(FixedSeeds))]
+    public void Chosen_leases_under_faults_violate_no_invariant(ulong seed) =>
+        Assert.Empty(Simulator.Run(seed, options: new SimulationRunOptions(Nodes: 3, ChosenLeases: true)).Violations);
+
     [Fact]
     public void Random_seeds_violate_no_invariant()
     {

@@ -95,6 +95,7 @@ public static class Simulator
         if (options is { RideThrough: true }) return RideThroughSimulator.Run(seed, trace);
         if (options is { Edits: { } hasFaults }) return Edits.EditSimulator.Run(seed, hasFaults, trace);
         if (options is { Hiccups: true }) return HiccupSimulator.Run(seed, trace);
+        if (options is { ChosenLeases: true }) options = options with { LockRestarts = true };
         if (options is { LockRestarts: true }) options = options with { LockContention = false, KeeperFaults = false, Fencing = false };
         var swarm = RandomizedRunSettings.Generate(seed, options ?? new SimulationRunOptions());
         var plan = SimulationPlan.Generate(swarm, seed);
@@ -135,6 +136,7 @@ public static class Simulator
             if (swarm.Contention is { } contention) world.StartLockContention(contention);
             else foreach (var host in world.Hosts) host.StartLockClients(swarm.LockClientsPerNode, swarm.LockClientsMigrate);
             if (swarm.HasLockRestarts) LockRestartFaults.Schedule(world, seed);
+            if (swarm.HasChosenLeases) ChosenLeaseFaults.Schedule(world, seed);
             swarm.ScheduleConfigurationChanges(world, seed);
             if (world.RunTo((long)RandomizedRunSettings.FaultPhaseDuration.TotalNanoseconds))
                 convergence = EndFaultsAndConverge(world, swarm, runner, seed);
@@ -225,6 +227,7 @@ public static class Simulator
                 calmSince = world.Now;
             }
 
+            if (swarm.HasChosenLeases) calmSince = ChosenLeaseFaults.AwaitExpiry(world);
             world.RunTo(calmSince + Second);
             if (swarm.Contention is not null) calmSince = DrainLockContention(world, swarm);
             foreach (var host in world.Hosts)

@@ -5,7 +5,7 @@ using Membership.Replication;
 namespace Membership.Dlm.Tests;
 
 /// <summary>Tests which views can honor a restart lease.</summary>
-public sealed class RestartLeaseTrackerTests
+public sealed class LongLeaseTrackerTests
 {
     [Theory]
     [InlineData(1, 1, false)]
@@ -15,7 +15,7 @@ public sealed class RestartLeaseTrackerTests
     public void Lease_needs_another_member_and_a_member_in_every_quorum(int members, ulong expectedVotes, bool isPossible)
     {
         NodeId[] nodes = [.. Enumerable.Range(1, members).Select(static id => new NodeId((ushort)id))];
-        var tracker = new RestartLeaseTracker(new DaemonRunId(nodes[0], 1));
+        var tracker = new LongLeaseTracker(new DaemonRunId(nodes[0], 1));
         var needed = (expectedVotes / 2) + 1;
         var quorum = new QuorumState(
             null, IsQuorate: true, needed, needed, expectedVotes, $"{needed} votes",
@@ -23,7 +23,7 @@ public sealed class RestartLeaseTrackerTests
             WitnessGranted: (ulong)members < needed, []);
 
         tracker.BeginView(
-            new LogPosition(1, 0), [.. nodes.Select(static node => new ReplicaMember(node, 1, default))], RestartLeaseList.Empty,
+            new LogPosition(1, 0), [.. nodes.Select(static node => new ReplicaMember(node, 1, default))], LongLeaseList.Empty,
             new LockTable());
 
         Assert.Equal(isPossible, tracker.CanProtectLease(quorum));
