@@ -1,9 +1,13 @@
 """The client against three real daemons. Tests that disturb a daemon wait for leases, and run only in ./test.sh system python-faults."""
 
+import asyncio
+import ctypes
+import gc
 import os
 import queue
 import re
 import signal
+import socket
 import subprocess
 import sys
 import threading
@@ -11,6 +15,7 @@ import unittest
 from subprocess import PIPE
 
 from membership_client import (
+    AsyncClient,
     Client,
     ClosedError,
     DeniedError,
@@ -38,7 +43,7 @@ def setUpModule():
 
 def load_tests(loader, *_):
     faults = [Faults] if os.environ.get("MEMBERSHIP_TEST_DEPTH") == "system" else []
-    return unittest.TestSuite(map(loader.loadTestsFromTestCase, [Locks, Groups, Views, MutualTls, Manual, *faults]))
+    return unittest.TestSuite(map(loader.loadTestsFromTestCase, [Locks, Services, Asyncio, Groups, Views, MutualTls, Manual, *faults]))
 
 
 class ClusterCase(unittest.TestCase):
@@ -125,6 +130,94 @@ class Locks(ClusterCase):
             self.b.close()
             self.assertRaises(ClosedError, waiter.result, LIMIT)
 
+    def test_holder_waiter_and_member_carry_their_process(self):
+        with Client(cluster.socket(1), label="job 7") as client, client.lock(self.name, timeout=LIMIT), client.join(self.name):
+            background(lambda: self.b.lock(self.name))
+            state = first(self.c.watch_lock(self.name), lambda state: state.waiters and state.leader.process and state.waiters[0].process)
+            (member,) = eventually(lambda: self.c.members(self.name)).values()
+        self.assertEqual((socket.gethostname(), os.getpid(), "job 7"), (member.host, member.pid, member.label))
+        self.assertEqual((member, ""), (state.leader.process, state.waiters[0].process.label))
+        self.assertEqual({}, self.c.members("nobody"))
+
+    def test_chosen_lease_covers_a_lock_from_its_grant_and_has_a_limit(self):
+        with Client(cluster.socket(1), lease=60) as client, client.lock(self.name, timeout=LIMIT) as held:
+            self.assertGreater(held.remaining, 20)
+        with Client(cluster.socket(1), lease=61) as client, self.assertRaisesRegex(MembershipError, "limit of 60 s") as raised:
+            client.lock(self.name, timeout=LIMIT)
+        self.assertEqual("60000", raised.exception.metadata["limit_ms"])
+
+
+class Services(ClusterCase):
+    def test_instances_come_change_and_go(self):
+        watch = self.c.watch_service(self.name)
+        self.assertEqual((), first(watch).instances)
+
+        def wait_for_values(*values):
+            first(watch, lambda service: tuple(instance.value for instance in service.instances) == values)
+
+        with self.a.register(self.name, "a:1", instance_id="a") as one, self.a.register(f"{self.name}2", "other"):
+            self.assertEqual([("a", "a:1")], [(each.id, each.value) for each in self.a.service(self.name).instances])
+            self.assertEqual([self.name, f"{self.name}2"], [service.name for service in self.a.services()])
+            self.assertRaises(TimedOutError, self.b.register, self.name, "taken", instance_id="a", timeout=0.05)
+            self.b.register(self.name, "b:1", instance_id="b")
+            one.update("a:2")
+            wait_for_values("a:2", "b:1")
+        self.assertFalse(one.is_registered)
+        wait_for_values("b:1")
+        self.b.close()
+        wait_for_values()
+
+
+class Asyncio(ClusterCase, unittest.IsolatedAsyncioTestCase):
+    async def asyncSetUp(self):
+        self.client = await self.enterAsyncContext(AsyncClient(cluster.socket(1)))
+
+    async def test_cancelled_wait_leaves_the_queue(self):
+        with self.b.lock(self.name, timeout=LIMIT):
+            waiter = asyncio.create_task(self.client.lock(self.name))
+            await asyncio.to_thread(self.wait_for_waiter)
+            waiter.cancel()
+            await asyncio.wait([waiter])
+            eventually(lambda: not self.c.lock_state(self.name).waiters)
+
+    async def test_lock_that_is_granted_to_a_cancelled_task_is_released(self):
+        waiter = asyncio.create_task(self.client.lock(self.name))
+        await asyncio.sleep(0)
+        eventually(lambda: self.c.lock_state(self.name).holders)  # Blocks the loop, so that the task has not seen the grant.
+        waiter.cancel()
+        await asyncio.wait([waiter])
+        self.b.lock(self.name, timeout=LIMIT).release()
+
+    async def test_lock_of_an_abandoned_pool_thread_is_released_but_not_that_of_another_thread(self):
+        self.a.lock(f"{self.name} for life", timeout=LIMIT)
+        with self.assertLogs("membership_client", "WARNING") as logs:
+            with self.b.lock(self.name, timeout=LIMIT):
+                waiter = asyncio.create_task(asyncio.to_thread(self.a.lock, self.name))
+                await asyncio.to_thread(self.wait_for_waiter)
+                waiter.cancel()
+                await asyncio.wait([waiter])
+            await asyncio.to_thread(eventually, lambda: gc.collect() < 0 or logs.output)
+        self.b.lock(self.name, timeout=LIMIT).release()
+        self.assertIsNone(self.b.try_lock(f"{self.name} for life"))
+
+    async def test_loss_cancels_the_block(self):
+        with self.assertRaisesRegex(LockLostError, "closed"):
+            async with self.client.lock(self.name, timeout=LIMIT):
+                closing = asyncio.create_task(self.client.close())
+                await asyncio.Event().wait()
+        await closing
+        self.assertEqual(0, asyncio.current_task().cancelling())
+
+    async def test_cancelled_reads_lose_no_update(self):
+        async with self.client.join(self.name) as group, self.client.watch_lock(self.name) as watch:
+            self.assertEqual(("join", ()), ((await anext(group)).reason, (await anext(watch)).holders))
+            for source in group, watch:
+                with self.assertRaises(TimeoutError):
+                    await asyncio.wait_for(anext(source), 0.01)
+            position = await group.send("hello")
+            async with self.client.lock(self.name) as held:
+                self.assertEqual((position, held.fencing_token), ((await anext(group)).position, (await anext(watch)).leader.fencing_token))
+
 
 class Groups(ClusterCase):
     def test_members_receive_the_same_messages_at_the_positions_of_the_receipts(self):
@@ -201,7 +294,8 @@ class Manual(unittest.TestCase):
         environment = {**os.environ, "MBR_SOCKET": cluster.socket(1), "PYTHONPATH": str(ROOT / "clients/python/src")}
         # A background job of a shell inherits an ignored SIGINT.
         command = ["env", "--default-signal=INT", sys.executable, "-Buc"]
-        for example, expected in zip(examples, (b"fencing token ", b"leading with token ", b") hello", b"['n1', 'n2', 'n3']"), strict=True):
+        outputs = b"fencing token ", b"leading with token ", b"['10.0.0.7:8080']", b") hello", b"['n1', 'n2', 'n3']", b"working with token "
+        for example, expected in zip(examples, outputs, strict=True):
             program = self.enterContext(subprocess.Popen([*command, example], env=environment, stdout=PIPE, stderr=PIPE))
             self.addCleanup(program.kill)
             first(program.stdout, lambda line, expected=expected: expected in line)
@@ -251,6 +345,39 @@ class Faults(ClusterCase):
             self.assertFalse(waiter.done())
         with waiter.result(LIMIT) as successor:
             self.assertGreater(successor.fencing_token, held.fencing_token)
+
+    def test_chosen_lease_survives_a_crash_of_all_daemons_and_a_blocked_interpreter(self):
+        with Client(cluster.socket(1), lease=20) as client, client.lock(self.name, timeout=LIMIT) as held:
+            registration = client.register("web", "address")
+            for node in cluster.NODES:
+                cluster.stop(node, signal.SIGKILL)
+            cluster.start()
+            self.b.lock("another lock", timeout=15).release()
+            ctypes.PyDLL(None).sleep(3)  # Keeps the global interpreter lock.
+            self.assertIsNone(self.b.try_lock(self.name))
+            self.assertEqual(held.fencing_token, self.b.lock_state(self.name).leader.fencing_token)
+            self.assertEqual([registration.id], [instance.id for instance in self.c.service("web").instances])
+
+    def test_chosen_lease_moves_from_a_frozen_daemon(self):
+        with Client(f"{cluster.url(1)},{cluster.url(2)}", tls=cluster.tls(), lease=20) as client, client.lock(self.name, timeout=LIMIT):
+            cluster.daemons[1].send_signal(signal.SIGSTOP)
+            first(self.c.watch_lock(self.name), lambda state: state.leader and state.leader.node == 2)
+
+    def test_revoked_client_gives_up_its_chosen_lease(self):
+        with Client(cluster.socket(1), lease=60) as client:
+            held = client.lock(self.name, timeout=LIMIT)
+            release = background(lambda: run(MBR, "lock", "release", self.name, "--socket", cluster.socket(2)))
+            with self.b.lock(self.name, timeout=LIMIT):
+                self.assertTrue(held.lost)
+            release.result(LIMIT)
+
+    def test_instance_registers_again_after_a_crash(self):
+        with self.a.register("web", "address") as registration:
+            cluster.stop(1, signal.SIGKILL)
+            first(self.b.watch_service("web"), lambda service: service.current and not service.instances)
+            eventually(lambda: not registration.is_registered)
+            cluster.start()
+            eventually(lambda: [instance.id for instance in self.b.service("web").instances] == [registration.id])
 
     def test_groups_watches_and_waiters_continue_after_a_crash(self):
         group, views = self.a.join(self.name, timeout=LIMIT), self.a.watch_views()

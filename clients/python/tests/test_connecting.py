@@ -8,6 +8,7 @@ from pathlib import Path
 from unittest import mock
 
 from membership_client import Client, DeniedError, MembershipError, Tls, UnavailableError, _endpoints
+from support import LIMIT, background
 
 
 class Connecting(unittest.TestCase):
@@ -43,8 +44,19 @@ class Connecting(unittest.TestCase):
     def test_wrong_arguments_are_rejected(self):
         for endpoint in "", "api.sock", "http://localhost", "https://localhost:7801":
             self.assertRaises(ValueError, Client, endpoint)
+        for options in {"lease": -1}, {"lease": float("inf")}, {"label": "a\x1b[2J"}, {"label": "é" * 65}:
+            self.assertRaises(ValueError, Client, **options)
+        for arguments in ("a/b", "value"), ("", "value"), ("web", ""), ("web", "x" * 257):
+            self.assertRaises(ValueError, self.client.register, *arguments)
         for options in {"name": ""}, {"name": "é" * 128}, {"slots": 0}, {"slots": 2, "shared": True}, {"timeout": -1}:
             self.assertRaises(ValueError, self.client.lock, **{"name": "a", **options})
+
+    def test_server_that_does_not_speak_grpc_is_reported(self):
+        server = self.enterContext(socket.create_server(("127.0.0.1", 0)))
+        with Client(f"http://127.0.0.1:{server.getsockname()[1]}") as client:
+            view = background(client.view)
+            self.enterContext(server.accept()[0]).sendall(b"HTTP/1.1 400 Bad Request\r\n\r\n")
+            self.assertRaisesRegex(UnavailableError, "does not speak gRPC", view.result, LIMIT)
 
     def test_unusable_tls_file_is_reported(self):
         port = self.enterContext(socket.create_server(("127.0.0.1", 0))).getsockname()[1]

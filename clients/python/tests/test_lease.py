@@ -10,7 +10,7 @@ from concurrent.futures import ThreadPoolExecutor
 from unittest import mock
 
 import grpc
-from membership_client import Client, ClosedError, LockLostError, _wire
+from membership_client import Client, LockLostError, _wire
 from support import LIMIT, background, eventually
 
 
@@ -43,7 +43,7 @@ class Leases(unittest.TestCase):
     def serve(self, requests, context):
         call = ScriptedCall(requests)
         if context.add_callback(lambda: call.responses.put(None)):
-            call.reply(opened={"session": "name"})
+            call.reply(opened={"session": "name", "chosen_leases": True})
             self.calls.put(call)
             yield from iter(call.responses.get, None)
 
@@ -145,5 +145,37 @@ class Leases(unittest.TestCase):
         held = self.acquire()
         with mock.patch("os.getpid", return_value=os.getpid() + 1):
             self.assertRaisesRegex(LockLostError, "parent process", held.check)
-            self.assertRaises(ClosedError, self.client.lock, "other")
         held.check()
+
+    def acquire_with_chosen_lease(self):
+        """Grants a lock, which is used only when a chosen lease of 20 s covers it."""
+        self.client = self.enterContext(Client(self.path, lease=20, call_timeout=0.1))
+        pending = background(lambda: self.client.lock("orders"))
+        self.call = self.calls.get(timeout=LIMIT)
+        self.assertEqual(20_000, self.call.expect("hello").lease_ms)
+        sent, self.number = self.call.expect("ask").sent, self.call.expect("acquire").request
+        self.call.reply(granted={"request": self.number, "token": 7, "chosen_lease": _wire.LOCK_COVERAGE_PENDING})
+        self.call.reply(time={"sent": sent, "run_ms": 500})
+        self.now += 0.125
+        sent = self.call.expect("ask").sent
+        self.assertFalse(pending.done())
+        self.call.reply(time={"sent": sent, "run_ms": 500, "chosen_run_ms": 20_000, "chosen_lease": "lease"})
+        return pending.result(LIMIT)
+
+    def test_chosen_lease_outlasts_the_daemon_and_restores_the_locks(self):
+        held = self.acquire_with_chosen_lease()
+        self.call.responses.put(None)
+        self.call = self.calls.get(timeout=LIMIT)
+        self.assertEqual(_wire.LockResume(session="lease", chosen_lease=True), self.call.expect("resume"))
+        self.now += 19
+        self.call.reply(unlisted={})
+        self.assertEqual([("orders", 7)], [(claim.lock.name, claim.token) for claim in self.call.expect("restore").locks])
+        self.assertEqual(1, held.remaining)
+        self.now += 1
+        self.assertTrue(held.lost)
+
+    def test_lock_that_the_chosen_lease_does_not_cover_ends_it_for_all_locks(self):
+        held = self.acquire_with_chosen_lease()
+        pending = background(lambda: self.client.lock("other"))
+        self.call.reply(granted={"request": self.call.expect("acquire").request, "chosen_lease": _wire.LOCK_COVERAGE_UNAVAILABLE})
+        self.assertEqual((0.5, 0.5), (pending.result(LIMIT).remaining, held.remaining))

@@ -21,6 +21,7 @@ public sealed class ChosenLeaseClient : ISimulatedLockClient
     private readonly TimeSpan _duration;
     private readonly bool _moves;
     private readonly SortedDictionary<string, WantedLock> _locks = new(StringComparer.Ordinal);
+    private readonly List<(NodeId Node, uint Number)> _sessions = [];   // those of the current lease
     private Connection? _connection;
     private SimulatedHost _daemon;
     private SessionId? _lease;
@@ -175,7 +176,10 @@ public sealed class ChosenLeaseClient : ISimulatedLockClient
 
     private void OnRefused(string what)
     {
-        if (HasChosenLease && HoldsAnyLock && _world.CommandDurabilityChecker is not null)
+        // Reserved locks are listed under the node of their last session and the number of their first.
+        var mayBeRevoked = _sessions.Any(session => _world.RevokedLockSessions.Contains(session)
+            || _world.RevokedLockSessions.Contains((session.Node, _lease?.Number ?? 0)));
+        if (HasChosenLease && HoldsAnyLock && !mayBeRevoked && _world.CommandDurabilityChecker is not null)
             throw new InvariantViolationException("I88", $"node {_daemon.Id} {what} of a client on node {Host.Id} with a valid lease");
         LoseLocks();
     }
@@ -231,6 +235,8 @@ public sealed class ChosenLeaseClient : ISimulatedLockClient
         var call = _connection = new Connection(_daemon, _daemon.DaemonGeneration, node.OpenLocks(_daemon.LocalTime, _daemon));
         call.HeardAt = _world.Now;
         node.DescribeLockClient(call.Session, Profile, _duration);
+        if (!HasChosenLease) _sessions.Clear();
+        _sessions.Add((_daemon.Id, call.Session));
         if (!HasChosenLease || _lease is not { } lease) return call;
         call.Phase = Phase.Reclaiming;
         node.ReclaimChosenLease(_daemon.LocalTime, call.Session, lease, _daemon);

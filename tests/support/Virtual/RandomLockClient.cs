@@ -288,6 +288,7 @@ internal sealed class RandomLockClient(SimulatedCluster world, SimulatedHost hos
         if (entries.Count == 0) return;
         var session = entries[random.Next(entries.Count)].Session;
         Trace($"revokes session {session.Number} of node {session.Node.Value}");
+        world.RevokedLockSessions.Add((session.Node, session.Number));
         node.RevokeLocks(daemon.LocalTime, session, daemon);
     });
 

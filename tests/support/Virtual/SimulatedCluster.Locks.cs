@@ -1,4 +1,5 @@
 using Membership.Dlm;
+using Membership.Links;
 
 namespace Membership.Virtual;
 
@@ -9,6 +10,9 @@ public sealed partial class SimulatedCluster
 
     /// <summary>The checker for clients that contend for many locks, or null if the run has no such clients.</summary>
     internal LockInvariantChecker? LockChecker { get; private set; }
+
+    /// <summary>The sessions that an operator has revoked, by node and number.</summary>
+    internal HashSet<(NodeId Node, uint Number)> RevokedLockSessions { get; } = [];
 
     /// <summary>Starts clients on all hosts that contend for many locks.</summary>
     public void StartLockContention(LockContentionOptions contention)

@@ -1,26 +1,23 @@
-"""The entry point of the package."""
+"""The blocking client."""
 
+import inspect
 import logging
-import threading
-import weakref
 from collections.abc import Callable, Collection
-from typing import Any, Self, TypeVar
+from typing import Self
 
-from . import _endpoints, _lock_state, _views, _wire
-from ._deadline import Deadline
+from . import _core, _lock_state, _services, _views, _wire
 from ._endpoints import Tls
-from ._errors import ClosedError, LockLostError, TimedOutError, UnavailableError
+from ._errors import ClosedError, LockLostError
 from ._group import Group
+from ._group_updates import Member
 from ._held_lock import HeldLock
-from ._lock_session import LockSession
 from ._lock_state import LockState
-from ._transport import Retry, Transport
+from ._process import Process
+from ._registration import Registration
+from ._services import Service
 from ._views import Quorum, View
 from ._watch import Watch
 
-_Child = TypeVar("_Child", bound=Group | Watch[Any])
-_NAME_BYTES_MAX = 255
-_SLOTS_MAX = 65535
 _log = logging.getLogger("membership_client")
 
 
@@ -34,6 +31,9 @@ class Client:
         connect_timeout: How long to wait for a daemon that this client has never reached.
         call_timeout: The limit for operations that need only a response from the daemon.
         trusted_users: The user ids that may serve the Unix socket, besides root and the current user.
+        lease: How long the client keeps its locks without contact to the cluster, up to the cluster's `api.lock_lease_max`. 0 is
+            the ordinary lease of about a second. So is None, except with `membershipd --dev`, where it outlasts a breakpoint.
+        label: Any text that is shown beside this client's host and process, at most 128 bytes.
     """
 
     def __init__(
@@ -44,28 +44,24 @@ class Client:
         connect_timeout: float | None = 0,
         call_timeout: float = 10,
         trusted_users: Collection[int] = (),
+        lease: float | None = None,
+        label: str = "",
     ) -> None:
-        if not 0 < call_timeout < threading.TIMEOUT_MAX or not (connect_timeout is None or connect_timeout >= 0):
-            raise ValueError("call_timeout must be positive and finite, and connect_timeout must be None or at least 0")
-        self.endpoint = _endpoints.discover() if endpoint is None else endpoint
-        endpoints = [_endpoints.parse(part.strip(), tls, trusted_users) for part in self.endpoint.split(",")]
-        self._transport = Transport(endpoints, connect_timeout, call_timeout)
-        self._mutex = threading.RLock()
-        self._session: LockSession | None = None
-        self._children: weakref.WeakSet[Group | Watch[Any]] = weakref.WeakSet()
+        self._settings = _core.Settings(endpoint, tls, connect_timeout, call_timeout, trusted_users, lease, label)
+        self.endpoint = self._settings.endpoint
 
     def lock(self, name: str, *, timeout: float | None = None, shared: bool = False, slots: int = 1) -> HeldLock:
         """Waits for a lock, or raises TimedOutError. Locks are not reentrant and have no thread affinity.
 
         A `shared` lock admits other shared holders. With `slots`, that many clients can hold the lock at once (a semaphore).
         """
-        if held := self._acquire(_create_request(name, shared, slots), timeout):
+        if held := self._acquire(_core.create_request(name, shared, slots), timeout):
             return held
-        raise TimedOutError(f"lock {name!r} was not granted within {timeout} s; `mbr lock list` shows the reason")
+        raise _core.create_timeout_error(name, timeout)
 
     def try_lock(self, name: str, *, timeout: float = 0, shared: bool = False, slots: int = 1) -> HeldLock | None:
         """Like `lock`, but returns None if the lock is not available within the timeout."""
-        return self._acquire(_create_request(name, shared, slots), timeout)
+        return self._acquire(_core.create_request(name, shared, slots), timeout)
 
     def elect(self, name: str, lead: Callable[[HeldLock], object]) -> None:
         """Calls `lead` whenever this client is the leader, and stands for election again after a lost leadership.
@@ -73,9 +69,9 @@ class Client:
         `lead` must end promptly once `held.lost` is set. This method returns when `lead` returns as the leader, or when the
         client is closed.
         """
-        self._transport.check_open()
+        self._settings.get_core()
         try:
-            while held := self._acquire(_create_request(name), None, election=True):
+            while held := self._acquire(_core.create_request(name), None, election=True):
                 try:
                     with held:
                         lead(held)
@@ -85,27 +81,49 @@ class Client:
                         raise
                     _log.info("The leadership has ended: %s", error)
         except ClosedError:
-            if not self._transport.closed.is_set():
+            if not self._settings.is_closed:
                 raise
 
     def lock_state(self, name: str) -> LockState:
         """Returns the holders, the waiters and the leader of a lock or an election."""
-        request = _wire.ListLocksRequest(name=_check_name(name))
-        return _lock_state.to_lock_state(name, self._transport.call("LockService/ListLocks", request, _wire.ListLocksResponse))
+        core = self._settings.get_core()
+        return core.engine.call(lambda: core.read_lock(name))
 
     def watch_lock(self, name: str) -> Watch[LockState]:
         """Yields the state of a lock now and after changes. Changes in quick succession may be combined."""
-        return self._own(lambda: _lock_state.watch_lock(self._transport, _check_name(name)))
+        return Watch(self._settings.get_core().subscribe(lambda transport: _lock_state.watch_lock(transport, _core.check_name(name))))
+
+    def register(self, service: str, value: str, *, instance_id: str | None = None, timeout: float | None = None) -> Registration:
+        """Registers this process as an instance of a service, with a value such as its address. Returns when the instance is listed.
+
+        The call waits while another program has `instance_id`. The default is a new, unique id.
+        """
+        core = self._settings.get_core()
+        return core.engine.call(lambda: core.register(service, value, instance_id, timeout), Registration.close)
+
+    def service(self, name: str) -> Service:
+        """Returns the live instances of a service."""
+        core = self._settings.get_core()
+        return core.engine.call(lambda: _services.read_service(core.transport, name))
+
+    def services(self) -> list[Service]:
+        """Returns all services that have live instances."""
+        core = self._settings.get_core()
+        return core.engine.call(lambda: _services.read_services(core.transport))
+
+    def watch_service(self, name: str) -> Watch[Service]:
+        """Yields the instances of a service now and after changes. Changes in quick succession may be combined."""
+        return Watch(self._settings.get_core().subscribe(lambda transport: _services.watch_service(transport, name)))
 
     def join(self, name: str, *, own_messages: bool = True, updates: bool = True, timeout: float | None = None) -> Group:
         """Joins a process group. A member must read its updates; one that only sends passes `updates=False`."""
-        group = self._own(lambda: Group(self._transport, _check_name(name), own_messages=own_messages, updates=updates))
-        try:
-            group._wait_until_joined(timeout)
-        except BaseException:
-            group.close()
-            raise
-        return group
+        core = self._settings.get_core()
+        return Group(core.engine.call(lambda: core.join(name, own_messages=own_messages, updates=updates, timeout=timeout), core.leave))
+
+    def members(self, group: str) -> dict[Member, Process | None]:
+        """Returns the members of a group with their hosts, processes and labels."""
+        core = self._settings.get_core()
+        return core.engine.call(lambda: core.read_members(group))
 
     def view(self) -> View:
         """Returns the current regular view. Before a daemon's first view, the result has no members."""
@@ -113,27 +131,21 @@ class Client:
 
     def quorum(self) -> Quorum:
         """Returns the quorum state. An isolated node may not have noticed yet, so use a lock for mutual exclusion."""
-        return _views.to_quorum(self._transport.call("QuorumService/GetQuorum", _wire.GetQuorumRequest(), _wire.GetQuorumResponse).quorum)
+        core = self._settings.get_core()
+        return core.engine.call(core.read_quorum)
 
     def watch_views(self) -> Watch[View]:
         """Yields the current view and every later one."""
-        return self._own(lambda: _views.watch_views(self._transport))
+        return Watch(self._settings.get_core().subscribe(_views.watch_views))
 
     def watch_quorum(self) -> Watch[Quorum]:
         """Yields the current quorum state and every later one."""
-        return self._own(lambda: _views.watch_quorum(self._transport))
+        return Watch(self._settings.get_core().subscribe(_views.watch_quorum))
 
     def close(self) -> None:
         """Ends all waits and watches and leaves all groups. Locks that are still held are lost, and are freed when the lease expires."""
-        if self._transport.is_inherited:
-            return
-        with self._mutex:
-            self._transport.closed.set()
-            children = list(self._children)
-        if self._session:
-            self._session.close()
-        for child in children:
-            child.close()
+        if core := self._settings.close():
+            core.engine.call(core.close)
 
     def __enter__(self) -> Self:
         return self
@@ -141,46 +153,18 @@ class Client:
     def __exit__(self, *_: object) -> None:
         self.close()
 
-    def _own(self, create: Callable[[], _Child]) -> _Child:
-        with self._mutex:
-            self._transport.check_open()
-            child = create()
-            self._children.add(child)
-            return child
-
     def _acquire(self, request: _wire.LockAcquire, timeout: float | None, *, election: bool = False) -> HeldLock | None:
-        request.no_wait = timeout == 0
-        deadline = Deadline(self._transport.call_timeout if request.no_wait else timeout)
-        retry = Retry(self._transport)
-        while True:
-            with self._mutex:
-                self._transport.check_open()
-                if self._session is None or self._session.failure:
-                    self._session = LockSession(self._transport)
-                session = self._session
-            try:
-                entry = session.acquire(request, deadline, election=election)
-                return HeldLock(session, entry) if entry else None
-            except (UnavailableError, LockLostError) as error:
-                # Only the end of the session is a reason to repeat the request. A rejection is final.
-                is_lost = isinstance(error, LockLostError)
-                delay = retry.next_delay(reconnects=is_lost or not request.no_wait) if error is session.failure else None
-                if is_lost and deadline.expired:
-                    return None
-                if delay is None or deadline.expired:
-                    raise
-                remaining = deadline.remaining
-                self._transport.closed.wait(delay if remaining is None else min(delay, remaining))
+        core, is_pooled = self._settings.get_core(), _runs_in_thread_pool()
+        if (grant := core.engine.call(lambda: core.acquire(request, timeout, election=election), _core.release)) is None:
+            return None
+        if is_pooled:
+            grant.release_when_dropped()
+        return HeldLock(grant)
 
 
-def _create_request(name: str, shared: bool = False, slots: int = 1) -> _wire.LockAcquire:
-    if not 1 <= slots <= (1 if shared else _SLOTS_MAX):
-        raise ValueError(f"slots must be 1 to {_SLOTS_MAX}, and 1 for a shared lock")
-    mode = _wire.LOCK_MODE_PROTECTED_READ if shared else _wire.LOCK_MODE_EXCLUSIVE
-    return _wire.LockAcquire(name=_check_name(name), mode=mode, slots=slots, checks_slots=slots > 1)
-
-
-def _check_name(name: str) -> str:
-    if not 1 <= len(name.encode()) <= _NAME_BYTES_MAX:
-        raise ValueError(f"a name must have 1 to {_NAME_BYTES_MAX} bytes of UTF-8")
-    return name
+def _runs_in_thread_pool() -> bool:
+    """Whether the caller's result may go to a future, as with asyncio.to_thread. Elsewhere a dropped handle keeps its lock on purpose."""
+    frame = inspect.currentframe()
+    while frame and frame.f_globals.get("__name__") != "concurrent.futures.thread":
+        frame = frame.f_back
+    return frame is not None

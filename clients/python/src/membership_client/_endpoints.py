@@ -1,17 +1,24 @@
 """The addresses of daemons: discovery, parsing and connecting."""
 
+import asyncio
+import contextlib
+import ipaddress
 import os
 import socket
+import ssl
 import struct
 import sys
-from collections.abc import Collection
+import tempfile
+from collections.abc import Collection, Iterator
 from dataclasses import dataclass
 from pathlib import Path
+from typing import Any
 from urllib.parse import urlsplit
 
-import grpc
-
+from . import _green
+from ._engine import Engine
 from ._errors import DeniedError, MembershipError, UnavailableError
+from ._grpc import Call
 
 SYSTEM_SOCKET = "/run/membership/api.sock"
 CLUSTER_NODE_PATHS = ("/run/membership", "/etc/membership/membership.yaml")
@@ -19,15 +26,8 @@ CLUSTER_NODE_PATHS = ("/run/membership", "/etc/membership/membership.yaml")
 _TLS_VARIABLES = ("MBR_TLS_CA", "MBR_TLS_CERT", "MBR_TLS_KEY")
 _PEER_CREDENTIALS = struct.Struct("iII")
 _CONNECT_SECONDS = 5
-_OPTIONS = [
-    ("grpc.max_receive_message_length", 17 << 20),  # A payload of 16 MiB and its envelope.
-    ("grpc.use_local_subchannel_pool", 1),
-    ("grpc.enable_http_proxy", 0),
-    ("grpc.enable_retries", 0),
-    ("grpc.min_reconnect_backoff_ms", _CONNECT_SECONDS * 1000),  # gRPC uses this value as its connect timeout.
-]
-# Without pings, a watch or a group would wait forever for a host that has lost power.
-_TCP_OPTIONS = [*_OPTIONS, ("grpc.keepalive_time_ms", 2000), ("grpc.keepalive_timeout_ms", 5000), ("grpc.http2.max_pings_without_data", 0)]
+# Without these, a watch or a group would wait forever for a host that has lost power.
+_TCP_OPTIONS = {"TCP_KEEPIDLE": 2, "TCP_KEEPINTVL": 1, "TCP_KEEPCNT": 3, "TCP_USER_TIMEOUT": 5000}
 
 
 @dataclass(frozen=True, repr=False)
@@ -44,18 +44,16 @@ class UnixEndpoint:
     path: str
     trusted_users: Collection[int]
 
-    def open_channel(self) -> grpc.Channel:
-        self._probe()
-        # The default authority would be the path, which is not a valid host name.
-        return grpc.insecure_channel(f"unix:{self.path}", [*_OPTIONS, ("grpc.default_authority", "localhost")])
+    async def open(self, engine: Engine, path: str) -> Call:
+        with _create_socket(engine, socket.AF_UNIX) as connection:
+            self._connect(connection)
+            _, call = await engine.loop.create_unix_connection(lambda: Call("http", "localhost", path), sock=connection)
+            return call
 
-    def _probe(self) -> None:
-        """Checks the server's user on a separate connection, because grpcio does not expose its own."""
+    def _connect(self, connection: socket.socket) -> None:
         try:
-            with socket.socket(socket.AF_UNIX) as probe:
-                probe.settimeout(_CONNECT_SECONDS)
-                probe.connect(self.path)
-                _, user, _ = _PEER_CREDENTIALS.unpack(probe.getsockopt(socket.SOL_SOCKET, socket.SO_PEERCRED, _PEER_CREDENTIALS.size))
+            connection.connect(self.path)  # A Unix socket connects at once or not at all.
+            _, user, _ = _PEER_CREDENTIALS.unpack(connection.getsockopt(socket.SOL_SOCKET, socket.SO_PEERCRED, _PEER_CREDENTIALS.size))
         except PermissionError as error:
             raise DeniedError(f"user {os.geteuid()} may not open {self}: grant this user a role in api.roles") from error
         except FileNotFoundError as error:
@@ -74,11 +72,43 @@ class TcpEndpoint:
     authority: str
     tls: Tls | None
 
-    def open_channel(self) -> grpc.Channel:
+    async def open(self, engine: Engine, path: str) -> Call:
+        url = urlsplit(f"//{self.authority}")
+        failure: OSError = OSError("the host has no address")
+        try:
+            addresses, context = await engine.run_blocking(lambda: (_resolve(url.hostname, url.port), self._create_tls_context()))
+        except OSError as error:
+            raise UnavailableError(f"cannot resolve {self}: {error}") from error
+        for family, address in addresses:
+            try:
+                with _create_socket(engine, family) as connection:
+                    _detect_dead_host(connection)
+                    async with asyncio.timeout(_CONNECT_SECONDS):
+                        await engine.loop.sock_connect(connection, address)
+                        _, call = await engine.loop.create_connection(
+                            lambda: Call("https" if context else "http", self.authority, path),
+                            sock=connection,
+                            ssl=context,
+                            server_hostname=url.hostname if context else None,
+                        )
+                    return call
+            except OSError as error:
+                failure = error
+        raise UnavailableError(f"cannot connect to {self}: {str(failure) or 'no response'}") from failure
+
+    def _create_tls_context(self) -> ssl.SSLContext | None:
         if self.tls is None:
-            return grpc.insecure_channel(self.authority, _TCP_OPTIONS)
-        credentials = grpc.ssl_channel_credentials(*(_read_pem(self.tls, part) for part in ("ca", "key", "certificate")))
-        return grpc.secure_channel(self.authority, credentials, _TCP_OPTIONS)
+            return None
+        authorities, key, certificate = (_read_pem(self.tls, part) for part in ("ca", "key", "certificate"))
+        context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
+        context.set_alpn_protocols(["h2"])
+        try:
+            context.load_verify_locations(cadata=authorities.decode("ascii", "ignore"))
+            with _as_file(certificate + b"\n" + key) as chain:
+                context.load_cert_chain(chain, password="")
+        except OSError as error:
+            raise MembershipError(f"cannot use the TLS files: {error}") from error
+        return context
 
     def __str__(self) -> str:
         return f"{'https' if self.tls else 'http'}://{self.authority}"
@@ -118,6 +148,46 @@ def parse(text: str, tls: Tls | None, trusted_users: Collection[int]) -> Endpoin
     return TcpEndpoint(url.netloc, tls or Tls(*(os.environ[name] for name in _TLS_VARIABLES)))
 
 
+@contextlib.contextmanager
+def _create_socket(engine: Engine, family: int) -> Iterator[socket.socket]:
+    """Closes the socket only if connecting fails."""
+    connection = socket.socket(family)
+    engine.sockets.add(connection)
+    try:
+        connection.setblocking(False)
+        yield connection
+    except BaseException:
+        connection.close()
+        raise
+
+
+def _detect_dead_host(connection: socket.socket) -> None:
+    connection.setsockopt(socket.SOL_SOCKET, socket.SO_KEEPALIVE, 1)
+    connection.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+    for name, value in _TCP_OPTIONS.items():
+        if hasattr(socket, name):
+            connection.setsockopt(socket.IPPROTO_TCP, getattr(socket, name), value)
+
+
+def _resolve(host: str | None, port: int | None) -> list[tuple[int, Any]]:
+    with contextlib.suppress(ValueError):
+        return [(socket.AF_INET if ipaddress.ip_address(host or "").version == 4 else socket.AF_INET6, (host, port))]
+    return [(family, address) for family, *_, address in _green.original("socket", "getaddrinfo")(host, port, type=socket.SOCK_STREAM)]
+
+
+@contextlib.contextmanager
+def _as_file(content: bytes) -> Iterator[str]:
+    """The ssl module reads a key only from a file. On Linux, that file is never on a disk."""
+    if hasattr(os, "memfd_create") and os.path.isdir("/proc/self/fd"):
+        with open(os.memfd_create("tls"), "wb", buffering=0) as memory:
+            memory.write(content)
+            yield f"/proc/self/fd/{memory.fileno()}"
+    else:
+        with tempfile.TemporaryDirectory() as folder:
+            Path(folder, "tls.pem").write_bytes(content)
+            yield os.path.join(folder, "tls.pem")
+
+
 def _read_pem(tls: Tls, part: str) -> bytes:
     source = getattr(tls, part)
     if isinstance(source, str) and "-----BEGIN " in source:
@@ -126,7 +196,6 @@ def _read_pem(tls: Tls, part: str) -> bytes:
         content = source if isinstance(source, bytes) else Path(source).read_bytes()
     except OSError as error:
         raise MembershipError(f"cannot read the TLS {part}: {error}") from error
-    # With an empty CA, gRPC would trust the public authorities.
     if b"-----BEGIN " not in content:
         raise MembershipError(f"the TLS {part} is not in PEM format")
     return content

@@ -2,8 +2,7 @@
 
 from collections.abc import Mapping
 
-import grpc
-
+from . import _grpc as grpc
 from . import _wire
 
 
@@ -58,6 +57,7 @@ _BY_CODE: dict[str, type[MembershipError]] = {
     "SESSION_CUT": UnavailableError,
     "WATCH_CUT": UnavailableError,
     "LOCKS_LOST": LockLostError,
+    "LOCKS_RESERVED": LockLostError,
 }
 
 
@@ -65,15 +65,12 @@ def from_code(code: str, message: str) -> MembershipError:
     return _BY_CODE.get(code, MembershipError)(message, code)
 
 
-def from_rpc(error: grpc.RpcError, endpoint: str) -> MembershipError:
+def from_status(status: grpc.Status, endpoint: str) -> MembershipError:
+    if status.code == grpc.StatusCode.OK:
+        return UnavailableError(f"{endpoint}: the daemon ended the call")
     info = _wire.ErrorInfo()
-    status = dict(error.trailing_metadata() or ()).get("grpc-status-details-bin", b"")
-    for detail in _wire.ErrorStatus.FromString(status).details:
+    for detail in _wire.ErrorStatus.FromString(status.details).details:
         if detail.type_url.endswith("/google.rpc.ErrorInfo"):
             info = _wire.ErrorInfo.FromString(detail.value)
-    kind = _BY_CODE.get(info.reason) or _BY_STATUS.get(error.code(), MembershipError)
-    message = error.details() or error.code().name
-    # grpcio reports some broken connections as UNKNOWN or INTERNAL, which only their text distinguishes from a daemon's error.
-    if not status and any(text in message for text in ("Stream removed", "RST_STREAM", "Socket closed")):
-        kind = UnavailableError
-    return kind(f"{endpoint}: {message}", info.reason or None, info.metadata)
+    kind = _BY_CODE.get(info.reason) or _BY_STATUS.get(status.code, MembershipError)
+    return kind(f"{endpoint}: {status.message or f'gRPC status {status.code}'}", info.reason or None, info.metadata)

@@ -1,36 +1,44 @@
 """The application's handle of an acquired lock."""
 
+import threading
 from collections.abc import Callable
 from typing import Self
 
-from . import _wire
-from ._errors import LockLostError
-from ._lock_session import LockEntry, LockSession
-
-_VALUE_BYTES_MAX = 256
+from . import _green
+from ._grant import Grant
 
 
 class LossSignal:
     """Set when a lock is lost, before another client can acquire it. Reads like a `threading.Event`. A release does not set it."""
 
-    def __init__(self, session: LockSession, entry: LockEntry) -> None:
-        self._session = session
-        self._entry = entry
+    def __init__(self, grant: Grant) -> None:
+        self._grant = grant
 
     def is_set(self) -> bool:
         """Reads the clock, so the result is correct even if the process was frozen and no other thread has run since."""
-        return self._session.remaining(self._entry) == 0 and not self._entry.is_released
+        return self._grant.is_lost
 
     def wait(self, timeout: float | None = None) -> bool:
         """Waits until the lock is lost or the timeout has passed, and returns whether it is lost."""
-        return self.is_set() or self._entry.lost.wait(timeout) or self.is_set()
+        if not self.is_set() and not self._grant.engine.is_inherited:
+            self._grant.engine.call(lambda: self._grant.wait_for_loss(timeout))
+        return self.is_set()
 
     def add_callback(self, callback: Callable[[], object]) -> None:
         """Calls the function on its own thread when the lock is lost, or now if it has been lost."""
-        self._session.add_callback(self._entry, callback)
+        if _green.find_library():  # The engine's thread cannot start a greenlet of the application's hub.
+            _start_thread(lambda: self._call_after_loss(callback))
+        else:
+            self._grant.on_loss(lambda: _start_thread(callback))
 
     def __bool__(self) -> bool:
         return self.is_set()
+
+    def _call_after_loss(self, callback: Callable[[], object]) -> None:
+        if not self._grant.engine.is_inherited:
+            self._grant.engine.call(self._grant.wait_for_end)
+        if self.is_set():
+            callback()
 
 
 class HeldLock:
@@ -43,39 +51,31 @@ class HeldLock:
         value_in_doubt: Whether a holder was lost after that write.
     """
 
-    def __init__(self, session: LockSession, entry: LockEntry) -> None:
-        assert entry.grant is not None
-        self._session = session
-        self._entry = entry
-        self.name = entry.request.name
-        self.fencing_token = entry.grant.token
-        self.value = entry.grant.value
-        self.value_in_doubt = entry.grant.in_doubt
-        self.lost = LossSignal(session, entry)
+    def __init__(self, grant: Grant) -> None:
+        self._grant = grant
+        self.name = grant.name
+        self.fencing_token = grant.granted.token
+        self.value = grant.granted.value
+        self.value_in_doubt = grant.granted.in_doubt
+        self.lost = LossSignal(grant)
 
     @property
     def remaining(self) -> float:
         """The seconds left on the lease. 0 after the lock's loss or release."""
-        return self._session.remaining(self._entry)
+        return self._grant.remaining
 
     def check(self) -> None:
         """Raises LockLostError unless the lock is still held."""
-        if self.remaining == 0:
-            reason = "it was released" if self._entry.is_released else self._session.failure or "it belongs to the parent process"
-            raise LockLostError(f"lock {self.name!r} is no longer held: {reason}")
+        self._grant.check()
 
     def write(self, value: bytes) -> None:
         """Stores up to 256 bytes with an exclusive lock, for observers and the next holder. Does not wait for the cluster."""
-        request = self._entry.request
-        if len(value) > _VALUE_BYTES_MAX or request.mode != _wire.LOCK_MODE_EXCLUSIVE or request.slots > 1:
-            raise ValueError(f"a lock value needs an exclusive lock, and has at most {_VALUE_BYTES_MAX} bytes")
-        self.check()
-        self._session.write(self._entry, value)
+        self._grant.write(value)
         self.value, self.value_in_doubt = value, False
 
     def release(self) -> None:
         """Releases the lock without waiting for the cluster. Does nothing after a loss or an earlier release."""
-        self._session.release(self._entry)
+        self._grant.release()
 
     def __enter__(self) -> Self:
         return self
@@ -87,3 +87,7 @@ class HeldLock:
 
     def __repr__(self) -> str:
         return f"HeldLock(name={self.name!r}, fencing_token={self.fencing_token})"
+
+
+def _start_thread(work: Callable[[], object]) -> None:
+    threading.Thread(target=work, name="membership callback", daemon=True).start()

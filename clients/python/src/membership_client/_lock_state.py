@@ -3,19 +3,25 @@
 from dataclasses import dataclass
 
 from . import _wire
+from ._process import Process, to_process
+from ._subscription import Subscription
 from ._transport import Transport
-from ._watch import Watch
 
 
 @dataclass(frozen=True)
 class LockParty:
-    """A client that holds a lock or waits for it. A `lost` holder's node is gone, and its lease is running out."""
+    """A client that holds a lock or waits for it.
+
+    A `lost` holder has no session, and its lease is running out. If it is `reserved`, that lease is a long one, and it may return.
+    """
 
     node: int
     session: int
     exclusive: bool
     fencing_token: int
     lost: bool
+    process: Process | None = None
+    reserved: bool = False
 
 
 @dataclass(frozen=True)
@@ -39,16 +45,17 @@ def to_lock_state(name: str, response: _wire.ListLocksResponse) -> LockState:
     return LockState(name, tuple(map(_to_party, status.holders)), tuple(map(_to_party, status.waiting)), status.value, response.quorate)
 
 
-def watch_lock(transport: Transport, name: str) -> Watch[LockState]:
+def watch_lock(transport: Transport, name: str) -> Subscription[LockState]:
     last: LockState | None = None
 
-    def extract(response: _wire.ListLocksResponse) -> list[LockState]:
+    async def extract(response: _wire.ListLocksResponse) -> list[LockState]:
         nonlocal last
         previous, last = last, to_lock_state(name, response)
         return [] if last == previous else [last]
 
-    return Watch(transport, "LockService/WatchLock", _wire.ListLocksResponse, lambda: _wire.WatchLockRequest(name=name), extract)
+    return Subscription(transport, "LockService/WatchLock", _wire.ListLocksResponse, lambda: _wire.WatchLockRequest(name=name), extract)
 
 
 def _to_party(place: _wire.LockPlace) -> LockParty:
-    return LockParty(place.node, place.session, place.mode == _wire.LOCK_MODE_EXCLUSIVE and place.slots <= 1, place.token, place.lost)
+    is_exclusive = place.mode == _wire.LOCK_MODE_EXCLUSIVE and place.slots <= 1
+    return LockParty(place.node, place.session, is_exclusive, place.token, place.lost, to_process(place.client), place.reserved)

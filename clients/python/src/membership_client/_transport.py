@@ -1,18 +1,16 @@
-"""gRPC calls, the choice among several daemons, and the rules for reconnecting."""
+"""Typed calls, the choice among several daemons, and the rules for reconnecting. Only the engine uses this module."""
 
-import os
-import queue
+import asyncio
 import random
-import threading
-from collections.abc import Iterator, Sequence
+from collections.abc import Callable, Sequence
 from typing import Generic, TypeVar
 
-import grpc
-
 from . import _wire
-from ._deadline import Deadline
+from ._deadline import Changes, Deadline
 from ._endpoints import Endpoint
-from ._errors import ClosedError, MembershipError, TimedOutError, UnavailableError, from_rpc
+from ._engine import Engine
+from ._errors import ClosedError, TimedOutError, UnavailableError, from_status
+from ._grpc import Call, Status
 
 Response = TypeVar("Response", bound=_wire.Message)
 
@@ -23,45 +21,65 @@ _RETRY_SECONDS_MAX = 0.5
 class Transport:
     """The daemons of one client."""
 
-    def __init__(self, endpoints: Sequence[Endpoint], connect_timeout: float | None, call_timeout: float) -> None:
+    def __init__(self, engine: Engine, endpoints: Sequence[Endpoint], connect_timeout: float | None, call_timeout: float) -> None:
+        self.engine = engine
         self.endpoints = endpoints
         self.current = endpoints[0]
         self.connect_timeout = connect_timeout
         self.call_timeout = call_timeout
         self.has_connected = False
-        self.closed = threading.Event()
-        self._process = os.getpid()
-
-    @property
-    def is_inherited(self) -> bool:
-        """Whether this process is a fork of the one that created the client. The client's threads do not exist in a fork."""
-        return os.getpid() != self._process
+        self.is_closed = False
+        self._changes = Changes()
 
     def check_open(self) -> None:
-        if self.is_inherited:
-            raise ClosedError("the client belongs to the parent process: create a new Client after fork()")
-        if self.closed.is_set():
+        if self.is_closed:
             raise ClosedError("the client is closed")
+
+    def close(self) -> None:
+        self.is_closed = True
+        self._changes.notify()
+
+    async def pause(self, seconds: float) -> None:
+        """Sleeps until the time has passed or the client is closed."""
+        await self._changes.wait_for(lambda: self.is_closed, seconds)
 
     def skip(self, failed: Endpoint) -> None:
         """Selects the next daemon, unless another call has already done so."""
         if self.current is failed:
             self.current = self.endpoints[(self.endpoints.index(failed) + 1) % len(self.endpoints)]
 
-    def call(self, method: str, request: _wire.Message, response: type[Response]) -> Response:
-        """Makes a read-only unary call on the first daemon that responds."""
+    async def open(self, method: str, response: type[Response]) -> "Stream[Response]":
+        """Starts a call on its own connection, so that no call inherits the backoff or the TLS files of another."""
+        endpoint = self.current
+        try:
+            return Stream(self, endpoint, await endpoint.open(self.engine, f"/membership.v1.{method}"), response.FromString)
+        except UnavailableError:
+            self.skip(endpoint)
+            raise
+
+    async def call(self, method: str, request: _wire.Message, response: type[Response]) -> Response:
+        """Makes a repeatable unary call on the first daemon that responds."""
         retry = Retry(self)
         while True:
             self.check_open()
             try:
-                with Stream(self, method, response, self.call_timeout) as stream:
-                    stream.send(request)
-                    stream.finish()
-                    return stream.receive()
+                return await self._call_once(method, request, response)
             except (UnavailableError, TimedOutError):
                 if (delay := retry.next_delay(reconnects=False)) is None:
                     raise
-                self.closed.wait(delay)
+                await self.pause(delay)
+
+    async def _call_once(self, method: str, request: _wire.Message, response: type[Response]) -> Response:
+        endpoint = self.current
+        try:
+            async with asyncio.timeout(self.call_timeout):
+                with await self.open(method, response) as stream:
+                    stream.send(request)
+                    stream.finish()
+                    return await stream.receive()
+        except TimeoutError as error:
+            self.skip(endpoint)
+            raise TimedOutError(f"{endpoint}: no response within {self.call_timeout} s") from error
 
 
 class Retry:
@@ -88,57 +106,40 @@ class Retry:
 
 
 class Stream(Generic[Response]):
-    """One call on its own connection. A shared channel would delay reconnections by gRPC's backoff and keep old TLS files."""
+    """One call. Leaving its `with` block drops the connection."""
 
-    def __init__(self, transport: Transport, method: str, response: type[Response], timeout: float | None = None) -> None:
+    def __init__(self, transport: Transport, endpoint: Endpoint, call: Call, parse: Callable[[bytes], Response]) -> None:
         self._transport = transport
-        self.endpoint = transport.current
-        self._requests: queue.SimpleQueue[bytes | None] = queue.SimpleQueue()
-        try:
-            self._channel = self.endpoint.open_channel()
-        except UnavailableError:
-            transport.skip(self.endpoint)
-            raise
-        start = self._channel.stream_stream(f"/membership.v1.{method}", response_deserializer=response.FromString)
-        self._call = start(iter(self._requests.get, None), timeout=timeout)
+        self.endpoint = endpoint
+        self._call = call
+        self._parse = parse
+        self._is_cancelled = False
 
     def send(self, request: _wire.Message) -> None:
-        """Queues a request without blocking."""
-        self._requests.put(request.SerializeToString())
+        """Queues a request."""
+        self._call.send(request.SerializeToString())
 
     def finish(self) -> None:
-        """Ends the requests gracefully."""
-        self._requests.put(None)
+        """Ends the requests gracefully. For a lock session, that releases all locks."""
+        self._call.finish()
 
     def cancel(self) -> None:
-        """Aborts the call from any thread."""
+        self._is_cancelled = True
         self._call.cancel()
 
-    def receive(self) -> Response:
+    async def receive(self) -> Response:
         """Waits for the next response. The end of the call is raised as an error."""
-        failure: MembershipError
-        try:
-            response: Response = next(self._call)
-        except StopIteration:
-            failure = UnavailableError(f"{self.endpoint}: the daemon ended the call")
-        except grpc.RpcError as error:
-            failure = from_rpc(error, str(self.endpoint))
-        else:
+        received = await self._call.receive()
+        if not isinstance(received, Status):
             self._transport.has_connected = True
-            return response
-        if isinstance(failure, UnavailableError | TimedOutError) and not self._call.cancelled():
+            return self._parse(received)
+        failure = from_status(received, str(self.endpoint))
+        if isinstance(failure, UnavailableError | TimedOutError) and not self._is_cancelled:
             self._transport.skip(self.endpoint)
         raise failure
-
-    def __iter__(self) -> Iterator[Response]:
-        while True:
-            yield self.receive()
 
     def __enter__(self) -> "Stream[Response]":
         return self
 
     def __exit__(self, *_: object) -> None:
-        # Cancel first: the daemon would take a graceful end for the release of all locks.
         self.cancel()
-        self.finish()
-        self._channel.close()

@@ -3,8 +3,8 @@
 from dataclasses import dataclass
 
 from . import _wire
+from ._subscription import Subscription
 from ._transport import Transport
-from ._watch import RevisionCursor, Watch
 
 
 @dataclass(frozen=True)
@@ -49,23 +49,41 @@ def to_quorum(quorum: _wire.Quorum) -> Quorum:
     return Quorum(quorum.quorate, quorum.votes, quorum.votes_needed, quorum.votes_expected, quorum.reason, to_view(quorum.view))
 
 
-def watch_views(transport: Transport) -> Watch[View]:
-    cursor = RevisionCursor()
-    return Watch(
-        transport,
-        "MembershipService/WatchViews",
-        _wire.WatchViewsResponse,
-        lambda: _wire.WatchViewsRequest(after_revision=cursor.revision, boot=cursor.boot),
-        lambda response: [to_view(response.view)] if cursor.advance(response.boot, response.view.revision) else [],
-    )
+def watch_views(transport: Transport) -> Subscription[View]:
+    cursor = _RevisionCursor()
+
+    async def extract(response: _wire.WatchViewsResponse) -> list[View]:
+        return [to_view(response.view)] if cursor.advance(response.boot, response.view.revision) else []
+
+    def create_request() -> _wire.Message:
+        return _wire.WatchViewsRequest(after_revision=cursor.revision, boot=cursor.boot)
+
+    return Subscription(transport, "MembershipService/WatchViews", _wire.WatchViewsResponse, create_request, extract)
 
 
-def watch_quorum(transport: Transport) -> Watch[Quorum]:
-    cursor = RevisionCursor()
-    return Watch(
-        transport,
-        "QuorumService/WatchQuorum",
-        _wire.WatchQuorumResponse,
-        lambda: _wire.WatchQuorumRequest(after_revision=cursor.revision, boot=cursor.boot),
-        lambda response: [to_quorum(response.quorum)] if cursor.advance(response.boot, response.quorum.revision) else [],
-    )
+def watch_quorum(transport: Transport) -> Subscription[Quorum]:
+    cursor = _RevisionCursor()
+
+    async def extract(response: _wire.WatchQuorumResponse) -> list[Quorum]:
+        return [to_quorum(response.quorum)] if cursor.advance(response.boot, response.quorum.revision) else []
+
+    def create_request() -> _wire.Message:
+        return _wire.WatchQuorumRequest(after_revision=cursor.revision, boot=cursor.boot)
+
+    return Subscription(transport, "QuorumService/WatchQuorum", _wire.WatchQuorumResponse, create_request, extract)
+
+
+class _RevisionCursor:
+    """The position of a view or quorum watch. Each incarnation (`boot`) of a daemon counts its revisions from 1."""
+
+    def __init__(self) -> None:
+        self.boot = ""
+        self.revision = 0
+
+    def advance(self, boot: str, revision: int) -> bool:
+        """Returns whether a response holds a new record."""
+        if boot and boot != self.boot:
+            self.boot, self.revision = boot, 0
+        is_new = revision > self.revision
+        self.revision = max(revision, self.revision)
+        return is_new
