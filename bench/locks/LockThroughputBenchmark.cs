@@ -27,36 +27,40 @@ internal sealed class LockThroughputBenchmark(LoopbackCluster cluster, int nodes
         { RedirectStandardOutput = true })!;
         Func<int, ILocker> createRedisLocker = _ => new RedisLocker(redisSocket);
         Func<int, ILocker> createMembershipLocker = client => new MembershipLocker(cluster.GetSocketPath((client % nodes) + 1));
+        Func<int, ILocker> createLongLeaseLocker =
+            client => new MembershipLocker(cluster.GetSocketPath((client % nodes) + 1), TimeSpan.FromSeconds(20));
         Func<int, ILocker> createEtcdLocker = client => new EtcdLocker(EtcdCluster.GetClientUrl((client % nodes) + 1));
         Func<int, ILocker> createZooKeeperLocker = client => new ZooKeeperLocker(ZooKeeperCluster.GetClientPort((client % nodes) + 1));
 
         Console.WriteLine(
             "| case | Membership pairs/s | etcd pairs/s | ratio | Membership p50 ms | etcd p50 ms | single Redis pairs/s | ZooKeeper "
-            + "pairs/s | ZooKeeper p50 ms |");
-        Console.WriteLine("| --- | --- | --- | --- | --- | --- | --- | --- | --- |");
+            + "pairs/s | ZooKeeper p50 ms | Membership with a lease of 20 s, pairs/s |");
+        Console.WriteLine("| --- | --- | --- | --- | --- | --- | --- | --- | --- | --- |");
         foreach (var (what, clients, useSameName) in new[]
         {
             ("1 client", 1, false), ("32 clients, different names", 32, false), ("16 clients, one name", 16, true),
         })
         {
             List<(double Rate, double Median)> membershipResults = [], etcdResults = [], redisResults = [], zooKeeperResults = [];
+            List<(double Rate, double Median)> longLeaseResults = [];
             for (var round = 0; round <= rounds; round++)
             {
                 membershipResults.Add(await MeasureAsync(createMembershipLocker, clients, useSameName));
+                longLeaseResults.Add(await MeasureAsync(createLongLeaseLocker, clients, useSameName));
                 etcdResults.Add(await MeasureAsync(createEtcdLocker, clients, useSameName));
                 redisResults.Add(await MeasureAsync(createRedisLocker, clients, useSameName));
                 zooKeeperResults.Add(await MeasureAsync(createZooKeeperLocker, clients, useSameName));
             }
 
             // Discard the first round: JIT warm-up in .NET and Java is irrelevant for servers that run for weeks.
-            foreach (var measured in (List<(double, double)>[])[membershipResults, etcdResults, redisResults, zooKeeperResults])
+            foreach (var measured in (List<(double, double)>[])[membershipResults, etcdResults, redisResults, zooKeeperResults, longLeaseResults])
                 measured.RemoveAt(0);
             var (a, b, c) = (SelectMedianRound(membershipResults), SelectMedianRound(etcdResults), SelectMedianRound(zooKeeperResults));
             Console.WriteLine(
                 string.Create(
                     CultureInfo.InvariantCulture,
                     $"| {what} | {a.Rate:0} | {b.Rate:0} | {a.Rate / b.Rate:0.0} | {a.Median:0.00} | {b.Median:0.00} | "
-                    + $"{SelectMedianRound(redisResults).Rate:0} | {c.Rate:0} | {c.Median:0.00} |"));
+                    + $"{SelectMedianRound(redisResults).Rate:0} | {c.Rate:0} | {c.Median:0.00} | {SelectMedianRound(longLeaseResults).Rate:0} |"));
         }
 
         redis.Kill();

@@ -4,10 +4,10 @@ using Membership.Client;
 namespace Membership.Bench.Locks;
 
 /// <summary>A client of Membership's locks. Lock caching is disabled, so every acquisition goes through the cluster.</summary>
-internal sealed class MembershipLocker(string socket) : ILocker
+internal sealed class MembershipLocker(string socket, TimeSpan? lease = null) : ILocker
 {
     private readonly MembershipClient _client = MembershipClient.Create(
-        new MembershipClientOptions { Endpoint = socket, KeepsLocks = false });
+        new MembershipClientOptions { Endpoint = socket, KeepsLocks = false, LockLease = lease });
 
     public async Task<TimeSpan> AcquireAndReleaseAsync(string name, CancellationToken cancellationToken)
     {

@@ -38,7 +38,9 @@ public sealed partial class ReplicationNode
         _exchangeRound = gainedQuorum ? _exchangeRound + 1 : 0;
         _view = view;
         var isUsed = Position != default || _pendingOperations.Count > 0 || _tables.Any(table => !table.IsUnused);
-        if (isUsed) SendStateReportOnce(effects);
+        // Locks wait for such a node until it is confirmed down, which the resource table records even without resources.
+        var awaitsConfirmation = _quorum!.NodesQuorateAlone.Any(node => view.Members.All(member => member.Node != node));
+        if (isUsed || awaitsConfirmation) SendStateReportOnce(effects);
     }
 
     /// <summary>Submits this node's state report, at most once per exchange. Its delivery makes the other members submit theirs.</summary>

@@ -282,7 +282,7 @@ internal static partial class ErrorCatalogue
 
     public static readonly ErrorEntry LockNotHeld = new("MB1319", ExitCode.NotFound,
         "lock {lock} is not held",
-        "the lock has already been released, or its name is wrong",
+        "its name is wrong, or it is free already: a lock ends with its holder's process, even if it was reserved for a restart",
         "see mbr lock list");
 
     public static readonly ErrorEntry PowerWaitTimedOut = new("MB1320", ExitCode.TimedOut,

@@ -31,8 +31,9 @@ public static class MembershipServiceCollectionExtensions
     /// health checks: <see cref="ConnectedCheck"/>, and <see cref="QuorateCheck"/> with the tag <see cref="ReadyTag"/>.
     /// </summary>
     /// <remarks>
-    /// The client is also registered as <see cref="IMembershipClient"/>, <see cref="ILockClient"/>, <see cref="IResourceClient"/> and
-    /// <see cref="IProblemClient"/>, unless they are already registered. Further calls only add to the options.
+    /// The client is also registered as <see cref="IMembershipClient"/>, <see cref="ILockClient"/>, <see cref="IResourceClient"/>,
+    /// <see cref="IServiceClient"/> and <see cref="IProblemClient"/>, unless they are already registered. Further calls only add to the
+    /// options.
     /// </remarks>
     /// <param name="services">The service collection to add to.</param>
     /// <param name="configure">Configures the options. If null, the client connects to the local daemon.</param>
@@ -125,6 +126,7 @@ public static class MembershipServiceCollectionExtensions
         services.TryAddSingleton(static provider => provider.GetRequiredService<IMembershipClient>().Locks);
         services.TryAddSingleton(static provider => provider.GetRequiredService<IMembershipClient>().Resources);
         services.TryAddSingleton(static provider => provider.GetRequiredService<IMembershipClient>().Problems);
+        services.TryAddSingleton(static provider => provider.GetRequiredService<IMembershipClient>().Services);
     }
 
     private sealed class OptionsValidator : IValidateOptions<MembershipClientOptions>

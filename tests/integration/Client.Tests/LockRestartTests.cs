@@ -140,8 +140,7 @@ public sealed class LockRestartTests(ITestOutputHelper output)
         }
     }
 
-    private static MembershipClient Connect(LoopbackCluster cluster, int node) =>
-        MembershipClient.Create(new MembershipClientOptions { Endpoint = cluster.GetSocketPath(node), ConnectFor = TestTimeout });
+    private static MembershipClient Connect(LoopbackCluster cluster, int node) => MembershipClient.Create(cluster.GetSocketPath(node));
 
     private static async Task StopAsync(LoopbackCluster cluster, int node)
     {

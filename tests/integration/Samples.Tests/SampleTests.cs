@@ -73,6 +73,19 @@ public sealed partial class SampleTests(SampleCluster cluster) : IClassFixture<S
     }
 
     [Fact]
+    public async Task Discovery_sample_follows_the_live_instances()
+    {
+        await using var first = SampleProcess.Start("Discovery", cluster.Socket(1), "a:80");
+        await first.WaitForLineAsync("instances: a:80");
+        await using var second = SampleProcess.Start("Discovery", cluster.Socket(2), "b:80");
+        await first.WaitForLineAsync("instances: a:80 b:80");
+
+        first.Kill();
+
+        await second.WaitForLastLineAsync("instances: b:80");
+    }
+
+    [Fact]
     public async Task Leader_sample_has_one_leader_and_fails_over_when_it_dies_or_its_daemon_freezes()
     {
         await using var first = SampleProcess.Start("Leader", cluster.Socket(1));

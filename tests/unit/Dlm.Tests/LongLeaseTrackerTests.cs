@@ -26,6 +26,6 @@ public sealed class LongLeaseTrackerTests
             new LogPosition(1, 0), [.. nodes.Select(static node => new ReplicaMember(node, 1, default))], LongLeaseList.Empty,
             new LockTable());
 
-        Assert.Equal(isPossible, tracker.CanProtectLease(quorum));
+        Assert.Equal(isPossible, tracker.CanProtectRestartLease(quorum));
     }
 }
