@@ -53,14 +53,16 @@ internal sealed class LockThroughputBenchmark(LoopbackCluster cluster, int nodes
             }
 
             // Discard the first round: JIT warm-up in .NET and Java is irrelevant for servers that run for weeks.
-            foreach (var measured in (List<(double, double)>[])[membershipResults, etcdResults, redisResults, zooKeeperResults, longLeaseResults])
+            foreach (var measured in (List<(double, double)>[])[membershipResults, etcdResults, redisResults, zooKeeperResults,
+                longLeaseResults])
                 measured.RemoveAt(0);
             var (a, b, c) = (SelectMedianRound(membershipResults), SelectMedianRound(etcdResults), SelectMedianRound(zooKeeperResults));
             Console.WriteLine(
                 string.Create(
                     CultureInfo.InvariantCulture,
                     $"| {what} | {a.Rate:0} | {b.Rate:0} | {a.Rate / b.Rate:0.0} | {a.Median:0.00} | {b.Median:0.00} | "
-                    + $"{SelectMedianRound(redisResults).Rate:0} | {c.Rate:0} | {c.Median:0.00} | {SelectMedianRound(longLeaseResults).Rate:0} |"));
+                    + $"{SelectMedianRound(redisResults).Rate:0} | {c.Rate:0} | {c.Median:0.00} | "
+                    + $"{SelectMedianRound(longLeaseResults).Rate:0} |"));
         }
 
         redis.Kill();

@@ -28,7 +28,8 @@ public interface IMembershipClient
     Task<IReadOnlyDictionary<string, IReadOnlyList<Member>>> GetGroupsAsync(CancellationToken cancellationToken = default);
 
     /// <summary>Gets the members of a group with their hosts, processes and labels. A process is null where it is unknown.</summary>
-    Task<IReadOnlyDictionary<Member, ClientProcess?>> GetMemberProcessesAsync(string group, CancellationToken cancellationToken = default) =>
+    Task<IReadOnlyDictionary<Member,
+        ClientProcess?>> GetMemberProcessesAsync(string group, CancellationToken cancellationToken = default) =>
         throw new NotSupportedException($"{GetType().Name} does not implement {nameof(GetMemberProcessesAsync)}");
 
     /// <inheritdoc cref="MembershipClient.WatchGroupAsync"/>

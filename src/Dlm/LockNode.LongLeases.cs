@@ -44,7 +44,9 @@ public sealed partial class LockNode
         ? new LongLeaseTiming(TimeSpan.FromMilliseconds(lease.Milliseconds), _longLeases.FindExpiry(id))
         : null;
 
-    /// <summary>Names a session's client, and the lease that it chooses. The cluster learns of both with the first request for a lock.</summary>
+    /// <summary>
+    /// Names a session's client, and the lease that it chooses. The cluster learns of both with the first request for a lock.
+    /// </summary>
     /// <param name="session">The local session number.</param>
     /// <param name="profile">The client.</param>
     /// <param name="lease">The chosen lease, or zero for none.</param>
@@ -179,7 +181,8 @@ public sealed partial class LockNode
 
     /// <summary>Returns true if a session has no use any more, because the table has lost the locks of its client.</summary>
     private bool MustReclaim(uint number, Session session) =>
-        session.IsAwaitingLocks || (session.ResumeOperationNumber == 0 && _longLeases.IsMissing(session.ChosenLease ?? GetSessionId(number)));
+        session.IsAwaitingLocks
+            || (session.ResumeOperationNumber == 0 && _longLeases.IsMissing(session.ChosenLease ?? GetSessionId(number)));
 
     /// <summary>
     /// Handles the outcome of a migration for a chosen lease. Returns false if the session must not resume yet: it has ended so that the
@@ -211,7 +214,9 @@ public sealed partial class LockNode
         return false;
     }
 
-    /// <summary>Handles a session whose ordinary lease has expired. A paused client keeps it for as long as its chosen lease lasts.</summary>
+    /// <summary>
+    /// Handles a session whose ordinary lease has expired. A paused client keeps it for as long as its chosen lease lasts.
+    /// </summary>
     private void OnSessionSilent(uint number, Session session, Instant now, ILockEffects effects)
     {
         if (now < session.ChosenLeaseExpiresAt
@@ -226,7 +231,8 @@ public sealed partial class LockNode
             && (now >= session.ChosenLeaseExpiresAt || session.Locks.Count == 0))
         {
             session.ChosenLease = null;   // there is nothing to reclaim
-            if (!_wantsRestartLease && now >= session.ChosenLeaseExpiresAt) SubmitOrQueue(new LockOperation.EndReservation(number), effects);
+            if (!_wantsRestartLease && now >= session.ChosenLeaseExpiresAt)
+                SubmitOrQueue(new LockOperation.EndReservation(number), effects);
         }
 
         EndSession(number, effects);

@@ -3,7 +3,9 @@ using Membership.Replication;
 
 namespace Membership.Dlm;
 
-/// <summary>A lease that outlasts the lease of the node that gave it: a daemon's restart lease, or a lease that a client has chosen.</summary>
+/// <summary>
+/// A lease that outlasts the lease of the node that gave it: a daemon's restart lease, or a lease that a client has chosen.
+/// </summary>
 /// <param name="Id">
 /// For a chosen lease, the client's first session. A restart lease covers all sessions of a daemon, and has the session number 0.
 /// </param>

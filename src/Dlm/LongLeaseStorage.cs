@@ -62,7 +62,9 @@ internal sealed class LongLeaseStorage
     /// <summary>Returns true if every member has the list of this position, or a later one, on disk.</summary>
     public bool IsStoredByAll(LogPosition position) => !_storedByMember.Values.Any(position.IsAfter);
 
-    /// <summary>Returns true if every possible quorum includes a node that has the list of this position, or a later one, on disk.</summary>
+    /// <summary>
+    /// Returns true if every possible quorum includes a node that has the list of this position, or a later one, on disk.
+    /// </summary>
     public bool IsStoredInEveryQuorum(LogPosition position, QuorumState quorum)
     {
         if (!ReferenceEquals(quorum, _judgedQuorum)) (_judgedQuorum, _protected) = (quorum, FindProtectedPosition(quorum));

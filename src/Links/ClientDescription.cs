@@ -3,7 +3,9 @@ using System.Text;
 
 namespace Membership.Links;
 
-/// <summary>Tells operators and other programs which program is behind a lock session or a group member. Nothing is decided by it.</summary>
+/// <summary>
+/// Tells operators and other programs which program is behind a lock session or a group member. Nothing is decided by it.
+/// </summary>
 /// <param name="Host">The name of the client's host.</param>
 /// <param name="ProcessId">The client's process id on that host, or 0 if it is unknown.</param>
 /// <param name="Program">The name of the client's program.</param>

@@ -1,4 +1,4 @@
-"""The client inside the programs that Python applications run in: forks, greenlets, gunicorn and Celery. The daemon is membershipd --dev."""
+"""The client where Python applications run: in forks, greenlets, gunicorn and Celery. The daemon is membershipd --dev."""
 
 import importlib.util
 import os
@@ -179,8 +179,8 @@ class Hosts(unittest.TestCase):
             """)
         )
         for pool in "prefork", "gevent":
-            sender = f"from site_tasks import *; spin.apply_async(queue='{pool}'); finish.apply_async(['{pool}'], queue='{pool}', countdown=1)"
-            run(sys.executable, "-Bc", sender, env=self.environment, cwd=self.folder)
+            tasks = f"spin.apply_async(queue='{pool}'); finish.apply_async(['{pool}'], queue='{pool}', countdown=1)"
+            run(sys.executable, "-Bc", f"from site_tasks import *; {tasks}", env=self.environment, cwd=self.folder)
             options = "-P", pool, "-c", "2", "-Q", pool, "--without-mingle", "--without-gossip", "--without-heartbeat"
             self.start("-m", "celery", "-A", "site_tasks", "worker", *options)
             eventually((self.folder / pool).exists)

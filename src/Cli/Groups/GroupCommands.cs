@@ -57,12 +57,14 @@ internal static class GroupCommands
                     "Reading the group", call => daemon.RawGroupService.GetGroupAsync(request, call), token),
                     cancellationToken);
                 var members = (response.Group?.Members ?? [])
-                    .Select((member, index) => (Member: member, Process: ClientProcess.FromProto(response.Clients.ElementAtOrDefault(index))))
+                    .Select(
+                        (member, index) => (Member: member, Process: ClientProcess.FromProto(response.Clients.ElementAtOrDefault(index))))
                     .ToList();
                 var names = context.Json ? [] : await ReadNodeNamesAsync(context, daemon, cancellationToken);
                 context.WriteResult(
                     () => new GroupMemberListJson(name, response.View?.Number ?? 0, members.Select(static each =>
-                        new DescribedMemberJson(each.Member.Node, each.Member.Pid, each.Member.Session, ClientProcessJson.From(each.Process)))),
+                        new DescribedMemberJson(
+                            each.Member.Node, each.Member.Pid, each.Member.Session, ClientProcessJson.From(each.Process)))),
                     () =>
                     {
                         var table = new Table("NODE", "PID", "SESSION", "PROCESS");

@@ -91,7 +91,8 @@ internal static class LockInspectionCommands
                 table.AddRow(
                     new StyledSpan(LockFormatter.FormatClient(entry, names)), new StyledSpan(LockFormatter.FormatMode(entry)),
                     new StyledSpan(state), new StyledSpan(entry.Token > 0 ? entry.Token.ToString(CultureInfo.InvariantCulture) : "-"),
-                    new StyledSpan(LockFormatter.FormatProcess(entry.Client)), new StyledSpan(entry == each.Holders[0] ? FormatValue(each) : ""));
+                    new StyledSpan(LockFormatter.FormatProcess(entry.Client)),
+                        new StyledSpan(entry == each.Holders[0] ? FormatValue(each) : ""));
             }
 
             foreach (var entry in each.Waiting)

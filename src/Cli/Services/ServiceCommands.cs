@@ -42,7 +42,8 @@ internal static class ServiceCommands
                 var names = await GroupCommands.ReadNodeNamesAsync(context, daemon, cancellationToken);
                 await using var states = new WatchStream<ServiceSnapshot>(
                     context, "waiting for the instances", token => daemon.Services.WatchAsync(service, token), cancellationToken);
-                await states.PrintAsync(limit, state => new ServiceEventJson(ServiceJson.From(state, names)), FormatLine, cancellationToken);
+                await states.PrintAsync(
+                    limit, state => new ServiceEventJson(ServiceJson.From(state, names)), FormatLine, cancellationToken);
                 return ExitCode.Ok;
             });
     }
@@ -76,7 +77,8 @@ internal static class ServiceCommands
         var screen = table.ToScreen(terminal);
         if (services.Any(static service => !service.IsCurrent))
             screen.AddLine(new StyledSpan(
-                $" {TerminalSymbols.ForTerminal(terminal).Bar} this is only the last known state; mbr lock list says why.", TextStyle.Warning));
+                $" {TerminalSymbols.ForTerminal(terminal).Bar} this is only the last known state; mbr lock list says why.",
+                    TextStyle.Warning));
         return screen;
     }
 

@@ -34,7 +34,8 @@ internal static class ServiceRegisterCommand
         return register.WithDaemon(host, async (context, parse, cancellationToken) =>
         {
             var (service, command) = (parse.GetRequiredValue(name), parse.GetValue(program) ?? []);
-            await using var daemon = await client.ConnectAsync(context, parse, command.FirstOrDefault(), reconnects: true, cancellationToken);
+            await using var daemon =
+                await client.ConnectAsync(context, parse, command.FirstOrDefault(), reconnects: true, cancellationToken);
             await using var registration = await daemon.Services.RegisterAsync(
                 service, parse.GetRequiredValue(value), parse.GetValue(instance), cancellationToken);
             if (command.Length > 0) return await RunAsync(command, registration, cancellationToken);

@@ -67,7 +67,9 @@ internal sealed partial class LockSession
         return true;
     }
 
-    /// <summary>Leaves a silent or stopping daemon under the chosen lease, which needs nothing from it. The caller holds the gate.</summary>
+    /// <summary>
+    /// Leaves a silent or stopping daemon under the chosen lease, which needs nothing from it. The caller holds the gate.
+    /// </summary>
     private bool TryReclaimElsewhere() => _daemons.Count > 1 && TryReclaim(null);
 
     /// <summary>

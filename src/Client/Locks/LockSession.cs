@@ -421,7 +421,8 @@ internal sealed partial class LockSession : IAsyncDisposable
         _grantsToResume.Add(entry);
     }
 
-    private void ScheduleLeaseExpiry() => _leaseExpiry.CancelAfter(RemainingLease is var left && left > TimeSpan.Zero ? left : TimeSpan.Zero);
+    private void ScheduleLeaseExpiry() =>
+        _leaseExpiry.CancelAfter(RemainingLease is var left && left > TimeSpan.Zero ? left : TimeSpan.Zero);
 
     private bool IsHolder(ulong request, HeldLock held) => _locks.TryGetValue(request, out var entry) && entry.ActiveHandle == held;
 

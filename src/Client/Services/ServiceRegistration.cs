@@ -65,7 +65,8 @@ internal sealed class ServiceRegistration(LockClient locks, string lockName, str
         {
             await locks.ElectAsync(lockName, HoldAsync, _disposed.Token).ConfigureAwait(false);
         }
-        catch (Exception ended) when (ended is ObjectDisposedException || (ended is OperationCanceledException && _disposed.IsCancellationRequested))
+        catch (Exception ended)
+            when (ended is ObjectDisposedException || (ended is OperationCanceledException && _disposed.IsCancellationRequested))
         {
             // The registration or its client has been disposed.
         }

@@ -13,7 +13,8 @@ public sealed record ServiceSnapshot(string Name, IReadOnlyList<ServiceInstance>
     internal bool HasSameState(ServiceSnapshot? other) => IsCurrent == other?.IsCurrent && Instances.SequenceEqual(other.Instances);
 
     internal static ServiceSnapshot FromProto(string name, ListLocksResponse list) =>
-        ListFromProto(list).FirstOrDefault(service => service.Name == name) ?? new ServiceSnapshot(name, []) { IsCurrent = IsComplete(list) };
+        ListFromProto(list).FirstOrDefault(service => service.Name == name)
+            ?? new ServiceSnapshot(name, []) { IsCurrent = IsComplete(list) };
 
     internal static IEnumerable<ServiceSnapshot> ListFromProto(ListLocksResponse list) =>
         from status in list.Locks

@@ -134,7 +134,8 @@ internal sealed class GroupApi(GroupClientDependencies services, CancellationTok
     {
         var (members, clients, view) = await services.Host
             .QueryAsync(
-                ring => (ring.Node.Groups.MembersOf(request.Group), GroupProtoConverter.ListClients(ring.Node.Groups, request), ring.Node.View),
+                ring =>
+                    (ring.Node.Groups.MembersOf(request.Group), GroupProtoConverter.ListClients(ring.Node.Groups, request), ring.Node.View),
                 context.CancellationToken)
             .WithStoppedAsRpcError();
         if (members.Count == 0)

@@ -1,4 +1,3 @@
-using Membership.Client;
 using Xunit;
 
 namespace Membership.Testing.Tests;

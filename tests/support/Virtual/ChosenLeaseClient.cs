@@ -226,7 +226,8 @@ public sealed class ChosenLeaseClient : ISimulatedLockClient
         foreach (var (name, wanted) in _locks.Where(pair => !call.KnownRequests.Contains(pair.Value.Request)))
         {
             var acquire = new LockOperation.Acquire(call.Session, wanted.Request, name, wanted.Mode, Waits: true);
-            if (node.AcquireLocks(now, call.Session, [acquire], daemon) == LockSubmitResult.Accepted) call.KnownRequests.Add(wanted.Request);
+            if (node.AcquireLocks(now, call.Session, [acquire], daemon) == LockSubmitResult.Accepted)
+                call.KnownRequests.Add(wanted.Request);
         }
     }
 
@@ -286,7 +287,8 @@ public sealed class ChosenLeaseClient : ISimulatedLockClient
     }
 
     private void Trace(string text) =>
-        _world.WriteTraceLine(Host, $"client with lease {_lease?.Node}/{_lease?.Number} in session {_daemon.Id}/{_connection?.Session} {text}");
+        _world.WriteTraceLine(
+            Host, $"client with lease {_lease?.Node}/{_lease?.Number} in session {_daemon.Id}/{_connection?.Session} {text}");
 
     private sealed record Connection(SimulatedHost Daemon, int Generation, uint Session)
     {

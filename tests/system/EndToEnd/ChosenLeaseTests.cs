@@ -87,7 +87,8 @@ public sealed class ChosenLeaseTests(ITestOutputHelper output) : ClusterTest(out
         [
             .. from node in Enumerable.Range(1, 3)
                from lease in new[] { 0, 2, 6 }
-               select WorkAsync(Connect(node, lease, movesTo: lease == 6 && node < 3 ? node + 1 : 0), new Random(random.Next()), history, stop.Token),
+               select WorkAsync(
+                   Connect(node, lease, movesTo: lease == 6 && node < 3 ? node + 1 : 0), new Random(random.Next()), history, stop.Token),
         ];
 
         for (var round = 0; round < 16; round++)
@@ -147,9 +148,11 @@ public sealed class ChosenLeaseTests(ITestOutputHelper output) : ClusterTest(out
     });
 
     private LockRunProcess StartLockRun(int node, params string[] options) =>
-        new(["lock", "run", "command", "--socket", Node(node).SocketPath, .. options, "--", "sh", "-c", "while :; do date +%s.%N; sleep 0.05; done"]);
+        new(["lock", "run", "command", "--socket", Node(node).SocketPath, .. options, "--", "sh", "-c",
+            "while :; do date +%s.%N; sleep 0.05; done"]);
 
-    private string Mbr(params string[] words) => ExternalCommand.Run(ExecutablesUnderTest.CliPath, [.. words, "--socket", Node(3).SocketPath]);
+    private string Mbr(params string[] words) =>
+        ExternalCommand.Run(ExecutablesUnderTest.CliPath, [.. words, "--socket", Node(3).SocketPath]);
 
     private sealed record Turn(ulong Token, CancellationToken Lost)
     {

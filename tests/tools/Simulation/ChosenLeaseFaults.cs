@@ -17,7 +17,8 @@ internal static class ChosenLeaseFaults
     public static long AwaitExpiry(SimulatedCluster world)
     {
         world.RunTo(
-            world.Now + (2 * (long)LeaseMax.TotalNanoseconds), () => world.Hosts.All(static host => host.Node?.Locks.HasLongLeases != true));
+            world.Now + (2 * (long)LeaseMax.TotalNanoseconds), () =>
+                world.Hosts.All(static host => host.Node?.Locks.HasLongLeases != true));
         return world.Now;
     }
 

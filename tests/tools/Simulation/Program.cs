@@ -36,7 +36,8 @@ internal static class CommandLine
         --copies                                                                 with --seeds or --seed: a replicated database in every quorum mode; its messages are acknowledged writes
         --applies                                                                with --seeds or --seed: configuration applies under faults
         --lock-restarts                                                          with --seeds or --seed: locks kept during restarts
-        --chosen-leases                                                          with --seeds or --seed: as --lock-restarts, and clients with leases of their choice
+        --chosen-leases                                                          with --seeds or --seed: as --lock-restarts,
+            and clients with leases of their choice
         --ride-through                                                           with --seeds or --seed: a healthy quorum must keep its leases through faults of the other nodes
         --hiccups                                                                with --seeds or --seed: disturbances shorter than the grace must do no harm
         --edits [--faults]                                                       with --seeds or --seed: commands and file edits; every stop needs a cause

@@ -33,6 +33,9 @@ class Pending(Coroutine[Any, Any, Handle]):
     def throw(self, *error: Any) -> Any:
         return self._work.throw(*error)
 
+    def close(self) -> None:
+        self._work.close()
+
     async def __aenter__(self) -> Handle:
         self._handle = await self._work
         await self._handle.__aenter__()

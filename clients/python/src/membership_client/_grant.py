@@ -56,7 +56,7 @@ class Grant:
     def release_when_dropped(self) -> None:
         """For a handle that goes to a future, which may be abandoned before anyone has seen it."""
         self._finalizer = weakref.finalize(self, _release_dropped, self._session, self._entry)
-        self._finalizer.atexit = False
+        self._finalizer.atexit = False  # type: ignore[misc]  # It is a property.
 
     def on_loss(self, callback: Callable[[], object]) -> None:
         """Runs a callback on the engine when the lock is lost. It must not block."""

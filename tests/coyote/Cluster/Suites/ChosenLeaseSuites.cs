@@ -39,7 +39,8 @@ internal static class ChosenLeaseSuites
     {
         run.World.EnableOperatorCommandCheck();
         var holder = new ChosenLeaseClient(run.World, run.ChooseHost(), Lease, moves: run.Choose());
-        ReclaimingLockClient[] rivals = [.. run.Hosts.Where(host => host != holder.Host).Select(host => new ReclaimingLockClient(run.World, host))];
+        ReclaimingLockClient[] rivals =
+            [.. run.Hosts.Where(host => host != holder.Host).Select(host => new ReclaimingLockClient(run.World, host))];
         if (holdsAtFirst)
         {
             Acquire(run, holder, LockName);
@@ -77,7 +78,8 @@ internal static class ChosenLeaseSuites
         Action checkHolder = () =>
         {
             run.AdvanceTime(14 * Second);
-            run.Assert(holder is { GrantCount: 1, LossCount: 0 } && holder.GetHeldMode(LockName) is not null, "I88: the holder lost its lock");
+            run.Assert(
+                holder is { GrantCount: 1, LossCount: 0 } && holder.GetHeldMode(LockName) is not null, "I88: the holder lost its lock");
         };
         run.OnConverged = checkHolder + run.OnConverged;
         run.HealAndAwaitConvergence();
