@@ -1,7 +1,6 @@
 using System.CommandLine;
 using System.Globalization;
 using System.Text;
-using Membership.Cli.Locks;
 using Membership.Cli.Ring;
 using Membership.Client;
 using Membership.V1;

@@ -1,6 +1,5 @@
 using System.Text.Json.Serialization;
 using System.Text.Json.Serialization.Metadata;
-using Membership.Cli.Locks;
 using Membership.V1;
 
 namespace Membership.Cli.Groups;

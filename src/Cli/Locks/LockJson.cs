@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Text.Json.Serialization;
+using Membership.Cli.Groups;
 using Membership.V1;
 
 namespace Membership.Cli.Locks;
@@ -43,11 +44,4 @@ internal sealed record LockClientJson(
         TokenText: entry.Token.ToString(CultureInfo.InvariantCulture), entry.Slots, entry.Keeps, entry.Lost,
         entry.HasElection ? entry.Election : null, ClientProcessJson.From(Membership.Client.ClientProcess.FromProto(entry.Client)),
         entry.LeaseMs > 0 ? entry.LeaseMs : null, entry.Reserved ? true : null, entry.ReservedMs > 0 ? entry.ReservedMs : null);
-}
-
-/// <summary>The program behind a client, as it describes itself.</summary>
-internal sealed record ClientProcessJson(string Host, uint Pid, string Program, string Label)
-{
-    public static ClientProcessJson? From(Client.ClientProcess? process) =>
-        process is null ? null : new ClientProcessJson(process.Host, process.ProcessId, process.Program, process.Label);
 }

@@ -1,7 +1,7 @@
 using System.ComponentModel.DataAnnotations;
 using System.Text.Json.Serialization;
 using System.Text.Json.Serialization.Metadata;
-using Membership.Cli.Locks;
+using Membership.Cli.Groups;
 using Membership.Client;
 
 namespace Membership.Cli.Services;

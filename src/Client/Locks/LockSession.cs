@@ -27,7 +27,7 @@ internal sealed partial class LockSession : IAsyncDisposable
     private readonly LockRequestNumberGenerator _requestNumbers = new();
     private readonly SlotConflicts _slotConflicts = new();
     private readonly CancellationTokenSource _leaseExpiry;   // Fires when the lease expires.
-    private readonly ChosenLease _chosenLease;
+    private readonly ChosenLeaseTerms _chosenLease;
     private readonly LockHello _hello;
     private LockSessionCall _call;
     private long _leaseStartedAt;        // The send timestamp of the latest renewal that got a response.
@@ -44,7 +44,7 @@ internal sealed partial class LockSession : IAsyncDisposable
     /// <param name="guardProcessId">A child process that supervises work under the locks, or 0.</param>
     public LockSession(LockDaemonSelector daemons, MembershipClientOptions options, int guardProcessId = 0)
     {
-        (_daemons, _options, _time, _chosenLease) = (daemons, options, options.TimeProvider, new ChosenLease(options));
+        (_daemons, _options, _time, _chosenLease) = (daemons, options, options.TimeProvider, new ChosenLeaseTerms(options));
         _hello = new LockHello { Client = options.CreateIdentity(), GuardPid = (uint)guardProcessId };
         if (options.LockLease is { } lease) _hello.LeaseMs = (uint)Math.Min(Math.Ceiling(lease.TotalMilliseconds), uint.MaxValue);
         _leaseExpiry = new CancellationTokenSource(Timeout.InfiniteTimeSpan, TimerThread.ForBlockingCallbacks(_time));
@@ -318,7 +318,7 @@ internal sealed partial class LockSession : IAsyncDisposable
         {
             var needsLease = _resumedLocks is null ? _locks.Count > 0 : _restart is { IsReclaimed: true };
             if (call != _call || _hasEnded || !needsLease) return Timeout.InfiniteTimeSpan;
-            var left = (_awaitsCoverage ? ChosenLease.CoveragePollInterval : _renewalInterval) - _time.GetElapsedTime(lastRenewalAt);
+            var left = (_awaitsCoverage ? ChosenLeaseTerms.CoveragePollInterval : _renewalInterval) - _time.GetElapsedTime(lastRenewalAt);
             if (lastRenewalAt != 0 && left > TimeSpan.Zero) return left;
             EvictIdleLocks();
 
@@ -401,7 +401,7 @@ internal sealed partial class LockSession : IAsyncDisposable
     {
         if (_hasEnded || _leaseExpiry.IsCancellationRequested || entry.IsGranted || entry.FencingToken is null) return;
         if (_restart is not null) return;   // No new work starts under a restart lease.
-        if (entry.Coverage == LockCoverage.Pending && _time.GetElapsedTime(entry.GrantedAt) < ChosenLease.CoverageTimeout)
+        if (entry.Coverage == LockCoverage.Pending && _time.GetElapsedTime(entry.GrantedAt) < ChosenLeaseTerms.CoverageTimeout)
         {
             _awaitsCoverage = true;
             _call.WakeWriter();

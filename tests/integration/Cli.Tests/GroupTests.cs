@@ -97,9 +97,9 @@ public sealed class GroupTests
         var empty = await Run(daemon, "group", "members", "nobody");
 
         Assert.Equal("""
-             NODE  PID     SESSION
-             n1    9       1
-             n2    remote  7
+             NODE  PID     SESSION  PROCESS
+             n1    9       1        -
+             n2    remote  7        -
 
             """, run.Output);
         Assert.Equal(

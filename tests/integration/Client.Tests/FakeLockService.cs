@@ -36,9 +36,12 @@ internal sealed class FakeLockService : LockService.LockServiceBase
     {
         try
         {
-            for (var isFirst = true; await requests.MoveNext(cancellationToken); isFirst = false)
+            var isFirst = true;
+            while (await requests.MoveNext(cancellationToken))
             {
+                if (requests.Current.Hello is not null) continue;   // a daemon does not answer it
                 if (isFirst) Calls.Writer.TryWrite(call);
+                isFirst = false;
                 await call.HandleRequestAsync(requests.Current);
             }
 

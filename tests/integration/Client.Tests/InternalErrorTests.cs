@@ -111,6 +111,7 @@ public sealed class InternalErrorTests : IAsyncLifetime
             while (await requestStream.MoveNext(context.CancellationToken))
             {
                 var request = requestStream.Current;
+                if (request.Hello is not null) continue;
                 if (request.Resume is not null) await responseStream.WriteAsync(new HoldResponse { Resumed = new LockResumed() });
                 await responseStream.WriteAsync(request switch
                 {

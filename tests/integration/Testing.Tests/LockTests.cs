@@ -70,8 +70,8 @@ public sealed class LockTests
         Assert.Equal("stock: the lock is free.", await one.WhyAsync("stock"));
         await using var orders = await one.AcquireAsync("orders").WaitAsync(TestTimeout);
         await using var stock = await other.AcquireAsync("stock").WaitAsync(TestTimeout);
-        Assert.EndsWith(
-            "on node 2, which is not waiting for any lock of this client.", await one.WhyAsync("stock"), StringComparison.Ordinal);
+        Assert.Matches(
+            $@"on node 2 \(.*{Environment.ProcessId}.*\), which is not waiting for any lock of this client\.$", await one.WhyAsync("stock"));
         Assert.Contains("this client already holds it", await one.WhyAsync("orders"), StringComparison.Ordinal);
 
         using var limit = new CancellationTokenSource();

@@ -4,7 +4,7 @@ using Membership.V1;
 namespace Membership.Client;
 
 /// <summary>The lease that a lock session has chosen, in addition to the ordinary one. Guarded by the session's lock.</summary>
-internal sealed class ChosenLease(MembershipClientOptions options)
+internal sealed class ChosenLeaseTerms(MembershipClientOptions options)
 {
     /// <summary>How long a grant waits for the chosen lease, before it is used under the ordinary one.</summary>
     public static readonly TimeSpan CoverageTimeout = TimeSpan.FromSeconds(2);
