@@ -179,10 +179,18 @@ public sealed partial class LockNode
         return lockEvent with { ChosenLease = state == ChosenLeaseState.Valid && !isKnown ? ChosenLeaseState.Pending : state };
     }
 
-    /// <summary>Returns true if a session has no use any more, because the table has lost the locks of its client.</summary>
-    private bool MustReclaim(uint number, Session session) =>
-        session.IsAwaitingLocks
-            || (session.ResumeOperationNumber == 0 && _longLeases.IsMissing(session.ChosenLease ?? GetSessionId(number)));
+    /// <summary>
+    /// Returns true if a session has no use any more, because the table has lost the locks of its chosen lease or has taken them from the
+    /// session. Only the client knows which of them it still holds.
+    /// </summary>
+    private bool MustReclaim(uint number, Session session)
+    {
+        if (session.IsAwaitingLocks) return true;
+        var id = GetSessionId(number);
+        var lease = session.ChosenLease ?? id;
+        return session.ResumeOperationNumber == 0
+            && (_longLeases.IsMissing(lease) || (_table.FindReservedOwner(lease) is { ChosenMilliseconds: > 0 } owner && owner.Id != id));
+    }
 
     /// <summary>
     /// Handles the outcome of a migration for a chosen lease. Returns false if the session must not resume yet: it has ended so that the

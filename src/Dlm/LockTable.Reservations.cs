@@ -180,11 +180,21 @@ internal sealed partial class LockTable
     /// <summary>Takes reserved locks from a session that has lost its ordinary lease. The client can still reclaim them.</summary>
     private void DetachReservedLocks(LockOwner owner)
     {
-        ChangeSessionId(owner, GetDetachedId(owner.ReservedFor!.Value, owner.Id.Node));   // called only for reserved locks
+        var detached = GetDetachedId(owner.ReservedFor!.Value, owner.Id.Node);   // called only for reserved locks
+        if (_owners.TryGetValue(detached, out var earlier) && earlier != owner) MoveAside(earlier);
+        ChangeSessionId(owner, detached);
         owner.HasNodeLeftView = true;
         ChangedLeases.Add(owner.Lease!.Value);
         CancelWaiting(owner);
         StopKeeping(owner);
+    }
+
+    /// <summary>Frees the id of locks that wait for the ordinary leases after an earlier lease of the same session has ended.</summary>
+    private void MoveAside(LockOwner owner)
+    {
+        var id = owner.Id;
+        while (_owners.ContainsKey(id)) id = id with { Incarnation = unchecked(id.Incarnation + 1) };
+        ChangeSessionId(owner, id);
     }
 
     /// <summary>Returns the id of reserved locks without a session. Its incarnation matches no daemon.</summary>

@@ -96,6 +96,26 @@ public sealed class ReservationTests
         Assert.Equal((true, digest), (_table.IsReserved(Holder), _table.Digest));
     }
 
+    [Fact]
+    public void Locks_of_an_ended_chosen_lease_are_freed_although_its_session_began_another()
+    {
+        var profile = new ClientProfile(new ClientDescription("host", 1, "program", ""), []);
+        var describe = new LockOperation.Describe(Successor.Number, profile, 20_000, LeasesMax: 10);
+        BeginView(earlierLeasesExpired: true, Successor, Waiter);
+        Apply(Successor, describe);
+        Apply(Successor, new LockOperation.Acquire(Successor.Number, 1, "invoices", LockMode.Exclusive, Waits: true));
+        Apply(Successor, new LockOperation.Close(Successor.Number, IsLost: true));
+        BeginView(earlierLeasesExpired: false, Successor, Waiter);
+        Apply(Waiter, new LockOperation.EndLease(Successor));
+        Apply(Successor, describe);
+        Apply(Successor, new LockOperation.Close(Successor.Number, IsLost: true));
+        Assert.NotNull(_table.Find("invoices"));
+
+        _table.OnEarlierLeasesExpired(_position with { Step = _position.Step + 1 });
+
+        Assert.Null(_table.Find("invoices"));
+    }
+
     private void Reclaim(bool earlierLeasesExpired)
     {
         BeginView(earlierLeasesExpired, Successor, Waiter);

@@ -17,6 +17,7 @@ internal static class ChosenLeaseSuites
     public static IEnumerable<ClusterSuite> All =>
     [
         CreateSuite("lease-outage", "I88: the holder keeps its lock through a shorter disturbance", 3, quorum => quorum, RideThroughOutage),
+        CreateSuite("lease-release", "a lock released during an outage is free after it", 3, quorum => quorum, ReleaseDuringOutage),
         CreateSuite("lease-stale-table", "the lease ends, and another client gets the lock", 3, quorum => quorum, LoseNewestTable),
         CreateSuite("lease-faults", "the lease ends, and another client gets the lock", 3, quorum => quorum, GrantWithFaults),
         CreateSuite(
@@ -82,6 +83,25 @@ internal static class ChosenLeaseSuites
                 holder is { GrantCount: 1, LossCount: 0 } && holder.GetHeldMode(LockName) is not null, "I88: the holder lost its lock");
         };
         run.OnConverged = checkHolder + run.OnConverged;
+        run.HealAndAwaitConvergence();
+    }
+
+    /// <summary>The release cannot be ordered, and may come before or after the daemon's own lease expires.</summary>
+    private static void ReleaseDuringOutage(ClusterIteration run)
+    {
+        var (holder, rivals) = StartClients(run);
+        run.RunNow(() => run.Isolate(holder.Host), "partition");
+        run.AdvanceTime(run.Choose(3) * run.Choose(4) * Second / 2);
+        holder.Release(LockName);
+        run.Explore(6);
+        run.AdvanceTime(4 * Second);
+        Action checkRivals = () =>
+        {
+            bool IsServed() => rivals.Any(static rival => rival.GetHeldMode(LockName) is not null);
+            run.AdvanceTime(3 * Second, IsServed);
+            run.Assert(IsServed(), "the released lock is still reserved");
+        };
+        run.OnConverged = checkRivals + run.OnConverged;
         run.HealAndAwaitConvergence();
     }
 
