@@ -16,7 +16,7 @@ from google.protobuf.descriptor_pb2 import FieldDescriptorProto as Field
 from google.protobuf.descriptor_pb2 import FileDescriptorSet
 
 HERE = Path(__file__).resolve().parent
-NAMES = "client", "problems", "membership", "quorum", "group", "locks"
+NAMES = "access", "problems", "membership", "quorum", "group", "locks"
 FILES = [*(f"membership/v1/{name}.proto" for name in NAMES), "error_details.proto"]
 NON_INTEGERS = {
     Field.TYPE_BOOL: "bool",
@@ -47,9 +47,11 @@ def compile_descriptors() -> Any:
         subprocess.run(["protoc", "-I", HERE.parents[1] / "proto", "-I", HERE, "-o", output, *FILES], check=True)
         descriptors = FileDescriptorSet.FromString(output.read_bytes())
     for file in descriptors.file:
-        # Only the services use access.proto, for the roles that the daemon enforces.
         file.ClearField("service")
-        file.dependency[:] = [name for name in file.dependency if name != "membership/v1/access.proto"]
+        if file.name == "membership/v1/access.proto":
+            # Only the services use the roles, which the daemon enforces.
+            for field in "extension", "enum_type", "dependency":
+                file.ClearField(field)
     return descriptors
 
 

@@ -26,7 +26,7 @@ internal static class NodeRemoval
                 if (kept.Count == items.Count) continue;
                 if (kept.Count == 0 && key != "prefer")
                     throw new CliException(
-                        ErrorCatalogue.CannotEditConfiguration, ("file", file),
+                        ErrorCatalogue.ConfigurationEditRejected, ("file", file),
                         ("problem", $"{name} can run only on {node.Name}; first change its key {key}, or remove it"));
                 editor = editor.With(["resources", name, key], kept.Count == 0 ? null : new SequenceSpan(kept, IsFlow: true, 0, 0));
             }

@@ -105,7 +105,7 @@ public sealed class NodeChangeTests : IDisposable
         "nodes[3].name is n1, which the node on line 4 already uses. Give each node a unique name. "
         + "nodes[3].id is 2, which the node on line 5 already uses. Give each node a unique id. " +
         "nodes[3].links[0] is 10.0.0.3:5405, which is already used on line 6.")]
-    [InlineData("node remove n3", "resources[0].only[0] is n3, which is not a configured node")]
+    [InlineData("node remove n3", "db can run only on n3; first change its key only, or remove it")]
     public async Task Invalid_change_is_rejected_with_the_daemon_error_and_nothing_is_written(string line, string message)
     {
         const string WithResource = ThreeNodeConfig + "resources:\n  - { name: db, type: process, command: [/x], only: [n3] }\n";

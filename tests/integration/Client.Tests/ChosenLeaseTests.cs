@@ -105,7 +105,7 @@ public sealed class ChosenLeaseTests
     [Fact]
     public async Task Survivor_of_a_pair_without_resources_grants_locks_once_its_peer_is_confirmed_down()
     {
-        await using var cluster = new LoopbackCluster(nodes: 2, "quorum: { mode: two-node }\n");
+        await using var cluster = new LoopbackCluster(nodes: 2, quorumMode: "two-node");
         await cluster.StartAllAsync();
         await using var client = MembershipClient.Create(cluster.GetSocketPath(2));
         await (await client.Locks.AcquireAsync("earlier").WaitAsync(TestTimeout)).DisposeAsync();

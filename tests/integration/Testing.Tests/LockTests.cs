@@ -71,7 +71,8 @@ public sealed class LockTests
         await using var orders = await one.AcquireAsync("orders").WaitAsync(TestTimeout);
         await using var stock = await other.AcquireAsync("stock").WaitAsync(TestTimeout);
         Assert.Matches(
-            $@"on node 2 \(.*{Environment.ProcessId}.*\), which is not waiting for any lock of this client\.$", await one.WhyAsync("stock"));
+            $@"on node 2 \(.*{Environment.ProcessId}.*\), which is not waiting for any lock of this client\.$",
+                await one.WhyAsync("stock"));
         Assert.Contains("this client already holds it", await one.WhyAsync("orders"), StringComparison.Ordinal);
 
         using var limit = new CancellationTokenSource();

@@ -37,14 +37,15 @@ public sealed class LoopbackCluster : IAsyncDisposable
     /// The value of <c>timing</c> in the configuration file. The default is the daemon's; tests pass <c>wan</c> unless timing is
     /// their subject.
     /// </param>
-    public LoopbackCluster(int nodes = 3, string extraConfiguration = "", string timing = "lan")
+    /// <param name="quorumMode">The value of <c>quorum.mode</c>.</param>
+    public LoopbackCluster(int nodes = 3, string extraConfiguration = "", string timing = "lan", string quorumMode = "majority")
     {
         (_nodes, _port) = (nodes, FindPort(nodes));
         _daemons = new DaemonProcess?[nodes + 1];
         _apis = new NodeApiClient?[nodes + 1];
         Folder = Directory.CreateTempSubdirectory("membership-loopback-").FullName;
         WritePrivate("cluster.key", $"1 active {Convert.ToBase64String(RandomNumberGenerator.GetBytes(32))}\n");
-        _configurationHeader = $"cluster: loopback\nkey_file: cluster.key\ntiming: {timing}\nquorum: {{ mode: majority }}\nnodes:\n";
+        _configurationHeader = $"cluster: loopback\nkey_file: cluster.key\ntiming: {timing}\nquorum: {{ mode: {quorumMode} }}\nnodes:\n";
         _extraConfiguration = extraConfiguration.Replace("{api}", $"127.0.2.0/24:{ApiPort}", StringComparison.Ordinal);
         RewriteConfiguration([.. Enumerable.Range(1, nodes)]);
     }
