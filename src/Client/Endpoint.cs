@@ -108,7 +108,7 @@ internal abstract record Endpoint
     public sealed record EndpointList(IReadOnlyList<Endpoint> All) : Endpoint
     {
         /// <summary>The placeholder host sent in requests. It is never resolved.</summary>
-        private const string PlaceholderHost = "http://localhost";
+        private const string PlaceholderHost = "localhost";
 
         private int _currentIndex;
 
@@ -126,8 +126,11 @@ internal abstract record Endpoint
 
         public override bool RequiresTls => All.Any(static endpoint => endpoint.RequiresTls);
 
+        /// <summary>An older daemon refuses a request whose scheme differs from that of its connection.</summary>
+        private string Scheme => All.All(static endpoint => endpoint.RequiresTls) ? Uri.UriSchemeHttps : Uri.UriSchemeHttp;
+
         public override GrpcChannel OpenChannel(MembershipClientOptions options) =>
-            ClientChannel.Open(PlaceholderHost, token => ConnectAsync(options, token), MaxReceiveBytes);
+            ClientChannel.Open($"{Scheme}://{PlaceholderHost}", token => ConnectAsync(options, token), MaxReceiveBytes);
 
         private protected override async Task<Stream> ConnectAsync(MembershipClientOptions options, CancellationToken cancellationToken)
         {

@@ -29,6 +29,12 @@ public abstract class LockClientSession
     /// <summary>True if other processes work under the locks, so that the exit of the client's process does not release them.</summary>
     public bool HasDependents { get; set; }
 
+    /// <summary>Whether the client is the process at the other end of the Unix socket; null until it has described itself.</summary>
+    public bool? IsSocketPeer { get; set; }
+
+    /// <summary>True if the exit of that process proves that nobody uses the locks any more.</summary>
+    public bool EndsWithSocketPeer => !HasDependents && (IsSocketPeer ?? !HasChosenLease);
+
     /// <summary>The highest number of locks that the session has held or requested at one time.</summary>
     protected int PeakLockCount { get; private set; }
 

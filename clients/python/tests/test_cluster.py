@@ -55,7 +55,28 @@ class ClusterCase(unittest.TestCase):
         eventually(lambda: self.c.lock_state(self.name).waiters)
 
 
+RELAY = """
+import select, socket, sys
+near, far = socket.socket(fileno=int(sys.argv[1])).accept()[0], socket.socket(socket.AF_UNIX)
+far.connect(sys.argv[2])
+while True:
+    for ready in select.select([near, far], [], [])[0]:
+        (far if ready is near else near).sendall(ready.recv(65536))
+"""
+
+
 class Locks(ClusterCase):
+    def test_exit_of_a_relay_does_not_free_the_lock_of_its_client(self):
+        path = f"{cluster.socket(1)}.relay"
+        with socket.create_server(path, family=socket.AF_UNIX) as listener:
+            command = sys.executable, "-c", RELAY, str(listener.fileno()), cluster.socket(1)
+            relay = self.enterContext(subprocess.Popen(command, pass_fds=[listener.fileno()]))
+            self.addCleanup(relay.kill)
+        with Client(path, lease=20, call_timeout=1) as client, client.lock(self.name, timeout=LIMIT) as held:
+            relay.kill()
+            state = first(self.c.watch_lock(self.name), lambda state: not state.leader)
+            self.assertEqual([(held.fencing_token, True)], [(holder.fencing_token, holder.reserved) for holder in state.holders])
+
     def test_lock_excludes_others_and_passes_on_its_value_with_a_higher_token(self):
         with self.a.lock(self.name, timeout=LIMIT) as held:
             self.assertIsNone(self.b.try_lock(self.name))
@@ -166,6 +187,26 @@ class Services(ClusterCase):
         wait_for_values("b:1")
         self.b.close()
         wait_for_values()
+
+    def test_holder_is_not_listed_with_the_value_of_its_predecessor(self):
+        with self.a.register(self.name, "dead", instance_id="db"):
+            standby = background(lambda: self.b.lock(f"@service/{self.name}/db"))
+            eventually(lambda: self.c.lock_state(f"@service/{self.name}/db").waiters)
+        with standby.result(LIMIT) as held:
+            self.assertTrue(held.value.endswith(b"dead"))
+            self.assertEqual((), self.b.service(self.name).instances)
+
+    def test_mbr_kills_the_command_of_an_instance_whose_id_is_lost(self):
+        def mbr(*arguments):
+            return MBR, *arguments[:2], "--socket", cluster.socket(1), *arguments[2:]
+
+        command = mbr("service", "register", self.name, "a:1", "--instance", "db", "--", "sleep", "1000")
+        active = self.enterContext(subprocess.Popen(command, stderr=PIPE))
+        self.addCleanup(active.kill)
+        self.assertEqual("a:1", first(self.a.watch_service(self.name), lambda service: service.instances).instances[0].value)
+        self.assertIn("a:1", run(*mbr("service", "list", self.name)))
+        run(*mbr("lock", "release", f"@service/{self.name}/db"))
+        self.assertEqual(75, active.wait(LIMIT))
 
 
 class Asyncio(ClusterCase, unittest.IsolatedAsyncioTestCase):

@@ -126,6 +126,18 @@ class Hosts(unittest.TestCase):
     def test_gevent_runs_other_greenlets_during_a_wait_and_cannot_starve_the_lease(self):
         self.run_greenlets("from gevent import monkey; monkey.patch_all()")
 
+    @needs("gevent")
+    def test_gevent_waits_use_no_file_descriptors(self):
+        output = self.python("""
+            from gevent import monkey; monkey.patch_all()
+            import gevent, resource
+            from membership_client import Client
+            resource.setrlimit(resource.RLIMIT_NOFILE, (64, 64))
+            with Client() as client:
+                print(len(gevent.joinall([gevent.spawn(lambda: client.lock("crowd").release()) for _ in range(100)], raise_error=True)))
+        """)
+        self.assertEqual("100\n", output)
+
     @needs("eventlet")
     def test_eventlet_does_the_same(self):
         self.run_greenlets("import eventlet; eventlet.monkey_patch()")

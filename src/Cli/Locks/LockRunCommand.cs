@@ -46,15 +46,23 @@ internal static class LockRunCommand
                 var lockName = parse.GetRequiredValue(name);
                 await using var daemon = await client.ConnectAsync(
                     context, parse, parse.GetRequiredValue(command)[0], reconnects: false, cancellationToken);
-                // Start the guard first, so that it is ready when the lock is granted.
-                using var guard = CommandGuardConnection.Start(Path.Combine(host.ProgramDirectory, "mbr"));
-                daemon.Locks.GuardProcessId = guard.GuardProcessId;
-                await using var held = await AcquireAsync(context, daemon, lockName, parse.GetValue(shared), timeout, cancellationToken);
-                using var locked = new LockedCommand(
-                    held, guard,
-                    host.GetEnvironmentVariable("MBR_KEEPER") is { Length: > 0 } keeper ? keeper : LockedCommand.DefaultKeeperSocket);
-                return await locked.RunAsync(parse.GetRequiredValue(command), cancellationToken);
+                return await RunLockedAsync(
+                    host, daemon, () => AcquireAsync(context, daemon, lockName, parse.GetValue(shared), timeout, cancellationToken),
+                    parse.GetRequiredValue(command), cancellationToken);
             });
+    }
+
+    /// <summary>Acquires a lock and runs a command, which is killed if the lock is lost.</summary>
+    public static async Task<int> RunLockedAsync(
+        CliHost host, MembershipClient daemon, Func<Task<HeldLock>> acquire, string[] command, CancellationToken cancellationToken)
+    {
+        // Start the guard first, so that it is ready when the lock is granted.
+        using var guard = CommandGuardConnection.Start(Path.Combine(host.ProgramDirectory, "mbr"));
+        daemon.Locks.GuardProcessId = guard.GuardProcessId;
+        await using var held = await acquire();
+        using var locked = new LockedCommand(
+            held, guard, host.GetEnvironmentVariable("MBR_KEEPER") is { Length: > 0 } keeper ? keeper : LockedCommand.DefaultKeeperSocket);
+        return await locked.RunAsync(command, cancellationToken);
     }
 
     private static async Task<HeldLock> AcquireAsync(

@@ -13,7 +13,7 @@ internal static class ServiceRegisterCommand
     public static Command Create(CliHost host)
     {
         var name = ServiceCommands.CreateNameArgument("The name of the service.", ArgumentArity.ExactlyOne);
-        var value = new Argument<string>("VALUE") { Description = "What others need to know, such as an address: 1 to 256 bytes." };
+        var value = new Argument<string>("VALUE") { Description = "What others need to know, such as an address: 1 to 200 bytes." };
         value.Validators.Add(static result => ServiceCommands.Validate(result, ServiceNames.CheckValue));
         var program = new Argument<string[]>("COMMAND")
         {
@@ -22,7 +22,8 @@ internal static class ServiceRegisterCommand
         };
         var instance = new Option<string>("--instance")
         {
-            Description = "The instance's id. Waits while another program has it (default: a new id).",
+            Description = "The instance's id (default: a new id). Waits while another program has it. If it is lost, the command is "
+                + "killed, and the exit code is 75.",
             HelpName = "ID",
         };
         instance.Validators.Add(static result => ServiceCommands.Validate(result, ServiceNames.Check));
@@ -36,6 +37,11 @@ internal static class ServiceRegisterCommand
             var (service, command) = (parse.GetRequiredValue(name), parse.GetValue(program) ?? []);
             await using var daemon =
                 await client.ConnectAsync(context, parse, command.FirstOrDefault(), reconnects: true, cancellationToken);
+            if (command.Length > 0 && parse.GetValue(instance) is { } id)
+                return await LockRunCommand.RunLockedAsync(
+                    host, daemon,
+                    () => AcquireAsync(daemon, ServiceNames.GetPrefix(service) + id, parse.GetRequiredValue(value), cancellationToken),
+                    command, cancellationToken);
             await using var registration = await daemon.Services.RegisterAsync(
                 service, parse.GetRequiredValue(value), parse.GetValue(instance), cancellationToken);
             if (command.Length > 0) return await RunAsync(command, registration, cancellationToken);
@@ -44,6 +50,14 @@ internal static class ServiceRegisterCommand
             await WaitAsync(registration, Task.Delay(Timeout.Infinite, cancellationToken));
             return ExitCode.Ok;
         });
+    }
+
+    /// <summary>Registers an instance once. A standby may take its id after a loss, so its command must not outlive the lock.</summary>
+    private static async Task<HeldLock> AcquireAsync(MembershipClient daemon, string lockName, string value, CancellationToken stop)
+    {
+        var held = await daemon.Locks.AcquireAsync(lockName, stop);
+        held.TryWrite(ServiceNames.EncodeValue(held.FencingToken, value));   // A lock that is lost already runs no command.
+        return held;
     }
 
     /// <summary>The instance is removed before the command is asked to stop, so that its clients turn elsewhere first.</summary>

@@ -13,7 +13,7 @@ public interface IServiceClient
 {
     /// <summary>Registers an instance, and returns when it is listed. After a loss, the client registers it again by itself.</summary>
     /// <param name="service">The name of the service: 1 to 120 bytes of UTF-8, without <c>/</c> or control characters.</param>
-    /// <param name="value">What others need to know about the instance, such as its address: 1 to 256 bytes of UTF-8.</param>
+    /// <param name="value">What others need to know about the instance, such as its address: 1 to 200 bytes of UTF-8.</param>
     /// <param name="instanceId">
     /// The instance's id, with the same limits as the name. The call waits while another program has it. The default is a new, unique id.
     /// </param>

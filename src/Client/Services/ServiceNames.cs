@@ -1,3 +1,4 @@
+using System.Globalization;
 using System.Text;
 
 namespace Membership.Client;
@@ -8,6 +9,9 @@ internal static class ServiceNames
     public const string LockPrefix = "@service/";
     public const int NameBytesMax = 120;
 
+    /// <summary>Leaves room in the lock's value for a fencing token.</summary>
+    public const int ValueBytesMax = 200;
+
     /// <summary>Returns the reason that a text cannot name a service or an instance, or null.</summary>
     public static string? Check(string name) =>
         Encoding.UTF8.GetByteCount(name) is 0 or > NameBytesMax || name.Any(static letter => letter == '/' || char.IsControl(letter))
@@ -15,9 +19,17 @@ internal static class ServiceNames
             : null;
 
     /// <summary>Returns the reason that a text cannot be an instance's value, or null.</summary>
-    public static string? CheckValue(string value) => Encoding.UTF8.GetByteCount(value) is 0 or > HeldLock.ValueBytesMax
-        ? $"the value of an instance must have 1 to {HeldLock.ValueBytesMax} bytes of UTF-8"
+    public static string? CheckValue(string value) => Encoding.UTF8.GetByteCount(value) is 0 or > ValueBytesMax
+        ? $"the value of an instance must have 1 to {ValueBytesMax} bytes of UTF-8"
         : null;
+
+    /// <summary>Returns a lock value. It begins with the holder's token, because the next holder inherits it.</summary>
+    public static byte[] EncodeValue(ulong token, string value) =>
+        Encoding.UTF8.GetBytes(string.Create(CultureInfo.InvariantCulture, $"{token} {value}"));
+
+    /// <summary>Returns the value of an instance, or null if the holder with this token has not written one yet.</summary>
+    public static string? DecodeValue(ulong token, ReadOnlySpan<byte> lockValue) =>
+        EncodeValue(token, "") is var prefix && lockValue.StartsWith(prefix) ? Encoding.UTF8.GetString(lockValue[prefix.Length..]) : null;
 
     /// <summary>Returns the common beginning of the lock names of a service.</summary>
     public static string GetPrefix(string service)

@@ -1,5 +1,3 @@
-using System.Text;
-
 namespace Membership.Client;
 
 /// <summary>Holds the lock of one instance, and acquires it again after each loss.</summary>
@@ -10,7 +8,7 @@ internal sealed class ServiceRegistration(LockClient locks, string lockName, str
     private readonly Lock _gate = new();
     private readonly CancellationTokenSource _disposed = new();
     private readonly TaskCompletionSource _firstWrite = new(TaskCreationOptions.RunContinuationsAsynchronously);
-    private byte[] _value = [];
+    private string _value = "";
     private volatile HeldLock? _held;
 
     public string InstanceId => instanceId;
@@ -45,8 +43,8 @@ internal sealed class ServiceRegistration(LockClient locks, string lockName, str
         if (ServiceNames.CheckValue(value) is { } error) throw new ArgumentException(error, nameof(value));
         lock (_gate)
         {
-            _value = Encoding.UTF8.GetBytes(value);
-            _held?.TryWrite(_value);   // A lost lock gets the value when it is acquired again.
+            _value = value;
+            _held?.TryWrite(ServiceNames.EncodeValue(_held.FencingToken, value));   // A lost lock gets the value when it is acquired again.
         }
     }
 
@@ -57,7 +55,7 @@ internal sealed class ServiceRegistration(LockClient locks, string lockName, str
     }
 
     private bool IsListed(LockSnapshot state) =>
-        state.Leader is { } leader && leader.FencingToken == _held?.FencingToken && state.Value.Span.SequenceEqual(_value);
+        _held is { } held && ServiceNames.DecodeValue(held.FencingToken, state.Value.Span) is not null;
 
     private async Task KeepRegisteredAsync()
     {
@@ -74,7 +72,7 @@ internal sealed class ServiceRegistration(LockClient locks, string lockName, str
 
     private Task HoldAsync(HeldLock held, CancellationToken cancellationToken)
     {
-        lock (_gate) (_held = held).TryWrite(_value);
+        lock (_gate) (_held = held).TryWrite(ServiceNames.EncodeValue(held.FencingToken, _value));
         _firstWrite.TrySetResult();
         return Task.Delay(Timeout.Infinite, cancellationToken);
     }

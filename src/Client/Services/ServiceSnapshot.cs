@@ -19,11 +19,16 @@ public sealed record ServiceSnapshot(string Name, IReadOnlyList<ServiceInstance>
     internal static IEnumerable<ServiceSnapshot> ListFromProto(ListLocksResponse list) =>
         from status in list.Locks
         let names = ServiceNames.Parse(status.Name)
-        where names is not null && !status.Value.IsEmpty && status.Holders is [{ Lost: false } or { Reserved: true }]
-        group ServiceInstance.FromProto(names.Value.Instance, status) by names.Value.Service into service
+        where names is not null && status.Holders is [{ Lost: false } or { Reserved: true }]
+        let value = ServiceNames.DecodeValue(status.Holders[0].Token, status.Value.Span)
+        where value is not null
+        group ServiceInstance.FromProto(names.Value.Instance, value, status.Holders[0]) by names.Value.Service into service
         select new ServiceSnapshot(service.Key, [.. service]) { IsCurrent = IsComplete(list) };
 
-    private static bool IsComplete(ListLocksResponse list) => list is { Quorate: true, UnlistedLeases: 0 };
+    /// <summary>After the loss of the lock table, clients first restore their locks and then write their values again.</summary>
+    private static bool IsComplete(ListLocksResponse list) =>
+        list is { Quorate: true, UnlistedLeases: 0 }
+        && !list.Locks.Any(static status => status is { InDoubt: true, Value.IsEmpty: true, Holders: [{ LeaseMs: > 0 }] });
 }
 
 /// <summary>A program that has registered itself under the name of a service.</summary>
@@ -38,9 +43,6 @@ public sealed record ServiceInstance(string Id, string Value, uint Node)
     /// <summary>False while the program is out of contact with the cluster, and stays registered only under its long lease.</summary>
     public bool IsConnected { get; init; } = true;
 
-    internal static ServiceInstance FromProto(string id, LockStatus status) => new(id, status.Value.ToStringUtf8(), status.Holders[0].Node)
-    {
-        Process = ClientProcess.FromProto(status.Holders[0].Client),
-        IsConnected = !status.Holders[0].Reserved,
-    };
+    internal static ServiceInstance FromProto(string id, string value, LockPlace holder) =>
+        new(id, value, holder.Node) { Process = ClientProcess.FromProto(holder.Client), IsConnected = !holder.Reserved };
 }

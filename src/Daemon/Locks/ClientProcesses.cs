@@ -87,6 +87,25 @@ internal readonly record struct ProcessStart(uint Id, uint Ticks)
 
     public bool HasExited => ProcessLiveness.HasExited((int)Id) || (Read(Id) is var (now, _) && now != this);
 
+    /// <summary>Returns true if a process is the one that describes itself so, and not a relay for it.</summary>
+    /// <param name="id">The process's id in the daemon's namespace.</param>
+    /// <param name="ownId">The id that the client has in its own namespace.</param>
+    /// <param name="ticks">The start time that the client has given.</param>
+    public static bool Matches(uint id, uint ownId, ulong ticks)
+    {
+        try
+        {
+            // proc_pid_status(5): the last of these ids is that of the innermost namespace.
+            return Read(id)?.Process.Ticks == (uint)ticks
+                && File.ReadLines($"/proc/{id}/status").FirstOrDefault(static line => line.StartsWith("NSpid:", StringComparison.Ordinal))
+                    ?.Split('\t')[^1] == ownId.ToString(CultureInfo.InvariantCulture);
+        }
+        catch (Exception gone) when (gone is IOException or UnauthorizedAccessException)
+        {
+            return false;
+        }
+    }
+
     /// <summary>Returns a process and the id of its parent, or null if it cannot be read.</summary>
     public static (ProcessStart Process, int Parent)? Read(uint id)
     {

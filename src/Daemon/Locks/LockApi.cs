@@ -93,7 +93,7 @@ internal sealed class LockApi : Proto.LockService.LockServiceBase
             await ends.CancelAsync();
             await ((Task)reading).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             var hasEnded = isClosedCleanly
-                || (!client.HasDependents && await WaitForProcessExitAsync(context.GetUnixPeer()?.ProcessId ?? 0, exitTimeout));
+                || (client.EndsWithSocketPeer && await WaitForProcessExitAsync(context.GetUnixPeer()?.ProcessId ?? 0, exitTimeout));
             // A stopped ring holds no locks.
             await _host.InvokeAsync(loop => OnCallEnded(loop, session, hasEnded, isClosedCleanly), CancellationToken.None)
                 .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
@@ -221,7 +221,8 @@ internal sealed class LockApi : Proto.LockService.LockServiceBase
     private Task GreetAsync(SessionId session, StreamingLockClient client, ClientDescription observed, Proto.LockHello hello)
     {
         if (ClientIdentities.Validate(hello.Client) is { } error) throw ApiErrors.InvalidArgument("CLIENT_INVALID", error);
-        var processes = ClientProcesses.Capture(session.Node, (int)observed.ProcessId, hello.GuardPid);
+        client.IsSocketPeer = ProcessStart.Matches(observed.ProcessId, hello.Client?.Pid ?? 0, hello.StartTicks);
+        var processes = client.IsSocketPeer is true ? ClientProcesses.Capture(session.Node, (int)observed.ProcessId, hello.GuardPid) : null;
         var profile = new ClientProfile(ClientIdentities.FromProto(hello.Client, observed), processes?.ToBytes() ?? []);
         var lease = _leases.Choose(hello.HasLeaseMs ? hello.LeaseMs : null, isWatched: processes is not null, client.HasResumed);
         return _host.InvokeAsync(

@@ -39,6 +39,7 @@ public static class GrpcListeners
     {
         ArgumentNullException.ThrowIfNull(kestrel);
         kestrel.AddServerHeader = false;
+        kestrel.AllowAlternateSchemes = true;   // One channel of a client may list both Unix sockets and TLS endpoints.
         kestrel.ConfigureEndpointDefaults(static listen => listen.Use(next => connection => ShutdownHeartbeat.RunAsync(connection, next)));
         kestrel.Limits.MinRequestBodyDataRate = null;
         kestrel.Limits.MinResponseDataRate = null;

@@ -119,6 +119,22 @@ public sealed class ChosenLeaseTests
         Assert.True(held.IsHeld);
     }
 
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task Services_work_through_a_list_of_endpoints(bool includesUnixSocket)
+    {
+        await using var cluster = new DualTransportCluster(nodes: 1);
+        await cluster.InitializeAsync();
+        var options = cluster.CreateClientOptions(Transport.Tls, 1);
+        options.Endpoint += $",{(includesUnixSocket ? cluster.Daemons.GetSocketPath(1) : options.Endpoint)}";
+        await using var client = MembershipClient.Create(options);
+
+        await using var registration = await client.Services.RegisterAsync("web", "a:1").WaitAsync(TestTimeout);
+
+        Assert.Equal("a:1", Assert.Single((await client.Services.GetAsync("web")).Instances).Value);
+    }
+
     private static MembershipClient Connect(string endpoint) =>
         MembershipClient.Create(new MembershipClientOptions { Endpoint = endpoint, LockLease = Lease });
 

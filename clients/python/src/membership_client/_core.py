@@ -74,7 +74,7 @@ class Core:
     def __init__(self, engine: Engine, settings: Settings) -> None:
         self.engine = engine
         self.transport = Transport(engine, settings.endpoints, settings.connect_timeout, settings.call_timeout)
-        self._hello = _wire.LockHello(client=_process.describe_self(settings.label))
+        self._hello = _wire.LockHello(client=_process.describe_self(settings.label), start_ticks=_process.read_start_ticks())
         if settings.lease is not None:
             self._hello.lease_ms = min(math.ceil(settings.lease * 1000), _LEASE_MILLISECONDS_MAX)
         self._session: LockSession | None = None

@@ -61,7 +61,7 @@ class Engine:
     def call(self, work: Work[Result], discard: Callable[[Result], object] | None = None) -> Result:
         """Runs work on the engine and blocks until it ends. After an interrupt, the work is cancelled or its result is discarded."""
         self.check_owned()
-        waiter = _green.Waiter(library) if (library := _green.find_library()) else _ThreadWaiter()
+        waiter = _create_waiter()
         job = _Job(self, work, waiter.wake, discard)
         try:
             self.post(job.start)
@@ -152,6 +152,16 @@ class _ThreadWaiter:
 
     def wait(self) -> None:
         self._pending.acquire()
+
+
+def _create_waiter() -> _green.GeventWaiter | _green.EventletWaiter | _ThreadWaiter:
+    match _green.find_library():
+        case "gevent":
+            return _green.GeventWaiter()
+        case "eventlet":
+            return _green.EventletWaiter()
+        case _:
+            return _ThreadWaiter()
 
 
 def get_engine() -> Engine:

@@ -27,11 +27,29 @@ def original(module: str, name: str) -> Any:
             return getattr(sys.modules[module], name)
 
 
-class Waiter:
-    """Waits for another thread while other greenlets run. A pipe is something that any hub can safely share with a thread."""
+class GeventWaiter:
+    """Waits for another thread while other greenlets run. It needs no file descriptor."""
 
-    def __init__(self, library: str) -> None:
-        self._library = library
+    def __init__(self) -> None:
+        self._loop = importlib.import_module("gevent").get_hub().loop
+        self._done = importlib.import_module("gevent.event").Event()
+
+    def wake(self) -> None:
+        self._loop.run_callback_threadsafe(self._done.set)
+
+    def wait(self) -> None:
+        with self._loop.async_() as pending:
+            pending.start(lambda: None)  # Without a watcher, the hub would take this wait for a deadlock.
+            try:
+                self._done.wait()
+            finally:
+                pending.stop()
+
+
+class EventletWaiter:
+    """The same for eventlet, whose hub can share only a pipe with a thread."""
+
+    def __init__(self) -> None:
         self._read, self._write = os.pipe()
 
     def wake(self) -> None:
@@ -41,9 +59,6 @@ class Waiter:
 
     def wait(self) -> None:
         try:
-            if self._library == "gevent":
-                importlib.import_module("gevent.socket").wait_read(self._read)
-            else:
-                importlib.import_module("eventlet.hubs").trampoline(self._read, read=True)
+            importlib.import_module("eventlet.hubs").trampoline(self._read, read=True)
         finally:
             os.close(self._read)

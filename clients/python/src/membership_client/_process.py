@@ -7,6 +7,8 @@ from dataclasses import dataclass
 
 from . import _wire
 
+_START_TIME_FIELD = 19  # In proc_pid_stat(5), counted from the state, which follows the name in parentheses.
+
 
 @dataclass(frozen=True)
 class Process:
@@ -28,3 +30,12 @@ def describe_self(label: str) -> _wire.ClientIdentity:
         program = os.path.basename(folder)
     program = "python" if program in ("", "-", "-c") else program.encode(errors="replace").decode()
     return _wire.ClientIdentity(host=socket.gethostname(), pid=os.getpid(), program=program, label=label)
+
+
+def read_start_ticks() -> int:
+    """Returns the kernel's start time of this process, by which a daemon tells it from a relay. With 0, the client counts as remote."""
+    try:
+        with open("/proc/self/stat", "rb") as stat:
+            return int(stat.read().rpartition(b")")[2].split()[_START_TIME_FIELD])
+    except OSError:
+        return 0

@@ -64,12 +64,12 @@ class Registration:
 
     def _is_listed(self, listing: _wire.ListLocksResponse) -> bool:
         token = self._grant.granted.token if self._grant else 0
-        return any(status.value == self._value and holder.token == token for status in listing.locks for holder in status.holders)
+        return any(status.value.startswith(_services.get_value_prefix(token)) for status in listing.locks)
 
     def _write(self) -> None:
         try:
             if self._grant:
-                self._grant.write(self._value)
+                self._grant.write(_services.get_value_prefix(self._grant.granted.token) + self._value)
         except LockLostError:
             pass  # The value is written when the lock has been acquired again.
 

@@ -5,13 +5,13 @@ import itertools
 from dataclasses import dataclass
 
 from . import _wire
-from ._grant import VALUE_BYTES_MAX
 from ._process import Process, to_process
 from ._subscription import Subscription
 from ._transport import Transport
 
 LOCK_PREFIX = "@service/"
 _NAME_BYTES_MAX = 120
+_VALUE_BYTES_MAX = 200  # Leaves room in the lock's value for a fencing token.
 
 
 @dataclass(frozen=True)
@@ -41,9 +41,14 @@ def check_name(name: str) -> str:
 
 
 def encode_value(value: str) -> bytes:
-    if not 1 <= len(encoded := value.encode()) <= VALUE_BYTES_MAX:
-        raise ValueError(f"the value of an instance must have 1 to {VALUE_BYTES_MAX} bytes of UTF-8")
+    if not 1 <= len(encoded := value.encode()) <= _VALUE_BYTES_MAX:
+        raise ValueError(f"the value of an instance must have 1 to {_VALUE_BYTES_MAX} bytes of UTF-8")
     return encoded
+
+
+def get_value_prefix(token: int) -> bytes:
+    """A lock value begins with its holder's token, because the next holder inherits it."""
+    return b"%d " % token
 
 
 def has_control_characters(text: str) -> bool:
@@ -90,18 +95,24 @@ async def _list(transport: Transport, prefix: str) -> _wire.ListLocksResponse:
 
 
 def _is_current(listing: _wire.ListLocksResponse) -> bool:
-    return listing.quorate and not listing.unlisted_leases
+    """After the loss of the lock table, clients first restore their locks and then write their values again."""
+    awaits_value = any(each.in_doubt and not each.value and holder.lease_ms for each in listing.locks for holder in each.holders)
+    return listing.quorate and not listing.unlisted_leases and not awaits_value
 
 
 def _to_service(name: str, listing: _wire.ListLocksResponse, is_current: bool) -> Service:
     prefix = f"{LOCK_PREFIX}{name}/"
     instances = (
         Instance(
-            status.name[len(prefix) :], status.value.decode(errors="replace"), holder.node, to_process(holder.client), not holder.reserved
+            status.name[len(prefix) :],
+            status.value.partition(b" ")[2].decode(errors="replace"),
+            holder.node,
+            to_process(holder.client),
+            not holder.reserved,
         )
         for status in listing.locks
-        if status.name.startswith(prefix) and status.name.count("/") == 2 and status.value and len(status.holders) == 1
+        if status.name.startswith(prefix) and status.name.count("/") == 2 and len(status.holders) == 1
         for holder in status.holders
-        if holder.reserved or not holder.lost
+        if (holder.reserved or not holder.lost) and status.value.startswith(get_value_prefix(holder.token))
     )
     return Service(name, tuple(instances), is_current)
