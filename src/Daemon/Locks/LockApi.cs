@@ -90,6 +90,7 @@ internal sealed class LockApi : Proto.LockService.LockServiceBase
         finally
         {
             _router.RemoveClient(session);
+            client.OnCallCompleting();
             await ends.CancelAsync();
             await ((Task)reading).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             var hasEnded = isClosedCleanly

@@ -47,6 +47,7 @@ internal sealed class StreamingLockClient : LockClientSession
     private byte[] _encodeBuffer = new byte[256];
     private volatile FastPathConnection<HoldRequest>? _fastPath;
     private volatile bool _hasEnded;
+    private volatile bool _isCallComplete;
 
     /// <summary>The client's names. Set when its session is opened.</summary>
     public LockSessionNames? Names { get; set; }
@@ -62,6 +63,9 @@ internal sealed class StreamingLockClient : LockClientSession
         _fastPath = fastPath;
         ResponsesReady.CanRunInline = () => _responses.Count <= InlineResponsesMax;
     }
+
+    /// <summary>Reports that the call is about to complete, so that its stream may refuse any further response.</summary>
+    public void OnCallCompleting() => _isCallComplete = true;
 
     /// <summary>Writes queued responses to the client until the session ends.</summary>
     /// <exception cref="RpcException">The client has disconnected.</exception>
@@ -86,6 +90,10 @@ internal sealed class StreamingLockClient : LockClientSession
                 if (_fastPath is { } fastPath) await fastPath.WriteAsync(EncodeQueuedResponses(), cancellationToken);
                 else if (_responses.TryDequeue(out var response)) await stream.WriteAsync(response, cancellationToken);
             }
+        }
+        catch (InvalidOperationException) when (_isCallComplete)
+        {
+            // The client ended the call before it had read all responses.
         }
         finally
         {

@@ -68,14 +68,18 @@ public sealed class ChosenLeaseTests(ITestOutputHelper output) : ClusterTest(out
 
             if (losesDaemon) Node(1).Daemon.Kill();
             command.Kill();
-            if (losesDaemon) Node(1).Start();
+            if (losesDaemon)
+            {
+                await Eventually.HoldsAsync("the daemon's exit", WaitTimeout, () => !Node(1).IsRunning);
+                Node(1).Start();
+            }
 
             await using var next = await other.Locks.AcquireAsync("command").WaitAsync(WaitTimeout);
             Assert.True(command.Timestamps[^1] < DateTimeOffset.UtcNow.ToUnixTimeMilliseconds() / 1000.0);
         }
     }
 
-    [RootFact]
+    [RootFact(Timeout = 400_000)]
     public async Task Mixed_leases_under_random_faults_never_overlap_and_signal_each_loss_first()
     {
         var seed = int.TryParse(Environment.GetEnvironmentVariable("MEMBERSHIP_TEST_SEED"), out var given) ? given : 1;
@@ -114,6 +118,7 @@ public sealed class ChosenLeaseTests(ITestOutputHelper output) : ClusterTest(out
         if (kind == 3) Cluster.Network.Partition([1], [2], [3]);
         if (kind == 4) Cluster.Network.Partition([node.Id], [.. Enumerable.Range(1, 3).Where(id => id != node.Id)]);
         await Task.Delay(duration);
+        await Eventually.HoldsAsync("the daemons' exit", WaitTimeout, () => !killed.Any(static each => each.IsRunning));
         foreach (var each in killed) each.Start();
         if (kind == 2) node.Daemon.Resume();
         Cluster.Network.Heal();
