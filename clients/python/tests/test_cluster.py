@@ -72,10 +72,13 @@ class Locks(ClusterCase):
             command = sys.executable, "-c", RELAY, str(listener.fileno()), cluster.socket(1)
             relay = self.enterContext(subprocess.Popen(command, pass_fds=[listener.fileno()]))
             self.addCleanup(relay.kill)
-        with Client(path, lease=20, call_timeout=1) as client, client.lock(self.name, timeout=LIMIT) as held:
+        with Client(path, lease=20) as client, client.lock(self.name, timeout=LIMIT) as held:
             relay.kill()
             state = first(self.c.watch_lock(self.name), lambda state: not state.leader)
             self.assertEqual([(held.fencing_token, True)], [(holder.fencing_token, holder.reserved) for holder in state.holders])
+            os.unlink(path)
+            os.symlink(cluster.socket(1), path)
+            self.assertEqual(held.fencing_token, first(self.c.watch_lock(self.name), lambda state: state.leader).leader.fencing_token)
 
     def test_lock_excludes_others_and_passes_on_its_value_with_a_higher_token(self):
         with self.a.lock(self.name, timeout=LIMIT) as held:
