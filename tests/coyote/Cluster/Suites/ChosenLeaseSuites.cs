@@ -78,7 +78,9 @@ internal static class ChosenLeaseSuites
         run.AdvanceTime((1 + run.Choose(4)) * Second);
         Action checkHolder = () =>
         {
-            run.AdvanceTime(14 * Second);
+            run.AdvanceTime(5 * Second);
+            holder.Freeze(7 * Second);   // only a lease that has been renewed since the outage outlasts this
+            run.AdvanceTime(9 * Second);
             run.Assert(
                 holder is { GrantCount: 1, LossCount: 0 } && holder.GetHeldMode(LockName) is not null, "I88: the holder lost its lock");
         };
