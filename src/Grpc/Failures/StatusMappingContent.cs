@@ -16,8 +16,23 @@ internal sealed class StatusMappingContent : HttpContent
     protected override async Task<Stream> CreateContentReadStreamAsync() =>
         new StatusMappingStream(await _inner.ReadAsStreamAsync().ConfigureAwait(false));
 
-    protected override Task SerializeToStreamAsync(Stream stream, TransportContext? context) =>
-        _inner.CopyToAsync(new StatusMappingStream(stream), context);
+    /// <summary>
+    /// Writes the request body, and cancels the write in progress if the call ends first. The gRPC package does not cancel it when the
+    /// server has ended the call, so the write would wait forever for flow-control credit on a stream that no longer exists.
+    /// </summary>
+    protected override async Task SerializeToStreamAsync(Stream stream, TransportContext? context)
+    {
+        using var callEnded = new CancellationTokenSource();
+        try
+        {
+            await _inner.CopyToAsync(new StatusMappingStream(stream, callEnded.Token), context).ConfigureAwait(false);
+        }
+        catch
+        {
+            await callEnded.CancelAsync().ConfigureAwait(false);
+            throw;
+        }
+    }
 
     protected override bool TryComputeLength(out long length)
     {

@@ -4,7 +4,9 @@ using Grpc.Core;
 namespace Membership.Grpc.Failures;
 
 /// <summary>Wraps the body stream of a request or response and converts transport failures into gRPC statuses.</summary>
-internal sealed class StatusMappingStream(Stream inner) : Stream
+/// <param name="inner">The body stream.</param>
+/// <param name="callEnded">Cancels writes. It replaces the token of each write, because cancelling a write also ends the call.</param>
+internal sealed class StatusMappingStream(Stream inner, CancellationToken callEnded = default) : Stream
 {
     private bool _flushesOnWrite;
 
@@ -45,8 +47,8 @@ internal sealed class StatusMappingStream(Stream inner) : Stream
     {
         try
         {
-            await inner.WriteAsync(buffer, cancellationToken).ConfigureAwait(false);
-            if (_flushesOnWrite) await inner.FlushAsync(cancellationToken).ConfigureAwait(false);
+            await inner.WriteAsync(buffer, callEnded).ConfigureAwait(false);
+            if (_flushesOnWrite) await inner.FlushAsync(callEnded).ConfigureAwait(false);
         }
         // The gRPC package maps these itself.
         catch (Exception failure) when (failure is not (OperationCanceledException or ObjectDisposedException or RpcException))
