@@ -3,7 +3,7 @@ using Membership.Quorum;
 
 namespace Membership.Dlm;
 
-/// <summary>What all nodes know about the client of a lock session.</summary>
+/// <summary>The replicated description of a lock session's client.</summary>
 /// <param name="Description">The client as it is shown.</param>
 /// <param name="Processes">
 /// Lets a later daemon on the client's host find out whether the client has exited. Only the host interprets it. Empty for a remote client.

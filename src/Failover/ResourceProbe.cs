@@ -12,7 +12,7 @@ public sealed record ResourceProbe(IReadOnlyList<string> Command)
     private const string WeightName = "weight=", EmptyWord = "%00";
     private const int SettingCount = 6, ScoreCount = 2;
 
-    /// <summary>What a failure counts against a node.</summary>
+    /// <summary>The amount that a failure of this probe adds to a node's failure score.</summary>
     public int Weight { get; init; } = 1;
 
     /// <summary>A node remains eligible while its failures exceed those of the best node by no more than this.</summary>

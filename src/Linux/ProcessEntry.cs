@@ -7,7 +7,7 @@ namespace Membership.Linux;
 /// <param name="Start">The process's start time in clock ticks since boot, as reported by /proc.</param>
 public readonly record struct ProcessKey(int Id, ulong Start);
 
-/// <summary>The fields of /proc/PID/stat that the keeper uses.</summary>
+/// <summary>The fields of /proc/PID/stat that the keeper and the daemon use.</summary>
 /// <param name="IsZombie">Whether the process is a zombie: it has exited and has no threads left, but has not been reaped.</param>
 /// <param name="HasEnvironment">
 /// Whether the process has an environment or is about to get one. False for kernel threads, exiting processes and processes started with an

@@ -30,7 +30,8 @@ internal static class ServiceRegisterCommand
         var register = new Command(
             "register",
             "Register an instance of a service until interrupted, or while a command runs. After a loss of contact, it is registered "
-            + "again. Exits with the command's exit code.") { name, value, program, instance };
+            + "again, except that a command with --instance is ended and mbr exits with 75. Otherwise, mbr exits with the command's "
+            + "exit code.") { name, value, program, instance };
         var client = new ClientOptions(register);
         return register.WithDaemon(host, async (context, parse, cancellationToken) =>
         {

@@ -4,6 +4,7 @@ using System.Runtime.InteropServices;
 using System.Security.Cryptography;
 using System.Text;
 using Membership.Links;
+using Membership.Linux;
 
 namespace Membership.Daemon.Locks;
 
@@ -81,10 +82,6 @@ internal readonly record struct ClientProcesses(
 /// <summary>A process id together with the start time that tells the process from a later one with the same id.</summary>
 internal readonly record struct ProcessStart(uint Id, uint Ticks)
 {
-    // proc_pid_stat(5), counted from the state, which follows the name in parentheses
-    private const int ParentField = 1;
-    private const int StartTimeField = 19;
-
     public bool HasExited => ProcessLiveness.HasExited((int)Id) || (Read(Id) is var (now, _) && now != this);
 
     /// <summary>Returns true if a process is the one that describes itself so, and not a relay for it.</summary>
@@ -107,18 +104,6 @@ internal readonly record struct ProcessStart(uint Id, uint Ticks)
     }
 
     /// <summary>Returns a process and the id of its parent, or null if it cannot be read.</summary>
-    public static (ProcessStart Process, int Parent)? Read(uint id)
-    {
-        try
-        {
-            var text = File.ReadAllText($"/proc/{id}/stat");
-            var fields = text[(text.LastIndexOf(')') + 2)..].Split(' ');
-            return (new ProcessStart(id, (uint)ulong.Parse(fields[StartTimeField], CultureInfo.InvariantCulture)),
-                int.Parse(fields[ParentField], CultureInfo.InvariantCulture));
-        }
-        catch (Exception gone) when (gone is IOException or UnauthorizedAccessException)
-        {
-            return null;
-        }
-    }
+    public static (ProcessStart Process, int Parent)? Read(uint id) =>
+        ProcessEntry.Read((int)id) is { } entry ? (new ProcessStart(id, (uint)entry.Key.Start), entry.Parent) : null;
 }

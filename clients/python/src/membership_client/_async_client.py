@@ -1,12 +1,12 @@
 """The asyncio client."""
 
 import logging
-from collections.abc import Awaitable, Callable, Collection
+from collections.abc import Awaitable, Callable
 from typing import Self
 
 from . import _core, _lock_state, _services, _views, _wire
 from ._async_handles import AsyncGroup, AsyncHeldLock, AsyncWatch, Pending
-from ._endpoints import Tls
+from ._client_base import ClientBase
 from ._errors import ClosedError, LockLostError
 from ._group_updates import Member
 from ._lock_state import LockState
@@ -18,25 +18,11 @@ from ._views import Quorum, View
 _log = logging.getLogger("membership_client")
 
 
-class AsyncClient:
+class AsyncClient(ClientBase):
     """`Client` for asyncio, with the same arguments. Every wait can be cancelled, and a cancelled request never leaves a lock held.
 
     The lease is renewed outside the application's event loop, so blocking that loop loses no lock. Any loop can use the client.
     """
-
-    def __init__(
-        self,
-        endpoint: str | None = None,
-        *,
-        tls: Tls | None = None,
-        connect_timeout: float | None = 0,
-        call_timeout: float = 10,
-        trusted_users: Collection[int] = (),
-        lease: float | None = None,
-        label: str = "",
-    ) -> None:
-        self._settings = _core.Settings(endpoint, tls, connect_timeout, call_timeout, trusted_users, lease, label)
-        self.endpoint = self._settings.endpoint
 
     def lock(self, name: str, *, timeout: float | None = None, shared: bool = False, slots: int = 1) -> Pending[AsyncHeldLock]:
         """Waits for a lock, or raises TimedOutError. Use it with `async with`, or await it and release the lock yourself."""

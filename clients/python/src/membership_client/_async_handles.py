@@ -1,11 +1,10 @@
 """The handles that the asyncio client returns."""
 
 import asyncio
-import weakref
 from collections.abc import Callable, Coroutine, Generator
 from contextlib import AbstractAsyncContextManager
 from types import TracebackType
-from typing import Any, Generic, Self, TypeVar
+from typing import Any, Self, TypeVar
 
 from . import _engine
 from ._deadline import Deadline
@@ -13,7 +12,9 @@ from ._errors import ClosedError
 from ._grant import Grant
 from ._group_session import GroupSession
 from ._group_updates import GroupUpdate, Position
-from ._subscription import Item, Subscription
+from ._held_lock import HeldLockBase
+from ._subscription import Item
+from ._watch import WatchBase
 
 Handle = TypeVar("Handle", bound=AbstractAsyncContextManager[Any])
 
@@ -69,37 +70,15 @@ class AsyncLossSignal:
         return self.is_set()
 
 
-class AsyncHeldLock:
+class AsyncHeldLock(HeldLockBase):
     """An acquired lock, with the members of `HeldLock`. A loss cancels its `async with` block, which then raises LockLostError."""
 
     def __init__(self, grant: Grant) -> None:
-        self._grant = grant
-        self.name = grant.name
-        self.fencing_token = grant.granted.token
-        self.value = grant.granted.value
-        self.value_in_doubt = grant.granted.in_doubt
+        super().__init__(grant)
         self.lost = AsyncLossSignal(grant)
         self._task: asyncio.Task[Any] | None = None
         self._earlier_cancellations = 0
         self._has_cancelled = False
-
-    @property
-    def remaining(self) -> float:
-        """The seconds left on the lease. 0 after the lock's loss or release."""
-        return self._grant.remaining
-
-    def check(self) -> None:
-        """Raises LockLostError unless the lock is still held."""
-        self._grant.check()
-
-    def write(self, value: bytes) -> None:
-        """Stores up to 256 bytes with an exclusive lock, for observers and the next holder. Does not wait for the cluster."""
-        self._grant.write(value)
-        self.value, self.value_in_doubt = value, False
-
-    def release(self) -> None:
-        """Releases the lock without waiting for the cluster. Does nothing after a loss or an earlier release."""
-        self._grant.release()
 
     async def __aenter__(self) -> Self:
         self._task = asyncio.current_task()
@@ -114,24 +93,13 @@ class AsyncHeldLock:
         if self.lost.is_set() and (error_type is None or (error_type is asyncio.CancelledError and is_only_cause)):
             self.check()
 
-    def __repr__(self) -> str:
-        return f"AsyncHeldLock(name={self.name!r}, fencing_token={self.fencing_token})"
-
     def _cancel_block(self) -> None:
         if self._task:
             self._has_cancelled = self._task.cancel()
 
 
-class AsyncWatch(Generic[Item]):
+class AsyncWatch(WatchBase[Item]):
     """An asynchronous iterator over a state and its changes. A cancelled wait loses no item. Closing it or its client ends it."""
-
-    def __init__(self, subscription: Subscription[Item]) -> None:
-        self._subscription = subscription
-        self._stop = weakref.finalize(self, subscription.engine.post, subscription.stop)
-
-    def close(self) -> None:
-        self._subscription.is_closed = True
-        self._stop()
 
     def __aiter__(self) -> Self:
         return self

@@ -2,11 +2,11 @@
 
 import inspect
 import logging
-from collections.abc import Callable, Collection
+from collections.abc import Callable
 from typing import Self
 
 from . import _core, _lock_state, _services, _views, _wire
-from ._endpoints import Tls
+from ._client_base import ClientBase
 from ._errors import ClosedError, LockLostError
 from ._group import Group
 from ._group_updates import Member
@@ -21,7 +21,7 @@ from ._watch import Watch
 _log = logging.getLogger("membership_client")
 
 
-class Client:
+class Client(ClientBase):
     """A thread-safe client of a Membership cluster. Connects on first use. All times are in seconds, and None means no limit.
 
     Args:
@@ -35,20 +35,6 @@ class Client:
             the ordinary lease of about a second. So is None, except with `membershipd --dev`, where it outlasts a breakpoint.
         label: Any text that is shown beside this client's host and process, at most 128 bytes.
     """
-
-    def __init__(
-        self,
-        endpoint: str | None = None,
-        *,
-        tls: Tls | None = None,
-        connect_timeout: float | None = 0,
-        call_timeout: float = 10,
-        trusted_users: Collection[int] = (),
-        lease: float | None = None,
-        label: str = "",
-    ) -> None:
-        self._settings = _core.Settings(endpoint, tls, connect_timeout, call_timeout, trusted_users, lease, label)
-        self.endpoint = self._settings.endpoint
 
     def lock(self, name: str, *, timeout: float | None = None, shared: bool = False, slots: int = 1) -> HeldLock:
         """Waits for a lock, or raises TimedOutError. Locks are not reentrant and have no thread affinity.

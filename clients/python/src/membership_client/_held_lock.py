@@ -41,15 +41,8 @@ class LossSignal:
             callback()
 
 
-class HeldLock:
-    """An acquired lock. Leaving its `with` block releases it, and raises LockLostError if it was lost meanwhile.
-
-    Attributes:
-        fencing_token: Greater than the token of every earlier holder in a conflicting mode. Exceeds 2**53: put it into JSON as a string.
-        lost: The signal that the lock has been lost.
-        value: The value that was last written to the lock.
-        value_in_doubt: Whether a holder was lost after that write.
-    """
+class HeldLockBase:
+    """The members of an acquired lock that are the same for both clients, because they never wait."""
 
     def __init__(self, grant: Grant) -> None:
         self._grant = grant
@@ -57,7 +50,6 @@ class HeldLock:
         self.fencing_token = grant.granted.token
         self.value = grant.granted.value
         self.value_in_doubt = grant.granted.in_doubt
-        self.lost = LossSignal(grant)
 
     @property
     def remaining(self) -> float:
@@ -77,6 +69,24 @@ class HeldLock:
         """Releases the lock without waiting for the cluster. Does nothing after a loss or an earlier release."""
         self._grant.release()
 
+    def __repr__(self) -> str:
+        return f"{type(self).__name__}(name={self.name!r}, fencing_token={self.fencing_token})"
+
+
+class HeldLock(HeldLockBase):
+    """An acquired lock. Leaving its `with` block releases it, and raises LockLostError if it was lost meanwhile.
+
+    Attributes:
+        fencing_token: Greater than the token of every earlier holder in a conflicting mode. Exceeds 2**53: put it into JSON as a string.
+        lost: The signal that the lock has been lost.
+        value: The value that was last written to the lock.
+        value_in_doubt: Whether a holder was lost after that write.
+    """
+
+    def __init__(self, grant: Grant) -> None:
+        super().__init__(grant)
+        self.lost = LossSignal(grant)
+
     def __enter__(self) -> Self:
         return self
 
@@ -84,9 +94,6 @@ class HeldLock:
         self.release()
         if error_type is None and self.lost.is_set():
             self.check()
-
-    def __repr__(self) -> str:
-        return f"HeldLock(name={self.name!r}, fencing_token={self.fencing_token})"
 
 
 def _start_thread(work: Callable[[], object]) -> None:

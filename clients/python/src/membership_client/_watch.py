@@ -6,8 +6,8 @@ from typing import Generic, Self
 from ._subscription import Item, Subscription
 
 
-class Watch(Generic[Item]):
-    """An iterator over a state and its changes, for one thread. Closing the watch or its client, from any thread, ends the iteration."""
+class WatchBase(Generic[Item]):
+    """Owns the subscription of a blocking or asynchronous watch."""
 
     def __init__(self, subscription: Subscription[Item]) -> None:
         self._subscription = subscription
@@ -17,6 +17,10 @@ class Watch(Generic[Item]):
     def close(self) -> None:
         self._subscription.is_closed = True
         self._stop()
+
+
+class Watch(WatchBase[Item]):
+    """An iterator over a state and its changes, for one thread. Closing the watch or its client, from any thread, ends the iteration."""
 
     def __iter__(self) -> Self:
         return self
