@@ -1,6 +1,8 @@
 using System.Runtime.CompilerServices;
 using Grpc.Core;
+using Grpc.Core.Interceptors;
 using Grpc.Net.Client;
+using Membership.Grpc;
 using Membership.V1;
 
 namespace Membership.Client;
@@ -24,6 +26,7 @@ public sealed class MembershipClient : IMembershipClient, IAsyncDisposable
 {
     private readonly MembershipClientOptions _options;
     private readonly GrpcChannel? _channel;
+    private readonly CallInvoker _calls;
     private readonly MembershipService.MembershipServiceClient _service;
     private readonly QuorumService.QuorumServiceClient _quorum;
     private readonly GroupService.GroupServiceClient _groupService;
@@ -45,6 +48,7 @@ public sealed class MembershipClient : IMembershipClient, IAsyncDisposable
     {
         _options = options;
         _random = random;
+        _calls = calls;
         _service = new MembershipService.MembershipServiceClient(calls);
         _quorum = new QuorumService.QuorumServiceClient(calls);
         _groupService = new GroupService.GroupServiceClient(calls);
@@ -351,6 +355,12 @@ public sealed class MembershipClient : IMembershipClient, IAsyncDisposable
     /// <summary>The raw configuration service, which <c>mbr</c> uses with <see cref="CallAsync"/>.</summary>
     internal ConfigurationService.ConfigurationServiceClient RawConfigurationService { get; }
 
+    /// <summary>The raw login service, which <c>mbr</c> uses with <see cref="CallAsync"/>.</summary>
+    internal LoginService.LoginServiceClient RawLoginService => new(_calls);
+
+    /// <summary>The raw resource service, which <c>mbr</c> uses with <see cref="CallAsync"/>.</summary>
+    internal ResourceService.ResourceServiceClient RawResourceService => new(_calls);
+
     /// <summary>The raw group service, which <c>mbr</c> uses with <see cref="CallAsync"/> and <see cref="StreamAsync"/>.</summary>
     internal GroupService.GroupServiceClient RawGroupService => _groupService;
 
@@ -376,6 +386,17 @@ public sealed class MembershipClient : IMembershipClient, IAsyncDisposable
     /// <summary>Creates a client on a custom transport. Used by in-memory clusters.</summary>
     internal static MembershipClient Create(MembershipClientOptions options, Func<Random> random, CallInvoker calls) =>
         new(options.WithClampedDurations(), random, calls);
+
+    /// <summary>Creates a client on the same connection whose calls are those of a session of the web page.</summary>
+    internal MembershipClient ForSession(string token) => new(_options, _random, _calls.Intercept(headers =>
+    {
+        headers.Add(LoginHeader.Name, token);
+        return headers;
+    }));
+
+    /// <summary>Creates a client on the same connection whose calls may take longer.</summary>
+    internal MembershipClient WithExtraTime(TimeSpan time) =>
+        new(_options with { CallTimeout = _options.CallTimeout + time }, _random, _calls);
 
     internal Task<TResponse> CallAsync<TResponse>(
         string operation, Func<CallOptions, AsyncUnaryCall<TResponse>> start, CancellationToken cancellationToken)

@@ -22,6 +22,9 @@ public sealed record ApiConfiguration(string? Socket, string? Tcp, IPEndPoint? P
     /// <summary>Additional host names under which the web page is served, such as that of a reverse proxy.</summary>
     public IReadOnlyList<string> PageHostNames { get; init; } = [];
 
+    /// <summary>Logins to the web page over HTTPS, or null if there are none.</summary>
+    public LoginConfiguration? Login { get; init; }
+
     /// <summary>The certificate, key and CA files of the TCP listener.</summary>
     public required TlsFiles Tls { get; init; }
 
@@ -31,6 +34,12 @@ public sealed record ApiConfiguration(string? Socket, string? Tcp, IPEndPoint? P
     /// <summary>The entries of <c>api.roles</c>, in file order.</summary>
     public required IReadOnlyList<RoleGrant> Roles { get; init; }
 }
+
+/// <summary>The <c>api.login</c> section.</summary>
+/// <param name="Listen">The network and port, as written in the file.</param>
+/// <param name="AllowsConfiguring">Whether root's sessions may read and change the managed configuration.</param>
+/// <param name="SessionLifetime">The time from a login until its session expires.</param>
+public sealed record LoginConfiguration(string Listen, bool AllowsConfiguring, TimeSpan SessionLifetime);
 
 /// <summary>The values of <c>api.page_shows</c>: what the HTTP listener serves in addition to metrics and health checks.</summary>
 public enum PageDetailLevel

@@ -52,7 +52,8 @@ internal sealed class DaemonModules
             if (reloaded.LastValidFile is { } file) parts.Access.ApplyReloadedFile(file);
         })
         { Keeper = keeper, OfferKey = keys.OfferAsync };
-        var problems = CreateProblemMonitor(reload);
+        var logins = new LoginSessionsFile(node.StateDirectory, parts.Access.AccessControl.Logins, node.Counters.RecordDiskError);
+        var problems = CreateProblemMonitor(reload, logins);
         _membership = CreateMembershipApi(problems, slowClients, leaving);
         _groups = CreateGroupApi(slowClients, fastPath, leaving);
         var operations = new ResourceOperationSubmitter(RingHost, resources, TimeProvider.System);
@@ -60,7 +61,7 @@ internal sealed class DaemonModules
         var whatIf = new WhatIfApi(node, resources);
         var history = new HistoryModule(parts.HistoryRecorder, parts.HistoryFile, ReadDecisionLogAsync);
 
-        Resources = new ResourceModule(node, StartupConfiguration, resources, operations, keeper);
+        Resources = new ResourceModule(node, StartupConfiguration, resources, operations, keeper, () => reload.LastValidFile);
         TelemetrySource = CreateTelemetrySource(problems);
         WebPageRequestHandler = CreateWebPage(whatIf, history, leaving);
         All =
@@ -87,6 +88,9 @@ internal sealed class DaemonModules
             new ServiceManagerNotifier(parts.ServiceManager, node, records.Views),
             history,
             parts.Access,
+            new LoginApi(
+                parts.Access.AccessControl, new LoginAddresses(CurrentConfiguration, Self, () => reload.LastValidFile.Api), Self.Name,
+                logins.SaveIfChanged),
             parts.Witness,
             slowClients,
             new StateDiskMonitor(RingHost, node.StateDirectory, TimeProvider.System),
@@ -164,7 +168,7 @@ internal sealed class DaemonModules
         ];
     }
 
-    private ProblemMonitor CreateProblemMonitor(ConfigurationReloader reload)
+    private ProblemMonitor CreateProblemMonitor(ConfigurationReloader reload, LoginSessionsFile logins)
     {
         var (node, records) = (_parts.DaemonContext, _parts.RingRecords);
         var ring = new RingSnapshotSource<RingSnapshot>(
@@ -173,6 +177,8 @@ internal sealed class DaemonModules
             TimeProvider.System);
         var hidden = new HiddenProblemsFile(node.StateDirectory, node.Counters.RecordDiskError);
         _parts.Problems.RestoreHidden(hidden.Read());
+        logins.Restore();
+        _parts.Problems.ShareLogins(_parts.Access.AccessControl.Logins);
         var inspector = new HostInspector(StartupConfiguration.FilePath, node.StateDirectory, TimeProvider.System);
         var facts = new ProblemFactsCollector(
             Self, CurrentConfiguration, ring, records.QuorumStates, _parts.ResourceFeed, SampleProcess, inspector, node.QuorumFormatter,
@@ -180,6 +186,7 @@ internal sealed class DaemonModules
         return new ProblemMonitor(RingHost, _parts.Problems, facts.CollectAsync, TimeProvider.System, hidden, facts.GetLocalStateHash)
         {
             WrongKeys = new WrongKeyLog(Logger, Self.Name),
+            Logins = logins,
         };
     }
 

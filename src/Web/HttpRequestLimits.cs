@@ -6,6 +6,12 @@ public static class HttpRequestLimits
     /// <summary>The maximum number of concurrent connections. Further connections are closed immediately.</summary>
     public const int ConnectionsMax = 64;
 
+    /// <summary>The maximum number of concurrent HTTPS connections from one address.</summary>
+    public const int ConnectionsPerAddressMax = 16;
+
+    /// <summary>The maximum size of a request with a configuration file, which is read only after authentication.</summary>
+    public const int BodyBytesMax = 3 << 20;
+
     /// <summary>The maximum length of a request line in bytes. A longer line is rejected with status 414.</summary>
     public const int RequestLineBytesMax = 2048;
 
@@ -17,4 +23,7 @@ public static class HttpRequestLimits
 
     /// <summary>How long a client may take to send its request line and headers.</summary>
     public static readonly TimeSpan HeadersTimeout = TimeSpan.FromSeconds(5);
+
+    /// <summary>How long a client may take to send a body, or to accept one part of a response.</summary>
+    public static readonly TimeSpan TransferTimeout = TimeSpan.FromSeconds(20);
 }

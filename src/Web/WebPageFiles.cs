@@ -17,8 +17,9 @@ public static class WebPageFiles
     public static (string Text, string Type)? Find(string? path) => path switch
     {
         "/" => (ReadEmbeddedFile("page.html"), "text/html; charset=utf-8"),
-        "/page.css" => (ReadEmbeddedFile("page.css"), "text/css; charset=utf-8"),
-        "/page.js" => (ReadEmbeddedFile("page.js"), "text/javascript; charset=utf-8"),
+        "/page.css" or "/editor.css" => (ReadEmbeddedFile(path[1..]), "text/css; charset=utf-8"),
+        "/page.js" or "/dom.js" or "/session.js" or "/account.js" or "/details.js" or "/editor.js" or "/form.js" or "/forecast.js" =>
+            (ReadEmbeddedFile(path[1..]), "text/javascript; charset=utf-8"),
         _ => null,
     };
 

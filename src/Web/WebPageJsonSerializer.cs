@@ -121,7 +121,8 @@ public sealed class WebPageJsonSerializer(bool showsReasons)
         is ("no-quorum" or "machine" or "failure", _) or ("view", "lost") or ("resource", "Failed" or "Blocked")
         or ("fencing", "watchdog-reset");
 
-    private static JsonObject ToJson(HistoryEvent historyEvent)
+    /// <summary>Converts one event of the history, without redaction.</summary>
+    public static JsonObject ToJson(HistoryEvent historyEvent)
     {
         var json = new JsonObject
         {
@@ -168,6 +169,7 @@ public sealed class WebPageJsonSerializer(bool showsReasons)
         ["state"] = resource.State.ToString().ToLowerInvariant(),
         ["owner"] = resource.Owner,
         ["with"] = resource.With,
+        ["copy_of"] = resource.CopyOf,
         ["stopped"] = resource.Stopped,
         ["held"] = resource.Held,
         ["needs_operator"] = resource.NeedsOperator,
@@ -184,6 +186,7 @@ public sealed class WebPageJsonSerializer(bool showsReasons)
     private JsonObject ToBalancerJson(ResourceStatus resource) => new()
     {
         ["name"] = resource.Name,
+        ["address"] = showsReasons ? resource.Balancer.Address : "",
         ["servers"] = ToJsonArray(resource.Balancer.Servers.Index(), each => new JsonObject
         {
             // The address is a quotation from the configuration file.

@@ -1,9 +1,13 @@
 // The page for people. It draws what the daemon says and decides nothing: also "what if" is answered by the cluster's own rules.
 // Text from the cluster is only ever set as text, so that no name, reason or last line of a program can become markup.
+import { drawAccount, drawRefusal } from './account.js';
+import { closeNotice, connectDetails, drawDetails, drawNotice, drawServerAction, expireDetails, hasNotice, run } from './details.js';
+import { $, breakable, button, clock, fill, findControl, h, plain, put, rich } from './dom.js';
+import { connectEditor, isEditing, refreshForecast } from './editor.js';
+import { may, refresh, refusal, request, session, start } from './session.js';
 
 const OLD_AFTER_MS = 3000;          // without a beat of the daemon its picture is old
 const MOVED_FOR_MS = 10 * 60_000;   // so long a service is marked that has moved
-const SECRET = location.hash.slice(1);   // of `mbr page`, which can also do what it shows
 const COPIED_FOR_MS = 2000;         // how long a copy button shows its result
 const NODE_WIDTH_MIN = 150;
 const NODE_WIDTH_FOR_LONG_NAMES = 230;
@@ -12,12 +16,12 @@ const LONG_HEADLINE_LENGTH = 70;
 const LIST_LENGTH_MAX = 48;         // a longer list of names is counted instead, where space is short
 const PROBLEMS_SHOWN = 2;           // further problems are folded, so that the what-if panel stays in view
 const PAST_AFTER_MS = 1500;           // what has just happened is written down by then
-const $ = id => document.getElementById(id);
 
 let cluster = null;                 // the last picture
 let ages = { now: 0, since_ms: {} };
 let heard = 0;                      // when the last beat came, by this browser's clock
 let selected = null;                // "node/2" or "service/web"
+let selectedPart = null;            // the resource of the selected service whose details are shown
 let game = null;                    // what somebody supposes, with its answer
 const networks = new Set();         // a daemon that hears nobody names none, and machines stay where they are
 let events = [];                    // what happened, the oldest first
@@ -29,26 +33,10 @@ let stream = null;                  // aborts the live stream
 let copied = null;                  // the last use of a copy button: { text, at, result }
 const moved = new Map();            // service -> { from, at }: seen since this page is open
 
-// Paths are relative, so that a reverse proxy can serve the page below any path.
-const get = (path, method = 'GET', signal = null) => fetch(path, { method, headers: SECRET ? { 'X-Membership-Secret': SECRET } : {}, signal });
 // The demo reads from several nodes. Ask the one whose state is on the screen.
 const via = separator => cluster?.via ? `${separator}via=${cluster.via}` : '';
 
 // ---------- building elements
-
-function put(element, attributes, children) {
-  for (const [name, value] of Object.entries(attributes ?? {})) {
-    if (value === undefined || value === null || value === false) continue;
-    if (name === 'onclick') element.addEventListener('click', value);
-    else if (name.startsWith('--')) element.style.setProperty(name, value);
-    else if (name === 'style') for (const [rule, set] of Object.entries(value)) element.style.setProperty(rule, set);
-    else element.setAttribute(name, value);
-  }
-  element.append(...children.flat(9).filter(child => child !== null && child !== undefined && child !== false));
-  return element;
-}
-const h = (tag, attributes, ...children) => put(document.createElement(tag), attributes, children);
-const button = (name, attributes, ...children) => h('button', { type: 'button', 'data-name': name, ...attributes }, ...children);
 
 // A state has a shape of its own: disc with a tick, triangle, octagon with a cross, disc with a question mark.
 const SHAPES = {
@@ -73,22 +61,11 @@ const many = (count, word) => `${count} ${word}${count === 1 ? '' : 's'}`;
 const few = (names, word) => names.length > 1 && list(names).length > LIST_LENGTH_MAX ? many(names.length, word) : list(names);
 const are = names => names.length > 1 ? 'are' : 'is';
 const sentence = text => /[.!?]$/.test(text) ? text : `${text}.`;
-// Messages quote commands and keys in backticks. These become code elements, whose content is still only text.
-const QUOTED = /`([^`\n]+)`/g;
-const rich = text => text.split(QUOTED).map((part, index) => index % 2 ? h('code', {}, part) : part);
-const breakable = name => name.split(/(?<=[._])/).map((part, index) => index ? [h('wbr'), part] : part);
-const plain = text => text.replace(QUOTED, '$1');
 function span(ms) {
   if (ms < 9950) return `${(ms / 1000).toFixed(1)}\u00a0s`;
   if (ms < 60_000) return `${Math.round(ms / 1000)}\u00a0s`;
   if (ms < 3_600_000) return `${Math.floor(ms / 60_000)}\u00a0min`;
   return ms < 86_400_000 ? `${Math.floor(ms / 3_600_000)} h ${Math.floor(ms / 60_000) % 60} min` : many(Math.floor(ms / 86_400_000), 'day');
-}
-function clock(ms) {
-  const at = new Date(ms);
-  const time = at.toLocaleTimeString([], { hourCycle: 'h23' });
-  if (at.toDateString() === new Date().toDateString()) return time;
-  return `${at.toLocaleDateString([], { month: 'short', day: 'numeric' })} ${time}`;
 }
 const nameOf = id => cluster.nodes.find(node => node.id === id)?.name ?? `node ${id}`;
 const partitions = () => cluster.partitions ?? [];   // only the demo, which reads from all nodes, knows the other side
@@ -104,7 +81,7 @@ function services() {
     const worst = parts.find(part => ['backup', 'failed', 'blocked', 'unknown'].includes(part.state)) ?? parts.find(part => part.state !== 'running') ?? first;
     const intent = [parts.some(part => part.stopped && !['stopped', 'stopping'].includes(part.state)) && 'stopped', parts.some(part => part.held) && 'held'].filter(Boolean).join(', ');
     const notReady = parts.flatMap(part => (part.not_ready ?? []).map(each => ({ ...each, part: part.name })));
-    return { name: first.name, copy: first.copy, notReady, intent: intent && ` (${intent})`, label: parts.map(part => part.name).join(' + '), owner: first.owner, state: worst.state, reason: worst.reason, needsOperator: parts.some(part => part.needs_operator), worst: worst.name };
+    return { name: first.name, copy: first.copy, isCopy: Boolean(first.copy_of), parts: parts.map(part => part.name), notReady, intent: intent && ` (${intent})`, label: parts.map(part => part.name).join(' + '), owner: first.owner, state: worst.state, reason: worst.reason, needsOperator: parts.some(part => part.needs_operator), worst: worst.name };
   });
 }
 
@@ -174,14 +151,16 @@ function drawProblems() {
 function drawBalancers() {
   const balancers = isOld() || past || game ? [] : cluster.balancers ?? [];
   const titles = ['Server', 'Mode', 'Health', 'Weight', 'Connections'];
-  const row = server => h('tr', { class: server.health === 'down' && 'bad' },
+  const canAct = may('operate') && cluster.quorum.quorate;
+  const row = (balancer, server) => h('tr', { class: `${server.health === 'down' ? 'bad' : ''}${['drained', 'disabled'].includes(server.mode) ? ' idle' : ''}` },
     [server.name, server.mode, server.failure ? `down: ${server.failure}` : server.health || '–', server.weight, server.connections ?? '–']
-      .map((value, column) => h('td', { 'data-title': titles[column] }, `${value}`)));
+      .map((value, column) => h('td', { 'data-title': titles[column] }, `${value}`)),
+    canAct && h('td', {}, drawServerAction(balancer.name, server)));
   $('balancers').hidden = !balancers.length;
   $('balancers').replaceChildren(...balancers.flatMap(balancer => [
-    h('h2', {}, `Servers of ${balancer.name}`),
-    h('table', {}, h('tr', {}, titles.map(title => h('th', { scope: 'col' }, title))),
-      balancer.servers.map(row))]));
+    h('h2', {}, `Servers of ${balancer.name}${balancer.address ? ` at ${balancer.address}` : ''}`),
+    h('table', {}, h('tr', {}, [...titles, ...canAct ? ['Action'] : []].map(title => h('th', { scope: 'col' }, title))),
+      balancer.servers.map(server => row(balancer, server)))]));
 }
 
 function drawProblem(problem) {
@@ -332,7 +311,7 @@ function drawSide(all) {
   const [kind, name] = (selected ?? '').split('/');
   const node = kind === 'node' && cluster.nodes.find(each => each.id === Number(name));
   const service = kind === 'service' && all.find(each => each.name === name);
-  $('side').replaceChildren(...[game && drawGame(), !game && node && drawMachine(node, all), !game && service && drawReason(service), !game && !node && !service && drawOutlook()].filter(Boolean));
+  fill($('side'), drawNotice(), game ? drawGame() : node ? drawMachine(node, all) : service ? drawReason(service) : drawOutlook());
 }
 
 function drawMachine(node, all) {
@@ -342,6 +321,7 @@ function drawMachine(node, all) {
     h('p', {}, own.length ? `Runs ${list(own.slice(0, 12).map(service => service.label))}${own.length > 12 ? ` and ${own.length - 12} more` : ''}.` : 'Runs no services.'),
     Object.entries(node.links).map(([link, state]) => h('p', { class: 'dim' }, `Link ${link}: ${state}`)),
     all.flatMap(service => service.notReady).filter(each => each.node === node.id).map(each => drawNotReady(`Not ready for ${each.part}`, each)),
+    session && drawDetails(`node?id=${node.id}`, node.name),
     h('h2', {}, `What if ${node.name} …`),
     h('div', { class: 'acts' }, node.state === 'member'
       ? [ask(`power=${node.id}`, `${node.name} loses power`, 'loses power'), node.standby ? ask(`online=${node.id}`, `${node.name} leaves standby`, 'leaves standby') : ask(`standby=${node.id}`, `${node.name} enters standby`, 'enters standby for maintenance'),
@@ -353,12 +333,18 @@ const drawNotReady = (subject, { code, reason }) =>
   h('p', { class: 'unready' }, icon('warning'), h('span', {}, h('b', {}, subject), rich(`: ${sentence(reason || code.replaceAll('-', ' '))}`)));
 
 function drawReason(service) {
-  const others = cluster.nodes.filter(node => node.state === 'member' && node.id !== service.owner);
+  const others = cluster.nodes.filter(node => node.state === 'member' && node.id !== service.owner && !service.isCopy);
+  const part = service.parts.includes(selectedPart) ? selectedPart : service.worst;
   return h('section', {}, h('h2', {}, 'Service'), h('h3', {}, service.label),
     h('p', {}, service.owner ? `${service.state} on ${nameOf(service.owner)}` : service.state, service.intent, service.reason ? rich(`: ${sentence(service.reason)}`) : '.'),
     service.notReady.map(each => drawNotReady(`${nameOf(each.node)} is not ready for ${each.part}`, each)),
-    command(`mbr why ${service.worst}`), h('h2', {}, `What if ${service.name} …`),
-    h('div', { class: 'acts' }, others.map(node => button(`move ${node.id}`, { class: 'act', onclick: () => suppose(`move=${encodeURIComponent(service.name)}/${node.id}`, `${service.name} moves to ${node.name}`) }, `moves to ${node.name}`)),
+    command(`mbr why ${service.worst}`),
+    session && service.parts.length > 1 && [h('h2', {}, 'Resources'), h('div', { class: 'acts' }, service.parts.map(name =>
+      button(`part ${name}`, { class: 'act view', 'aria-pressed': `${name === part}`, onclick: () => { selectedPart = name; draw(); } }, name)))],
+    session && drawDetails(`resource?name=${encodeURIComponent(part)}`, part),
+    // An operator's actions show their what-if results, so these questions would only repeat them.
+    !may('operate') && h('h2', {}, `What if ${service.name} …`),
+    !may('operate') && h('div', { class: 'acts' }, others.map(node => button(`move ${node.id}`, { class: 'act', onclick: () => suppose(`move=${encodeURIComponent(service.name)}/${node.id}`, `${service.name} moves to ${node.name}`) }, `moves to ${node.name}`)),
       service.state === 'stopped'
         ? button('start', { class: 'act', onclick: () => suppose(`start=${encodeURIComponent(service.name)}`, `${service.name} is started`) }, 'is started')
         : button('stop', { class: 'act', onclick: () => suppose(`stop=${encodeURIComponent(service.name)}`, `${service.name} is stopped`) }, 'is stopped')));
@@ -380,7 +366,7 @@ function drawOutlook() {
 
 function drawGame() {
   const then = game.then;
-  return h('section', {}, h('h2', {}, 'What if'), h('h3', {}, game.title), h('p', {}, rich(game.result)),
+  return h('section', {}, h('h2', {}, 'What if'), h('h3', {}, game.title), h('p', {}, rich(game.result)), game.effect && h('p', {}, game.effect),
     then && [
       then.notes.map(note => h('p', {}, rich(note))),
       then.changes.length > 0 && h('table', {}, then.changes.slice(0, 20).map(change => h('tr', {},
@@ -388,7 +374,7 @@ function drawGame() {
       then.changes.length > 20 && h('p', { class: 'dim' }, `And ${then.changes.length - 20} more.`),
       h('p', {}, rich(`Afterwards: ${sentence(then.quorum)} ${then.next}`)),
       then.command
-        ? [command(then.command), SECRET && button('do it', { class: 'act do', onclick: doIt }, `Apply: ${game.title}`)]
+        ? [command(then.command), may('operate') && cluster.quorum.quorate && button('do it', { class: 'act do', onclick: doIt }, `Apply: ${game.title}`)]
         : h('p', { class: 'dim' }, 'This is only a simulation. The cluster has not been changed.')]);
 }
 
@@ -407,7 +393,7 @@ function resultOf(then) {
     const most = Math.max(...silent.map(change => Math.max(change.silent_ms, change.silent_max_ms)));
     parts.push(`${named(silent)} down for ${span(most) === span(least) ? `at least ${span(least)}` : `${span(least)} to ${span(most)}`}`);
   } else {
-    for (const [what, changes] of [['moved to another node', then.changes.filter(change => change.from && change.to)], ['started', then.changes.filter(change => !change.from && change.to)]]) {
+    for (const [what, changes] of [['moved to another node', then.changes.filter(change => change.from && change.to && change.from !== change.to)], ['restarted', then.changes.filter(change => change.from && change.from === change.to)], ['started', then.changes.filter(change => !change.from && change.to)]]) {
       if (changes.length) parts.push(`${named(changes)} ${what}`);
     }
   }
@@ -418,47 +404,48 @@ function resultOf(then) {
 
 async function ask(question) {
   try {
-    const answer = await get(`whatif?${question}${via('&')}`);
+    const answer = await request(`whatif?${question}${via('&')}`);
     return answer.ok ? { then: await answer.json() } : { problem: (await answer.text()).trim() };
   } catch {
     return { problem: 'The daemon is not responding.' };
   }
 }
 
-async function suppose(question, title) {
+async function suppose(question, title, effect = null) {
+  closeNotice();
   past = null;
   showTime();
   game = { question, title, result: 'simulating …' };
   draw();
   const { then, problem } = await ask(question);
   if (game?.question !== question) return;   // somebody asks something else by now
-  game = { question, title, then, result: then ? resultOf(then) : problem };
+  game = { question, title, effect, then, result: then ? resultOf(then) : problem };
   $('spoken').textContent = `What if ${title}: ${game.result}`;
   draw();
 }
 
 // Refused where the cluster has changed since the answer was given.
-async function doIt() {
+function doIt() {
   const { question, title, then } = game;
-  game = { question, title, result: 'applying …' };
-  draw();
-  const answer = await get(`do?${question}&era=${then.era}&place=${then.place}${via('&')}`, 'POST').catch(() => null);
-  if (game?.question === question) game = answer?.ok ? null : { question, title, result: answer ? await answer.text() : 'mbr page is no longer responding.' };
-  draw();
+  game = null;
+  run(`${question}&era=${then.era}&place=${then.place}`, title);
 }
 function leaveGame() { game = null; draw(); }
 function select(what) {
   selected = selected === what ? null : what;
   game = past = null;
+  closeNotice();
+  expireDetails();
   showTime();
   draw();
   if (selected) $('side').scrollIntoView({ block: 'nearest' });   // on a phone the details are below the diagram
+  (selected ? $('side') : findControl(what.replace('/', ' ')))?.focus({ preventScroll: true });
 }
 
 // ---------- what happened, the latest first, and how the cluster was then
 
 async function readPast() {
-  const history = await get(`history${via('?')}`).then(answer => answer.ok ? answer.json() : null).catch(() => null);
+  const history = await request(`history${via('?')}`).then(answer => answer.ok ? answer.json() : null).catch(() => null);
   if (history) ({ events } = history);
   $('no-events').textContent = events.length ? '' : history ? 'No events have been recorded yet.' : 'The history could not be read.';
   if (!history) return;
@@ -518,7 +505,9 @@ async function askAboutOutlook() {
 // ---------- drawing, and what comes from the daemon
 
 function draw() {
-  if (!cluster) return;
+  drawRefusal();
+  if (!cluster || refusal) return;
+  drawAccount(isOld() ? cluster.asked : null);
   const focus = document.activeElement?.dataset?.name;
   const all = services();
   drawHead(all);
@@ -526,8 +515,8 @@ function draw() {
   drawBalancers();
   drawPicture(all);
   drawSide(all);
-  document.body.classList.toggle('inspecting', Boolean(selected || game || past));
-  if (focus) [...document.querySelectorAll('[data-name]')].find(element => element.dataset.name === focus)?.focus({ preventScroll: true });
+  document.body.classList.toggle('inspecting', Boolean(selected || game || past || hasNotice()));
+  if (focus) findControl(focus)?.focus({ preventScroll: true });
 }
 
 function takePicture(next) {
@@ -541,10 +530,13 @@ function takePicture(next) {
   cluster = next;
   game = null;   // its answer was for the cluster as it was
   if (wantedVia && !partitions().length) viewFrom(null);
+  expireDetails();
   draw();
+  refresh();
+  refreshForecast();
   askAboutOutlook();
   if (!isSameSource) readPast();   // each node has its own history
-  setTimeout(readPast, PAST_AFTER_MS);
+  setTimeout(() => { readPast(); expireDetails(); }, PAST_AFTER_MS);
 }
 
 function take(event) {
@@ -558,8 +550,8 @@ function take(event) {
 async function listen() {
   for (;;) {
     stream = new AbortController();
-    try {
-      const reader = (await get(wantedVia ? `live?via=${wantedVia}` : 'live', 'GET', stream.signal)).body.pipeThrough(new TextDecoderStream()).getReader();
+    if (!refusal) try {
+      const reader = (await request(wantedVia ? `live?via=${wantedVia}` : 'live', { signal: stream.signal })).body.pipeThrough(new TextDecoderStream()).getReader();
       let text = '';
       for (let part = await reader.read(); !part.done; part = await reader.read()) {
         const events = (text + part.value).split('\n\n');
@@ -570,12 +562,15 @@ async function listen() {
     if (!stream.signal.aborted) await new Promise(again => setTimeout(again, 1000));
   }
 }
-listen();
+connectDetails({ draw, suppose, via });
+connectEditor(draw);
+start(draw).then(listen);
 setInterval(() => { if (isOld()) draw(); }, 1000);
 
 addEventListener('resize', draw);
 document.addEventListener('keydown', event => {
-  if (event.key === 'Escape') { if (past) leavePast(); else if (game) leaveGame(); else if (selected) select(selected); }
+  if (isEditing()) return;
+  if (event.key === 'Escape') { if (closeNotice()) draw(); else if (past) leavePast(); else if (game) leaveGame(); else if (selected) select(selected); }
   const step = { ArrowLeft: -1, ArrowRight: 1 }[event.key];
   const names = [...document.querySelectorAll('.name')];
   const at = names.indexOf(event.target.closest?.('.name'));

@@ -16,11 +16,15 @@ internal sealed class ApplyWorkflow(ManagedConfigurationClient client, ApplyOpti
     /// <summary>True once the cluster has committed the change, even if the wait fails afterwards.</summary>
     public bool IsCommitted { get; private set; }
 
+    /// <summary>Has this node check the change, and predicts its consequences.</summary>
+    public async Task<ChangePreview> PreviewAsync(CancellationToken cancellationToken) =>
+        await ChangePreview.CreateAsync(client, change.File, await ApplyAsync(isDryRun: true, cancellationToken), cancellationToken);
+
     /// <summary>Runs the steps and prints their results.</summary>
     public async Task RunAsync(CancellationToken cancellationToken)
     {
-        var response = await ApplyAsync(isDryRun: true, cancellationToken);
-        var preview = await ChangePreview.CreateAsync(client, change.File, response, cancellationToken);
+        var preview = await PreviewAsync(cancellationToken);
+        var response = preview.DryRun;
         if (!response.Unchanged) Print(preview.Describe());
         if (!response.Unchanged && !options.IsDryRun)
         {

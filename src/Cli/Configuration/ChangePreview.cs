@@ -9,6 +9,14 @@ namespace Membership.Cli.Configuration;
 internal sealed class ChangePreview(
     ApplyConfigurationResponse dryRun, IReadOnlyList<LineChange> lines, SimulateResponse simulation, ResourceFormatter names)
 {
+    /// <summary>The result of this node's checks.</summary>
+    public ApplyConfigurationResponse DryRun => dryRun;
+
+    /// <summary>The predicted state of the cluster. Empty if there is no prediction.</summary>
+    public SimulateResponse Simulation => simulation;
+
+    public IReadOnlyList<LineChange> Lines => lines;
+
     /// <summary>Compares the file with the previous one, and has the daemon predict the moves of resources.</summary>
     public static async Task<ChangePreview> CreateAsync(
         ManagedConfigurationClient client, ByteString file, ApplyConfigurationResponse dryRun, CancellationToken cancellationToken)
@@ -37,6 +45,12 @@ internal sealed class ChangePreview(
     public IEnumerable<string> Describe() =>
     [
         .. lines.Select(static line => line.ToString()).DefaultIfEmpty("no line of the file changes"),
+        .. DescribeConsequences(),
+    ];
+
+    /// <summary>Returns the lines that follow the changed lines of the file.</summary>
+    public IEnumerable<string> DescribeConsequences() =>
+    [
         .. dryRun.ChangedSecrets.Select(static name => $"secret changed: {name}"),
         .. simulation.Changes.Select(move => $"predicted: {Describe(move)}"),
         .. simulation.ResourceNotes.Select(static note => $"predicted: {note}"),

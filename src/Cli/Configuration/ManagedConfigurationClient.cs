@@ -30,6 +30,10 @@ internal sealed class ManagedConfigurationClient : IAsyncDisposable
     public static async Task<ManagedConfigurationClient> ConnectAsync(CommandContext context, CancellationToken cancellationToken) =>
         new(context, await context.ConnectAsync(context.Socket, cancellationToken, static options => options.CallTimeout += ApplyTime));
 
+    /// <summary>Uses an existing connection, which stays open when this client is disposed.</summary>
+    public static ManagedConfigurationClient Over(CommandContext context, MembershipClient daemon) =>
+        new(context, daemon.WithExtraTime(ApplyTime));
+
     /// <summary>Returns the versions and the progress of each node. Also works on an unmanaged node.</summary>
     public Task<ManagedConfiguration> GetStateAsync(CancellationToken cancellationToken) => CallAsync(
         Context, "reading the managed configuration",

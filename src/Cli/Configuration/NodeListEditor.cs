@@ -99,7 +99,7 @@ internal sealed partial class NodeListEditor
         var kept = item.Entries.Where(static entry => entry.Key is ScalarSpan { Text: "name" or "id" or "links" or "votes" }).ToList();
         if (kept.Count == item.Entries.Count)
             return _text;
-        var plain = ResourceDefinition.Format(item with { Entries = kept }, asJson: _root.IsFlow);
+        var plain = YamlFlowFormatter.Format(item with { Entries = kept }, asJson: _root.IsFlow);
         return VerifyEdit(_text[..item.Start] + plain + _text[item.End..], name, _nodes[index]);
     }
 

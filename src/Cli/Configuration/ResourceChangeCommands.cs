@@ -55,22 +55,26 @@ internal static class ResourceChangeCommands
             await using var client = await ManagedConfigurationClient.ConnectAsync(context, cancellationToken);
             var start = await client.ReadBaseAsync(cancellationToken);
             string[] resource = ["resources", parse.GetRequiredValue(name)];
-            new ResourceListEditor(start.File, start.Text).Require(resource[1]);
-            var editor = new SettingEditor(start.File, start.Text);
-            foreach (var key in removed)
-            {
-                string[] path = [.. resource, .. key.Split('.')];
-                editor = editor.Find(path) is null ? throw CreateSetError($"{resource[1]} does not set {key}") : editor.With(path, null);
-            }
-
-            editor = changed.Aggregate(editor, (each, setting) => each.With([.. resource, .. setting.Path], setting.Value));
+            var editor = SetResource(start.File, start.Text, resource[1], changed, removed);
             var isConsumer = editor.Find([.. resource, "type"]) is ScalarSpan type && ResourceDescriptor.Named(type.Text).RunsInClient;
             var change = new ConfigurationChange(editor.Text, start) { AddedResource = isConsumer ? null : resource[1] };
             await new ApplyWorkflow(client, options, change).RunAsync(cancellationToken);
         });
+    }
 
-        static CliException CreateSetError(string problem) =>
-            new(ErrorCatalogue.InvalidCommandLine, ("problem", problem), ("help", "mbr resource set --help"));
+    /// <summary>Removes and then sets keys of one resource in the text of a file.</summary>
+    public static SettingEditor SetResource(
+        string file, string text, string name, IEnumerable<ResourceDefinition.Setting> changed, IEnumerable<string> removed)
+    {
+        new ResourceListEditor(file, text).Require(name);
+        var editor = new SettingEditor(file, text);
+        foreach (var key in removed)
+        {
+            string[] path = ["resources", name, .. key.Split('.')];
+            editor = editor.Find(path) is null ? throw CreateSetError($"{name} does not set {key}") : editor.With(path, null);
+        }
+
+        return changed.Aggregate(editor, (each, setting) => each.With(["resources", name, .. setting.Path], setting.Value));
     }
 
     /// <summary>Builds <c>resource remove</c>.</summary>
@@ -87,4 +91,7 @@ internal static class ResourceChangeCommands
             await new ApplyWorkflow(client, options, change).RunAsync(cancellationToken);
         });
     }
+
+    private static CliException CreateSetError(string problem) =>
+        new(ErrorCatalogue.InvalidCommandLine, ("problem", problem), ("help", "mbr resource set --help"));
 }

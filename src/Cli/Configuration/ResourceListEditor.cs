@@ -37,7 +37,7 @@ internal sealed partial class ResourceListEditor
     /// <summary>Returns the text with the resource appended to the list, which is created if necessary.</summary>
     public string WithResource(MappingSpan resource)
     {
-        var item = ResourceDefinition.Format(resource, asJson: _root.IsFlow);
+        var item = YamlFlowFormatter.Format(resource, asJson: _root.IsFlow);
         var (indentation, end) = (GetIndentation(_root.Start), _root.Entries[^1].Value.End);
         var edited = _section?.Value switch
         {

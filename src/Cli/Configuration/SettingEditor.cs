@@ -90,7 +90,7 @@ internal sealed class SettingEditor
             : _text[..FindLineStart(entry.Key.Start)].TrimEnd('\n').TrimEnd('\r') + _text[FindLineEnd(entry)..];
     }
 
-    private string Format(YamlSpan value) => ResourceDefinition.Format(value, asJson: _root.IsFlow);
+    private string Format(YamlSpan value) => YamlFlowFormatter.Format(value, asJson: _root.IsFlow);
 
     // The range of a block scalar includes the line breaks after it.
     private int EndOf(MappingSpanEntry entry) => _text.AsSpan(0, entry.Value.End).TrimEnd().Length;

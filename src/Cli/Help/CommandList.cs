@@ -15,7 +15,7 @@ internal static class CommandList
             ("why", "Explain where a resource runs, and why"),
             ("whatif", "Predict the effect of a failure or a change"),
             ("history", "Show what has happened, and why"),
-            ("page", "Serve the cluster's web page"),
+            ("page", "Serve the cluster's web page, or log in to it"),
         ]),
         ("Run services",
         [
@@ -90,6 +90,10 @@ internal static class CommandList
             Name: string.Join(", ", [command.Name, .. command.Aliases]), Summary: (command.Description ?? "").Split(". ")[0].TrimEnd('.')))
             .ToArray();
         WriteSection(output, "Commands", commands, commands.Max(static command => command.Name.Length));
+        var options = group.Options.Where(static option => !option.Hidden)
+            .Select(static option => (Name: $"{option.Name} {option.HelpName}".TrimEnd(), Summary: option.Description ?? "")).ToArray();
+        if (options.Length > 0)
+            WriteSection(output, "Options without a command", options, options.Max(static option => option.Name.Length));
         output.WriteLine($"\nFor the details of a command, run: mbr {group.Name} COMMAND --help");
     }
 

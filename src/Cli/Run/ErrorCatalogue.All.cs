@@ -24,7 +24,7 @@ internal static partial class ErrorCatalogue
         NotManaged, LocalRootRequired, ProposedConfigurationInvalid, ConfigurationRefused, ConfigurationConflict, ApplyOutcomeUnknown,
         ApplyTimedOut, NoSuchVersion, FileEditedByHand, ChangeNotConfirmed, EditorFailed, RotationStopped,
         MalformedToken, InvitationUnreachable, WrongInvitation, TokenRejected, JoinFailed, InvitationExpired, CannotListenForJoin,
-        HostInUse, SetupFailed,
+        HostInUse, SetupFailed, LoginDisabled, PageNotServed, CannotServePage,
         NoFreeDemoPort, InternalError,
     ];
 }

@@ -1,4 +1,5 @@
 using System.CommandLine;
+using Membership.Cli.Configuration;
 
 namespace Membership.Cli.Web;
 
@@ -13,15 +14,27 @@ internal static class PageCommand
     {
         var port =
             new Option<int>("--port") { Description = "Port to listen on at 127.0.0.1 (default: any free port).", HelpName = "PORT" };
+        var configure = new Option<bool>("--configure") { Description = "Let the page change the configuration. Needs root on a node." };
         return new Command(
             "page",
             "Serve the cluster web page on this host with your permissions. Each button runs the command shown next to it. "
-            + "Press Ctrl-C to stop.") { port }
+            + "Press Ctrl-C to stop.")
+        {
+            port, configure, LoginCommands.CreateLoginCommand(host), LoginCommands.CreateListCommand(host),
+            LoginCommands.CreateRevokeCommand(host), PageServeCommand.Create(host),
+        }
             .WithDaemon(host, async (context, parse, cancellationToken) =>
             {
                 await using var daemon = await context.ConnectAsync(cancellationToken);
                 using var page = LocalWebPageServer.StartListening(
                     new PageDaemonSet([daemon]), OptionValues.RequireInRange(parse, port, 0, 65_535));
+                if (parse.GetValue(configure))
+                {
+                    await using var client = ManagedConfigurationClient.Over(context, daemon);
+                    await client.GetInstalledStateAsync(cancellationToken);   // fails if this user or this node cannot apply a change
+                    page.Configuring = context;
+                }
+
                 context.WriteResult(
                     () => new PageAddressJson(page.UrlWithToken),
                     $"Open {page.UrlWithToken}  (Ctrl-C stops the server; anyone with this URL can act with your permissions)");

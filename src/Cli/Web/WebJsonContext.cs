@@ -6,4 +6,13 @@ namespace Membership.Cli.Web;
 [JsonSourceGenerationOptions(
     GenerationMode = JsonSourceGenerationMode.Serialization, PropertyNamingPolicy = JsonKnownNamingPolicy.SnakeCaseLower)]
 [JsonSerializable(typeof(PageAddressJson))]
+[JsonSerializable(typeof(LoginLinkJson))]
+[JsonSerializable(typeof(LoginSessionsJson))]
 internal sealed partial class WebJsonContext : JsonSerializerContext;
+
+/// <summary>The generated parser for the requests of the page.</summary>
+[JsonSourceGenerationOptions(
+    PropertyNamingPolicy = JsonKnownNamingPolicy.SnakeCaseLower, RespectNullableAnnotations = true,
+    RespectRequiredConstructorParameters = true)]
+[JsonSerializable(typeof(PageDraft))]
+internal sealed partial class PageRequestJsonContext : JsonSerializerContext;

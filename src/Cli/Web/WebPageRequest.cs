@@ -1,3 +1,4 @@
+using System.Globalization;
 using System.Net;
 using System.Text;
 using Membership.Web;
@@ -11,7 +12,7 @@ internal sealed class RefusedRequestException(HttpStatusCode status, string mess
     public HttpStatusCode Status { get; } = status;
 }
 
-/// <summary>An HTTP/1 request without a body.</summary>
+/// <summary>An HTTP/1 request. Only those below <c>/config/</c> may have a body.</summary>
 /// <param name="Method">The HTTP method as sent, for example <c>GET</c>.</param>
 /// <param name="Path">The request path without the query string.</param>
 /// <param name="Query">The decoded query parameters in request order. A name may occur several times.</param>
@@ -19,11 +20,27 @@ internal sealed class RefusedRequestException(HttpStatusCode status, string mess
 internal sealed record WebPageRequest(
     string Method, string Path, IReadOnlyList<(string Name, string Value)> Query, IReadOnlyDictionary<string, string> Headers)
 {
+    private Stream _body = Stream.Null;
+    private int _bodyLength;
+
+    /// <summary>The secret that the page sends with each request for data, or an empty string.</summary>
+    public string Secret => Headers.GetValueOrDefault("X-Membership-Secret", "");
+
+    /// <summary>Reads the body. Call this only for an authenticated request.</summary>
+    public async Task<byte[]> ReadBodyAsync(CancellationToken cancellationToken)
+    {
+        using var deadline = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
+        deadline.CancelAfter(HttpRequestLimits.TransferTimeout);
+        var body = new byte[_bodyLength];
+        await _body.ReadExactlyAsync(body, deadline.Token);
+        return body;
+    }
+
     /// <summary>Returns the value of the first query parameter with this name, or null.</summary>
     public string? GetQueryParameter(string name) => Query.FirstOrDefault(each => each.Name == name).Value;
 
     /// <summary>Reads the request line and the headers, buffering no more than the limits allow.</summary>
-    /// <exception cref="RefusedRequestException">The request is malformed, too large or has a body.</exception>
+    /// <exception cref="RefusedRequestException">The request is malformed or too large.</exception>
     /// <exception cref="IOException">The client closed the connection before the request was complete.</exception>
     public static async Task<WebPageRequest> ReadAsync(Stream stream, CancellationToken cancellationToken)
     {
@@ -32,14 +49,17 @@ internal sealed record WebPageRequest(
         if (line.Split(' ') is not [var method, ['/', ..] target, "HTTP/1.1" or "HTTP/1.0"])
             throw new RefusedRequestException(HttpStatusCode.BadRequest, "this is not an HTTP/1 request");
         var headers = await ReadHeadersAsync(stream, cancellationToken);
-        if (headers.ContainsKey("Transfer-Encoding") || headers.GetValueOrDefault("Content-Length", "0") != "0")
-            throw new RefusedRequestException(HttpStatusCode.RequestEntityTooLarge, "this page accepts no request body");
+        if (headers.ContainsKey("Transfer-Encoding")
+            || !int.TryParse(
+                headers.GetValueOrDefault("Content-Length", "0"), NumberStyles.None, CultureInfo.InvariantCulture, out var length)
+            || length > (target.StartsWith("/config/", StringComparison.Ordinal) ? HttpRequestLimits.BodyBytesMax : 0))
+            throw new RefusedRequestException(HttpStatusCode.RequestEntityTooLarge, "the request body is too large");
         var parts = target.Split('?', 2);
         var query =
             from parameter in parts.Length == 2 ? parts[1].Split('&', StringSplitOptions.RemoveEmptyEntries) : []
             let pair = parameter.Split('=', 2)
             select (WebUtility.UrlDecode(pair[0]), pair.Length == 2 ? WebUtility.UrlDecode(pair[1]) : "");
-        return new WebPageRequest(method, parts[0], [.. query], headers);
+        return new WebPageRequest(method, parts[0], [.. query], headers) { _body = stream, _bodyLength = length };
     }
 
     private static async Task<Dictionary<string, string>> ReadHeadersAsync(Stream stream, CancellationToken cancellationToken)

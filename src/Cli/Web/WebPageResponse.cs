@@ -21,21 +21,29 @@ internal sealed class WebPageResponse(Stream stream)
     public Task SendAsync(HttpStatusCode status, string line, CancellationToken cancellationToken) =>
         SendAsync(status, $"{line}\n", "text/plain; charset=utf-8", cancellationToken);
 
+    /// <summary>Sends JSON as a complete, successful response.</summary>
+    public Task SendJsonAsync(string json, CancellationToken cancellationToken) =>
+        SendAsync(HttpStatusCode.OK, json, "application/json; charset=utf-8", cancellationToken);
+
     /// <summary>Starts an event stream, which ends when the connection is closed.</summary>
     public Task StartEventStreamAsync(CancellationToken cancellationToken) =>
         WriteHeadersAsync(HttpStatusCode.OK, "text/event-stream", "X-Accel-Buffering: no\r\n", cancellationToken);
 
     /// <summary>Appends text to the response body.</summary>
-    public async Task WriteAsync(string text, CancellationToken cancellationToken) =>
-        await stream.WriteAsync(Encoding.UTF8.GetBytes(text), cancellationToken);
+    public async Task WriteAsync(string text, CancellationToken cancellationToken)
+    {
+        using var deadline = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
+        deadline.CancelAfter(HttpRequestLimits.TransferTimeout);
+        await stream.WriteAsync(Encoding.UTF8.GetBytes(text), deadline.Token);
+    }
 
     private Task WriteHeadersAsync(HttpStatusCode status, string type, string headers, CancellationToken cancellationToken)
     {
         HasStarted = true;
         return WriteAsync(
             $"HTTP/1.1 {(int)status} {status}\r\nContent-Type: {type}\r\nContent-Security-Policy: {WebPageFiles.ContentSecurityPolicy}\r\n"
-            + $"{headers}" +
-            "X-Content-Type-Options: nosniff\r\nReferrer-Policy: no-referrer\r\nCache-Control: no-store\r\nConnection: close\r\n\r\n",
+            + $"{headers}X-Frame-Options: DENY\r\nCross-Origin-Resource-Policy: same-origin\r\n"
+            + "X-Content-Type-Options: nosniff\r\nReferrer-Policy: no-referrer\r\nCache-Control: no-store\r\nConnection: close\r\n\r\n",
             cancellationToken);
     }
 }

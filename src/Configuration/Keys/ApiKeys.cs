@@ -40,6 +40,30 @@ internal static class ApiKeys
 
     private static readonly KeySection Roles = new("roles", [.. RoleText.Grantable.Select(CreateRoleKey)]);
 
+    private static readonly KeySection Login = new("login",
+    [
+        new("listen", AnyText)
+        {
+            Meaning = "The HTTPS listen address. Given a network, each node listens on its own address in that network.",
+            IsRequired = true,
+            RangeText = "a network and port (`10.0.0.0/24:7443`), or `address:port`",
+            Effective = static c => c.Api.Login?.Listen ?? "none",
+        },
+        new("configure", Flag)
+        {
+            Meaning = "Lets root's sessions change the configuration. Such a session can run commands as root on all nodes.",
+            Default = false,
+            Effective = static c => c.Api.Login?.AllowsConfiguring,
+        },
+        new("session", Duration(FromSeconds(1), FromHours(24 * 7)))
+        {
+            Meaning = "The time from a login until its session expires.",
+            Default = FromHours(8),
+            Effective = static c => c.Api.Login?.SessionLifetime,
+        },
+    ])
+    { Example = """{ "listen": "10.0.0.0/24:7443" }""" };
+
     public static readonly KeySection Api = new("api",
     [
         new("socket", AnyText)
@@ -58,7 +82,7 @@ internal static class ApiKeys
         },
         new("tls", Map(Tls))
         {
-            Meaning = "The certificates for remote clients.",
+            Meaning = "The certificates for remote clients, and for logins to the web page.",
         },
         new("allow_tls12", Flag)
         {
@@ -90,14 +114,19 @@ internal static class ApiKeys
         },
         new("page_shows", Choice("nothing", "names", "reasons"))
         {
-            Meaning = "What the [web page](status.md#web-page) at `/` shows: nothing, names and states, or all messages as well.",
+            Meaning = "What the [web page](web-page.md#without-a-login) at `/` shows: nothing, names and states, or all messages as well.",
             Default = "nothing",
             Effective = static c => c.Api.PageDetailLevel,
+        },
+        new("login", Map(Login))
+        {
+            Meaning = "Enables [logins to the web page](web-page.md#log-in) over HTTPS.",
+            Scope = KeyScope.Reload,
         },
         new("page_hosts", Names)
         {
             Meaning = "Additional host names under which the web page is served, such as that of a [reverse "
-                + "proxy](status.md#behind-a-reverse-proxy). IP addresses, `localhost`, node names and the host's own name always work.",
+                + "proxy](web-page.md#behind-a-reverse-proxy). IP addresses, `localhost`, node names and the host's own name always work.",
             RangeText = "a host name or a list, without scheme, port or wildcard",
             Effective = static c => Join(c.Api.PageHostNames, ","),
         },

@@ -25,6 +25,22 @@ internal static class FileSecrets
     /// <summary>Returns all keys and values of a file that is already parsed. They have a line number, but no range.</summary>
     public static IEnumerable<(ScalarSpan Span, bool IsSecret)> Classify(YamlNode root) => Classify(ToSpan(root), "", isSecret: false);
 
+    /// <summary>Returns a copy of a value in which the secrets are hidden.</summary>
+    public static YamlSpan Redact(YamlSpan value)
+    {
+        var secrets = Classify(value, "", isSecret: false).Where(static each => each.IsSecret).Select(each => each.Span).ToHashSet();
+        return Copy(value);
+
+        YamlSpan Copy(YamlSpan part) => part switch
+        {
+            MappingSpan map =>
+                map with { Entries = [.. map.Entries.Select(entry => new MappingSpanEntry(Copy(entry.Key), Copy(entry.Value)))] },
+            SequenceSpan list => list with { Items = [.. list.Items.Select(Copy)] },
+            ScalarSpan scalar => scalar with { Text = SecretRedactor.RedactValue(scalar.Text, secrets.Contains(scalar)) },
+            _ => part,
+        };
+    }
+
     /// <summary>Returns true if the name looks like that of a secret, unless the table of keys knows better.</summary>
     /// <param name="parent">The key of the enclosing map.</param>
     /// <remarks>For example, <c>timing.token</c> is a duration, and <c>secret_files</c> maps the names of secrets to paths.</remarks>

@@ -72,6 +72,9 @@ public static partial class SecretRedactor
         return result.Append(RedactGap(text[at..], previous)).ToString();
     }
 
+    /// <summary>Returns one value of a file as it may be shown.</summary>
+    internal static string RedactValue(string value, bool isSecret) => RedactValue(value, isSecret, static _ => Placeholder);
+
     /// <summary>Hides what can be recognized without the structure of a file, so that a syntax error can still be found.</summary>
     public static IEnumerable<string> RedactLines(IEnumerable<string> lines)
     {

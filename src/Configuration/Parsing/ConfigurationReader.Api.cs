@@ -27,9 +27,20 @@ public sealed partial class ConfigurationReader
         var tcp = map.ReadString("tcp", "a network and port", "Example: 10.0.0.0/24:7801.");
         if (tcp is not null && !TcpListenAddress.IsValid(tcp))
             map.AddError("tcp", $"is {Printable.Quote(tcp)}, but must be an address or network with a port. Example: 10.0.0.0/24:7801.");
-        if (tcp is null && map.Find("tls") is not null)
+        if (tcp is null && map.Find("tls") is not null && map.Find("login") is null)
             map.AddWarning("tls", "has no effect without api.tcp: local clients use the Unix socket.");
         return tcp;
+    }
+
+    private static LoginConfiguration? ReadLogin(YamlMapBinder api)
+    {
+        const string Example = "Example: login: { listen: \"10.0.0.0/24:7443\" }.";
+        if (api.ReadSection("login", Example) is not { } map) return null;
+        var listen = map.ReadString("listen", "a network and port", Example);
+        if (map.Find("listen") is null) api.AddError("login", $"lacks the key listen. {Example}");
+        else if (listen is not null && !TcpListenAddress.IsValid(listen))
+            map.AddError("listen", $"is {Printable.Quote(listen)}, but must be an address or network with a port. {Example}");
+        return new LoginConfiguration(listen ?? "", map.ReadFlag("configure"), map.ReadDuration("session"));
     }
 
     private List<string> ReadPageHosts(YamlMapBinder map)

@@ -237,6 +237,7 @@ public sealed partial class ConfigurationReader
         {
             PageDetailLevel = map.ReadEnum<PageDetailLevel>("page_shows"),
             PageHostNames = ReadPageHosts(map),
+            Login = ReadLogin(map),
             Tls = ReadTls(map),
             AllowsTls12 = map.ReadFlag("allow_tls12"),
             LockLeaseMax = map.ReadDuration("lock_lease_max"),

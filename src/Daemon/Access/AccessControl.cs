@@ -43,6 +43,20 @@ internal sealed class AccessControl
     /// <summary>The current role assignments.</summary>
     public RoleAssignments Roles => _roles;
 
+    /// <summary>The sessions of the web page.</summary>
+    public LoginSessions Logins { get; } = new(TimeProvider.System);
+
+    /// <summary>Identifies the caller of a call.</summary>
+    public ApiCaller Identify(ServerCallContext context) => ApiCaller.From(context, Logins);
+
+    /// <summary>Returns the name under which the history lists a caller.</summary>
+    public string GetUserName(ApiCaller caller) =>
+        caller is ApiCaller.Process process ? _roles.Accounts.GetUserName(process.Peer.UserId) : caller.Identity;
+
+    /// <summary>Writes the start of a session to the audit log. Failed attempts are left out, because anybody can make them.</summary>
+    public void LogLogin(LoginSession session, string method) => _audit.LogCall(
+        new ApiCaller.Browser(session, false).Identity, RoleText.Format(session.Role), method.TrimStart('/'), "", AuditLog.SuccessOutcome);
+
     /// <summary>Returns server options that route every call through this access check and the audit log.</summary>
     public GrpcServerOptions WithAuthorization(GrpcServerOptions options) =>
         options with { Authorize = Authorize, RequestRead = OnRequestRead, Ended = OnCallEnded };
@@ -63,7 +77,7 @@ internal sealed class AccessControl
     /// </summary>
     public WhoAmIResponse DescribeCaller(ServerCallContext context, string method)
     {
-        var caller = ApiCaller.From(context);
+        var caller = Identify(context);
         var (role, because) = _roles.ResolveRole(caller);
         var response = new WhoAmIResponse { Identity = caller.Identity, Role = role, Because = because };
         if (method.Length == 0) return response;
@@ -78,7 +92,7 @@ internal sealed class AccessControl
 
     private Status? Authorize(ServerCallContext context)
     {
-        var caller = ApiCaller.From(context);
+        var caller = Identify(context);
         var method = _methods.Find(context.Method);
         while (true)
         {
@@ -103,7 +117,7 @@ internal sealed class AccessControl
 
     private void OnRequestRead(ServerCallContext context, object request)
     {
-        if (!_runningCalls.TryGetValue(context, out var call) || !call.Method.Mutates) return;
+        if (!_runningCalls.TryGetValue(context, out var call) || !call.IsAudited) return;
         call.Arguments = AuditLog.FormatArguments(request);
         call.Request = request;
         call.IsDryRun = request is ReloadRequest { Apply: false } or ApplyConfigurationRequest { DryRun: true };
@@ -111,12 +125,11 @@ internal sealed class AccessControl
 
     private void OnCallEnded(ServerCallContext context, Status status)
     {
-        if (!_runningCalls.TryRemove(context, out var call) || !call.Method.Mutates || call.IsDryRun) return;
+        if (!_runningCalls.TryRemove(context, out var call) || !call.IsAudited || call.IsDryRun) return;
         var outcome = AuditLog.FormatOutcome(status);
         _audit.LogCall(call.Caller.Identity, RoleText.Format(call.Role), call.Method.Name, call.Arguments, outcome);
-        var user = call.Caller is ApiCaller.Process process ? _roles.Accounts.GetUserName(process.Peer.UserId) : call.Caller.Identity;
         var error = status.StatusCode == StatusCode.OK ? null : outcome;
-        _onChangeCompleted?.Invoke(new AuditedCall(user, call.Caller.Identity, call.Method.Name, call.Request, error));
+        _onChangeCompleted?.Invoke(new AuditedCall(GetUserName(call.Caller), call.Caller.Identity, call.Method.Name, call.Request, error));
     }
 
     private RichError? CheckPermission(RoleAssignments roles, ApiCaller caller, MethodAccess? method, string name, out Role role)
@@ -127,7 +140,7 @@ internal sealed class AccessControl
         var needed = method is null ? "none" : RoleText.Format(method.RequiredRole);
         var message = method is null
             ? $"{methodName} declares no role in its proto file, so all calls to it are denied. This is a bug; please report it."
-            : methodName.Contains(".ConfigurationService/", StringComparison.Ordinal)
+            : methodName.Contains(".ConfigurationService/", StringComparison.Ordinal) && caller is not ApiCaller.Browser
             ? $"only root on a node may read or change the managed configuration; you are {caller.Identity}."
             : $"{methodName} requires the role {needed}; you are {caller.Identity} with the role {RoleText.Format(role)} ({because}). "
               + $"{DescribeRemedy(caller, method.RequiredRole)}";
@@ -139,6 +152,8 @@ internal sealed class AccessControl
     private string DescribeRemedy(ApiCaller caller, Role needed)
     {
         if (_roles.AdmitsAnonymous && caller is ApiCaller.Anonymous) return "Use the daemon's Unix socket for this call.";
+        if (caller is ApiCaller.Browser browser)
+            return browser.AwaitsMembers ? "Try again in a moment." : "Run mbr page login as a user who has that role.";
         var entry = caller switch
         {
             ApiCaller.Process process => $"user:{_roles.Accounts.GetUserName(process.Peer.UserId)}",
@@ -152,6 +167,9 @@ internal sealed class AccessControl
 
     private sealed record RunningCall(ApiCaller Caller, Role Role, MethodAccess Method)
     {
+        /// <summary>From the web page, a test of fence devices is recorded too, although it changes nothing.</summary>
+        public bool IsAudited => Method.Mutates || (Caller is ApiCaller.Browser && Method.RequiredRole == Role.Operate);
+
         public string Arguments { get; set; } = "";
 
         public object? Request { get; set; }

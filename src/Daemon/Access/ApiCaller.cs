@@ -2,14 +2,16 @@ using System.Globalization;
 using System.Runtime.CompilerServices;
 using System.Security.Cryptography.X509Certificates;
 using Grpc.Core;
+using Membership.Grpc;
 using Membership.Grpc.Server;
 using Membership.Grpc.Tls;
 using Membership.Grpc.Unix;
+using Membership.V1;
 
 namespace Membership.Daemon.Access;
 
 /// <summary>
-/// The identity of an API caller, as verified by the kernel or by a certificate authority. An identity claimed by the caller is never used.
+/// The identity of an API caller, as verified by the kernel, a certificate authority or a login. A claimed identity is never used.
 /// </summary>
 internal abstract record ApiCaller
 {
@@ -35,6 +37,18 @@ internal abstract record ApiCaller
             Names.Count == 0 ? "cert: (without a name)" : $"cert:{Printable.Escape(Names[0], MaxNameLength)}";
     }
 
+    /// <summary>A user of the web page, for whom the page server makes the call.</summary>
+    /// <param name="Session">The open session, or null if the token is unknown, revoked or expired.</param>
+    /// <param name="AwaitsMembers">True if another member may know of a revocation that has not arrived yet.</param>
+    public sealed record Browser(LoginSession? Session, bool AwaitsMembers) : ApiCaller
+    {
+        public static readonly Browser Unknown = new(null, false);
+
+        public override string Identity => Session is null
+            ? "a browser without a session"
+            : Printable.Escape($"{Session.User} (web page, session {Session.Id})", MaxNameLength);
+    }
+
     /// <summary>A caller with neither Unix peer credentials nor a client certificate.</summary>
     public sealed record Anonymous : ApiCaller
     {
@@ -43,7 +57,19 @@ internal abstract record ApiCaller
 
     private const int MaxNameLength = 200;
 
-    /// <summary>Identifies the caller of a gRPC call.</summary>
+    /// <summary>True for root and the daemon's own user on the Unix socket.</summary>
+    public bool IsLocalRoot => this is Process { Peer.UserId: var user } && (user == 0 || user == UnixPeer.OwnUserId);
+
+    /// <summary>Identifies the caller of a gRPC call. A call with a session's token never has the rights of the page server.</summary>
+    public static ApiCaller From(ServerCallContext context, LoginSessions logins)
+    {
+        var sender = From(context);
+        return context.GetHttpContext().Request.Headers[LoginHeader.Name] is not { Count: > 0 } token ? sender
+            : sender.IsLocalRoot ? logins.Authenticate(token.ToString())
+            : Browser.Unknown;
+    }
+
+    /// <summary>Identifies the process or certificate that has sent a call.</summary>
     public static ApiCaller From(ServerCallContext context)
     {
         if (context.GetUnixPeer() is { } peer) return new Process(peer, context.GetUnixGroups());

@@ -52,6 +52,7 @@ internal sealed class ClientAccessModule : IDaemonModule
         _audit = new AuditLog(logger, _time, counters);
         AccessControl = new AccessControl(
             MethodAccessTable.CreateDefault(), ReadRoles(configuration.Api), _audit, configuration.FilePath, onChangeCompleted);
+        AccessControl.Logins.Settings = configuration.Api.Login;
         if (tcp is not { } endpoint || credentials is null) return;
         _tls = new TlsListener(endpoint.At, credentials)
         {
@@ -167,6 +168,7 @@ internal sealed class ClientAccessModule : IDaemonModule
     {
         var roles = ReadRoles(api);
         AccessControl.ReplaceRoles(roles);
+        AccessControl.Logins.Settings = api.Login;
         foreach (var socket in new[] { _socketPath, _fastPathSocketPath }.Where(File.Exists))
             File.SetUnixFileMode(socket, ApiSocket.GetSocketMode(roles.AllowsOtherUsers));
         CheckSocketDirectory();

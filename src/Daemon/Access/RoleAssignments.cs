@@ -4,7 +4,11 @@ using Membership.V1;
 namespace Membership.Daemon.Access;
 
 /// <summary>A caller's role, with a description of the rule that granted it.</summary>
-internal readonly record struct RoleDecision(Role Role, string Reason);
+internal readonly record struct RoleDecision(Role Role, string Reason)
+{
+    /// <summary>The entry of <c>api.roles</c> that grants the role, or null if the caller needs none.</summary>
+    public string? Grant { get; init; }
+}
 
 /// <summary>
 /// Assigns roles to callers. Root and the daemon's own user are admins. Any other caller gets the highest role that an entry of
@@ -49,6 +53,7 @@ internal sealed class RoleAssignments
     /// <summary>Returns the role of a caller and the rule that grants it.</summary>
     public RoleDecision ResolveRole(ApiCaller caller)
     {
+        if (caller is ApiCaller.Browser browser) return ResolveRole(browser);
         if (AdmitsAnonymous && caller is ApiCaller.Anonymous) return new RoleDecision(Role.App, "the daemon runs with --dev --listen");
         if (caller is ApiCaller.Process { Peer.UserId: var user })
         {
@@ -57,10 +62,27 @@ internal sealed class RoleAssignments
         }
         foreach (var (grant, id) in _grants)
         {
-            if (GrantMatchesCaller(grant, id, caller)) return new RoleDecision(grant.Role, $"{grant.Path} lists {grant.Text}");
+            if (GrantMatchesCaller(grant, id, caller))
+                return new RoleDecision(grant.Role, $"{grant.Path} lists {grant.Text}") { Grant = grant.Text };
         }
         return new RoleDecision(Role.Unspecified, "no entry in api.roles matches this caller");
     }
+
+    /// <summary>Returns the role of a session, which is never higher than that which its entry grants now.</summary>
+    public Role GetRole(LoginSession session)
+    {
+        // The entry is compared by its text, because the session may come from a node with other accounts.
+        var granted = session.Grant.Length == 0
+            ? Role.Admin
+            : _grants.Select(static each => each.Grant).Concat(UnresolvedGrants).FirstOrDefault(grant => grant.Text == session.Grant)?.Role;
+        return (Role)Math.Min((int)session.Role, (int)(granted ?? Role.Unspecified));
+    }
+
+    private RoleDecision ResolveRole(ApiCaller.Browser browser) => browser.Session is not { } session
+        ? new RoleDecision(Role.Unspecified, "the session has expired or was revoked")
+        : GetRole(session) is var role && role > Role.Read && browser.AwaitsMembers
+        ? new RoleDecision(Role.Read, "the membership has just changed, and this node has yet to learn which sessions were revoked")
+        : new RoleDecision(role, "a session has the role of its login, as far as api.roles still grants it");
 
     private static bool GrantMatchesCaller(RoleGrant grant, uint? id, ApiCaller caller) => (grant.Kind, caller) switch
     {

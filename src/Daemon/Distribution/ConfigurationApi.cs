@@ -7,7 +7,6 @@ using Membership.Daemon.Streams;
 using Membership.Daemon.Views;
 using Membership.Grpc.Errors;
 using Membership.Grpc.Server;
-using Membership.Linux;
 using Membership.Node;
 using Membership.Quorum;
 using Membership.Settings;
@@ -31,18 +30,20 @@ internal sealed class ConfigurationApi(
 
     public override Task<Proto.ManagedConfiguration> GetManagedConfiguration(
         Proto.GetManagedConfigurationRequest request, ServerCallContext context) =>
-        ServeRootAsync(context, _ => DescribeAsync(context.CancellationToken));
+        ServeRootAsync(context, allowsBrowser: true, _ => DescribeAsync(context.CancellationToken));
 
     public override Task<Proto.ConfigurationBundleContent> GetConfigurationBundle(
         Proto.GetConfigurationBundleRequest request, ServerCallContext context) =>
-        ServeRootAsync(context, _ => Task.FromResult(ReadBundle(request)));
+        ServeRootAsync(context, allowsBrowser: false, _ => Task.FromResult(ReadBundle(request)));
 
     public override Task<Proto.ApplyConfigurationResponse> ApplyConfiguration(
         Proto.ApplyConfigurationRequest request, ServerCallContext context) =>
-        ServeRootAsync(context, user => applier.ApplyAsync(request, $"{user}@{node.Identity.Self.Name}", context.CancellationToken));
+        ServeRootAsync(
+            context, allowsBrowser: true, user =>
+                applier.ApplyAsync(request, $"{user}@{node.Identity.Self.Name}", context.CancellationToken));
 
     public override Task<Proto.RotateKeyResponse> RotateKey(Proto.RotateKeyRequest request, ServerCallContext context) =>
-        ServeRootAsync(context, async _ =>
+        ServeRootAsync(context, allowsBrowser: false, async _ =>
         {
             if (!directory.IsManaged)
                 throw RichError.Of(StatusCode.FailedPrecondition, "NOT_MANAGED", DistributionWorker.UnmanagedError).ToException();
@@ -65,16 +66,19 @@ internal sealed class ConfigurationApi(
     };
 
     /// <summary>Serves a call by root. The role admin is not enough, because its holder could become root on every node.</summary>
-    private async Task<T> ServeRootAsync<T>(ServerCallContext context, Func<string, Task<T>> serve)
+    /// <param name="allowsBrowser">Whether a session that root has opened on the web page may make the call too.</param>
+    private async Task<T> ServeRootAsync<T>(ServerCallContext context, bool allowsBrowser, Func<string, Task<T>> serve)
     {
-        var caller = ApiCaller.From(context);
-        if (caller is not ApiCaller.Process { Peer.UserId: var user } || (user != 0 && user != ProcessCalls.GetEffectiveUserId()))
+        var caller = access.Identify(context);
+        var session = (caller as ApiCaller.Browser)?.Session;
+        if (!caller.IsLocalRoot && !(allowsBrowser && session is { MayConfigure: true }))
             throw RichError.Of(
                 StatusCode.PermissionDenied, AccessControl.DeniedReason,
-                $"only root on a node may read or change the managed configuration; you are {caller.Identity}.").ToException();
+                $"only root on a node may read or change the managed configuration; you are {caller.Identity}."
+                + (session is null ? "" : " The web page needs a login by root, and api.login.configure: true.")).ToException();
         try
         {
-            return await serve(access.Roles.Accounts.GetUserName(user)).WithStoppedAsRpcError();
+            return await serve(session is null ? access.GetUserName(caller) : $"{session.User}/page").WithStoppedAsRpcError();
         }
         catch (Exception error) when (BundleStore.IsFileError(error))
         {

@@ -49,7 +49,13 @@ internal sealed class HistoryRecorder(NodeId self, CurrentConfiguration current,
         var text = MbrCommandFormatter.Describe(
             call, LocalNodeName, id => id <= ushort.MaxValue ? current.GetDisplayName(new NodeId((ushort)id)) : $"{id}");
         var reason = call.Error is null ? $"caller {call.Identity}" : $"caller {call.Identity}; failed with {call.Error}";
-        string[] resource = call is { Error: null, Request: V1.ActOnResourceRequest request } ? [request.Name] : [];
+        string[] resource = (call.Error is null ? call.Request : null) switch
+        {
+            V1.ActOnResourceRequest request => [request.Name],
+            V1.PromoteCopyRequest request => [request.Name],
+            V1.SetBalancerServerRequest request => [request.Name],
+            _ => [],
+        };
         Enqueue(new HistoryEntry(Now, "operator", text, [LocalNodeName, .. resource]) { Reason = reason });
     }
 

@@ -19,6 +19,9 @@ internal sealed record MemberProblemReport(
 
     private const int NameLengthMax = 200;
 
+    /// <summary>The sessions of the web page that the member knows of.</summary>
+    public IReadOnlyList<LoginSession> Logins { get; private init; } = [];
+
     /// <summary>Parses a member's report. An unparsable report yields a single <c>report-unreadable</c> problem.</summary>
     /// <param name="from">The node that sent the report.</param>
     /// <param name="report">The serialized report.</param>
@@ -36,7 +39,8 @@ internal sealed record MemberProblemReport(
                         .Select(Sanitize),
                 ],
                 [.. parsed.Hidden.Where(static entry => entry.Id.Length is > 0 and <= NameLengthMax).Take(HiddenProblems.EntriesMax)],
-                at, parsed.UnixMs == 0 ? null : TimeSpan.FromMilliseconds(parsed.UnixMs - clock.ToUnixTimeMilliseconds()));
+                at, parsed.UnixMs == 0 ? null : TimeSpan.FromMilliseconds(parsed.UnixMs - clock.ToUnixTimeMilliseconds()))
+            { Logins = parsed.Logins };
         }
         catch (InvalidProtocolBufferException)
         {

@@ -37,6 +37,9 @@ internal sealed class ProblemMonitor(
     /// <summary>Logs key mismatches. If null, they are only listed.</summary>
     public WrongKeyLog? WrongKeys { get; init; }
 
+    /// <summary>Saves the sessions of the web page that the reports have brought. If null, they are not saved.</summary>
+    public LoginSessionsFile? Logins { get; init; }
+
     /// <summary>Returns the current ring snapshot, the problem list (most severe first) and the forecast for the next failure.</summary>
     /// <exception cref="RingStoppedException">The ring thread has ended.</exception>
     public async Task<StatusInputs> GetStatusAsync(CancellationToken cancellationToken)
@@ -92,6 +95,7 @@ internal sealed class ProblemMonitor(
             && !await host.InvokeAsync(loop => loop.Node.Report(loop.Now, report, loop), cancellationToken))
             registry.ScheduleReportRetry(retrySoon: facts.Quorum is { OutdatedMembers.Count: 0, RefusedMembers.Count: 0 });
         file?.SaveIfChanged(registry.HiddenEntries);
+        Logins?.SaveIfChanged();
         await _forecaster.GetForecastAsync(facts, GetDiskFullNodes(problems), isRequested: false, cancellationToken);
     }
 

@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using Google.Protobuf;
+using Membership.Daemon.Access;
 using Membership.Links;
 using Membership.V1;
 
@@ -33,6 +34,8 @@ internal sealed class ProblemRegistry(NodeId self, TimeProvider time)
     private readonly long _startTimestamp = time.GetTimestamp();
     private IReadOnlyCollection<NodeId> _members = [];
     private IReadOnlyList<V1.Problem> _problems = [];   // copy-on-write: a published list is never modified
+    private long _viewInstalledAt;
+    private LoginSessions? _logins;
     private bool _mustReport = true;
     private bool _hasChanged;
     private int _changeCount;
@@ -81,6 +84,7 @@ internal sealed class ProblemRegistry(NodeId self, TimeProvider time)
     public void SetMembers(IReadOnlyCollection<NodeId> members)
     {
         NotifyChanged();
+        Volatile.Write(ref _viewInstalledAt, time.GetTimestamp());
         Volatile.Write(ref _members, members);
         Volatile.Write(ref _mustReport, true);
     }
@@ -90,6 +94,22 @@ internal sealed class ProblemRegistry(NodeId self, TimeProvider time)
     {
         _unparsedReports[from] = (report, time.GetTimestamp(), time.GetUtcNow());
         NotifyChanged();
+    }
+
+    /// <summary>Includes the sessions of the web page in this node's reports, and merges those of the other members into them.</summary>
+    public void ShareLogins(LoginSessions logins)
+    {
+        lock (_gate) _logins = logins;
+        logins.Changed += () => ScheduleReportRetry(retrySoon: true);
+        logins.CollectReports = () =>
+        {
+            lock (_gate)
+            {
+                ParsePendingReports();
+                return Volatile.Read(ref _members).All(
+                    node => node == self || _memberReports.GetValueOrDefault(node)?.ReceivedAt >= Volatile.Read(ref _viewInstalledAt));
+            }
+        };
     }
 
     /// <summary>Restores the hidden problems that an earlier daemon run saved.</summary>
@@ -180,6 +200,7 @@ internal sealed class ProblemRegistry(NodeId self, TimeProvider time)
             {
                 Problems = { localProblems },
                 Hidden = { _hidden.Entries },
+                Logins = { _logins?.All ?? [] },
                 UnixMs = time.GetUtcNow().ToUnixTimeMilliseconds(),
             }.ToByteArray();
         }
@@ -227,6 +248,7 @@ internal sealed class ProblemRegistry(NodeId self, TimeProvider time)
             if (!_unparsedReports.TryRemove(node, out var received)) continue;
             var reported = MemberProblemReport.Parse(node, received.Report, received.At, received.Clock);
             foreach (var entry in reported.Hidden) _hidden.Merge(entry);
+            _logins?.Merge(reported.Logins);
             if (node != self) _memberReports[node] = reported;
         }
 

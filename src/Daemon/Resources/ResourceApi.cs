@@ -1,4 +1,5 @@
 using Grpc.Core;
+using Membership.Configuration;
 using Membership.Daemon.Balancing;
 using Membership.Daemon.Configuration;
 using Membership.Daemon.Resources.Consumers;
@@ -39,6 +40,9 @@ internal sealed class ResourceApi(
     private readonly StreamLimiter _watches = new(WatchesMax, "resources are being watched by");
     private readonly StreamLimiter _consumerStreams = new(ConsumerClientsMax, "resources are being served by");
     private readonly ReplicaCommandChecks _replicaChecks = new(configuration.GetDisplayName);
+
+    /// <summary>Returns the content of this node's configuration file.</summary>
+    public Func<byte[]> ReadFile { get; init; } = static () => [];
 
     private ResourceSnapshot Current => operations.Current;
 
@@ -161,6 +165,36 @@ internal sealed class ResourceApi(
 
     public override Task<Proto.ExplainResourceResponse> ExplainResource(Proto.ExplainResourceRequest request, ServerCallContext context) =>
         Task.FromResult(mapper.Explain(Current, FindResources(request.Name)));
+
+    public override Task<Proto.GetResourceDetailsResponse> GetResourceDetails(
+        Proto.GetResourceDetailsRequest request, ServerCallContext context)
+    {
+        var known = Current;
+        var named = ResourceLookup.Find(known.State.Resources, request.Name);
+        var possible = new PossibleCommands(known.State, named, _replicaChecks, (action, node) => PlanCommand(request.Name, action, node));
+        var eligible = named[0].Spec.CopyOf is not null ? []
+            : mapper.Explain(known, new ColocationGroups(known.State.Resources).FindHead(named[0])).Nodes
+                .Where(static choice => choice.Possible).Select(static choice => new NodeId((ushort)choice.Node)).Order().ToList();
+        var written = WrittenResource.FindRedacted(TextFileDecoder.Decode(ReadFile()), named[0].Spec.ConfiguredName);
+        return Task.FromResult(new Proto.GetResourceDetailsResponse
+        {
+            Settings =
+            {
+                (written?.Settings.Prepend(new("type", written.Type)) ?? [])
+                .Select(static setting => new Proto.ResourceSetting { Key = setting.Key, Value = setting.Value }),
+            },
+            Actions =
+            {
+                possible.ListActions(eligible).Select(each => new Proto.ActOnResourceRequest
+                {
+                    Name = request.Name,
+                    Action = (Proto.ResourceAction)each.Action,
+                    Node = each.Node.Value,
+                }),
+            },
+            Promotable = { possible.ListPromotable().Select(static node => (uint)node.Value) },
+        });
+    }
 
     public override async Task Serve(
         IAsyncStreamReader<Proto.ServeRequest> requestStream,

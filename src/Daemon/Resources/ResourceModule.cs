@@ -11,12 +11,14 @@ namespace Membership.Daemon.Resources;
 /// <param name="feed">Provides the resource state from the ring thread.</param>
 /// <param name="operations">Submits operator commands to the cluster.</param>
 /// <param name="keeper">Runs the session with the local keeper once the node needs one.</param>
+/// <param name="getFile">Returns the latest valid configuration file.</param>
 internal sealed class ResourceModule(
     DaemonContext node,
     ClusterConfiguration startupConfiguration,
     ResourceOutputRouter feed,
     ResourceOperationSubmitter operations,
-    KeeperActivation keeper) : IDaemonModule
+    KeeperActivation keeper,
+    Func<ClusterConfiguration> getFile) : IDaemonModule
 {
     /// <summary>True once a handover has begun. The node's departure is its last step.</summary>
     public bool HasBegunHandover { get; private set; }
@@ -25,7 +27,8 @@ internal sealed class ResourceModule(
         services.MapGrpcService(new ResourceApi(
             operations, node.CurrentConfiguration, feed,
             new ResourceStateMapper(node.CurrentConfiguration, node.QuorumFormatter, node.QuorumHistory),
-            node.QuorumFormatter, () => node.QuorumHistory.Current?.State));
+            node.QuorumFormatter, () => node.QuorumHistory.Current?.State)
+        { ReadFile = () => getFile().FileContent });
 
     public IEnumerable<Task> Start(CancellationToken cancellationToken) =>
     [

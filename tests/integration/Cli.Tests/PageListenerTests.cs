@@ -10,7 +10,7 @@ namespace Membership.Cli.Tests;
 public sealed class PageListenerTests : IAsyncLifetime, IDisposable
 {
     private readonly CancellationTokenSource _stop = new(TimeSpan.FromMinutes(1));
-    private readonly LoopbackHttpServer _listener = new(0);
+    private readonly PageHttpServer _listener = new(new IPEndPoint(IPAddress.Loopback, 0));
     private Task _running = Task.CompletedTask;
 
     public Task InitializeAsync()

@@ -14,10 +14,14 @@ internal sealed class BrowserPage : IAsyncDisposable
     private string _headline = "";
 
     /// <summary>Opens the page. Screenshots go to <c>.build/page</c>.</summary>
-    public BrowserPage(string url)
+    /// <param name="script">The script that drives the browser.</param>
+    /// <param name="networkNamespace">The namespace of the browser's host, or null for this process's.</param>
+    public BrowserPage(string url, string script = "page.cjs", string? networkNamespace = null)
     {
         var root = ExecutablesUnderTest.RepositoryRoot;
-        var start = new ProcessStartInfo("node", [Path.Combine(AppContext.BaseDirectory, "Browser", "page.cjs"), url, root])
+        string[] launcher = networkNamespace is null ? [] : ["ip", "netns", "exec", networkNamespace];
+        string[] command = [.. launcher, "node", Path.Combine(AppContext.BaseDirectory, "Browser", script), url, root];
+        var start = new ProcessStartInfo(command[0], command[1..])
         {
             RedirectStandardInput = true,
             RedirectStandardOutput = true,
@@ -26,13 +30,16 @@ internal sealed class BrowserPage : IAsyncDisposable
         _browser = Process.Start(start)!;   // The result is null only with UseShellExecute.
     }
 
-    /// <summary>Runs a command of <c>page.cjs</c>, and fails with everything that it finds wrong.</summary>
-    public async Task CheckAsync(string command)
+    /// <summary>Runs commands of the script, and fails with everything that one of them finds wrong.</summary>
+    public async Task CheckAsync(params string[] commands)
     {
-        await _browser.StandardInput.WriteLineAsync(command);
-        // A check opens many pages, so it needs a longer timeout.
-        while (!await ReadLineAsync(4 * WaitTimeout, command))
+        foreach (var command in commands)
         {
+            await _browser.StandardInput.WriteLineAsync(command);
+            // A check opens many pages, so it needs a longer timeout.
+            while (!await ReadLineAsync(4 * WaitTimeout, command))
+            {
+            }
         }
     }
 

@@ -163,6 +163,17 @@ public sealed class BrowserFactAttribute : FactAttribute
             Skip = "No browser found. Run ./test.sh setup, and then ./test.sh system browser.";
     }
 
+    /// <summary>Whether the test also needs network namespaces.</summary>
+    public bool NeedsNamespaces
+    {
+        get;
+        init
+        {
+            field = value;
+            if (value) Skip ??= NamespaceTestRequirements.DescribeMissing();
+        }
+    }
+
     /// <summary>The directory into which test.sh restores the Node.js packages.</summary>
     public static string Modules { get; } = Path.Combine(ExecutablesUnderTest.RepositoryRoot, ".build", "interop", "node_modules");
 }

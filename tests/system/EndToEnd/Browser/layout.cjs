@@ -87,4 +87,4 @@ async function findLayoutFaults(page) {
 const openPage = (browser, width, height, colorScheme = 'light') =>
   browser.newPage({ viewport: { width, height }, isMobile: width <= PHONE_WIDTH_MAX, colorScheme });
 
-module.exports = { findLayoutFaults, openPage };
+module.exports = { findBadContent, findLayoutFaults, findUnreadableText, openPage };

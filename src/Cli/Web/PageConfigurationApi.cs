@@ -1,0 +1,159 @@
+using System.Net;
+using System.Text.Json;
+using System.Text.Json.Nodes;
+using Membership.Cli.Configuration;
+using Membership.Client;
+using Membership.Configuration;
+using static Membership.Cli.Web.PageActionJson;
+
+namespace Membership.Cli.Web;
+
+/// <summary>A draft of the configuration file, which the browser keeps.</summary>
+/// <param name="Base">The version from which the draft began.</param>
+/// <param name="Edit">For <c>/config/edit</c>: the change to make in the text.</param>
+internal sealed record PageDraft(string Text, ulong Base, PageEdit? Edit = null);
+
+/// <summary>A change of one resource, with the arguments of <c>mbr resource add</c>, <c>set</c> or <c>remove</c>.</summary>
+internal sealed record PageEdit(string Verb, string Name, string Type, string[] Settings, string[] Unset);
+
+/// <summary>Opens, edits, tries and applies a draft, with the editors and the workflow of the commands.</summary>
+internal sealed class PageConfigurationApi(ManagedConfigurationClient client, EditBase installed)
+{
+    /// <summary>How long an apply waits for the version to become active. The live view then shows the resources.</summary>
+    private static readonly TimeSpan ActivationWait = TimeSpan.FromSeconds(20);
+
+    public static async Task<string> HandleAsync(
+        CommandContext context, MembershipClient daemon, WebPageRequest request, CancellationToken cancellationToken)
+    {
+        var silent = new CliHost(Stream.Null, Stream.Null, Stream.Null) { Connector = context.Host.Connector, Time = context.Host.Time };
+        await using var client = ManagedConfigurationClient.Over(context with { Host = silent }, daemon);
+        // The daemon authorizes this call before the file or the body is read.
+        var api = new PageConfigurationApi(client, await client.ReadBaseAsync(cancellationToken));
+        if (request.Path == "/config/open") return api.Open().ToJsonString();
+        var draft = JsonSerializer.Deserialize(await request.ReadBodyAsync(cancellationToken), PageRequestJsonContext.Default.PageDraft)
+            ?? throw new JsonException();
+        var result = request.Path switch
+        {
+            "/config/edit" => api.Edit(draft),
+            "/config/try" => await api.TryAsync(draft, cancellationToken),
+            _ => await api.ApplyAsync(draft, cancellationToken),
+        };
+        return result.ToJsonString();
+    }
+
+    private static JsonObject Describe(string text) => new()
+    {
+        ["text"] = text,
+        ["resources"] = ToArray(WrittenResource.ListAll(text), static resource => new JsonObject
+        {
+            ["name"] = resource.Name,
+            ["type"] = resource.Type,
+            ["settings"] = ToArray(resource.Settings, static setting => new JsonArray(setting.Key, setting.Value)),
+        }),
+    };
+
+    private JsonObject Open()
+    {
+        var opened = Describe(installed.Text);
+        (opened["file"], opened["base"]) = (installed.File, installed.Version);
+        opened["forms"] = ToArray(ResourceForm.ListAll(), static form => new JsonObject
+        {
+            ["type"] = form.Type,
+            ["summary"] = form.Summary,
+            ["fields"] = ToArray(form.Fields, static field => new JsonObject
+            {
+                ["key"] = field.Key,
+                ["meaning"] = field.Meaning,
+                ["default"] = field.Default,
+                ["range"] = field.Range,
+                ["required"] = field.IsRequired,
+                ["list"] = field.IsList,
+                ["choices"] = ToArray(field.Choices, static choice => choice),
+            }),
+        });
+        return opened;
+    }
+
+    private JsonObject Edit(PageDraft draft)
+    {
+        if (draft.Edit is not { } edit) return Describe(draft.Text);
+        if (edit.Settings.Concat(edit.Unset).Any(string.IsNullOrEmpty)) throw new JsonException();
+        return Describe(edit.Verb switch
+        {
+            "add" => new ResourceListEditor(installed.File, draft.Text)
+                .WithResource(ResourceDefinition.Parse(edit.Name, edit.Type, edit.Settings)),
+            "set" => ResourceChangeCommands
+                .SetResource(installed.File, draft.Text, edit.Name, edit.Settings.Select(ResourceDefinition.ParseSetting), edit.Unset).Text,
+            "remove" => new ResourceListEditor(installed.File, draft.Text).WithoutResource(edit.Name),
+            _ => throw new JsonException(),
+        });
+    }
+
+    private async Task<JsonObject> TryAsync(PageDraft draft, CancellationToken cancellationToken)
+    {
+        ChangePreview preview;
+        try
+        {
+            preview = await CreateWorkflow(draft).PreviewAsync(cancellationToken);
+        }
+        catch (CliException error) when (error.Entry == ErrorCatalogue.ProposedConfigurationInvalid
+            || error.Entry == ErrorCatalogue.ConfigurationRefused)
+        {
+            // Each error begins with the name of the file and its line.
+            var errors = error.Message.Split($"{installed.File}:", StringSplitOptions.TrimEntries);
+            return new JsonObject { ["errors"] = ToArray(errors.Length > 1 ? errors.Skip(1) : errors, static text => text) };
+        }
+
+        var after = preview.Simulation.Resources;
+        return new JsonObject
+        {
+            ["errors"] = new JsonArray(),
+            ["unchanged"] = preview.DryRun.Unchanged,
+            ["version"] = preview.DryRun.Version,
+            ["lines"] = ToArray(preview.Lines, static line => new JsonObject
+            {
+                ["number"] = line.Number,
+                ["added"] = line.IsAdded,
+                ["text"] = line.Text,
+            }),
+            ["consequences"] = ToArray(preview.DescribeConsequences(), static text => text),
+            ["nodes"] = ToArray(after?.Nodes ?? [], node => new JsonObject
+            {
+                ["id"] = node.Node,
+                ["name"] = node.Name,
+                ["present"] = node.Present,
+                ["runs"] = ToArray(after!.Resources.Where(each => each.Owner == node.Node), static each => each.Name),   // it has nodes
+            }),
+            ["moves"] = ToArray(
+                preview.Simulation.Changes, static move => new JsonObject { ["name"] = move.Name, ["from"] = move.From, ["to"] = move.To }),
+        };
+    }
+
+    private async Task<JsonObject> ApplyAsync(PageDraft draft, CancellationToken cancellationToken)
+    {
+        var workflow = CreateWorkflow(draft);
+        try
+        {
+            await workflow.RunAsync(cancellationToken);
+            return new JsonObject { ["result"] = workflow.IsCommitted ? $"Version {draft.Base + 1} is active." : "Nothing has changed." };
+        }
+        catch (CliException error) when (workflow.IsCommitted)
+        {
+            return new JsonObject { ["result"] = error.Message, ["pending"] = true };
+        }
+        catch (CliException error) when (error.Entry == ErrorCatalogue.ConfigurationConflict)
+        {
+            throw CreateConflict(draft);
+        }
+    }
+
+    private static RefusedRequestException CreateConflict(PageDraft draft) => new(
+        HttpStatusCode.PreconditionFailed,
+        $"Someone else has changed the configuration since version {draft.Base}, on which this draft is based. Nothing was applied.");
+
+    private ApplyWorkflow CreateWorkflow(PageDraft draft) => draft.Base != installed.Version
+        ? throw CreateConflict(draft)
+        : new ApplyWorkflow(
+            client, new ApplyOptions(IsConfirmed: true, IsDryRun: false, MayOverwrite: false, ActivationWait),
+            new ConfigurationChange(draft.Text, installed));
+}

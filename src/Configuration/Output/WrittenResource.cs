@@ -1,0 +1,51 @@
+using YamlDotNet.Core;
+
+namespace Membership.Configuration;
+
+/// <summary>A resource as it is written in a file, without defaults.</summary>
+/// <param name="Settings">The keys other than name and type, with keys and values in the form of <c>mbr resource set</c>.</param>
+public sealed record WrittenResource(string Name, string Type, IReadOnlyList<KeyValuePair<string, string>> Settings)
+{
+    /// <summary>Lists the resources of a file, which need not be valid. The list is empty if the text is not YAML.</summary>
+    public static IReadOnlyList<WrittenResource> ListAll(string file) => [.. ListItems(file).Select(From)];
+
+    /// <summary>Returns one resource of a file with its passwords hidden, or null if the file does not have it.</summary>
+    public static WrittenResource? FindRedacted(string file, string name) =>
+        ListItems(file).FirstOrDefault(item => item.GetScalarText("name") == name) is { } found
+            ? From((MappingSpan)FileSecrets.Redact(found))
+            : null;
+
+    private static IEnumerable<MappingSpan> ListItems(string file)
+    {
+        try
+        {
+            return ((YamlSpan.Read(file) as MappingSpan)?.Find("resources") as SequenceSpan)?.Items.OfType<MappingSpan>() ?? [];
+        }
+        catch (YamlException)
+        {
+            return [];   // The check of the file reports the error.
+        }
+    }
+
+    private static WrittenResource From(MappingSpan item)
+    {
+        var type = item.GetScalarText("type") ?? "";
+        var settings = Flatten(item, "", ResourceForm.ListKeys(type)).Where(static setting => setting.Key is not ("name" or "type"));
+        return new WrittenResource(item.GetScalarText("name") ?? "", type, [.. settings]);
+    }
+
+    /// <summary>Only maps with fixed keys are flattened, because the keys of the others may contain dots.</summary>
+    private static IEnumerable<KeyValuePair<string, string>> Flatten(MappingSpan map, string prefix, IEnumerable<ConfigurationKey> keys) =>
+        map.Entries.SelectMany(entry =>
+        {
+            var name = (entry.Key as ScalarSpan)?.Text ?? "";
+            return entry.Value is MappingSpan nested && keys.FirstOrDefault(key => key.Name == name)?.Shape is ValueShape.Map shape
+                ? Flatten(nested, $"{prefix}{name}.", shape.Section.Keys)
+                : [KeyValuePair.Create(prefix + name, Format(entry.Value))];
+        });
+
+    private static string Format(YamlSpan value) =>
+        value is ScalarSpan { Text: [not ('[' or '{' or '"'), ..] and var text } && !text.Any(char.IsControl)
+            ? text
+            : YamlFlowFormatter.Format(value, asJson: false);
+}

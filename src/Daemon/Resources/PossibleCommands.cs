@@ -1,0 +1,49 @@
+using Grpc.Core;
+using Membership.Failover;
+using Membership.Links;
+using Membership.Requests;
+
+namespace Membership.Daemon.Resources;
+
+/// <summary>Finds the commands that would change a resource now, and that pass the same checks as a real request.</summary>
+/// <param name="named">One resource, or all copies of a clone.</param>
+/// <param name="plan">Plans a command, and throws <see cref="RpcException"/> if a request would be refused.</param>
+internal sealed class PossibleCommands(
+    FailoverState state, IReadOnlyList<ResourceStatus> named, ReplicaCommandChecks replicaChecks, Action<ResourceAction, NodeId> plan)
+{
+    /// <param name="eligible">The nodes on which the head of the resource's group could run.</param>
+    public IEnumerable<(ResourceAction Action, NodeId Node)> ListActions(IEnumerable<NodeId> eligible)
+    {
+        if (!state.IsPrimary) return [];
+        var resource = named[0];
+        var head = new ColocationGroups(state.Resources).FindHead(resource);
+        (bool HasEffect, ResourceAction Action, NodeId Node)[] candidates =
+        [
+            (named.Any(static each => each.Failures.Count > 0), ResourceAction.Clear, default),
+            (resource is { IsStopped: true, IsHeld: false }, ResourceAction.Start, default),
+            (true, ResourceAction.Restart, default),
+            .. eligible.Select(node => (head is { IsHeld: false, Owner: not null } && head.Owner != node, ResourceAction.Move, node)),
+            (resource is { IsStopped: false, IsHeld: false }, ResourceAction.Stop, default),
+            (true, resource.IsHeld ? ResourceAction.Release : ResourceAction.Hold, default),
+        ];
+        return candidates.Where(each => each.HasEffect && IsAccepted(() => plan(each.Action, each.Node)))
+            .Select(static each => (each.Action, each.Node));
+    }
+
+    public IEnumerable<NodeId> ListPromotable() => state.IsPrimary && named[0] is { Spec.IsPrimaryRole: true, Replicas: { } set } role
+        ? set.Copies.Select(static copy => copy.Node).Where(node => IsAccepted(() => replicaChecks.CheckPromotion(role, node, false)))
+        : [];
+
+    private static bool IsAccepted(Action check)
+    {
+        try
+        {
+            check();
+            return true;
+        }
+        catch (RpcException refused) when (refused.StatusCode == StatusCode.FailedPrecondition)
+        {
+            return false;
+        }
+    }
+}

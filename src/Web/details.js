@@ -1,0 +1,144 @@
+// The settings, the recent events and the actions of a resource or a node. The server decides which actions are offered.
+import { $, act, announce, breakable, button, capitalize, clock, h, rich } from './dom.js';
+import { may, send } from './session.js';
+
+/**
+ * @typedef {object} Offer
+ * @property {string} query
+ * @property {string} label
+ * @property {string} title
+ * @property {string} role
+ * @property {string} command Empty if the action is simulated first.
+ * @property {string} effect
+ */
+
+/**
+ * @typedef {object} Details
+ * @property {[string, string][]} settings
+ * @property {{ at: number, text: string, reason: string, failure: boolean }[]} events
+ * @property {Offer[]} offers
+ */
+
+/**
+ * @typedef {object} Page
+ * @property {() => void} draw
+ * @property {(query: string, title: string, effect: string) => void} suppose Shows the what-if result of an action.
+ * @property {(separator: string) => string} via The part of a query that names the node on the screen.
+ */
+
+/** @type {Page} */
+let page;
+
+/** @type {{ path: string, details?: Details, problem?: string, isStale?: boolean } | null} */
+let shown = null;
+
+/** @type {{ title: string, offer?: Offer, text?: string, isBad?: boolean } | null} An action that awaits confirmation, or its result. */
+let notice = null;
+
+/** @param {Page} given */
+export function connectDetails(given) {
+  page = given;
+}
+
+/** Has the details read again when they are next drawn. */
+export function expireDetails() {
+  if (shown) shown.isStale = true;
+}
+
+/** Closes the notice, and returns whether there was one. */
+export function closeNotice() {
+  const wasOpen = notice !== null;
+  notice = null;
+  return wasOpen;
+}
+
+export const hasNotice = () => notice !== null;
+
+/**
+ * Asks for confirmation of an action.
+ * @param {Offer} offer
+ */
+export function choose(offer) {
+  notice = offer.command ? { title: offer.title, offer } : null;
+  if (offer.command) page.draw();
+  else page.suppose(offer.query, offer.title, offer.effect);
+  $('side').focus();
+}
+
+/**
+ * Carries an action out, and shows its result.
+ * @param {string} query
+ * @param {string} title
+ */
+export async function run(query, title) {
+  notice = { title, text: 'Waiting for the cluster …' };
+  page.draw();
+  const answer = await send(`do?${query}${page.via('&')}`, { method: 'POST' });
+  const text = answer.status ? answer.text : 'The node did not respond. The history shows whether the action was carried out.';
+  notice = { title, text, isBad: !answer.ok };
+  announce(text);
+  expireDetails();
+  page.draw();
+}
+
+export function drawNotice() {
+  if (!notice) return null;
+  const { title, offer, text, isBad } = notice;
+  const close = () => { closeNotice(); page.draw(); };
+  return h('section', { class: `notice${isBad ? ' bad' : ''}` }, h('h2', {}, offer ? 'Confirm' : isBad ? 'Failed' : 'Action'),
+    offer
+      ? [h('h3', {}, title), h('p', {}, offer.effect), h('p', {}, h('code', {}, offer.command)),
+        button('do it', { class: 'act do', onclick: () => run(offer.query, title) }, offer.label)]
+      : h('p', {}, rich(text ?? '')),
+    h('div', { class: 'acts' }, act(offer ? 'Cancel' : 'Close', close)));
+}
+
+/**
+ * Draws what is known, and reads the details if they are missing or stale.
+ * @param {string} path Such as `resource?name=web`.
+ * @param {string} subject The name for the headings.
+ */
+export function drawDetails(path, subject) {
+  if (shown?.path !== path || shown.isStale) read(path);
+  if (!shown?.details) return h('p', { class: 'dim' }, shown?.problem ?? 'Loading …');
+  const { settings, events } = shown.details;
+  const offers = shown.details.offers.filter(offer => may(offer.role));
+  return [
+    offers.length > 0 && [h('h2', {}, `Actions for ${subject}`),
+      h('div', { class: 'acts' }, offers.map(offer => button(offer.query, { class: 'act', onclick: () => choose(offer) }, offer.label)))],
+    settings.length > 0 && [h('h2', {}, `Settings of ${subject}`), h('table', { class: 'settings' },
+      settings.map(([key, value]) => h('tr', {}, h('th', { scope: 'row' }, breakable(key)), h('td', {}, h('code', {}, value)))))],
+    events.length > 0 && [h('h2', {}, `Recent events of ${subject}`), h('ul', { class: 'recent' }, events.toReversed().map(event =>
+      h('li', { class: event.failure && 'bad' }, h('span', { class: 'dim' }, `${clock(event.at)} `), rich(event.text),
+        event.failure && event.reason && h('span', { class: 'dim' }, rich(` · ${event.reason}`)))))],
+  ];
+}
+
+/**
+ * Returns the button that drains or enables a server of a balancer, or null if the user may do neither.
+ * @param {string} balancer
+ * @param {{ name: string, mode: string }} server
+ */
+export function drawServerAction(balancer, { name, mode }) {
+  if (!may('operate') || mode === 'fallback') return null;
+  const verb = mode === 'enabled' ? 'drain' : 'enable';
+  const offer = {
+    query: `${verb}=${encodeURIComponent(`${balancer}/${name}`)}`,
+    label: capitalize(verb),
+    title: `${capitalize(verb)} ${name} in ${balancer}`,
+    role: 'operate',
+    command: `mbr balancer ${verb} ${balancer} ${name}`,
+    effect: verb === 'drain' ? 'The server keeps its connections and persistent clients, and gets no new ones.' : 'The server gets new connections again.',
+  };
+  return button(`server ${balancer}/${name}`, { class: 'act', 'aria-label': offer.title, onclick: () => choose(offer) }, offer.label);
+}
+
+/** @param {string} path */
+async function read(path) {
+  const reading = { path, details: shown?.path === path ? shown.details : undefined };
+  shown = reading;
+  const answer = await send(path + page.via('&'));
+  if (shown !== reading) return;
+  shown = { ...shown, details: answer.ok ? JSON.parse(answer.text) : undefined, problem: answer.text };
+  page.draw();
+}

@@ -1,0 +1,206 @@
+// The configuration view. The browser keeps a draft of the file, which the node edits, tries and applies as the commands do.
+import { $, act, announce, breakable, button, capitalize, fill, h, rich } from './dom.js';
+import { drawForecast } from './forecast.js';
+import { drawForm } from './form.js';
+import { send } from './session.js';
+
+/** @typedef {import('./form.js').Edit} Edit */
+/** @typedef {import('./form.js').Resource} Resource */
+/** @typedef {{ file: string, base: number, text: string, resources: Resource[], forms: import('./form.js').Form[] }} Draft */
+
+const CONFLICT = 412;
+const SETTINGS_LISTED = 3;
+
+/** @type {Draft | null} */
+let draft = null;
+let installedText = '';
+
+/** @type {Edit[] | null} The changes that led to the draft, or null once the file itself was edited. */
+let edits = [];
+
+/** @type {'none' | 'shown' | 'applying'} Whether the forecast on the screen is that of the draft. */
+let forecastState = 'none';
+
+/** Counts the changes of the right panel, so that a late forecast cannot replace newer content. */
+let turn = 0;
+let onViewChange = () => {};
+
+export const isEditing = () => !$('editor').hidden;
+const isChanged = () => draft !== null && draft.text !== installedText;
+
+/** @param {() => void} viewChanged */
+export function connectEditor(viewChanged) {
+  onViewChange = viewChanged;
+  addEventListener('beforeunload', event => { if (isChanged()) event.preventDefault(); });
+}
+
+export async function openEditor() {
+  showView(true);
+  if (!isChanged()) await load();
+}
+
+export const closeEditor = () => showView(false);
+
+/** Computes the forecast again, because the cluster has changed. */
+export function refreshForecast() {
+  if (forecastState === 'shown') tryDraft();
+}
+
+/** @param {boolean} isEditor */
+function showView(isEditor) {
+  $('editor').hidden = !isEditor;
+  document.body.classList.toggle('editing', isEditor);
+  onViewChange();
+}
+
+/** @param {...unknown} content */
+function showResult(...content) {
+  turn++;
+  fill($('review'), h('h2', {}, 'Check and apply'), content);
+}
+
+/**
+ * @param {string} verb
+ * @param {Edit} [edit]
+ */
+const post = (verb, edit) => send(`config/${verb}`, { method: 'POST', body: JSON.stringify({ text: draft?.text, base: draft?.base, edit }) });
+
+/** Replaces the draft by the installed file, and returns whether that could be read. */
+async function load() {
+  if (!draft) showResult(h('p', { class: 'dim' }, 'Loading …'));
+  const answer = await send('config/open', { method: 'POST' });
+  if (!answer.ok) {
+    showProblem(answer);
+    return false;
+  }
+  const opened = /** @type {Draft} */ (JSON.parse(answer.text));
+  [draft, installedText, edits, forecastState] = [opened, opened.text, [], 'none'];
+  drawResources();
+  showResult(h('p', {}, 'Add, change or remove resources, or edit the file. Nothing happens in the cluster until you apply the draft.'));
+  return true;
+}
+
+/** @param {...unknown} content */
+function drawDraft(...content) {
+  $('draft').hidden = false;
+  fill($('draft'), h('h2', {}, `Draft of ${draft?.file}, from version ${draft?.base}`), content);
+}
+
+function drawResources() {
+  /** @param {Resource} resource */
+  const drawRow = resource => h('li', {},
+    h('div', {}, h('b', {}, breakable(resource.name)), ` ${resource.type}`,
+      h('div', { class: 'dim' }, h('code', {}, resource.settings.slice(0, SETTINGS_LISTED).map(setting => setting.join(': ')).join(', ')))),
+    button(`change ${resource.name}`, { class: 'act', 'aria-label': `Change ${resource.name}`, onclick: () => openForm(resource) }, 'Change'),
+    button(`remove ${resource.name}`, { class: 'act', 'aria-label': `Remove ${resource.name}`, onclick: () => remove(resource) }, 'Remove'));
+  drawDraft(
+    h('div', { class: 'acts' }, act('Add a resource', () => openForm(null)), act('Edit the file', openFile), isChanged() && act('Discard the draft', load)),
+    draft?.resources.length ? h('ul', { class: 'resources' }, draft.resources.map(drawRow)) : h('p', {}, 'The draft has no resources.'));
+}
+
+/** @param {Resource | null} resource */
+function openForm(resource) {
+  if (!draft) return;
+  drawDraft(drawForm(draft.forms, draft.resources, resource, save, drawResources));
+  /** @type {HTMLElement | null} */ ($('draft').querySelector('input, select'))?.focus();
+}
+
+function openFile() {
+  const lineEnd = installedText.includes('\r\n') ? '\r\n' : '\n';   // a text area reports every line break as LF
+  const area = h('textarea', { 'aria-label': 'The configuration file', spellcheck: 'false', wrap: 'off', oninput: takeText });
+  area.value = draft?.text ?? '';
+  function takeText() {
+    if (draft) draft.text = area.value.replaceAll('\n', lineEnd);
+    [edits, forecastState] = [null, 'none'];
+    showResult(h('p', {}, 'Try the draft to see what it would do.'));
+  }
+  drawDraft(area, h('div', { class: 'acts' }, button('try', { class: 'act main', onclick: tryAndShow }, 'Try'), act('Back to the resources', leaveFile)));
+  area.focus();
+}
+
+async function leaveFile() {
+  const problem = await change();
+  if (problem) showResult(h('p', { class: 'error' }, rich(problem)));
+  else drawResources();
+}
+
+/** @param {Resource} resource */
+async function remove({ name, type }) {
+  const problem = await save({ verb: 'remove', name, type, settings: [], unset: [] });
+  if (problem) showResult(h('p', { class: 'error' }, rich(problem)));
+}
+
+/**
+ * Has the node change the text of the draft and list its resources. Returns the reason if it cannot.
+ * @param {Edit} [edit]
+ */
+async function change(edit) {
+  const answer = await post('edit', edit);
+  if (!answer.ok || !draft) return capitalize(answer.text);
+  draft = { ...draft, ...JSON.parse(answer.text) };
+  if (edit) edits?.push(edit);
+  return null;
+}
+
+/** @param {Edit} edit */
+async function save(edit) {
+  const problem = await change(edit);
+  if (problem) return problem;
+  drawResources();
+  await tryAndShow();
+  return null;
+}
+
+async function tryAndShow() {
+  showResult(h('p', { class: 'dim' }, 'Simulating …'));
+  await tryDraft();
+  $('review').focus();
+}
+
+async function tryDraft() {
+  const ownTurn = ++turn;
+  const answer = await post('try');
+  if (turn !== ownTurn) return;
+  forecastState = 'shown';
+  if (!answer.ok) return showProblem(answer);
+  const forecast = /** @type {import('./forecast.js').Forecast} */ (JSON.parse(answer.text));
+  const canApply = !forecast.errors.length && !forecast.unchanged;
+  showResult(drawForecast(forecast), canApply && button('apply', { class: 'act do', onclick: apply }, `Apply as version ${forecast.version} on all nodes`));
+}
+
+async function apply() {
+  forecastState = 'applying';
+  $('draft').inert = true;
+  showResult(h('p', {}, 'Applying …'));
+  const answer = await post('apply');
+  $('draft').inert = false;
+  forecastState = 'none';
+  if (!answer.status) answer.text = 'The node did not respond. Either all nodes get the change, or none. `mbr config versions` shows which.';
+  if (!answer.ok) return showProblem(answer);
+  const { result, pending } = JSON.parse(answer.text);
+  installedText = draft?.text ?? '';
+  await load();
+  showResult(h('p', { class: pending ? 'error' : 'done' }, rich(capitalize(result))), h('div', { class: 'acts' }, act('Show the cluster', closeEditor)));
+  announce(result);
+}
+
+/** @param {import('./session.js').Answer} answer */
+function showProblem({ status, text }) {
+  const remedies = status === CONFLICT
+    ? [edits?.length ? act('Repeat my changes on the new version', repeatEdits) : null, act('Discard the draft and start again', load)]
+    : act('Try again', draft ? tryAndShow : load);
+  showResult(h('p', { class: 'error', role: 'alert' }, rich(capitalize(text))), h('div', { class: 'acts' }, remedies));
+}
+
+async function repeatEdits() {
+  const repeated = edits ?? [];
+  const problems = [];
+  if (!await load()) return;
+  for (const edit of repeated) {
+    const problem = await change(edit);
+    if (problem) problems.push(h('p', { class: 'error' }, rich(`The change of ${edit.name} was left out. ${problem}`)));
+  }
+  drawResources();
+  if (problems.length) showResult(problems, h('div', { class: 'acts' }, act('Try the other changes', tryAndShow)));
+  else await tryAndShow();
+}

@@ -1,0 +1,129 @@
+// Who uses the page: the secret of `mbr page`, a session after a login, or nobody on the daemon's read-only page.
+
+/**
+ * @typedef {object} Session
+ * @property {string} user Empty without a login.
+ * @property {string} role
+ * @property {string[]} roles The role, and all that it includes.
+ * @property {boolean} configure
+ * @property {number} expires
+ * @property {{ name: string, url: string }[]} nodes
+ */
+
+/** @typedef {{ ok: boolean, status: number, text: string }} Answer The status is 0 if the server did not respond. */
+
+const TOKEN_KEY = 'membership-session';
+const LOGIN_PREFIX = '#login=';
+const HANDOVER = '#continue';
+const HANDOVER_WAIT_MS = 5000;
+const UNAUTHORIZED = 401;
+const localSecret = /^#[0-9a-f]+$/.test(location.hash) ? location.hash.slice(1) : null;
+
+/** @type {Session | null} */
+export let session = null;
+
+/** @type {string | null} Why the server shows nothing to this browser. */
+export let refusal = null;
+
+let onChange = () => {};
+
+const getSecret = () => localSecret ?? (location.protocol === 'https:' ? localStorage.getItem(TOKEN_KEY) : null);
+
+/** @param {string} role */
+export const may = role => session?.roles.includes(role) ?? false;
+
+/**
+ * Paths are relative, so that a reverse proxy can serve the page below any path.
+ * @param {string} path
+ * @param {RequestInit} [options]
+ */
+export async function request(path, options = {}) {
+  const secret = getSecret();
+  const response = await fetch(path, { headers: secret ? { 'X-Membership-Secret': secret } : {}, ...options });
+  if (response.status === UNAUTHORIZED && secret === getSecret()) refuse(refusal ?? await response.clone().text());
+  return response;
+}
+
+/**
+ * Makes a request that never throws.
+ * @param {string} path
+ * @param {RequestInit} [options]
+ * @returns {Promise<Answer>}
+ */
+export async function send(path, options) {
+  try {
+    const response = await request(path, options);
+    return { ok: response.ok, status: response.status, text: (await response.text()).trim() };
+  } catch {
+    return { ok: false, status: 0, text: 'The node is not responding.' };
+  }
+}
+
+/** Reads the user's rights, which can change with the configuration. */
+export async function refresh() {
+  if (!getSecret()) return;
+  const answer = await send('session');
+  if (answer.ok) [session, refusal] = [JSON.parse(answer.text), null];
+  onChange();
+}
+
+/**
+ * Uses the link with which the page was opened.
+ * @param {() => void} changed Called when the session begins, changes or ends.
+ */
+export async function start(changed) {
+  onChange = changed;
+  addEventListener('hashchange', useLink);
+  addEventListener('storage', refresh);   // a login in another tab
+  await useLink();
+}
+
+export async function logOut() {
+  const answer = await send('logout', { method: 'POST' });
+  localStorage.removeItem(TOKEN_KEY);
+  refuse(answer.ok ? answer.text : 'This browser has forgotten its session, but could not end it. Use `mbr page revoke`.');
+}
+
+/**
+ * Opens the page of another node in a new tab, and hands the session over. No URL contains the token.
+ * @param {string} url
+ */
+export function continueAt(url) {
+  const { origin } = new URL(url);
+  const tab = open(url + HANDOVER);
+  addEventListener('message', event => {
+    if (tab && event.source === tab && event.origin === origin) tab.postMessage(getSecret(), origin);
+  });
+}
+
+/** @param {string} reason */
+function refuse(reason) {
+  [session, refusal] = [null, reason.trim()];
+  onChange();
+}
+
+async function useLink() {
+  const { hash } = location;
+  if (hash === HANDOVER || hash.startsWith(LOGIN_PREFIX)) history.replaceState(null, '', location.pathname);
+  if (hash === HANDOVER) await receiveToken();
+  if (hash.startsWith(LOGIN_PREFIX)) {
+    const code = encodeURIComponent(hash.slice(LOGIN_PREFIX.length));
+    const answer = await send('login', { method: 'POST', headers: { 'X-Membership-Secret': code } });
+    if (!answer.ok) return refuse(answer.status === UNAUTHORIZED ? 'The link is incomplete.' : answer.text);
+    localStorage.setItem(TOKEN_KEY, answer.text);
+  }
+  await refresh();
+}
+
+/** @returns {Promise<void>} */
+const receiveToken = () => new Promise(resolve => {
+  const waiting = new AbortController();
+  waiting.signal.addEventListener('abort', () => resolve());
+  setTimeout(() => waiting.abort(), HANDOVER_WAIT_MS);
+  addEventListener('message', event => {
+    if (event.source !== window.opener || !/^[0-9a-f]+$/.test(event.data)) return;
+    localStorage.setItem(TOKEN_KEY, event.data);
+    waiting.abort();
+  }, { signal: waiting.signal });
+  window.opener?.postMessage('ready', '*');
+});

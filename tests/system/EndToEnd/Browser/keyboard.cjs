@@ -1,0 +1,101 @@
+// Works the page in Chromium with nothing but the keyboard.
+// Usage: node keyboard.cjs URL REPOSITORY. Lines in: the commands below. Lines out: "done" or "wrong TEXT" for each command.
+const { chromium } = require('playwright-core');
+const readline = require('node:readline');
+const { findBadContent, findUnreadableText } = require('./layout.cjs');
+
+const DESKTOP = { width: 1440, height: 900 };
+const PHONE = { width: 390, height: 844 };
+const TAB_STOPS_MAX = 200;
+const say = text => process.stdout.write(`${text.replaceAll('\n', ' ')}\n`);
+
+let page;
+const wrong = [];
+
+function watch(opened) {
+  page = opened;
+  page.on('pageerror', error => wrong.push(`${error}`));
+  page.on('dialog', dialog => { wrong.push(`a dialog: ${dialog.message()}`); dialog.dismiss(); });
+  page.on('console', message => { if (message.type() === 'error' && !/Failed to load|ERR_/.test(message.text())) wrong.push(message.text()); });
+}
+
+// Runs in the browser. A field is known by its key, a node by its name, and all else by what it says.
+function hasControl([label, mustHaveFocus]) {
+  const controls = mustHaveFocus ? [document.activeElement] : [...document.querySelectorAll('button, input, select, textarea, summary')];
+  return controls.some(control => control.checkVisibility() && [
+    control.ariaLabel, control.name, control.labels?.[0]?.textContent, control.textContent, control.title, control.querySelector('b')?.textContent,
+  ].includes(label));
+}
+
+async function tabTo(label) {
+  await page.waitForFunction(hasControl, [label, false]);
+  for (let stops = 0; !await page.evaluate(hasControl, [label, true]); stops++) {
+    if (stops === TAB_STOPS_MAX) throw new Error(`the Tab key does not reach "${label}"`);
+    await page.keyboard.press('Tab');
+  }
+}
+
+async function press(label) {
+  await tabTo(label);
+  await page.keyboard.press('Enter');
+}
+
+// The argument is a selector without spaces, followed by the text.
+async function waitForText(argument, isWanted) {
+  const [, selector, words] = argument.match(/^(\S+) (.*)$/);
+  await page.waitForFunction(([where, what, wanted]) => document.querySelector(where)?.innerText.includes(what) === wanted, [selector, words, isWanted])
+    .catch(async () => wrong.push(`${selector} contains "${await page.innerText(selector)}"`));
+}
+
+async function look(path) {
+  await page.waitForFunction(() => !/Simulating …|Loading …/i.test(document.body.innerText));
+  for (const [name, size] of [['phone', PHONE], ['desktop', DESKTOP]]) {
+    await page.setViewportSize(size);
+    for (const colorScheme of ['dark', 'light']) {
+      await page.emulateMedia({ colorScheme });
+      await page.screenshot({ path: `${path}-${name}-${colorScheme}.png`, fullPage: true });
+    }
+    for (const check of [findUnreadableText, findBadContent]) wrong.push(...(await page.evaluate(check)).map(fault => `${name}: ${fault}`));
+  }
+}
+
+async function main([url, repository]) {
+  const browser = await chromium.launch({ executablePath: process.env.CHROMIUM ?? '/usr/bin/chromium', args: ['--no-sandbox', '--disable-gpu'] });
+  async function open(link) {
+    await page?.context().close();
+    const context = await browser.newContext({ viewport: DESKTOP, ignoreHTTPSErrors: true });
+    watch(await context.newPage());
+    await page.goto(link);
+  }
+  const commands = {
+    open,   // in a new browser profile
+    press,
+    see: argument => waitForText(argument, true),
+    miss: argument => waitForText(argument, false),
+    look: name => look(`${repository}/.build/page/${name}`),
+    key: name => page.keyboard.press(name),
+    // LABEL=TEXT replaces the content of a field, or chooses from a list.
+    type: async argument => {
+      const [, label, text] = argument.match(/^([^=]+)=(.*)$/);
+      await tabTo(label);
+      if (await page.evaluate(() => document.activeElement.matches('input'))) await page.keyboard.press('Control+A');
+      await page.keyboard.type(text);
+    },
+    append: async text => {
+      await page.keyboard.press('Control+End');
+      await page.keyboard.type(text);
+    },
+    // Presses a button that opens another tab, and goes on there.
+    follow: async label => watch((await Promise.all([page.waitForEvent('popup'), press(label)]))[0]),
+  };
+  await open(url);
+  for await (const line of readline.createInterface({ input: process.stdin })) {
+    const [, command, argument] = line.match(/^(\w+) ?(.*)$/);
+    await commands[command](argument).catch(async error => wrong.push(`${error}; the page says: ${await page.innerText('body')}`));
+    say(wrong.length ? `wrong ${[...new Set(wrong.splice(0))].join('; ')}` : 'done');
+  }
+  await browser.close();
+}
+
+// Standard input would keep the program alive.
+main(process.argv.slice(2)).then(() => process.exit(0), error => { say(`wrong ${error}`); process.exit(1); });
