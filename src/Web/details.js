@@ -26,10 +26,13 @@ import { may, send } from './session.js';
  * @property {(separator: string) => string} via The part of a query that names the node on the screen.
  */
 
+/** Settings and failures can change without a new picture of the cluster. */
+const READ_AGAIN_MS = 5000;
+
 /** @type {Page} */
 let page;
 
-/** @type {{ path: string, details?: Details, problem?: string, isStale?: boolean } | null} */
+/** @type {{ path: string, details?: Details, problem?: string, staleAt: number } | null} */
 let shown = null;
 
 /** @type {{ title: string, offer?: Offer, text?: string, isBad?: boolean } | null} An action that awaits confirmation, or its result. */
@@ -42,7 +45,7 @@ export function connectDetails(given) {
 
 /** Has the details read again when they are next drawn. */
 export function expireDetails() {
-  if (shown) shown.isStale = true;
+  if (shown) shown.staleAt = 0;
 }
 
 /** Closes the notice, and returns whether there was one. */
@@ -99,7 +102,7 @@ export function drawNotice() {
  * @param {string} subject The name for the headings.
  */
 export function drawDetails(path, subject) {
-  if (shown?.path !== path || shown.isStale) read(path);
+  if (shown?.path !== path || performance.now() >= shown.staleAt) read(path);
   if (!shown?.details) return h('p', { class: 'dim' }, shown?.problem ?? 'Loading …');
   const { settings, events } = shown.details;
   const offers = shown.details.offers.filter(offer => may(offer.role));
@@ -135,7 +138,7 @@ export function drawServerAction(balancer, { name, mode }) {
 
 /** @param {string} path */
 async function read(path) {
-  const reading = { path, details: shown?.path === path ? shown.details : undefined };
+  const reading = { path, details: shown?.path === path ? shown.details : undefined, staleAt: performance.now() + READ_AGAIN_MS };
   shown = reading;
   const answer = await send(path + page.via('&'));
   if (shown !== reading) return;

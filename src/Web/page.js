@@ -451,7 +451,7 @@ async function readPast() {
   if (!history) return;
   $('events').replaceChildren(...events.map((event, place) =>
     h('li', { class: event.failure ? 'bad' : '' }, button(`event ${event.at}`, { class: 'dim', title: new Date(event.at).toLocaleString(), 'aria-label': `show the state at ${clock(event.at)}`, onclick: () => goTo(place) }, clock(event.at)),
-      h('span', {}, rich(event.text), event.silent_ms > 0 && `, downtime ${span(event.silent_ms)}`, event.reason && h('span', { class: 'dim' }, rich(` · ${event.reason.replace(/\.$/, '')}`))))).reverse());
+      h('span', {}, rich(event.text), event.silent_ms > 0 && `, downtime ${span(event.silent_ms)}`, event.kind !== 'files' && event.reason && h('span', { class: 'dim' }, rich(` · ${event.reason.replace(/\.$/, '')}`))))).reverse());
   showTime();
 }
 

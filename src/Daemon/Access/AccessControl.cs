@@ -50,8 +50,12 @@ internal sealed class AccessControl
     public ApiCaller Identify(ServerCallContext context) => ApiCaller.From(context, Logins);
 
     /// <summary>Returns the name under which the history lists a caller.</summary>
-    public string GetUserName(ApiCaller caller) =>
-        caller is ApiCaller.Process process ? _roles.Accounts.GetUserName(process.Peer.UserId) : caller.Identity;
+    public string GetUserName(ApiCaller caller) => caller switch
+    {
+        ApiCaller.Process process => _roles.Accounts.GetUserName(process.Peer.UserId),
+        ApiCaller.Browser { Session: { } session } => $"{Printable.Escape(session.User)} (web page)",
+        _ => caller.Identity,
+    };
 
     /// <summary>Writes the start of a session to the audit log. Failed attempts are left out, because anybody can make them.</summary>
     public void LogLogin(LoginSession session, string method) => _audit.LogCall(
@@ -109,9 +113,12 @@ internal sealed class AccessControl
         _runningCalls.TryRemove(context, out _);
         Interlocked.Increment(ref _deniedCount);
         denial.AddTo(context.ResponseTrailers);
-        _audit.LogDenial(
-            caller.Identity, RoleText.Format(role), context.Method.TrimStart('/'),
-            method is null ? AuditLog.UnknownMethodRole : RoleText.Format(method.RequiredRole));
+        if (caller is ApiCaller.Browser { Session: null })
+            _audit.LogRejectedConnection("a browser", "its session is unknown, has expired or was revoked");
+        else
+            _audit.LogDenial(
+                caller.Identity, RoleText.Format(role), context.Method.TrimStart('/'),
+                method is null ? AuditLog.UnknownMethodRole : RoleText.Format(method.RequiredRole));
         return denial.Status;
     }
 

@@ -58,7 +58,7 @@ internal sealed class LoginSessions(TimeProvider time)
         lock (_gate)
         {
             RemoveExpired();
-            if (!HasRoom(_sessions.Values, session) || !HasRoom([.. _links.Values.Select(static link => link.Session)], session))
+            if (!HasRoom([.. _sessions.Values], session) || !HasRoom([.. _links.Values.Select(static link => link.Session)], session))
                 return null;
             var code = CreateSecret();
             _links[Hash(code)] = (session, time.GetTimestamp());
@@ -134,7 +134,7 @@ internal sealed class LoginSessions(TimeProvider time)
         }
     }
 
-    private static bool HasRoom(IReadOnlyCollection<LoginSession> present, LoginSession added) =>
+    private static bool HasRoom(List<LoginSession> present, LoginSession added) =>
         present.Count(each => each.User == added.User) < PerUserMax && (present.Count < TotalMax || added.Grant.Length == 0);
 
     private static string CreateSecret() => Convert.ToHexStringLower(RandomNumberGenerator.GetBytes(SecretBytes));

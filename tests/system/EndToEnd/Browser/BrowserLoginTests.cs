@@ -1,3 +1,5 @@
+using System.Net;
+using System.Net.Sockets;
 using System.Text.Json;
 using Membership.Namespaces;
 using Xunit;
@@ -13,12 +15,13 @@ public sealed class BrowserLoginTests(ITestOutputHelper output) : ClusterTest(ou
         api: { login: { listen: "10.98.0.0/24:7443", configure: true } }
         resources:
           - { name: lb-ip, type: ip, address: 10.98.0.110/24, prefer: n2 }
-          - { name: lb, type: balancer, with: lb-ip, ports: 80, servers: [10.98.0.51, 10.98.0.52] }
+          - { name: lb, type: balancer, with: lb-ip, ports: 80, servers: [10.98.0.201, 10.98.0.202] }
           - { name: log, type: process, prefer: n3, command: [/usr/bin/sh, -c, "exec sleep 100000 # <img src=x onerror=alert(1)>"] }
 
         """;
 
     private readonly List<DaemonProcess> _servers = [];
+    private readonly List<Socket> _balanced = [];
 
     [BrowserFact(NeedsNamespaces = true)]
     public async Task Operator_adds_a_service_with_its_address_loses_the_node_and_goes_on_at_another()
@@ -31,14 +34,15 @@ public sealed class BrowserLoginTests(ITestOutputHelper output) : ClusterTest(ou
         await browser.CheckAsync(
             "press Configuration", "see #draft lb-ip", "look draft",
             "press Add a resource", "type name=web-ip", "type type=ip", "type address=10.98.0.300/24", "type prefer=n1", "look form",
-            "press Try", "see #review Line 11:", "miss #review Apply as", "look errors",
+            "press Try", "see #review Line 14: resources[3].address", "miss #review Apply as", "look errors",
             "press Change web-ip", "type address=10.98.0.100/24", "key Enter", "see #review web-ip starts on n1",
             "press Add a resource", "type name=web", "type type=process", "type command=[/usr/bin/sleep, infinity]", "type with=web-ip",
             "press Try", "see #review web starts on n1", "see .diff name: web-ip", "see .forecast starts", "look forecast");
         Assert.False(Cluster.Network.HasAddress(1, "10.98.0.100"));
 
         Mbr(3, "resource", "set", "log", "restarts=7", "--yes");
-        await browser.CheckAsync("see #review Someone else has changed the configuration", "look conflict");
+        await browser.CheckAsync(
+            "press Change web", "press Try", "see #review Someone else has changed the configuration", "look conflict");
         await browser.CheckAsync(
             "press Repeat my changes on the new version", "press Apply as version 2 on all nodes", "see #review Version 2 is active.",
             "press Edit the file", "append # checked", "press Try", "see .diff # checked", "look file", "press Back to the resources",
@@ -55,7 +59,7 @@ public sealed class BrowserLoginTests(ITestOutputHelper output) : ClusterTest(ou
             "press Hold", "see #side neither restarts nor moves it", "look what-if", "press Apply: web is put on hold",
             "see .notice accepted", "miss #side Restart", "see .recent root (web page", "look details",
             "press Release", "press Apply: web is released", "see #side Restart");
-        Assert.Matches(@"root \(web page, session \w{8}\) ran `mbr resource hold web` on n2", Mbr(3, "history"));
+        Assert.Matches(@"root \(web page\) ran `mbr resource hold web` on n2.*session \w{8}", Mbr(2, "history"));
 
         await browser.CheckAsync("press Log out", "see #login You have logged out.", "miss body web-ip", "look login");
     }
@@ -69,16 +73,16 @@ public sealed class BrowserLoginTests(ITestOutputHelper output) : ClusterTest(ou
 
         await browser.CheckAsync(
             "see .nowhere Both services are running.", "miss #account Configuration",
-            "press Drain 10.98.0.51 in lb", "see .notice mbr balancer drain lb 10.98.0.51", "look confirm", "press Drain",
-            "see #balancers drained", "press Enable 10.98.0.51 in lb", "press Enable", "miss #balancers drained",
-            "press n3", "see .settings fence level 1", "press Test the fence devices", "press Test the fence devices",
+            "press Drain 10.98.0.201 in lb", "see .notice mbr balancer drain lb 10.98.0.201", "look confirm", "press Drain",
+            "see #balancers drained", "press Enable 10.98.0.201 in lb", "press Enable", "miss #balancers drained",
+            "press node 3", "see .settings fence level 1", "press Test the fence devices", "press Test the fence devices",
             "see .notice n3 is on according to its fence devices", "look fence-test",
             "press log", "see .settings <img src=x onerror=alert(1)>", "miss #side Clear failures", "miss #side Move to n3",
             "press Restart", "see #side log restarted", "press Apply: log is restarted", "see .notice accepted",
-            "see .recent is running on n3");
-        await Eventually.HoldsAsync("log runs again", BrowserPage.WaitTimeout, () => KillLogProcess());
+            "see #events an operator restarted it");
+        KillLogProcess();
         await browser.CheckAsync(
-            "see #problems log", "see #side running on n3", "press Clear failures", "press Apply: the failures of log are cleared",
+            "see .recent log failed on n3", "see #events it failed on n3", "press Clear failures", "press Apply: the failures of log are cleared",
             "miss #side Clear failures");
         Assert.Contains("ran `mbr fence test n3` on n2", Mbr(2, "history"), StringComparison.Ordinal);
 
@@ -90,7 +94,11 @@ public sealed class BrowserLoginTests(ITestOutputHelper output) : ClusterTest(ou
         await browser.CheckAsync("see #login The session has expired or was revoked.");
     }
 
-    public void Dispose() => _servers.ForEach(static server => server.Dispose());
+    public void Dispose()
+    {
+        _servers.ForEach(static server => server.Dispose());
+        _balanced.ForEach(static socket => socket.Dispose());
+    }
 
     private BrowserPage OpenBrowser(string link) =>
         new(link, "keyboard.cjs", Cluster.Network.GetNamespaceName(VirtualNetwork.FirstExternalHost));
@@ -102,16 +110,23 @@ public sealed class BrowserLoginTests(ITestOutputHelper output) : ClusterTest(ou
         "ip",
         ["netns", "exec", Cluster.Network.GetNamespaceName(node), ExecutablesUnderTest.CliPath, .. arguments, "--socket", Node(node).SocketPath]);
 
-    /// <summary>Kills the process of the resource log, if the cluster has finished its restart.</summary>
-    private bool KillLogProcess() =>
-        Mbr(3, "resource", "show", "log", "--json").Contains("\"state\":\"running\"", StringComparison.Ordinal)
-        && ExternalCommand.Run("ip", "netns", "pids", Cluster.Network.GetNamespaceName(3)).Split('\n', StringSplitOptions.RemoveEmptyEntries)
-            .FirstOrDefault(static id => ExternalCommand.Execute("ps", "-o", "args=", "-p", id).Output.Trim() == "sleep 100000") is { } found
-        && ExternalCommand.Execute("kill", found).Code == 0;
+    private void KillLogProcess()
+    {
+        var processes = ExternalCommand.Run("ip", "netns", "pids", Cluster.Network.GetNamespaceName(3)).Trim().Split('\n');
+        ExternalCommand.Run(
+            "kill", processes.Single(static id => ExternalCommand.Execute("ps", "-o", "args=", "-p", id).Output.Trim() == "sleep 100000"));
+    }
 
     private async Task StartManagedAsync()
     {
-        Prepare(NamespaceClusterOptions.Wan with { ExternalHostCount = 1, ExtraConfiguration = Configuration });
+        Prepare(NamespaceClusterOptions.Wan with { ExternalHostCount = 2, ExtraConfiguration = Configuration });
+        foreach (var host in (int[])[201, 202])
+        {
+            _balanced.Add(Cluster.Network.OpenSocket(host, SocketType.Stream, ProtocolType.Tcp));
+            _balanced[^1].Bind(new IPEndPoint(IPAddress.Any, 80));
+            _balanced[^1].Listen(4096);   // The kernel answers the balancer's checks.
+        }
+
         var agent = Path.Combine(Cluster.Folder, "fence_on");
         await File.WriteAllTextAsync(agent, "#!/bin/sh\ncat >/dev/null\n");
         File.SetUnixFileMode(agent, UnixFileMode.UserRead | UnixFileMode.UserExecute);

@@ -19,11 +19,11 @@ function watch(opened) {
   page.on('console', message => { if (message.type() === 'error' && !/Failed to load|ERR_/.test(message.text())) wrong.push(message.text()); });
 }
 
-// Runs in the browser. A field is known by its key, a node by its name, and all else by what it says.
+// Runs in the browser. A field is known by its key, a node as "node ID", and all else by what it says.
 function hasControl([label, mustHaveFocus]) {
   const controls = mustHaveFocus ? [document.activeElement] : [...document.querySelectorAll('button, input, select, textarea, summary')];
   return controls.some(control => control.checkVisibility() && [
-    control.ariaLabel, control.name, control.labels?.[0]?.textContent, control.textContent, control.title, control.querySelector('b')?.textContent,
+    control.ariaLabel, control.name, control.labels?.[0]?.textContent, control.textContent, control.title, control.dataset.name,
   ].includes(label));
 }
 
@@ -44,7 +44,7 @@ async function press(label) {
 async function waitForText(argument, isWanted) {
   const [, selector, words] = argument.match(/^(\S+) (.*)$/);
   await page.waitForFunction(([where, what, wanted]) => document.querySelector(where)?.innerText.includes(what) === wanted, [selector, words, isWanted])
-    .catch(async () => wrong.push(`${selector} contains "${await page.innerText(selector)}"`));
+    .catch(async () => wrong.push(`${selector} is wrong in "${await page.innerText('body')}"`));
 }
 
 async function look(path) {

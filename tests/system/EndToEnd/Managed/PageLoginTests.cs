@@ -47,7 +47,7 @@ public sealed class PageLoginTests
         Assert.DoesNotContain("ran `mbr resource", await pages.Cluster.RunAsync(1, "history"), StringComparison.Ordinal);
 
         await ActAsync(worker, "hold=job", OK);
-        await pages.Cluster.RunAsync(2, "history", 0, "root (web page, session ", "ran `mbr resource hold job` on n1");
+        await pages.Cluster.RunAsync(1, "history", 0, "root (web page, session ", "ran `mbr resource hold job` on n1");
         Assert.Equal(["release=job"], await ReadOffersAsync("job"));
 
         await pages.ExpectAsync(BadRequest, 1, root, "POST config/try", "{ \"text\": null }");
