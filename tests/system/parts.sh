@@ -198,7 +198,7 @@ system_stand-in() { run_system_part stand-in '^tests/integration/Packages.Tests/
 # The package, the agents, the shims and Pacemaker in the versions of Debian 13.
 system_debian-13() { run_system_part debian-13 '^tests/integration/Packages.Tests/'; }
 
-# The development daemon, client credentials, and the README's lock examples with installed packages, also on .NET 8.
+# The development daemon, client credentials, and the manual's lock examples with installed packages, also on .NET 8.
 system_install() { run_system_part install '^tests/integration/(Samples|Packages).Tests/'; }
 
 # The rpm packages have the files of the Debian packages, and their scriptlets act alike.

@@ -12,7 +12,7 @@ import subprocess
 import sys
 import threading
 import unittest
-from subprocess import PIPE
+from subprocess import DEVNULL, PIPE
 
 from membership_client import (
     AsyncClient,
@@ -338,9 +338,10 @@ class Manual(unittest.TestCase):
         environment = {**os.environ, "MBR_SOCKET": cluster.socket(1), "PYTHONPATH": str(ROOT / "clients/python/src")}
         # A background job of a shell inherits an ignored SIGINT.
         command = ["env", "--default-signal=INT", sys.executable, "-Buc"]
-        outputs = b"fencing token ", b"leading with token ", b"['10.0.0.7:8080']", b") hello", b"['n1', 'n2', 'n3']", b"working with token "
+        outputs = (b"mine, with token ", b"leading with token ", b"['10.0.0.7:8080']", b") hello", b"['n1', 'n2', 'n3']",
+                   b"working with token ")
         for example, expected in zip(examples, outputs, strict=True):
-            program = self.enterContext(subprocess.Popen([*command, example], env=environment, stdout=PIPE, stderr=PIPE))
+            program = self.enterContext(subprocess.Popen([*command, example], env=environment, stdin=DEVNULL, stdout=PIPE, stderr=PIPE))
             self.addCleanup(program.kill)
             first(program.stdout, lambda line, expected=expected: expected in line)
             if example is examples[0]:

@@ -3,11 +3,13 @@ using Xunit;
 
 namespace Membership.Samples.Tests.Installation;
 
-/// <summary>Runs the README's lock examples with packages that are installed outside the checkout.</summary>
+/// <summary>Runs the manual's lock examples with packages that are installed outside the checkout.</summary>
 [Trait("Depth", "system")]
 [Collection(nameof(Installation))]
 public sealed class InstalledPackageTests : IDisposable
 {
+    private const string PythonPage = "docs/python.md";
+
     private static readonly string Root = Path.TrimEndingDirectorySeparator(ExecutablesUnderTest.RepositoryRoot);
 
     private readonly DevelopmentHost _host = new();
@@ -63,7 +65,7 @@ public sealed class InstalledPackageTests : IDisposable
     private async Task PublishForNet8Async()
     {
         var project = Directory.CreateDirectory(Path.Combine(_host.Folder, "orders")).FullName;
-        var example = ReadExample("csharp").Split('\n').Where(static line => !line.StartsWith("#:", StringComparison.Ordinal));
+        var example = ReadCSharpExample().Split('\n').Where(static line => !line.StartsWith("#:", StringComparison.Ordinal));
         await File.WriteAllLinesAsync(
             Path.Combine(project, "Program.cs"), [.. example, "Console.WriteLine($\"runtime {Environment.Version.Major}\");"]);
         await File.WriteAllTextAsync(Path.Combine(project, "orders.csproj"), """
@@ -86,11 +88,14 @@ public sealed class InstalledPackageTests : IDisposable
 
     private async Task RunLockExamplesAsync(string checkout, string pythonPackage)
     {
-        using var project = new ReadmeProjectFixture { Checkout = checkout };
-        var commands = ReadmeProjectFixture.ReadCommands("README.md", ReadmeTests.LockExampleHeading);
-        var (runCSharp, installPython, runPython, runShell) = (commands[0], commands[1], commands[2], commands[3]);
-        await File.WriteAllTextAsync(Path.Combine(project.Folder, "orders.cs"), ReadExample("csharp"));
-        await File.WriteAllTextAsync(Path.Combine(project.Folder, "orders.py"), ReadExample("python"));
+        using var project = new WalkthroughProjectFixture { Checkout = checkout };
+        var commands = WalkthroughProjectFixture.ReadCommands(WalkthroughTests.SdkPage, WalkthroughTests.LockExampleHeading);
+        var (runCSharp, runShell) = (commands[0], commands[1]);
+        var installPython = Assert.Single(WalkthroughProjectFixture.ReadCommands(PythonPage, "## Installing"));
+        var runPython = Assert.Single(WalkthroughProjectFixture.ReadCommands(PythonPage, "## Locks"));
+        await File.WriteAllTextAsync(Path.Combine(project.Folder, "orders.cs"), ReadCSharpExample());
+        await File.WriteAllTextAsync(
+            Path.Combine(project.Folder, "orders.py"), WalkthroughProjectFixture.ReadProgram(PythonPage, "## Locks", "python"));
         _host.Run(installPython
             .Replace("/tmp/hello", project.Folder, StringComparison.Ordinal)
             .Replace("./clients/python", $"'{pythonPackage}'", StringComparison.Ordinal));
@@ -115,14 +120,14 @@ public sealed class InstalledPackageTests : IDisposable
         SampleProcess Start(string command) => _host.Start($"cd '{project.Folder}'; {command}");
     }
 
-    private static string ReadExample(string language) =>
-        ReadmeProjectFixture.ReadProgram("README.md", ReadmeTests.LockExampleHeading, language);
+    private static string ReadCSharpExample() =>
+        WalkthroughProjectFixture.ReadProgram(WalkthroughTests.SdkPage, WalkthroughTests.LockExampleHeading);
 
-    private static bool HasToken(string line) => ReadmeTests.ParseFencingToken(line) > 0;
+    private static bool HasToken(string line) => WalkthroughTests.ParseFencingToken(line) > 0;
 
     private static async Task<ulong> ReadTokenAsync(SampleProcess program)
     {
         await program.WaitForLineAsync("its token", HasToken);
-        return program.Lines.Max(ReadmeTests.ParseFencingToken);
+        return program.Lines.Max(WalkthroughTests.ParseFencingToken);
     }
 }

@@ -5,17 +5,17 @@ using Xunit;
 
 namespace Membership.Samples.Tests;
 
-/// <summary>A project folder that is set up by running the README's commands verbatim. Only the folder's path is replaced.</summary>
-public sealed partial class ReadmeProjectFixture : IDisposable
+/// <summary>A project folder that is set up by running the SDK page's commands verbatim. Only the folder's path is replaced.</summary>
+public sealed partial class WalkthroughProjectFixture : IDisposable
 {
     private static readonly TimeSpan BuildTimeout = TimeSpan.FromMinutes(5);
 
-    private readonly string _parentFolder = Directory.CreateTempSubdirectory("readme-").FullName;
+    private readonly string _parentFolder = Directory.CreateTempSubdirectory("walkthrough-").FullName;
     private readonly Lazy<string> _projectFolder;
 
-    public ReadmeProjectFixture() => _projectFolder = new(Prepare);
+    public WalkthroughProjectFixture() => _projectFolder = new(Prepare);
 
-    /// <summary>The checkout in which the README's commands run.</summary>
+    /// <summary>The checkout in which the SDK page's commands run.</summary>
     public string Checkout { get; init; } = ExecutablesUnderTest.RepositoryRoot;
 
     /// <summary>The project folder. The first use packs the client.</summary>
@@ -32,7 +32,7 @@ public sealed partial class ReadmeProjectFixture : IDisposable
     /// <summary>Writes a program into the folder and starts it.</summary>
     /// <param name="file">The file name within the folder.</param>
     /// <param name="program">The program's source code.</param>
-    /// <param name="command">The command that runs the program, as written in the README.</param>
+    /// <param name="command">The command that runs the program, as written in the manual.</param>
     /// <param name="socket">The socket of the test's daemon.</param>
     internal SampleProcess Start(string file, string program, string command, string socket)
     {
@@ -56,7 +56,7 @@ public sealed partial class ReadmeProjectFixture : IDisposable
     {
         WriteOfflineNuGetConfig();
         var folder = Path.Combine(_parentFolder, "hello");
-        var commands = ReadCommands("README.md", ReadmeTests.GroupExampleHeading)[0]
+        var commands = ReadCommands(WalkthroughTests.SdkPage, WalkthroughTests.GroupExampleHeading)[0]
             .Replace("/tmp/hello", folder, StringComparison.Ordinal);
         var (code, output, error) = ExternalCommand.Execute(
             "env", BuildTimeout, "-C", Checkout, "MSBUILDDISABLENODEREUSE=1", "bash", "-euc", commands);
@@ -66,7 +66,7 @@ public sealed partial class ReadmeProjectFixture : IDisposable
 
     // Writes a nuget.config into the parent of the project folder, so that no registry is contacted. The SDK package's dependencies come
     // from the test build's package cache.
-    // A second source offers an empty client package with a higher version, which the README's source mapping must keep out.
+    // A second source offers an empty client package with a higher version, which the SDK page's source mapping must keep out.
     private void WriteOfflineNuGetConfig()
     {
         var packageCache = Environment.GetEnvironmentVariable("NUGET_PACKAGES") is { Length: > 0 } configuredPath

@@ -4,22 +4,25 @@ using Xunit;
 
 namespace Membership.Samples.Tests;
 
-/// <summary>Runs the README's example programs and their shell commands in the documented order.</summary>
-public sealed class ReadmeTests(SampleCluster cluster, ReadmeProjectFixture folder)
-    : IClassFixture<SampleCluster>, IClassFixture<ReadmeProjectFixture>
+/// <summary>Runs the SDK page's example programs and their shell commands in the documented order.</summary>
+public sealed class WalkthroughTests(SampleCluster cluster, WalkthroughProjectFixture folder)
+    : IClassFixture<SampleCluster>, IClassFixture<WalkthroughProjectFixture>
 {
-    /// <summary>The README heading above the example that joins a group.</summary>
-    public const string GroupExampleHeading = "## From C#";
+    /// <summary>The page with the examples for C# and the shell.</summary>
+    public const string SdkPage = "docs/sdk.md";
 
-    /// <summary>The README heading above the lock examples.</summary>
-    public const string LockExampleHeading = "## A lock for the whole cluster";
+    /// <summary>The heading above the example that joins a group.</summary>
+    public const string GroupExampleHeading = "## A first program";
+
+    /// <summary>The heading above the lock examples.</summary>
+    public const string LockExampleHeading = "## A first lock";
 
     [Fact]
-    public async Task Readme_group_example_has_at_most_ten_lines_joins_a_group_and_prints_messages()
+    public async Task Group_example_has_at_most_ten_lines_joins_a_group_and_prints_messages()
     {
-        var program = ReadmeProjectFixture.ReadProgram("README.md", GroupExampleHeading);
+        var program = WalkthroughProjectFixture.ReadProgram(SdkPage, GroupExampleHeading);
         Assert.True(program.Split('\n').Length <= 10, program);
-        var commands = ReadmeProjectFixture.ReadCommands("README.md", GroupExampleHeading);
+        var commands = WalkthroughProjectFixture.ReadCommands(SdkPage, GroupExampleHeading);
         Assert.Equal(2, commands.Length);   // one block before the program and one after it
 
         await using var first = folder.Start("hello.cs", program, commands[1], cluster.Socket(1));
@@ -30,10 +33,10 @@ public sealed class ReadmeTests(SampleCluster cluster, ReadmeProjectFixture fold
     }
 
     [Fact]
-    public async Task Readme_lock_example_waits_until_the_other_instance_releases_the_lock()
+    public async Task Lock_example_waits_until_the_other_instance_releases_the_lock()
     {
-        var (program, command) = (ReadmeProjectFixture.ReadProgram("README.md", LockExampleHeading),
-            ReadmeProjectFixture.ReadCommands("README.md", LockExampleHeading)[0]);
+        var (program, command) = (WalkthroughProjectFixture.ReadProgram(SdkPage, LockExampleHeading),
+            WalkthroughProjectFixture.ReadCommands(SdkPage, LockExampleHeading)[0]);
 
         await using var first = folder.Start("orders.cs", program, command, cluster.Socket(1));
         await first.WaitForLineAsync("its token", static line => ParseFencingToken(line) > 0);
@@ -47,15 +50,15 @@ public sealed class ReadmeTests(SampleCluster cluster, ReadmeProjectFixture fold
     }
 
     [Fact]
-    public void Package_readme_shows_the_same_example_as_the_main_readme()
+    public void Package_readme_shows_the_same_example_as_the_sdk_page()
     {
         var withoutDirectives = string.Join(
             '\n',
-            ReadmeProjectFixture.ReadProgram("README.md", LockExampleHeading)
+            WalkthroughProjectFixture.ReadProgram(SdkPage, LockExampleHeading)
                 .Split('\n')
                 .Where(static line => !line.StartsWith("#:", StringComparison.Ordinal)));
 
-        Assert.Equal(withoutDirectives, ReadmeProjectFixture.ReadProgram("src/Client/PACKAGE.md", ""));
+        Assert.Equal(withoutDirectives, WalkthroughProjectFixture.ReadProgram("src/Client/PACKAGE.md", ""));
     }
 
     private static Regex HelloFromNode(int node) => new($"^n{node}/[0-9]+\\.[0-9]+: hello$");
