@@ -58,7 +58,7 @@ internal static class QuorumKeys
         },
         new("fingerprint", AnyText)
         {
-            Meaning = "The SHA-256 of the public key of an [invited witness](joining.md#add-a-witness). Replaces the three files.",
+            Meaning = "The SHA-256 of the public key of an [invited witness](changing.md#add-a-witness). Replaces the three files.",
             RangeText = "64 lower-case hexadecimal digits",
             Effective = static c => c.Quorum.Witness?.Enrollment?.Fingerprint,
         },
