@@ -67,6 +67,7 @@ internal static class DaemonManPage
             ("/var/lib/membership", "The state directory, mode 0700."),
             ("/run/membership/api.sock", "The Unix socket for clients."),
         ]);
-        return ManPages.FinishPage(page, ["membership.yaml(5)", "mbr(1)", "mbr-config(1)", "mbr-key(1)", "mbr-doctor(1)"]);
+        return ManPages.FinishPage(
+            page, ["membership.yaml(5)", "membership-keeper(8)", "mbr(1)", "mbr-config(1)", "mbr-key(1)", "mbr-doctor(1)"]);
     }
 }

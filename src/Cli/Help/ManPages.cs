@@ -6,8 +6,8 @@ using Membership.Grpc.Tls;
 namespace Membership.Cli.Help;
 
 /// <summary>
-/// Generates mbr(1), one manual page per top-level command, membership.yaml(5) and membershipd(8). The mbr pages come from the command
-/// tree, so they always match the program.
+/// Generates mbr(1), one manual page per top-level command, membership.yaml(5), membershipd(8) and membership-keeper(8). The mbr pages come
+/// from the command tree, so they always match the program.
 /// </summary>
 internal static class ManPages
 {
@@ -41,6 +41,7 @@ internal static class ManPages
         .. root.Subcommands.Select(command => ($"mbr-{command.Name}.1", RenderCommandPage(command))),
         ("membership.yaml.5", ConfigurationManPage.Render()),
         ("membershipd.8", DaemonManPage.Render()),
+        ("membership-keeper.8", KeeperManPage.Render()),
     ];
 
     private static string RenderRootPage(CommandDescriptor root)

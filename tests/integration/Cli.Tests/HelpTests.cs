@@ -214,6 +214,7 @@ public sealed partial class HelpTests : IDisposable
         var pages = Directory.GetFiles(_scratch["man"]);
         Assert.Contains(_scratch["man/mbr.1"], pages);
         Assert.Contains(_scratch["man/membershipd.8"], pages);
+        Assert.Contains(_scratch["man/membership-keeper.8"], pages);
         Assert.All(CommandTree.Subcommands, command => Assert.Contains(_scratch[$"man/mbr-{command.Name}.1"], pages));
         Assert.All(pages, page =>
         {
@@ -258,6 +259,18 @@ public sealed partial class HelpTests : IDisposable
         var options = HelpOptionRegex().Matches(help).Select(static match => match.Groups["name"].Value);
 
         Assert.Equal(options, DaemonManPage.Options.Select(static option => option.Name));
+    }
+
+    [Fact]
+    public async Task Keeper_man_page_lists_exactly_the_keepers_options_and_exit_codes()
+    {
+        var help = (await File.ReadAllTextAsync(Path.Combine(SourceTree.Root, "src/Keeper/KeeperCommandLine.cs"))).Split("\"\"\"")[1];
+        var options = HelpOptionRegex().Matches(help).Select(static match => match.Groups["name"].Value);
+        var codes = help.Split("exit codes: ")[1].Split(", ").Select(static entry => entry.Split(' ')[0]);
+
+        Assert.Equal(options, KeeperManPage.Options.Select(static option => option.Name));
+        Assert.Equal(codes, KeeperManPage.ExitCodes.Select(static exit => exit.Code));
+        Assert.Equal(KeeperManPage.Render(), (await Run("man", "membership-keeper")).Output);
     }
 
     /// <summary>Runs a program and returns its standard error followed by its standard output. The exit code is not checked.</summary>
