@@ -1,15 +1,15 @@
 # shellcheck shell=bash
-# "./test.sh daemons": the tests with [Trait("Depth", "daemons")], and the Python client.
+# "./test.sh daemons": the tests with [Trait("Depth", "daemons")], the Python client and the documentation site.
 #
 # These tests have real leases, so one project runs at a time and nothing runs beside it.
 
-daemons_stages=(integration keeper end-to-end python)
+daemons_stages=(integration keeper end-to-end python site)
 
 run_daemons() {
     local stage
     (($#)) || set -- "${daemons_stages[@]}"
     begin_run commit 1
-    if prepare_daemon_tests; then
+    if [[ $* == site ]] || prepare_daemon_tests; then
         # The programs are precompiled and short-lived. They would spend a sixth of their time on compiling hot code again.
         export DOTNET_TC_CallCounting=0
         for stage; do show_stage "$stage" "daemons_$stage"; done
@@ -42,4 +42,14 @@ daemons_python() {
         return 0
     fi
     /usr/bin/python3 clients/python/tests/run.py
+}
+
+# Builds the documentation site, which fails on a broken link. It is in this tier because it needs an installed package.
+daemons_site() {
+    if ! command -v hugo >/dev/null || ! command -v python3 >/dev/null; then
+        echo "skipped: these tests need the Debian packages hugo and python3"
+        echo "0 passed, 0 failed, 1 skipped"
+        return 0
+    fi
+    python3 tests/integration/Site/test_site.py
 }

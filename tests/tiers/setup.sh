@@ -5,7 +5,7 @@
 # Each entry is PROOF:PACKAGE. The proof that a package or an equivalent is present is a program, a file, or a module of Debian's Python.
 daemons_needs=(node:nodejs npm:npm ip:iproute2 tc:iproute2 nft:nftables tcpdump:tcpdump ps:procps unshare:util-linux flock:util-linux
     systemctl:systemd protoc:protobuf-compiler /usr/include/google/protobuf/descriptor.proto:libprotobuf-dev
-    python=google.protobuf:python3-protobuf python=grpc:python3-grpcio python=jsonschema:python3-jsonschema)
+    python=google.protobuf:python3-protobuf python=grpc:python3-grpcio python=jsonschema:python3-jsonschema hugo:hugo python3:python3)
 system_needs=("${daemons_needs[@]}" gcc:gcc debootstrap:debootstrap chromium:chromium rpmbuild:rpm qemu-system-x86_64:qemu-system-x86
     mmdebstrap:mmdebstrap socat:socat debugfs:e2fsprogs xz:xz-utils python=ensurepip:python3-venv python=pip:python3-pip
     python=wheel:python3-wheel python=gevent:python3-gevent python=eventlet:python3-eventlet python=gunicorn:python3-gunicorn

@@ -1,0 +1,81 @@
+"""Builds the manual: build.py REPOSITORY OUTPUT_FOLDER. scripts/build-site.sh runs this, and describes the output.
+
+Hugo renders the pages with the templates in the folder "hugo". This script gives it the pages and the navigation, then writes the search
+index and checks the links.
+"""
+
+import json
+import shutil
+import subprocess
+import sys
+import tempfile
+from pathlib import Path
+
+from html_page import HtmlPage, find_broken_references
+from manual import INDEX, Manual, is_image, is_page
+
+
+def main(root: Path, out: Path) -> int:
+    manual = Manual(root)
+    site = out / "html"
+    write_markdown(manual, out / "markdown")
+    if not render_site(manual, site):
+        return 1
+    pages = {file.relative_to(site).as_posix(): HtmlPage(file) for file in sorted(site.rglob("*.html"))}
+    write_search_index(manual, pages, site / "search-index.js")
+
+    sources = {manual.url(path): path for path in manual.files}
+    errors = [f"{sources.get(page, page)}: {error}" for page, error in find_broken_references(site, pages)]
+    if errors:
+        print(*errors, "the manual has broken references. Correct them in the pages above.", sep="\n", file=sys.stderr)
+        return 1
+    print(site / "index.html")
+    return 0
+
+
+def write_markdown(manual: Manual, folder: Path) -> None:
+    for path in manual.files:
+        write(folder / path, manual.markdown(path).encode() if is_page(path) else (manual.root / path).read_bytes())
+
+
+def render_site(manual: Manual, site: Path) -> bool:
+    """Runs Hugo on a temporary project. Returns False if Hugo has failed, in which case its output has been printed."""
+    with tempfile.TemporaryDirectory(prefix="membership-site-") as scratch:
+        project = Path(scratch, "project")
+        shutil.copytree(Path(__file__).parent / "hugo", project)
+        write(project / "data/navigation.json", json.dumps(manual.navigation()).encode())
+        # The pages are numbered, because Hugo gives a meaning to folders and to names such as index.md.
+        for number, (path, markdown) in enumerate(manual.site_pages()):
+            url = manual.url(path)
+            front_matter = {"title": manual.title(path), "url": f"/{url}", "self": url, "root": "../" * url.count("/")}
+            write(project / f"content/page-{number}.md", f"{json.dumps(front_matter)}\n\n{markdown}".encode())
+        for image in filter(is_image, manual.files):
+            write(project / "static" / image, (manual.root / image).read_bytes())
+        command = ["hugo", "--source", str(project), "--destination", str(site), "--cacheDir", f"{scratch}/cache"]
+        hugo = subprocess.run(command, capture_output=True, text=True, check=False)
+    if hugo.returncode != 0:
+        print(f"{hugo.stdout}{hugo.stderr}hugo exited with code {hugo.returncode}", file=sys.stderr)
+    return hugo.returncode == 0
+
+
+def write_search_index(manual: Manual, pages: dict[str, HtmlPage], file: Path) -> None:
+    """Writes the text of all pages as a script, because a browser does not let a page on file:// fetch data."""
+    index = [
+        {
+            "url": manual.url(path),
+            "title": manual.title(path),
+            "sections": [{"anchor": section.anchor, "heading": section.heading, "text": " ".join("".join(section.text).split())}
+                         for section in pages[manual.url(path)].sections],
+        }
+        for path in sorted(manual.files) if is_page(path) and path != INDEX
+    ]
+    write(file, f"window.searchIndex = {json.dumps(index, indent=0)};\n".encode())
+
+
+def write(file: Path, content: bytes) -> None:
+    file.parent.mkdir(parents=True, exist_ok=True)
+    file.write_bytes(content)
+
+
+if __name__ == "__main__":
+    sys.exit(main(Path(sys.argv[1]).resolve(), Path(sys.argv[2]).resolve()))

@@ -1,0 +1,130 @@
+"""Tests scripts/build-site.sh on small manuals, and on the real one. The last line is "N passed, N failed, N skipped"."""
+
+import json
+import os
+import re
+import shutil
+import subprocess
+import sys
+import tempfile
+import unittest
+from pathlib import Path
+
+REPOSITORY = Path(__file__).resolve().parents[3]
+INDEX = "# Documentation\n\n## Start\n\n| Page | Contents |\n|---|---|\n| [guide](guide.md) | not the [changelog](../CHANGELOG.md) |\n"
+
+
+class SiteTests(unittest.TestCase):
+    def setUp(self) -> None:
+        self.root = Path(tempfile.mkdtemp(prefix="membership site ")).resolve()
+        self.addCleanup(shutil.rmtree, self.root)
+        self.out = self.root / ".build/site"
+        shutil.copytree(REPOSITORY / "scripts/site", self.root / "scripts/site")
+        self.script = shutil.copy(REPOSITORY / "scripts/build-site.sh", self.root / "scripts")
+        for page in ("README.md", "CHANGELOG.md", "SECURITY.md", "CONTRIBUTING.md", "docs/guide.md"):
+            self.write(page, "# Title\n")
+        self.write("docs/README.md", INDEX)
+
+    def test_real_manual_has_no_broken_link_in_either_format(self) -> None:
+        result = run(REPOSITORY / "scripts/build-site.sh", self.out)
+
+        self.assertEqual(result.returncode, 0, result.stderr)
+        self.assertEqual(result.stdout, f"{self.out}/html/index.html\n")
+        for page in REPOSITORY.glob("docs/**/*.md"):
+            self.assertTrue((self.out / "markdown" / page.relative_to(REPOSITORY)).exists(), f"no page links to {page}")
+        for page in self.out.glob("markdown/**/*.md"):
+            prose = re.sub(r"(?ms)^\s*```.*?^\s*```|`[^`\n]*`", "", page.read_text())
+            for target in re.findall(r"\]\(([^)\s#:]+)[)#]", prose):
+                self.assertTrue((page.parent / target).exists(), f"{page} links to {target}")
+
+    def test_broken_references_fail_the_build_and_name_their_page(self) -> None:
+        self.write("docs/guide.md", "# Guide\n\n[a](gone.md) [b](#nowhere) [c](../README.md#absent) [d](../src/Gone.cs) [e][f]\n"
+                                    "![g](https://example.invalid/g.png) [h](https://example.invalid/)\n\n[f]: README.md\n")
+
+        result = run(self.script)
+
+        self.assertEqual(result.returncode, 1)
+        self.assertEqual(result.stderr.splitlines()[:-1], [f"docs/guide.md: {error}" for error in (
+            "broken link gone.md", "broken anchor #nowhere", "broken anchor ../README.html#absent", "broken link ../src/Gone.cs",
+            "broken link README.md", "https://example.invalid/g.png would be loaded from the network")])
+
+    def test_anchors_are_those_of_GitHub(self) -> None:
+        html = self.build_guide("## 1. Fencing (STONITH)\n## `timing.token_max` and `--json`\n## What's new?\n## A / B\n## A / B\n")
+
+        self.assertEqual(re.findall('<h2 id="(.*?)"', html),
+                         ["1-fencing-stonith", "timingtoken_max-and---json", "whats-new", "a--b", "a--b-1"])
+
+    def test_code_and_options_stay_as_they_were_typed(self) -> None:
+        html = self.build_guide("Use --json or `[a](../README.md)`.\n\n1. Run:\n\n   ```text n1 n2\n   # [b](../README.md)\n   ```\n")
+
+        self.assertIn("Use --json or <code>[a](../README.md)</code>.", html)
+        self.assertRegex(html, r"(?s)<ol>.*<pre.*# \[b\]\(\.\./README\.md\).*</pre>.*</ol>")
+
+    def test_navigation_has_the_first_column_of_the_index(self) -> None:
+        navigation = self.build_guide("").split('<nav class="pages"')[1].split("</nav>")[0]
+
+        self.assertIn("<details open><summary>Start</summary>", navigation)
+        self.assertEqual(re.findall("<a .*</a>", navigation), ['<a href="../docs/guide.html" aria-current="page">Guide</a>'])
+
+    def test_linked_samples_are_included_without_their_build_output(self) -> None:
+        self.write("samples/Chat/Program.cs", "// chat")
+        self.write("samples/Chat/obj/project.assets.json", "{}")
+
+        self.assertIn('<a href="../samples/Chat/index.html">chat</a>', self.build_guide("[chat](../samples/Chat)"))
+        self.assertIn('href="Program.cs.html"', self.read("html/samples/Chat/index.html"))
+        self.assertIn("// chat", self.read("html/samples/Chat/Program.cs.html"))
+        self.assertEqual(os.listdir(self.out / "markdown/samples/Chat"), ["Program.cs"])
+
+    def test_links_to_source_files_become_their_paths(self) -> None:
+        self.write("src/Rule.cs", "")
+
+        html = self.build_guide("[the\nrule](../src/Rule.cs), [`src/Rule.cs`](../src/Rule.cs)")
+
+        self.assertIn("the\nrule (<code>src/Rule.cs</code>), <code>src/Rule.cs</code>", html)
+        self.assertIn("the\nrule (`src/Rule.cs`), `src/Rule.cs`", self.read("markdown/docs/guide.md"))
+
+    def test_search_index_has_the_sections_without_the_navigation(self) -> None:
+        self.build_guide("## Fencing\n\n| Key | Value |\n|---|---|\n| `a` | b < c |\n")
+
+        pages = json.loads(self.read("html/search-index.js").removeprefix("window.searchIndex = ").removesuffix(";\n"))
+        self.assertIn({"url": "docs/guide.html", "title": "Guide", "sections": [
+            {"anchor": "guide", "heading": "Guide", "text": ""},
+            {"anchor": "fencing", "heading": "Fencing", "text": "Key Value a b < c"}]}, pages)
+
+    def test_folder_with_other_files_is_refused(self) -> None:
+        self.assertEqual(run(self.script, self.root / "docs").returncode, 73)
+        self.assertEqual(sorted(os.listdir(self.root / "docs")), ["README.md", "guide.md"])
+
+    def test_missing_generator_is_reported_with_its_package(self) -> None:
+        (self.root / "path").mkdir()
+        for program in ("bash", "dirname", "readlink"):
+            (self.root / "path" / program).symlink_to(shutil.which(program) or program)
+
+        result = run("env", f"PATH={self.root}/path", self.script)
+
+        self.assertEqual(result.returncode, 69)
+        self.assertIn("apt install hugo", result.stderr)
+
+    def build_guide(self, markdown: str) -> str:
+        self.write("docs/guide.md", f"# Guide\n\n{markdown}\n")
+        result = run(self.script)
+        self.assertEqual(result.returncode, 0, result.stderr)
+        return self.read("html/docs/guide.html")
+
+    def write(self, path: str, text: str) -> None:
+        (self.root / path).parent.mkdir(parents=True, exist_ok=True)
+        (self.root / path).write_text(text)
+
+    def read(self, path: str) -> str:
+        return (self.out / path).read_text()
+
+
+def run(*command: str | Path) -> subprocess.CompletedProcess[str]:
+    return subprocess.run(command, capture_output=True, text=True, timeout=120, check=False)
+
+
+if __name__ == "__main__":
+    result = unittest.main(exit=False).result
+    failed = len(result.failures) + len(result.errors)
+    print(f"{result.testsRun - failed} passed, {failed} failed, 0 skipped")
+    sys.exit(bool(failed))
