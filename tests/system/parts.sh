@@ -31,7 +31,7 @@ declare -A system_filters=(
     [distributed-lock]='DistributedLock.Tests.'
     [upgrade]='EndToEnd.RollingUpgradeTests'
     [package]='Packages.Tests.Debian.DebianPackageTests'
-    [year]='Packages.Tests.Debian.YearTests'
+    [year]='Packages.Tests.Debian.TutorialTests Packages.Tests.Debian.YearTests'
     [stand-in]='Packages.Tests.Debian.StandInTests'
     [debian-13]='Packages.Tests.Debian.Debian13Tests'
 )
@@ -189,7 +189,7 @@ system_guest-ocfs2() { tests/system/Guests/run.sh ocfs2; }
 # Builds the Debian package, and installs, upgrades and removes it on three Debian systems without .NET.
 system_package() { run_system_part package '^tests/integration/Packages.Tests/'; }
 
-# A year of changes and reboots with the real package, typed from the manual.
+# The tutorial pages in sequence, and a year of changes and reboots, typed from the manual on hosts with the real package.
 system_year() { run_system_part year '^tests/integration/Packages.Tests/'; }
 
 # One operator's script under systemd, on corosync and on the bridge.

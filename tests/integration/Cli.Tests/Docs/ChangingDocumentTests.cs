@@ -1,15 +1,14 @@
 namespace Membership.Cli.Tests.Docs;
 
 /// <summary>
-/// Runs every command of docs/operating/changing.md. Each test cluster goes through several sections in turn. Between sections, the test
-/// causes the node failures that the next section assumes.
+/// Runs the procedures of docs/operating/manual-setup.md that change and recover a cluster. Each test cluster goes through several
+/// sections in turn. Between sections, the test causes the node failures that the next section assumes.
 /// </summary>
 public sealed class ChangingDocumentTests
 {
     private const string Majority = "{ mode: majority }";
 
-    private static readonly ILookup<string, DocumentCommand> Sections = MarkdownCommands.ReadBySection(
-        File.ReadAllText(Path.Combine(SourceTree.Root, "docs/operating/changing.md")));
+    private static readonly ILookup<string, DocumentCommand> Sections = ReadPage("manual-setup.md");
 
     [Fact]
     [Trait("Depth", "system")]
@@ -20,8 +19,22 @@ public sealed class ChangingDocumentTests
 
         var completedSections = await Task.WhenAll(GrowAndShrinkAsync(), LoseAndRecoverAsync(), ReplaceWitnessAndNodesAsync());
 
-        Assert.Equal(Sections.Select(static section => section.Key).Order(), completedSections.SelectMany(static titles => titles).Order());
+        Assert.Equal(
+            Sections.Select(static section => section.Key).Where(static title => !char.IsDigit(title[0]) && title != "From source").Order(),
+            completedSections.SelectMany(static titles => titles).Order());
     }
+
+    private static ILookup<string, DocumentCommand> ReadPage(string name) =>
+        MarkdownCommands.ReadBySection(File.ReadAllText(Path.Combine(SourceTree.Root, "docs/operating", name)));
+
+    /// <summary>Adapts a command that adds n4 and n5 to three nodes, so that it adds n2 and n3 to one node.</summary>
+    private static DocumentCommand ForSingleNode(DocumentCommand command) => command with
+    {
+        Machines = command.Machines is ["n4", "n5"] ? ["n2", "n3"] : command.Machines,
+        Text = command.Text.Replace(" n4 n5;", ";", StringComparison.Ordinal)
+            .Replace("n4 10.0.0.4", "n2 10.0.0.2", StringComparison.Ordinal)
+            .Replace("n5 10.0.0.5", "n3 10.0.0.3", StringComparison.Ordinal),
+    };
 
     private static async Task<IReadOnlyList<string>> GrowAndShrinkAsync()
     {
@@ -29,9 +42,9 @@ public sealed class ChangingDocumentTests
         cluster.ConfigureHosts(["n1"], Majority);
         await cluster.RunCommandAsync("n1", "systemctl enable --now membershipd");
 
-        await cluster.RunSectionAsync("Grow from one node to three");
-        await cluster.RunSectionAsync("Grow from three nodes to five");
-        await cluster.RunSectionAsync("Shrink from five nodes to three");
+        await cluster.RunCheckedAsync(Sections["Add nodes"].Select(ForSingleNode));
+        await cluster.RunSectionAsync("Add nodes");
+        await cluster.RunSectionAsync("Remove nodes");
         return cluster.CompletedSections;
     }
 
@@ -44,11 +57,11 @@ public sealed class ChangingDocumentTests
         await cluster.RunSectionAsync("First start with a node missing");
         cluster.CrashHosts(["n2"], loseState: false);
         cluster.CrashHosts(["n3"]);
-        await cluster.RunSectionAsync("Reinstall a node while another is down");
+        await cluster.RunSectionAsync("Reinstall a node");
         cluster.CrashHosts(nodes);
-        await cluster.RunSectionAsync("Recover after all state directories are lost");
+        await cluster.RunCheckedAsync(ReadPage("backup.md")["Rebuild the whole cluster"]);
         cluster.CrashHosts(["n2", "n3"]);
-        await cluster.RunSectionAsync("Recover after losing a majority of nodes");
+        await cluster.RunSectionAsync("Recover from a lost majority");
         return cluster.CompletedSections;
     }
 
@@ -89,8 +102,8 @@ public sealed class ChangingDocumentTests
         await cluster.RunSectionAsync("Replace the witness with a third node");
         await cluster.RunSectionAsync("Change a node's address");
         cluster.CrashHosts(["n3"]);
-        await cluster.RunSectionAsync("Remove a permanently failed node");
-        await cluster.RunSectionAsync("Troubleshooting a pending change");
+        await cluster.RunSectionAsync("Remove a failed node");
+        await cluster.RunSectionAsync("Pending changes");
         return cluster.CompletedSections;
     }
 }

@@ -7,18 +7,18 @@ public sealed class DocumentTests
 
     private static string ReadPage(string name) => File.ReadAllText(Path.Combine(SourceTree.Root, "docs/operating", name));
 
-    // DebianPackageTests runs the sections that need root, a service manager and the Debian package.
+    // DebianPackageTests runs the step that needs root, and ChangingDocumentTests the sections after the numbered steps.
     [Fact]
     [Trait("Depth", "daemons")]
     public async Task Manual_setup_works_as_documented()
     {
         var sections = MarkdownCommands.ReadBySection(ReadPage("manual-setup.md"));
-        string[] packageSections = ["5. Add a virtual IP"];
+        string[] packageSections = ["4. Add a virtual IP"];
         Assert.All(packageSections, title => Assert.True(sections.Contains(title), title));
         DocumentCommand[] commands =
         [
             .. sections[FromSource],
-            .. sections.Where(section => section.Key != FromSource && !packageSections.Contains(section.Key))
+            .. sections.Where(section => char.IsDigit(section.Key[0]) && !packageSections.Contains(section.Key))
                 .SelectMany(static section => section),
         ];
         using var machines = new ManualExampleHosts(["n1", "n2", "n3"], "10.0.0.");
@@ -47,6 +47,7 @@ public sealed class DocumentTests
         foreach (var command in commands)
             await machines.RunAsync(command);
 
+        await machines.RunAsync(new DocumentCommand(0, names, "test -e /etc/membership/managed", [0]));
         Assert.InRange(commands.Count, 14, 100);
     }
 

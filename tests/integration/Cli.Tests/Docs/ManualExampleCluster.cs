@@ -51,13 +51,19 @@ internal sealed class ManualExampleCluster : IDisposable
     public async Task RunSectionAsync(string title)
     {
         Assert.True(_sections.Contains(title), $"the page has no section {title} with commands");
-        foreach (var command in _sections[title])
+        await RunCheckedAsync(_sections[title]);
+        _completedSections.Add(title);
+    }
+
+    /// <summary>Runs commands that must end with quorum, and checks quorum after each one.</summary>
+    public async Task RunCheckedAsync(IEnumerable<DocumentCommand> commands)
+    {
+        foreach (var command in commands)
         {
             await Hosts.RunAsync(command);
             _hasQuorum = await SplitBrainCheck.AssertAtMostOneQuorateAsync(Hosts, requireQuorum: _hasQuorum);
         }
-        Assert.True(_hasQuorum, $"no partition has quorum after the section {title}");
-        _completedSections.Add(title);
+        Assert.True(_hasQuorum, "no partition has quorum after the commands");
     }
 
     /// <summary>

@@ -58,7 +58,7 @@ public sealed class DebianPackageTests(ITestOutputHelper output)
     {
         await hosts.TypeAsync(
         [
-            .. tutorial["1. Create the cluster"], .. tutorial["2. Add two nodes"].Take(2), .. ReadPage("joining.md")["Add a witness"],
+            .. tutorial["1. Create the cluster"], .. tutorial["2. Add two nodes"].Take(2), .. ReadPage("changing.md")["Add a witness"],
             .. tutorial["3. Add a virtual IP"],
         ]);
         await FailOverVirtualIpAsync(hosts);

@@ -78,6 +78,13 @@ internal sealed class DebianTestHosts : IDisposable
         await File.WriteAllTextAsync(freezer, "0");
     }
 
+    /// <summary>Cuts the power of all these hosts at once, and boots them again.</summary>
+    public Task PowerCycleAsync(params string[] hosts)
+    {
+        foreach (var host in hosts) PowerOff(host);
+        return Task.WhenAll(hosts.Select(BootAsync));
+    }
+
     public void Unplug(string host) => _network.SetAllLinksPlugged(GetHostNumber(host), plugged: false);
 
     /// <summary>Returns the files in a folder of each running host, by their paths on this machine.</summary>

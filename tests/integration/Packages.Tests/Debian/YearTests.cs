@@ -2,16 +2,13 @@ using Membership.Cli.Tests.Docs;
 using Xunit;
 using Xunit.Abstractions;
 using static Membership.Packages.Tests.Debian.DebianSystem;
+using static Membership.Packages.Tests.Debian.WebClient;
 
 namespace Membership.Packages.Tests.Debian;
 
-/// <summary>Types docs/operating/maintaining.md on hosts with the real package, while a client uses the service.</summary>
+/// <summary>Types the manual's changes on a pair with a witness, with reboots in between, while a client uses the service.</summary>
 public sealed class YearTests(ITestOutputHelper output)
 {
-    private const string Fetch = """
-        timeout 5 bash -c 'exec 3<>/dev/tcp/10.0.0.100/80 && printf "GET / HTTP/1.0\r\n\r\n" >&3 && grep -q "to nginx" <&3' 2>/dev/null
-        """;
-
     /// <summary>The witness of an earlier release ran as root, and left its state directory so.</summary>
     private const string RestartOnStateOfRoot = """
         systemctl stop membership-witness && cd /var/lib && rm membership-witness && mv private/membership-witness . &&
@@ -19,15 +16,13 @@ public sealed class YearTests(ITestOutputHelper output)
         systemctl reload membership-witness && ls membership-witness/ | diff ~/state - && test $(wc -l <~/state) -gt 1
         """;
 
-    private readonly ILookup<string, DocumentCommand> _page = ReadPage("maintaining.md");
+    private readonly ILookup<string, DocumentCommand> _page = ReadPage("changing.md");
 
     [Trait("Depth", "system")]
     [DebootstrapFact]
     public async Task Cluster_lives_through_a_year_of_changes_and_reboots()
     {
         var tutorial = ReadPage("first-cluster.md");
-        Assert.All(
-            _page.SelectMany(static section => section), static command => Assert.DoesNotMatch(@"\b(scp|ssh|sed|edit)\b", command.Text));
         using var system = new DebianSystem(output.WriteLine);
         system.Build(Debian12, Assert.Single(tutorial["Install"]).Text);
 
@@ -35,7 +30,7 @@ public sealed class YearTests(ITestOutputHelper output)
         {
             await hosts.TypeAsync(
             [
-                .. tutorial["1. Create the cluster"], .. tutorial["2. Add two nodes"].Take(2), .. ReadPage("joining.md")["Add a witness"],
+                .. tutorial["1. Create the cluster"], .. tutorial["2. Add two nodes"].Take(2), .. _page["Add a witness"],
                 .. tutorial["3. Add a virtual IP"],
             ]);
             StartClient(hosts);
@@ -44,11 +39,6 @@ public sealed class YearTests(ITestOutputHelper output)
             await LiveAsThreeAsync(hosts);
         });
     }
-
-    private static void StartClient(DebianTestHosts hosts) => hosts.Run(
-        "client",
-        $"cat >fetch <<'END'\nwhile sleep 0.1; do {Fetch} && echo served || echo failed; done >>requests\nEND\n"
-        + "touch requests && systemd-run --same-dir bash fetch");
 
     private static void AssertPrivileges(DebianTestHosts hosts)
     {
@@ -59,9 +49,13 @@ public sealed class YearTests(ITestOutputHelper output)
 
     private async Task LiveAsPairAsync(DebianTestHosts hosts)
     {
-        await TypeAsync(hosts, "Hand a service to the cluster");
-        await TypeUnnoticedAsync(hosts, "Add a service with a password");
-        await TypeUnnoticedAsync(hosts, "Change a setting");
+        await TypeAsync(
+            hosts,
+            ReadPage("failover.md")["Configure a virtual IP and a service"]
+                .Select(static command => command with { Machines = [.. command.Machines.Except(["n3"])] }));
+        await TypeAsync(hosts, ReadPage("health-checks.md")["Add a check"].Take(1));
+        await TypeUnnoticedAsync(hosts, _page["Change the configuration"]);
+        await TypeUnnoticedAsync(hosts, _page["Secrets"]);
         await RebootInTurnAsync(hosts, "n1", "n2");
         hosts.Run(
             "n1",
@@ -69,53 +63,55 @@ public sealed class YearTests(ITestOutputHelper output)
             + "grep -Fq \"PGPASSWORD=$(cat /etc/membership/report.secret)\" /proc/$(pgrep -nf '^/usr/bin/sleep infinity')/environ");
 
         var key = hosts.Run("n1", "grep ' active ' /etc/membership/web.key");
-        await TypeUnnoticedAsync(hosts, "Rotate the cluster key");
+        await TypeUnnoticedAsync(hosts, _page["Rotate the key"]);
         Assert.NotEqual(key, hosts.Run("n1", "grep ' active ' /etc/membership/web.key"));
         hosts.Run("witness", RestartOnStateOfRoot);
 
         // The witness now trusts only the new key, so the version before its second invitation would lose its votes.
-        await hosts.TypeAsync(ReadPage("joining.md")["Add a witness"]);
+        await hosts.TypeAsync(_page["Add a witness"]);
         hosts.Run("n1", "! mbr config rollback --yes 2>refusal && grep 'does not accept these credentials' refusal");
         await RebootInTurnAsync(hosts, "witness", "n1", "n2");
 
         hosts.PowerOff("n2");
         hosts.Run("n1", "until mbr quorum status | grep '2 of 3 votes'; do sleep 0.2; done");
         WaitUntilServed(hosts);
-        await TypeUnnoticedAsync(hosts, "Replace a lost node");
+        await TypeUnnoticedAsync(hosts, ReadPage("backup.md")["Replace a lost node"]);
         await RebootInTurnAsync(hosts, "n1", "spare");
     }
 
     private async Task LiveAsThreeAsync(DebianTestHosts hosts)
     {
-        await TypeUnnoticedAsync(hosts, "Grow to three nodes");
-        await TypeUnnoticedAsync(hosts, "Drop the witness");
+        await TypeUnnoticedAsync(hosts, _page["Replace the witness with a third node"]);
         hosts.Run("witness", "! pgrep membershipd && ! ls /etc/membership/*.pem");
-        await TypeUnnoticedAsync(hosts, "Undo a bad change");
+        await TypeUnnoticedAsync(hosts, _page["Versions and rollback"]);
         await RebootInTurnAsync(hosts, "n1", "spare", "n3");
 
-        string[] nodes = ["n1", "spare", "n3"];
-        foreach (var node in nodes) hosts.PowerOff(node);
-        await Task.WhenAll(nodes.Select(hosts.BootAsync));
+        await hosts.PowerCycleAsync("n1", "spare", "n3");
         WaitUntilHealthy(hosts, "n1");
 
-        await TypeAsync(hosts, "Retire a node");
+        await TypeAsync(hosts, _page["Remove a node"].Select(static command => command with { Machines = ["n3"] }));
         hosts.Run("n3", "! pgrep membershipd && test \"$(ls -A /etc/membership)\" = membership.yaml.left");
         hosts.Run("n1", "mbr quorum status | grep '2 of 2 votes'");
     }
 
-    private async Task TypeAsync(DebianTestHosts hosts, string section)
+    private static async Task TypeAsync(DebianTestHosts hosts, IEnumerable<DocumentCommand> section)
     {
-        Assert.NotEmpty(_page[section]);
-        await hosts.TypeAsync(_page[section]);
+        await TypeWithoutEditingAsync(hosts, [.. section]);
         WaitUntilServed(hosts);
     }
 
     /// <summary>Types a section that moves no address, so that not one request may fail.</summary>
-    private async Task TypeUnnoticedAsync(DebianTestHosts hosts, string section)
+    private static async Task TypeUnnoticedAsync(DebianTestHosts hosts, IEnumerable<DocumentCommand> section)
     {
-        Assert.NotEmpty(_page[section]);
-        await hosts.TypeAsync(_page[section]);
-        Assert.Equal("served\n", hosts.Run("client", "until test -s requests; do sleep 0.1; done; sort -u requests"));
+        await TypeWithoutEditingAsync(hosts, [.. section]);
+        AssertNoRequestFailed(hosts);
+    }
+
+    private static Task TypeWithoutEditingAsync(DebianTestHosts hosts, DocumentCommand[] commands)
+    {
+        Assert.NotEmpty(commands);
+        Assert.All(commands, static command => Assert.DoesNotMatch(@"\b(scp|ssh|sed|edit)\b", command.Text));
+        return hosts.TypeAsync(commands);
     }
 
     private static async Task RebootInTurnAsync(DebianTestHosts hosts, params string[] names)
@@ -129,14 +125,4 @@ public sealed class YearTests(ITestOutputHelper output)
             WaitUntilHealthy(hosts, name == "witness" ? "n1" : name);
         }
     }
-
-    private static void WaitUntilHealthy(DebianTestHosts hosts, string node)
-    {
-        hosts.Run(node, "timeout 120 sh -c 'until mbr check problems >/dev/null; do sleep 0.3; done' || { mbr status; false; }");
-        WaitUntilServed(hosts);
-    }
-
-    /// <summary>Waits for a run of successful requests, and then forgets all earlier ones.</summary>
-    private static void WaitUntilServed(DebianTestHosts hosts) =>
-        hosts.Run("client", ": >requests; until [ $(tail -n 5 requests | grep -c served) = 5 ]; do sleep 0.1; done; : >requests");
 }

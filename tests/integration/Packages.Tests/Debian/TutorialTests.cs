@@ -1,0 +1,111 @@
+using Membership.Cli.Tests.Docs;
+using Xunit;
+using Xunit.Abstractions;
+using static Membership.Packages.Tests.Debian.DebianSystem;
+using static Membership.Packages.Tests.Debian.WebClient;
+
+namespace Membership.Packages.Tests.Debian;
+
+/// <summary>Types the tutorial pages on one cluster with the real package, in the order in which first-cluster.md lists them.</summary>
+public sealed class TutorialTests(ITestOutputHelper output)
+{
+    private const string AddressOfN3 = "ip address add 10.0.0.13/24 dev l0";
+
+    private static readonly string[] Nodes = ["n1", "n2", "n3"];
+
+    /// <summary>The sections that need a pair. <see cref="YearTests"/> types them.</summary>
+    private static readonly string[] PairSections = ["Add a witness", "Replace the witness with a third node"];
+
+    private readonly ILookup<string, DocumentCommand> _firstCluster = ReadPage("first-cluster.md");
+    private readonly ILookup<string, DocumentCommand> _backup = ReadPage("backup.md");
+    private readonly List<string> _typedRecoveries = [];
+
+    [Trait("Depth", "system")]
+    [DebootstrapFact]
+    public async Task Tutorial_pages_work_in_sequence_and_the_cluster_serves_again_after_a_reboot()
+    {
+        using var system = new DebianSystem(output.WriteLine);
+        system.Build(Debian12, Assert.Single(_firstCluster["Install"]).Text);
+
+        await system.OnFreshHostsAsync([.. Nodes, "n4", "spare", "client"], async hosts =>
+        {
+            await FollowTutorialsAsync(hosts);
+            await RebootAsync(hosts, Nodes);
+            await FollowRecoveriesAsync(hosts);
+            await RebootAsync(hosts, "n1");
+        });
+
+        Assert.Equal(_backup.Select(static section => section.Key).Order(), _typedRecoveries.Order());
+    }
+
+    private async Task FollowTutorialsAsync(DebianTestHosts hosts)
+    {
+        await hosts.TypeAsync(_firstCluster.Where(static section => char.IsDigit(section.Key[0])).SelectMany(static section => section));
+        StartClient(hosts);
+        hosts.Run("n3", AddressOfN3);
+
+        foreach (var page in (string[])["failover.md", "health-checks.md", "changing.md"])
+        {
+            var sections = ReadPage(page).Where(static section => !PairSections.Contains(section.Key)).ToList();
+            Assert.NotEmpty(sections);
+            foreach (var section in sections)
+            {
+                await hosts.TypeAsync(section);
+                WaitUntilHealthy(hosts, "n1");
+            }
+        }
+    }
+
+    private async Task FollowRecoveriesAsync(DebianTestHosts hosts)
+    {
+        await RecoverAsync(hosts, "What to back up");
+
+        Erase(hosts, "n3", "/etc/membership /var/lib/membership");
+        await RecoverAsync(hosts, "Reinstall a node");
+
+        foreach (var node in Nodes) Erase(hosts, node, "/var/lib/membership");
+        await RecoverAsync(hosts, "Rebuild the whole cluster");
+
+        hosts.Run("n3", "systemctl stop membershipd");
+        await RecoverAsync(hosts, "Remove a failed node");
+        await hosts.TypeAsync(_firstCluster["2. Add two nodes"].Skip(2).Select(WithAddressOfN3));
+
+        hosts.PowerOff("n2");
+        hosts.Run("n1", "until mbr quorum status | grep '2 of 3 votes'; do sleep 0.2; done");
+        await RecoverAsync(hosts, "Replace a lost node");
+        await RebootAsync(hosts, "n1", "spare", "n3");
+
+        hosts.PowerOff("spare");
+        hosts.PowerOff("n3");
+        await RecoverAsync(hosts, "Recover from a lost majority");
+
+        // The host has two addresses by now.
+        static DocumentCommand WithAddressOfN3(DocumentCommand command) =>
+            command with { Text = command.Text.Replace("TOKEN", "TOKEN --address 10.0.0.13", StringComparison.Ordinal) };
+    }
+
+    /// <summary>Types a section of backup.md. Afterwards the cluster must serve, and accept a change.</summary>
+    private async Task RecoverAsync(DebianTestHosts hosts, string section)
+    {
+        await hosts.TypeAsync(_backup[section]);
+        _typedRecoveries.Add(section);
+        hosts.Run("n1", $"mbr resource set report environment.STEP=step{_typedRecoveries.Count} --yes");
+        WaitUntilServed(hosts);
+    }
+
+    private static void Erase(DebianTestHosts hosts, string host, string directories) =>
+        hosts.Run(host, $"systemctl disable --now membershipd membership-keeper && rm -r {directories} /run/membership-keeper");
+
+    /// <summary>Reboots all nodes at once. Each resource must run again, and nginx only once.</summary>
+    private static async Task RebootAsync(DebianTestHosts hosts, params string[] nodes)
+    {
+        await hosts.PowerCycleAsync(nodes);
+
+        WaitUntilHealthy(hosts, "n1");
+        hosts.Run("n1", "until mbr check resources; do sleep 0.2; done");
+        hosts.Run("n1", $"mbr quorum status | grep '{nodes.Length} of {nodes.Length} votes'");
+        Assert.All(["web-ip", "web", "report"], (string name) =>
+            Assert.Matches($@"(?m)^\s*{name} +\w+ +running", hosts.Run("n1", "mbr resource list")));
+        Assert.Single(nodes, node => hosts.Execute(node, "systemctl is-active nginx").Code == 0);
+    }
+}
