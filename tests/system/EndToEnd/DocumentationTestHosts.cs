@@ -5,8 +5,8 @@ using Xunit;
 
 namespace Membership.EndToEnd;
 
-/// <summary>A code block in a manual page: either commands to run on some hosts, or a file to install on all hosts.</summary>
-/// <param name="Hosts">The hosts that run the commands, in order. Empty for a file.</param>
+/// <summary>A code block in a manual page: commands, a file to install on all hosts, or an edit of one host's configuration.</summary>
+/// <param name="Hosts">The hosts that run the commands, in order, or whose configuration is edited. Empty for any other file.</param>
 /// <param name="File">The path of the file, or null for commands.</param>
 /// <param name="IsRepeated">True if the commands are retried until they succeed.</param>
 internal sealed record DocumentationCodeBlock(string Section, IReadOnlyList<string> Hosts, string? File, bool IsRepeated, string Text);
@@ -21,6 +21,9 @@ internal sealed record DocumentationCodeBlock(string Section, IReadOnlyList<stri
 /// </remarks>
 internal sealed partial class DocumentationTestHosts : IDisposable
 {
+    private const string ConfigurationPath = "/etc/membership/membership.yaml";
+    private const string Invite = "mbr cluster invite";
+
     private static readonly TimeSpan CommandTimeout = TimeSpan.FromSeconds(60);
     private static readonly TimeSpan RetryTimeout = TimeSpan.FromSeconds(40);
     private static readonly TimeSpan RetryInterval = TimeSpan.FromMilliseconds(500);   // Each attempt starts a process.
@@ -36,6 +39,7 @@ internal sealed partial class DocumentationTestHosts : IDisposable
     private readonly Action<string> _output;
     private readonly bool _hasLegacyProducts;
     private readonly Dictionary<string, PackagedHost> _packagedHosts = [];
+    private (string Host, string Token)? _invitation;
 
     /// <param name="names">The host names. In the manual, the first host has the address 10.0.0.1, and so on.</param>
     /// <param name="output">Receives the output that is shown if the test fails.</param>
@@ -113,6 +117,9 @@ internal sealed partial class DocumentationTestHosts : IDisposable
                 words=$(sed -n 's/^ExecStart=[^ ]*//p' "{{ExecutablesUnderTest.RepositoryRoot}}/packaging/systemd/membershipd.service")
                 setsid nohup membershipd $words >>/var/lib/log 2>&1 </dev/null &
                 echo $! >/run/membershipd.pid ;;
+            restart)
+                while kill "$(cat /run/membershipd.pid)" 2>/dev/null; do sleep 0.05; done
+                "$0" start membershipd ;;
             disable|stop)
                 pid=$(cat /run/membershipd.pid); mbr node stop >/dev/null    # same effect as when systemd stops the unit
                 while kill -0 "$pid" 2>/dev/null; do sleep 0.05; done ;;
@@ -129,6 +136,8 @@ internal sealed partial class DocumentationTestHosts : IDisposable
         {
             var words = match.Groups["info"].Value.Split(' ', StringSplitOptions.RemoveEmptyEntries);
             if (match.Groups["title"].Success) section = match.Groups["title"].Value;
+            else if (words is ["yaml", var host] && !host.Contains('=', StringComparison.Ordinal))
+                blocks.Add(new DocumentationCodeBlock(section, [host], ConfigurationPath, false, match.Groups["text"].Value));
             else if (words is ["ini" or "yaml", var file])
                 blocks.Add(new DocumentationCodeBlock(section, [], file["file=".Length..], false, match.Groups["text"].Value));
             else
@@ -140,15 +149,34 @@ internal sealed partial class DocumentationTestHosts : IDisposable
         return blocks;
     }
 
-    /// <summary>Runs the commands of a code block, or installs its file on all hosts.</summary>
+    /// <summary>Carries out a code block. An invitation stays open until a later block uses its token as TOKEN.</summary>
     public async Task RunBlockAsync(DocumentationCodeBlock block)
     {
-        if (block.File is { } file) foreach (var machine in _names) WriteFile(machine, file, block.Text);
+        if (block is { File: not null, Hosts: [var editor] }) EditConfiguration(editor, block.Text);
+        else if (block.File is { } file) foreach (var machine in _names) WriteFile(machine, file, block.Text);
         else
         {
             Assert.NotEmpty(block.Hosts);
-            foreach (var machine in block.Hosts) await RunAsync(machine, block.Text, block.IsRepeated);
+            foreach (var machine in block.Hosts) await TypeAsync(machine, block.Text, block.IsRepeated);
         }
+    }
+
+    /// <summary>Creates the managed cluster <c>web</c> without resources, as docs/operating/first-cluster.md does.</summary>
+    public async Task CreateClusterAsync(params string[] nodes)
+    {
+        await TypeAsync(nodes[0], "mbr cluster init web");
+        foreach (var node in nodes[1..])
+        {
+            await TypeAsync(nodes[0], Invite);
+            await TypeAsync(node, "mbr cluster join TOKEN");
+        }
+    }
+
+    /// <summary>Fails the test unless a change on one node is installed on all of them, which needs a managed cluster.</summary>
+    public async Task AssertManagedAsync(params string[] nodes)
+    {
+        await RunAsync(nodes[0], $"echo '# edited' >>{ConfigurationPath}; mbr config apply --yes");
+        Assert.All(nodes, node => Assert.Contains("# edited", ReadLines(node, ConfigurationPath)));
     }
 
     /// <summary>Runs a shell script on a host and returns its output. The test fails if any line of the script fails.</summary>
@@ -236,6 +264,35 @@ internal sealed partial class DocumentationTestHosts : IDisposable
         UnexpectedErrorCollector.ThrowIfAnyIn(logged);
     }
 
+    private async Task TypeAsync(string machine, string script, bool isRepeated = false)
+    {
+        // These commands start their unit only if they find systemd.
+        if (HostSetupCommand().IsMatch(script)) script = $"install -D /dev/null /run/systemd/private\n{script}";
+        if (script.IndexOf(Invite, StringComparison.Ordinal) is >= 0 and var invite)
+        {
+            await RunAsync(
+                machine,
+                $"{script[..invite]}rm -f /run/invited; : >/var/log/invitation\n"
+                + $"({script[invite..].TrimEnd()} && touch /run/invited) >>/var/log/invitation 2>&1 </dev/null &");
+            _invitation = (machine, (await RunAsync(machine, "grep ^mbr1_ /var/log/invitation", isRepeated: true)).Trim());
+        }
+        else if (_invitation is var (inviter, token) && script.Contains("TOKEN", StringComparison.Ordinal))
+        {
+            await RunAsync(machine, script.Replace("TOKEN", token, StringComparison.Ordinal));
+            await RunAsync(inviter, "test -e /run/invited", isRepeated: true);
+        }
+        else await RunAsync(machine, script, isRepeated);
+    }
+
+    /// <summary>Appends top-level sections to a host's configuration, in place of those with the same keys.</summary>
+    private void EditConfiguration(string machine, string sections)
+    {
+        var keys = TopLevelSection().Matches(sections).Select(static section => section.Groups["key"].Value).ToList();
+        var file = Path.Combine(_rootDirectory, machine, ConfigurationPath.TrimStart('/'));
+        var kept = TopLevelSection().Replace(File.ReadAllText(file), old => keys.Contains(old.Groups["key"].Value) ? "" : old.Value);
+        File.WriteAllText(file, kept + MapToTestNetwork(sections));
+    }
+
     /// <summary>
     /// Installs the legacy packages' files outside /usr, and creates the accounts and directories that their installation would create.
     /// </summary>
@@ -278,4 +335,10 @@ internal sealed partial class DocumentationTestHosts : IDisposable
         @"^## (?<title>[^\n]+)$|^```(?<info>(?:sh|ini|yaml) [^\n]+)\n(?<text>.*?)^```$",
         RegexOptions.Multiline | RegexOptions.Singleline)]
     private static partial Regex CodeBlockOrHeadingPattern();
+
+    [GeneratedRegex(@"^(?<key>\w+):.*\n( .*\n)*", RegexOptions.Multiline)]
+    private static partial Regex TopLevelSection();
+
+    [GeneratedRegex("mbr cluster (init|join)")]
+    private static partial Regex HostSetupCommand();
 }

@@ -9,7 +9,6 @@ namespace Membership.EndToEnd;
 /// <summary>Runs docs/operating/fencing.md as written, on simulated hosts whose fake BMCs really power them off and on.</summary>
 public sealed partial class FencingDocumentTests(ITestOutputHelper output)
 {
-    private const string ConfigurationPath = "/etc/membership/membership.yaml";
     private const int MillisecondsPerMinute = 60_000;
 
     private const string DatabaseUnit = """
@@ -37,15 +36,12 @@ public sealed partial class FencingDocumentTests(ITestOutputHelper output)
             () => kind.HostNames.All(name => StatusScreen.Capture(machines, name).State == "healthy"),
             () => string.Join('\n', kind.HostNames.Select(name => StatusScreen.Capture(machines, name))));
 
-        foreach (var name in kind.HostNames)
-            machines.RunOrFail(
-                name,
-                $"sed -i '/^nodes:/,$d' {ConfigurationPath}; cat >>{ConfigurationPath} <<'END'\n"
-                + $"{MapToTestNetwork(YamlBlock().Match(document).Groups["text"].Value)}END");
+        foreach (var name in kind.HostNames) machines.RunOrFail(name, "mbr cluster manage");
+        foreach (var name in kind.HostNames.Skip(1)) machines.RunOrFail(name, "rm /etc/membership/ipmi.secret");
         var blocks = DocumentationTestHosts.ReadCodeBlocks("fencing.md");
         Assert.Equal(3, blocks.Count);
         foreach (var block in blocks)
-            foreach (var name in block.Hosts) machines.RunOrFail(name, block.Text);
+            foreach (var name in block.Hosts) machines.RunOrFail(name, $"set -e\n{MapToTestNetwork(block.Text)}");
 
         await Eventually.HoldsAsync("db running", FencedCluster.WaitTimeout, () =>
             machines.Execute("n1", "mbr resource show db").Output.Contains("running", StringComparison.Ordinal));
@@ -59,9 +55,6 @@ public sealed partial class FencingDocumentTests(ITestOutputHelper output)
     }
 
     private static string MapToTestNetwork(string text) => text.Replace("10.0.", "10.98.", StringComparison.Ordinal);
-
-    [GeneratedRegex("```yaml\n(?<text>.*?)```", RegexOptions.Singleline)]
-    private static partial Regex YamlBlock();
 
     [GeneratedRegex("## Common commands.*?## ", RegexOptions.Singleline)]
     private static partial Regex CommonCommandsSection();

@@ -58,6 +58,7 @@ public sealed partial class MovingTests
 
         Assert.NotNull(overlapCount);
         await WaitUntilFirstIsSoleOwnerAsync();
+        await pair.AssertManagedAsync(first, second);
         var rollbackBlocks = blocks.Where(static block => block.Section == RollbackSection).ToList();
         await pair.RunBlockAsync(rollbackBlocks[0]);
         await stopWatching.CancelAsync();   // The next blocks start the legacy product, which may briefly have the address on both hosts.
@@ -65,7 +66,7 @@ public sealed partial class MovingTests
         await WaitUntilFirstIsSoleOwnerAsync();
 
         Assert.Equal(0, await overlapCount);
-        Assert.Equal(9, blocks.Count(static block => block.File is null));
+        Assert.Equal(10, blocks.Count(static block => block.File is null));
     }
 
     [GeneratedRegex("killall (ucarp)|disable --now (keepalived)")]

@@ -65,6 +65,7 @@ public sealed partial class MovingTests(ITestOutputHelper output)
                         .Replace("initdead 60", "initdead 3", StringComparison.Ordinal),
                 });
         await WaitForSoleOwnerAsync(pair, "clustnode1", "clustnode2");
+        await pair.AssertManagedAsync("clustnode1", "clustnode2");
 
         PowerOff(pair, "clustnode1", "httpd");
         await WaitForSoleOwnerAsync(pair, "clustnode2", "clustnode1");
@@ -87,7 +88,7 @@ public sealed partial class MovingTests(ITestOutputHelper output)
 
         foreach (var block in blocks.Where(static block => block.Section == "The way back")) await pair.RunBlockAsync(block);
         Assert.False(IsRunning(pair, "httpd", "clustnode1") || IsRunning(pair, "httpd", "clustnode2"));
-        Assert.Equal(12, blocks.Count(static block => block.File is null));
+        Assert.Equal(13, blocks.Count(static block => block.File is null));
     }
 
     [RootFact]

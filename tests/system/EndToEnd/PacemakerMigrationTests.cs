@@ -107,6 +107,7 @@ public sealed class PacemakerMigrationTests(ITestOutputHelper output)
         foreach (var block in blocks.Where(static block => block.Section != WayBack)) await hosts.RunBlockAsync(block);
         await hosts.RunAsync("alpha", "test \"$(mbr resource list | grep -c ' running ')\" = 6", isRepeated: true);
         Assert.Matches(@"web +ocf +running +gamma", await hosts.RunAsync("alpha", "mbr resource list"));
+        await hosts.AssertManagedAsync(Hosts);
         await AssertUndisturbedAsync(hosts);
 
         foreach (var block in blocks.Where(static block => block.Section == WayBack)) await hosts.RunBlockAsync(block);

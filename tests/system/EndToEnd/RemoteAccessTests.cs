@@ -133,24 +133,25 @@ public partial class RemoteAccessTests(ITestOutputHelper output) : ClusterTest(o
     [Trait("Depth", "system")]
     public async Task Commands_in_the_security_manual_work_as_written()
     {
-        Prepare(NamespaceClusterOptions.Wan with
-        {
-            NodeCount = 1,
-            ExtraConfiguration = "api:\n  tcp: \"10.98.0.0/24:7801\"\n  roles:\n    read: [\"cert:alice\"]\n",
-        });
+        // A managed node has a keeper, which the cleanup ends only in a cluster with resources.
+        await StartAsync(NamespaceClusterOptions.Wan with { NodeCount = 1, ExtraConfiguration = "resources: []\n" });
+        var localSocket = $"--socket {Node(1).SocketPath}";
+        Run($"mbr cluster manage {localSocket}");
+        await File.AppendAllTextAsync(
+            Cluster.ConfigurationPath, "api:\n  tcp: \"10.98.0.0/24:7801\"\n  roles:\n    read: [\"cert:alice\"]\n");
         var shell = new StringBuilder();
-        var all = new StringBuilder();
         foreach (var line in ReadManualCommands())
         {
             if (line == "systemctl restart membershipd")
             {
-                Run(shell.ToString());
+                Run($"{shell}mbr node stop {localSocket}");
+                await Eventually.HoldsAsync("the daemon has exited", WaitTimeout, () => !Node(1).IsRunning);
                 Node(1).Start();
                 await Cluster.WaitForViewAsync(NamespaceCluster.FormationTimeout);
                 shell.Clear();
             }
-            else shell.AppendLine(line == "systemctl reload membershipd" ? $"kill -HUP {Node(1).Daemon.ProcessId}" : line);
-            all.AppendLine(line);
+            // The node does not have the client's environment.
+            else shell.AppendLine(line == "mbr config apply --yes" ? $"(unset ${{!MBR_TLS_*}}; {line} {localSocket})" : line);
         }
         var stdout = Run(shell.ToString());
 
@@ -164,7 +165,7 @@ public partial class RemoteAccessTests(ITestOutputHelper output) : ClusterTest(o
             Execute("mbr auth whoami --socket https://10.98.0.1:7801 --tls-ca pki2/ca.pem --tls-cert pki/alice.pem --tls-key "
                 + "pki/alice.key").Error
                 .StartsWith("MB1213", StringComparison.Ordinal));
-        Assert.Contains("systemctl reload membershipd", all.ToString(), StringComparison.Ordinal);
+        Assert.Equal(2, Node(1).DaemonProcesses.Count);   // The change of roles needed no restart.
     }
 
     [RootFact]

@@ -110,7 +110,7 @@ public sealed partial class ContainerTests(ITestOutputHelper output)
         }
 
         foreach (var block in DocumentationTestHosts.ReadCodeBlocks(Page).TakeWhile(static block => !block.IsRepeated))
-            await hosts.RunBlockAsync(block.File is null ? block : block with { Text = block.Text.Split("resources:")[0] + Clones });
+            await hosts.RunBlockAsync(block.File is null ? block : block with { Text = Clones });
         foreach (var node in Nodes[..2])
             await hosts.RunAsync(node, $"grep -x '{node} lo' /srv/wiki/box; grep -x '{node} lo' /srv/wiki/worker@{node}", isRepeated: true);
         Assert.Equal("worker\n", await hosts.RunAsync("n2", "podman ps --format '{{.Names}}'"));
@@ -136,7 +136,7 @@ public sealed partial class ContainerTests(ITestOutputHelper output)
         hosts.WriteFile("n1", "/etc/containers/containers.conf", $"{PodmanConfiguration}[network]\nnetwork_backend = \"netavark\"\n");
         await hosts.RunAsync("n1", "podman network create back");
         foreach (var block in DocumentationTestHosts.ReadCodeBlocks(Page).TakeWhile(static block => !block.IsRepeated))
-            await hosts.RunBlockAsync(block.File is null ? block : block with { Text = block.Text.Split("resources:")[0] + Resource });
+            await hosts.RunBlockAsync(block.File is null ? block : block with { Text = Resource });
         await hosts.RunAsync("n1", "mbr resource show first | grep running && pgrep -x aardvark-dns", isRepeated: true);
         await hosts.RunAsync("n1", "podman run --detach --name other --network back localhost/wiki /usr/bin/sleep 999");
 
@@ -157,6 +157,7 @@ public sealed partial class ContainerTests(ITestOutputHelper output)
             await hosts.RunAsync(node, "ln -s /var/lib/membership/keeper /run/membership-keeper");
         }
 
+        await hosts.CreateClusterAsync(Nodes);
         return hosts;
     }
 

@@ -13,12 +13,10 @@ internal sealed partial class PostgresCluster(Action<string> output, string? oth
     public const string Psql = "runuser -u postgres -- psql -XAtq";
 
     private const string CreateSocketDirectory = "install -d -o postgres /run/postgresql";
-    private const string Invite = "mbr cluster invite";
 
     /// <summary>A directory that all hosts share.</summary>
     private readonly string _shared = Directory.CreateTempSubdirectory("membership-shared.").FullName;
 
-    private string _token = "";
 
     /// <summary>Stays with one node, so that a former primary is still asked to commit. Prints each acknowledged number.</summary>
     private const string Client = """
@@ -69,7 +67,6 @@ internal sealed partial class PostgresCluster(Action<string> output, string? oth
     {
         foreach (var host in Nodes) Hosts.WriteFile(host, "/usr/local/sbin/apt-get", AptGet);
         await TypeAsync("postgresql.md", "Install PostgreSQL");
-        foreach (var host in Nodes.Append(Witness)) await Hosts.RunAsync(host, "install -D /dev/null /run/systemd/private");
         await TypeAsync("postgresql.md", "Create the cluster", "Add the resources", "Promote the first primary", "Connect", "Switch over");
         await QueryAsync("n2", "create table records (n bigint primary key)");
         await File.WriteAllTextAsync(AcknowledgedFile, "");
@@ -88,11 +85,7 @@ internal sealed partial class PostgresCluster(Action<string> output, string? oth
             var blocks = DocumentationTestHosts.ReadCodeBlocks(page).Where(block => block.Section == section).ToList();
             Assert.NotEmpty(blocks);
             foreach (var block in blocks)
-            {
-                var text = adapt(ManualVersion().Replace(block.Text, Version)).Replace("TOKEN", _token, StringComparison.Ordinal);
-                if (text.Contains(Invite, StringComparison.Ordinal)) await InviteAsync(text);
-                else await Hosts.RunBlockAsync(block with { Text = text });
-            }
+                await Hosts.RunBlockAsync(block with { Text = adapt(ManualVersion().Replace(block.Text, Version)) });
         }
     }
 
@@ -193,13 +186,6 @@ internal sealed partial class PostgresCluster(Action<string> output, string? oth
     }
 
     /// <summary>An invitation waits for the other host, so it is left running. The one before it must have ended.</summary>
-    private async Task InviteAsync(string commands)
-    {
-        await Hosts.RunAsync("n1", "if pgrep -f 'cluster [i]nvite'; then exit 1; fi", isRepeated: true);
-        await Hosts.RunAsync("n1", $"{commands.TrimEnd()} >/var/log/invitation 2>&1 </dev/null &");
-        _token = (await Hosts.RunAsync("n1", "grep ^mbr1_ /var/log/invitation", isRepeated: true)).Trim();
-    }
-
     private string[] ReadAcknowledged() => File.ReadAllLines(AcknowledgedFile);
 
     [GeneratedRegex(@"\b15\b")]

@@ -12,7 +12,8 @@ public sealed class RedisTests(ITestOutputHelper output)
         id redis || useradd --system --user-group redis
         install -d -o redis -g redis /var/lib/redis /var/log/redis
         chown -R redis:redis /etc/redis
-        install -d -m 700 /etc/membership /var/lib/membership/keeper
+        install -d -m 700 /var/lib/membership/keeper
+        rm -rf /var/lib/membership/keeper/log
         ln -s /var/log /var/lib/membership/keeper/log
         """;
 
@@ -22,13 +23,11 @@ public sealed class RedisTests(ITestOutputHelper output)
     public async Task One_copy_is_promoted_and_the_others_follow_it_through_a_move_and_a_power_loss()
     {
         using var hosts = new DocumentationTestHosts(Nodes, output.WriteLine, packageSets: ["agents", "databases"]);
+        await hosts.CreateClusterAsync(Nodes);
         foreach (var node in Nodes) await hosts.RunAsync(node, Install);
         foreach (var block in DocumentationTestHosts.ReadCodeBlocks("ocf-agents.md")
             .Where(static each => each.Section == "Agents with roles"))
             await hosts.RunBlockAsync(block);
-        await hosts.RunAsync(
-            "n1", "cd /etc/membership; mbr key generate --out cache.key; for n in n2 n3; do scp -p cache.key $n:$PWD/; done");
-        foreach (var node in Nodes) await hosts.RunAsync(node, "mbr config check; systemctl start membershipd");
         var first = await WaitForPrimaryAsync(hosts, Nodes);
         Assert.Equal("OK\n2\n", await hosts.RunAsync("n1", "printf 'set item stored\\nwait 2 30000\\n' | redis-cli -h 10.0.0.100"));
 

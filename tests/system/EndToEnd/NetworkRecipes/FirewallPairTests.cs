@@ -73,12 +73,7 @@ public sealed class FirewallPairTests(ITestOutputHelper output) : IDisposable
         ExtraNetwork.Connect(_hosts, "eth2", "10.0.9", "fw1", "fw2");
         await _hosts.RunAsync("server", "ip link set eth0 down");
         await _hosts.RunAsync("client", "ip route add default via 10.0.0.100");
-        await _hosts.RunAsync("fw2", "mkdir -p /etc/membership /etc/sysctl.d");
-        await _hosts.RunAsync("fw1", """
-            mkdir -p /etc/membership /etc/sysctl.d
-            mbr key generate --out /etc/membership/cluster.key
-            scp -p /etc/membership/cluster.key fw2:/etc/membership/
-            """);
+        foreach (var node in (string[])["fw1", "fw2"]) await _hosts.RunAsync(node, "mkdir -p /etc/sysctl.d");
     }
 
     // The network namespace outlives the simulated power loss, so its state is cleared here.

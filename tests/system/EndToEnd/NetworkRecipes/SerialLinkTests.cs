@@ -48,14 +48,12 @@ public sealed class SerialLinkTests(ITestOutputHelper output)
 
     private static async Task StartAsync(DocumentationTestHosts hosts)
     {
-        var blocks = DocumentationTestHosts.ReadCodeBlocks("serial-link.md");
-        foreach (var block in blocks.Where(static block => block.File is not null)) await hosts.RunBlockAsync(block);
+        var isPpp = DocumentationTestHosts.ReadCodeBlocks("serial-link.md").ToLookup(static block => block.Section == "Set up PPP");
+        foreach (var block in isPpp[true].Where(static block => block.File is not null)) await hosts.RunBlockAsync(block);
         ExtraNetwork.Connect(hosts, "ppp0", "10.0.9", "n1", "n2");
         foreach (var node in (string[])["n1", "n2"])
             await hosts.RunAsync(node, "ip link set ppp0 mtu 1280; PPP_IPPARAM=cluster PPP_IFACE=ppp0 /etc/ppp/ip-up.d/cluster");
-        await hosts.RunAsync("n1", "cd /etc/membership; mbr key generate --out cluster.key; scp -p cluster.key n2:/etc/membership/");
-        foreach (var block in blocks.Where(static block => block.IsRepeated || block.Section == "Start the cluster"))
-            await hosts.RunBlockAsync(block);
+        foreach (var block in isPpp[true].Where(static block => block.IsRepeated).Concat(isPpp[false])) await hosts.RunBlockAsync(block);
         await hosts.RunAsync("n1", "mbr check resources", isRepeated: true);
         await hosts.RunAsync("n1", "mbr resource move web-ip n1");
     }

@@ -47,33 +47,6 @@ public sealed class LiveMigrationTests(ITestOutputHelper output) : RouterTest(ou
         Address, () => StartUcarp(),
         $"name: gw, address: {Address}/24, carp: {{ id: 51, base: 0, skew: 253, secret_file: router.secret }}");
 
-    [LegacyProductFact(Keepalived)]
-    public async Task Manual_takes_over_from_keepalived_on_a_node_and_removes_vrrp_without_a_restart()
-    {
-        var blocks = ReadCodeBlocks("vrrp.md");
-        PrepareNetwork(blocks[0], nodes: 2);
-        var keepalived = StartKeepalived(CreateInstance(51, $"{Address}/24"), host: 1);
-        await WaitForOwnerAsync(1, other: 2);
-
-        await StartNodesAsync();
-        await WaitForOwnerAsync(2, other: 1);
-        RunMbr(blocks[1].Split('\n')[0]);
-        await WaitForOwnerAsync(1, other: 2);
-        RunMbr(blocks[1].Split('\n')[1]);
-        await WaitForOwnerAsync(2, other: 1);
-        var before = await WaitForStateAsync("gw", ResourceState.Running);
-        keepalived.Kill();
-        var file = await File.ReadAllTextAsync(Cluster.ConfigurationPath);
-        await File.WriteAllTextAsync(
-            Cluster.ConfigurationPath, file.Replace(", only: [n2], vrrp: { id: 51, priority: 200 }", "", StringComparison.Ordinal));
-        RunMbr(blocks[2]);
-
-        // A new router becomes the master only if the advertisements have ended.
-        StartKeepalived(CreateInstance(51, $"{Address}/24"));
-        await WaitForOwnerAsync(Foreign, other: 1);
-        Assert.Equal(before.Hold, (await WaitForStateAsync("gw", ResourceState.Running)).Hold);
-    }
-
     private async Task MigrateAsync(string address, Action startRouter, params string[] resources)
     {
         PrepareNetwork($"resources:{string.Concat(resources.Select(static each => $"\n  - {{ type: ip, {each} }}"))}");

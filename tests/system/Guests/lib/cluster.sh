@@ -4,7 +4,7 @@
 nodes='n1 n2'
 configuration=/etc/membership/membership.yaml
 
-# configure_cluster [QUORUM]: installs the key and a configuration without resources, and enables the daemons without starting them.
+# configure_cluster [QUORUM]: installs the files of a managed cluster without resources, and enables the daemons without starting them.
 configure_cluster() {
     local node quorum=${1:-'{ mode: two-node }'}
     for node in $nodes; do
@@ -12,6 +12,7 @@ configure_cluster() {
     done
     "$MBR" key generate --out "$LAB/cluster.key" >/dev/null
     put "$nodes" /etc/membership/cluster.key 600 <"$LAB/cluster.key"
+    put "$nodes" /etc/membership/managed <<<'The cluster writes the configuration in this directory.'
     put "$nodes" "$configuration" <<YAML
 cluster: guests
 key_file: cluster.key
@@ -104,7 +105,7 @@ expect_no_unexpected_error() {
 # type_page PAGE SECTION...: carries out the code blocks of these sections of a page in docs/operating, in order.
 #   ```sh n1 n2        runs on each of these guests; with a final "until", again until it succeeds
 #   ```ini file=PATH   is written on all nodes; so is xml
-#   ```yaml            is appended to the configuration on all nodes
+#   ```yaml n1         is appended to the configuration on n1, and replaces its "quorum" line if it has one; so is ```yaml
 type_page() {
     local line section='' info text='' is_in_block=false typed=()
     while IFS= read -r -u 3 line; do
@@ -133,7 +134,11 @@ type_block() {
             on_each "${1#sh }" "$2"
             ;;
         *' file='*) printf %s "$2" | put "$nodes" "${1#*file=}" ;;
-        yaml) printf %s "$2" | put "$nodes" /run/addition && on_each "$nodes" "cat /run/addition >>$configuration; sync $configuration" ;;
+        yaml | 'yaml n1')
+            printf %s "$2" | put n1 /run/addition
+            [[ $2 != quorum:* ]] || on n1 "sed -i /^quorum:/d $configuration"
+            on n1 "cat /run/addition >>$configuration; sync $configuration"
+            ;;
         *) fail "a code block does not say where it applies: $1" ;;
     esac
 }

@@ -5,7 +5,7 @@
 start_counters() {
     put "$nodes" /etc/systemd/system/counter.service <<<$'[Service]\nExecStart=/usr/local/sbin/count-under-lock /srv/data/count'
     type_block yaml $'  - { name: counter, type: systemd, unit: counter, copies: all, with_copy: data, check: 1m }\n'
-    mbr_at n1 config reload
+    on n1 'mbr config apply --yes'
     await_counting n1 n2
 }
 

@@ -10,7 +10,7 @@ page_starts_the_service() {
     await "both copies are examined" has_copies 'secondary' 'secondary'
     type_page drbd.md 'Promote the first primary'
     type_block yaml $'  - { name: app, type: systemd, unit: app, with: data, exclusive: true }\n'
-    mbr_at n1 config reload
+    on n1 'mbr config apply --yes'
     start_client 10.0.0.100
     await_whole_pair n1
 }
