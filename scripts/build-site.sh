@@ -1,7 +1,8 @@
 #!/usr/bin/env bash
 # Builds the manual as a site with search that works from file://, and prints the path of its first page.
 #   scripts/build-site.sh [FOLDER]      into .build/site, or into that folder, which must be new or empty
-# The site is in FOLDER/html, and the same pages as Markdown are in FOLDER/markdown. Exits with 1 if a link or an anchor is broken.
+# The site is in FOLDER/html, and the same pages as Markdown are in FOLDER/markdown.
+# If a link or an anchor is broken, both are still written, and the exit code is 65.
 set -euo pipefail
 
 root=$(dirname "$(dirname "$(readlink -f "${BASH_SOURCE[0]}")")")

@@ -1,8 +1,8 @@
 #!/usr/bin/env bash
-# Makes the Debian package: native programs that need no .NET, their units, manual pages and completions. Beside it the package membership-corosync, one with the symbols, and a tarball for other systems.
+# Makes the Debian package: native programs that need no .NET, their units, manual pages and completions, and the manual. Beside it the package membership-corosync, one with the symbols, and a tarball for other systems.
 #   packaging/debian/build.sh [FOLDER]        into .build/debian, or that folder
 #   packaging/debian/build.sh --programs      only the native programs, into .build/native
-# Needs the .NET SDK, gcc and dpkg-deb, and some five minutes on two cores. If rpmbuild is installed, each package is also built as an rpm.
+# Needs the .NET SDK, gcc, dpkg-deb and, for the manual, hugo and python3, and some five minutes on two cores. If rpmbuild is installed, each package is also built as an rpm.
 set -euo pipefail
 
 root=$(dirname "$(readlink -f "${BASH_SOURCE[0]}")")/../..
@@ -26,6 +26,13 @@ native() {
     dotnet publish "src/$1/Membership.$1.csproj" -c Release -r "$rid" --artifacts-path "$work" -o "$work/$2" -nodeReuse:false -clp:NoSummary -v quiet \
         -p:PublishAot=true -p:LauncherBuild=true -p:RunAnalyzers=false -p:InformationalVersion="$version"
 }
+
+# The manual comes first, so that a missing generator is reported before the long compilation.
+# Broken links (exit code 65) are printed and fail the tests, but a page that is being edited does not prevent a package.
+if [[ $out != --programs ]]; then
+    rm -rf "$work/manual"
+    scripts/build-site.sh "$work/manual" >/dev/null || [[ $? == 65 ]]
+fi
 
 native Cli mbr
 native Keeper membership-keeper
@@ -58,7 +65,8 @@ runtime=${aspnetcore/microsoft.aspnetcore.app.runtime/microsoft.netcore.app.runt
 install -m 644 "$runtime/THIRD-PARTY-NOTICES.TXT" "$files/usr/share/doc/membership/THIRD-PARTY-NOTICES.dotnet.txt"
 install -m 644 "$aspnetcore/THIRD-PARTY-NOTICES.TXT" "$files/usr/share/doc/membership/THIRD-PARTY-NOTICES.aspnetcore.txt"
 install -D -m 644 -t "$files/usr/share/doc/membership/examples" packaging/prometheus/membership.rules.yml packaging/grafana/membership.json
-for page in README.md SECURITY.md docs/*.md docs/operating/*.md; do install -D -m 644 "$page" "$files/usr/share/doc/membership/$page"; done
+cp -r "$work/manual/markdown/." "$work/manual/html" "$files/usr/share/doc/membership"
+chmod -R u=rwX,go=rX "$files/usr/share/doc/membership"
 gzip -9nc CHANGELOG.md >"$files/usr/share/doc/membership/changelog.gz"
 
 install -D "$work/membership-corosync/membership-corosync" "$bridge/usr/sbin/membership-corosync"

@@ -5,6 +5,7 @@ index and checks the links.
 """
 
 import json
+import os
 import shutil
 import subprocess
 import sys
@@ -20,7 +21,7 @@ def main(root: Path, out: Path) -> int:
     site = out / "html"
     write_markdown(manual, out / "markdown")
     if not render_site(manual, site):
-        return 1
+        return os.EX_SOFTWARE
     pages = {file.relative_to(site).as_posix(): HtmlPage(file) for file in sorted(site.rglob("*.html"))}
     write_search_index(manual, pages, site / "search-index.js")
 
@@ -28,7 +29,7 @@ def main(root: Path, out: Path) -> int:
     errors = [f"{sources.get(page, page)}: {error}" for page, error in find_broken_references(site, pages)]
     if errors:
         print(*errors, "the manual has broken references. Correct them in the pages above.", sep="\n", file=sys.stderr)
-        return 1
+        return os.EX_DATAERR
     print(site / "index.html")
     return 0
 

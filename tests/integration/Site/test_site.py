@@ -43,7 +43,7 @@ class SiteTests(unittest.TestCase):
 
         result = run(self.script)
 
-        self.assertEqual(result.returncode, 1)
+        self.assertEqual(result.returncode, 65)
         self.assertEqual(result.stderr.splitlines()[:-1], [f"docs/guide.md: {error}" for error in (
             "broken link gone.md", "broken anchor #nowhere", "broken anchor ../README.html#absent", "broken link ../src/Gone.cs",
             "broken link README.md", "https://example.invalid/g.png would be loaded from the network")])
