@@ -28,10 +28,9 @@ native() {
 }
 
 # The manual comes first, so that a missing generator is reported before the long compilation.
-# Broken links (exit code 65) are printed and fail the tests, but a page that is being edited does not prevent a package.
 if [[ $out != --programs ]]; then
     rm -rf "$work/manual"
-    scripts/build-site.sh "$work/manual" >/dev/null || [[ $? == 65 ]]
+    scripts/build-site.sh "$work/manual" >/dev/null
 fi
 
 native Cli mbr

@@ -90,7 +90,7 @@ check "the reason is printed" grep -q 'dlm lockspaces are in use' "$work/output"
 
 touch "$root/etc/membership/membership.yaml"
 transact --erase membership membership-corosync
-check "a removal stops the units" unit_changes_are "disable --now membershipd.service membership-witness.service membership-keeper.service"
+check "a removal stops the units" unit_changes_are "disable --now membership-page.service membershipd.service membership-witness.service membership-keeper.service"
 check "a removal deletes the programs" test ! -e "$root/usr/sbin/membershipd" -a ! -e "$root/usr/lib/membership"
 check "a removal keeps configuration and state" test -e "$root/etc/membership/membership.yaml" -a -d "$root/var/lib/membership"
 
