@@ -81,7 +81,7 @@ check "the installed daemon runs" grep -qF "$version" <("$root/usr/sbin/membersh
 
 "$repository/packaging/rpm/build.sh" "$version.1" "$glibc" "$work"/deb/membership{,-corosync,-dbgsym} "$work/newer" >/dev/null
 transact --upgrade "$work"/newer/membership{,-corosync}-[0-9]*.rpm
-check "an upgrade restarts the daemon first and disables nothing" unit_changes_are "try-restart membership"{d,-keeper,-witness}.service
+check "an upgrade restarts the daemon first and disables nothing" unit_changes_are "try-restart membership"{d,-keeper,-witness,-page}.service
 
 mkdir -p "$root/sys/kernel/dlm/lockspace"
 transact --upgrade --oldpackage "$main" "$packages"/membership-corosync-*.rpm

@@ -1,3 +1,4 @@
+using System.Text.Json.Nodes;
 using Membership.Cli.Tests.Docs;
 using Xunit;
 using Xunit.Abstractions;
@@ -30,7 +31,9 @@ public sealed class TutorialTests(ITestOutputHelper output)
         await system.OnFreshHostsAsync([.. Nodes, "n4", "spare", "client"], async hosts =>
         {
             await FollowTutorialsAsync(hosts);
+            EnableWebPage(hosts);
             await RebootAsync(hosts, Nodes);
+            ChangeConfigurationOnWebPage(hosts);
             await FollowRecoveriesAsync(hosts);
             await RebootAsync(hosts, "n1");
         });
@@ -54,6 +57,30 @@ public sealed class TutorialTests(ITestOutputHelper output)
                 WaitUntilHealthy(hosts, "n1");
             }
         }
+    }
+
+    private static void EnableWebPage(DebianTestHosts hosts)
+    {
+        const string Login = """api: { login: { listen: "10.0.0.0/24:7443", configure: true } }""";
+        hosts.Run("n1", $"echo '{Login}' >>/etc/membership/membership.yaml && mbr config apply --yes");
+        foreach (var node in Nodes) hosts.Run(node, "systemctl enable --now membership-page");
+    }
+
+    /// <summary>Uses the native program in the sandbox of its unit, with a link from one node and a session at another.</summary>
+    private static void ChangeConfigurationOnWebPage(DebianTestHosts hosts)
+    {
+        var link = hosts.Run("n1", "until mbr page login 2>/dev/null; do sleep 0.2; done").Trim().Split("#login=");
+        var other = hosts.Run("n2", "until mbr page login 2>/dev/null; do sleep 0.2; done").Split('#')[0];
+        var token = hosts.Run("client", $"curl -sSfk -X POST -H 'X-Membership-Secret: {link[1]}' {link[0]}login").Trim();
+        var post = $"curl -sSfk -X POST -H 'X-Membership-Secret: {token}' {other}config";
+
+        var draft = JsonNode.Parse(hosts.Run("client", $"until {post}/open 2>/dev/null; do sleep 0.2; done"))!;
+        var change = new JsonObject { ["text"] = $"{draft["text"]}# from the page\n", ["base"] = draft["base"]!.DeepClone() };
+
+        var result = hosts.Run("client", $"{post}/apply --data-binary '{change.ToJsonString()}'");
+        Assert.Contains("is active", result, StringComparison.Ordinal);
+        hosts.Run("n3", "grep -x '# from the page' /etc/membership/membership.yaml");
+        hosts.Run("n1", "sed -i /^api:/d /etc/membership/membership.yaml && mbr config apply --yes");
     }
 
     private async Task FollowRecoveriesAsync(DebianTestHosts hosts)
