@@ -1,5 +1,6 @@
 using Membership.Configuration;
 using Membership.Daemon.Access;
+using Membership.Tests;
 using Membership.V1;
 
 namespace Membership.Daemon.Tests.Access;

@@ -140,6 +140,10 @@ internal sealed class DebianTestHosts : IDisposable
         return output;
     }
 
+    /// <summary>Runs a program of the test machine in a host's network, and returns its output.</summary>
+    public string RunInNetworkOf(string host, params string[] command) =>
+        ExternalCommand.Run("ip", ["netns", "exec", _network.GetNamespaceName(GetHostNumber(host)), .. command]);
+
     /// <inheritdoc/>
     public void Dispose()
     {

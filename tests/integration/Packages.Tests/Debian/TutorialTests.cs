@@ -71,16 +71,19 @@ public sealed class TutorialTests(ITestOutputHelper output)
     {
         var link = hosts.Run("n1", "until mbr page login 2>/dev/null; do sleep 0.2; done").Trim().Split("#login=");
         var other = hosts.Run("n2", "until mbr page login 2>/dev/null; do sleep 0.2; done").Split('#')[0];
-        var token = hosts.Run("client", $"curl -sSfk -X POST -H 'X-Membership-Secret: {link[1]}' {link[0]}login").Trim();
-        var post = $"curl -sSfk -X POST -H 'X-Membership-Secret: {token}' {other}config";
+        var token = Post($"{link[0]}login", link[1]).Trim();
+        hosts.Run("n2", "until mbr page sessions | grep root; do sleep 0.2; done");
 
-        var draft = JsonNode.Parse(hosts.Run("client", $"until {post}/open 2>/dev/null; do sleep 0.2; done"))!;
+        var draft = JsonNode.Parse(Post($"{other}config/open", token))!;
         var change = new JsonObject { ["text"] = $"{draft["text"]}# from the page\n", ["base"] = draft["base"]!.DeepClone() };
+        var result = Post($"{other}config/apply", token, change.ToJsonString());
 
-        var result = hosts.Run("client", $"{post}/apply --data-binary '{change.ToJsonString()}'");
         Assert.Contains("is active", result, StringComparison.Ordinal);
         hosts.Run("n3", "grep -x '# from the page' /etc/membership/membership.yaml");
         hosts.Run("n1", "sed -i /^api:/d /etc/membership/membership.yaml && mbr config apply --yes");
+
+        string Post(string url, string secret, string body = "") => hosts.RunInNetworkOf(
+            "client", "curl", "-sSfk", "--noproxy", "*", "-H", $"X-Membership-Secret: {secret}", "--data-binary", body, url);
     }
 
     private async Task FollowRecoveriesAsync(DebianTestHosts hosts)
