@@ -29,7 +29,8 @@ internal static class LoginCommands
                 var fingerprint = RemoteDaemonProbe.IsRemote(context.Socket)
                     ? null
                     : await ReadFingerprintAsync(context, settings.Listener, cancellationToken);
-                var request = new CreateLoginRequest { Role = RoleText.Grantable.FirstOrDefault(each => RoleText.Format(each) == parse.GetValue(role)) };
+                var wanted = RoleText.Grantable.FirstOrDefault(each => RoleText.Format(each) == parse.GetValue(role));
+                var request = new CreateLoginRequest { Role = wanted };
                 var link = await CallAsync(context, daemon, (service, call) => service.CreateLoginAsync(request, call), cancellationToken);
                 var json = new LoginLinkJson(link.Url, link.ValidMs, link.User, RoleText.Format(link.Role), link.MayConfigure, fingerprint);
                 if (context.Json) await host.Out.WriteLineAsync(JsonText.Format(json));
@@ -66,7 +67,8 @@ internal static class LoginCommands
                         ErrorCatalogue.InvalidCommandLine, ("problem", "give one of SESSION, --user and --all"),
                         ("help", "mbr page revoke --help"));
                 await using var daemon = await context.ConnectAsync(cancellationToken);
-                var ended = await CallAsync(context, daemon, (service, call) => service.RevokeLoginsAsync(request, call), cancellationToken);
+                var ended = await CallAsync(
+                    context, daemon, (service, call) => service.RevokeLoginsAsync(request, call), cancellationToken);
                 context.WriteResult(
                     () => new LoginSessionsJson(ended.Sessions.Select(LoginSessionJson.From)),
                     $"ended: {string.Join(", ", ended.Sessions.Select(static each => $"{each.Id} ({each.User})").DefaultIfEmpty("no session"))}");
@@ -92,7 +94,8 @@ internal static class LoginCommands
     }
 
     /// <summary>Connects to this node's page server, which also shows that it runs.</summary>
-    private static async Task<string> ReadFingerprintAsync(CommandContext context, LoginListener listener, CancellationToken cancellationToken)
+    private static async Task<string> ReadFingerprintAsync(
+        CommandContext context, LoginListener listener, CancellationToken cancellationToken)
     {
         var (endpoint, fingerprint) = (IPEndPoint.Parse(listener.Endpoint), (string?)null);
         using var limit = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);

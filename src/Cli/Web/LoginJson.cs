@@ -6,7 +6,8 @@ namespace Membership.Cli.Web;
 
 /// <summary>The output of <c>mbr page login</c>.</summary>
 /// <param name="Fingerprint">The SHA-256 fingerprint of the page's certificate. Null for a remote daemon.</param>
-internal sealed record LoginLinkJson(string Url, long ValidMs, string User, string Role, bool Configure, string? Fingerprint) : IJsonDocument
+internal sealed record LoginLinkJson(string Url, long ValidMs, string User, string Role, bool Configure, string? Fingerprint)
+    : IJsonDocument
 {
     JsonTypeInfo IJsonDocument.TypeInfo => WebJsonContext.Default.LoginLinkJson;
 }

@@ -1,6 +1,7 @@
 using System.Net;
 using System.Text.RegularExpressions;
 using Membership.Client;
+using Membership.Text;
 using Membership.V1;
 using Membership.Web;
 
@@ -20,7 +21,23 @@ internal sealed partial class LoginPageHandler(CommandContext context, Membershi
     private static readonly TimeSpan ReportWait = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(100);
 
-    public Task HandleAsync(WebPageRequest request, WebPageResponse response, CancellationToken cancellationToken)
+    public async Task HandleAsync(WebPageRequest request, WebPageResponse response, CancellationToken cancellationToken)
+    {
+        try
+        {
+            await RouteAsync(request, response, cancellationToken);
+        }
+        catch (Exception bug) when (bug is not (RefusedRequestException or IOException or OperationCanceledException))
+        {
+            // One user's request must not end the server for all.
+            lock (context.Host) context.Host.Error.WriteLine($"internal error in {Escape.ForTerminal(request.Path)}: {bug}");
+            if (!response.HasStarted)
+                await response.SendAsync(
+                    HttpStatusCode.InternalServerError, "internal error; see journalctl -u membership-page", cancellationToken);
+        }
+    }
+
+    private Task RouteAsync(WebPageRequest request, WebPageResponse response, CancellationToken cancellationToken)
     {
         CheckHostAndOrigin(request);
         if (request.Method == "GET" && WebPageFiles.Find(request.Path) is var (text, type))

@@ -92,7 +92,7 @@ internal sealed class PageServeCommand(CommandContext context, MembershipClient 
         }
     }
 
-    /// <summary>Reads the settings and the certificate. If that fails, the earlier ones stay, so that the page can say what is wrong.</summary>
+    /// <summary>Reads the settings and the certificate. If that fails, the page is still served with the earlier ones.</summary>
     private async Task<LoginListener?> RefreshAsync(CancellationToken cancellationToken)
     {
         try

@@ -36,9 +36,8 @@ public sealed partial class ConfigurationReader
     {
         const string Example = "Example: login: { listen: \"10.0.0.0/24:7443\" }.";
         if (api.ReadSection("login", Example) is not { } map) return null;
-        var listen = map.ReadString("listen", "a network and port", Example);
-        if (map.Find("listen") is null) api.AddError("login", $"lacks the key listen. {Example}");
-        else if (listen is not null && !TcpListenAddress.IsValid(listen))
+        var listen = map.Require("listen", Example) is null ? null : map.ReadString("listen", "a network and port", Example);
+        if (listen is not null && !TcpListenAddress.IsValid(listen))
             map.AddError("listen", $"is {Printable.Quote(listen)}, but must be an address or network with a port. {Example}");
         return new LoginConfiguration(listen ?? "", map.ReadFlag("configure"), map.ReadDuration("session"));
     }

@@ -135,6 +135,8 @@ internal sealed class AccessControl
         if (!_runningCalls.TryRemove(context, out var call) || !call.IsAudited || call.IsDryRun) return;
         var outcome = AuditLog.FormatOutcome(status);
         _audit.LogCall(call.Caller.Identity, RoleText.Format(call.Role), call.Method.Name, call.Arguments, outcome);
+        // Callers that cannot change the cluster could otherwise push its events out of the history with their logins.
+        if (call.Role < Role.Operate) return;
         var error = status.StatusCode == StatusCode.OK ? null : outcome;
         _onChangeCompleted?.Invoke(new AuditedCall(GetUserName(call.Caller), call.Caller.Identity, call.Method.Name, call.Request, error));
     }

@@ -25,8 +25,9 @@ internal sealed class LoginAddresses(CurrentConfiguration current, NodeConfigura
         {
             var (endpoint, network) = Resolve(settings, node);
             var isWildcard = endpoint.Address.Equals(IPAddress.Any) || endpoint.Address.Equals(IPAddress.IPv6Any);
+            var links = current.ResolvedNames.GetAddresses(node);
             var address = !isWildcard ? endpoint.Address
-                : network is null ? current.ResolvedNames.GetAddresses(node).FirstOrDefault(each => each.AddressFamily == endpoint.AddressFamily)
+                : network is null ? links.FirstOrDefault(each => each.AddressFamily == endpoint.AddressFamily)
                 : null;
             var authority = address is null ? $"{node.Name}:{endpoint.Port}" : $"{new IPEndPoint(address, endpoint.Port)}";
             return new LoginNode { Name = node.Name, Url = $"https://{authority}/" };

@@ -33,8 +33,9 @@ public sealed class MethodTableTests
                 && !options.GetExtension(AccessExtensions.Mutates)
             select method.Name;
 
+        // RedeemLogin writes an audit line of its own, because its request is a secret.
         Assert.Equal(
-            ["GetConfigurationBundle", "GetDecisions", "GetManagedConfiguration", "GuardStop", "TestMachine"],
+            ["GetConfigurationBundle", "GetDecisions", "GetManagedConfiguration", "GuardStop", "RedeemLogin", "TestMachine"],
             unaudited.Order(StringComparer.Ordinal));
     }
 

@@ -44,6 +44,8 @@ public sealed class PageLoginTests
         }
 
         pages.Cluster.AssertFiles("");
+        await pages.ExpectAsync(OK, 1, await pages.LogInAsync(1, " --role read"), "POST logout");
+        Assert.DoesNotContain("page revoke", await pages.Cluster.RunAsync(1, "history"), StringComparison.Ordinal);
         Assert.DoesNotContain("ran `mbr resource", await pages.Cluster.RunAsync(1, "history"), StringComparison.Ordinal);
 
         await ActAsync(worker, "hold=job", OK);
