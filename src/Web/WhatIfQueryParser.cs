@@ -26,7 +26,7 @@ public static class WhatIfQueryParser
                 new Supposition { Cable = new SupposedCable { Node = linkNode, Link = parts[1] } },
             ("move", 2) =>
                 new Supposition { Act = new ActOnResourceRequest { Name = parts[0], Action = ResourceAction.Move, Node = node } },
-            ("start" or "stop" or "restart" or "hold" or "release" or "clear", 1) => new Supposition
+            ("move" or "start" or "stop" or "restart" or "hold" or "release" or "clear", 1) => new Supposition
             {
                 Act = new ActOnResourceRequest { Name = value, Action = Enum.Parse<ResourceAction>(key, ignoreCase: true) },
             },

@@ -1,12 +1,12 @@
 // The bar with the user and the views, and the screen of a browser that is not logged in.
 import { $, act, button, capitalize, clock, fill, h, rich } from './dom.js';
 import { closeEditor, isEditing, openEditor } from './editor.js';
-import { continueAt, logOut, refusal, session } from './session.js';
+import { continueAt, listNodes, logOut, refusal, session } from './session.js';
 
-/** @param {string | null} silentNode The node of this page, if it has stopped responding. */
+/** @param {string | null} silentNode The node of this page, if it does not respond. Empty if its name is unknown. */
 export function drawAccount(silentNode) {
-  const others = silentNode ? session?.nodes.filter(node => node.name !== silentNode) ?? [] : [];
-  $('account').hidden = !session?.user && !session?.configure;
+  const others = silentNode === null ? [] : listNodes().filter(node => node.name !== silentNode && new URL(node.url).origin !== location.origin);
+  $('account').hidden = !session?.user && !session?.configure && !others.length;
   fill($('account'),
     session?.configure && [drawView('Cluster', !isEditing(), closeEditor), drawView('Configuration', isEditing(), openEditor)],
     others.map(node => act(`Continue at ${node.name}`, () => continueAt(node.url))),

@@ -15,7 +15,7 @@ const SETTINGS_LISTED = 3;
 let draft = null;
 let installedText = '';
 
-/** @type {Edit[] | null} The changes that led to the draft, or null once the file itself was edited. */
+/** @type {{ edit: Edit, seen: string }[] | null} The changes that led to the draft, or null once the file itself was edited. */
 let edits = [];
 
 /** @type {'none' | 'shown' | 'applying'} Whether the forecast on the screen is that of the draft. */
@@ -135,11 +135,22 @@ async function remove({ name, type }) {
  * @param {Edit} [edit]
  */
 async function change(edit) {
+  const seen = edit ? describeReplaced(edit) : '';
   const answer = await post('edit', edit);
   if (!answer.ok || !draft) return capitalize(answer.text);
   draft = { ...draft, ...JSON.parse(answer.text) };
-  if (edit) edits?.push(edit);
+  if (edit) edits?.push({ edit, seen });
   return null;
+}
+
+/**
+ * Returns the values in the draft that an edit would overwrite.
+ * @param {Edit} edit
+ */
+function describeReplaced({ verb, name, settings, unset }) {
+  const keys = [...settings.map(setting => setting.split('=')[0]), ...unset];
+  const written = draft?.resources.find(resource => resource.name === name)?.settings ?? [];
+  return JSON.stringify(written.filter(([key]) => verb === 'remove' || keys.includes(key)));
 }
 
 /** @param {Edit} edit */
@@ -196,8 +207,8 @@ async function repeatEdits() {
   const repeated = edits ?? [];
   const problems = [];
   if (!await load()) return;
-  for (const edit of repeated) {
-    const problem = await change(edit);
+  for (const { edit, seen } of repeated) {
+    const problem = describeReplaced(edit) === seen ? await change(edit) : 'Someone else has changed the same setting.';
     if (problem) problems.push(h('p', { class: 'error' }, rich(`The change of ${edit.name} was left out. ${problem}`)));
   }
   drawResources();

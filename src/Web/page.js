@@ -506,7 +506,8 @@ async function askAboutOutlook() {
 
 function draw() {
   drawRefusal();
-  if (!cluster || refusal) return;
+  if (refusal) return;
+  if (!cluster) return isOld() && drawSilence();
   drawAccount(isOld() ? cluster.asked : null);
   const focus = document.activeElement?.dataset?.name;
   const all = services();
@@ -517,6 +518,13 @@ function draw() {
   drawSide(all);
   document.body.classList.toggle('inspecting', Boolean(selected || game || past || hasNotice()));
   if (focus) findControl(focus)?.focus({ preventScroll: true });
+}
+
+// The page was opened while its daemon was down.
+function drawSilence() {
+  drawAccount('');
+  $('head').replaceChildren(icon('unknown'), h('div', { class: 'summary' }, h('h1', {}, 'Connecting to the daemon: no response.'),
+    h('p', {}, 'The cluster state is unknown. Check that membershipd is running on this node, or use another node.')));
 }
 
 function takePicture(next) {

@@ -13,6 +13,7 @@
 /** @typedef {{ ok: boolean, status: number, text: string }} Answer The status is 0 if the server did not respond. */
 
 const TOKEN_KEY = 'membership-session';
+const NODES_KEY = 'membership-nodes';
 const LOGIN_PREFIX = '#login=';
 const HANDOVER = '#continue';
 const HANDOVER_WAIT_MS = 5000;
@@ -28,6 +29,12 @@ export let refusal = null;
 let onChange = () => {};
 
 const getSecret = () => localSecret ?? (location.protocol === 'https:' ? localStorage.getItem(TOKEN_KEY) : null);
+
+/**
+ * Returns the pages of all nodes. They are remembered, because they are needed most when this node's daemon does not respond.
+ * @returns {Session['nodes']}
+ */
+export const listNodes = () => session?.nodes ?? (getSecret() && !localSecret ? JSON.parse(localStorage.getItem(NODES_KEY) ?? '[]') : []);
 
 /** @param {string} role */
 export const may = role => session?.roles.includes(role) ?? false;
@@ -64,6 +71,7 @@ export async function refresh() {
   if (!getSecret()) return;
   const answer = await send('session');
   if (answer.ok) [session, refusal] = [JSON.parse(answer.text), null];
+  if (session?.user) localStorage.setItem(NODES_KEY, JSON.stringify(session.nodes));
   onChange();
 }
 
@@ -74,7 +82,7 @@ export async function refresh() {
 export async function start(changed) {
   onChange = changed;
   addEventListener('hashchange', useLink);
-  addEventListener('storage', refresh);   // a login in another tab
+  addEventListener('storage', event => { if (event.key === TOKEN_KEY) refresh(); });   // a login in another tab
   await useLink();
 }
 

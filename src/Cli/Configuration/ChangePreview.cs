@@ -1,5 +1,6 @@
 using Google.Protobuf;
 using Membership.Cli.Resources;
+using Membership.Configuration;
 using Membership.Text;
 using Membership.V1;
 
@@ -36,8 +37,9 @@ internal sealed class ChangePreview(
             dryRun.Warnings.Add($"The moves of resources could not be predicted: {error.Message}.");
         }
 
-        var lines = RedactedDiff.Compare(
-            TextFileDecoder.Decode(dryRun.PreviousFile.ToByteArray()), TextFileDecoder.Decode(file.ToByteArray()));
+        var (before, after) = (TextFileDecoder.Decode(dryRun.PreviousFile.ToByteArray()), TextFileDecoder.Decode(file.ToByteArray()));
+        if (SecretRedactor.ReplacesSecret(before, after)) dryRun.Warnings.Add("A value that is hidden in the changed lines changes too.");
+        var lines = RedactedDiff.Compare(before, after);
         return new ChangePreview(dryRun, lines, simulation, new ResourceFormatter(table));
     }
 

@@ -43,8 +43,9 @@ internal sealed class PageApi(PageDaemonSet daemons, CommandContext? configuring
         var outcome = await daemon.WhatIf.SimulateAsync(scenario, cancellationToken);
         var actions = PageAction.ParseAll(request.Query, await daemon.Resources.ListAsync(cancellationToken));
         // A failure is no action, so a scenario that has one cannot be carried out.
+        var canRun = actions.Count == scenario.Count && outcome.Refusal.Length == 0;
         return Serializer.SerializeSimulation(
-            outcome, actions.Count == scenario.Count ? string.Join(" && ", actions.Select(static action => action.Command)) : "");
+            outcome, canRun ? string.Join(" && ", actions.Select(static action => action.Command)) : "");
     }
 
     private static async Task<string> RunAsync(MembershipClient daemon, WebPageRequest request, CancellationToken cancellationToken)

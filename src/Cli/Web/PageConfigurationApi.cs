@@ -52,6 +52,8 @@ internal sealed class PageConfigurationApi(ManagedConfigurationClient client, Ed
         }),
     };
 
+    private string? DescribeLogin(string validText) => new SettingEditor(installed.File, validText).Find(["api", "login"])?.CanonicalForm;
+
     private JsonObject Open()
     {
         var opened = Describe(installed.Text);
@@ -104,6 +106,9 @@ internal sealed class PageConfigurationApi(ManagedConfigurationClient client, Ed
             return new JsonObject { ["errors"] = ToArray(errors.Length > 1 ? errors.Skip(1) : errors, static text => text) };
         }
 
+        if (DescribeLogin(installed.Text) != DescribeLogin(draft.Text))
+            preview.DryRun.Warnings.Add(
+                "This changes api.login, and can end your use of this page. If it stops responding, run `mbr page login` again.");
         var after = preview.Simulation.Resources;
         return new JsonObject
         {

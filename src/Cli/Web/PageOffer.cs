@@ -44,8 +44,16 @@ internal sealed record PageOffer(string Query, string Label, string Title)
         var query = $"{request.Action.ToString().ToLowerInvariant()}={Uri.EscapeDataString(name)}";
         return request.Action switch
         {
-            ResourceAction.Move when isPrimaryRole => new($"{query}/{request.Node}", $"Promote on {node}", $"{node} takes over {name}"),
-            ResourceAction.Move => new($"{query}/{request.Node}", $"Move to {node}", $"{name} moves to {node}"),
+            ResourceAction.Move when request.Node == 0 => new(query, "Forget the move", $"the move of {name} is forgotten")
+            {
+                Effect = "The configuration decides its node again.",
+            },
+            ResourceAction.Move => new(
+                $"{query}/{request.Node}", $"{(isPrimaryRole ? "Promote on" : "Move to")} {node}",
+                isPrimaryRole ? $"{node} takes over {name}" : $"{name} moves to {node}")
+            {
+                Effect = $"The cluster then prefers {node} for it, until you choose Forget the move.",
+            },
             ResourceAction.Start => new(query, "Start", $"{name} is started"),
             ResourceAction.Stop => new(query, "Stop", $"{name} is stopped"),
             ResourceAction.Restart => new(query, "Restart", $"{name} is restarted"),

@@ -13,6 +13,9 @@ internal sealed class PageServeCommand(CommandContext context, MembershipClient 
 {
     private static readonly TimeSpan SettingsInterval = TimeSpan.FromSeconds(1);
 
+    /// <summary>How long the old address stays open, so that the browser that has changed it gets its result.</summary>
+    private static readonly TimeSpan DrainTime = TimeSpan.FromSeconds(3);
+
     private volatile GetLoginResponse _settings = new();
     private string _lastReport = "";
 
@@ -68,6 +71,7 @@ internal sealed class PageServeCommand(CommandContext context, MembershipClient 
         {
             do await Task.Delay(SettingsInterval, context.Host.Time, cancellationToken);
             while (!serving.IsCompleted && listener.Equals(await RefreshAsync(cancellationToken)));
+            await Task.Delay(DrainTime, context.Host.Time, cancellationToken);
         }
         finally
         {

@@ -102,6 +102,15 @@ public static partial class SecretRedactor
                 + "To change a file, use the file itself or mbr config edit, not the output of mbr config show.")
             : null;
 
+    /// <summary>Returns true if a secret of one file has another value in the next, which their redacted texts would not show.</summary>
+    public static bool ReplacesSecret(string before, string after)
+    {
+        var (old, next) = (List(before), List(after));
+        return !old.IsSubsetOf(next) && !next.IsSubsetOf(old);
+
+        static HashSet<string> List(string file) => [.. ListSecrets(FileSecrets.Classify(file) ?? []).Select(static each => each.Text)];
+    }
+
     /// <summary>Replaces the content of every line, and keeps the indentation.</summary>
     public static string HideLines(string text) => LineContentPattern().Replace(text, Placeholder);
 

@@ -22,7 +22,9 @@ internal sealed class PossibleCommands(
             (named.Any(static each => each.Failures.Count > 0), ResourceAction.Clear, default),
             (resource is { IsStopped: true, IsHeld: false }, ResourceAction.Start, default),
             (true, ResourceAction.Restart, default),
-            .. eligible.Select(node => (head is { IsHeld: false, Owner: not null } && head.Owner != node, ResourceAction.Move, node)),
+            .. eligible.Where(node => head.Owner != node && !HasHeldCopy(head, node))
+                .Select(node => (head is { IsHeld: false, Owner: not null }, ResourceAction.Move, node)),
+            (head is { IsHeld: false, MovedTo: not null }, ResourceAction.Move, default),
             (resource is { IsStopped: false, IsHeld: false }, ResourceAction.Stop, default),
             (true, resource.IsHeld ? ResourceAction.Release : ResourceAction.Hold, default),
         ];
@@ -31,8 +33,13 @@ internal sealed class PossibleCommands(
     }
 
     public IEnumerable<NodeId> ListPromotable() => state.IsPrimary && named[0] is { Spec.IsPrimaryRole: true, Replicas: { } set } role
-        ? set.Copies.Select(static copy => copy.Node).Where(node => IsAccepted(() => replicaChecks.CheckPromotion(role, node, false)))
+        ? set.Copies.Select(static copy => copy.Node)
+            .Where(node => !HasHeldCopy(role, node) && IsAccepted(() => replicaChecks.CheckPromotion(role, node, false)))
         : [];
+
+    /// <summary>A promotion would change a copy that an operator has asked the cluster to leave alone.</summary>
+    private bool HasHeldCopy(ResourceStatus role, NodeId node) =>
+        state.Resources.Any(each => each.Spec.CopyOf == role.Spec.Name && each.Spec.MayRunOn(node) && each.IsHeld);
 
     private static bool IsAccepted(Action check)
     {

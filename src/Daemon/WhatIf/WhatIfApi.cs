@@ -59,7 +59,9 @@ internal sealed class WhatIfApi(DaemonContext node, ResourceOutputRouter feed) :
                 request.Suppositions, number => ApiErrors.FindNode(node.CurrentConfiguration.Value, number),
                 (nodeId, failedLinks) => GetRemainingLinks(peers, nodeId, failedLinks), NameOf);
             scenario = scenario with { Operations = [.. scenario.Operations.Select(each => ResolveResource(known.State, each))] };
-            return await Task.Run(() => RunSimulation(quorumInput, forecast, known, scenario), cancellationToken);
+            var response = await Task.Run(() => RunSimulation(quorumInput, forecast, known, scenario), cancellationToken);
+            if (FindStandbyRefusal(known.State, scenario) is { } refusal) response.Notes.Add(response.Refusal = refusal);
+            return response;
         }
         finally
         {
@@ -166,6 +168,21 @@ internal sealed class WhatIfApi(DaemonContext node, ResourceOutputRouter feed) :
         response.Notes.Add(response.ResourceNotes);
         response.Changes.Add(ListPlacementChanges(known.State, after, scenario, fenced, pauses.Paused, change));
         return response;
+    }
+
+    private string? FindStandbyRefusal(FailoverState state, WhatIfScenario scenario)
+    {
+        try
+        {
+            // Earlier commands of the scenario could remove the obstacle, so only the first can be judged.
+            if (scenario.Operations is [Operation.Standby(var standby, true), ..])
+                new ReplicaCommandChecks(NameOf).CheckStandby(state, standby);
+            return null;
+        }
+        catch (RpcException refused)
+        {
+            return $"The standby would be refused: {refused.Status.Detail}";
+        }
     }
 
     private static string? DescribeRefusal(ResourceChange? change) =>

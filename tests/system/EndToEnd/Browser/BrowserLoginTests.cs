@@ -40,11 +40,13 @@ public sealed class BrowserLoginTests(ITestOutputHelper output) : ClusterTest(ou
             "press Try", "see #review web starts on n1", "see .diff name: web-ip", "see .forecast starts", "look forecast");
         Assert.False(Cluster.Network.HasAddress(1, "10.98.0.100"));
 
+        await browser.CheckAsync("press Change log", "press More settings", "type restarts=5", "key Enter", "see .diff restarts: 5");
         Mbr(3, "resource", "set", "log", "restarts=7", "--yes");
         await browser.CheckAsync(
             "press Change web", "press Try", "see #review Someone else has changed the configuration", "look conflict");
         await browser.CheckAsync(
-            "press Repeat my changes on the new version", "press Apply as version 2 on all nodes", "see #review Version 2 is active.",
+            "press Repeat my changes on the new version", "see #review The change of log was left out.", "press Try the other changes",
+            "press Apply as version 2 on all nodes", "see #review Version 2 is active.",
             "press Edit the file", "append # checked", "press Try", "see .diff # checked", "look file", "press Back to the resources",
             "press Discard the draft", "press Cluster", "see .nowhere All 3 services are running.");
         Assert.True(Cluster.Network.HasAddress(1, "10.98.0.100"));
@@ -90,6 +92,8 @@ public sealed class BrowserLoginTests(ITestOutputHelper output) : ClusterTest(ou
         await browser.CheckAsync(
             $"open {CreateLink(2, "--role", "read")}", "see #account role read", "press log", "see .settings prefer", "miss #side Actions",
             "miss #balancers Drain", "press is stopped", "see #side mbr resource stop log", "miss #side Apply", "look reader");
+        Node(2).Daemon.Kill();
+        await browser.CheckAsync("reload", "see h1 no response", "follow Continue at n1", "see .bar as seen by n1");
         Mbr(1, "page", "revoke", "--all");
         await browser.CheckAsync("see #login The session has expired or was revoked.");
     }

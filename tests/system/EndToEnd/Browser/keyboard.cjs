@@ -70,6 +70,7 @@ async function main([url, repository]) {
   const commands = {
     open,   // in a new browser profile
     press,
+    reload: () => page.reload(),
     see: argument => waitForText(argument, true),
     miss: argument => waitForText(argument, false),
     look: name => look(`${repository}/.build/page/${name}`),

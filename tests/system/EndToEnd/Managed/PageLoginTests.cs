@@ -48,6 +48,10 @@ public sealed class PageLoginTests
         Assert.DoesNotContain("page revoke", await pages.Cluster.RunAsync(1, "history"), StringComparison.Ordinal);
         Assert.DoesNotContain("ran `mbr resource", await pages.Cluster.RunAsync(1, "history"), StringComparison.Ordinal);
 
+        await ActAsync(worker, "move=job/1", OK);
+        Assert.Contains("move=job", await ReadOffersAsync("job"));
+        await ActAsync(worker, "move=job", OK);
+        Assert.DoesNotContain("move=job", await ReadOffersAsync("job"));
         await ActAsync(worker, "hold=job", OK);
         await pages.Cluster.RunAsync(1, "history", 0, "root (web page, session ", "ran `mbr resource hold job` on n1");
         Assert.Equal(["release=job"], await ReadOffersAsync("job"));
@@ -58,6 +62,9 @@ public sealed class PageLoginTests
         pages.Cluster.AssertFiles("# changed\n");
 
         var withoutOptIn = new { text = draft.text.Replace(", configure: true", "", StringComparison.Ordinal), @base = 1 };
+        var withOtherPassword = withoutOptIn with { text = withoutOptIn.text.Replace("s3cret", "other", StringComparison.Ordinal) };
+        var forecast = await pages.ExpectAsync(OK, 1, root, "POST config/try", withOtherPassword);
+        Assert.Matches("hidden in the changed lines changes too.*This changes api.login", forecast);
         await pages.ExpectAsync(OK, 1, root, "POST config/apply", withoutOptIn);
         foreach (var verb in changes) await pages.ExpectAsync(Forbidden, 1, root, $"POST config/{verb}", draft with { @base = 2 });
 
