@@ -178,7 +178,7 @@ internal sealed class DaemonProcess
             host, identity, _records.QuorumStates,
             new QuorumProtoMapper(_currentConfiguration, new ViewProtoMapper(_currentConfiguration), witness.GetState), _counters,
             _commandLine.StateDirectory, _logger);
-        using var bridgeSocket = BridgeSocket.Open(_socketPath, access.AccessControl.Roles.AllowsOtherUsers);
+        using var bridgeSocket = BridgeSocket.Open(_socketPath);
         var code = await ServeAsync(new DaemonModuleDependencies
         {
             DaemonContext = node,

@@ -144,7 +144,11 @@ internal sealed class PageConfigurationApi(ManagedConfigurationClient client, Ed
         }
         catch (CliException error) when (workflow.IsCommitted)
         {
-            return new JsonObject { ["result"] = error.Message, ["pending"] = true };
+            return new JsonObject
+            {
+                ["result"] = $"Version {draft.Base + 1} is committed, but the wait for its installation has ended: {error.Message}",
+                ["pending"] = true,
+            };
         }
         catch (CliException error) when (error.Entry == ErrorCatalogue.ConfigurationConflict)
         {

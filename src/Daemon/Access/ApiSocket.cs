@@ -10,12 +10,9 @@ namespace Membership.Daemon.Access;
 /// </summary>
 internal static class ApiSocket
 {
-    /// <summary>
-    /// The mode of a socket directory that the daemon creates. Other users cannot reach the socket unless api.roles grants a role to local
-    /// users.
-    /// </summary>
+    /// <summary>All users may enter the directory, because a reload can grant them roles. The socket's mode keeps them out.</summary>
     private const UnixFileMode DirectoryMode = UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute
-        | UnixFileMode.GroupRead | UnixFileMode.GroupExecute;
+        | UnixFileMode.GroupRead | UnixFileMode.GroupExecute | UnixFileMode.OtherExecute;
 
     private const UnixFileMode SocketMode = UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.GroupRead
         | UnixFileMode.GroupWrite;
@@ -29,7 +26,7 @@ internal static class ApiSocket
 
     /// <summary>Creates the socket directory and removes a stale socket left by a killed daemon.</summary>
     /// <exception cref="DaemonStartException">Exit code 74: the path cannot be used, or another process is listening on it.</exception>
-    public static void PreparePath(string path, bool allowsOtherUsers)
+    public static void PreparePath(string path)
     {
         if (System.Text.Encoding.UTF8.GetByteCount(path) > ConfigurationReader.SocketPathBytesMax)
             throw new DaemonStartException(
@@ -39,8 +36,7 @@ internal static class ApiSocket
         try
         {
             var directory = Path.GetDirectoryName(path)!;   // the path is absolute
-            if (!Directory.Exists(directory))
-                Directory.CreateDirectory(directory, allowsOtherUsers ? DirectoryMode | UnixFileMode.OtherExecute : DirectoryMode);
+            if (!Directory.Exists(directory)) Directory.CreateDirectory(directory, DirectoryMode);
             RejectWorldWritable(directory);
             RemoveStaleSocket(path);
         }

@@ -96,7 +96,7 @@ internal sealed class ClientAccessModule : IDaemonModule
         Action<AuditedCall>? onChangeCompleted = null)
     {
         var access = Create(configuration, self, socket, logger, counters, time, onChangeCompleted);
-        ApiSocket.PreparePath(socket, access.AccessControl.Roles.AllowsOtherUsers);
+        ApiSocket.PreparePath(socket);
         access.CheckSocketDirectory();
         return access;
     }
@@ -131,7 +131,7 @@ internal sealed class ClientAccessModule : IDaemonModule
     public FastPathListener? OpenFastPathListener(ClientSocketPoller? sockets, int requestBytesMax)
     {
         if (sockets is null || Encoding.UTF8.GetByteCount(_fastPathSocketPath) > ConfigurationReader.SocketPathBytesMax) return null;
-        ApiSocket.PreparePath(_fastPathSocketPath, AccessControl.Roles.AllowsOtherUsers);
+        ApiSocket.PreparePath(_fastPathSocketPath);
         try
         {
             return new FastPathListener(

@@ -24,11 +24,11 @@ internal sealed class BridgeSocket : IDisposable
 
     /// <summary>Returns null if the path would be too long for a socket. A bridge cannot work with such a path anyway.</summary>
     /// <exception cref="DaemonStartException">The socket cannot be created.</exception>
-    public static BridgeSocket? Open(string apiSocket, bool allowsOtherUsers)
+    public static BridgeSocket? Open(string apiSocket)
     {
         var path = BridgeTieProtocol.GetSocketPath(apiSocket);
         if (Encoding.UTF8.GetByteCount(path) > ConfigurationReader.SocketPathBytesMax) return null;
-        ApiSocket.PreparePath(path, allowsOtherUsers);
+        ApiSocket.PreparePath(path);
         var opened = new BridgeSocket();
         try
         {

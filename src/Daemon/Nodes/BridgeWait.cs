@@ -24,7 +24,7 @@ internal static class BridgeWait
         using var term = Signals.Register(PosixSignal.SIGTERM, stop.Cancel);
         using var interrupt = Signals.Register(PosixSignal.SIGINT, stop.Cancel);
         using var hangup = Signals.Register(PosixSignal.SIGHUP, static () => { });
-        using var socket = BridgeSocket.Open(commandLine.ResolveSocketPath(configuration.Api.Socket), configuration.Api.Roles.Count > 0);
+        using var socket = BridgeSocket.Open(commandLine.ResolveSocketPath(configuration.Api.Socket));
         if (socket is null) return (null, false);
         using var loggers = LogSetup.CreateLoggerFactory(commandLine.LogFormat ?? LogSetup.DefaultFormat, commandLine.LogLevel);
         var logger = loggers.CreateLogger("membershipd");

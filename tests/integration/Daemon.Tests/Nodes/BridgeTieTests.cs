@@ -21,7 +21,7 @@ public sealed class BridgeTieTests : IAsyncLifetime, IDisposable
     public async Task InitializeAsync()
     {
         var (api, mark) = (Path.Join(_directory, "api.sock"), new BridgeMark(_directory));
-        _listener = BridgeSocket.Open(api, allowsOtherUsers: false);
+        _listener = BridgeSocket.Open(api);
         var tie = new BridgeTie(_listener, null, mark, () => TimeSpan.FromSeconds(8), _end.SetResult, NullLogger.Instance, _time);
         _running = Task.WhenAll(tie.Start(_stop.Token));
         BridgeTieProtocol.TryConnect(api)!.Dispose();   // as another daemon does to test for a stale socket

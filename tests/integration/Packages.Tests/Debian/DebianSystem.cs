@@ -13,6 +13,9 @@ internal sealed class DebianSystem(Action<string> output) : IDisposable
 
     private readonly string _folder = Directory.CreateTempSubdirectory("membership-debian-").FullName;
 
+    /// <summary>Built once. The test classes of one part share a collection, because two builds would disturb each other.</summary>
+    private static string? _package;
+
     public static ILookup<string, DocumentCommand> ReadPage(string name) =>
         MarkdownCommands.ReadBySection(File.ReadAllText(Path.Combine(ExecutablesUnderTest.RepositoryRoot, "docs/operating", name)));
 
@@ -21,8 +24,8 @@ internal sealed class DebianSystem(Action<string> output) : IDisposable
     public void Build(string release, string install)
     {
         // MEMBERSHIP_DEB names a package that was built earlier.
-        var package = Environment.GetEnvironmentVariable("MEMBERSHIP_DEB")
-            ?? Run("packaging/debian/build.sh", Path.Combine(_folder, "packages")).Split('\n')[0];
+        var package = _package ??= Environment.GetEnvironmentVariable("MEMBERSHIP_DEB")
+            ?? Run("packaging/debian/build.sh", Path.Combine(ExecutablesUnderTest.RepositoryRoot, ".build/test-packages")).Split('\n')[0];
         Run("tests/integration/Packages.Tests/Debian/tree.sh", release, Path.Combine(_folder, "tree"), package, install);
         foreach (var bridge in Directory.GetFiles(Path.GetDirectoryName(package)!, "membership-corosync_*.deb"))
             File.Copy(bridge, Path.Combine(_folder, "tree/root", Path.GetFileName(bridge)));

@@ -8,6 +8,7 @@ using static Membership.Packages.Tests.Debian.WebClient;
 namespace Membership.Packages.Tests.Debian;
 
 /// <summary>Types the tutorial pages on one cluster with the real package, in the order in which first-cluster.md lists them.</summary>
+[Collection(nameof(DebianSystem))]
 public sealed class TutorialTests(ITestOutputHelper output)
 {
     private const string AddressOfN3 = "ip address add 10.0.0.13/24 dev l0";

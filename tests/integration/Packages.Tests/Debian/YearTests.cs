@@ -7,6 +7,7 @@ using static Membership.Packages.Tests.Debian.WebClient;
 namespace Membership.Packages.Tests.Debian;
 
 /// <summary>Types the manual's changes on a pair with a witness, with reboots in between, while a client uses the service.</summary>
+[Collection(nameof(DebianSystem))]
 public sealed class YearTests(ITestOutputHelper output)
 {
     /// <summary>The witness of an earlier release ran as root, and left its state directory so.</summary>

@@ -25,8 +25,11 @@ public sealed class PageLoginTests
         var draft = new { text = pages.Cluster.Original + "# changed\n", @base = 0 };
         string[] changes = ["open", "edit", "try", "apply"];
 
-        await Eventually.HoldsAsync("job runs", ManagedCluster.WaitTimeout, async () => (await ReadOffersAsync("job")).Contains("restart=job"));
-        Assert.Equal(["restart=job", "move=job/2", "stop=job", "hold=job"], await ReadOffersAsync("job"));
+        var offers = "";
+        await Eventually.HoldsAsync(
+            "job runs, and can move to n2 but not to n3", ManagedCluster.WaitTimeout,
+            async () => (offers = string.Join(' ', await ReadOffersAsync("job"))) == "restart=job move=job/2 stop=job hold=job",
+            () => offers);
         Assert.DoesNotContain(await ReadOffersAsync("each@n1"), static offer => offer.StartsWith("move", StringComparison.Ordinal));
         var details = await pages.ExpectAsync(OK, 1, reader, "GET resource?name=job");
         Assert.True(details.Contains("DB_PASSWORD", StringComparison.Ordinal) && !details.Contains("s3cret", StringComparison.Ordinal), details);
