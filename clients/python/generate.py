@@ -16,7 +16,7 @@ from google.protobuf.descriptor_pb2 import FieldDescriptorProto as Field
 from google.protobuf.descriptor_pb2 import FileDescriptorSet
 
 HERE = Path(__file__).resolve().parent
-NAMES = "access", "login", "problems", "membership", "quorum", "group", "locks"
+NAMES = "access", "problems", "membership", "quorum", "group", "locks"
 FILES = [*(f"membership/v1/{name}.proto" for name in NAMES), "error_details.proto"]
 NON_INTEGERS = {
     Field.TYPE_BOOL: "bool",
@@ -52,6 +52,10 @@ def compile_descriptors() -> Any:
             # Only the services use the roles, which the daemon enforces.
             for field in "extension", "enum_type", "dependency":
                 file.ClearField(field)
+        if file.name == "membership/v1/problems.proto":
+            # Only the daemons exchange reports, and nothing else uses the sessions of the web page.
+            file.message_type.remove(next(message for message in file.message_type if message.name == "ProblemReport"))
+            file.dependency.remove("membership/v1/login.proto")
     return descriptors
 
 

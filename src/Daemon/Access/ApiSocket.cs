@@ -36,7 +36,8 @@ internal static class ApiSocket
         try
         {
             var directory = Path.GetDirectoryName(path)!;   // the path is absolute
-            if (!Directory.Exists(directory)) Directory.CreateDirectory(directory, DirectoryMode);
+            // The mode is set again, because the umask applies to the creation.
+            if (!Directory.Exists(directory)) Directory.CreateDirectory(directory, DirectoryMode).UnixFileMode = DirectoryMode;
             RejectWorldWritable(directory);
             RemoveStaleSocket(path);
         }
