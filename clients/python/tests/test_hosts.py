@@ -80,8 +80,9 @@ class Hosts(unittest.TestCase):
 
     def test_interrupts_at_any_point_leave_the_client_and_its_loss_signal_working(self):
         output = self.python("""
-            import random, signal, threading
+            import gc, random, signal, threading
             from membership_client import Client
+            gc.disable()  # In any program, Python discards an interrupt that arrives in a callback of its cycle collector.
             def interrupt(*_):
                 raise KeyboardInterrupt
             signal.signal(signal.SIGALRM, interrupt)

@@ -123,23 +123,38 @@ class _Job(Generic[Result]):
         self._wake = wake
         self._discard = discard
         self._task: asyncio.Task[Result] | None = None
+        self._results: list[Result] = []
+        self._error: BaseException | None = None
+        self._is_abandoned = False
 
     def start(self) -> None:
         self._task = self._engine.start(self._work())
-        self._task.add_done_callback(lambda _: self._wake())
+        self._task.add_done_callback(self._finish)
 
     def get_result(self) -> Result:
-        assert self._task is not None
-        return self._task.result()
+        if self._error:
+            raise self._error
+        return self._results[0]
 
     def abandon(self) -> None:
+        self._is_abandoned = True
         if self._task:
             self._task.cancel()
-            self._task.add_done_callback(self._discard_result)
+        self._discard_result()
 
-    def _discard_result(self, task: "asyncio.Task[Result]") -> None:
-        if not task.cancelled() and task.exception() is None and self._discard:
-            self._discard(task.result())
+    def _finish(self, task: "asyncio.Task[Result]") -> None:
+        # The task must be freed on the engine. Freeing it runs a weak reference's callback, in which Python would discard an interrupt.
+        self._task = None
+        try:
+            self._results.append(task.result())
+        except (Exception, asyncio.CancelledError) as error:
+            self._error = error.with_traceback(error.__traceback__.tb_next if error.__traceback__ else None)  # This frame holds the task.
+        self._discard_result()
+        self._wake()
+
+    def _discard_result(self) -> None:
+        if self._is_abandoned and self._results and self._discard:
+            self._discard(self._results.pop())
 
 
 class _ThreadWaiter:

@@ -56,14 +56,17 @@ def describe_fields(name: str, definition: ast.ClassDef) -> Iterator[str]:
         yield from describe_calls(name, [ast.unparse(each.target) for each in fields], sum(bool(each.value) for each in fields), [])
 
 
-def describe_class(name: str, definition: ast.ClassDef, internal_classes: set[str]) -> Iterator[str]:
+def describe_class(name: str, definition: ast.ClassDef, internal_classes: dict[str, ast.ClassDef]) -> Iterator[str]:
     for base in definition.bases:
-        yield f"{name} derives from {ast.unparse(base)}"
+        if internal := internal_classes.get(ast.unparse(base).partition("[")[0]):
+            yield from describe_class(name, internal, internal_classes)
+        else:
+            yield f"{name} derives from {ast.unparse(base)}"
     yield from describe_fields(name, definition)
     for member in definition.body:
         if isinstance(member, Function) and is_public(member.name):
             # Only the package can call a constructor that needs an internal object.
-            if not internal_classes & {node.id for node in ast.walk(member.args) if isinstance(node, ast.Name)}:
+            if not internal_classes.keys() & {node.id for node in ast.walk(member.args) if isinstance(node, ast.Name)}:
                 yield from describe_function(f"{name}.{member.name}", member, is_method=True)
         elif isinstance(member, ast.Assign) and is_public(ast.unparse(member.targets[0])):
             yield f"{name}.{ast.unparse(member)}"
@@ -90,17 +93,18 @@ def describe_package(directory: Path) -> Iterator[str]:
     exported = next(
         ast.literal_eval(each.value) for each in root if isinstance(each, ast.Assign) and ast.unparse(each.targets[0]) == "__all__"
     )
-    classes = {each.name for module in modules.values() for each in module.body if isinstance(each, ast.ClassDef)}
+    classes = [each for module in modules.values() for each in module.body if isinstance(each, ast.ClassDef)]
+    internal_classes = {each.name: each for each in classes if each.name not in exported}
     for module in modules.values():
         yield from describe_constants(module, exported)
     for statement in root:
         if isinstance(statement, ast.ImportFrom) and statement.level and statement.module:
             for alias in statement.names:
                 if (name := alias.asname or alias.name) in exported:
-                    yield from describe_export(name, alias.name, modules[statement.module], classes - set(exported))
+                    yield from describe_export(name, alias.name, modules[statement.module], internal_classes)
 
 
-def describe_export(name: str, defined_as: str, module: ast.Module, internal_classes: set[str]) -> Iterator[str]:
+def describe_export(name: str, defined_as: str, module: ast.Module, internal_classes: dict[str, ast.ClassDef]) -> Iterator[str]:
     yield f"{name} is exported"
     for definition in module.body:
         if isinstance(definition, ast.ClassDef) and definition.name == defined_as:

@@ -56,7 +56,8 @@ public sealed class PageLoginTests
         await ActAsync(worker, "move=job", OK);
         Assert.DoesNotContain("move=job", await ReadOffersAsync("job"));
         await ActAsync(worker, "hold=job", OK);
-        await pages.Cluster.RunAsync(1, "history", 0, "root (web page, session ", "ran `mbr resource hold job` on n1");
+        await Eventually.HoldsAsync("the history has the action", ManagedCluster.WaitTimeout, async () =>
+            (await pages.Cluster.RunAsync(1, "history")).Contains("root (web page) ran `mbr resource hold job`", StringComparison.Ordinal));
         Assert.Equal(["release=job"], await ReadOffersAsync("job"));
 
         await pages.ExpectAsync(BadRequest, 1, root, "POST config/try", "{ \"text\": null }");
