@@ -15,8 +15,10 @@ public readonly record struct BroadcastPacing(TimeSpan Spacing)
     /// <summary>True if the cluster is large enough to be paced.</summary>
     public bool IsActive => Spacing > TimeSpan.Zero;
 
-    public static BroadcastPacing For(NodeTable nodes, TimeSpan linkDown) =>
-        new(TimeSpan.FromTicks(linkDown.Ticks * Math.Max(0, nodes.Count - UnpacedNodesMax) / DatagramsPerLinkDown));
+    public static BroadcastPacing For(NodeTable nodes, TimeSpan linkDown) => For(nodes.Count, linkDown);
+
+    public static BroadcastPacing For(int nodes, TimeSpan linkDown) =>
+        new(TimeSpan.FromTicks(linkDown.Ticks * Math.Max(0, nodes - UnpacedNodesMax) / DatagramsPerLinkDown));
 
     /// <summary>Returns the interval, or the time for the given number of rounds if that is longer.</summary>
     public TimeSpan Stretch(TimeSpan interval, int rounds) => TimeSpan.FromTicks(Math.Max(interval.Ticks, Spacing.Ticks * rounds));

@@ -28,15 +28,27 @@ public readonly record struct PresentNode(NodeId Node, bool WaitsForAll, bool Wa
 /// The options to use for a voting configuration that has no voter set. <see cref="QuorumOptions.Self"/> is ignored.
 /// </param>
 /// <param name="Record">The merged record of the present members.</param>
-/// <param name="Present">The members of the view, in ascending id order.</param>
+/// <param name="Present">The members of the view. An explanation lists them in this order.</param>
 /// <param name="IsWitnessGranted">True if a present member holds the witness's grant for this view.</param>
 public sealed record QuorumInput(QuorumOptions Options, QuorumRecord Record, IReadOnlyList<PresentNode> Present, bool IsWitnessGranted)
 {
+    private readonly PresentNodeList _present = new(Present);
+
+    /// <summary>The members of the view.</summary>
+    public IReadOnlyList<PresentNode> Present
+    {
+        get => _present.Nodes;
+        init => _present = new PresentNodeList(value);
+    }
+
     /// <summary>The members that hold the witness's grant. The witness's votes are lost with the last of them.</summary>
     public IReadOnlyCollection<NodeId> WitnessGrantHolders { get; init; } = [];
 
     /// <summary>The nodes listed in any present member's configuration file, whether or not that file is active.</summary>
     public IReadOnlyCollection<NodeId> NodesInConfigurationFiles { get; init; } = [];
+
+    /// <summary>Finds a member of <see cref="Present"/> without a search through all of them.</summary>
+    internal bool TryFindPresent(NodeId node, out PresentNode found) => _present.ByNode.TryGetValue(node, out found);
 
     /// <summary>Returns the input as it would be if the given members failed.</summary>
     public QuorumInput WithoutMembers(IReadOnlyCollection<NodeId> lost) => this with
@@ -127,4 +139,23 @@ public sealed record QuorumInput(QuorumOptions Options, QuorumRecord Record, IRe
         mapText is null || quorumOptions.WitnessName.Length == 0
             ? quorumOptions
             : quorumOptions with { WitnessName = mapText(quorumOptions.WitnessName) };
+
+    /// <summary>A list of members with its index. Two instances are equal if they have the same list.</summary>
+    private sealed record PresentNodeList(IReadOnlyList<PresentNode> Nodes)
+    {
+        public Dictionary<NodeId, PresentNode> ByNode
+        {
+            get
+            {
+                if (field is not null) return field;
+                var index = new Dictionary<NodeId, PresentNode>(Nodes.Count);
+                foreach (var node in Nodes) index.TryAdd(node.Node, node);
+                return field = index;
+            }
+        }
+
+        public bool Equals(PresentNodeList? other) => ReferenceEquals(Nodes, other?.Nodes);
+
+        public override int GetHashCode() => Nodes.Count;
+    }
 }

@@ -17,6 +17,7 @@ namespace Membership.Quorum;
 public sealed partial class QuorumNode : ILocalFileStatus
 {
     private readonly SortedDictionary<NodeId, MemberConfigurationFile> _memberConfigFiles = [];
+    private NodeId[]? _nodesInConfigFiles;   // derived from _memberConfigFiles, which only SetMemberFile changes
     private VoterSet _localFileVoterSet;
     private string _localFileError = "";
     private ulong _reloadRequest;   // the latest reload request from an operator, completed or not
@@ -46,8 +47,15 @@ public sealed partial class QuorumNode : ILocalFileStatus
     private QuorumOptions ActiveOptions => ActiveVoterSet.Options;
 
     /// <summary>The nodes listed in any member's file. The files arrive in the total order, so all members compute the same list.</summary>
-    private NodeId[] NodesInConfigFiles =>
+    private NodeId[] NodesInConfigFiles => _nodesInConfigFiles ??=
         [.. _memberConfigFiles.Values.SelectMany(static member => NodesListedIn(member.File)).Distinct()];
+
+    private void SetMemberFile(NodeId member, MemberConfigurationFile? file)
+    {
+        _nodesInConfigFiles = null;
+        if (file is null) _memberConfigFiles.Remove(member);
+        else _memberConfigFiles[member] = file;
+    }
 
     private static IEnumerable<NodeId> NodesListedIn(VoterSet file) => file.Options.Voters.Select(static voter => voter.Node);
 
@@ -154,7 +162,7 @@ public sealed partial class QuorumNode : ILocalFileStatus
 
         // The sender resends it after the state exchange.
         if (!IsCurrentRing(ring) || _isSynchronizing || _isInTransitionalView) return true;
-        _memberConfigFiles[sender] = new MemberConfigurationFile(sender, file, problem, request) { Origin = origin };
+        SetMemberFile(sender, new MemberConfigurationFile(sender, file, problem, request) { Origin = origin });
         if (_recordBeforeBootstrap is { } known)
             Record = QuorumReport.WithVoterSets(known, _memberConfigFiles.Values.Select(member => member.File));
         DecideQuorum(now, effects);

@@ -162,7 +162,7 @@ public sealed partial class QuorumNode
     {
         _view = view;
         Promises.OnView(view.Members);
-        foreach (var gone in _memberConfigFiles.Keys.Where(node => !Contains(view, node)).ToList()) _memberConfigFiles.Remove(gone);
+        foreach (var gone in _memberConfigFiles.Keys.Where(node => !Contains(view, node)).ToList()) SetMemberFile(gone, null);
         _isInTransitionalView = _isSynchronizing = _isPrimary = _startedProtocolUpgrade = false;
         _reports.Clear();
         ResetWitnessState();
@@ -220,7 +220,7 @@ public sealed partial class QuorumNode
         ];
         foreach (var (node, memberReport) in _reports)
         {
-            if (memberReport.FileVoterSet is { } file) _memberConfigFiles[node] = new MemberConfigurationFile(node, file, "", 0);
+            if (memberReport.FileVoterSet is { } file) SetMemberFile(node, new MemberConfigurationFile(node, file, "", 0));
         }
 
         AdoptMergedRecord(now, record, effects);

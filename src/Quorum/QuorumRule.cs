@@ -25,23 +25,40 @@ public sealed record QuorumDecision(
 /// </remarks>
 public static class QuorumRule
 {
+    private enum Obstacle { None, OlderDaemon, Votes, PendingVotes, WaitingForAll }
+
     /// <summary>Decides quorum under the committed and all pending configurations, then applies wait-for-all.</summary>
     public static QuorumDecision Decide(QuorumInput input)
     {
-        var decision = DecideForConfiguration(input, input.Record.Voting);
-        if (input.Present.Any(static node => node.BlocksQuorum)) return AsBlocked(input, decision);
-        if (!decision.IsQuorate) return decision;
+        var (count, obstacle) = Evaluate(input);
+        var decision = Describe(input, count);
+        return obstacle switch
+        {
+            Obstacle.OlderDaemon => AsBlocked(input, decision),
+            Obstacle.WaitingForAll => AsWaitingForAll(input, decision),
+            Obstacle.PendingVotes => decision with
+            {
+                Explanation = $"{decision.Explanation}; these numbers include a vote change that was pending when the members separated",
+            },
+            _ => decision,
+        };
+    }
+
+    /// <summary>Returns the result of <see cref="Decide"/> without its explanation, which costs far more than the result.</summary>
+    public static bool IsQuorate(QuorumInput input) => Evaluate(input).Obstacle == Obstacle.None;
+
+    /// <summary>Returns what prevents quorum, and the votes under the configuration that decides.</summary>
+    private static (VoteCount Count, Obstacle Obstacle) Evaluate(QuorumInput input)
+    {
+        var count = CountVotes(input, input.Record.Voting);
+        if (input.Present.Any(static node => node.BlocksQuorum)) return (count, Obstacle.OlderDaemon);
+        if (!count.IsEnough) return (count, Obstacle.Votes);
         foreach (var pending in input.Record.Pending)
         {
-            var other = DecideForConfiguration(input, pending);
-            if (!other.IsQuorate)
-                return other with
-                {
-                    Explanation = $"{other.Explanation}; these numbers include a vote change that was pending when the members separated",
-                };
+            if (CountVotes(input, pending) is { IsEnough: false } other) return (other, Obstacle.PendingVotes);
         }
 
-        return IsWaitingForAll(input) ? AsWaitingForAll(input, decision) : decision;
+        return (count, IsWaitingForAll(input) ? Obstacle.WaitingForAll : Obstacle.None);
     }
 
     /// <summary>Returns the options of a configuration's voter set, or the input's options if it has none.</summary>
@@ -68,7 +85,7 @@ public static class QuorumRule
         return options.TrackExpectedVotes ? Math.Max(highestExpected, expected) : expected;
     }
 
-    private static QuorumDecision DecideForConfiguration(QuorumInput input, VotingConfiguration voting)
+    private static VoteCount CountVotes(QuorumInput input, VotingConfiguration voting)
     {
         var options = GetEffectiveOptions(input, voting);
 
@@ -84,7 +101,7 @@ public static class QuorumRule
         var ignoresFresh = input.Present.Any(static node => node.IsFresh) && !AreAllKnownNodesPresent(input);
         foreach (var voter in options.Voters)
         {
-            if (TryFindPresentNode(input.Present, voter.Node, out var present) && Counts(present)) votes += voting.GetEffectiveVotes(voter);
+            if (input.TryFindPresent(voter.Node, out var present) && Counts(present)) votes += voting.GetEffectiveVotes(voter);
         }
 
         var needed = options.Mode == QuorumMode.TwoNode ? 1 : (expected / 2) + 1;
@@ -92,16 +109,23 @@ public static class QuorumRule
         // If all nodes with votes have left cleanly, the expected votes are 0. Zero of zero votes is not a tie.
         var isTie = options.TieBreaker != TieBreakerKind.None && votes < needed && expected % 2 == 0 && votes == expected / 2 && votes > 0;
         var tieBreakerNode = isTie ? FindTieBreakerNode(options, voting.LastPrimaryMembers) : null;
-        var isTieWon = tieBreakerNode is { } node && TryFindPresentNode(input.Present, node, out var tieBreakerMember)
+        var isTieWon = tieBreakerNode is { } node && input.TryFindPresent(node, out var tieBreakerMember)
             && Counts(tieBreakerMember);
-        var flags = BuildFlags(options, voting, isGranted);
-        if (isTieWon) flags.Add("tie-broken");
-        if (ignoresFresh) flags.Add("no-record");
-        var reason = BuildReason(input, options, voting, isGranted, $"{votes} of {expected} votes, need {needed}", ignoresFresh);
-        if (isTie) Append(reason, tieBreakerNode, isTieWon);
-        return new QuorumDecision(votes >= needed || isTieWon, votes, needed, expected, NodeText.Join("; ", reason), flags);
+        return new VoteCount(voting, votes, needed, expected, isGranted, ignoresFresh, isTie, tieBreakerNode, isTieWon);
 
         bool Counts(in PresentNode node) => !node.IsOutdated && !(ignoresFresh && node.IsFresh);
+    }
+
+    private static QuorumDecision Describe(QuorumInput input, VoteCount count)
+    {
+        var options = GetEffectiveOptions(input, count.Voting);
+        var flags = BuildFlags(options, count.Voting, count.IsWitnessGranted);
+        if (count.IsTieWon) flags.Add("tie-broken");
+        if (count.IgnoresFresh) flags.Add("no-record");
+        var votes = $"{count.Votes} of {count.Expected} votes, need {count.Needed}";
+        var reason = BuildReason(input, options, count.Voting, count.IsWitnessGranted, votes, count.IgnoresFresh);
+        if (count.IsTie) Append(reason, count.TieBreakerNode, count.IsTieWon);
+        return new QuorumDecision(count.IsEnough, count.Votes, count.Needed, count.Expected, NodeText.Join("; ", reason), flags);
     }
 
     /// <summary>
@@ -112,10 +136,10 @@ public static class QuorumRule
     /// </summary>
     private static bool AreAllKnownNodesPresent(QuorumInput input) =>
         input.Record.Pending.Prepend(input.Record.Voting).All(voting => AreAllPresent(input, GetEffectiveOptions(input, voting)))
-        && input.NodesInConfigurationFiles.All(node => TryFindPresentNode(input.Present, node, out _));
+        && input.NodesInConfigurationFiles.All(node => input.TryFindPresent(node, out _));
 
     private static bool AreAllPresent(QuorumInput input, QuorumOptions options) =>
-        options.Voters.All(voter => TryFindPresentNode(input.Present, voter.Node, out _));
+        options.Voters.All(voter => input.TryFindPresent(voter.Node, out _));
 
     /// <summary>
     /// Returns true if wait-for-all blocks quorum: every member is still waiting since its start, and a node whose votes count is absent.
@@ -125,7 +149,7 @@ public static class QuorumRule
         var voting = input.Record.Voting;
         var options = GetEffectiveOptions(input, voting);
         if (!options.WaitForAll || !input.Present.All(node => node.WaitsForAll)) return false;
-        return options.Voters.Any(voter => voting.GetEffectiveVotes(voter) > 0 && !TryFindPresentNode(input.Present, voter.Node, out _));
+        return options.Voters.Any(voter => voting.GetEffectiveVotes(voter) > 0 && !input.TryFindPresent(voter.Node, out _));
     }
 
     private static QuorumDecision AsWaitingForAll(QuorumInput input, QuorumDecision decision) => decision with
@@ -165,19 +189,6 @@ public static class QuorumRule
         }
     }
 
-    private static bool TryFindPresentNode(IReadOnlyList<PresentNode> present, NodeId node, out PresentNode found)
-    {
-        foreach (var candidate in present)
-        {
-            if (candidate.Node != node) continue;
-            found = candidate;
-            return true;
-        }
-
-        found = default;
-        return false;
-    }
-
     private static List<string> BuildFlags(QuorumOptions options, VotingConfiguration voting, bool isWitnessGranted)
     {
         List<string> flags = [];
@@ -198,7 +209,7 @@ public static class QuorumRule
         QuorumInput input, QuorumOptions options, VotingConfiguration voting, bool isWitnessGranted, string votes, bool ignoresFresh)
     {
         // Nobody's votes count at the first start, so the number of nodes is more telling than "0 of 3 votes".
-        var presentVoters = options.Voters.Count(voter => TryFindPresentNode(input.Present, voter.Node, out _));
+        var presentVoters = options.Voters.Count(voter => input.TryFindPresent(voter.Node, out _));
         var isFirstStart = ignoresFresh && input.Record.Epoch == 0 && input.Present.All(static node => node.IsFresh)
             && presentVoters < options.Voters.Count;
         List<NodeText> text = [votes];
@@ -206,15 +217,15 @@ public static class QuorumRule
             text[0] = $"first start (no saved cluster state): waiting for all nodes, {presentVoters} of {options.Voters.Count} present";
         Append(
             text,
-            options.Voters.Where(voter => voting.GetEffectiveVotes(voter) > 0 && !TryFindPresentNode(input.Present, voter.Node, out _)),
+            options.Voters.Where(voter => voting.GetEffectiveVotes(voter) > 0 && !input.TryFindPresent(voter.Node, out _)),
             "missing");
         Append(
             text,
-            options.Voters.Where(voter => voting.Excluded.Contains(voter.Node) && !TryFindPresentNode(input.Present, voter.Node, out _)),
+            options.Voters.Where(voter => voting.Excluded.Contains(voter.Node) && !input.TryFindPresent(voter.Node, out _)),
             "absent and not counted (left cleanly or excluded from voting)");
         Append(
             text,
-            options.Voters.Where(voter => voting.Excluded.Contains(voter.Node) && TryFindPresentNode(input.Present, voter.Node, out _)),
+            options.Voters.Where(voter => voting.Excluded.Contains(voter.Node) && input.TryFindPresent(voter.Node, out _)),
             "present but not counted until a quorate partition readmits it");
         if (ignoresFresh && !isFirstStart)
         {
@@ -225,8 +236,8 @@ public static class QuorumRule
         Append(
             text, input.Present.Where(static node => node.IsOutdated).Select(static node => new Voter(node.Node, 0)),
             "present but not counted (older version, upgrade needed)");
-        var listeners = input.Present.Where(node => options.Voters.All(voter => voter.Node != node.Node))
-            .Select(node => new Voter(node.Node, 0));
+        var listeners = input.Present.Select(static node => node.Node).Except(options.Voters.Select(static voter => voter.Node))
+            .Select(static node => new Voter(node, 0));
         Append(text, listeners, "present but not in the active configuration");
 
         if (options.Witness == WitnessAlgorithm.None) return text;
@@ -246,5 +257,13 @@ public static class QuorumRule
         if (tieBreakerNode is not { } node)
             text.Add("even split, and the tie-breaker has no node from an earlier primary view to decide it");
         else text.Add($"even split, decided by tie-breaker node {node}, which is {(isPresent ? "present" : "missing")}");
+    }
+
+    /// <summary>The votes of the present members under one voting configuration.</summary>
+    private readonly record struct VoteCount(
+        VotingConfiguration Voting, ulong Votes, ulong Needed, ulong Expected, bool IsWitnessGranted, bool IgnoresFresh, bool IsTie,
+        NodeId? TieBreakerNode, bool IsTieWon)
+    {
+        public bool IsEnough => Votes >= Needed || IsTieWon;
     }
 }

@@ -11,8 +11,9 @@ namespace Membership.Replication;
 public sealed class PromiseCollector(NodeId self, QuorumNode quorum)
 {
     private const int RequestsPerLease = 8;
+    private const int RoundsPerRequest = 2;   // the request and its answer
 
-    private readonly SortedDictionary<NodeId, Instant> _newestStamps = [];
+    private readonly Dictionary<NodeId, Instant> _newestStamps = [];
     private WitnessPromise? _witnessPromise;
     private Instant _leaseExpiresAt;
     private Instant _nextRequestNotBefore;
@@ -22,12 +23,16 @@ public sealed class PromiseCollector(NodeId self, QuorumNode quorum)
 
     private TimeSpan Lease => ReplicationOptions.LeaseDurationFor(quorum.ShortestLeases.LinkDown);
 
+    /// <summary>A late token makes every node ask every other one, and that traffic must not delay the token further.</summary>
+    private BroadcastPacing Pacing => BroadcastPacing.For(quorum.State.Members.Count, quorum.ShortestLeases.LinkDown);
+
     /// <summary>Handles a renewal by the token or by promises. Requests begin when less than two thirds of the lease are left.</summary>
+    /// <remarks>A large cluster begins one paced request later.</remarks>
     public void OnLeaseRenewed(Instant until)
     {
         _leaseExpiresAt = until;
         if (quorum.State.ProtocolVersion < ProtocolFeatures.Promises) return;
-        var late = until + (Lease * -2 / 3);
+        var late = until + (Lease * -2 / 3) + (Pacing.Spacing * RoundsPerRequest);
         NextDeadline = late > _nextRequestNotBefore ? late : _nextRequestNotBefore;
     }
 
@@ -38,7 +43,7 @@ public sealed class PromiseCollector(NodeId self, QuorumNode quorum)
     public bool TryBeginRequest(Instant now)
     {
         if (now < NextDeadline) return false;
-        _nextRequestNotBefore = now + (Lease / RequestsPerLease);
+        _nextRequestNotBefore = now + Pacing.Stretch(Lease / RequestsPerLease, RoundsPerRequest);
         NextDeadline = now < _leaseExpiresAt ? _nextRequestNotBefore : Instant.Never;
         return now < _leaseExpiresAt;
     }
@@ -52,9 +57,10 @@ public sealed class PromiseCollector(NodeId self, QuorumNode quorum)
     /// <param name="votingNumber">The voting configuration that this node must have committed for the promise to count.</param>
     public Instant? OnPromise(NodeId node, Instant stamp, ulong votingNumber)
     {
-        if (!KnowsVoting(votingNumber) || stamp <= _newestStamps.GetValueOrDefault(node)) return null;
+        var previous = _newestStamps.GetValueOrDefault(node);
+        if (!KnowsVoting(votingNumber) || stamp <= previous) return null;
         _newestStamps[node] = stamp;
-        return FindExpiry(stamp);
+        return FindExpiry(stamp, previous);
     }
 
     /// <summary>Counts the witness's promise. Returns the new expiry of the lease, or null if it does not change.</summary>
@@ -62,18 +68,18 @@ public sealed class PromiseCollector(NodeId self, QuorumNode quorum)
     {
         if (!KnowsVoting(promise.VotingNumber)) return null;
         _witnessPromise = promise;
-        return FindExpiry(promise.Stamp);
+        return FindExpiry(promise.Stamp, countedUpTo: default);
     }
 
     /// <summary>Under a configuration that this node has missed, the others may be quorate without any node that has promised.</summary>
     private bool KnowsVoting(ulong number) => number <= quorum.CommittedVotingNumber;
 
     /// <summary>Finds the latest stamp that a quorum has answered. A promise for a later request also counts for an earlier one.</summary>
-    private Instant? FindExpiry(Instant answered)
+    /// <param name="answered">The stamp of the new promise.</param>
+    /// <param name="countedUpTo">The same voter's previous stamp. The requests up to that one have gained no vote.</param>
+    private Instant? FindExpiry(Instant answered, Instant countedUpTo)
     {
-        if (answered + Lease <= _leaseExpiresAt) return null;
-        var stamps = _newestStamps.Values.Append(_witnessPromise?.Stamp ?? answered).Where(stamp => stamp <= answered);
-        foreach (var stamp in stamps.Distinct().OrderDescending().TakeWhile(stamp => stamp + Lease > _leaseExpiresAt))
+        for (var stamp = answered; stamp > countedUpTo && stamp + Lease > _leaseExpiresAt; stamp = FindStampBefore(stamp))
         {
             if (HasQuorumAnswered(stamp)) return stamp + Lease;
         }
@@ -81,18 +87,33 @@ public sealed class PromiseCollector(NodeId self, QuorumNode quorum)
         return null;
     }
 
+    private Instant FindStampBefore(Instant limit)
+    {
+        var latest = _witnessPromise is { } promise && promise.Stamp < limit ? promise.Stamp : default;
+        foreach (var stamp in _newestStamps.Values)
+        {
+            if (stamp < limit && stamp > latest) latest = stamp;
+        }
+
+        return latest;
+    }
+
     private bool HasQuorumAnswered(Instant stamp)
     {
-        NodeId[] nodes = [.. _newestStamps.Where(pair => pair.Value >= stamp).Select(static pair => pair.Key)];
-
         // A node that can be quorate alone shares no node with the others' quorum, so it must have promised itself.
-        if (!quorum.State.NodesQuorateAlone.All(nodes.Contains)) return false;
+        if (!quorum.State.NodesQuorateAlone.All(node => _newestStamps.GetValueOrDefault(node) >= stamp)) return false;
         var input = quorum.DecisionInput;
         if (input.Present.Any(static node => node.BlocksQuorum)) return false;   // an older daemon acts on its own (I77)
-        return QuorumRule.Decide(input with
+        List<PresentNode> answered = new(_newestStamps.Count);
+        foreach (var (node, newest) in _newestStamps)
         {
-            Present = [.. nodes.Select(static node => new PresentNode(node, WaitsForAll: false, WasQuorate: true, IsFresh: false))],
+            if (newest >= stamp) answered.Add(new PresentNode(node, WaitsForAll: false, WasQuorate: true, IsFresh: false));
+        }
+
+        return QuorumRule.IsQuorate(input with
+        {
+            Present = answered,
             IsWitnessGranted = _witnessPromise is { } promise && promise.Stamp >= stamp && promise.WitnessName == input.Options.WitnessName,
-        }).IsQuorate;
+        });
     }
 }

@@ -43,6 +43,7 @@ internal sealed class MembershipCliqueFinder
     private const int CheapSearchStepsMax = 256;
 
     private readonly ulong[] _votes;
+    private readonly NodeSet _nodesWithOneVote;
     private NodeSet _bestClique;
     private ulong _bestVotes;
     private int _steps;
@@ -50,7 +51,11 @@ internal sealed class MembershipCliqueFinder
     public MembershipCliqueFinder(int nodes, IReadOnlyList<ulong> votes)
     {
         _votes = new ulong[nodes];
-        for (var i = 0; i < nodes; i++) _votes[i] = i < votes.Count ? votes[i] : 1;
+        for (var i = 0; i < nodes; i++)
+        {
+            _votes[i] = i < votes.Count ? votes[i] : 1;
+            if (_votes[i] == 1) _nodesWithOneVote = _nodesWithOneVote.With(i);
+        }
     }
 
     /// <summary>True if the last search took too long to be repeated for every packet.</summary>
@@ -74,8 +79,8 @@ internal sealed class MembershipCliqueFinder
     /// <summary>Returns the total votes of the nodes in a set.</summary>
     public ulong SumVotes(NodeSet nodes)
     {
-        var sum = 0UL;
-        foreach (var position in nodes) sum += _votes[position];
+        var sum = (ulong)(nodes & _nodesWithOneVote).Count;
+        foreach (var position in nodes - _nodesWithOneVote) sum += _votes[position];
         return sum;
     }
 

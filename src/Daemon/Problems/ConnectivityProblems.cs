@@ -31,16 +31,20 @@ internal static class ConnectivityProblems
     }
 
     /// <summary>A node ignores the packets of a node that its file does not list. That looks like a broken path, but is none.</summary>
-    private static List<int> FindExcludedNodesWithOtherFile(ProblemFacts facts, RingSnapshot ring, ReportedConnectivity connectivity) =>
-    [
-        .. from position in connectivity.DisconnectedPairs.SelectMany(static pair => new[] { pair.Left, pair.Right }).Distinct()
-           where ring.NodeStates[position].NodeStates != NodeMembershipState.Member
-           from peer in ring.Peers
-           where peer.Node == ring.Configuration.Nodes[position].Id && peer.State == PeerState.Reachable
-           where peer.ConfigurationDigest != 0 && peer.ConfigurationDigest != ring.Configuration.Digest
-           where facts.Quorum is { IsQuorate: true }
-           select position,
-    ];
+    private static List<int> FindExcludedNodesWithOtherFile(ProblemFacts facts, RingSnapshot ring, ReportedConnectivity connectivity)
+    {
+        if (facts.Quorum is not { IsQuorate: true }) return [];
+        var digest = new Lazy<ulong>(() => ring.Configuration.Digest);   // It formats the whole configuration.
+        return
+        [
+            .. from position in connectivity.DisconnectedPairs.SelectMany(static pair => new[] { pair.Left, pair.Right }).Distinct()
+               where ring.NodeStates[position].NodeStates != NodeMembershipState.Member
+               from peer in ring.Peers
+               where peer.Node == ring.Configuration.Nodes[position].Id && peer.State == PeerState.Reachable
+               where peer.ConfigurationDigest != 0 && peer.ConfigurationDigest != digest.Value
+               select position,
+        ];
+    }
 
     private static Problem CreateOtherFileProblem(ProblemFacts facts, RingSnapshot ring, ReportedConnectivity connectivity, int position)
     {

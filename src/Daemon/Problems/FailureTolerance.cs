@@ -60,7 +60,7 @@ internal readonly record struct FailureTolerance(int ForQuorum, int ForServices)
         foreach (var first in members.Select(static IEnumerable<NodeId> (node) => [node]).Append(grantHolders))
         {
             var order = first.Union(byVotes).ToList();
-            while (tolerated > 1 && !QuorumRule.Decide(input.WithoutMembers([.. order.Take(tolerated), .. failingNodes])).IsQuorate)
+            while (tolerated > 1 && !QuorumRule.IsQuorate(input.WithoutMembers([.. order.Take(tolerated), .. failingNodes])))
                 tolerated--;
         }
 

@@ -64,9 +64,8 @@ internal static class IdentityProblems
 
     /// <summary>The nodes that this node can reach know the running node that it lacks, because their configuration differs.</summary>
     private static bool IsFileOutdated(ProblemFacts facts, RingSnapshot ring) =>
-        facts.Quorum is { IsQuorate: false } && ListUnknown(ring).Count > 0 && ring.Peers.Any(
-            peer => peer is { State: PeerState.Reachable, ConfigurationDigest: not 0 }
-                && peer.ConfigurationDigest != ring.Configuration.Digest);
+        facts.Quorum is { IsQuorate: false } && ListUnknown(ring).Count > 0 && ring.Configuration.Digest is var digest
+        && ring.Peers.Any(peer => peer is { State: PeerState.Reachable, ConfigurationDigest: not 0 } && peer.ConfigurationDigest != digest);
 
     private static List<NodeId> ListUnknown(RingSnapshot ring) =>
         [.. ring.UnconfiguredNodes.Where(node => ring.Configuration.FindNode(node) is null).Order()];

@@ -129,7 +129,7 @@ internal sealed class NextFailureForecaster(RingHost host, TimeProvider time)
                 node => (nameOf(node.Node), DescribeImpact(quorum, quorumInput, forecast, [node.Node, .. failingNodes]))),
         ];
         if (hasWitness)
-            losses.Add(("the witness", QuorumRule.Decide(quorumInput with { IsWitnessGranted = false }).IsQuorate ? "" : "quorum is lost"));
+            losses.Add(("the witness", QuorumRule.IsQuorate(quorumInput with { IsWitnessGranted = false }) ? "" : "quorum is lost"));
         var impacts = losses.Where(static loss => loss.What.Length > 0).GroupBy(static loss => loss.What, static loss => loss.Who).ToList();
         if (impacts.Count == 0)
         {
@@ -152,9 +152,10 @@ internal sealed class NextFailureForecaster(RingHost host, TimeProvider time)
 
     private static string DescribeImpact(QuorumState quorum, QuorumInput quorumInput, Forecast? forecast, IReadOnlyCollection<NodeId> lost)
     {
-        var decision = QuorumRule.Decide(quorumInput.WithoutMembers(lost));
-        if (!decision.IsQuorate) return "quorum is lost";
+        var survivors = quorumInput.WithoutMembers(lost);
+        if (!QuorumRule.IsQuorate(survivors)) return "quorum is lost";
         if (forecast is null || !forecast.Owners.Any(lost.Contains)) return "";
+        var decision = QuorumRule.Decide(survivors);
         var after = quorum with
         {
             Votes = decision.Votes,

@@ -36,6 +36,7 @@ internal sealed class CommittedConfigurationApplier(
     private NodeText _loggedWaitReason = NodeText.Empty;
     private VoterSet? _loggedActiveVoterSet;
     private ClusterConfiguration? _fileWithWitness;
+    private (QuorumConfiguration LocalQuorum, string Text, ClusterConfiguration Result)? _lastParsed;
 
     /// <summary>
     /// Returns the configuration to start with. The committed configuration takes precedence over the file, but the file supplies any
@@ -88,12 +89,7 @@ internal sealed class CommittedConfigurationApplier(
         var state = await host.QueryAsync(static ring => ring.Node.Configuration, cancellationToken);
         LogActiveChange(state);
         var local = start with { Quorum = ChooseLocalQuorumSettings() };
-        if (CanonicalConfigurationParser.Parse(local, state.Active.ClusterConfigurationText, out var error) is not { } active)
-        {
-            Log.ConfigurationNotUnderstood(logger, self.Name, error);
-            return;
-        }
-
+        if (ParseActive(local, state.Active.ClusterConfigurationText) is not { } active) return;
         NodeConfiguration[] known =
             [self, .. state.Upcoming.SelectMany(voterSet => NodesOf(local, voterSet)), .. reload.LastValidFile.Nodes];
         await host.InvokeAsync(
@@ -110,6 +106,16 @@ internal sealed class CommittedConfigurationApplier(
             },
             cancellationToken);
         onApplied(active);
+    }
+
+    /// <summary>Every view signals a change, so the result is kept until its inputs differ. Returns null after logging an error.</summary>
+    private ClusterConfiguration? ParseActive(ClusterConfiguration local, string text)
+    {
+        if (_lastParsed is var (quorum, lastText, result) && ReferenceEquals(quorum, local.Quorum) && lastText == text) return result;
+        var active = CanonicalConfigurationParser.Parse(local, text, out var error);
+        if (active is null) Log.ConfigurationNotUnderstood(logger, self.Name, error);
+        else _lastParsed = (local.Quorum, text, active);
+        return active;
     }
 
     /// <summary>

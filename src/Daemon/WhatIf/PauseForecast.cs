@@ -28,7 +28,7 @@ internal sealed record PauseForecast(WhatIfScenario Scenario, IReadOnlySet<NodeI
                 lost.Add(node);
                 notes.Add($"The pause outlasts the grace, so {name} is treated as failed. What cannot fail over waits for it.");
             }
-            else if (!QuorumRule.Decide(quorum.WithoutMembers(new SortedSet<NodeId>(lost) { node })).IsQuorate)
+            else if (!QuorumRule.IsQuorate(quorum.WithoutMembers(new SortedSet<NodeId>(lost) { node })))
                 notes.Add($"No node has quorum while {name} is paused. Resources are suspended, and resume when it continues.");
             else if (configuration.MayFenceForLocks)
             {

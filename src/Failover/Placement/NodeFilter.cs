@@ -182,15 +182,22 @@ internal sealed class NodeFilter(
             .Select(static text => (Text: text, Score: ResourceProbe.ReadScore(text))).ToList();
         var tolerance = probes.Count == 0 ? 0 : probes.Max(static probe => probe.Score.Tolerance);
         var unhealthyWeight = probes.Aggregate(tolerance + 1, static (most, probe) => Math.Max(most, probe.Score.Weight));
-        var failed = eligible.ConvertAll(member => (Member: member, Count: (members[member].Unhealthy.Count * unhealthyWeight)
-            + probes.Sum(probe => members[member].FailedProbes.Contains(probe.Text) ? probe.Score.Weight : 0)));
-        var fewest = failed.Min(static each => each.Count);
-        foreach (var (member, count) in failed.Where(each => each.Count > fewest + tolerance))
+        var fewest = eligible.Min(Weigh);
+        eligible.RemoveAll(member =>
         {
-            eligible.Remove(member);
+            var count = Weigh(member);
+            if (count <= fewest + tolerance) return false;
             obstacles.Add(members[member].Unhealthy is [var attribute, ..]
                 ? new Obstacle(members[member].Node, ObstacleKind.Unhealthy, "", attribute)
                 : new Obstacle(members[member].Node, ObstacleKind.WorseConnected, "", failed: count, least: fewest));
+            return true;
+        });
+
+        int Weigh(int member)
+        {
+            var weight = members[member].Unhealthy.Count * unhealthyWeight;
+            foreach (var (text, score) in probes) weight += members[member].FailedProbes.Contains(text) ? score.Weight : 0;
+            return weight;
         }
     }
 }

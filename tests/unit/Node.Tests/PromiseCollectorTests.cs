@@ -26,6 +26,17 @@ public sealed class PromiseCollectorTests
     }
 
     [Fact]
+    public void Large_cluster_begins_two_pacing_rounds_later_and_repeats_after_two_more()
+    {
+        var collector = Create(Majority(64));
+        Assert.Equal(At(1524), collector.NextDeadline);
+
+        Assert.True(collector.TryBeginRequest(At(1524)));
+
+        Assert.Equal(At(1748), collector.NextDeadline);
+    }
+
+    [Fact]
     public void Node_asks_for_nothing_under_protocol_version_4() =>
         Assert.Equal(Instant.Never, Create(Majority(3), version: ProtocolVersions.V4).NextDeadline);
 
