@@ -73,7 +73,8 @@ internal sealed class SuspensionCoordinator(ReplicaContext context, KeeperTracke
         var isUncontested = policy.IsGuarded || spec.CopyOf is not null || _viewBeganAt < coveredAt;
 
         // A process must not continue with what it knew before another node ran it. An address knows nothing.
-        var mayHaveSuccessor = activity.LastGrantNumber != grant.Number || (spec.Only.Count != 1 && entry.Lapse.UnprovenAt >= coveredAt);
+        var mayHaveSuccessor = activity.LastGrantNumber != grant.Number
+            || (spec.Only.Count != 1 && entry.Lapse.UnprovenAt >= coveredAt && !IsLastRecordedPrimary(spec, grant.Number));
         if (!isUncontested && mayHaveSuccessor && policy.Action != LapseAction.Silence)
         {
             entry.IsStopping = true;
@@ -89,6 +90,11 @@ internal sealed class SuspensionCoordinator(ReplicaContext context, KeeperTracke
         effects.ResumeResource(name, grant.Number);
         return false;
     }
+
+    /// <summary>A primary opens only once its record is durable, so no restart of a daemon can forget a successor that has opened.</summary>
+    private bool IsLastRecordedPrimary(ResourceSpec spec, ulong startNumber) =>
+        spec is { IsPrimaryRole: true, Capabilities.KeepsInSyncSet: true }
+        && context.Table.FindReplicaSet(spec.Name) is { IsCurrent: true, Record: { } record } && record.RoleStart == startNumber;
 
     /// <summary>
     /// Returns true if each primary view since this node's previous one had a member that is here and has not restarted. A restart loses

@@ -59,6 +59,25 @@ public class RollingRestartTests
         Assert.NotEqual(before.StartNumber, after.StartNumber);
     }
 
+    [Theory]
+    [InlineData(500)]
+    [InlineData(1000)]
+    [InlineData(2000)]
+    [InlineData(6000)]
+    public void Primary_keeps_its_role_if_its_crashed_daemon_returns_within_the_grace(long milliseconds)
+    {
+        var (world, _) = Boot(3, grace: TimeSpan.FromSeconds(8));
+        var before = GetStatus(world, Name);
+
+        world.Hosts[0].Crash();
+        world.RunTo(world.Now + (milliseconds * Second / 1000), static () => false);
+        world.Hosts[0].Start(hasDisk: true);
+        Wait(world);
+
+        var after = GetStatus(world, Name);
+        Assert.Equal((new NodeId(1), before.StartNumber, ResourceState.Running), (after.Owner, after.StartNumber, after.State));
+    }
+
     [Fact]
     public void Address_runs_with_the_secondary_while_that_replicates_and_otherwise_with_the_primary()
     {
@@ -74,7 +93,7 @@ public class RollingRestartTests
         Assert.Equal(new NodeId(2), GetStatus(world, Reader).Owner);
     }
 
-    private static (SimulatedCluster World, CopyScenario Scenario) Boot(int copies, int minInSync = 1)
+    private static (SimulatedCluster World, CopyScenario Scenario) Boot(int copies, int minInSync = 1, TimeSpan? grace = null)
     {
         var quorum = new QuorumOptions
         {
@@ -83,6 +102,7 @@ public class RollingRestartTests
         };
         var options = CopyScenario.AddDatabase(new SimulatedClusterOptions { NodeCount = 3, Quorum = quorum }, static _ => 1) with
         {
+            Grace = grace,
             Resources =
             [
                 .. ReplicatedDatabase.CreateResources(copies, isExclusive: false, new ReplicationSpec { MinInSync = minInSync }),
