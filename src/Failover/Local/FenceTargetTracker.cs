@@ -92,6 +92,12 @@ internal sealed class FenceTargetTracker(FenceTarget target, Instant firstCheck)
         if (Next <= now) Next = now + ResponseMargin;
     }
 
+    /// <summary>Makes a routine check that has failed due again, because the keeper was missing and may have been the cause.</summary>
+    public void RepeatFailedCheck(Instant now)
+    {
+        if (Order is null && Need == FencingNeed.Nothing && !DevicesRespond) Next = now;
+    }
+
     /// <summary>Starts working on a new need.</summary>
     /// <param name="need">The fencing that the table needs.</param>
     /// <param name="absence">The absence to which it applies; 0 if the node is a member.</param>

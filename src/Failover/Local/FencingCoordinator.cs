@@ -34,6 +34,7 @@ internal sealed class FencingCoordinator(ReplicaContext context, KeeperTracker k
     private bool _hasBegunOwn;                       // the keeper has its power-off order
     private Operation.FenceDecided? _begunDecision;  // the same operation, until the table has its outcome
     private bool _owesBegunDecision;                 // the current view does not know of it
+    private bool _hadKeeper;
     private ulong _lastOrderNumber;
 
     public FencingPlan Plan { get; set; } = FencingPlan.None;
@@ -91,8 +92,11 @@ internal sealed class FencingCoordinator(ReplicaContext context, KeeperTracker k
     {
         UpdateTrackers(now);
         NextDeadline = Instant.Never;
+        var hasKeeperReturned = keeper.AcceptsCommands && !_hadKeeper;
+        _hadKeeper = keeper.AcceptsCommands;
         foreach (var tracker in _trackers.Values)
         {
+            if (hasKeeperReturned) tracker.RepeatFailedCheck(now);
             if (tracker.Order is not null && tracker.Next <= now)
                 CompleteOrder(now, tracker, PowerStatus.Unknown, "the keeper did not answer in time", effects);
             if (tracker.Order is null) Advance(now, tracker, effects);
