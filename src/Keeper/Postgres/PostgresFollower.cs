@@ -73,9 +73,15 @@ internal sealed partial class PostgresFollower(PostgresParts parts, Upstream ups
             await Task.Delay(RecoveryPollInterval, parts.Hold.Time, cancellationToken);
         }
 
-        var end = StandbySnapshot.Parse(await Server.Connection.QueryAsync([StandbySnapshot.Query], cancellationToken))?.Received ?? 0;
+        var standby = StandbySnapshot.Parse(await Server.Connection.QueryAsync([StandbySnapshot.Query], cancellationToken));
         if (await upstream.FindForkAsync(primary, Data.Timeline, cancellationToken) is { } fork)
-            parts.KeptWal.KeepDiverged(fork, end, primary.SegmentBytes);
+        {
+            // A standby whose WAL ends before the fork follows the new timeline by itself, and keeps serving its readers.
+            if (standby?.Received <= fork && await HasStreamedAsync(cancellationToken))
+                return await StreamAsync(marker, cancellationToken);
+            parts.KeptWal.KeepDiverged(fork, standby?.Received ?? 0, primary.SegmentBytes);
+        }
+
         parts.KeptWal.KeepUnarchived();
         string[] restore = Data.MajorVersion >= 15 && await parts.Archive.ReadRestoreCommandAsync(cancellationToken) is not null
             ? ["--restore-target-wal", $"--config-file={parts.Programs.ConfigurationFile}"]
@@ -102,6 +108,10 @@ internal sealed partial class PostgresFollower(PostgresParts parts, Upstream ups
         if (evidence is null) Data.WriteMarker(marker with { IsIncomplete = false });
         return evidence;
     }
+
+    /// <summary>Only a server that has begun to stream is known to have read all of its own WAL. A former primary has not.</summary>
+    private async Task<bool> HasStreamedAsync(CancellationToken cancellationToken) =>
+        await Server.Connection.QueryAsync(["select pg_last_wal_receive_lsn() is not null"], cancellationToken) is [["t"]];
 
     private async Task CopyAsync(ulong branch, bool keepsOldData, CancellationToken cancellationToken)
     {
