@@ -229,15 +229,20 @@ public sealed class ControlGroup
     {
         try
         {
-            // mountinfo fields, see proc(5): ID, parent ID, device, root, mount point, options, "-", file system type, ...
-            var mount = File.ReadLines("/proc/self/mountinfo")
-                .Select(static line => line.Split(' '))
-                .FirstOrDefault(static fields => fields[Array.IndexOf(fields, "-") + 1] == FileSystemType);
             var group = File.ReadLines("/proc/self/cgroup")
                 .FirstOrDefault(static line => line.StartsWith("0::/", StringComparison.Ordinal));
-            if (mount is null || group is null) return null;
-            var own = System.IO.Path.Join(mount[4], group["0::".Length..]);
-            return File.Exists(System.IO.Path.Combine(own, ProcsFile)) ? (mount[4], own) : null;
+            if (group is null) return null;
+
+            // mountinfo fields, see proc(5): ID, parent ID, device, root, mount point, options, "-", file system type, ...
+            // It also lists mounts that a later one has covered, as in a container.
+            foreach (var fields in File.ReadLines("/proc/self/mountinfo").Select(static line => line.Split(' ')))
+            {
+                var own = System.IO.Path.Join(fields[4], group["0::".Length..]);
+                if (fields[Array.IndexOf(fields, "-") + 1] == FileSystemType && File.Exists(System.IO.Path.Combine(own, ProcsFile)))
+                    return (fields[4], own);
+            }
+
+            return null;
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
