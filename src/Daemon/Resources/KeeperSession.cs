@@ -110,6 +110,8 @@ internal sealed class KeeperSession(
     /// <summary>Handles one connection from the handshake until it is lost. Returns false if no keeper completed the handshake.</summary>
     private async Task<bool> RunConnectionAsync(KeeperGracePeriod grace, CancellationToken cancellationToken)
     {
+        // A failed connection formats a stack trace, for which the runtime loads several MiB of method names and keeps them.
+        if (!File.Exists(KeeperDirectory.GetSocketPath(directory))) return false;
         KeeperConnection link;
         try
         {
