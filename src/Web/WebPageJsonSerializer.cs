@@ -107,7 +107,7 @@ public sealed class WebPageJsonSerializer(bool showsReasons)
         ["events"] = ToJsonArray(history.Events, historyEvent => ToJson(showsReasons ? historyEvent : Redaction.Redact(historyEvent))),
     }.ToJsonString(SerializerOptions);
 
-    private static JsonArray ToJsonArray<T>(IEnumerable<T> items, Func<T, JsonNode?> convert) => new([.. items.Select(convert)]);
+    public static JsonArray ToJsonArray<T>(IEnumerable<T> items, Func<T, JsonNode?> convert) => new([.. items.Select(convert)]);
 
     /// <summary>
     /// Returns whether the page highlights an event as a failure: a lost, fenced or reset node, lost quorum, or a resource that

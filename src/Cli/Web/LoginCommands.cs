@@ -87,7 +87,7 @@ internal static class LoginCommands
     {
         await host.Out.WriteLineAsync(link.Url);
         await host.Error.WriteLineAsync(
-            $"The link works once, within {DurationAndSizeText.FormatDuration(TimeSpan.FromMilliseconds(link.ValidMs))}. Whoever opens it acts "
+            $"The link works once, within {DurationAndSizeText.FormatDuration(TimeSpan.FromMilliseconds(link.ValidMs))}. Its holder acts "
             + $"as {link.User}, with the role {link.Role}{(link.Configure ? ", and can change the configuration" : "")}.");
         if (link.Fingerprint is not null)
             await host.Error.WriteLineAsync($"If the browser warns of the certificate, compare its SHA-256 fingerprint:\n{link.Fingerprint}");

@@ -1,7 +1,7 @@
 using System.Text.Json.Nodes;
 using Membership.Configuration;
 using Membership.V1;
-using Membership.Web;
+using static Membership.Web.WebPageJsonSerializer;
 
 namespace Membership.Cli.Web;
 
@@ -13,18 +13,18 @@ internal static class PageActionJson
     {
         ["user"] = session.User,
         ["role"] = RoleText.Format(session.Role),
-        ["roles"] = ToArray(RoleText.Grantable.Where(role => role <= session.Role), static role => RoleText.Format(role)),
+        ["roles"] = ToJsonArray(RoleText.Grantable.Where(role => role <= session.Role), static role => RoleText.Format(role)),
         ["configure"] = session.MayConfigure,
         ["expires"] = session.ExpiresUnixMs,
-        ["nodes"] = ToArray(nodes, static node => new JsonObject { ["name"] = node.Name, ["url"] = node.Url }),
+        ["nodes"] = ToJsonArray(nodes, static node => new JsonObject { ["name"] = node.Name, ["url"] = node.Url }),
     }.ToJsonString();
 
     public static string SerializeDetails(
         IEnumerable<ResourceSetting> settings, IEnumerable<HistoryEvent> events, IEnumerable<PageOffer> offers) => new JsonObject
         {
-            ["settings"] = ToArray(settings, static setting => new JsonArray(setting.Key, setting.Value)),
-            ["events"] = ToArray(events, WebPageJsonSerializer.ToJson),
-            ["offers"] = ToArray(offers, static offer => new JsonObject
+            ["settings"] = ToJsonArray(settings, static setting => new JsonArray(setting.Key, setting.Value)),
+            ["events"] = ToJsonArray(events, ToJson),
+            ["offers"] = ToJsonArray(offers, static offer => new JsonObject
             {
                 ["query"] = offer.Query,
                 ["label"] = offer.Label,
@@ -34,6 +34,4 @@ internal static class PageActionJson
                 ["effect"] = offer.Effect,
             }),
         }.ToJsonString();
-
-    public static JsonArray ToArray<T>(IEnumerable<T> items, Func<T, JsonNode?> convert) => new([.. items.Select(convert)]);
 }

@@ -4,7 +4,7 @@ using System.Text.Json.Nodes;
 using Membership.Cli.Configuration;
 using Membership.Client;
 using Membership.Configuration;
-using static Membership.Cli.Web.PageActionJson;
+using static Membership.Web.WebPageJsonSerializer;
 
 namespace Membership.Cli.Web;
 
@@ -44,11 +44,11 @@ internal sealed class PageConfigurationApi(ManagedConfigurationClient client, Ed
     private static JsonObject Describe(string text) => new()
     {
         ["text"] = text,
-        ["resources"] = ToArray(WrittenResource.ListAll(text), static resource => new JsonObject
+        ["resources"] = ToJsonArray(WrittenResource.ListAll(text), static resource => new JsonObject
         {
             ["name"] = resource.Name,
             ["type"] = resource.Type,
-            ["settings"] = ToArray(resource.Settings, static setting => new JsonArray(setting.Key, setting.Value)),
+            ["settings"] = ToJsonArray(resource.Settings, static setting => new JsonArray(setting.Key, setting.Value)),
         }),
     };
 
@@ -58,11 +58,11 @@ internal sealed class PageConfigurationApi(ManagedConfigurationClient client, Ed
     {
         var opened = Describe(installed.Text);
         (opened["file"], opened["base"]) = (installed.File, installed.Version);
-        opened["forms"] = ToArray(ResourceForm.ListAll(), static form => new JsonObject
+        opened["forms"] = ToJsonArray(ResourceForm.ListAll(), static form => new JsonObject
         {
             ["type"] = form.Type,
             ["summary"] = form.Summary,
-            ["fields"] = ToArray(form.Fields, static field => new JsonObject
+            ["fields"] = ToJsonArray(form.Fields, static field => new JsonObject
             {
                 ["key"] = field.Key,
                 ["meaning"] = field.Meaning,
@@ -70,7 +70,7 @@ internal sealed class PageConfigurationApi(ManagedConfigurationClient client, Ed
                 ["range"] = field.Range,
                 ["required"] = field.IsRequired,
                 ["list"] = field.IsList,
-                ["choices"] = ToArray(field.Choices, static choice => choice),
+                ["choices"] = ToJsonArray(field.Choices, static choice => choice),
             }),
         });
         return opened;
@@ -103,7 +103,7 @@ internal sealed class PageConfigurationApi(ManagedConfigurationClient client, Ed
         {
             // Each error begins with the name of the file and its line.
             var errors = error.Message.Split($"{installed.File}:", StringSplitOptions.TrimEntries);
-            return new JsonObject { ["errors"] = ToArray(errors.Length > 1 ? errors.Skip(1) : errors, static text => text) };
+            return new JsonObject { ["errors"] = ToJsonArray(errors.Length > 1 ? errors.Skip(1) : errors, static text => text) };
         }
 
         if (DescribeLogin(installed.Text) != DescribeLogin(draft.Text))
@@ -115,21 +115,21 @@ internal sealed class PageConfigurationApi(ManagedConfigurationClient client, Ed
             ["errors"] = new JsonArray(),
             ["unchanged"] = preview.DryRun.Unchanged,
             ["version"] = preview.DryRun.Version,
-            ["lines"] = ToArray(preview.Lines, static line => new JsonObject
+            ["lines"] = ToJsonArray(preview.Lines, static line => new JsonObject
             {
                 ["number"] = line.Number,
                 ["added"] = line.IsAdded,
                 ["text"] = line.Text,
             }),
-            ["consequences"] = ToArray(preview.DescribeConsequences(), static text => text),
-            ["nodes"] = ToArray(after?.Nodes ?? [], node => new JsonObject
+            ["consequences"] = ToJsonArray(preview.DescribeConsequences(), static text => text),
+            ["nodes"] = ToJsonArray(after?.Nodes ?? [], node => new JsonObject
             {
                 ["id"] = node.Node,
                 ["name"] = node.Name,
                 ["present"] = node.Present,
-                ["runs"] = ToArray(after!.Resources.Where(each => each.Owner == node.Node), static each => each.Name),   // it has nodes
+                ["runs"] = ToJsonArray(after!.Resources.Where(each => each.Owner == node.Node), static each => each.Name),   // it has nodes
             }),
-            ["moves"] = ToArray(
+            ["moves"] = ToJsonArray(
                 preview.Simulation.Changes, static move => new JsonObject { ["name"] = move.Name, ["from"] = move.From, ["to"] = move.To }),
         };
     }
