@@ -3,7 +3,8 @@
 #   membership_start   writes a configuration and a key to $work, starts a daemon in each of $NODES namespaces, waits for their view
 #   cluster_stop       ends the daemons in daemons=(), by id
 #
-# MBR and MEMBERSHIPD name the programs; $work/nI.sock is node I's socket, $work/membership.I.log its log.
+# MBR and MEMBERSHIPD name the programs, and ring_settings is an optional line of the configuration.
+# $work/nI.sock is node I's socket, $work/membership.I.log its log.
 
 CLUSTER_WAIT_S=30
 MBR=${MBR:-$root/mbr}
@@ -17,6 +18,7 @@ membership_configure() {
         echo "key_file: bench.key"
         echo "timing: lan"
         echo "quorum: { mode: majority }"
+        echo "${ring_settings:-}"
         echo "nodes:"
         for ((node = 1; node <= NODES; node++)); do
             echo "  - { name: n$node, id: $node, links: [\"$(netns_address $node):5405\"] }"

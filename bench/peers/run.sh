@@ -1,13 +1,15 @@
 #!/bin/bash
 # Throughput and latency of this project's ring beside corosync's, in one run on one machine, each node in a namespace of its own.
 #
-#   bench/peers/run.sh [--rounds 5] [--seconds 2] [--sizes 64,1024,65536] [--systems corosync-rr,corosync,membership] [--paced yes|no] [--warmup 3] [--out DIR]
+#   bench/peers/run.sh [--rounds 5] [--seconds 2] [--sizes 64,1024,65536] [--systems corosync-rr,corosync,membership] [--paced yes|no] [--delay MICROSECONDS] [--warmup 3] [--out DIR]
 #   bench/peers/run.sh --before DIR [--rounds 11] [--seconds 2] [--sizes 64,1024,65536] [--warmup 3] [--out DIR]      whether this build is slower than that of another clone
 #
 # corosync-rr is corosync as shipped (SCHED_RR 99), corosync the same with "system { sched_rr: no }"; both with knet, aes256 and
 # sha256. corosync-udpu is the unencrypted udpu transport without SCHED_RR. membership is ./membershipd with its defaults, measured on
 # the raw ring; membership-cpg is the same measured in a closed process group by one client at each daemon, as corosync's library is.
 # Its clients read messages in place; those of membership-cpg-copies get an object for each. With -native behind the name, daemon and client are those that packaging/debian/build.sh has compiled.
+# With -accelerated in the name, as in membership-cpg-accelerated-native, the daemons have ring.post_token set to POST_TOKEN (96KiB).
+# --delay replaces the bridge between the nodes with delay-switch.c, which delays each frame by that time in each direction.
 # bridge is corosync's client on membership-corosync (MEMBERSHIP_COROSYNC, or its Release build); bridge-native is the same with the package's programs.
 # A case of the bridge fails if deliveries stall for a second, and this script then exits with 1.
 # The systems take turns: each round starts one, measures every case, stops it, goes on to the next. Only ratios inside one run
@@ -30,7 +32,7 @@ NODES=3
 WINDOW_MESSAGES=4096
 WINDOW_BYTES=$((2 * 1024 * 1024))
 STEADY_RATE=1000
-rounds= seconds=2 sizes=64,1024,65536 systems= paced=no warmup=3 out= before=
+rounds= seconds=2 sizes=64,1024,65536 systems= paced=no warmup=3 out= before= delay=0
 
 while (($#)); do
     case $1 in
@@ -41,6 +43,7 @@ while (($#)); do
         --paced) paced=$2 ;;
         --warmup) warmup=$2 ;;
         --out) out=$2 ;;
+        --delay) delay=$2 ;;
         --before) before=$2 ;;
         *) echo "run.sh: unknown option $1" >&2; exit 64 ;;
     esac
@@ -199,6 +202,14 @@ run_case() {
 
 if [[ $systems =~ corosync|bridge ]]; then gcc -O2 -Wall -Wextra -std=gnu11 -o "$work/cpgload" "$here/cpgload.c" -lcpg; fi
 netns_up $NODES
+if ((delay > 0)); then
+    gcc -O2 -Wall -Wextra -std=gnu11 -o "$work/delay-switch" "$here/delay-switch.c"
+    ports=$(seq -f 'v%gl0' $NODES)
+    for port in $ports; do ip -n "${NETNS_TAG}br" link set "$port" nomaster; done
+    ip netns exec "${NETNS_TAG}br" chrt --rr 99 "$work/delay-switch" "$delay" $ports &
+    switch=$!
+    trap 'netns_end $switch; netns_down' EXIT
+fi
 echo "logs and rows: $out" >&2
 stolen=$(measure_stolen_ms) began=$SECONDS
 for ((round = 1; round <= rounds; round++)); do
@@ -208,6 +219,8 @@ for ((round = 1; round <= rounds; round++)); do
         MEMBERSHIPD=$launched_daemon MBR=$launched_client
         [ -n "$before" ] && builds_use "${system##*-}"
         [[ $system == *-native ]] && MEMBERSHIPD=$root/.build/native/membershipd/membershipd MBR=$root/.build/native/mbr/mbr
+        ring_settings=
+        [[ $system == *-accelerated* ]] && ring_settings="ring: { post_token: ${POST_TOKEN:-96KiB} }"
         "${family}_start" "$system"
         for size in ${sizes//,/ }; do
             run_case $round "$system" one "$size"
@@ -230,7 +243,7 @@ if [ -n "$before" ]; then
     jq -c -f "$here/results.jq" "$rows" | builds_judge "$rounds"
     exit
 fi
-echo "$(measure_machine), MTU 1500, $NODES nodes, $rounds rounds of $seconds s, $(corosync -v | sed -n "1s/.*version '\(.*\)'.*/corosync \1/p"); the host took $((($(measure_stolen_ms) - stolen) / (10 * $(nproc) * (SECONDS - began)))) % of the processors' time"
+echo "$(measure_machine), MTU 1500, $NODES nodes, a delay of $delay µs, $rounds rounds of $seconds s, $(corosync -v | sed -n "1s/.*version '\(.*\)'.*/corosync \1/p"); the host took $((($(measure_stolen_ms) - stolen) / (10 * $(nproc) * (SECONDS - began)))) % of the processors' time"
 echo
 jq -rs -f "$here/table.jq" "$rows"
 jq -es 'all(.status == 0 or (.system | startswith("bridge") | not))' "$rows" > /dev/null

@@ -3,7 +3,7 @@
 import signal
 import time
 from collections.abc import Callable
-from dataclasses import dataclass
+from dataclasses import astuple, dataclass, replace
 from statistics import mean
 
 from machine import Machine, Usage, read_usage
@@ -26,7 +26,8 @@ class Change:
     processor_ms: float
     datagrams: float
     smallest_view: int
-    resource_starts: int
+    survivor_restarts: int = 0
+    """The starts of resources that the victim did not have, until it has rejoined."""
 
 
 class Cluster:
@@ -36,19 +37,20 @@ class Cluster:
         self._timeout = timeout
         self._views: dict[Machine, list[View]] = {machine: [] for machine in machines}
 
-    def form(self) -> Change:
-        """Starts all daemons together, and waits for one ring and for the resources."""
+    def form(self) -> tuple[Change, float]:
+        """Starts all daemons together. Returns the formation of the ring, and the seconds until all resources had started."""
         began = time.time()
         for machine in self._machines:
             machine.start(self._system.get_command(machine))
-        self._wait_for_ring(self._machines)
         self._wait_until("the resources to start", self._system.are_resources_running)
-        return self._measure_change(self._machines, began, (0, 0, 0))
+        resource_seconds = time.time() - began
+        return self._measure_change(self._machines, began, (0, 0)), resource_seconds
 
     def fail(self, victim: Machine, fault: signal.Signals) -> Change:
         """Kills or freezes one daemon, measures the change on the others, and brings the daemon back."""
         survivors = [machine for machine in self._machines if machine is not victim]
         before = self._read_counters(survivors)
+        starts = self._system.list_resource_starts()
         began = time.time()
         victim.daemon.send_signal(fault)
         change = self._measure_change(survivors, began, before)
@@ -60,7 +62,9 @@ class Cluster:
             victim.start(self._system.get_command(victim))
         self._wait_for_ring(self._machines)
         time.sleep(STABLE_SECONDS)
-        return change
+        owners = dict(starts)
+        new_starts = self._system.list_resource_starts()[len(starts) :]
+        return replace(change, survivor_restarts=sum(owners[resource] != victim.name for resource, _ in new_starts))
 
     def measure_idle(self, seconds: float) -> tuple[dict[str, Usage], int]:
         """Returns each program's mean usage per node during the period, and the number of views that a node installed meanwhile."""
@@ -70,18 +74,18 @@ class Cluster:
         began = time.time()
         time.sleep(seconds)
         after = {program: self._sum_usage(pids) for program, pids in programs.items()}
-        usage = {program: Usage(after[program].seconds - before[program].seconds, after[program].mebibytes) for program in programs}
+        usage = {program: replace(after[program], seconds=after[program].seconds - before[program].seconds) for program in programs}
         return usage, max(map(len, self._get_views_since(self._machines, began)))
 
     def _sum_usage(self, pids: list[int]) -> Usage:
         usages, nodes = [read_usage(pid) for pid in pids], len(self._machines)
-        return Usage(sum(each.seconds for each in usages) / nodes, sum(each.mebibytes for each in usages) / nodes)
+        return Usage(*(sum(values) / nodes for values in zip(*map(astuple, usages), strict=True)))
 
-    def _measure_change(self, members: list[Machine], began: float, before: tuple[float, float, int]) -> Change:
+    def _measure_change(self, members: list[Machine], began: float, before: tuple[float, float]) -> Change:
         self._wait_for_ring(members)
         time.sleep(AFTERMATH_SECONDS)
         self._wait_for_ring(members)
-        seconds, datagrams, starts = self._read_counters(members)
+        seconds, datagrams = self._read_counters(members)
         views = self._get_views_since(members, began)
         return Change(
             seconds=max(each[-1].installed_at for each in views) - began,
@@ -89,12 +93,11 @@ class Cluster:
             processor_ms=1000 * (seconds - before[0]),
             datagrams=datagrams - before[1],
             smallest_view=min(view.member_count for each in views for view in each),
-            resource_starts=starts - before[2],
         )
 
-    def _read_counters(self, members: list[Machine]) -> tuple[float, float, int]:
+    def _read_counters(self, members: list[Machine]) -> tuple[float, float]:
         seconds = mean(read_usage(machine.daemon.pid).seconds for machine in members)
-        return seconds, mean(machine.count_sent_datagrams() for machine in members), self._system.count_resource_starts()
+        return seconds, mean(machine.count_sent_datagrams() for machine in members)
 
     def _get_views_since(self, members: list[Machine], began: float) -> list[list[View]]:
         for machine in members:

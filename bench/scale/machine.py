@@ -16,6 +16,8 @@ class Usage:
 
     seconds: float
     mebibytes: float
+    private_mebibytes: float
+    """The part that is not backed by the program's files and libraries."""
 
 
 def read_usage(pid: int) -> Usage:
@@ -23,8 +25,8 @@ def read_usage(pid: int) -> Usage:
     process_clock = (~pid << 3) | 2  # as clock_getcpuclockid(3) computes it
     fields = Path(f"/proc/{pid}/stat").read_text().rpartition(")")[2].split()
     children = (int(fields[13]) + int(fields[14])) / os.sysconf("SC_CLK_TCK")
-    pages = int(Path(f"/proc/{pid}/statm").read_text().split()[1])
-    return Usage(time.clock_gettime(process_clock) + children, pages * os.sysconf("SC_PAGE_SIZE") / 2**20)
+    resident, shared = (int(pages) * os.sysconf("SC_PAGE_SIZE") / 2**20 for pages in Path(f"/proc/{pid}/statm").read_text().split()[1:3])
+    return Usage(time.clock_gettime(process_clock) + children, resident, resident - shared)
 
 
 class Machine:

@@ -1,4 +1,4 @@
-"""Measures formation, idle usage and view changes of one cluster. Exits with 1 if a healthy node was excluded."""
+"""Measures formation, idle usage and view changes of one cluster. Exits with 1 if a healthy node or its resource was harmed."""
 
 import argparse
 import json
@@ -48,16 +48,17 @@ def report(options: argparse.Namespace, event: str, samples: list[dict[str, floa
 
 
 def measure(options: argparse.Namespace, cluster: Cluster, machines: list[Machine]) -> bool:
-    """Runs the experiments, and returns whether every healthy node stayed in the ring."""
-    report(options, "formation", [asdict(cluster.form())])
+    """Runs the experiments, and returns whether every healthy node stayed in the ring and kept its resources."""
+    formation, resource_seconds = cluster.form()
+    report(options, "formation", [{**asdict(formation), "resource_seconds": resource_seconds}])
     time.sleep(options.settle)
     is_stable = True
     if options.idle > 0:
         usage, views = cluster.measure_idle(options.idle)
         is_stable = views == 0
         for program, used in usage.items():
-            figures = {"core_percent": 100 * used.seconds / options.idle, "resident_mib": used.mebibytes, "views": views}
-            report(options, f"idle {program}", [figures])
+            figures = {"core_percent": 100 * used.seconds / options.idle, "resident_mib": used.mebibytes}
+            report(options, f"idle {program}", [{**figures, "private_mib": used.private_mebibytes, "views": views}])
     for offset, (event, fault) in enumerate([("kill", signal.SIGKILL), ("freeze", signal.SIGSTOP)]):
         changes: list[Change] = []
         for number in range(options.rounds):
@@ -65,7 +66,7 @@ def measure(options: argparse.Namespace, cluster: Cluster, machines: list[Machin
             print(f"{event} {number + 1} of {options.rounds}: {changes[-1].seconds:.2f} s", file=sys.stderr)
         if changes:
             report(options, event, [asdict(change) for change in changes])
-        is_stable &= all(change.smallest_view == len(machines) - 1 for change in changes)
+        is_stable &= all(change.smallest_view == len(machines) - 1 and change.survivor_restarts == 0 for change in changes)
     return is_stable
 
 

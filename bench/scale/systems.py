@@ -31,8 +31,9 @@ class System(ABC):
     def are_resources_running(self) -> bool:
         return True
 
-    def count_resource_starts(self) -> int:
-        return 0
+    def list_resource_starts(self) -> list[tuple[str, str]]:
+        """Returns the resource and the node of each start so far, oldest first."""
+        return []
 
 
 def write_secret(path: Path, content: bytes) -> None:
@@ -59,7 +60,7 @@ class Membership(System):
         self._starts.touch()
         self._resource_count = len(machines)
         write_secret(work / "key", b"1 active " + base64.b64encode(os.urandom(32)) + b"\n")
-        command = f"[/bin/sh, -c, 'echo $MEMBERSHIP_RESOURCE >> {self._starts}; exec sleep infinity']"
+        command = f"[/bin/sh, -c, 'echo $MEMBERSHIP_RESOURCE $MEMBERSHIP_NODE >> {self._starts}; exec sleep infinity']"
         lines = ["cluster: bench", "key_file: key", f"timing: {timing}", "quorum: { mode: majority }", "nodes:"]
         lines += [f"  - {{ name: {each.name}, id: {each.number}, links: ['{each.address}:5405'] }}" for each in machines]
         lines += ["resources:"]
@@ -75,10 +76,10 @@ class Membership(System):
         return View(datetime.fromisoformat(match[1]).timestamp(), match[2].count(",") + 1) if match else None
 
     def are_resources_running(self) -> bool:
-        return len(set(self._starts.read_text().split())) == self._resource_count
+        return len(dict(self.list_resource_starts())) == self._resource_count
 
-    def count_resource_starts(self) -> int:
-        return len(self._starts.read_text().split())
+    def list_resource_starts(self) -> list[tuple[str, str]]:
+        return re.findall(r"(\S+) (\S+)\n", self._starts.read_text())
 
 
 class Corosync(System):
