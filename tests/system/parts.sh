@@ -10,7 +10,7 @@ system_parts=(owners python-faults cluster fencing diagnosis migration routers p
     postgresql-manual balancer balancer-layouts balancer-firewalls
     install upgrade package native network-recipes guests guest-storage guest-nfs guest-drbd guest-drbd-witness
     guest-drbd-procedures guest-drbd-settings guest-gfs2 guest-ocfs2 guest-serial-ipvs rpm distributed-lock host-names scale stand-in
-    debian-13 guest-gfs2-pacemaker year)
+    debian-13 guest-gfs2-pacemaker year generative generative-mutant release)
 
 # A part selects the tests whose full name contains one of these strings.
 declare -A system_filters=(
@@ -20,6 +20,7 @@ declare -A system_filters=(
     [routers]='EndToEnd.Routers.'
     [pacemaker]='EndToEnd.PacemakerMigrationTests Daemon.Tests.Pacemaker.'
     [corosync]='EndToEnd.Corosync.'
+    [generative]='EndToEnd.Generative.'
     [host-names]='EndToEnd.HostNames.'
     [install]='Samples.Tests.Installation. Packages.Tests.InstallTests'
     [browser]='EndToEnd.Browser.'
@@ -38,8 +39,8 @@ declare -A system_filters=(
 
 # The parts that run the native programs build those themselves, and need nothing else.
 prepare_system() {
-    hang_limit=20min    # the package test compiles native programs
-    [[ $* =~ ^((guests|guest-[a-z0-9-]+|rpm|scale)\ ?)+$ ]] || prepare_daemon_tests
+    hang_limit=25min    # the package test compiles native programs, and the generative test plays for 15 minutes
+    [[ $* =~ ^((guests|guest-[a-z0-9-]+|rpm|scale|release)\ ?)+$ ]] || prepare_daemon_tests
 }
 
 # run_system_tests FILTER PROJECT_PATTERN
@@ -126,6 +127,36 @@ system_containers() {
     run_system_part containers '^tests/system/EndToEnd/'
 }
 
+# Real services through the faults and operations that MEMBERSHIP_TEST_SEED draws, for MEMBERSHIP_FAULT_MINUTES.
+# The programs are the native ones, because a daemon that compiles its code as it starts can outlast the grace on a busy host.
+system_generative() { prepare_generative && run_generative .build/native; }
+
+prepare_generative() { tests/system/unpack-packages.sh databases web && packaging/debian/build.sh --programs; }
+
+# run_generative PROGRAM_FOLDER
+run_generative() {
+    echo "the steps appear in .build/generative.steps"
+    : >.build/generative.steps
+    MEMBERSHIP_PROGRESS=$PWD/.build/generative.steps MBR=$PWD/.build/native/mbr/mbr MEMBERSHIPD=$PWD/$1/membershipd/membershipd \
+        run_system_part generative '^tests/system/EndToEnd/'
+}
+
+# The generative test must notice a keeper that kills its resources at the end of a lease. Counts as one test.
+system_generative-mutant() {
+    local tree=.build/generative-mutant
+    prepare_generative && rm -rf "$tree" && mkdir -p "$tree/membershipd" || return 1
+    git ls-files -z -- src ':(glob)*' | xargs -0 cp --parents -t "$tree"
+    patch -s -p1 -d "$tree" <tests/system/EndToEnd/Generative/kill-at-lease-end.patch || return 1
+    dotnet build "$tree/src/Keeper" -c Release -o "$tree/membership-keeper" -p:RunAnalyzers=false -v quiet -clp:NoSummary || return 1
+    cp .build/native/membershipd/membershipd "$tree/membershipd"    # the daemon starts the keeper that lies beside it
+    run_generative "$tree" >"$tree/log" 2>&1
+    if grep -m 1 'failed in round.* without a cause' "$tree/log"; then
+        echo "1 passed, 0 failed, 0 skipped"
+    else
+        echo "the planted fault was not found: see $tree/log" && echo "0 passed, 1 failed, 0 skipped" && return 1
+    fi
+}
+
 # Debian's PostgreSQL under random faults, and Redis through its OCF agent. MEMBERSHIP_FAULT_ROUNDS sets the number of faults.
 system_databases() {
     tests/system/unpack-packages.sh agents databases || echo "could not unpack PostgreSQL and Redis: their tests are skipped"
@@ -203,6 +234,26 @@ system_install() { run_system_part install '^tests/integration/(Samples|Packages
 
 # The rpm packages have the files of the Debian packages, and their scriptlets act alike.
 system_rpm() { packaging/debian/build.sh && tests/system/Packages/rpm.sh .build/debian; }
+
+# One command builds each package of the release once, and the checksums cover them all. Counts as one test.
+system_release() { one_test check_release; }
+
+check_release() (
+    packaging/release.sh && cd .build/release && sha256sum --check --strict --quiet SHA256SUMS || exit 1
+    diff <(cut -c 67- SHA256SUMS | sed -E 's/[-_.][0-9].*\.(deb|rpm|gz|nupkg|whl)$/ \1/' | LC_ALL=C sort) - <<END
+Membership.Client nupkg
+Membership.DistributedLock nupkg
+Membership.Testing nupkg
+membership deb
+membership gz
+membership rpm
+membership-corosync deb
+membership-corosync rpm
+membership-dbgsym deb
+membership-debuginfo rpm
+membership_client whl
+END
+)
 
 # The quick tests with real daemons and with third-party gRPC clients, against the native programs of the package.
 system_native() {

@@ -15,6 +15,7 @@ declare -A sets=(
     [haproxy]='haproxy apache2-utils'
     [corosync]='libcpg-dev libquorum-dev libvotequorum-dev libcmap-dev libcfg-dev libcorosync-common-dev libqb-dev dlm-controld sbd'
     [databases]='postgresql pgbackrest redis-server redis-tools'
+    [web]='nginx'
     [pacemaker]='pacemaker pacemaker-cli-utils corosync crmsh resource-agents'
 )
 base=$(dirname "$(readlink -f "${BASH_SOURCE[0]}")")/../../.build/debian

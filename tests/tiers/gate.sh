@@ -58,7 +58,10 @@ gate_explore() { explore membership --iterations 8 --exhaust 0; }
 
 # Checks that each mutant still applies. The deep tier checks that it is detected.
 gate_mutants() { one_test check_mutants; }
-check_mutants() { tests/tools/ActivitySearch/mutants/run.sh --check && tests/coyote/mutants/run.sh --check; }
+check_mutants() {
+    tests/tools/ActivitySearch/mutants/run.sh --check && tests/coyote/mutants/run.sh --check &&
+        patch --dry-run -s -p1 <tests/system/EndToEnd/Generative/kill-at-lease-end.patch
+}
 
 gate_scripts() { tests/tiers/test-tiers.sh; }
 

@@ -211,7 +211,7 @@ internal sealed partial class DocumentationTestHosts : IDisposable
         _packagedHosts.GetValueOrDefault(machine)?.PowerOff();
         Directory.Delete(Path.Combine(_rootDirectory, machine, "run"), recursive: true);
         Directory.CreateDirectory(Path.Combine(_rootDirectory, machine, "run"));
-        foreach (var address in ((string[])["10.0.0.100", "10.0.0.101"]).Where(each => HasAddress(machine, each)))
+        foreach (var address in ((string[])["10.0.0.100", "10.0.0.101", "10.0.0.102", "10.0.0.103"]).Where(each => HasAddress(machine, each)))
             ExternalCommand.Run(
                 "ip", "-n", Network.GetNamespaceName(GetHostNumber(machine)), "address", "delete", $"{MapToTestNetwork(address)}/24",
                 "dev", "l0");
@@ -220,6 +220,9 @@ internal sealed partial class DocumentationTestHosts : IDisposable
 
     /// <summary>Suspends or resumes all processes of a host that has Debian's packages.</summary>
     public void SetFrozen(string machine, bool isFrozen) => _packagedHosts[machine].SetFrozen(isFrozen);
+
+    /// <inheritdoc cref="PackagedHost.ListProcesses()"/>
+    public IReadOnlyList<int> ListProcesses(string machine) => _packagedHosts[machine].ListProcesses();
 
     /// <summary>Powers a host on again and starts membershipd, as an enabled unit would at boot.</summary>
     public Task<string> PowerOnAsync(string machine)

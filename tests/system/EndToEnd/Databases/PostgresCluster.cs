@@ -12,11 +12,14 @@ internal sealed partial class PostgresCluster(Action<string> output, string? oth
     public const string Witness = "witness";
     public const string Psql = "runuser -u postgres -- psql -XAtq";
 
+    /// <summary>What a boot does. Under the same boot id, the keeper would adopt what it ran before.</summary>
+    public const string BootScript =
+        $"{CreateSocketDirectory}; cd /proc/sys/kernel/random; cat uuid >/run/boot-id; mount --bind /run/boot-id boot_id";
+
     private const string CreateSocketDirectory = "install -d -o postgres /run/postgresql";
 
     /// <summary>A directory that all hosts share.</summary>
     private readonly string _shared = Directory.CreateTempSubdirectory("membership-shared.").FullName;
-
 
     /// <summary>Stays with one node, so that a former primary is still asked to commit. Prints each acknowledged number.</summary>
     private const string Client = """
@@ -53,11 +56,16 @@ internal sealed partial class PostgresCluster(Action<string> output, string? oth
             chmod 755 {_shared}
         fi
         [ "$3" = postgresql ] || exit 0
+        {FormatInstallScript(Version)}
+        """;
+
+    /// <summary>Returns the commands that create the account and a running database cluster, as Debian's packages do.</summary>
+    public static string FormatInstallScript(string version) => $"""
         id postgres || useradd --system --user-group --home-dir /var/lib/postgresql postgres
         rm -rf /etc/postgresql
         install -d -o postgres /var/lib/postgresql /etc/postgresql /var/log/postgresql
         {CreateSocketDirectory}
-        pg_createcluster {Version} main --locale C.UTF-8 -s /var/run/postgresql --start -o ssl=off -o shared_buffers=16MB -- --no-sync
+        pg_createcluster {version} main --locale C.UTF-8 -s /var/run/postgresql --start -o ssl=off -o shared_buffers=16MB -- --no-sync
         """;
 
     public static string GetPeer(string node) => node == "n1" ? "n2" : "n1";
@@ -160,9 +168,7 @@ internal sealed partial class PostgresCluster(Action<string> output, string? oth
 
     public async Task PowerOnAsync(string node)
     {
-        // Under the same boot id, the keeper would adopt what it ran before.
-        await Hosts.RunAsync(
-            node, $"{CreateSocketDirectory}; cd /proc/sys/kernel/random; cat uuid >/run/boot-id; mount --bind /run/boot-id boot_id");
+        await Hosts.RunAsync(node, BootScript);
         await Hosts.PowerOnAsync(node);
         await Hosts.RunAsync(node, BootCommand);
     }
@@ -185,7 +191,6 @@ internal sealed partial class PostgresCluster(Action<string> output, string? oth
         }
     }
 
-    /// <summary>An invitation waits for the other host, so it is left running. The one before it must have ended.</summary>
     private string[] ReadAcknowledged() => File.ReadAllLines(AcknowledgedFile);
 
     [GeneratedRegex(@"\b15\b")]

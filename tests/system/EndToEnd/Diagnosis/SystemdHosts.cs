@@ -13,7 +13,7 @@ namespace Membership.EndToEnd.Diagnosis;
 /// The hosts are named n1, n2 and so on. Commands can also run on <see cref="ClientHostName"/>, a host outside the cluster, and on
 /// <see cref="SwitchHostName"/>.
 /// </remarks>
-internal sealed class SystemdHosts : IAsyncDisposable
+internal sealed class SystemdHosts : IPoweredHosts, IAsyncDisposable
 {
     /// <summary>The name of the external host from which the service is used.</summary>
     public const string ClientHostName = "client";

@@ -1,0 +1,160 @@
+using System.Collections.Concurrent;
+using System.Diagnostics;
+using Membership.Bench.Addresses;
+using Membership.Namespaces;
+
+namespace Membership.EndToEnd.Generative;
+
+/// <summary>Watches the cluster from outside, and judges it by what its clients and the hosts' process tables show.</summary>
+internal sealed class Observer : IAsyncDisposable
+{
+    private static readonly TimeSpan CensusInterval = TimeSpan.FromMilliseconds(250), HeadlineInterval = TimeSpan.FromSeconds(3);
+    private static readonly TimeSpan RecoveryTimeout = TimeSpan.FromMinutes(2);
+
+    /// <summary>How long a service may be down while the headline says "healthy". It covers the slowest health check.</summary>
+    private static readonly long DetectionTicks = 8 * Stopwatch.Frequency;
+
+    /// <summary>How long a lock's former holder may work after its paused host has resumed. Only its fencing token stops it sooner.</summary>
+    private static readonly long ResumeTicks = 2 * Stopwatch.Frequency;
+
+    private static readonly Service[] Locks = [Service.Lock, Service.LongLock];
+
+    private readonly ServiceHosts _machines;
+    private readonly ServiceClients _clients;
+    private readonly HeadlineReader _headlines;
+    private readonly VirtualIpMonitor _addresses;
+    private readonly CancellationTokenSource _stop = new();
+    private readonly Task _watching;
+    private readonly ConcurrentQueue<(string Host, long At)> _fencings = [];
+    private readonly ConcurrentQueue<string> _doubleMounts = [];
+
+    public Observer(ServiceHosts machines)
+    {
+        var hosts = machines.Hosts;
+        (_machines, _clients, Census) = (machines, new ServiceClients(hosts), new ProcessCensus(machines));
+        _headlines = new HeadlineReader(hosts);
+        _addresses = new VirtualIpMonitor(
+            hosts.Network, hosts.GetHostNumber(ServiceHosts.Client), hosts.GetHostNumber(ServiceHosts.Prober),
+            [.. ServiceClients.Addresses.Values.Select(static server => server.Address)], pingInterval: TimeSpan.FromSeconds(1));
+        machines.Fenced += host => _fencings.Enqueue((host, Stopwatch.GetTimestamp()));
+        _watching = Task.WhenAll(
+            Task.Run(() => _clients.RunAsync(_stop.Token)), RepeatAsync(CensusInterval, _ => InspectHosts()),
+            RepeatAsync(HeadlineInterval, turn => _headlines.Read(machines.Names[turn % machines.Names.Count])));
+    }
+
+    public ProcessCensus Census { get; }
+
+    public string Summary =>
+        $"{_clients.Summary} were acknowledged, {Locks.Sum(each => ReadTenures(each).Count)} commands ran under a lock, "
+        + $"{Census.Ends.Count} processes ended, {_fencings.Count} hosts were fenced and {_headlines.Healthy.Count} headlines said healthy";
+
+    /// <summary>Waits until all services answer, both locks have a new holder, every node is healthy, and all copies are in sync.</summary>
+    public Task WaitForRecoveryAsync()
+    {
+        var since = Stopwatch.GetTimestamp();
+        string? missing = null;
+        return Eventually.HoldsAsync(
+            "the recovery", RecoveryTimeout,
+            async () => (missing = ListMissingSince(since).FirstOrDefault()) is null && await _clients.AreCopiesInSyncAsync(),
+            () => missing ?? "a copy of the database is not in sync");
+    }
+
+    /// <summary>Returns the violations so far. Call it after a recovery.</summary>
+    public async Task<List<string>> JudgeAsync(IReadOnlyList<Round> rounds)
+    {
+        Census.Update();
+        return
+        [
+            .. FindSecondOwners(rounds), .. await _clients.FindLostWritesAsync(), .. FindHarmWithoutCause(rounds),
+            .. FindFalseHeadlines(rounds),
+        ];
+    }
+
+    public async ValueTask DisposeAsync()
+    {
+        await _stop.CancelAsync();
+        _addresses.Dispose();
+        await _watching;
+        _stop.Dispose();
+    }
+
+    private IEnumerable<string> ListUnserved(long since) =>
+        _clients.ListUnavailable(since, long.MaxValue).Select(static service => $"{service} does not answer");
+
+    private IEnumerable<string> ListMissingSince(long since)
+    {
+        foreach (var text in ListUnserved(since)) yield return text;
+        foreach (var each in Locks.Where(each => !ReadTenures(each).Any(tenure => tenure.FirstAt > since)))
+            yield return $"{each} has no new holder";
+        foreach (var host in _machines.Names)
+        {
+            if (_headlines.Read(host) is var (state, problems) && state != "healthy") yield return $"{host} reports \"{state}\": {problems}";
+        }
+
+        foreach (var text in ListUnserved(Stopwatch.GetTimestamp() - Stopwatch.Frequency)) yield return text;
+    }
+
+    private IEnumerable<string> FindSecondOwners(IReadOnlyList<Round> rounds)
+    {
+        if (_addresses.GetResultsSince(rounds[^1].BeganAt).GetSplitBrainTime() is { Ticks: > 0 } time)
+            yield return $"two hosts answered for one virtual IP for {time.TotalSeconds:0.00} s";
+        if (Path.Join(_machines.Evidence, "second-writer") is var note && File.Exists(note))
+            yield return $"a second writer started on {File.ReadAllText(note)}";
+        foreach (var hosts in _doubleMounts.Distinct()) yield return $"{hosts} had the shared disk mounted at the same time";
+        foreach (var each in Locks)
+        {
+            var tenures = ReadTenures(each);
+            foreach (var (one, next) in tenures.Zip(tenures.Skip(1)))
+            {
+                var isResumed = FindRound(rounds, one.LastAt)?.Pause is var (host, at) && host == one.Host && one.LastAt < at + ResumeTicks;
+                if (next.Token <= one.Token || (one.LastAt > next.FirstAt && !isResumed)) yield return $"{each} had {one} and {next}";
+            }
+        }
+    }
+
+    private IEnumerable<string> FindHarmWithoutCause(IReadOnlyList<Round> rounds)
+    {
+        var killedCommands =
+            from each in Locks
+            from tenure in ReadTenures(each).SkipLast(1)
+            where !tenure.IsDone
+            select new ServiceEnd(each, tenure.Host, tenure.LastAt + (Stopwatch.Frequency / 10));
+        foreach (var (service, host, at) in Census.Ends.Concat(killedCommands))
+        {
+            if (FindRound(rounds, at)?.MayEnd(service, host) == false) yield return $"{service} ended on {host} without a cause";
+        }
+
+        foreach (var (host, at) in _fencings)
+        {
+            if (FindRound(rounds, at)?.MayBeFenced(host) != true) yield return $"{host} was fenced without a cause";
+        }
+    }
+
+    private IEnumerable<string> FindFalseHeadlines(IReadOnlyList<Round> rounds) =>
+        from headline in _headlines.Healthy
+        where headline.AskedAt > rounds[^1].BeganAt
+        from service in _clients.ListUnavailable(headline.AskedAt - DetectionTicks, headline.AnsweredAt + Stopwatch.Frequency)
+        where !rounds[^1].Stopped.HasFlag(service)
+        select $"{headline.Host} reported \"healthy\" although {service} had not answered for {DetectionTicks / Stopwatch.Frequency} s";
+
+    private static Round? FindRound(IReadOnlyList<Round> rounds, long at) => rounds.LastOrDefault(round => round.BeganAt <= at);
+
+    private List<LockTenure> ReadTenures(Service service) => LockHistory.Read(_machines.Evidence, service);
+
+    private void InspectHosts()
+    {
+        Census.Update();
+        // A handover during the first pass would look like two mounts, so a second pass must confirm them.
+        if (_machines.Names.Where(IsMounted).ToList().FindAll(IsMounted) is { Count: > 1 } hosts)
+            _doubleMounts.Enqueue(string.Join(" and ", hosts));
+
+        bool IsMounted(string host) => Directory.Exists($"/sys/fs/ext4/{Path.GetFileName(_machines.Disks[host].Path)}");
+    }
+
+    private Task RepeatAsync(TimeSpan interval, Action<int> action) => Task.Factory.StartNew(
+        () =>
+        {
+            for (var turn = 0; !_stop.Token.WaitHandle.WaitOne(interval); turn++) action(turn);
+        },
+        CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default);
+}

@@ -1,0 +1,166 @@
+using System.Collections.Concurrent;
+using System.Diagnostics;
+using System.Net;
+using System.Net.Sockets;
+using System.Text;
+using Membership.Namespaces;
+
+namespace Membership.EndToEnd.Generative;
+
+/// <summary>The clients of all services. They record when they were served, and which writes were acknowledged.</summary>
+internal sealed class ServiceClients(DocumentationTestHosts hosts)
+{
+    private static readonly TimeSpan RequestInterval = TimeSpan.FromMilliseconds(100), RetryInterval = TimeSpan.FromMilliseconds(400);
+    private static readonly TimeSpan RequestTimeout = TimeSpan.FromSeconds(2);
+
+    /// <summary>Longer than any fault, so that a client sees a late acknowledgement by a former primary.</summary>
+    private static readonly TimeSpan PatientTimeout = TimeSpan.FromSeconds(30);
+
+    private readonly ConcurrentDictionary<IPEndPoint, ConcurrentQueue<long>> _servedAt = [];
+    private readonly ConcurrentQueue<string> _acknowledgedByWriter = [], _acknowledgedByDatabase = [];
+    private long _lastRecord;
+
+    /// <summary>The virtual IP of each service. The backends are reached through the balancer.</summary>
+    public static IReadOnlyDictionary<Service, IPEndPoint> Addresses { get; } = new Dictionary<Service, IPEndPoint>
+    {
+        [Service.Web] = ServiceCluster.Web,
+        [Service.Writer] = ServiceCluster.Writer,
+        [Service.Database] = ServiceCluster.Database,
+        [Service.Backend] = ServiceCluster.Balancer,
+    };
+
+    public string Summary => $"{_acknowledgedByWriter.Count} writes to the disk and {_acknowledgedByDatabase.Count} commits";
+
+    /// <summary>Runs the clients until cancelled. One more stays with each node's database, so that a former primary is asked too.</summary>
+    public Task RunAsync(CancellationToken cancellationToken) => Task.WhenAll(
+    [
+        RepeatAsync(ServiceCluster.Web, FetchPageAsync, cancellationToken),
+        RepeatAsync(ServiceCluster.Balancer, FetchPageAsync, cancellationToken),
+        RepeatAsync(ServiceCluster.Writer, AppendAsync, cancellationToken),
+        RepeatAsync(ServiceCluster.Database, (server, token) => CommitAsync(server, RequestTimeout, token), cancellationToken),
+        .. Enumerable.Range(1, 3).Select(node => RepeatAsync(
+            new IPEndPoint(VirtualNetwork.Address(node), ServiceCluster.Database.Port),
+            (server, token) => CommitAsync(server, PatientTimeout, token), cancellationToken)),
+    ]);
+
+    /// <summary>Returns the services that have answered no request between two <see cref="Stopwatch"/> timestamps.</summary>
+    public IEnumerable<Service> ListUnavailable(long from, long to) =>
+        Addresses.Keys.Where(service => !GetAnswers(Addresses[service]).Any(at => at >= from && at <= to));
+
+    /// <summary>Describes the acknowledged writes that the services no longer have.</summary>
+    public async Task<List<string>> FindLostWritesAsync()
+    {
+        var (written, committed) = (_acknowledgedByWriter.ToArray(), _acknowledgedByDatabase.ToArray());
+        var onDisk = (await RequestAsync(ServiceCluster.Writer, "list\n", PatientTimeout, CancellationToken.None)).Split('\n');
+        var inTable = await QueryAsync("select n from records");
+        return
+        [
+            .. written.Except(onDisk).Select(static record => $"the shared disk has lost the acknowledged record {record}"),
+            .. committed.Except(inTable).Select(static record => $"the database has lost the acknowledged record {record}"),
+        ];
+    }
+
+    /// <summary>Returns true if the primary's commits wait for both other copies.</summary>
+    public async Task<bool> AreCopiesInSyncAsync()
+    {
+        try
+        {
+            return await QueryAsync("select count(*) from pg_stat_replication where sync_state in ('sync', 'quorum')") is ["2"];
+        }
+        catch (Exception e) when (IsOutage(e))
+        {
+            return false;
+        }
+    }
+
+    private static bool IsOutage(Exception e) => e is IOException or SocketException or OperationCanceledException;
+
+    private async Task<List<string>> QueryAsync(string query)
+    {
+        using var timeout = new CancellationTokenSource(PatientTimeout);
+        await using var stream = await ConnectAsync(ServiceCluster.Database, timeout.Token);
+        await PostgresConnection.LogInAsync(stream, timeout.Token);
+        return await PostgresConnection.QueryAsync(stream, query, timeout.Token);
+    }
+
+    private ConcurrentQueue<long> GetAnswers(IPEndPoint server) => _servedAt.GetOrAdd(server, static _ => []);
+
+    private static async Task RepeatAsync(
+        IPEndPoint server, Func<IPEndPoint, CancellationToken, Task> use, CancellationToken cancellationToken)
+    {
+        while (!cancellationToken.IsCancellationRequested)
+        {
+            var pause = RequestInterval;
+            try
+            {
+                await use(server, cancellationToken);
+            }
+            catch (Exception e) when (IsOutage(e))
+            {
+                pause = RetryInterval;   // It shows as a gap between the answers.
+            }
+
+            await Task.Delay(pause, cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
+    }
+
+    private async Task FetchPageAsync(IPEndPoint server, CancellationToken cancellationToken)
+    {
+        var response = await RequestAsync(server, "GET / HTTP/1.0\r\n\r\n", RequestTimeout, cancellationToken);
+        if (response.StartsWith("HTTP/1.1 200", StringComparison.Ordinal)) GetAnswers(server).Enqueue(Stopwatch.GetTimestamp());
+    }
+
+    private async Task AppendAsync(IPEndPoint server, CancellationToken cancellationToken)
+    {
+        var record = $"{Interlocked.Increment(ref _lastRecord)}";
+        if (await RequestAsync(server, $"{record}\n", RequestTimeout, cancellationToken) != $"{record}\n") return;
+        _acknowledgedByWriter.Enqueue(record);
+        GetAnswers(server).Enqueue(Stopwatch.GetTimestamp());
+    }
+
+    /// <summary>Commits records on one connection until it fails.</summary>
+    private async Task CommitAsync(IPEndPoint server, TimeSpan limit, CancellationToken cancellationToken)
+    {
+        using var timeout = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
+        timeout.CancelAfter(RequestTimeout);
+        await using var stream = await ConnectAsync(server, timeout.Token);
+        await PostgresConnection.LogInAsync(stream, timeout.Token);
+        while (true)
+        {
+            timeout.CancelAfter(limit);
+            if (await PostgresConnection.QueryAsync(stream, "select pg_is_in_recovery()", timeout.Token) is ["f"])
+            {
+                var record = $"{Interlocked.Increment(ref _lastRecord)}";
+                await PostgresConnection.QueryAsync(stream, $"insert into records values ({record})", timeout.Token);
+                _acknowledgedByDatabase.Enqueue(record);
+                GetAnswers(server).Enqueue(Stopwatch.GetTimestamp());
+            }
+
+            await Task.Delay(RequestInterval, cancellationToken);
+        }
+    }
+
+    private async Task<string> RequestAsync(IPEndPoint server, string request, TimeSpan limit, CancellationToken cancellationToken)
+    {
+        using var timeout = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
+        timeout.CancelAfter(limit);
+        using var reader = new StreamReader(await ConnectAsync(server, timeout.Token), Encoding.ASCII);
+        await reader.BaseStream.WriteAsync(Encoding.ASCII.GetBytes(request), timeout.Token);
+        return await reader.ReadToEndAsync(timeout.Token);
+    }
+
+    private async Task<NetworkStream> ConnectAsync(IPEndPoint server, CancellationToken cancellationToken)
+    {
+        var socket = hosts.Network.OpenSocket(hosts.GetHostNumber(ServiceHosts.Client), SocketType.Stream, ProtocolType.Tcp);
+        try
+        {
+            await socket.ConnectAsync(server, cancellationToken);
+            return new NetworkStream(socket, ownsSocket: true);
+        }
+        catch
+        {
+            socket.Dispose();
+            throw;
+        }
+    }
+}
