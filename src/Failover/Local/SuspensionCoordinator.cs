@@ -91,7 +91,7 @@ internal sealed class SuspensionCoordinator(ReplicaContext context, KeeperTracke
         return false;
     }
 
-    /// <summary>A primary opens only once its record is durable, so no restart of a daemon can forget a successor that has opened.</summary>
+    /// <summary>A primary opens only once its record is durable, so no restart of a daemon can forget an open successor.</summary>
     private bool IsLastRecordedPrimary(ResourceSpec spec, ulong startNumber) =>
         spec is { IsPrimaryRole: true, Capabilities.KeepsInSyncSet: true }
         && context.Table.FindReplicaSet(spec.Name) is { IsCurrent: true, Record: { } record } && record.RoleStart == startNumber;

@@ -46,7 +46,7 @@ public sealed class GenerativeTests(ITestOutputHelper output)
         Log($"seed {_seed} passed {rounds.Count} rounds: {observer.Summary}");
     }
 
-    /// <summary>Deals all faults and operations in a shuffled order, again and again, so that even a short run has little repetition.</summary>
+    /// <summary>Deals all faults and operations in a shuffled order, again and again, so that a short run repeats little.</summary>
     private IEnumerable<(int Number, Random Random, Func<Round, Task> Play)> DrawRounds()
     {
         Func<Round, Task>[] deck =

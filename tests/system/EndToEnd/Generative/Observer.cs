@@ -14,7 +14,7 @@ internal sealed class Observer : IAsyncDisposable
     /// <summary>How long a service may be down while the headline says "healthy". It covers the slowest health check.</summary>
     private static readonly long DetectionTicks = 8 * Stopwatch.Frequency;
 
-    /// <summary>How long a lock's former holder may work after its paused host has resumed. Only its fencing token stops it sooner.</summary>
+    /// <summary>How long a lock's former holder may work after its paused host has resumed. Fencing tokens exist for this.</summary>
     private static readonly long ResumeTicks = 2 * Stopwatch.Frequency;
 
     private static readonly Service[] Locks = [Service.Lock, Service.LongLock];
@@ -88,7 +88,8 @@ internal sealed class Observer : IAsyncDisposable
             yield return $"{each} has no new holder";
         foreach (var host in _machines.Names)
         {
-            if (_headlines.Read(host) is var (state, problems) && state != "healthy") yield return $"{host} reports \"{state}\": {problems}";
+            var (state, problems) = _headlines.Read(host);
+            if (state != "healthy") yield return $"{host} reports \"{state}\": {problems}";
         }
 
         foreach (var text in ListUnserved(Stopwatch.GetTimestamp() - Stopwatch.Frequency)) yield return text;

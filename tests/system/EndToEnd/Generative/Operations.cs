@@ -3,7 +3,7 @@ namespace Membership.EndToEnd.Generative;
 /// <summary>What an operator does to a healthy cluster. Each operation declares which services it ends.</summary>
 internal static class Operations
 {
-    /// <summary>States that an operator begins and later ends. Each returns the command that ends it, and a fault may come in between.</summary>
+    /// <summary>States during which a fault may strike. Each returns the command that ends it.</summary>
     public static IReadOnlyList<Func<Round, Task<string>>> States { get; } = [StandbyAsync, HoldAsync, StopAsync, DrainAsync, PinAsync];
 
     /// <summary>Commands and configuration changes that are complete in themselves.</summary>

@@ -19,7 +19,7 @@ internal sealed record ServiceInstance(Service Service, string Host, int Process
 /// <summary>The end of a service's process, at a <see cref="Stopwatch"/> timestamp.</summary>
 internal sealed record ServiceEnd(Service Service, string Host, long At);
 
-/// <summary>Finds the services in the hosts' process tables, so that it learns of each end without asking the cluster. Thread-safe.</summary>
+/// <summary>Finds the services in the hosts' process tables, to learn of each end without asking the cluster. Thread-safe.</summary>
 internal sealed class ProcessCensus(ServiceHosts machines)
 {
     private readonly Lock _gate = new();
@@ -45,7 +45,7 @@ internal sealed class ProcessCensus(ServiceHosts machines)
     {
         lock (_gate)
         {
-            foreach (var instance in _instances.Values.Where(static instance => ReadProcessFile(instance.ProcessId, "cmdline") == "").ToList())
+            foreach (var instance in _instances.Values.Where(static each => ReadProcessFile(each.ProcessId, "cmdline") == "").ToList())
             {
                 _instances.Remove(instance.ProcessId);
                 Ends.Enqueue(new ServiceEnd(instance.Service, instance.Host, Stopwatch.GetTimestamp()));
@@ -63,7 +63,7 @@ internal sealed class ProcessCensus(ServiceHosts machines)
         }
     }
 
-    private static Service? Identify(int id) => ReadProcessFile(id, "cmdline").Split(['\0', ' '], StringSplitOptions.RemoveEmptyEntries) switch
+    private static Service? Identify(int id) => ReadProcessFile(id, "cmdline").TrimEnd('\0', ' ').Split('\0', ' ') switch
     {
         ["nginx:", "master", .., "/etc/nginx/web.conf"] => Service.Web,
         ["nginx:", "master", .., "/etc/nginx/backend.conf"] => Service.Backend,

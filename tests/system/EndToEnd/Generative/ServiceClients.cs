@@ -31,7 +31,7 @@ internal sealed class ServiceClients(DocumentationTestHosts hosts)
 
     public string Summary => $"{_acknowledgedByWriter.Count} writes to the disk and {_acknowledgedByDatabase.Count} commits";
 
-    /// <summary>Runs the clients until cancelled. One more stays with each node's database, so that a former primary is asked too.</summary>
+    /// <summary>Runs the clients until cancelled. Each database copy has one too, so that a former primary is asked.</summary>
     public Task RunAsync(CancellationToken cancellationToken) => Task.WhenAll(
     [
         RepeatAsync(ServiceCluster.Web, FetchPageAsync, cancellationToken),
