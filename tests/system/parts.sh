@@ -144,12 +144,12 @@ run_generative() {
 # The generative test must notice a keeper that kills its resources at the end of a lease. Counts as one test.
 system_generative-mutant() {
     local tree=.build/generative-mutant
-    prepare_generative && rm -rf "$tree" && mkdir -p "$tree/membershipd" || return 1
+    prepare_generative && rm -rf "$tree" && mkdir -p "$tree/programs/membershipd" || return 1
     git ls-files -z -- src ':(glob)*' | xargs -0 cp --parents -t "$tree"
     patch -s -p1 -d "$tree" <tests/system/EndToEnd/Generative/kill-at-lease-end.patch || return 1
-    dotnet build "$tree/src/Keeper" -c Release -o "$tree/membership-keeper" -p:RunAnalyzers=false -v quiet -clp:NoSummary || return 1
-    cp .build/native/membershipd/membershipd "$tree/membershipd"    # the daemon starts the keeper that lies beside it
-    run_generative "$tree" >"$tree/log" 2>&1
+    dotnet build "$tree/src/Keeper" -c Release -o "$tree/programs/membership-keeper" -p:RunAnalyzers=false -v quiet || return 1
+    cp .build/native/membershipd/membershipd "$tree/programs/membershipd" || return 1    # it starts the keeper that lies beside it
+    run_generative "$tree/programs" >"$tree/log" 2>&1
     if grep -m 1 'failed in round.* without a cause' "$tree/log"; then
         echo "1 passed, 0 failed, 0 skipped"
     else
