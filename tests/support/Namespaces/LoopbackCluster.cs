@@ -20,6 +20,7 @@ public sealed class LoopbackCluster : IAsyncDisposable
 
     private readonly int _nodes;
     private readonly int _port;
+    private readonly Socket _portReservation = new(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified);
     private readonly string _configurationHeader;
     private readonly string _extraConfiguration;
     private readonly DaemonProcess?[] _daemons;
@@ -40,7 +41,7 @@ public sealed class LoopbackCluster : IAsyncDisposable
     /// <param name="quorumMode">The value of <c>quorum.mode</c>.</param>
     public LoopbackCluster(int nodes = 3, string extraConfiguration = "", string timing = "lan", string quorumMode = "majority")
     {
-        (_nodes, _port) = (nodes, FindPort(nodes));
+        (_nodes, _port) = (nodes, ReservePort(nodes));
         _daemons = new DaemonProcess?[nodes + 1];
         _apis = new NodeApiClient?[nodes + 1];
         Folder = Directory.CreateTempSubdirectory("membership-loopback-").FullName;
@@ -188,6 +189,7 @@ public sealed class LoopbackCluster : IAsyncDisposable
         }
         finally
         {
+            _portReservation.Dispose();
             if (Directory.Exists(Folder)) Directory.Delete(Folder, recursive: true);   // The check makes a second disposal harmless.
         }
 
@@ -228,12 +230,23 @@ public sealed class LoopbackCluster : IAsyncDisposable
 
     private static string Address(int node) => $"127.0.2.{10 + node}";
 
-    private static int FindPort(int nodes)
+    /// <summary>Returns an even port that is free, as is the next one.</summary>
+    /// <remarks>An abstract socket with its number keeps all other clusters from choosing it while no daemon has it bound.</remarks>
+    private int ReservePort(int nodes)
     {
         while (true)
         {
-            var port = RandomNumberGenerator.GetInt32(PortMin, PortMax);
-            if (Enumerable.Range(1, nodes).All(node => IsFree(node, port) && IsFree(node, port + 1))) return port;
+            var port = 2 * RandomNumberGenerator.GetInt32(PortMin / 2, PortMax / 2);
+            if (!Enumerable.Range(1, nodes).All(node => IsFree(node, port) && IsFree(node, port + 1))) continue;
+            try
+            {
+                _portReservation.Bind(new UnixDomainSocketEndPoint($"\0membership-loopback-{port}"));
+                return port;
+            }
+            catch (SocketException taken) when (taken.SocketErrorCode == SocketError.AddressAlreadyInUse)
+            {
+                // Another cluster has it.
+            }
         }
     }
 
