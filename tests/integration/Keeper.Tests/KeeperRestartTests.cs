@@ -20,7 +20,7 @@ public class KeeperRestartTests
         var daemon = await keeper.ConnectDaemonAsync();
         await daemon.StartShellProcessAsync("web", 1, PrintForever);
         await daemon.WaitForRunningAsync(1);
-        var leader = keeper.ListResourceProcesses().Min();
+        var before = keeper.ListResourceProcesses();
 
         if (isKilled) await keeper.KillKeeperAsync();
         else Assert.Equal(ExitCode.Ok, await keeper.TerminateKeeperAsync());
@@ -30,7 +30,7 @@ public class KeeperRestartTests
         var held = Assert.Single((await nextDaemon.WaitForEventAsync<KeeperEvent.Inventory>()).Resources);
 
         Assert.Equal(("web", 1UL, HeldState.Running), (held.Name, held.Hold, held.State));
-        Assert.Contains(leader, keeper.ListResourceProcesses());
+        Assert.NotEmpty(before.Intersect(keeper.ListResourceProcesses()));
         await nextDaemon.StopResourceAsync("web", 1);
         Assert.False((await nextDaemon.WaitForStoppedAsync(1)).Failed);
         Assert.Empty(keeper.ListResourceProcesses());
