@@ -12,7 +12,7 @@ internal sealed partial class PostgresCluster(Action<string> output, string? oth
     public const string Witness = "witness";
     public const string Psql = "runuser -u postgres -- psql -XAtq";
 
-    /// <summary>What a boot does. Under the same boot id, the keeper would adopt what it ran before.</summary>
+    /// <summary>Simulates a boot. Without a new boot id, the keeper would adopt the resources of the previous boot.</summary>
     public const string BootScript =
         $"{CreateSocketDirectory}; cd /proc/sys/kernel/random; cat uuid >/run/boot-id; mount --bind /run/boot-id boot_id";
 

@@ -1,6 +1,6 @@
 namespace Membership.EndToEnd.Generative;
 
-/// <summary>What an operator does to a healthy cluster. Each operation declares which services it ends.</summary>
+/// <summary>Operator commands and configuration changes. Each declares the services that it may stop or restart.</summary>
 internal static class Operations
 {
     /// <summary>States during which a fault may strike. Each returns the command that ends it.</summary>
