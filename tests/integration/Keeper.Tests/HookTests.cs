@@ -68,7 +68,7 @@ public class HookTests
         await daemon.StopResourceAsync("web", 1);
 
         Assert.False((await daemon.WaitForStoppedAsync(1)).Failed);
-        Assert.Contains("/bin/sh exited with code 3; last output: no mail today", keeper.Log, StringComparison.Ordinal);
-        Assert.Contains("cannot start /nonexistent", keeper.Log, StringComparison.Ordinal);
+        await keeper.WaitForLogAsync("/bin/sh exited with code 3; last output: no mail today");
+        await keeper.WaitForLogAsync("cannot start /nonexistent");
     }
 }

@@ -202,6 +202,10 @@ internal sealed class KeeperHarness : IAsyncDisposable
         Eventually.HoldsAsync("all resource processes exit", WaitTimeout, () => ListResourceProcesses().Count == 0, () =>
             string.Join(' ', ListResourceProcesses()));
 
+    /// <summary>Waits for a text in the log, which can arrive later than the event that it describes.</summary>
+    public Task WaitForLogAsync(string text) =>
+        Eventually.HoldsAsync($"the keeper log \"{text}\"", WaitTimeout, () => Log.Contains(text, StringComparison.Ordinal), () => Log);
+
     /// <summary>Lists the live processes started by this directory's keepers, identified by the marker in their environment.</summary>
     public IReadOnlyList<int> ListResourceProcesses()
     {

@@ -1,7 +1,9 @@
+using System.Globalization;
 using System.Net.Sockets;
 using System.Text;
 using Membership.KeeperContract;
 using Membership.Linux;
+using Membership.Namespaces;
 
 namespace Membership.Keeper.Tests;
 
@@ -18,9 +20,11 @@ public class KeeperRestartTests
     {
         await using var keeper = await KeeperHarness.StartAsync();
         var daemon = await keeper.ConnectDaemonAsync();
-        await daemon.StartShellProcessAsync("web", 1, PrintForever);
+        var leaderFile = Path.Combine(keeper.Directory, "leader");
+        await daemon.StartShellProcessAsync("web", 1, $"echo $$ >{leaderFile}.new; mv {leaderFile}.new {leaderFile}; {PrintForever}");
         await daemon.WaitForRunningAsync(1);
-        var before = keeper.ListResourceProcesses();
+        await Eventually.HoldsAsync("the resource write its process id", TimeSpan.FromSeconds(20), () => File.Exists(leaderFile));
+        var leader = int.Parse(await File.ReadAllTextAsync(leaderFile), CultureInfo.InvariantCulture);
 
         if (isKilled) await keeper.KillKeeperAsync();
         else Assert.Equal(ExitCode.Ok, await keeper.TerminateKeeperAsync());
@@ -30,7 +34,7 @@ public class KeeperRestartTests
         var held = Assert.Single((await nextDaemon.WaitForEventAsync<KeeperEvent.Inventory>()).Resources);
 
         Assert.Equal(("web", 1UL, HeldState.Running), (held.Name, held.Hold, held.State));
-        Assert.NotEmpty(before.Intersect(keeper.ListResourceProcesses()));
+        Assert.Contains(leader, keeper.ListResourceProcesses());
         await nextDaemon.StopResourceAsync("web", 1);
         Assert.False((await nextDaemon.WaitForStoppedAsync(1)).Failed);
         Assert.Empty(keeper.ListResourceProcesses());

@@ -22,9 +22,8 @@ public class SystemdTests
             await daemon.ScanUnmanagedResourcesAsync(1);
         }
 
-        Assert.Contains(
-            "web: unit web.service is enabled to start at boot, but only the cluster may start it. Run: systemctl disable web.service",
-            keeper.Log, StringComparison.Ordinal);
+        await keeper.WaitForLogAsync(
+            "web: unit web.service is enabled to start at boot, but only the cluster may start it. Run: systemctl disable web.service");
         await keeper.KillKeeperAsync();
         await keeper.StartKeeperAsync();
         Assert.Equal(0, systemd.Systemctl("is-active", Unit).Code);

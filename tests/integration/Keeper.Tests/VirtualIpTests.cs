@@ -88,9 +88,7 @@ public class VirtualIpTests
             network.RunProgramOnKeeperHost("nft", "list", "ruleset").Contains("expires", StringComparison.Ordinal));
         await Eventually.HoldsAsync("the virtual IP respond", WaitTimeout, () => network.IsReachable(address));
 
-        await Eventually.HoldsAsync(
-            "the restoration be logged", WaitTimeout, () => keeper.Log.Contains("flush ruleset", StringComparison.Ordinal),
-            () => keeper.Log);
+        await keeper.WaitForLogAsync("flush ruleset");
         Assert.Empty(daemon.Events.OfType<KeeperEvent.Stopped>());
     }
 

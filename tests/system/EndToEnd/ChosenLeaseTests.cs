@@ -82,7 +82,7 @@ public sealed class ChosenLeaseTests(ITestOutputHelper output) : ClusterTest(out
     [RootFact(Timeout = 400_000)]
     public async Task Mixed_leases_under_random_faults_never_overlap_and_signal_each_loss_first()
     {
-        var seed = int.TryParse(Environment.GetEnvironmentVariable("MEMBERSHIP_TEST_SEED"), out var given) ? given : 1;
+        var seed = TestVariables.Seed;
         var (random, history) = (new Random(seed), new History());
         Output.WriteLine($"seed {seed}");
         await StartAsync();

@@ -1,4 +1,3 @@
-using System.Globalization;
 using Xunit;
 using Xunit.Abstractions;
 using Xunit.Sdk;
@@ -19,7 +18,7 @@ public sealed class PostgresTests(ITestOutputHelper output)
         var claims = new SyncClaimWatcher(cluster);
         await claims.StartAsync();
         var faults = new PostgresFaults(cluster).All.ToArray();
-        var (seed, rounds) = (ReadNumber("MEMBERSHIP_TEST_SEED") ?? 1, ReadNumber("MEMBERSHIP_FAULT_ROUNDS") ?? faults.Length);
+        var (seed, rounds) = (TestVariables.Seed, TestVariables.ReadNumber("MEMBERSHIP_FAULT_ROUNDS") ?? faults.Length);
         var random = new Random(seed);
         var primary = await cluster.WaitForSyncAsync();
         for (var round = 0; round < rounds; round++)
@@ -108,7 +107,4 @@ public sealed class PostgresTests(ITestOutputHelper output)
         await hosts.RunAsync(
             "n2", $$"""{{Fetch}} live >&3; timeout 20 grep -qF '"node":1,"role":"secondary","sync_state":"outdated"' <&3""");
     }
-
-    private static int? ReadNumber(string variable) =>
-        int.TryParse(Environment.GetEnvironmentVariable(variable), CultureInfo.InvariantCulture, out var number) ? number : null;
 }

@@ -1,5 +1,4 @@
 using System.Diagnostics;
-using System.Globalization;
 using Membership.Namespaces;
 using Xunit;
 using Xunit.Abstractions;
@@ -13,7 +12,7 @@ public sealed class GenerativeTests(ITestOutputHelper output)
     /// <summary>The share of faults that strike during a standby, a hold or another of <see cref="Operations.States"/>.</summary>
     private const double StateProbability = 0.4;
 
-    private readonly int _seed = ReadNumber("MEMBERSHIP_TEST_SEED") ?? 1;
+    private readonly int _seed = TestVariables.Seed;
     private readonly List<string> _steps = [];
 
     [GenerativeFact]
@@ -23,9 +22,10 @@ public sealed class GenerativeTests(ITestOutputHelper output)
         await ServiceCluster.SetUpAsync(machines);
         await using var observer = new Observer(machines);
         await observer.WaitForRecoveryAsync();
-        var (began, duration) = (Stopwatch.GetTimestamp(), TimeSpan.FromMinutes(ReadNumber("MEMBERSHIP_FAULT_MINUTES") ?? 15));
+        var duration = TimeSpan.FromMinutes(TestVariables.ReadNumber("MEMBERSHIP_FAULT_MINUTES") ?? 15);
+        var began = Stopwatch.GetTimestamp();
         List<Round> rounds = [];
-        foreach (var (number, random, play) in DrawRounds().Skip((ReadNumber("MEMBERSHIP_FIRST_ROUND") ?? 1) - 1))
+        foreach (var (number, random, play) in DrawRounds().Skip((TestVariables.ReadNumber("MEMBERSHIP_FIRST_ROUND") ?? 1) - 1))
         {
             if (Stopwatch.GetElapsedTime(began) > duration) break;
             rounds.Add(new Round(machines, observer.Census, random, step => Log($"round {number}: {step}")));
@@ -78,9 +78,6 @@ public sealed class GenerativeTests(ITestOutputHelper output)
         output.WriteLine($"== {_steps[^1]}");
         if (Environment.GetEnvironmentVariable("MEMBERSHIP_PROGRESS") is { Length: > 0 } path) File.AppendAllLines(path, [_steps[^1]]);
     }
-
-    private static int? ReadNumber(string variable) =>
-        int.TryParse(Environment.GetEnvironmentVariable(variable), CultureInfo.InvariantCulture, out var number) ? number : null;
 
     private sealed class GenerativeFactAttribute : FactAttribute
     {
