@@ -66,6 +66,10 @@ public sealed class ColdCopyTests
         Assert.Equal(reports, CopyReport.ReadAll(ref reader));
     }
 
+    [Fact]
+    public void Copy_with_other_data_than_the_record_names_is_not_promoted_at_any_position() => Assert.Equal(
+        PromotionObstacle.Replaced, CreateSet(Report(First, 300) with { Identity = 9 }, Started(Report(Second, 200))).FindObstacle(First));
+
     private static CopyReport Report(NodeId node, int? offset) => new("db", 1, CopyState.Idle)
     {
         Identity = node.Value,
