@@ -147,7 +147,7 @@ internal sealed class ResourceWaiter(CommandContext context, MembershipClient da
     }
 
     private static bool IsDownForSilentKeeper(ResourceTable table, List<string> names) =>
-        table.Resources.Any(static resource => resource.Code == "keeper-silent")
+        (table.Resources.Any(static resource => resource.Code == "keeper-silent") || table.Nodes.Any(static node => node.KeeperMissing))
         && FindResources(table, names).Exists(ResourceFormatter.IsDown);
 
     private static CliException CreateNotReachedError(ResourceStatus resource, string detail) =>

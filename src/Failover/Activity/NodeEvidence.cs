@@ -56,6 +56,9 @@ internal sealed class NodeEvidence
 
     public bool IsAnswering(NodeId node) => Members.TryGetValue(node, out var keeper) && keeper == KeeperState.Answering;
 
+    /// <summary>Returns true for a member whose new daemon is still waiting, for a limited time, for its keeper.</summary>
+    public bool IsKeeperStarting(NodeId node) => Members.TryGetValue(node, out var keeper) && keeper == KeeperState.Starting;
+
     /// <summary>Returns true if the node is absent, and its absence is the one with this id.</summary>
     public bool IsAbsentSince(NodeId node, ulong absenceId) => !IsMember(node) && absenceId == Absences.Of(node);
 

@@ -252,7 +252,8 @@ internal sealed class InstanceStatusBuilder(
             : null;
 
     /// <summary>Returns true if the cluster will get no proof about an awaited node by itself.</summary>
-    private bool NeedsOperator(NodeId node) => !Nodes.IsRestarting(node) && waits.GetOutlook(node) is not { IsEnough: true };
+    private bool NeedsOperator(NodeId node) =>
+        !Nodes.IsRestarting(node) && !Nodes.IsKeeperStarting(node) && waits.GetOutlook(node) is not { IsEnough: true };
 
     /// <summary>Returns the absent or silent node about which a refused instance needs proof, or null if time alone will help.</summary>
     private NodeId? FindAwaitedNode(InstanceActivity activity, in Refusal refusal)

@@ -54,6 +54,8 @@ internal sealed class WaitSentences(NodeEvidence nodes, FencingPolicy fencing, I
                 ReasonCodes.AwaitsGrace,
                 $"it was on node {node}, which may be back in a moment; {then} when the grace has passed or that node is known to be off"),
             DoubtCause.LostGrant when !FencingPolicy.NeedsProof(nodes, instance, doubt) => DescribeLeaseWait(instance, then),
+            DoubtCause.LostGrant when nodes.IsKeeperStarting(node) =>
+                new(ReasonCodes.LostGrant, $"it was on node {node}, whose keeper is starting; {then} when that keeper answers"),
             DoubtCause.LostGrant when nodes.IsMember(node) => new(
                 ReasonCodes.LostGrant,
                 $"it was on node {node}, whose keeper does not answer, so it may still be active there; {then} when that keeper answers, "

@@ -443,17 +443,20 @@ public sealed class ResourceTests
     }
 
     [Theory]
-    [InlineData(true, 0)]
-    [InlineData(false, 1)]
-    public async Task Stop_fails_for_a_silent_keeper_only_if_it_stays_silent(bool doesAnswer, int exitCode)
+    [InlineData("keeper-silent", true, 0)]
+    [InlineData("keeper-silent", false, 1)]
+    [InlineData("lost-grant", true, 0)]
+    [InlineData("lost-grant", false, 1)]
+    public async Task Stop_fails_for_a_silent_keeper_only_if_it_stays_silent(string code, bool doesAnswer, int exitCode)
     {
         var daemon = CreateDaemon();
+        daemon.Resources!.Nodes[0].KeeperMissing = code == "lost-grant";
         daemon.OnResourceChange = (_, table) =>
         {
             var resource = table.Resources[0];
             (resource.Stopped, resource.Wanted) = (true, 0);
             if (doesAnswer) daemon.ResourceUpdates.Add(NextTable(table, ResourceState.Stopped, 0));
-            (resource.State, resource.Code, resource.NeedsOperator) = (ResourceState.Unknown, "keeper-silent", true);
+            (resource.State, resource.Code, resource.NeedsOperator) = (ResourceState.Unknown, code, true);
         };
         var clock = new ControlledClock();
         var setup = new MbrSetup(FakeConnector.ForDaemon(daemon)) { Time = clock };

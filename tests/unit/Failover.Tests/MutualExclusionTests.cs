@@ -69,8 +69,13 @@ public sealed class MutualExclusionTests
         if (isNoticed) cluster.FormViews([1, 3]);
         cluster.FormViews([1, 2, 3]);
         cluster.RunForSeconds(5);
+        Assert.False(cluster[1].Failover.State.Resources[0].NeedsOperator, cluster.ResourceStatesText);   // every boot passes this state
+        Assert.Equal(
+            "db blocked: it was on node 2, whose keeper is starting; it starts when that keeper answers", cluster.ResourceStatesText);
+
         cluster[2].TimeOutKeeper();
         cluster.RunForSeconds(5);
+        Assert.True(cluster[1].Failover.State.Resources[0].NeedsOperator);
         Assert.Equal(
             "db blocked: it was on node 2, whose keeper does not answer, so it may still be active there; "
             + "it starts when that keeper answers, or when that node is powered off and an operator confirms that it is down",
