@@ -55,6 +55,7 @@ public sealed class LockRestartTests(ITestOutputHelper output)
         cluster.Kill(3);
         cluster.Start(2);
         cluster.Start(3);
+        await cluster.WaitForQuorateViewAsync();
 
         await using var other = Connect(cluster, 2);
         await using var next = await other.Locks.AcquireAsync("orders").WaitAsync(TestTimeout);
