@@ -94,5 +94,5 @@ check "a removal stops the units" unit_changes_are "disable --now membership-pag
 check "a removal deletes the programs" test ! -e "$root/usr/sbin/membershipd" -a ! -e "$root/usr/lib/membership"
 check "a removal keeps configuration and state" test -e "$root/etc/membership/membership.yaml" -a -d "$root/var/lib/membership"
 
-echo "$passed passed, $failed failed"
+echo "$passed passed, $failed failed, 0 skipped"
 ((failed == 0))
