@@ -31,6 +31,14 @@ internal sealed class OperatorScript(DebianTestHosts hosts, bool usesBridge, Lis
         crm configure delete extra
         """;
 
+    /// <summary>
+    /// crm_node does not wait for the controller, which can miss the request on a busy host, on either stack. The controller would then
+    /// add the node again at the next change of the membership.
+    /// </summary>
+    private const string RemoveN4 = """
+        timeout 60 bash -ec 'while crm_node --force --remove n4; nodes=$(crm_node --list); [[ $nodes == *n4* ]]; do :; done'
+        """;
+
     private static readonly string[] Members = ["n1", "n2", "n3"];
 
     private readonly PacemakerObserver _pacemaker = new(hosts);
@@ -119,7 +127,7 @@ internal sealed class OperatorScript(DebianTestHosts hosts, bool usesBridge, Lis
         hosts.Run("n4", Stop);
         await ExpectAsync("n4 is stopped", "n1 n2 n3 n4:offline; web on n3");
         ChangeNodeList(3, "/id: 4,/d");
-        hosts.Run("n1", "crm_node --force --remove n4");
+        hosts.Run("n1", RemoveN4);
         await ExpectAsync("n4 is removed", Whole);
     }
 
