@@ -6,14 +6,16 @@
 # To add a part, write a function system_NAME and append NAME to system_parts. If it runs xunit tests, add their filter to system_filters:
 # the part "cluster" runs every test with [Trait("Depth", "system")] that no other part selects, so no such test is left out.
 
-system_parts=(owners python-faults cluster fencing diagnosis migration routers pacemaker corosync browser agents containers databases
-    postgresql-manual balancer balancer-layouts balancer-firewalls
+system_parts=(owners python-faults cluster quorum configuration fencing diagnosis migration routers pacemaker corosync browser agents
+    containers databases postgresql-manual balancer balancer-layouts balancer-firewalls
     install upgrade package native network-recipes guests guest-storage guest-nfs guest-drbd guest-drbd-witness
     guest-drbd-procedures guest-drbd-settings guest-gfs2 guest-ocfs2 guest-serial-ipvs rpm distributed-lock host-names scale stand-in
     debian-13 guest-gfs2-pacemaker year generative generative-mutant release)
 
 # A part selects the tests whose full name contains one of these strings.
 declare -A system_filters=(
+    [quorum]='EndToEnd.QuorumPartitionTests EndToEnd.WitnessTests EndToEnd.TwoNodeDocumentTests'
+    [configuration]='EndToEnd.Managed. EndToEnd.Setup. EndToEnd.NodeListChangeTests'
     [fencing]='EndToEnd.Fencing EndToEnd.Watchdog EndToEnd.MaintenanceTests'
     [diagnosis]='EndToEnd.Diagnosis.'
     [migration]='EndToEnd.MovingTests'
@@ -69,7 +71,7 @@ list_system_test_files() {
     done
 }
 
-# Partitions, witnesses, packet loss, the manuals and all other system tests.
+# Failover, locks, packet loss, the manuals and all other system tests.
 system_cluster() {
     local name names projects filter=''
     read -ra names <<<"${system_filters[*]}"
@@ -78,6 +80,12 @@ system_cluster() {
     projects=$(list_system_test_files | grep -vFf <(printf '%s\n' "${names[@]}") | cut -d ' ' -f1 | sort -u | paste -sd '|')
     run_system_tests "${filter#&}" "^tests/($projects)/"
 }
+
+# Each quorum mode and the witness through partitions.
+system_quorum() { run_system_part quorum '^tests/system/EndToEnd/'; }
+
+# Joining nodes, and applying and repairing a managed configuration.
+system_configuration() { run_system_part configuration '^tests/system/EndToEnd/'; }
 
 # Fence devices that fail, are slow or report a false result, watchdogs, and maintenance that must fence nobody.
 system_fencing() { run_system_part fencing '^tests/system/EndToEnd/'; }
