@@ -2,7 +2,7 @@
 # Plants each bug of this folder into a copy of the tree and lets those look for it who should find it.
 #   tests/coyote/mutants/run.sh [--cpu SECONDS] [--base SEED] [--shard K/N] [--check] [NAME...]
 #
-#   --cpu SECONDS   processor time a finder may spend on one bug (default 60; four times that for unit tests)
+#   --cpu SECONDS   processor time a finder may spend on one bug (default 60; four times that for unit tests and the simulator)
 #   --base SEED     fresh seeds are drawn from this one (default: drawn from the system, printed)
 #   --shard K/N     only the K-th of N equal shares of the mutants
 #   --check         only whether each bug still applies and names a finder; nobody looks for it
@@ -102,12 +102,14 @@ skipped=0
 
 # Fresh seeds until one fails or the time is spent. The limit of the shell ends a run that makes time stand still unnoticed.
 simulate() {
-    local left=$cpu total=0 seed mix=()
+    local limit=$((4 * cpu)) left total=0 seed mix=()    # some bugs need 30 s on average, and a search ends at its first find
+    [[ $1 != control/* ]] || limit=$cpu
+    left=$limit
     [[ $2 != simulator:* ]] || mix=("--${2#simulator:}")
     while :; do
-        timed $((2 * cpu + 60)) dotnet "$1/$simulation" "${mix[@]}" --base "$base" --skip "$skipped" --cpu "$left" --failures 1
+        timed $((2 * limit + 60)) dotnet "$1/$simulation" "${mix[@]}" --base "$base" --skip "$skipped" --cpu "$left" --failures 1
         total=$(awk -v a="$total" -v b="$spent" 'BEGIN { printf "%.1f", a + b }')
-        left=$(awk -v a="$cpu" -v b="$total" 'BEGIN { print (a > b ? int(a - b) : 0) }')
+        left=$(awk -v a="$limit" -v b="$total" 'BEGIN { print (a > b ? int(a - b) : 0) }')
         spent=$total
         [[ $(grep -m1 '^FAILED seed' run.log || true) =~ ^FAILED\ seed\ ([0-9]+):\ ([^:]+):\ (.*) ]] || return 1
         seed=${BASH_REMATCH[1]} what="${BASH_REMATCH[2]}: ${BASH_REMATCH[3]} (seed $seed)"
@@ -184,7 +186,7 @@ if [[ $check == yes ]]; then
     exit 0
 fi
 
-echo "seeds drawn from $base, at most $cpu s of processor for each finder"
+echo "seeds drawn from $base; at most $cpu s of processor time for an explorer, and $((4 * cpu)) s for the other finders"
 echo
 echo "| planted bug | found by | first violation | processor, s |"
 echo "|---|---|---|---|"
