@@ -52,10 +52,11 @@ unpack_promtool() {
 # Installing these products would start their services. Tests mount them over /usr in a mount namespace of their own.
 unpack_replaced_products() {
     local to=$PWD/.build/old archive folder
-    [[ ! -e $to/usr/sbin/ucarp ]] || return 0
+    [[ ! -e $to/usr/sbin/ucarp || ! -e $to/usr/sbin/keepalived || ! -e $to/usr/libexec/heartbeat/heartbeat ]] || return 0
     mkdir -p "$to/archives/partial"
-    apt-get install -y -qq --download-only --no-install-recommends -o Dir::Cache::archives="$to/archives/" heartbeat keepalived ucarp \
-        >/dev/null || return 1
+    # Without --reinstall, a product that is installed on this machine would not be downloaded, and its tests would be skipped.
+    apt-get install -y -qq --download-only --reinstall --no-install-recommends -o Dir::Cache::archives="$to/archives/" \
+        heartbeat keepalived ucarp >/dev/null || return 1
     for archive in "$to"/archives/*.deb; do dpkg-deb -x "$archive" "$to" || return 1; done
     for folder in bin sbin lib; do [[ ! -d $to/$folder ]] || cp -a "$to/$folder/." "$to/usr/$folder/"; done
     rm -rf "$to/archives"
