@@ -53,9 +53,9 @@ public sealed class ForeignRouterTests(ITestOutputHelper output) : RouterTest(ou
             resources:
               - { name: gw, type: ip, address: {{Address}}/24, prefer: [n1, n2], failback: always, vrrp: { id: 51, interval: 15s } }
             """, nodes: 3);
-        Node(2).Start();
-        Node(3).Start();
-        await Cluster.WaitForViewAsync(WaitTimeout, Node(2), Node(3));
+        await StartNodesAsync();   // A new cluster gets quorum only with all its nodes.
+        Node(1).Daemon.Terminate();
+        Assert.Equal(0, await Node(1).Daemon.WaitForExitAsync(WaitTimeout));
         await WaitForStateAsync("gw", ResourceState.Running, owner => owner == 2, via: 2);
 
         Node(1).Start();
