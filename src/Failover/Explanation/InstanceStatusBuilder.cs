@@ -268,8 +268,7 @@ internal sealed class InstanceStatusBuilder(
         foreach (var doubt in activity.Doubts)
         {
             // A keeper that is just starting will answer for a node that has no lost grant.
-            var isComing = Nodes.Members.TryGetValue(doubt.Node, out var keeper)
-                && (keeper == KeeperState.Answering || (keeper == KeeperState.Starting && doubt.Cause != DoubtCause.LostGrant));
+            var isComing = Nodes.IsAnswering(doubt.Node) || (Nodes.IsKeeperStarting(doubt.Node) && doubt.Cause != DoubtCause.LostGrant);
             if (!isComing && FencingPolicy.NeedsProof(Nodes, activity, doubt)) return doubt.Node;
         }
 
