@@ -39,8 +39,7 @@ public class AddressConflictTests
         await using var daemon = await keeper.ConnectDaemonAsync();
 
         await daemon.StartVirtualIpAsync(1, address);
-        await Eventually.HoldsAsync("the keeper wait for the other host", WaitTimeout, () =>
-            keeper.Log.Contains(network.GetMacAddress(2), StringComparison.Ordinal));
+        await keeper.WaitForLogAsync(network.GetMacAddress(2));
         network.RemoveAddressFromNeighbour(address);
         await daemon.WaitForRunningAsync(1);
 
@@ -82,9 +81,7 @@ public class AddressConflictTests
         network.AnnounceFromNeighbour(address);
 
         await Eventually.HoldsAsync("one more announcement", TimeSpan.FromSeconds(3), () => network.GetAnnouncementCount() > before);
-        await Eventually.HoldsAsync(
-            "the keeper log the conflicting host", WaitTimeout,
-            () => keeper.Log.Contains($"{network.GetMacAddress(2)} also claims it", StringComparison.Ordinal), () => keeper.Log);
+        await keeper.WaitForLogAsync($"{network.GetMacAddress(2)} also claims it");
         // Reported without another scan.
         var warning = Assert.Single(
             (await daemon.WaitForEventAsync<KeeperEvent.ScanResult>(static scanResult => scanResult.Remarks!.Count > 0)).Remarks!);
@@ -106,9 +103,7 @@ public class AddressConflictTests
         await network.WaitForInitialAnnouncementsAsync();
         network.AddAddressToNeighbour(address);
         network.AnnounceFromNeighbour(address);
-        await Eventually.HoldsAsync(
-            "the keeper log the conflicting host", WaitTimeout, () => keeper.Log.Contains("also claims it", StringComparison.Ordinal),
-            () => keeper.Log);
+        await keeper.WaitForLogAsync("also claims it");
 
         var before = network.GetAnnouncementCount();
         network.RemoveAddressFromNeighbour(address);

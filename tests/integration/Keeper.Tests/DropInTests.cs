@@ -67,8 +67,7 @@ public class DropInTests
 
         await daemon.ScanUnmanagedResourcesAsync(1, Db, new KeeperCommand.AddScanTarget("web", "systemd", """{"unit":"web.service"}"""));
 
-        await Eventually.HoldsAsync("a warning", WaitTimeout,
-            () => keeper.Log.Contains($"({chain})", StringComparison.Ordinal), () => keeper.Log);
+        await keeper.WaitForLogAsync($"({chain})");
         await Eventually.HoldsAsync("both drop-ins", WaitTimeout, () => Show("db", "Restart") == "no" && Show("web", "Restart") == "no");
         Assert.DoesNotContain("membershipd.service", Show("db", "Before"), StringComparison.Ordinal);
         Assert.Contains("membershipd.service", Show("web", "Before"), StringComparison.Ordinal);

@@ -44,8 +44,7 @@ public sealed class InstallTests : IDisposable
         Assert.Equal(OwnerOnly, File.GetUnixFileMode(PathOf("installed-version")));
         await daemon.Connection.SendAsync(new KeeperCommand.Ping(), default);
         await daemon.WaitForEventAsync<KeeperEvent.Pong>();
-        await Eventually.HoldsAsync(
-            "the log line", TimeSpan.FromSeconds(20), () => keeper.Log.Contains("installed version 1", StringComparison.Ordinal));
+        await keeper.WaitForLogAsync("installed version 1");
         Assert.DoesNotContain(Password, keeper.Log, StringComparison.Ordinal);
     }
 

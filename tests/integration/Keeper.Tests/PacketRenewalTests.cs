@@ -53,8 +53,7 @@ public sealed class PacketRenewalTests : IDisposable
         await daemon.StartVirtualIpAsync(1, TwoHostNetwork.VirtualIPv4);
         await daemon.WaitForRunningAsync(1);
 
-        await Eventually.HoldsAsync("a warning", WaitTimeout,
-            () => keeper.Log.Contains("uses nftables transactions for renewal", StringComparison.Ordinal));
+        await keeper.WaitForLogAsync("uses nftables transactions for renewal");
 
         await Eventually.HoldsAsync("the virtual IP respond", WaitTimeout, () => _network.IsReachable(TwoHostNetwork.VirtualIPv4));
         Assert.DoesNotContain("was blocked briefly", keeper.Log, StringComparison.Ordinal);

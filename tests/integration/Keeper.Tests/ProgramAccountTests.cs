@@ -37,9 +37,7 @@ public sealed class ProgramAccountTests : IDisposable
 
         foreach (var (index, (_, _, expected)) in cases.Index())
             Assert.Contains(expected, (await daemon.WaitForStoppedAsync((ulong)index + 1)).Reason, StringComparison.Ordinal);
-        await Eventually.HoldsAsync(
-            "the hook's output", TimeSpan.FromSeconds(20),
-            () => keeper.Log.Contains($"r5: {script} exited with code 3; last output: 4001 4002", StringComparison.Ordinal));
+        await keeper.WaitForLogAsync($"r5: {script} exited with code 3; last output: 4001 4002");
     }
 
     [NetworkFact]

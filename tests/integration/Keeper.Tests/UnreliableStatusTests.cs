@@ -57,8 +57,7 @@ public class UnreliableStatusTests
             "web", 1, $$"""{"script":"{{script}}","check_interval_ms":20,"check_timeout_ms":1000}""", type: "script");
         await daemon.WaitForRunningAsync(1);
         await File.WriteAllTextAsync($"{script}.hangs", "");
-        await Eventually.HoldsAsync("the keeper log the status timeout", WaitTimeout, () =>
-            keeper.Log.Contains("did not respond to a status query within", StringComparison.Ordinal));
+        await keeper.WaitForLogAsync("did not respond to a status query within");
         File.Delete($"{script}.hangs");
 
         await daemon.StopResourceAsync("web", 1);

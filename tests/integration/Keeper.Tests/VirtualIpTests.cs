@@ -106,8 +106,7 @@ public class VirtualIpTests
         network.RunIpCommand(1, "address", "delete", address, "dev", "l0");
 
         await Eventually.HoldsAsync("the virtual IP respond again", WaitTimeout, () => network.IsReachable(address));
-        await Eventually.HoldsAsync("the keeper log the cause", WaitTimeout, () =>
-            keeper.Log.Contains("after another program removed it from l0", StringComparison.Ordinal));
+        await keeper.WaitForLogAsync("after another program removed it from l0");
         Assert.Empty(daemon.Events.OfType<KeeperEvent.Stopped>());
         await daemon.StopResourceAsync("web-ip", 1);
         await daemon.WaitForStoppedAsync(1);

@@ -2,6 +2,7 @@ using System.Collections.Concurrent;
 using System.Text.Json;
 using Membership.Client;
 using Membership.Namespaces;
+using Membership.Tests;
 using Xunit;
 using Xunit.Abstractions;
 
@@ -82,7 +83,7 @@ public sealed class ChosenLeaseTests(ITestOutputHelper output) : ClusterTest(out
     [RootFact(Timeout = 400_000)]
     public async Task Mixed_leases_under_random_faults_never_overlap_and_signal_each_loss_first()
     {
-        var seed = TestVariables.Seed;
+        var seed = TestSeedSource.Next();
         var (random, history) = (new Random(seed), new History());
         Output.WriteLine($"seed {seed}");
         await StartAsync();

@@ -53,7 +53,7 @@ public sealed class ClusterTests
         Assert.Equal(21, n1.Events.Count(static lockEvent => lockEvent.Kind == LockEventKind.Granted));
     }
 
-    /// <summary>Node 2's table is adopted and lacks node 1's grant, so only node 1 can tell when that grant's lease has expired.</summary>
+    /// <summary>Node 2's table is adopted, so only node 1 can confirm that no grant of the discarded table is still in use.</summary>
     [Fact]
     public void Merged_partitions_wait_for_the_node_whose_table_is_discarded()
     {

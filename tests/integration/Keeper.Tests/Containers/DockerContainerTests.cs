@@ -178,8 +178,7 @@ public class DockerContainerTests
         await using var daemon = await docker.Keeper.ConnectDaemonAsync();
         await StartServerAsync(docker, daemon, ""","check_interval_ms":200""");
         Assert.True(await daemon.Connection.SendAsync(new KeeperCommand.SetMaintenance("web", 1, true), CancellationToken.None));
-        await Eventually.HoldsAsync(
-            "maintenance begin", WaitTimeout, () => docker.Keeper.Log.Contains("is in maintenance", StringComparison.Ordinal));
+        await docker.Keeper.WaitForLogAsync("is in maintenance");
 
         docker.Run("rm", "--force", "web");
         await daemon.WaitForEventAsync<KeeperEvent.Troubled>(each => each.Trouble == HeldResourceProblem.StoppedInMaintenance);

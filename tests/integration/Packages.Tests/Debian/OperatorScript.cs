@@ -31,10 +31,7 @@ internal sealed class OperatorScript(DebianTestHosts hosts, bool usesBridge, Lis
         crm configure delete extra
         """;
 
-    /// <summary>
-    /// crm_node does not wait for the controller, which can miss the request on a busy host, on either stack. The controller would then
-    /// add the node again at the next change of the membership.
-    /// </summary>
+    /// <summary>On either stack, the controller of a busy host can still list the node after crm_node has returned.</summary>
     private const string RemoveN4 = """
         timeout 60 bash -ec 'while crm_node --force --remove n4; nodes=$(crm_node --list); [[ $nodes == *n4* ]]; do :; done'
         """;

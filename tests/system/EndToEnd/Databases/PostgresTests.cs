@@ -1,3 +1,4 @@
+using Membership.Tests;
 using Xunit;
 using Xunit.Abstractions;
 using Xunit.Sdk;
@@ -18,7 +19,7 @@ public sealed class PostgresTests(ITestOutputHelper output)
         var claims = new SyncClaimWatcher(cluster);
         await claims.StartAsync();
         var faults = new PostgresFaults(cluster).All.ToArray();
-        var (seed, rounds) = (TestVariables.Seed, TestVariables.ReadNumber("MEMBERSHIP_FAULT_ROUNDS") ?? faults.Length);
+        var (seed, rounds) = (TestSeedSource.Next(), TestVariables.ReadNumber("MEMBERSHIP_FAULT_ROUNDS") ?? faults.Length);
         var random = new Random(seed);
         var primary = await cluster.WaitForSyncAsync();
         for (var round = 0; round < rounds; round++)

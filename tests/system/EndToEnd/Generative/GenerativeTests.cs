@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using Membership.Namespaces;
+using Membership.Tests;
 using Xunit;
 using Xunit.Abstractions;
 
@@ -12,7 +13,7 @@ public sealed class GenerativeTests(ITestOutputHelper output)
     /// <summary>The share of faults that strike during a standby, a hold or another of <see cref="Operations.States"/>.</summary>
     private const double StateProbability = 0.4;
 
-    private readonly int _seed = TestVariables.Seed;
+    private readonly int _seed = TestSeedSource.Next();
     private readonly List<string> _steps = [];
 
     [GenerativeFact]
