@@ -177,7 +177,8 @@ internal sealed record MembershipSystem(string Timing, ResourceGroupKind Group =
     {
         if (RunMbr(machine, "status --json") is not { Length: > 0 } output) return 0;
         using var status = JsonDocument.Parse(output);
-        return status.RootElement.GetProperty("view").GetProperty("members").GetArrayLength();
+        var view = status.RootElement.GetProperty("view");
+        return view.ValueKind == JsonValueKind.Null ? 0 : view.GetProperty("members").GetArrayLength();
     }
 
     /// <summary>Runs <c>mbr</c> on a machine and returns its output, which is empty if the daemon does not respond.</summary>
