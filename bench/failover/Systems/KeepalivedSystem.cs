@@ -36,7 +36,7 @@ internal sealed record KeepalivedSystem(bool IsFast)
     {
         ClusterSetupKind.ManyAddresses => this with { VirtualIpCount = FailureScenario.ManyVirtualIpsCount },
         ClusterSetupKind.WebServerOnEveryMachine => this with { WebServerRole = WebServerRole.OnEveryMachine },
-        ClusterSetupKind.ManagedWebServer => null,
+        ClusterSetupKind.ManagedWebServer or ClusterSetupKind.SharedDisk => null,
         _ => this,
     };
 
