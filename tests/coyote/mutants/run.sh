@@ -125,7 +125,10 @@ unit() {
     IFS=: read -r _ project filter <<< "$1"
     timed $((4 * cpu)) dotnet test "$project" -c Release --no-build --nologo ${filter:+--filter "FullyQualifiedName~$filter"} --logger "console;verbosity=minimal" -- xUnit.StopOnFail=true
     what=$(grep -m1 -oP '^\s*(\[xUnit.*\]\s+)?(Failed )?\K[\w.]+(?=.*\[(FAIL|[<0-9].*s)\])' run.log | sed 's/.*\.//; s/_/ /g' || true)
-    if [[ ! $what ]] && ! grep -q '^Passed!' run.log; then what=$(grep -m1 -E 'aborted|crash|killed|invariant' run.log || echo "the tests did not end"); fi
+    # StopOnFail can crash the test host before it has named the failed test. The summary then says "Passed!", so the exit code decides.
+    if [[ ! $what ]] && { ((ended != 0)) || ! grep -q '^Passed!' run.log; }; then
+        what=$(grep -m1 -E 'aborted|crash|killed|invariant' run.log || echo "the tests did not end")
+    fi
     [[ $what ]]
 }
 
