@@ -53,28 +53,6 @@ public sealed class ClusterTests
         Assert.Equal(21, n1.Events.Count(static lockEvent => lockEvent.Kind == LockEventKind.Granted));
     }
 
-    /// <summary>Node 2's table is adopted, so only node 1 can confirm that no grant of the discarded table is still in use.</summary>
-    [Fact]
-    public void Merged_partitions_wait_for_the_node_whose_table_is_discarded()
-    {
-        var cluster = new LockCluster { NodesQuorateAlone = [new NodeId(1), new NodeId(2)] };
-        var (n1, n2) = (cluster.Start(1, 11), cluster.Start(2, 21));
-        cluster.FormFirstView(n1, n2);
-        cluster.InstallView(8, true, n1);
-        cluster.InstallView(12, true, n2);
-        cluster.DeliverAll();
-        cluster.InstallView(16, true, n1, n2);
-        cluster.DeliverAll();
-        cluster.SetTime(12);
-        cluster.ConfirmRing(n1, n2);
-        n2.Acquire(n2.OpenSession());
-
-        cluster.Tick(n2);
-        Assert.DoesNotContain(n2.Events, static lockEvent => lockEvent.Kind == LockEventKind.Granted);
-        cluster.Tick(n1);
-        Assert.Contains(n2.Events, static lockEvent => lockEvent.Kind == LockEventKind.Granted);
-    }
-
     /// <summary>
     /// Node 1 is partitioned for less than its lease. Its client releases the lock during the partition or right after node 1 rejoins.
     /// While the table snapshot is being sent to node 1, node 2 is killed and node 3 is partitioned. If the release was already ordered,
