@@ -36,8 +36,8 @@ internal sealed record KeepalivedSystem(bool IsFast)
     {
         ClusterSetupKind.ManyAddresses => this with { VirtualIpCount = FailureScenario.ManyVirtualIpsCount },
         ClusterSetupKind.WebServerOnEveryMachine => this with { WebServerRole = WebServerRole.OnEveryMachine },
-        ClusterSetupKind.ManagedWebServer or ClusterSetupKind.SharedDisk => null,
-        _ => this,
+        ClusterSetupKind.TwoNodeServeBoth => this,
+        _ => base.ForSetup(setup),
     };
 
     public override void WriteConfiguration(FailoverTestBed bed, EmulatedMachine machine) => machine.WriteFile("/keepalived.conf", $$"""
