@@ -14,7 +14,8 @@ declare -A sets=(
     [containers]='podman runc netavark aardvark-dns iptables systemd-container busybox-static'
     [haproxy]='haproxy apache2-utils'
     [corosync]='libcpg-dev libquorum-dev libvotequorum-dev libcmap-dev libcfg-dev libcorosync-common-dev libqb-dev dlm-controld sbd'
-    [databases]='postgresql pgbackrest redis-server redis-tools'
+    [databases]='postgresql-15 pgbackrest redis-server redis-tools'
+    [legacy]='heartbeat keepalived ucarp'
     [web]='nginx'
     [pacemaker]='pacemaker pacemaker-cli-utils corosync crmsh resource-agents'
 )

@@ -28,7 +28,7 @@ unpack_tools() {
     unpack_promtool || echo "could not unpack promtool from the package prometheus: its tests are skipped"
     tests/system/unpack-packages.sh agents || echo "could not unpack resource-agents: the tests of Debian's OCF agents are skipped"
     install_interop_packages || echo "could not install grpc-js: the tests of third-party gRPC clients are skipped"
-    [[ $MEMBERSHIP_TEST_DEPTH != system ]] || unpack_replaced_products ||
+    [[ $MEMBERSHIP_TEST_DEPTH != system ]] || tests/system/unpack-packages.sh legacy ||
         echo "could not unpack heartbeat, keepalived and ucarp: the tests of migrations from them are skipped"
 }
 
@@ -47,17 +47,4 @@ unpack_promtool() {
     command -v promtool >/dev/null && return 0
     mkdir -p .build/tools &&
         (cd .build/tools && apt-get download -qq -o APT::Sandbox::User=root prometheus && dpkg-deb -x prometheus_*.deb . && rm prometheus_*.deb)
-}
-
-# Installing these products would start their services. Tests mount them over /usr in a mount namespace of their own.
-unpack_replaced_products() {
-    local to=$PWD/.build/old archive folder
-    [[ ! -e $to/usr/sbin/ucarp || ! -e $to/usr/sbin/keepalived || ! -e $to/usr/libexec/heartbeat/heartbeat ]] || return 0
-    mkdir -p "$to/archives/partial"
-    # Without --reinstall, a product that is installed on this machine would not be downloaded, and its tests would be skipped.
-    apt-get install -y -qq --download-only --reinstall --no-install-recommends -o Dir::Cache::archives="$to/archives/" \
-        heartbeat keepalived ucarp >/dev/null || return 1
-    for archive in "$to"/archives/*.deb; do dpkg-deb -x "$archive" "$to" || return 1; done
-    for folder in bin sbin lib; do [[ ! -d $to/$folder ]] || cp -a "$to/$folder/." "$to/usr/$folder/"; done
-    rm -rf "$to/archives"
 }

@@ -32,10 +32,7 @@ public sealed class DatabaseServer : IAsyncDisposable
     /// <summary>Starts PostgreSQL with its default settings and the user <c>postgres</c>.</summary>
     public static Task<DatabaseServer> StartPostgresAsync() => StartAsync(static server =>
     {
-        // A dependency that is installed on this machine is not unpacked.
-        var versions = Directory.Exists($"{Unpacked}/lib/postgresql") ? $"{Unpacked}/lib/postgresql" : "/usr/lib/postgresql";
-        var programs = Directory.GetDirectories(versions).Select(static each => Path.Combine(each, "bin"))
-            .First(static each => File.Exists(Path.Combine(each, "postgres")));
+        var programs = Path.Combine(Directory.GetDirectories($"{Unpacked}/lib/postgresql").Single(), "bin");
         var data = Path.Combine(server.Folder, "data");
 
         // PostgreSQL does not run as root.

@@ -32,7 +32,7 @@ internal sealed partial class DocumentationTestHosts : IDisposable
     /// <summary>
     /// The directory into which test.sh unpacks the products that operators migrate from: heartbeat, keepalived and ucarp.
     /// </summary>
-    public static readonly string LegacyProductsDirectory = Path.Combine(ExecutablesUnderTest.RepositoryRoot, ".build/old");
+    public static readonly string LegacyProductsDirectory = Path.Combine(ExecutablesUnderTest.RepositoryRoot, ".build/debian/legacy");
 
     private readonly string _rootDirectory = Directory.CreateTempSubdirectory("membership-doc.").FullName;
     private readonly IReadOnlyList<string> _names;

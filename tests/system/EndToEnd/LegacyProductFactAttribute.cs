@@ -14,7 +14,7 @@ public sealed class LegacyProductFactAttribute : FactAttribute
     {
         if (NamespaceTestRequirements.DescribeMissing([]) is { } reason) Skip = reason;
         else if (!File.Exists(Path.Combine(DocumentationTestHosts.LegacyProductsDirectory, program)))
-            Skip = $"{program} is not in .build/old. Run ./test.sh system as root to fetch it from Debian's packages.";
+            Skip = $"{program} is not unpacked. Run as root: tests/system/unpack-packages.sh legacy";
         Timeout = TestTimeoutMilliseconds;
     }
 
