@@ -79,7 +79,7 @@ public sealed class FailoverNode : IInlineReplicatedTable
     public Instant NextDeadline => Min(NextTableDeadline, Min(_prober.NextDeadline, _shutdown.NextDeadline));
 
     /// <summary>True if the only resources left on this node are on hold, or have one on hold standing on them.</summary>
-    public bool HasReleasedResources => HoldsNothing || Table.ListKeptForHolds().IsSupersetOf(_keeper.Entries.Keys);
+    public bool HasReleasedResources => HoldsNothing || Table.ListKeptForHolds(_context.Self).IsSupersetOf(_keeper.Entries.Keys);
 
     /// <summary>True if this node runs an exclusive resource, which nobody else could start if no daemon returned.</summary>
     public bool HoldsExclusive => _keeper.Entries.Keys.Any(name => _context.FindInstance(name) is { Spec.Exclusive: true, IsHeld: false });
@@ -403,7 +403,7 @@ public sealed class FailoverNode : IInlineReplicatedTable
             Capabilities = _fencingReporter.Capabilities,
             Watchdog = _fencingReporter.Watchdog,
             LocksWait = _fencingReporter.AreLocksWaiting,
-            MayHave = _keeper.State == KeeperState.Answering ? [] : Table.GetExclusiveResourcesOn(_context.Self),
+            MayHave = _keeper.State == KeeperState.Answering ? [] : Table.ListResourcesOutlastingLease(_context.Self),
             KeeperSession = _keeper.Session,
             Memory = Table.GetMemory(),
             NotReady = _readiness.Latest,

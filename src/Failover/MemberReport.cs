@@ -18,7 +18,7 @@ internal enum KeeperState : byte
 
 /// <summary>An extract of a member's own table from before a view, in case the view adopts a table that lacks these facts.</summary>
 /// <param name="ViewEra">The era of the last primary view of that table; 0 if it is not known.</param>
-/// <param name="Claims">The exclusive instances that may be running on each node, according to that table.</param>
+/// <param name="Claims">The exclusive or guarded instances that may be running on each node, according to that table.</param>
 internal sealed record TableMemory(ulong ViewEra, IReadOnlyList<ActivityClaim> Claims)
 {
     public static TableMemory None { get; } = new(0, []);
@@ -27,7 +27,7 @@ internal sealed record TableMemory(ulong ViewEra, IReadOnlyList<ActivityClaim> C
     public IReadOnlyList<NodeId> HaveHadGrants { get; init; } = [];
 }
 
-/// <summary>The exclusive instances that a node may be running, with or without a grant.</summary>
+/// <summary>The exclusive or guarded instances that a node may be running, with or without a grant.</summary>
 internal sealed record ActivityClaim(NodeId Node, IReadOnlyList<string> Granted, IReadOnlyList<string> Unmanaged);
 
 /// <summary>A member's report about itself at the start of a view.</summary>
@@ -59,7 +59,7 @@ internal sealed record MemberReport(KeeperState Keeper, bool IsLeaving, ulong Di
     public bool LocksWait { get; init; }
 
     /// <summary>
-    /// The exclusive resources that the member's own table placed on it before this view. Reported while its keeper does not answer.
+    /// The exclusive or guarded resources that the member's own table placed on it before this view. Reported while its keeper is silent.
     /// </summary>
     public IReadOnlyList<string> MayHave { get; init; } = [];
 

@@ -21,8 +21,7 @@ internal static class ActivityCodec
     /// <summary>Returns the grants and lost grants that must be on disk, all as lost grants, in ascending node order.</summary>
     public static IEnumerable<Doubt> GetDurableGrants(NodeEvidence nodes, InstanceActivity instance) =>
         from doubt in instance.Grants.Select(AsLost).Concat(instance.Doubts.Where(static doubt => doubt.Cause == DoubtCause.LostGrant))
-        where instance.Traits.IsExclusive || doubt.IsExclusiveInKeeper || doubt.Terms.IsGuarded
-            || nodes.RestartLeases.ContainsKey(doubt.Node)
+        where instance.OutlastsLease(doubt) || nodes.RestartLeases.ContainsKey(doubt.Node)
         orderby doubt.Node
         select doubt;
 

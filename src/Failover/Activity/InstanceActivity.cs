@@ -82,6 +82,9 @@ internal sealed class InstanceActivity(string name, InstanceTraits traits)
 
     public bool IsOutdated(in Grant grant) => grant.Number <= OutdatedThrough;
 
+    /// <summary>Returns true if the expiry of its node's lease does not prove that a lost grant has ended.</summary>
+    public bool OutlastsLease(in Doubt lostGrant) => Traits.IsExclusive || lostGrant.IsExclusiveInKeeper || lostGrant.Terms.IsGuarded;
+
     /// <summary>Returns true if the current definition has the claim.</summary>
     public bool Has(ResourceClaim claim) => Traits.Claims.Contains(claim) || ResolvedClaims.Contains(claim);
 

@@ -111,12 +111,23 @@ internal sealed class ViewReconciliation
     }
 
     /// <summary>
-    /// A claim does not say whether the keeper knew that the instance is exclusive, so the watchdog does not cover it. If this table has
-    /// the instance as not exclusive, the flag is set all the same, to keep the doubt from ending with the lease.
+    /// A claim carries neither the grant's terms nor its exclusivity in the keeper, so the watchdog does not cover it. If this table has
+    /// the instance as not exclusive, unlimited terms keep the doubt from ending with the lease. Before terms existed, the flag did that.
     /// </summary>
     private void AddClaimedGrant(InstanceActivity instance, NodeId node)
     {
-        if (instance.FindGrant(node) is null || !instance.Traits.IsExclusive) LoseGrant(instance, node, !instance.Traits.IsExclusive);
+        if (instance.Traits.IsExclusive)
+        {
+            if (instance.FindGrant(node) is null) LoseGrant(instance, node, isExclusiveInKeeper: false);
+        }
+        else if (!_view.MayHaveLapseTerms)
+        {
+            LoseGrant(instance, node, isExclusiveInKeeper: true);
+        }
+        else if (!TableMemories.ListHolders(_table, instance).Contains(node))
+        {
+            instance.SetDoubt(new Doubt(node, DoubtCause.LostGrant, _view.Position) { Terms = LapseTerms.Unlimited });
+        }
     }
 
     private void ReconcileGrants(InstanceActivity instance, List<HeldResource> held, HashSet<NodeId> complete, List<NodeId> started)

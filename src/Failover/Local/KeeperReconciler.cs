@@ -32,7 +32,7 @@ internal sealed class KeeperReconciler(ReplicaContext context, KeeperTracker kee
     /// <summary>Stops everything but what a hold keeps, without waiting for the table.</summary>
     public void StopAll(IFailoverEffects effects)
     {
-        var kept = context.HasStopRule ? context.Table.ListKeptForHolds() : [];
+        var kept = context.HasStopRule ? context.Table.ListKeptForHolds(context.Self) : [];
         foreach (var (name, entry) in keeper.Entries.ToArray())
         {
             if (!kept.Contains(name) && !AwaitsDependents(name, kept)) Stop(name, entry, effects);

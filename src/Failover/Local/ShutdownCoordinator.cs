@@ -80,7 +80,7 @@ internal sealed class ShutdownCoordinator(ReplicaContext context, KeeperTracker 
         var finalProbe = prober.Stop();
 
         // A keeper that does not answer may still hold whatever the table places on this node.
-        var unconfirmed = keeper.State == KeeperState.Answering ? [] : context.Table.GetExclusiveResourcesOn(context.Self);
+        var unconfirmed = keeper.State == KeeperState.Answering ? [] : context.Table.ListResourcesOutlastingLease(context.Self);
         effects.StopRenewingLeases();
         effects.Submit(new Operation.Departure([.. keeper.Entries.Keys.Union(unconfirmed)], finalProbe));
     }

@@ -179,11 +179,16 @@ internal sealed class ResourceTable(TableState state, Dictionary<ulong, IReadOnl
     public InstanceView? FindInstance(string name, NodeId node) => Catalog.Find(name) is { } entry ? CreateView(entry, node) : null;
 
     /// <summary>Returns the instances that a node leaves running when it stops: those on hold, and those on which they stand.</summary>
-    public HashSet<string> ListKeptForHolds() =>
-    [
-        .. Catalog.Entries.Where(static entry => entry.Activity is { IsHeld: true, IsBeingAbandoned: false })
-            .Concat(new DependencyGraph(Catalog).FindPins().Keys).Select(static entry => entry.Name),
-    ];
+    public HashSet<string> ListKeptForHolds(NodeId node)
+    {
+        var graph = new DependencyGraph(Catalog);
+        var held = Catalog.Entries.Where(static entry => entry.Activity is { IsHeld: true, IsBeingAbandoned: false }).ToList();
+
+        // Until a restarted daemon is in a primary view, its table has only lost grants, which pin nothing.
+        var supports = held.Where(entry => Activity.HasStopRule && entry.Activity.HasDoubt(node, DoubtCause.LostGrant))
+            .SelectMany(entry => graph.CollectSupports(entry, node, EdgeKind.Follows));
+        return [.. held.Concat(graph.FindPins().Keys).Concat(supports).Select(static entry => entry.Name)];
+    }
 
     /// <summary>Returns the instances that stand directly on an instance if they run on the node.</summary>
     public IEnumerable<string> ListDependents(string name, NodeId node) =>
@@ -222,7 +227,7 @@ internal sealed class ResourceTable(TableState state, Dictionary<ulong, IReadOnl
             : null;
 
     /// <summary>Returns the value of <see cref="MemberReport.MayHave"/> for a node.</summary>
-    public IReadOnlyList<string> GetExclusiveResourcesOn(NodeId node) => TableMemories.GetGrantedTo(Activity, node);
+    public IReadOnlyList<string> ListResourcesOutlastingLease(NodeId node) => TableMemories.GetGrantedTo(Activity, node);
 
     /// <summary>Returns the value of <see cref="MemberReport.Memory"/>.</summary>
     public TableMemory GetMemory() => TableMemories.Collect(Activity);

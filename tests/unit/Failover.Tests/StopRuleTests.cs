@@ -35,6 +35,23 @@ public sealed class StopRuleTests
     }
 
     [Fact]
+    public void Restarted_daemon_that_stops_before_it_has_quorum_leaves_a_held_resource_with_its_mount()
+    {
+        var cluster = FailoverTestCluster.CreateFormed(3, Group);
+        cluster.ActOnResource("db", ResourceAction.Hold);
+        Assert.True(cluster[1].AnnounceRestart(null));
+        cluster[1].RestartDaemon();
+        cluster.FormViews([1], [2, 3]);
+        cluster[1].SendKeeperReport();
+
+        cluster[1].Leave();
+        cluster.Settle();
+
+        Assert.Equal(["1 stops web"], cluster.KeeperActionLog);
+        Assert.True(cluster[1].Failover.HasReleasedResources);
+    }
+
+    [Fact]
     public void Rename_keeps_the_service_running()
     {
         var cluster = FailoverTestCluster.CreateFormed(3, Group);
