@@ -53,11 +53,14 @@ internal sealed class RetryBackoffMonitor(SimulatedCluster world, SoakSettings s
             return;
         var wait = _retryStates[host.NodeIndex];
         if (wait.Generation != host.DaemonGeneration) (wait.Generation, wait.StartNumber) = (host.DaemonGeneration, 0);
-        if (wait.Era != state.Position.Era) (wait.Era, wait.HasViewChanged, wait.MinNextBackoff) = (state.Position.Era, true, 0);
+        var isNewView = wait.Era != state.Position.Era;
+        if (isNewView) (wait.Era, wait.HasViewChanged, wait.MinNextBackoff) = (state.Position.Era, true, 0);
         var failed = resource.State == ResourceState.Failed ? resource.StartNumber : 0;
         if (failed == wait.StartNumber) return;
         if (wait.StartNumber != 0) RecordRetry(host, wait);
-        (wait.StartNumber, wait.WaitStartTime, wait.TimeInPrimaryView, wait.HasViewChanged) = (failed, world.Now, 0, false);
+
+        // A wait that a joining node finds in the table can end without a retry, when that node's keeper answers.
+        (wait.StartNumber, wait.WaitStartTime, wait.TimeInPrimaryView, wait.HasViewChanged) = (failed, world.Now, 0, isNewView);
     }
 
     /// <summary>Checks that no retry is overdue. Called every <paramref name="interval"/> nanoseconds.</summary>

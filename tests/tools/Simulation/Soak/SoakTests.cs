@@ -37,6 +37,14 @@ public sealed class SoakTests(ITestOutputHelper output)
     }
 
     [Fact]
+    public void Start_on_a_joining_node_does_not_count_as_a_retry()
+    {
+        var settings = SoakSettings.Generate(20537435467454, 6 * Hour, 12_000_000);
+
+        Assert.Empty(new SoakRun(settings with { Duration = Hour }, output.WriteLine).Run());
+    }
+
+    [Fact]
     public void Resources_fail_over_although_the_state_exchange_is_larger_than_message_max()
     {
         var settings = CreateThreeNodeSettings(new PersistentFault(PersistentFaultKind.NodeDown, 400 * Second, 0, 0));
