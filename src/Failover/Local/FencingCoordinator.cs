@@ -48,6 +48,7 @@ internal sealed class FencingCoordinator(ReplicaContext context, KeeperTracker k
     public IEnumerable<KeyValuePair<NodeId, Instant>> Turns =>
         from tracker in _trackers.Values
         where tracker is { Need: FencingNeed.Off, AbsenceId: not 0 } && tracker.Turn != FencingTurn.None
+        where !context.Table.IsMember(tracker.Target.Node)   // a tracker keeps its need while its order is in flight
         select KeyValuePair.Create(tracker.Target.Node, tracker.Turn.From);
 
     private FencingPolicy Fencing => context.Table.Fencing;

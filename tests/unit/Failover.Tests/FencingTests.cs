@@ -28,6 +28,21 @@ public sealed class FencingTests
     }
 
     [Fact]
+    public void Countdown_ends_when_the_node_returns_although_its_fence_device_has_not_answered()
+    {
+        var cluster = CreateWithFenceDevices(3, "db exclusive prefer=3");
+        foreach (var node in cluster.Nodes) node.Failover.RideThrough.SetGrace(TimeSpan.FromSeconds(8));
+        cluster.FenceDevices.AlwaysTimesOut = true;
+        cluster.FormViews([1, 2], [3]);
+        cluster.RunForSeconds(2);
+        Assert.Single(cluster[1].Failover.State.FencingTurns);
+
+        cluster.FormViews([1, 2, 3]);
+
+        Assert.Empty(cluster[1].Failover.State.FencingTurns);
+    }
+
+    [Fact]
     public void Node_that_its_fence_device_reports_as_off_counts_as_down_without_fencing()
     {
         var cluster = CreateWithFenceDevices(3, ExclusiveDb);
