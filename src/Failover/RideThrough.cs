@@ -59,6 +59,7 @@ public sealed class RideThrough
     internal void BeforeView(IReadOnlyList<ReportingMember> members)
     {
         _suspensions.BeforeView(members);
+        _reliability.BeforeView(members);
         _policies.OnView();
         _graces.OnView();
     }

@@ -39,9 +39,7 @@ internal static class KeeperProblems
                         ProblemKind.NodeUnhealthy, facts.NameOf(node),
                         $"{facts.NameOf(node)} is unhealthy: {NameListFormatter.Join(red)} {(red.Count == 1 ? "is" : "are")} red. "
                         + "Resources avoid it while a healthier node can run them.",
-                        red.Contains(NodeAttribute.DiskHealthName)
-                            ? $"Free up space for the state directory on {facts.NameOf(node)}. Its daemon stops if it cannot write there."
-                            : $"Repair what the health agent has found on {facts.NameOf(node)}. The agent then resets the attribute.");
+                        AdviseOnHealth(red, facts.NameOf(node)));
             }
         }
 
@@ -130,4 +128,13 @@ internal static class KeeperProblems
         $"The resources section in the configuration file of {node} differs from the active configuration.",
         "Copy the correct file to all nodes, then reload the configuration.")
     { SuggestedCommand = "mbr config reload" };
+
+    private static string AdviseOnHealth(List<string> redAttributes, string node)
+    {
+        if (redAttributes.Contains(NodeAttribute.DiskHealthName))
+            return $"Free up space for the state directory on {node}. Its daemon stops if it cannot write there.";
+        return redAttributes.Contains(NodeAttribute.LeaseHealthName)
+            ? $"Check the network and the load of {node}, which keeps losing its lease. The attribute ends a minute after the last loss."
+            : $"Repair what the health agent has found on {node}. The agent then resets the attribute.";
+    }
 }

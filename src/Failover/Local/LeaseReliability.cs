@@ -15,16 +15,30 @@ internal sealed class LeaseReliability(ReplicaContext context)
 
     private readonly Queue<(Instant From, Instant To)> _lapses = new();   // those that ended within the window
     private Instant? _leaseEnd;
+    private bool? _hasMissedView;   // null if no primary view has begun since the last renewal
 
     /// <summary>The time at which the node is healthy again; <see cref="Instant.Never"/> while it is healthy.</summary>
     public Instant NextDeadline { get; private set; } = Instant.Never;
 
     private bool IsUnreliable => NextDeadline != Instant.Never;
 
+    /// <summary>Notes whether there was a primary view without this node. Call it before the view changes the adopted table.</summary>
+    public void BeforeView(IReadOnlyList<ReportingMember> members)
+    {
+        var nodes = context.Table.State.Nodes;
+        var ownEra = nodes.LastSharedEras.GetValueOrDefault(context.Self);
+        _hasMissedView = _hasMissedView is true
+            || members.Any(nodes.WasPrimaryApart) || nodes.LastSharedEras.Values.Any(era => era > ownEra);
+    }
+
     public void OnLeaseRenewed(Instant now, Instant until)
     {
         if (until <= now) return;
         (var expiredAt, _leaseEnd) = (_leaseEnd ?? until, until);
+
+        // If no partition had quorum, the resources would have fared no better on another node.
+        (var wasShared, _hasMissedView) = (_hasMissedView is false, null);
+        if (wasShared) return;
 
         // After a longer lapse the resources have failed over anyway.
         if (now < expiredAt || now - expiredAt >= context.Grace) return;

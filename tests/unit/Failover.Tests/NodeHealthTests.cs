@@ -58,6 +58,28 @@ public sealed class NodeHealthTests
         Assert.Equal("web@2 running", cluster.ResourceStatesText);
     }
 
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void Repeated_lapses_mark_a_node_only_if_the_others_had_quorum_meanwhile(bool haveOthersQuorum)
+    {
+        var cluster = FailoverTestCluster.CreateFormed(3, "web prefer=2");
+        var rideThrough = cluster[1].Failover.RideThrough;
+        rideThrough.SetGrace(TimeSpan.FromSeconds(8));
+        rideThrough.OnLeaseRenewed(cluster.Now, cluster.Now + FailoverTestCluster.LeaseDuration);
+
+        for (var lapse = 0; lapse < 4; lapse++)
+        {
+            cluster.FormViews(haveOthersQuorum ? [[1], [2, 3]] : [[1], [2], [3]]);
+            cluster.RunForSeconds(6);
+            cluster.FormViews([1, 2, 3]);
+            rideThrough.OnLeaseRenewed(cluster.Now, cluster.Now + FailoverTestCluster.LeaseDuration);
+        }
+
+        cluster.RunForSeconds(2);
+        Assert.Equal(haveOthersQuorum, cluster[2].Failover.State.Attributes.ContainsKey(new NodeId(1)));
+    }
+
     private static void SetAttribute(FailoverTestCluster cluster, int node, string name, string value)
     {
         cluster[node].Failover.OnAttributes([NodeAttribute.Create(name, value)]);
