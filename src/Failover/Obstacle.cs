@@ -22,6 +22,7 @@ internal enum ObstacleKind : byte
     Unhealthy,
     NotPromotable,
     NoReadableSecondary,
+    HeldElsewhere,
 }
 
 /// <summary>Why a copy cannot be promoted, with the nodes that may have a newer in-sync record.</summary>
@@ -55,6 +56,7 @@ public readonly record struct Obstacle
         ObstacleKind.NotReady => ReasonCodes.NotReady,
         ObstacleKind.NoCopy => ReasonCodes.NoCopy,
         ObstacleKind.NoReadableSecondary => ReasonCodes.NoSecondary,
+        ObstacleKind.HeldElsewhere => ReasonCodes.HeldElsewhere,
         ObstacleKind.NoCapacity => ReasonCodes.NoCapacity,
         ObstacleKind.Unhealthy => ReasonCodes.Unhealthy,
         ObstacleKind.NotPromotable when Detail is PromotionRefusal refusal => ReplicaSentences.GetCode(refusal.Cause),

@@ -75,6 +75,7 @@ public static class ReasonCodes
     public const string NotReady = "not-ready";
     public const string NoCopy = "no-copy";
     public const string NoSecondary = "no-secondary";
+    public const string HeldElsewhere = "held-elsewhere";
     public const string NoCapacity = "no-capacity";
     public const string Unhealthy = "unhealthy";
 

@@ -62,6 +62,7 @@ internal static class PlacementSentences
                 $"{resource} is not ready on node {node}: {new NotReadyNode(node, cause).Reason}",
             ObstacleKind.NoCopy => $"{resource} needs a copy of {obstacle.Detail}, and none runs on node {node}",
             ObstacleKind.NoReadableSecondary => $"node {node} has no secondary of {obstacle.Detail} that replicates without a problem",
+            ObstacleKind.HeldElsewhere => $"{obstacle.Detail} is on hold on another node than node {node}, and runs with {resource}",
             ObstacleKind.NoCapacity when obstacle.Detail is CapacityShortage shortage =>
                 $"{(resource.Length > 0 ? resource : "its group")} needs {shortage.Needed} of {shortage.Name}, but node {node} has "
                 + (shortage.Total == 0 ? "none" : $"{shortage.Free} of {shortage.Total} free"),

@@ -28,6 +28,7 @@ internal static class ActivitySummary
             IsRunning = entry.IsRunning,
             IsStopping = grant is { IsStopping: true },
             IsPinnedByHold = isPinnedByHold,
+            HeldFollower = hasStopRule && grant is null && adoptableOn is null ? FindHeldFollower(catalog, entry.Instance) : null,
             FailsAlone = hasStopRule && entry.Instance.FailsAlone,
             IsUnproven = record.IsUnproven,
             UnprobedNodes = activity.GetNodesInDoubt(DoubtCause.NotProbed),
@@ -52,6 +53,18 @@ internal static class ActivitySummary
         && nodes.IsRestarting(node)
             ? node
             : null;
+
+    private static (string Name, NodeId Node)? FindHeldFollower(InstanceCatalog catalog, Instance head)
+    {
+        if (head is not { Leader: null, Clone: null, Followers.Count: > 0 }) return null;
+        foreach (var follower in head.CollectGroup())
+        {
+            if (catalog[follower].Activity is { IsHeld: true, ActiveGrant: { IsStopping: false, Node: var node } } && head.MayRunOn(node))
+                return (follower.Name, node);
+        }
+
+        return null;
+    }
 
     private static NodeId? FindAdoptableCopy(InstanceEntry entry) =>
         entry.Spec.Capabilities.CanAdopt && entry.Activity.GetNodesInDoubt(DoubtCause.Unmanaged) is [var only] ? only : null;

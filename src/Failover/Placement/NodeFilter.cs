@@ -20,7 +20,7 @@ internal sealed class NodeFilter(
     public bool AcceptsEveryMember(Instance instance) =>
         members.Length > 0 && _areAllAvailable && !_isAnyUnhealthy
         && instance is { RequiredClones.Count: 0, ApartFrom.Count: 0, Spec: { Only.Count: 0, Needs.Count: 0, Probes.Count: 0 } }
-        && facts[instance.Index] is { Failures: null, Replicas: null };
+        && facts[instance.Index] is { Failures: null, Replicas: null, HeldFollower: null };
 
     /// <summary>Returns what keeps a copy off its own node, or null.</summary>
     public Obstacle? FindObstacleForCopy(Instance copy, in Candidate member) =>
@@ -63,6 +63,8 @@ internal sealed class NodeFilter(
         var (node, name) = (member.Node, instance.Name);
         if (!instance.MayRunOn(node)) return new Obstacle(node, ObstacleKind.NotAmongItsNodes, name, instance.Spec.OnlyAttributes);
         if (member.Obstacle is { } kind) return new Obstacle(node, kind, name);
+        if (facts[instance.Index].HeldFollower is { } held && held.Node != node)
+            return new Obstacle(node, ObstacleKind.HeldElsewhere, name, held.Name);
         if (countsFailures && FindFinalFailure(instance, node) is { } failure)
             return new Obstacle(node, ObstacleKind.Failed, name, failure);
         foreach (var clone in instance.RequiredClones)

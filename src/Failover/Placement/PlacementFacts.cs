@@ -52,6 +52,9 @@ internal sealed record PlacementFacts
     /// <summary>An instance on hold stands on this one.</summary>
     public bool IsPinnedByHold { get; init; }
 
+    /// <summary>For the head of a group that has to start again, a follower on hold and its node. The head starts only there.</summary>
+    public (string Name, NodeId Node)? HeldFollower { get; init; }
+
     /// <summary>The instance has no influence on where its group runs.</summary>
     public bool FailsAlone { get; init; }
 

@@ -52,6 +52,23 @@ public sealed class StopRuleTests
     }
 
     [Fact]
+    public void Address_that_fails_under_a_held_resource_is_retried_only_on_that_node()
+    {
+        var cluster = FailoverTestCluster.CreateFormed(3, "ip prefer=1; db exclusive unit=db with=ip");
+        cluster.ActOnResource("db", ResourceAction.Hold);
+
+        cluster[1].FailingResources.Add("ip");
+        cluster[1].FailResource("ip");
+        cluster.RunForSeconds(1);
+        Assert.Equal(ResourceState.Failed, cluster.StatusOf("ip").State);
+        Assert.Contains("db is on hold on another node than node 2", cluster.StatusOf("ip").Reason, StringComparison.Ordinal);
+
+        cluster[1].FailingResources.Clear();
+        cluster.RunForSeconds(10);
+        Assert.Equal((ResourceState.Running, new NodeId(1)), (cluster.StatusOf("ip").State, cluster.StatusOf("ip").Owner));
+    }
+
+    [Fact]
     public void Rename_keeps_the_service_running()
     {
         var cluster = FailoverTestCluster.CreateFormed(3, Group);
