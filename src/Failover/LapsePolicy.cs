@@ -26,12 +26,15 @@ public sealed record LapsePolicy(LapseAction Action, TimeSpan? Grace, bool IsGua
     /// <summary>The policy of an instance until the keeper is given another.</summary>
     public static LapsePolicy Stop { get; } = new(LapseAction.Stop, TimeSpan.Zero, false, []);
 
+    /// <summary>For an address, how long a lost carrier is no failure although the node still reaches the cluster.</summary>
+    public TimeSpan CarrierGrace { get; init; }
+
     /// <summary>The terms that the table must have on disk before the keeper may use this policy.</summary>
     public LapseTerms RequiredTerms =>
         !IsGuarded ? default : Grace is { } grace ? LapseTerms.Create(LapseKind.Guarded, grace) : LapseTerms.Unlimited;
 
     public bool Equals(LapsePolicy? other) =>
-        other is not null && (Action, Grace, IsGuarded) == (other.Action, other.Grace, other.IsGuarded)
+        other is not null && (Action, Grace, IsGuarded, CarrierGrace) == (other.Action, other.Grace, other.IsGuarded, other.CarrierGrace)
         && StandsOn.SequenceEqual(other.StandsOn);
 
     public override int GetHashCode() => HashCode.Combine(Action, Grace, IsGuarded);

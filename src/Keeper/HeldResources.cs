@@ -348,10 +348,11 @@ internal sealed class HeldResources
     private ResourceSupervisor CreateSupervisor(HoldRecord record, IReadOnlyList<string>? acceptedClaims)
     {
         var (maintenance, started) = (new MaintenanceFlag(record.InMaintenance), record.AsStarted());
-        var resource = _factory.Create(started, maintenance, () => Table.GetExclusiveFlag(record) is not false);
+        HoldSuspension? suspension = null;
+        var resource = _factory.Create(started, maintenance, () => Table.GetExclusiveFlag(record) is not false, () => suspension?.Policy);
         resource.OnAddressConflict(_scans.ReportWarnings);
         if (acceptedClaims is not null) record = record with { AwaitsClaims = resource.ResolvesClaims };
-        var suspension = new HoldSuspension(record, resource, Lease, _services.Children);
+        suspension = new HoldSuspension(record, resource, Lease, _services.Children);
         var waiver = ResourceDescriptor.Named(record.Type).StopsByProgram && resource is not (IRoleCopy or RoleHold)
             ? new StopWaiver(_scans.ProbeAsync, _factory.GetFamily(started), _services.Time)
             : null;

@@ -14,6 +14,9 @@ public sealed record LeaseExpiryPolicy(LeaseExpiryAction Action, long? GraceMs, 
 {
     /// <summary>The longest limited grace, in milliseconds.</summary>
     public const long GraceMsMax = 24 * 60 * 60 * 1000;
+
+    /// <summary>For an address, the milliseconds for which a lost carrier is no failure although the lease is being renewed.</summary>
+    public long CarrierGraceMs { get; init; }
 }
 
 /// <summary>What the keeper does with a hold when the lease expires.</summary>

@@ -16,7 +16,10 @@ internal static class KeeperLapseMessages
             LapseAction.Run => LeaseExpiryAction.Run,
             _ => throw new UnreachableException($"lapse action {policy.Action}"),
         },
-        (long?)policy.Grace?.TotalMilliseconds, policy.IsGuarded, policy.StandsOn);
+        (long?)policy.Grace?.TotalMilliseconds, policy.IsGuarded, policy.StandsOn)
+    {
+        CarrierGraceMs = (long)policy.CarrierGrace.TotalMilliseconds,
+    };
 
     public static LapsePolicy Convert(LeaseExpiryPolicy? policy) => policy is null ? LapsePolicy.Stop : new(
         policy.Action switch
@@ -27,5 +30,8 @@ internal static class KeeperLapseMessages
             LeaseExpiryAction.Run => LapseAction.Run,
             _ => throw new UnreachableException($"lease expiry action {policy.Action}"),
         },
-        policy.GraceMs is { } grace ? TimeSpan.FromMilliseconds(grace) : null, policy.Guarded, policy.StandsOn);
+        policy.GraceMs is { } grace ? TimeSpan.FromMilliseconds(grace) : null, policy.Guarded, policy.StandsOn)
+    {
+        CarrierGrace = TimeSpan.FromMilliseconds(policy.CarrierGraceMs),
+    };
 }

@@ -36,16 +36,22 @@ internal sealed class LapsePlanner
     /// <summary>Plans for an instance of the table.</summary>
     public LapsePlan Plan(Instance instance)
     {
-        var (spec, action) = (instance.Spec, ChooseAction(instance));
+        var (spec, head, action) = (instance.Spec, instance.FindHead(), ChooseAction(instance));
         if (action == LapseAction.Stop) return new LapsePlan(LapsePolicy.Stop, default);
 
         // A silenced address serves nobody, but must not leave the held service behind it. No other node can run this node's copy.
         var isKept = _keptForHold.Contains(instance);
         var isGuarded = spec.Exclusive || (isKept && spec.CopyOf is null && !_catalog[instance].Activity.IsHeld)
-            || (action == LapseAction.Run && spec.CopyOf is null && (isKept || _exclusiveGroups.Contains(instance.FindHead())));
+            || (action == LapseAction.Run && spec.CopyOf is null && (isKept || _exclusiveGroups.Contains(head)));
+
+        // An address that fails takes its group along, so it waits as long as that group would for an absent node.
+        var isCostlyToMove = isKept || _exclusiveGroups.Contains(head) || _awaitedGroups.Contains(head);
         var policy = new LapsePolicy(
-            action, isKept ? null : _grace, isGuarded, [.. ListSupports(instance).Select(static each => each.Name)]);
-        var isAwaited = !isGuarded && _grace > TimeSpan.Zero && _awaitedGroups.Contains(instance.FindHead());
+            action, isKept ? null : _grace, isGuarded, [.. ListSupports(instance).Select(static each => each.Name)])
+        {
+            CarrierGrace = spec.Capabilities.IsAddress && isCostlyToMove ? _grace : TimeSpan.Zero,
+        };
+        var isAwaited = !isGuarded && _grace > TimeSpan.Zero && _awaitedGroups.Contains(head);
         return new LapsePlan(policy, isAwaited ? LapseTerms.Create(LapseKind.Awaited, _grace) : policy.RequiredTerms);
     }
 

@@ -3,6 +3,7 @@ using System.Net;
 using System.Net.Sockets;
 using Membership.Keeper.Addresses;
 using Membership.Keeper.Routers;
+using Membership.KeeperContract;
 using Membership.Linux;
 
 namespace Membership.Keeper.Resources;
@@ -75,6 +76,7 @@ internal sealed class IpResource : IResource
     private readonly VirtualMacDevices _macDevices;
     private readonly RouterSeat _router;
     private readonly MaintenanceFlag _maintenance;
+    private readonly Func<LeaseExpiryPolicy?> _getExpiryPolicy;
     private readonly Action<string> _log;
     private readonly TimeProvider _time;
     private readonly SemaphoreSlim _healthChanged = new(0);
@@ -95,16 +97,13 @@ internal sealed class IpResource : IResource
     private sealed record ConflictClaim(string Mac, long At);
 
     /// <param name="guard">Creates the handle to the nftables guard for an address.</param>
-    /// <param name="log">Writes a message to the keeper's log.</param>
-    public IpResource(
-        HoldRecord record, AddressServices services, Func<IPAddress, AddressGuardHandle> guard, MaintenanceFlag maintenance,
-        Action<string> log, TimeProvider time)
+    public IpResource(HoldContext hold, AddressServices services, Func<IPAddress, AddressGuardHandle> guard)
     {
-        _time = time;
+        (var record, _time, _getExpiryPolicy) = (hold.Record, hold.Time, hold.GetExpiryPolicy);
         var settings = IpSettings.Parse(record.Settings);
         ((_address, _prefixLength), _interfaceName) = (settings.GetAddress(), settings.Interface);
         (_interfaces, _listenerPool, _macDevices, var routers) = services;
-        (_mac, _guard, _maintenance, _log) = (IpType.FindMac(settings), guard(_address), maintenance, log);
+        (_mac, _guard, _maintenance, _log) = (IpType.FindMac(settings), guard(_address), hold.Maintenance, hold.Log);
 
         // The device of a virtual MAC has no link-local address of its own, so this one must provide the route for the replies.
         if (_mac is not null && _address.IsIPv6LinkLocal && _prefixLength > 64) _prefixLength = 64;
@@ -346,6 +345,7 @@ internal sealed class IpResource : IResource
         while (true)
         {
             if (_health.Health == Health.Healthy) await _interfaces.WaitForAddressOrLinkLossAsync(nic, _address, _stopping.Token);
+            await RideThroughAsync(nic);
             var fault = FindFault(nic);
             for (; fault is not null && _maintenance.IsSet; fault = FindFault(nic))
             {
@@ -362,6 +362,18 @@ internal sealed class IpResource : IResource
             AnnounceAddress();
             await Task.Delay(RemovalRetryInterval, _time, _stopping.Token);   // Avoid a busy loop if something keeps removing the address.
         }
+    }
+
+    /// <summary>Waits while a lost carrier is no failure yet, and while a removed address cannot be restored without a lease.</summary>
+    private async Task RideThroughAsync(HostInterface nic)
+    {
+        if (!_interfaces.HasCarrier(nic)) _log($"interface {nic.Name} has lost its carrier");
+        var loss = new CarrierLoss(_time);
+        await _time.PollUntilAsync(
+            () => _maintenance.IsSet || (_interfaces.HasCarrier(nic)
+                ? _guard.RemainingLeaseMs > 0
+                : loss.HasFailed(_getExpiryPolicy(), _guard.RemainingLeaseMs)),
+            CarrierLoss.CheckInterval, _stopping.Token);
     }
 
     private async Task WatchKernelSettingsAsync()

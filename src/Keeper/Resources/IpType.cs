@@ -35,9 +35,8 @@ internal sealed class IpType(KeeperServices services) : IResourceType
     }
 
     public IResource Create(HoldContext hold) => new IpResource(
-        hold.Record, _addresses,
-        address => new AddressGuardHandle(address, _guardWorker.GetGuard(services.Lease.HandledExpiryCount), _guardWorker),
-        hold.Maintenance, hold.Log, hold.Time);
+        hold, _addresses,
+        address => new AddressGuardHandle(address, _guardWorker.GetGuard(services.Lease.HandledExpiryCount), _guardWorker));
 
     public Task<IReadOnlyDictionary<string, ScannedState>> ScanAsync(IReadOnlyList<KeeperCommand.AddScanTarget> targets)
     {

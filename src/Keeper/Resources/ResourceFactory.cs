@@ -15,13 +15,14 @@ internal sealed class ResourceFactory(KeeperServices services, IReadOnlyList<IRe
 
     /// <summary>Creates the resource object for a hold, without changing anything on the node.</summary>
     /// <exception cref="ResourceException">The resource type is unknown or its settings are invalid.</exception>
-    public IResource Create(HoldRecord record, MaintenanceFlag maintenance, Func<bool> isExclusive)
+    public IResource Create(
+        HoldRecord record, MaintenanceFlag maintenance, Func<bool> isExclusive, Func<LeaseExpiryPolicy?> getExpiryPolicy)
     {
         var type = types.FirstOrDefault(each => each.Descriptor.Name == record.Type) ?? throw new ResourceException(
             $"unknown resource type {record.Type}; this keeper supports: "
             + string.Join(", ", types.Select(static each => each.Descriptor.Name)));
         var hold = new HoldContext(
-            record, maintenance, isExclusive, GetMarkerVariable(record), () => OpenOutput(record),
+            record, maintenance, isExclusive, getExpiryPolicy, GetMarkerVariable(record), () => OpenOutput(record),
             purpose => OpenCommandOutput(record, purpose), text => services.Log.WriteLine($"{record.Name}: {text}"), services.Time);
         var resource = type.Create(hold);
         return ResourceCommonSettings.Parse(record.Settings) is { Health: { } health } settings

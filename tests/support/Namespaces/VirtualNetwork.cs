@@ -83,12 +83,13 @@ public sealed class VirtualNetwork : IDisposable
 
     /// <summary>
     /// Simulates a power loss: unplugs the host's cables, then kills all its processes. In the reverse order, peers would see the
-    /// connections close.
+    /// connections close. The namespace survives, so the virtual IPs in the host's IPv4 subnets are removed too.
     /// </summary>
     public void PowerOff(int host)
     {
         SetAllLinksPlugged(host, plugged: false);
         KillAllProcesses(GetNamespaceName(host));
+        ExternalCommand.Run("ip", "-n", GetNamespaceName(host), "-4", "address", "flush", "secondary");
     }
 
     /// <summary>

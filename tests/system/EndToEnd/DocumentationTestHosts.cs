@@ -211,10 +211,6 @@ internal sealed partial class DocumentationTestHosts : IDisposable
         _packagedHosts.GetValueOrDefault(machine)?.PowerOff();
         Directory.Delete(Path.Combine(_rootDirectory, machine, "run"), recursive: true);
         Directory.CreateDirectory(Path.Combine(_rootDirectory, machine, "run"));
-        foreach (var address in ((string[])["10.0.0.100", "10.0.0.101", "10.0.0.102", "10.0.0.103"]).Where(each => HasAddress(machine, each)))
-            ExternalCommand.Run(
-                "ip", "-n", Network.GetNamespaceName(GetHostNumber(machine)), "address", "delete", $"{MapToTestNetwork(address)}/24",
-                "dev", "l0");
         ExternalCommand.Execute("ip", "netns", "exec", Network.GetNamespaceName(GetHostNumber(machine)), "nft", "flush", "ruleset");
     }
 

@@ -176,10 +176,7 @@ internal sealed class SystemdHosts : IPoweredHosts, IAsyncDisposable
         UnexpectedErrorCollector.ThrowIfAnyIn(log);
     }
 
-    /// <summary>
-    /// Removes a host's virtual IPs, as a real reboot would. They stay in the namespace unless the keeper noticed the lost carrier before
-    /// it was killed.
-    /// </summary>
+    /// <summary>Removes a host's virtual IPs in any subnet, as a real reboot would.</summary>
     private void RemoveVirtualIps(int host)
     {
         for (var link = 0; link < Network.LinkCount; link++)
