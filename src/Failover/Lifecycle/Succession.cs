@@ -63,8 +63,8 @@ internal sealed class Succession
         var added = entries.Where(entry => entry.Spec.Exclusive && IsNewService(entry)).ToList();
         if (added.Count == 0) Forget(removed.FindAll(each => !MayHaveWaitingSuccessor(each)));
 
-        // A forgotten instance that is still listed becomes a predecessor again if the heir that waits for it changes its claims.
-        foreach (var rival in entries.Where(IsChanged).SelectMany(entry => _rivalsOfNew[entry.Name]))
+        // A forgotten instance that is still listed becomes a predecessor again if the heir that waits for it changes or is replaced.
+        foreach (var rival in entries.Where(IsChanged).Concat(added.Count > 0 ? removed : []).SelectMany(entry => _rivalsOfNew[entry.Name]))
             rival.IsForgotten = rival.IsBeingAbandoned;
         foreach (var entry in entries.Where(entry => added.Exists(other => other != entry) && (IsChanged(entry) || !entry.Activity.IsHeld)))
         {

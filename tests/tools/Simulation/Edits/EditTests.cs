@@ -41,6 +41,7 @@ public sealed class EditTests
     [InlineData(225981689879682, false)]   // the same for an exclusive resource, whose probe finds it under its old name
     [InlineData(23665910411252, false)]   // a replaced resource returns with the move that it had before
     [InlineData(76634249293778, false)]   // a forgotten process is added again, and gets another command while it waits
+    [InlineData(149461753103683, false)]   // the same, and it also gets another name
     [InlineData(86654749945205, false)]   // a reused name returns to its first service, which has moved to another node
     [InlineData(59523126330407, true)]   // a held clone is replaced before the leases of an absent node have expired
     [InlineData(106483310481437, true)]   // a change is rolled back while a held copy's node is absent
