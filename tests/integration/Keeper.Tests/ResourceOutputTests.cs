@@ -1,4 +1,4 @@
-using System.Diagnostics;
+using System.Globalization;
 using Membership.Keeper.Processes;
 using Microsoft.Extensions.Time.Testing;
 
@@ -10,7 +10,7 @@ public class ResourceOutputTests
 {
     [Fact]
     [Trait("Depth", "daemons")]
-    public async Task Service_that_prints_100_MB_runs_and_costs_the_keeper_under_a_second_of_cpu()
+    public async Task Service_that_prints_100_MB_runs_and_the_keeper_discards_most_of_the_output()
     {
         await using var keeper = await KeeperHarness.StartAsync();
         await using var daemon = await keeper.ConnectDaemonAsync();
@@ -23,17 +23,15 @@ public class ResourceOutputTests
                 status) test -e "$0.up" ;;
             esac
             """);
-        using var process = Process.GetProcessById(keeper.ProcessId);
-        var before = process.TotalProcessorTime;
 
         await daemon.StartResourceAsync("web", 1, $$"""{"script":"{{script}}"}""", type: "script");
         await daemon.WaitForRunningAsync(1);
         await daemon.StopResourceAsync("web", 1);
         Assert.False((await daemon.WaitForStoppedAsync(1)).Failed);
 
-        process.Refresh();
-        // The keeper uses little CPU time even in the worst case of one character per line.
-        Assert.InRange(process.TotalProcessorTime - before, TimeSpan.Zero, TimeSpan.FromSeconds(1));
+        // The count includes yes and head, which write up to 125 MB each. Logging each line with its timestamp would add 1,500 MB.
+        var written = File.ReadLines($"/proc/{keeper.ProcessId}/io").Single(line => line.StartsWith("wchar:", StringComparison.Ordinal));
+        Assert.InRange(long.Parse(written.Split(' ')[1], CultureInfo.InvariantCulture), 100_000_000, 300_000_000);
     }
 
     [Fact]
