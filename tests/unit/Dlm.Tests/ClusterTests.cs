@@ -53,6 +53,24 @@ public sealed class ClusterTests
         Assert.Equal(21, n1.Events.Count(static lockEvent => lockEvent.Kind == LockEventKind.Granted));
     }
 
+    /// <summary>Node 2's table is adopted. It lacks whatever node 1 may have granted until the merge.</summary>
+    [Fact]
+    public void Node_whose_table_is_discarded_in_a_merge_waits_for_earlier_leases_again()
+    {
+        var cluster = new LockCluster { NodesQuorateAlone = [new NodeId(1), new NodeId(2)] };
+        var (n1, n2) = (cluster.Start(1, 11), cluster.Start(2, 21));
+        cluster.FormFirstView(n1, n2);
+        cluster.InstallView(8, true, n1);
+        cluster.InstallView(12, true, n2);
+        cluster.DeliverAll();
+        cluster.SetTime(30);
+
+        cluster.InstallView(16, true, n1, n2);
+        cluster.DeliverAll();
+
+        Assert.Equal(cluster.Now + n1.ReplicationCore.LeaseExpiryWait, n1.ReplicationCore.NextDeadline);
+    }
+
     /// <summary>
     /// Node 1 is partitioned for less than its lease. Its client releases the lock during the partition or right after node 1 rejoins.
     /// While the table snapshot is being sent to node 1, node 2 is killed and node 3 is partitioned. If the release was already ordered,
