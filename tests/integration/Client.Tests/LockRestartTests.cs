@@ -51,6 +51,7 @@ public sealed class LockRestartTests(ITestOutputHelper output)
         await using var held = await client.Locks.AcquireAsync("orders").WaitAsync(TestTimeout);
         await StopAsync(cluster, 1);
 
+        cluster.Kill(1);   // It has exited, but the cluster would still wait for it.
         cluster.Kill(2);
         cluster.Kill(3);
         cluster.Start(2);
