@@ -181,6 +181,9 @@ internal sealed class PlacementPlanner(IReadOnlyList<PlacementFacts> facts, Cand
         var staying = (own.Holder.GetValueOrDefault(), own.HolderCause);
         var canStay = own.Holder is { } holder && IsEligible(holder);
         if (canStay && head.Spec.Failback != Failback.Always && !own.IsFailbackDue) return staying;
+
+        // A restart finishes before a failback. Otherwise its grant would be revoked and made here again, endlessly.
+        if (canStay && own is { StaysWithGroup: true, IsRunning: false, IsStopping: false } && own.ReturnsTo == own.Holder) return staying;
         foreach (var preferred in head.Spec.Prefer)
         {
             _steps++;

@@ -20,6 +20,25 @@ public sealed class RestartCommandTests
     }
 
     [Fact]
+    public void Restart_finishes_before_a_failback()
+    {
+        var cluster = FailoverTestCluster.CreateFormed(2, "db prefer=1 failback=always exclusive");
+        cluster.SetStandby(1);
+        cluster.RunForSeconds(1);
+        cluster.KeeperActionLog.Clear();
+        cluster[2].ResourcesThatHangOnStart.Add("db");
+        cluster.ActOnResource("db", ResourceAction.Restart);
+
+        cluster.SetStandby(1, isOn: false);
+        cluster.RunForSeconds(1);
+        Assert.Equal(["2 stops db", "2 starts db"], cluster.KeeperActionLog);
+
+        cluster[2].ReportResourceRecovered("db");
+        cluster.RunForSeconds(1);
+        Assert.Equal("db@1 running", cluster.ResourceStatesText);
+    }
+
+    [Fact]
     public void Follower_that_precedes_its_leader_in_the_file_does_not_start_before_the_leader_has_restarted()
     {
         var cluster = FailoverTestCluster.CreateFormed(2, "web with=db; db prefer=1");
