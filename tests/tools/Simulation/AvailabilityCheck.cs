@@ -69,6 +69,9 @@ internal sealed class AvailabilityCheck(SimulatedCluster world, RandomizedRunSet
             "all nodes joined", static _ => true);
         if (world.Hosts.Count < 2 || world.History.Violations.Count > 0) return;
 
+        // A released resource still needs proof of its stop until its keeper has confirmed the weaker policy (I79).
+        if (swarm.ServiceFaults is not null) world.RunTo(world.Now + ExtraTimeAllowance);
+
         // The commands that end a standby would be lost with their node if it lost power before they were ordered.
         world.RunTo(world.Now + ExtraTimeAllowance, () => world.Hosts.All(static host => host.Node?.Resources.Standby is null or []));
         if (MaxFencingDuration > 0) world.RunTo(world.Now + MaxFencingDuration, () => !world.IsFencingInProgress);
