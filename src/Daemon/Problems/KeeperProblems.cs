@@ -19,6 +19,18 @@ internal static class KeeperProblems
     public static IEnumerable<Problem> Detect(ProblemFacts facts)
     {
         var self = facts.Self.Name;
+
+        // The table lists a frozen keeper as missing too, and the first of two problems with the same id counts.
+        if (facts.Keeper is { Version: not null } keeper && (keeper.IsFrozen || keeper.TimeSinceLastMessage > FrozenAfter))
+            yield return new Problem(
+                ProblemKind.KeeperMissing, self, ProblemLevel.Critical,
+                $"The keeper on {self} is frozen: it is connected but not responding, and its virtual IPs are unreachable.",
+                $"Restart membership-keeper on {self}.")
+            {
+                SuggestedCommand = RestartCommand,
+                NodeToRunCommandOn = self,
+                IsObservedLocally = true,
+            };
         if (facts.Resources?.State is { IsPrimary: true, Resources.Count: > 0 } state)
         {
             foreach (var node in state.WithoutKeeper.Select(facts.NameOf))
@@ -50,16 +62,6 @@ internal static class KeeperProblems
                 ProblemKind.KeeperVersion, self,
                 $"The keeper on {self} runs version {Printable.Quote(version ?? "before 0.1")}, but the daemon runs {DaemonVersion.Text}.",
                 $"Restart membership-keeper on {self}. Its services keep running.")
-            {
-                SuggestedCommand = RestartCommand,
-                NodeToRunCommandOn = self,
-                IsObservedLocally = true,
-            };
-        if (facts.Keeper is { Version: not null } keeper && (keeper.IsFrozen || keeper.TimeSinceLastMessage > FrozenAfter))
-            yield return new Problem(
-                ProblemKind.KeeperMissing, self, ProblemLevel.Critical,
-                $"The keeper on {self} is frozen: it is connected but not responding, and its virtual IPs are unreachable.",
-                $"Restart membership-keeper on {self}.")
             {
                 SuggestedCommand = RestartCommand,
                 NodeToRunCommandOn = self,

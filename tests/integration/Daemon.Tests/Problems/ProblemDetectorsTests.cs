@@ -322,6 +322,17 @@ public sealed class ProblemDetectorsTests
         Assert.Equal(["keeper-missing:n2"], problems.Select(static problem => problem.Id));
     }
 
+    [Fact]
+    public void Frozen_keeper_stays_critical_once_the_table_lists_it_as_missing()
+    {
+        var table = ProblemFactsBuilder.CreateFailoverState(ProblemFactsBuilder.CreateResourceStatus(ResourceState.Running));
+
+        var problems = new ProblemFactsBuilder(3) { Resources = table with { WithoutKeeper = [ProblemFactsBuilder.NodeIdAt(0)] } }
+            .DetectProblems(facts => facts with { Keeper = new KeeperFacts(true, DaemonVersion.Text) { IsFrozen = true } });
+
+        Assert.Equal(ProblemLevel.Critical, Assert.Single(problems, static problem => problem.Id == "keeper-missing:n1").Level);
+    }
+
     [Theory]
     [InlineData(20, false)]
     [InlineData(40, true)]
