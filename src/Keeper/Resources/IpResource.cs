@@ -12,53 +12,9 @@ namespace Membership.Keeper.Resources;
 /// The <c>ip</c> resource type: a virtual IP that passes traffic on this node only while the lease is valid, even if the keeper freezes or
 /// dies.
 /// </summary>
-[SuppressMessage(
-    "Design", "CA1001",
-    Justification = "The cancellation token source has no timer, so it holds nothing to free. StopAsync disposes _neighbours.")]
+[SuppressMessage("Design", "CA1001", Justification = "The cancellation token source has no timer, so it holds nothing to free.")]
 internal sealed class IpResource : IResource
 {
-    /// <summary>
-    /// The delays between repeats of an announcement. Neighbours may miss one, switches may learn late, and another host may serve the
-    /// address a little longer.
-    /// </summary>
-    private static readonly TimeSpan[] AnnouncementDelays =
-    [
-        TimeSpan.FromSeconds(0.1), TimeSpan.FromSeconds(0.15), TimeSpan.FromSeconds(0.25), TimeSpan.FromSeconds(1.5),
-        TimeSpan.FromSeconds(6),
-    ];
-
-    /// <summary>The interval of periodic announcements, which correct clients that have learned a wrong MAC address.</summary>
-    private static readonly TimeSpan PeriodicAnnounceInterval = TimeSpan.FromMinutes(1);
-
-    /// <summary>
-    /// A claim by another host within this time after the start counts as a late reply to the probe: that host had the address first.
-    /// </summary>
-    private static readonly TimeSpan LateReplyWindow = TimeSpan.FromSeconds(1);
-
-    /// <summary>
-    /// How long to wait for a reply to the duplicate address probe. Slower replies are handled by <see cref="LateReplyWindow"/>.
-    /// </summary>
-    private static readonly TimeSpan ProbeReplyTimeout = TimeSpan.FromMilliseconds(20);
-    private static readonly TimeSpan ProbeRetryInterval = TimeSpan.FromMilliseconds(50);
-
-    /// <summary>The longest wait for the previous owner to release the address. No timing profile has a longer lease.</summary>
-    private static readonly TimeSpan PreviousOwnerWaitMax = TimeSpan.FromSeconds(5);
-
-    /// <summary>
-    /// The interval between announcements during an address conflict, so that two competing hosts do not flood the network.
-    /// </summary>
-    private static readonly TimeSpan ConflictAnnounceInterval = TimeSpan.FromSeconds(1);
-
-    /// <summary>The interval for probing a conflicting host, so that the address is announced as soon as that host releases it.</summary>
-    private static readonly TimeSpan ConflictProbeInterval = TimeSpan.FromMilliseconds(100);
-
-    /// <summary>
-    /// A conflict that lasts longer than this will probably last for days, so probing slows to <see cref="ConflictAnnounceInterval"/>.
-    /// </summary>
-    private static readonly TimeSpan FastProbeDuration = TimeSpan.FromMinutes(1);
-
-    /// <summary>How long an address conflict is reported after the other host's last claim.</summary>
-    private static readonly TimeSpan ConflictReportDuration = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan RemovalRetryInterval = TimeSpan.FromMilliseconds(50);
 
     /// <summary>The interval between checks of an address that is missing or has no carrier during maintenance.</summary>
@@ -75,26 +31,21 @@ internal sealed class IpResource : IResource
     private readonly VirtualMac? _mac;
     private readonly VirtualMacDevices _macDevices;
     private readonly RouterSeat _router;
+    private readonly AddressAnnouncer _announcer;
     private readonly MaintenanceFlag _maintenance;
     private readonly Func<LeaseExpiryPolicy?> _getExpiryPolicy;
     private readonly Action<string> _log;
     private readonly TimeProvider _time;
     private readonly SemaphoreSlim _healthChanged = new(0);
     private readonly CancellationTokenSource _stopping = new();
-    private readonly SemaphoreSlim _mustAnnounce = new(0);
     private readonly TaskCompletionSource<string> _ended = new(TaskCreationOptions.RunContinuationsAsynchronously);
-    private NeighbourChannel? _neighbours;   // Null if the interface has no MAC address.
     private HostInterface? _nic;        // Set once the address may be configured on it.
     private bool _isGuarded;
     private bool _usesMacDevice;
     private bool _wasLeftToOperator;   // The address or its link was lost during maintenance.
     private volatile HealthCheckResult _health = HealthCheckResult.Healthy;   // Outside maintenance, a failure ends the resource instead.
-    private volatile ConflictClaim? _latestConflictClaim;    // The latest claim by another host.
-    private Action _onConflict = static () => { };
     private Action<string> _onBackup = static _ => { };
     private Task _monitoringTask = Task.CompletedTask;
-
-    private sealed record ConflictClaim(string Mac, long At);
 
     /// <param name="guard">Creates the handle to the nftables guard for an address.</param>
     public IpResource(HoldContext hold, AddressServices services, Func<IPAddress, AddressGuardHandle> guard)
@@ -110,6 +61,7 @@ internal sealed class IpResource : IResource
         _router = new RouterSeat(
             routers, record.Name, () => _guard.RemainingLeaseMs > 0, AnnounceAddress,
             () => _ended.TrySetResult($"{_address} was left to the other routers"));
+        _announcer = new AddressAnnouncer(_address, _guard, _router, () => _health.IsStopped, _time, _log);
     }
 
     public TimeSpan? HealthCheckInterval => null;
@@ -135,15 +87,13 @@ internal sealed class IpResource : IResource
         if (_interfaces.FindCurrentOwner(_interfaceName, _address) is { } owner)
             throw new ResourceException(
                 $"{_address} is already configured on {owner.Name}; remove it from the host's own network configuration");
-        OpenNeighbourChannel(nic);
+        _announcer.Open(_listenerPool, nic, _mac);
         // Install the guard before adding the address, which must never pass traffic unguarded.
-        var isDisplacing = _router.IsDisplacing;   // The previous master answers for the address until this node advertises.
-        if (!isDisplacing) SendOrLogFailure(neighbours => neighbours.SendProbe());
-        var replyWait = Task.Delay(_neighbours is null || isDisplacing ? TimeSpan.Zero : ProbeReplyTimeout, _time, cancellationToken);
+        var replyWait = _announcer.ProbeAsync(cancellationToken);
         await _guard.InstallAsync();
         _isGuarded = true;
         await replyWait;
-        await WaitUntilAddressFreeAsync(nic, cancellationToken);
+        await _announcer.WaitUntilAddressFreeAsync(nic, cancellationToken);
         _usesMacDevice = _mac is not null;
         if (_mac is not null) nic = _macDevices.Acquire(_mac, nic);
         if (_guard.RemainingLeaseMs == 0) throw new ResourceException("the lease expired before the address could be added");
@@ -152,7 +102,7 @@ internal sealed class IpResource : IResource
         _nic = nic;
         if (_guard.RemainingLeaseMs == 0) throw new ResourceException("the lease expired before the address became active");
         // Announce immediately: until then, clients send to the previous owner.
-        SendOrLogFailure(neighbours => neighbours.AnnounceAddress());
+        _announcer.AnnounceNow();
         StartMonitoring(nic, _time.GetTimestamp());
         _router.Serve();
     }
@@ -165,7 +115,7 @@ internal sealed class IpResource : IResource
         try
         {
             var nic = FindInterface();
-            OpenNeighbourChannel(nic);
+            _announcer.Open(_listenerPool, nic, _mac);
             _nic = nic = (_mac is null ? null : _interfaces.FindByName(_mac.Device)) ?? nic;
             // Do not restore a missing address. It may have been stopped and moved to another node before the state file was updated.
             var isIntact = _interfaces.HasAddress(nic, _address) && _interfaces.UpdateAddress(nic, _address, _prefixLength) == 0;
@@ -192,21 +142,15 @@ internal sealed class IpResource : IResource
     public Task WaitForNextCheckAsync(TimeSpan interval, TimeProvider time, CancellationToken cancellationToken) =>
         _healthChanged.WaitAsync(cancellationToken);
 
-    public string? AddressConflict =>
-        _latestConflictClaim is { } claim && _time.GetElapsedTime(claim.At) < ConflictReportDuration
-            ? $"address conflict: {claim.Mac} also claims {_address}"
-            : null;
+    public string? AddressConflict => _announcer.AddressConflict;
 
-    public void OnAddressConflict(Action callback) => _onConflict = callback;
+    public void OnAddressConflict(Action callback) => _announcer.OnAddressConflict(callback);
 
     public bool HasYielded => _router.HasYielded;
 
     public void OnBackup(Action<string> callback) => _onBackup = callback;
 
-    public void AnnounceAddress()
-    {
-        if (_mustAnnounce.CurrentCount == 0) _mustAnnounce.Release();   // Concurrent requests are coalesced into one or two announcements.
-    }
+    public void AnnounceAddress() => _announcer.RequestAnnouncement();
 
     public bool HasPrerequisites
     {
@@ -245,7 +189,7 @@ internal sealed class IpResource : IResource
         if (_usesMacDevice && _mac is not null && _guard.Mac is { } guarded) _macDevices.Release(_mac, guarded.Interface);
         _usesMacDevice = false;
         if (_isGuarded) await _guard.RemoveAsync();
-        _neighbours?.Dispose();
+        _announcer.Close();
     }
 
     /// <remarks>The address stays, and no longer depends on the lease.</remarks>
@@ -254,7 +198,7 @@ internal sealed class IpResource : IResource
         await _stopping.CancelAsync();
         await _monitoringTask;
         if (_isGuarded) await _guard.RemoveAsync();
-        _neighbours?.Dispose();
+        _announcer.Close();
     }
 
     /// <remarks>This only marks the guard as expired. <see cref="StopAsync"/> removes the address.</remarks>
@@ -275,50 +219,13 @@ internal sealed class IpResource : IResource
         return nic;
     }
 
-    private void OpenNeighbourChannel(HostInterface nic)
-    {
-        try
-        {
-            if (nic.Mac.Length > 0) _neighbours = new NeighbourChannel(_listenerPool, nic, _address) { VirtualMac = _mac };
-        }
-        catch (SocketException e)
-        {
-            throw new ResourceException($"cannot listen for ARP or neighbour discovery messages on {nic.Name}: {e.Message}");
-        }
-    }
-
-    /// <summary>
-    /// Waits until no other host responds for the address. The wait is limited to one lease, the longest that a previous owner can respond
-    /// after a suspend and resume.
-    /// </summary>
-    private async Task WaitUntilAddressFreeAsync(HostInterface nic, CancellationToken cancellationToken)
-    {
-        if (_neighbours is not { } neighbours) return;
-        var startedAt = _time.GetTimestamp();
-        var lease = TimeSpan.FromMilliseconds(_guard.RemainingLeaseMs);
-        var waitMax = lease < PreviousOwnerWaitMax ? lease : PreviousOwnerWaitMax;
-        for (var isFirst = true; neighbours.TakeConflictingMac() is { } claimant && !_router.IsDisplacing; isFirst = false)
-        {
-            if (_time.GetElapsedTime(startedAt) > waitMax) throw AddressInUseError(nic, claimant);
-            if (isFirst)
-                _log($"{_address} is still in use by {claimant} on {nic.Name}; waiting up to {waitMax.TotalSeconds:0.#} s for that host to "
-                    + $"release it");
-            SendOrLogFailure(each => each.SendProbe());
-            await Task.Delay(ProbeRetryInterval, _time, cancellationToken);
-        }
-    }
-
-    private ResourceException AddressInUseError(HostInterface nic, string claimant) =>
-        new($"address conflict: {_address} is already in use on the network of {nic.Name} by host {claimant}. "
-            + $"Remove it from that host, or choose another address");
-
     /// <param name="takenAt">The timestamp at which the address was added, or null if a previous keeper added it.</param>
     private void StartMonitoring(HostInterface nic, long? takenAt) => _monitoringTask = Task.WhenAll(
         Task.Run(() => RunAsync(() => _guard.MaintainAsync(AnnounceAddress, _stopping.Token))),
         Task.Run(() => RunAsync(() => WatchInterfaceAsync(nic))),
         Task.Run(() => RunAsync(WatchKernelSettingsAsync)),
-        Task.Run(() => RunAsync(AnnounceAsync)),
-        Task.Run(() => RunAsync(() => WatchConflictsAsync(nic, takenAt))));
+        Task.Run(() => RunAsync(() => _announcer.AnnounceAsync(_stopping.Token))),
+        Task.Run(() => RunAsync(() => _announcer.WatchConflictsAsync(nic, takenAt, _stopping.Token))));
 
     private async Task RunAsync(Func<Task> work)
     {
@@ -409,104 +316,5 @@ internal sealed class IpResource : IResource
         if (_interfaces.AddAddress(nic, _address, _prefixLength) is not (0 or Libc.Eexist) and var errno)
             throw new ResourceException($"another program removed it from {nic.Name}, and it cannot be restored: {Libc.Describe(errno)}");
         _log($"restored {_address} after another program removed it from {nic.Name}");
-    }
-
-    private async Task AnnounceAsync()
-    {
-        for (var announcements = 0; ; announcements++)
-        {
-            if (await _mustAnnounce.WaitAsync(
-                announcements < AnnouncementDelays.Length ? AnnouncementDelays[announcements] : PeriodicAnnounceInterval, _time,
-                _stopping.Token))
-            {
-                announcements = -1;
-                // A conflicting host replies to the probe, which starts the conflict handling.
-                SendOrLogFailure(static neighbours => neighbours.SendProbe());
-            }
-
-            AnnounceIfLeased();
-        }
-    }
-
-    /// <summary>
-    /// Handles address conflicts. Another host's claim diverts traffic until this node announces the address again, and clients keep using
-    /// that host even after it releases the address.
-    /// </summary>
-    private async Task WatchConflictsAsync(HostInterface nic, long? takenAt)
-    {
-        if (_neighbours is not { } neighbours) return;
-        while (true)
-        {
-            var claimant = await neighbours.WaitForConflictingMacAsync(_stopping.Token);
-            if (_health.IsStopped || _router.IsYielding || _guard.RemainingLeaseMs == 0) continue;
-            if (_router.IsDisplacing)
-            {
-                // The election ends this conflict.
-                AnnounceIfLeased();
-                await Task.Delay(ConflictProbeInterval, _time, _stopping.Token);
-                continue;
-            }
-
-            if (takenAt is { } since && _time.GetElapsedTime(since) < LateReplyWindow) throw AddressInUseError(nic, claimant);
-            AnnounceIfLeased();
-            if (await DefendAddressAsync(neighbours, claimant)) AnnounceAddress();
-            // The host claims the address but ignores probes, and may keep doing so.
-            else await Task.Delay(ConflictAnnounceInterval, _time, _stopping.Token);
-        }
-    }
-
-    /// <summary>
-    /// Probes the conflicting host and re-announces the address until that host stops replying. Returns false if it never replied.
-    /// </summary>
-    private async Task<bool> DefendAddressAsync(NeighbourChannel neighbours, string claimant)
-    {
-        var startedAt = _time.GetTimestamp();
-        var announcedAt = startedAt;
-        for (var hasReplied = false; ; hasReplied = true)
-        {
-            RecordConflict(claimant);
-            SendOrLogFailure(each => each.SendProbe(claimant));
-            await Task.Delay(
-                _time.GetElapsedTime(startedAt) < FastProbeDuration ? ConflictProbeInterval : ConflictAnnounceInterval, _time,
-                _stopping.Token);
-            if (_guard.RemainingLeaseMs == 0 || neighbours.TakeConflictingMac() is not { } again) return hasReplied;
-            claimant = again;
-            if (_time.GetElapsedTime(announcedAt) < ConflictAnnounceInterval) continue;
-            AnnounceIfLeased();
-            announcedAt = _time.GetTimestamp();
-        }
-    }
-
-    private void RecordConflict(string claimant)
-    {
-        var isNew = AddressConflict is null;
-        _latestConflictClaim = new ConflictClaim(claimant, _time.GetTimestamp());
-        if (!isNew) return;
-        _log($"address conflict: {_address} is active on this node, but {claimant} also claims it; "
-            + $"announcing it repeatedly until that host stops");
-        _onConflict();
-    }
-
-    private void AnnounceIfLeased()
-    {
-        // Outgoing ARP frames bypass the nftables guard. A keeper that was frozen must not announce an address that has moved to another
-        // node.
-        if (_guard.RemainingLeaseMs > 0 && !_health.IsStopped && !_router.IsYielding)
-            SendOrLogFailure(neighbours => neighbours.AnnounceAddress());
-    }
-
-    /// <summary>
-    /// Sends a probe or announcement, and only logs a failure. If the interface is gone, <see cref="WatchInterfaceAsync"/> reports that.
-    /// </summary>
-    private void SendOrLogFailure(Action<NeighbourChannel> send)
-    {
-        try
-        {
-            if (_neighbours is { } neighbours) send(neighbours);
-        }
-        catch (SocketException e)
-        {
-            _log($"cannot send a probe or announcement for {_address}: {e.Message}");
-        }
     }
 }

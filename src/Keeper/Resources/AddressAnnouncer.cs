@@ -1,0 +1,221 @@
+using System.Diagnostics.CodeAnalysis;
+using System.Net;
+using System.Net.Sockets;
+using Membership.Keeper.Addresses;
+using Membership.Keeper.Routers;
+
+namespace Membership.Keeper.Resources;
+
+/// <summary>Announces a virtual IP to its neighbours, and detects and handles other hosts that claim it.</summary>
+/// <param name="isRemoved">Whether an operator has removed the address during maintenance.</param>
+[SuppressMessage("Design", "CA1001", Justification = "The semaphore has no wait handle to free. Close disposes _neighbours.")]
+internal sealed class AddressAnnouncer(
+    IPAddress address, AddressGuardHandle guard, RouterSeat router, Func<bool> isRemoved, TimeProvider time, Action<string> log)
+{
+    /// <summary>
+    /// The delays between repeats of an announcement. Neighbours may miss one, switches may learn late, and another host may serve the
+    /// address a little longer.
+    /// </summary>
+    private static readonly TimeSpan[] AnnouncementDelays =
+    [
+        TimeSpan.FromSeconds(0.1), TimeSpan.FromSeconds(0.15), TimeSpan.FromSeconds(0.25), TimeSpan.FromSeconds(1.5),
+        TimeSpan.FromSeconds(6),
+    ];
+
+    /// <summary>The interval of periodic announcements, which correct clients that have learned a wrong MAC address.</summary>
+    private static readonly TimeSpan PeriodicAnnounceInterval = TimeSpan.FromMinutes(1);
+
+    /// <summary>
+    /// A claim by another host within this time after the start counts as a late reply to the probe: that host had the address first.
+    /// </summary>
+    private static readonly TimeSpan LateReplyWindow = TimeSpan.FromSeconds(1);
+
+    /// <summary>
+    /// How long to wait for a reply to the duplicate address probe. Slower replies are handled by <see cref="LateReplyWindow"/>.
+    /// </summary>
+    private static readonly TimeSpan ProbeReplyTimeout = TimeSpan.FromMilliseconds(20);
+    private static readonly TimeSpan ProbeRetryInterval = TimeSpan.FromMilliseconds(50);
+
+    /// <summary>The longest wait for the previous owner to release the address. No timing profile has a longer lease.</summary>
+    private static readonly TimeSpan PreviousOwnerWaitMax = TimeSpan.FromSeconds(5);
+
+    /// <summary>
+    /// The interval between announcements during an address conflict, so that two competing hosts do not flood the network.
+    /// </summary>
+    private static readonly TimeSpan ConflictAnnounceInterval = TimeSpan.FromSeconds(1);
+
+    /// <summary>The interval for probing a conflicting host, so that the address is announced as soon as that host releases it.</summary>
+    private static readonly TimeSpan ConflictProbeInterval = TimeSpan.FromMilliseconds(100);
+
+    /// <summary>
+    /// A conflict that lasts longer than this will probably last for days, so probing slows to <see cref="ConflictAnnounceInterval"/>.
+    /// </summary>
+    private static readonly TimeSpan FastProbeDuration = TimeSpan.FromMinutes(1);
+
+    /// <summary>How long an address conflict is reported after the other host's last claim.</summary>
+    private static readonly TimeSpan ConflictReportDuration = TimeSpan.FromSeconds(5);
+
+    private readonly SemaphoreSlim _mustAnnounce = new(0);
+    private NeighbourChannel? _neighbours;   // Null if the interface has no MAC address.
+    private volatile ConflictClaim? _latestConflictClaim;    // The latest claim by another host.
+    private Action _onConflict = static () => { };
+
+    private sealed record ConflictClaim(string Mac, long At);
+
+    public string? AddressConflict =>
+        _latestConflictClaim is { } claim && time.GetElapsedTime(claim.At) < ConflictReportDuration
+            ? $"address conflict: {claim.Mac} also claims {address}"
+            : null;
+
+    public void OnAddressConflict(Action callback) => _onConflict = callback;
+
+    public void RequestAnnouncement()
+    {
+        if (_mustAnnounce.CurrentCount == 0) _mustAnnounce.Release();   // Concurrent requests are coalesced into one or two announcements.
+    }
+
+    public void AnnounceNow() => SendOrLogFailure(static neighbours => neighbours.AnnounceAddress());
+
+    public void Open(NeighbourListenerPool listenerPool, HostInterface nic, VirtualMac? mac)
+    {
+        try
+        {
+            if (nic.Mac.Length > 0) _neighbours = new NeighbourChannel(listenerPool, nic, address) { VirtualMac = mac };
+        }
+        catch (SocketException e)
+        {
+            throw new ResourceException($"cannot listen for ARP or neighbour discovery messages on {nic.Name}: {e.Message}");
+        }
+    }
+
+    public void Close() => _neighbours?.Dispose();
+
+    /// <summary>Sends the duplicate address probe. The task completes when a reply is no longer expected.</summary>
+    public Task ProbeAsync(CancellationToken cancellationToken)
+    {
+        var isDisplacing = router.IsDisplacing;   // The previous master answers for the address until this node advertises.
+        if (!isDisplacing) SendOrLogFailure(static neighbours => neighbours.SendProbe());
+        return Task.Delay(_neighbours is null || isDisplacing ? TimeSpan.Zero : ProbeReplyTimeout, time, cancellationToken);
+    }
+
+    /// <summary>
+    /// Waits until no other host responds for the address. The wait is limited to one lease, the longest that a previous owner can respond
+    /// after a suspend and resume.
+    /// </summary>
+    public async Task WaitUntilAddressFreeAsync(HostInterface nic, CancellationToken cancellationToken)
+    {
+        if (_neighbours is not { } neighbours) return;
+        var startedAt = time.GetTimestamp();
+        var lease = TimeSpan.FromMilliseconds(guard.RemainingLeaseMs);
+        var waitMax = lease < PreviousOwnerWaitMax ? lease : PreviousOwnerWaitMax;
+        for (var isFirst = true; neighbours.TakeConflictingMac() is { } claimant && !router.IsDisplacing; isFirst = false)
+        {
+            if (time.GetElapsedTime(startedAt) > waitMax) throw AddressInUseError(nic, claimant);
+            if (isFirst)
+                log($"{address} is still in use by {claimant} on {nic.Name}; waiting up to {waitMax.TotalSeconds:0.#} s for that host to "
+                    + $"release it");
+            SendOrLogFailure(each => each.SendProbe());
+            await Task.Delay(ProbeRetryInterval, time, cancellationToken);
+        }
+    }
+
+    private ResourceException AddressInUseError(HostInterface nic, string claimant) =>
+        new($"address conflict: {address} is already in use on the network of {nic.Name} by host {claimant}. "
+            + $"Remove it from that host, or choose another address");
+
+    public async Task AnnounceAsync(CancellationToken stopping)
+    {
+        for (var announcements = 0; ; announcements++)
+        {
+            if (await _mustAnnounce.WaitAsync(
+                announcements < AnnouncementDelays.Length ? AnnouncementDelays[announcements] : PeriodicAnnounceInterval, time, stopping))
+            {
+                announcements = -1;
+                // A conflicting host replies to the probe, which starts the conflict handling.
+                SendOrLogFailure(static neighbours => neighbours.SendProbe());
+            }
+
+            AnnounceIfLeased();
+        }
+    }
+
+    /// <summary>
+    /// Handles address conflicts. Another host's claim diverts traffic until this node announces the address again, and clients keep using
+    /// that host even after it releases the address.
+    /// </summary>
+    public async Task WatchConflictsAsync(HostInterface nic, long? takenAt, CancellationToken stopping)
+    {
+        if (_neighbours is not { } neighbours) return;
+        while (true)
+        {
+            var claimant = await neighbours.WaitForConflictingMacAsync(stopping);
+            if (isRemoved() || router.IsYielding || guard.RemainingLeaseMs == 0) continue;
+            if (router.IsDisplacing)
+            {
+                // The election ends this conflict.
+                AnnounceIfLeased();
+                await Task.Delay(ConflictProbeInterval, time, stopping);
+                continue;
+            }
+
+            if (takenAt is { } since && time.GetElapsedTime(since) < LateReplyWindow) throw AddressInUseError(nic, claimant);
+            AnnounceIfLeased();
+            if (await DefendAddressAsync(neighbours, claimant, stopping)) RequestAnnouncement();
+            // The host claims the address but ignores probes, and may keep doing so.
+            else await Task.Delay(ConflictAnnounceInterval, time, stopping);
+        }
+    }
+
+    /// <summary>
+    /// Probes the conflicting host and re-announces the address until that host stops replying. Returns false if it never replied.
+    /// </summary>
+    private async Task<bool> DefendAddressAsync(NeighbourChannel neighbours, string claimant, CancellationToken stopping)
+    {
+        var startedAt = time.GetTimestamp();
+        var announcedAt = startedAt;
+        for (var hasReplied = false; ; hasReplied = true)
+        {
+            RecordConflict(claimant);
+            SendOrLogFailure(each => each.SendProbe(claimant));
+            await Task.Delay(
+                time.GetElapsedTime(startedAt) < FastProbeDuration ? ConflictProbeInterval : ConflictAnnounceInterval, time, stopping);
+            if (guard.RemainingLeaseMs == 0 || neighbours.TakeConflictingMac() is not { } again) return hasReplied;
+            claimant = again;
+            if (time.GetElapsedTime(announcedAt) < ConflictAnnounceInterval) continue;
+            AnnounceIfLeased();
+            announcedAt = time.GetTimestamp();
+        }
+    }
+
+    private void RecordConflict(string claimant)
+    {
+        var isNew = AddressConflict is null;
+        _latestConflictClaim = new ConflictClaim(claimant, time.GetTimestamp());
+        if (!isNew) return;
+        log($"address conflict: {address} is active on this node, but {claimant} also claims it; "
+            + $"announcing it repeatedly until that host stops");
+        _onConflict();
+    }
+
+    private void AnnounceIfLeased()
+    {
+        // Outgoing ARP frames bypass the nftables guard. A keeper that was frozen must not announce an address that has moved to another
+        // node.
+        if (guard.RemainingLeaseMs > 0 && !isRemoved() && !router.IsYielding) AnnounceNow();
+    }
+
+    /// <summary>
+    /// Sends a probe or announcement, and only logs a failure. If the interface is gone, <see cref="IpResource"/> reports that.
+    /// </summary>
+    private void SendOrLogFailure(Action<NeighbourChannel> send)
+    {
+        try
+        {
+            if (_neighbours is { } neighbours) send(neighbours);
+        }
+        catch (SocketException e)
+        {
+            log($"cannot send a probe or announcement for {address}: {e.Message}");
+        }
+    }
+}
