@@ -19,8 +19,6 @@ internal static class KeeperProblems
     public static IEnumerable<Problem> Detect(ProblemFacts facts)
     {
         var self = facts.Self.Name;
-
-        // The table lists a frozen keeper as missing too, and the first of two problems with the same id counts.
         if (facts.Keeper is { Version: not null } keeper && (keeper.IsFrozen || keeper.TimeSinceLastMessage > FrozenAfter))
             yield return new Problem(
                 ProblemKind.KeeperMissing, self, ProblemLevel.Critical,

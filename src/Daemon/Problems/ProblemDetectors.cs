@@ -24,7 +24,11 @@ internal static class ProblemDetectors
         DisturbanceProblems.Detect,
     ];
 
-    /// <summary>Runs all detectors and returns their problems without duplicate ids.</summary>
+    /// <summary>Runs all detectors. Of several problems with the same id, returns the first of the gravest.</summary>
     public static IReadOnlyList<Problem> DetectAll(ProblemFacts facts) =>
-        [.. Detectors.SelectMany(detect => detect(facts)).DistinctBy(static problem => problem.Id)];
+    [
+        .. Detectors.SelectMany(detect => detect(facts))
+            .GroupBy(static problem => problem.Id)
+            .Select(static same => same.Aggregate(static (kept, next) => next.Level > kept.Level ? next : kept)),
+    ];
 }
