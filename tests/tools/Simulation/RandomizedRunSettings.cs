@@ -116,8 +116,8 @@ public sealed partial record RandomizedRunSettings
             options.KeeperFaults, isNeeded: options.Fencing == true),
             seed, options.Fencing),
             seed), seed), seed);
-        // Messages only cost time in a run about leases.
-        if (options.ChosenLeases) swarm = swarm with { MessagesPerSecond = 2, LargeMessageShare = 0, GroupActionsPerSecond = 2 };
+        // A run about leases sends few messages, but enough not to be void.
+        if (options.ChosenLeases) swarm = swarm with { MessagesPerSecond = 6, LargeMessageShare = 0, GroupActionsPerSecond = 2 };
         swarm = ReadinessFaults.AddTo(ServiceFaults.AddTo(swarm, seed, options.Services), seed, options.Readiness);
         swarm = PlacementFaults.AddTo(swarm, seed, options.Placement);
         return swarm.ClusterOptions.KeeperTiming is null
