@@ -48,12 +48,13 @@ refused_options_are_no_split_brain() {
     await_whole_pair n1
 }
 
-# The secondary's disk gets new metadata, and becomes a primary on its own.
+# The secondary's disk gets new metadata, and becomes a primary on its own. Even a brief connection would give both a common history.
 unrelated_data_is_rebuilt() {
     mbr_at n1 node standby n2 --wait 4m
     on n2 'drbdadm create-md --force r0
-        drbdadm up r0
-        drbdadm disconnect r0
+        drbdsetup new-resource r0
+        drbdsetup new-minor r0 0 0
+        drbdadm attach r0
         drbdsetup disk-options 0 --fencing=dont-care
         drbdadm primary --force r0
         drbdadm secondary r0
