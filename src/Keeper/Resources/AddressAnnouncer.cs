@@ -74,6 +74,7 @@ internal sealed class AddressAnnouncer(
         if (_mustAnnounce.CurrentCount == 0) _mustAnnounce.Release();   // Concurrent requests are coalesced into one or two announcements.
     }
 
+    /// <summary>Announces the address once. The caller must have just checked the lease, because the guard does not filter this.</summary>
     public void AnnounceNow() => SendOrLogFailure(static neighbours => neighbours.AnnounceAddress());
 
     public void Open(NeighbourListenerPool listenerPool, HostInterface nic, VirtualMac? mac)
