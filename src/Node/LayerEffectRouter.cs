@@ -417,6 +417,11 @@ internal sealed class LayerEffectRouter(
 
     void ITotemEffects.Reserve(ulong upTo) => _host.ReserveRingSequence(upTo);
 
+    void ITotemEffects.Withdrawn()
+    {
+        foreach (var replica in replicas) replica.OnWithdrawn();
+    }
+
     void ITotemEffects.Neighbours(NodeSet neighbours)
     {
         _neighbours = neighbours;

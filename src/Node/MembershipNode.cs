@@ -122,6 +122,9 @@ public sealed partial class MembershipNode : IDisposable
     /// <summary>The state of the ring protocol.</summary>
     public TotemState RingState => _totem.State;
 
+    /// <inheritdoc cref="TotemNode.IsWithdrawn"/>
+    public bool IsWithdrawn => _totem.IsWithdrawn;
+
     /// <summary>The current regular view, or null before the first one is installed.</summary>
     public View? View => _totem.View;
 

@@ -108,6 +108,7 @@ public static class NodeEventFormatter
         TotemLogEvent.FlappingNodeExcluded held => $"node {held.Peer} is not admitted for {FormatMilliseconds(held.Duration)}",
         TotemLogEvent.LocalNodeStalled stalled =>
             $"this node was not scheduled for {FormatMilliseconds(stalled.Duration)}{(stalled.Rejoins ? " and is rejoining" : "")}",
+        TotemLogEvent.Withdrawn => "this node stays out of the cluster, because a write to its state directory does not complete",
         TotemLogEvent.MalformedPacketDropped malformed => $"malformed packet from node {malformed.Peer}: {malformed.Description}",
         TotemLogEvent.FailedToReceive failed => $"node {failed.Peer} fails to receive messages after seq={failed.Aru}",
         _ => fact.ToString(),

@@ -7,6 +7,7 @@ namespace Membership.Node;
 /// <summary>This node's replica of the resource table.</summary>
 internal sealed class ResourceReplica : TableReplica, IFailoverEffects
 {
+    private readonly IInlineReplicatedTable _table;
     private readonly DecisionLog? _decisionLog;
     private readonly DisturbanceMeter _disturbances = new();
     private Instant _now;
@@ -21,9 +22,8 @@ internal sealed class ResourceReplica : TableReplica, IFailoverEffects
     {
         (Failover, _decisionLog) = (new FailoverNode(options.Self, resources), log);
         _decisionLog?.RecordConfiguration(resources);
-        Replication = new ReplicationNode(
-            options with { FirstMessageKind = FirstMessageKind }, incarnation, [log is null ? Failover : new RecordedTable(Failover, log)],
-            record);
+        _table = log is null ? Failover : new RecordedTable(Failover, log);
+        Replication = new ReplicationNode(options with { FirstMessageKind = FirstMessageKind }, incarnation, [_table], record);
     }
 
     public FailoverNode Failover { get; }
@@ -49,6 +49,9 @@ internal sealed class ResourceReplica : TableReplica, IFailoverEffects
         _decisionLog?.RecordConfiguration(resources);
         Failover.OnConfigurationRead(resources, this);
     }
+
+    /// <summary>Stops the table's timers and reports, whose operations would pile up, and marks its state as outdated.</summary>
+    public override void OnWithdrawn() => _table.EndView();
 
     public override void OnTick(Instant now)
     {

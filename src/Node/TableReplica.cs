@@ -44,6 +44,11 @@ internal abstract class TableReplica : IReplicationEffects
 
     public void OnQuorumState(Instant now, QuorumState quorum) => Replication.OnQuorumState(now, quorum, this);
 
+    /// <summary>Called if this node has withdrawn from the ring, and so gets no next view for as long as its disk hangs.</summary>
+    public virtual void OnWithdrawn()
+    {
+    }
+
     public void OnRingConfirmed(RingId ring, Instant until) => Replication.OnRingConfirmed(ring, until, this);
 
     public void OnMessage(Instant now, in Delivery delivery, ReadOnlySpan<byte> payload) =>

@@ -41,6 +41,9 @@ public interface ITotemEffects
     /// </summary>
     void Reserve(ulong upTo);
 
+    /// <summary>Reports that this node takes part in no ring until the reservation is durable. Its last view has ended.</summary>
+    void Withdrawn();
+
     /// <summary>Reports the current ring neighbours, which are monitored with frequent heartbeats and tripwire connections.</summary>
     void Neighbours(NodeSet neighbours);
 
@@ -84,6 +87,9 @@ public abstract record TotemLogEvent
 
     /// <summary>This node stalled: it was not scheduled for the given time.</summary>
     public sealed record LocalNodeStalled(TimeSpan Duration, bool Rejoins) : TotemLogEvent;
+
+    /// <summary>This node has withdrawn from the ring, because its reservation of ring sequence numbers is still not durable.</summary>
+    public sealed record Withdrawn : TotemLogEvent;
 
     /// <summary>An authenticated packet from a peer was malformed and was dropped.</summary>
     public sealed record MalformedPacketDropped(NodeId Peer, string Description) : TotemLogEvent;

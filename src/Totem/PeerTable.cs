@@ -28,6 +28,9 @@ internal sealed class RingPeerState
     /// <summary>True if the peer has sent a Join and is not known to have installed a ring since.</summary>
     public bool IsGathering { get; set; }
 
+    /// <summary>The nodes with which the peer is willing to form a ring, according to its last Join. Valid while it is gathering.</summary>
+    public NodeSet? JoinRow { get; set; }
+
     /// <summary>The nodes with which the peer has two-way contact according to its heartbeats, or null if unknown.</summary>
     public NodeSet? ReachableNodes { get; set; }
 
@@ -63,7 +66,7 @@ internal sealed class RingPeerState
     {
         Incarnation = incarnation;
         HasLeft = MissedJoinTimeout = IsFailed = IsGathering = IsReachable = ExcludesLocalNode = false;
-        ReachableNodes = null;
+        ReachableNodes = JoinRow = null;
         AnnouncedRing = RingId.None;
         RingMembers = NodesMissingFromTable = NodeSet.Empty;
         ExcludedUntil = IgnoreJoinsUntil = default;

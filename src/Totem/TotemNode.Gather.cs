@@ -120,11 +120,10 @@ public sealed partial class TotemNode
             return;
         }
 
-        _peers[peer].IsGathering = true;
+        RecordGatheringPeer(peer);
 
         // The peer's row shows the end of a hold-down sooner than its next announcement.
-        if (_receivedJoin.NodesWithConnectivityRow.Contains(peer) && _receivedJoin.GetConnectivityRow(peer).ReachableNodes.Contains(_self))
-            _peers[peer].ExcludesLocalNode = false;
+        if (_peers[peer].JoinRow?.Contains(_self) == true) _peers[peer].ExcludesLocalNode = false;
         if (_peers[peer].IgnoreJoinsUntil > now) return;
         if (_cliqueFinder.WasLastSearchCostly) ReconsiderMerge(now);
         else if (IsMergeWanted(now, out _)) EnterGatherWithJoin(now, GatherReason.Merge, peer, effects);
@@ -141,7 +140,7 @@ public sealed partial class TotemNode
     {
         // Ignore a Join that was reordered over a slower link, because it would restore a proposal that its sender has withdrawn.
         if (_joins[peer].IsKnown && _receivedJoin.GatherEpoch < _joins[peer].Epoch) return;
-        _peers[peer].IsGathering = true;
+        RecordGatheringPeer(peer);
         _peers[peer].MissedJoinTimeout = false;
         _joins[peer] = new JoinState
         {
@@ -162,6 +161,13 @@ public sealed partial class TotemNode
         }
 
         ProposeMembership(now, hasChanged, effects);
+    }
+
+    private void RecordGatheringPeer(int peer)
+    {
+        _peers[peer].IsGathering = true;
+        _peers[peer].JoinRow =
+            _receivedJoin.NodesWithConnectivityRow.Contains(peer) ? _receivedJoin.GetConnectivityRow(peer).ReachableNodes : null;
     }
 
     /// <summary>
@@ -242,6 +248,7 @@ public sealed partial class TotemNode
     private NodeSet GetLocalConnectivityRow(Instant now)
     {
         var row = NodeSet.FromPosition(_self);
+        if (IsWithdrawn) return row;
         for (var i = 0; i < _peers.Length; i++)
         {
             var peer = _peers[i];
@@ -327,8 +334,7 @@ public sealed partial class TotemNode
         }
 
         if (_proposedMembers.FirstPosition != _self) return;
-        var sequence = _ringSequenceMax + RingSequenceStep;
-        if (sequence > _reservedRingSequence)
+        if (IsReservationExhausted)
         {
             // The reservation is exhausted, because a node with a much higher ring sequence number joined. OnReserved retries once the new
             // one is durable.
@@ -336,7 +342,7 @@ public sealed partial class TotemNode
             return;
         }
 
-        var ring = new RingId(_options.Self, sequence, _incarnation);
+        var ring = new RingId(_options.Self, _ringSequenceMax + RingSequenceStep, _incarnation);
         effects.LogEvent(new TotemLogEvent.ConsensusReached(ring, _proposedMembers));
         if (_proposedMembers.Count == 1) FormSingletonRing(now, ring, effects);
         else SendFirstCommitToken(now, ring, effects);
@@ -344,6 +350,8 @@ public sealed partial class TotemNode
 
     /// <summary>The increment between ring sequence numbers. The paper uses 4 to leave ids for transitional configurations.</summary>
     private const ulong RingSequenceStep = 4;
+
+    private bool IsReservationExhausted => _ringSequenceMax + RingSequenceStep > _reservedRingSequence;
 
     private bool AgreesWithProposal(int member) =>
         _joins[member].IsKnown && _joins[member].Proposal == _proposedMembers && _peers[member].IsReachable;
@@ -385,6 +393,12 @@ public sealed partial class TotemNode
     {
         if (State != TotemState.Gather) return;
         _consensusTimeoutCount++;
+        if (IsReservationExhausted && _consensusTimeoutCount >= 2)
+        {
+            Withdraw(now, effects);
+            return;
+        }
+
         effects.Suspect();
 
         // Paced Joins need time to answer a new proposal. The limit ensures progress if the proposal never stops changing.
@@ -393,6 +407,26 @@ public sealed partial class TotemNode
         if (Timing.Pacing.IsActive) RecordFailedAttempt();
         _timers.Arm(TotemTimer.Consensus, now + Timing.ConsensusTimeout);
         effects.LogEvent(new TotemLogEvent.Gathering(GatherReason.ConsensusTimeout, null, _ring, now - _lastTokenAt));
+        ProposeMembership(now, true, effects);
+    }
+
+    /// <summary>
+    /// Empties this node's row until its reservation is durable, so that the other nodes form a ring without it (deviation D3). It cannot
+    /// install any ring meanwhile, not even one of its own. The others would give up on a representative at the same timeout.
+    /// </summary>
+    private void Withdraw(Instant now, ITotemEffects effects)
+    {
+        if (IsWithdrawn) return;
+        IsWithdrawn = true;
+        effects.LogEvent(new TotemLogEvent.Withdrawn());
+        effects.Withdrawn();
+        ProposeMembership(now, true, effects);
+    }
+
+    private void EndWithdrawal(Instant now, ITotemEffects effects)
+    {
+        (IsWithdrawn, _consensusTimeoutCount) = (false, 0);
+        _timers.Arm(TotemTimer.Consensus, now + Timing.ConsensusTimeout);
         ProposeMembership(now, true, effects);
     }
 

@@ -421,6 +421,9 @@ public sealed partial class TotemNode
     /// <summary>Returns the best known connectivity row of a node, or null if none is known.</summary>
     private NodeSet? FindConnectivityRow(Instant now, int position)
     {
+        // A gathering node may refuse nodes that it hears. A merge that expected them would fail, and the node's next Join would repeat it.
+        if (!_members.Contains(position) && _peers[position] is { IsGathering: true, JoinRow: { } offered } gathering)
+            return (gathering.ReachableNodes ?? offered) & offered;
         if (position != _self) return _peers[position].ReachableNodes;
         var row = NodeSet.FromPosition(_self);
         for (var i = 0; i < _peers.Length; i++)

@@ -80,6 +80,7 @@ public sealed partial class TotemNode
             _reassembly[i] ??= NewReassembly();
             var peer = _peers[i] ??= new RingPeerState();
             if (peer.ReachableNodes is { } hears) peer.ReachableNodes = Remap(hears);
+            if (peer.JoinRow is { } row) peer.JoinRow = Remap(row);
             peer.RingMembers = Remap(peer.RingMembers);
             peer.NodesMissingFromTable = Remap(peer.NodesMissingFromTable);
         }

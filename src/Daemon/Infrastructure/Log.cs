@@ -42,6 +42,10 @@ internal static partial class Log
         + "Check that large UDP packets reach it (mbr link list shows the path MTU)")]
     public static partial void FailedToReceive(ILogger logger, string self, string what);
 
+    [LoggerMessage(EventId = 1008, Level = LogLevel.Error, Message =
+        "node {Self}: {What}. Check that disk (dmesg); the node rejoins when the write completes")]
+    public static partial void WithdrawnFromRing(ILogger logger, string self, string what);
+
     [LoggerMessage(EventId = 1010, Level = LogLevel.Information, Message = "node {Self}: {What}")]
     public static partial void PeerUp(ILogger logger, string self, string what);
 

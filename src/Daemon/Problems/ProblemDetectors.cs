@@ -25,10 +25,11 @@ internal static class ProblemDetectors
     ];
 
     /// <summary>Runs all detectors. Of several problems with the same id, returns the first of the gravest.</summary>
-    public static IReadOnlyList<Problem> DetectAll(ProblemFacts facts) =>
+    public static IReadOnlyList<Problem> DetectAll(ProblemFacts facts) => KeepGravest(Detectors.SelectMany(detect => detect(facts)));
+
+    internal static IReadOnlyList<Problem> KeepGravest(IEnumerable<Problem> problems) =>
     [
-        .. Detectors.SelectMany(detect => detect(facts))
-            .GroupBy(static problem => problem.Id)
-            .Select(static same => same.Aggregate(static (kept, next) => next.Level > kept.Level ? next : kept)),
+        .. problems.GroupBy(static problem => problem.Id)
+            .Select(static same => same.MaxBy(static problem => problem.Level)!),   // not null: a group is never empty
     ];
 }

@@ -19,6 +19,16 @@ internal static class QuorumProblems
     public static IEnumerable<Problem> Detect(ProblemFacts facts)
     {
         var self = facts.Self.Name;
+        if (facts is { Ring.IsWithdrawn: true, IsFresh: true })
+        {
+            yield return new Problem(
+                ProblemKind.NoQuorum, facts.Configuration.ClusterName,
+                $"{self} has withdrawn from the cluster, because a write to its state directory does not complete. "
+                + "The rest of the status is the last known state.",
+                $"Check the disk that holds {facts.Host.StateDirectory} on {self} with dmesg. {self} rejoins when the write completes.");
+            yield break;
+        }
+
         if (facts.Ring is null || !facts.IsFresh)
             yield return new Problem(
                 ProblemKind.RingStalled, self,

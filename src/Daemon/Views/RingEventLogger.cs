@@ -136,6 +136,7 @@ internal sealed class RingEventLogger(ILogger logger, string self, CurrentConfig
         NodeLogEvent.Ring { Event: TotemLogEvent.FlappingNodeExcluded } => Log.FlappingNodeExcluded,
         NodeLogEvent.Ring { Event: TotemLogEvent.LocalNodeStalled } => Log.ProcessStalled,
         NodeLogEvent.Ring { Event: TotemLogEvent.FailedToReceive } => Log.FailedToReceive,
+        NodeLogEvent.Ring { Event: TotemLogEvent.Withdrawn } => Log.WithdrawnFromRing,
         NodeLogEvent.Disturbance => Log.DisturbanceRiddenOut,
         NodeLogEvent.Peer { Reason: PeerChangeReason.Returned } => Log.DuplicateNode,
         NodeLogEvent.Peer { State: PeerState.Reachable }

@@ -272,6 +272,10 @@ internal sealed class TestNode : ITotemEffects, ITimedNode
         if (IsUp) Core.OnRingSequenceReserved(_ring.Now, upTo, this);
     });
 
+    void ITotemEffects.Withdrawn()
+    {
+    }
+
     void ITotemEffects.Neighbours(NodeSet neighbours)
     {
     }

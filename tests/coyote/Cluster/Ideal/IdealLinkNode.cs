@@ -190,6 +190,10 @@ internal sealed class IdealLinkNode : ITotemEffects, IQuorumEffects
         _cluster.QueueReservation(this, upTo);
     }
 
+    void ITotemEffects.Withdrawn()
+    {
+    }
+
     void ITotemEffects.Neighbours(NodeSet neighbours)
     {
     }

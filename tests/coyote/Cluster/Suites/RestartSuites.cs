@@ -39,6 +39,23 @@ internal static class RestartSuites
                 run.HealAndAwaitConvergence();
             }),
         new ClusterSuite(
+            "disk-hangs", Safety + "; I14: a node that cannot reserve sequence numbers withdraws, and rejoins whenever its write completes",
+            "all three nodes are in one view", new ClusterTemplate { Options = ClusterTemplate.ThreeNodeOptions },
+            run =>
+            {
+                var stuck = run.ChooseHost();
+                var restarted = run.Hosts[(stuck.NodeIndex + 1 + run.Choose(2)) % 3];
+                run.RunNow(() => stuck.DiskFails = true);
+                run.RunNow(() => run.Crash(restarted));
+                run.RunNow(() => restarted.Start(hasDisk: true));
+                run.AdvanceTime(10_000_000_000, () => stuck.Node!.IsWithdrawn);
+                run.Assert(stuck.Node!.IsWithdrawn, "the node whose disk hangs has not withdrawn");
+                run.OfferTraffic(4);
+                run.OfferAction(stuck.NodeIndex, () => stuck.DiskFails = false, run.Choose(60));
+                run.Explore(90);
+                run.HealAndAwaitConvergence();
+            }),
+        new ClusterSuite(
             "restart-all",
             Safety + "; I29, I30: when all nodes crash and restart in any order, the cluster resumes from its previous state",
             "all three nodes are in one quorate view",

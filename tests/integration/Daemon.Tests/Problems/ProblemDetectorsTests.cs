@@ -245,6 +245,25 @@ public sealed class ProblemDetectorsTests
                 }.DetectProblems()).Id);
 
     [Fact]
+    public void Withdrawn_node_reports_that_it_has_no_quorum_and_names_its_disk()
+    {
+        var problem = Assert.Single(
+            new ProblemFactsBuilder(3).DetectProblems(static facts => facts with { Ring = facts.Ring! with { IsWithdrawn = true } }));
+
+        Assert.Equal(("no-quorum:lab", ProblemLevel.Critical), (problem.Id, problem.Level));
+        Assert.Contains("state directory", problem.Text, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void First_of_the_gravest_problems_with_one_id_is_kept()
+    {
+        var warning = new Problem(ProblemKind.RingForming, "n1", "warning", "");
+        var critical = warning with { Level = ProblemLevel.Critical, Text = "critical" };
+
+        Assert.Equal([critical], ProblemDetectors.KeepGravest([warning, critical, critical with { Text = "later" }, warning]));
+    }
+
+    [Fact]
     public void Keeper_scan_warnings_become_locally_observed_problems()
     {
         ScanWarning[] warnings =

@@ -1,6 +1,7 @@
 using Membership.Failover;
 using Membership.Links;
 using Membership.Quorum;
+using Membership.Tests;
 using Membership.Virtual;
 using Xunit;
 using Xunit.Abstractions;
@@ -59,6 +60,22 @@ public sealed class SoakTests(ITestOutputHelper output)
             new(PersistentFaultKind.NodeDown, 250 * Second, 2, 0));
 
         Assert.Empty(new SoakRun(settings, output.WriteLine).Run());
+    }
+
+    /// <summary>The two long runs are seeds that have failed.</summary>
+    [Fact]
+    public void Node_that_cannot_reserve_ring_sequence_numbers_causes_no_memory_growth_and_rejoins()
+    {
+        SoakSettings[] runs =
+        [
+            CreateThreeNodeSettings(
+                new PersistentFault(PersistentFaultKind.FailingDisk, 400 * Second, 0, 0),
+                new(PersistentFaultKind.CrashLoop, 450 * Second, 2, 900 * Second)),
+            SoakSettings.Generate(102193719896575, 6 * Hour, 12_000_000),
+            SoakSettings.Generate(131268309704403, 6 * Hour, 12_000_000),
+        ];
+
+        Assert.All(runs.Take(SeedCount.Choose(1, runs.Length)), settings => Assert.Empty(new SoakRun(settings, output.WriteLine).Run()));
     }
 
     [Fact]
