@@ -32,6 +32,7 @@ internal sealed class LayerEffectRouter(
     private bool _isSuspicionPending;
     private bool _hasNewControlMessages;
     private bool _isReformPending;
+    private QuorumState? _withdrawnQuorum;   // from a withdrawal until the next view has a quorum state
     private NodeSet? _neighbours;
     private NodeTable _nodes = nodes;
     private NodeTable _hostNodes = nodes; // newer than _nodes while a reconfiguration is pending
@@ -50,6 +51,9 @@ internal sealed class LayerEffectRouter(
 
     /// <summary>The kinds of deliveries since this property was last reset.</summary>
     public DeliveryKinds DeliveredKinds { get; set; }
+
+    /// <summary>The quorum state that the host and its clients see.</summary>
+    public QuorumState ReportedQuorum => _withdrawnQuorum ?? quorum.State;
 
     /// <summary>The layer that distributes the managed configuration.</summary>
     public ConfigurationDistributor Distributor => field ??= new ConfigurationDistributor(self, quorum, this);
@@ -380,7 +384,8 @@ internal sealed class LayerEffectRouter(
     void IQuorumEffects.Changed(QuorumState state)
     {
         decisions?.RecordQuorumDecision(quorum.DecisionInput, state);
-        _host.Observer.QuorumChanged(state);
+        if (_withdrawnQuorum?.View != state.View) _withdrawnQuorum = null;
+        if (_withdrawnQuorum is null) _host.Observer.QuorumChanged(state);
         NotifyReplicas(state);
     }
 
@@ -419,6 +424,8 @@ internal sealed class LayerEffectRouter(
 
     void ITotemEffects.Withdrawn()
     {
+        _withdrawnQuorum = quorum.State.AsWithdrawn();
+        _host.Observer.QuorumChanged(_withdrawnQuorum);
         foreach (var replica in replicas) replica.OnWithdrawn();
     }
 

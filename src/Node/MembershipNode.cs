@@ -122,14 +122,11 @@ public sealed partial class MembershipNode : IDisposable
     /// <summary>The state of the ring protocol.</summary>
     public TotemState RingState => _totem.State;
 
-    /// <inheritdoc cref="TotemNode.IsWithdrawn"/>
-    public bool IsWithdrawn => _totem.IsWithdrawn;
-
     /// <summary>The current regular view, or null before the first one is installed.</summary>
     public View? View => _totem.View;
 
     /// <summary>The current quorum state.</summary>
-    public QuorumState Quorum => _quorum.State;
+    public QuorumState Quorum => _wiring.ReportedQuorum;
 
     /// <summary>The inputs from which the current quorum state was computed.</summary>
     public QuorumInput LastQuorumDecisionInput => _quorum.DecisionInput;

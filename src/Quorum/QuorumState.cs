@@ -127,6 +127,20 @@ public sealed record QuorumState(
     /// </summary>
     public uint MinimumEra { get; init; }
 
+    /// <summary>True if this node has withdrawn from the view. Only this node reports such a state, and no decision rests on it.</summary>
+    public bool IsWithdrawn { get; private init; }
+
+    /// <summary>Returns the state that a node reports while a hung disk keeps it out of every ring.</summary>
+    public QuorumState AsWithdrawn() => this with
+    {
+        IsWithdrawn = true,
+        IsQuorate = false,
+        Votes = 0,
+        WitnessGranted = false,
+        Lease = null,
+        Explanation = "this node has withdrawn, because a write to its state directory does not complete",
+    };
+
     /// <summary>Returns true if all votes except those of the given nodes make a quorum.</summary>
     public bool IsQuorumWithout(IReadOnlyCollection<NodeId> nodes)
     {

@@ -19,6 +19,7 @@ public sealed partial class TotemNode
     private Instant _joinSentAt;
     private int _consensusTimeoutCount;
     private int _failedAttempts;
+    private bool _isWithdrawn;       // see Withdraw
     private Instant _phaseBeganAt;   // the start of Gather, or of Commit and Recovery
 
     private FormationTiming Timing => new(_options, _failedAttempts);
@@ -50,7 +51,8 @@ public sealed partial class TotemNode
     private void BeginGather(Instant now, GatherReason reason, int? cause, ITotemEffects effects)
     {
         Counters.GatherCount++;
-        _isMerging = reason == GatherReason.Merge;
+        // A merge whose commit token was lost has not ended yet. If it changes nothing in the end, the next one must back off.
+        _isMerging = reason == GatherReason.Merge || (_isMerging && reason == GatherReason.CommitLost);
         effects.LogEvent(new TotemLogEvent.Gathering(reason, cause is { } position ? _nodes[position] : null, _ring, now - _lastTokenAt));
         if (State is TotemState.Commit or TotemState.Recovery && now - _phaseBeganAt >= Timing.TokenTimeout / 2) RecordFailedAttempt();
         if (State != TotemState.Gather || reason == GatherReason.Started) _phaseBeganAt = now;
@@ -248,7 +250,7 @@ public sealed partial class TotemNode
     private NodeSet GetLocalConnectivityRow(Instant now)
     {
         var row = NodeSet.FromPosition(_self);
-        if (IsWithdrawn) return row;
+        if (_isWithdrawn) return row;
         for (var i = 0; i < _peers.Length; i++)
         {
             var peer = _peers[i];
@@ -416,8 +418,8 @@ public sealed partial class TotemNode
     /// </summary>
     private void Withdraw(Instant now, ITotemEffects effects)
     {
-        if (IsWithdrawn) return;
-        IsWithdrawn = true;
+        if (_isWithdrawn) return;
+        _isWithdrawn = true;
         effects.LogEvent(new TotemLogEvent.Withdrawn());
         effects.Withdrawn();
         ProposeMembership(now, true, effects);
@@ -425,7 +427,7 @@ public sealed partial class TotemNode
 
     private void EndWithdrawal(Instant now, ITotemEffects effects)
     {
-        (IsWithdrawn, _consensusTimeoutCount) = (false, 0);
+        (_isWithdrawn, _consensusTimeoutCount) = (false, 0);
         _timers.Arm(TotemTimer.Consensus, now + Timing.ConsensusTimeout);
         ProposeMembership(now, true, effects);
     }

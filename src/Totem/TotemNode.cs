@@ -75,9 +75,6 @@ public sealed partial class TotemNode
     /// <summary>The current protocol state.</summary>
     public TotemState State { get; private set; } = TotemState.Gather;
 
-    /// <summary>True while this node takes part in no ring, because its reservation of ring sequence numbers is overdue.</summary>
-    public bool IsWithdrawn { get; private set; }
-
     /// <summary>The current regular view, or null before the first one is installed.</summary>
     public View? View => _view;
 
@@ -199,7 +196,7 @@ public sealed partial class TotemNode
         _pendingRingSequenceReservation = 0;
         EnsureRingSequenceReserved(effects);
         if (!IsRunning || State != TotemState.Gather) return;
-        if (IsWithdrawn && !IsReservationExhausted && !HasSentLeave) EndWithdrawal(now, effects);
+        if (_isWithdrawn && !IsReservationExhausted && !HasSentLeave) EndWithdrawal(now, effects);
         else CheckConsensus(now, effects);
     }
 

@@ -64,8 +64,8 @@ internal static class NodeProblems
 
     private static Problem CreateNotAdmittedProblem(string node) => new(
         ProblemKind.NodeNotAdmitted, node,
-        $"{node} is reachable but not a member. It is joining, or it is temporarily excluded because its links were flapping.",
-        "Wait. If this persists, read that node's log.");
+        $"{node} is reachable but not a member. It is joining, its links were flapping, or its disk hangs.",
+        "Wait. If this persists, run `mbr status` on that node and read its log.");
 
     private static Problem CreateWrongKeyProblem(ProblemFacts facts, string node) => new(
         ProblemKind.WrongKey, node, $"{node} uses a different cluster key from {facts.Self.Name}, so its packets cannot be decrypted.",

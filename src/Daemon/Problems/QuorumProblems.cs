@@ -19,7 +19,7 @@ internal static class QuorumProblems
     public static IEnumerable<Problem> Detect(ProblemFacts facts)
     {
         var self = facts.Self.Name;
-        if (facts is { Ring.IsWithdrawn: true, IsFresh: true })
+        if (facts is { Quorum.IsWithdrawn: true, IsFresh: true })
         {
             yield return new Problem(
                 ProblemKind.NoQuorum, facts.Configuration.ClusterName,

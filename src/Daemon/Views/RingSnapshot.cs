@@ -27,9 +27,6 @@ internal sealed record RingSnapshot(
     IReadOnlyDictionary<string, long> Counters,
     IReadOnlyDictionary<string, long> Dropped)
 {
-    /// <summary>True if this node has withdrawn from the ring. Its view and its quorum state are then outdated.</summary>
-    public bool IsWithdrawn { get; init; }
-
     /// <summary>The nodes with an intact tripwire (an idle TCP connection), which shows that their host is still up.</summary>
     public NodeSet ConnectedTripwires { get; init; }
 
@@ -72,7 +69,6 @@ internal sealed record RingSnapshot(
         CollectCounters(ring),
         EnumNames.DropReasons.ToDictionary(r => r.Name, r => ring.Node.Links.GetDropCount(r.Reason)))
         {
-            IsWithdrawn = ring.Node.IsWithdrawn,
             ConnectedTripwires = ring.Tripwires & configuration.NodeTable.All,
             Distribution = DistributionSnapshot.Capture(ring.Node),
             TimeSinceLastStall = metrics.GetTimeSinceLastStall(ring.Now),

@@ -44,7 +44,6 @@ internal sealed class StatusResponseBuilder(DaemonIdentity identity, ViewProtoMa
         var view = quorumEntry?.View;
         var quorum = quorumEntry?.State ?? snapshot?.Quorum;
         var configuration = snapshot?.Configuration ?? identity.Configuration.Value;
-        var isWithdrawn = snapshot is { IsWithdrawn: true };
         var response = new Proto.GetStatusResponse
         {
             Cluster = configuration.ClusterName,
@@ -53,13 +52,11 @@ internal sealed class StatusResponseBuilder(DaemonIdentity identity, ViewProtoMa
             Version = DaemonVersion.Text,
             View = view is null ? null : protoViews.ToProto(view),
             ViewSinceMs = view is null ? 0 : (monotonicNanoseconds - view.Time) / 1_000_000,
-            Quorate = quorum is { IsQuorate: true } && !isWithdrawn,
+            Quorate = quorum?.IsQuorate ?? false,
             Votes = quorum?.Votes ?? 0,
             VotesNeeded = quorum?.Needed ?? 0,
             VotesExpected = quorum?.Expected ?? 0,
-            QuorumReason = quorum is null ? "the ring thread has not responded yet"
-                : isWithdrawn ? "this node has withdrawn, because a write to its state directory does not complete"
-                : protoQuorum.FormatReason(quorum),
+            QuorumReason = quorum is null ? "the ring thread has not responded yet" : protoQuorum.FormatReason(quorum),
             RingState = snapshot is null || !isFresh ? Stalled : snapshot.State.ToString().ToLowerInvariant(),
             FaultInjection = identity.AllowFaultInjection,
             UptimeMs = now.Nanoseconds / 1_000_000,

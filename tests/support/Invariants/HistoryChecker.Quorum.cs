@@ -41,7 +41,7 @@ public sealed partial class HistoryChecker
             ReportViolation("I32", $"{node} reported a quorum state for view {view.Id}, of which it is not a member");
         if (state.IsQuorate && state.IsSynchronizing)
             ReportViolation("I32", $"{node} reported quorum in view {view.Id} before all members' quorum reports had arrived");
-        if (!state.IsSynchronizing) CheckQuorumStateAgreement(node, view, state);
+        if (state is { IsSynchronizing: false, IsWithdrawn: false }) CheckQuorumStateAgreement(node, view, state);
         if (state.IsQuorate) CheckSingleQuoratePartition(node, view, at);
     }
 

@@ -48,8 +48,8 @@ internal static class RestartSuites
                 run.RunNow(() => stuck.DiskFails = true);
                 run.RunNow(() => run.Crash(restarted));
                 run.RunNow(() => restarted.Start(hasDisk: true));
-                run.AdvanceTime(10_000_000_000, () => stuck.Node!.IsWithdrawn);
-                run.Assert(stuck.Node!.IsWithdrawn, "the node whose disk hangs has not withdrawn");
+                run.AdvanceTime(10_000_000_000, () => stuck.Node!.Quorum.IsWithdrawn);
+                run.Assert(stuck.Node!.Quorum.IsWithdrawn, "the node whose disk hangs has not withdrawn");
                 run.OfferTraffic(4);
                 run.OfferAction(stuck.NodeIndex, () => stuck.DiskFails = false, run.Choose(60));
                 run.Explore(90);

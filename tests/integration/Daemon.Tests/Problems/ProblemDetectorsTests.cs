@@ -248,7 +248,7 @@ public sealed class ProblemDetectorsTests
     public void Withdrawn_node_reports_that_it_has_no_quorum_and_names_its_disk()
     {
         var problem = Assert.Single(
-            new ProblemFactsBuilder(3).DetectProblems(static facts => facts with { Ring = facts.Ring! with { IsWithdrawn = true } }));
+            new ProblemFactsBuilder(3).DetectProblems(static facts => facts with { Quorum = facts.Quorum!.AsWithdrawn() }));
 
         Assert.Equal(("no-quorum:lab", ProblemLevel.Critical), (problem.Id, problem.Level));
         Assert.Contains("state directory", problem.Text, StringComparison.Ordinal);

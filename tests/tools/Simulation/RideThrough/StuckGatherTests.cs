@@ -21,6 +21,7 @@ public sealed class StuckGatherTests
         var withdrawals = 0;
         world.LogEventReported = (_, logged) => withdrawals += logged is NodeLogEvent.Ring { Event: TotemLogEvent.Withdrawn } ? 1 : 0;
 
+        var hungAt = world.Now;
         ExhaustReservation(world, stuck, restarted);
         var view = healthy.LastRegularView!;
         Advance(world, 60 * Second);
@@ -30,7 +31,8 @@ public sealed class StuckGatherTests
         var address = Assert.Single(healthy.Node!.Resources.Resources);
         Assert.Equal(ResourceState.Running, address.State);
         Assert.NotEqual(stuck.Id, address.Owner);
-        Assert.True(stuck.Node!.IsWithdrawn);
+        Assert.False(stuck.Node!.Quorum.IsQuorate);
+        Assert.InRange(stuck.LastTimeWithoutQuorum, hungAt, world.Now);   // its observers were notified
         Assert.False(stuck.Node.Resources.IsPrimary);
         Assert.Equal(1, withdrawals);
 
@@ -38,6 +40,7 @@ public sealed class StuckGatherTests
         Advance(world, 5 * Second);
 
         Assert.All(world.Hosts, static host => Assert.Equal(5, host.LastRegularView!.Members.Count));
+        Assert.True(stuck.Node.Quorum.IsQuorate);
         Assert.True(stuck.Node.Resources.IsPrimary);
         Assert.Empty(world.History.Violations);
     }
