@@ -134,9 +134,13 @@ internal sealed class Observer : IAsyncDisposable
     private IEnumerable<string> FindFalseHeadlines(IReadOnlyList<Round> rounds) =>
         from headline in _headlines.Healthy
         where headline.AskedAt > rounds[^1].BeganAt
-        from service in _clients.ListUnavailable(headline.AskedAt - DetectionTicks, headline.AnsweredAt + Stopwatch.Frequency)
+        let silentSince = headline.AskedAt - DetectionTicks
+        from service in _clients.ListUnavailable(silentSince, headline.AnsweredAt)
+        let retriedAt = _clients.FindNextAttempt(service, headline.AnsweredAt)
         where !rounds[^1].Stopped.HasFlag(service)
-        select $"{headline.Host} reported \"healthy\" although {service} had not answered for {DetectionTicks / Stopwatch.Frequency} s";
+        where _clients.ListUnavailable(silentSince, retriedAt + Stopwatch.Frequency).Contains(service)
+        select $"{headline.Host} reported \"healthy\" at {DateTime.UtcNow - Stopwatch.GetElapsedTime(headline.AnsweredAt):HH:mm:ss.ff} "
+            + $"although {service} had not answered for {DetectionTicks / Stopwatch.Frequency} s, and did not answer the next request";
 
     private static Round? FindRound(IReadOnlyList<Round> rounds, long at) => rounds.LastOrDefault(round => round.BeganAt <= at);
 

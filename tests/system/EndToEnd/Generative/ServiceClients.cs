@@ -16,7 +16,7 @@ internal sealed class ServiceClients(DocumentationTestHosts hosts)
     /// <summary>Longer than any fault, so that a client sees a late acknowledgement by a former primary.</summary>
     private static readonly TimeSpan PatientTimeout = TimeSpan.FromSeconds(30);
 
-    private readonly ConcurrentDictionary<IPEndPoint, ConcurrentQueue<long>> _servedAt = [];
+    private readonly ConcurrentDictionary<IPEndPoint, ConcurrentQueue<long>> _servedAt = [], _connectingAt = [];
     private readonly ConcurrentQueue<string> _acknowledgedByWriter = [], _acknowledgedByDatabase = [];
     private long _lastRecord;
 
@@ -46,6 +46,14 @@ internal sealed class ServiceClients(DocumentationTestHosts hosts)
     /// <summary>Returns the services that have answered no request between two <see cref="Stopwatch"/> timestamps.</summary>
     public IEnumerable<Service> ListUnavailable(long from, long to) =>
         Addresses.Keys.Where(service => !GetAnswers(Addresses[service]).Any(at => at >= from && at <= to));
+
+    /// <summary>
+    /// Returns when the service's client next began to connect. An earlier attempt may wait for a lost packet until it times out, so it
+    /// proves nothing about a service that has just returned. A client that kept its connection counts as connecting after that timeout.
+    /// </summary>
+    public long FindNextAttempt(Service service, long after) =>
+        GetAttempts(Addresses[service]).Where(at => at >= after)
+            .Append(after + (long)((RequestTimeout + RetryInterval).TotalSeconds * Stopwatch.Frequency)).Min();
 
     /// <summary>Describes the acknowledged writes that the services no longer have.</summary>
     public async Task<List<string>> FindLostWritesAsync()
@@ -85,12 +93,15 @@ internal sealed class ServiceClients(DocumentationTestHosts hosts)
 
     private ConcurrentQueue<long> GetAnswers(IPEndPoint server) => _servedAt.GetOrAdd(server, static _ => []);
 
-    private static async Task RepeatAsync(
+    private ConcurrentQueue<long> GetAttempts(IPEndPoint server) => _connectingAt.GetOrAdd(server, static _ => []);
+
+    private async Task RepeatAsync(
         IPEndPoint server, Func<IPEndPoint, CancellationToken, Task> use, CancellationToken cancellationToken)
     {
         while (!cancellationToken.IsCancellationRequested)
         {
             var pause = RequestInterval;
+            GetAttempts(server).Enqueue(Stopwatch.GetTimestamp());
             try
             {
                 await use(server, cancellationToken);
