@@ -127,7 +127,7 @@ public sealed record QuorumState(
     /// </summary>
     public uint MinimumEra { get; init; }
 
-    /// <summary>True if this node has withdrawn from the view. Only this node reports such a state, and no decision rests on it.</summary>
+    /// <summary>True if this node has withdrawn from the view. Only its own daemon and clients see such a state.</summary>
     public bool IsWithdrawn { get; private init; }
 
     /// <summary>Returns the state that a node reports while a hung disk keeps it out of every ring.</summary>
