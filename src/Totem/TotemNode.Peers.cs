@@ -363,6 +363,9 @@ public sealed partial class TotemNode
     private bool IsMergeWanted(Instant now, out NodeSet predicted)
     {
         predicted = _members;
+
+        // A member that has not installed this ring still refuses the nodes that it gave up on. The merge would repeat without end.
+        if (!IsRingInstallSettled) return false;
         var outside = NodeSet.Empty;
         for (var i = 0; i < _peers.Length; i++)
         {

@@ -83,7 +83,12 @@ public sealed partial class TotemNode
         _hasRequestedToken = false;
         _timers.Arm(TotemTimer.TokenLoss, now + TokenLossTimeout);
         MeasureRotationTime(now);
-        _isInstalledByAll = State == TotemState.Operational;
+        if (State == TotemState.Operational && !_isInstalledByAll)
+        {
+            _isInstalledByAll = true;
+            ReconsiderMerge(now);
+        }
+
         if (_passedAt is { } passed) effects.RingConfirmed(_token.Ring, passed);
         ProcessTokenVisit(now, effects);
     }

@@ -81,6 +81,25 @@ public sealed class StuckGatherTests
         Assert.InRange(world.History.RegularViewCount - views, 1, 3);
     }
 
+    /// <summary>A node forgets whom it has given up on only when it installs a ring, so a merge must not interrupt that.</summary>
+    [Theory]
+    [InlineData(5)]
+    [InlineData(32)]
+    public void Ring_without_the_first_representative_is_installed_by_all_members_before_it_merges(int nodeCount)
+    {
+        var world = new SimulatedCluster(new SimulatedClusterOptions { NodeCount = nodeCount }, 1, new KeyedHashCipherSuite());
+        world.Network.DropFilter = static (datagram, _) =>
+            datagram.SenderIndex == 0 && DatagramInspector.GetKind(datagram.Bytes) == DatagramKind.CommitToken;
+        foreach (var host in world.Hosts) host.Start(hasDisk: true);
+        Assert.True(world.RunTo(120 * Second, () => world.Hosts.Any(host => host.LastRegularView?.Members.Count == nodeCount - 1)));
+        world.Network.DropFilter = null;
+        var views = world.History.RegularViewCount;
+        Advance(world, 20 * Second);
+
+        Assert.All(world.Hosts, host => Assert.Equal(nodeCount, host.LastRegularView?.Members.Count));
+        Assert.InRange(world.History.RegularViewCount - views, 1, 2);
+    }
+
     private static SimulatedCluster StartCluster(int nodeCount)
     {
         var options = new SimulatedClusterOptions { NodeCount = nodeCount, Resources = [new("address", "ip", "{}")] };
