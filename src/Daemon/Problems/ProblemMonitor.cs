@@ -7,7 +7,8 @@ namespace Membership.Daemon.Problems;
 
 /// <summary>Keeps the problem list up to date and reports locally observed problems to the other members.</summary>
 /// <remarks>
-/// The detectors run within a second of a change, and otherwise only occasionally, so that an idle daemon uses almost no CPU.
+/// The detectors run within a second of a change, and otherwise only occasionally, so that an idle daemon uses almost no CPU. A large
+/// cluster runs them less often, because every member merges the reports of all others, and a disturbance changes all reports at once.
 /// </remarks>
 /// <param name="host">Runs work on the ring thread.</param>
 /// <param name="registry">The problem list to update.</param>
@@ -31,6 +32,9 @@ internal sealed class ProblemMonitor(
     /// The number of ticks between unconditional evaluations. They are needed because clocks and certificates send no change notifications.
     /// </summary>
     private const int TicksPerForcedEvaluation = 20;
+
+    /// <summary>Two evaluations are at least one tick apart for each this many nodes.</summary>
+    private const int NodesPerTick = 8;
 
     private readonly NextFailureForecaster _forecaster = new(host, time);
 
@@ -66,7 +70,7 @@ internal sealed class ProblemMonitor(
         var timer = new HousekeepingTimer(TickInterval, time);
         try
         {
-            var lastHash = 0;
+            var (lastHash, earliestTick) = (0, 0);
             for (var tick = 0; ; tick++)
             {
                 if (getLocalStateHash?.Invoke() is { } hash && hash != lastHash)
@@ -75,7 +79,13 @@ internal sealed class ProblemMonitor(
                     registry.NotifyChanged();
                 }
 
-                if (registry.ConsumeChangeFlag() || tick % TicksPerForcedEvaluation == 0) await EvaluateAsync(cancellationToken);
+                if (tick >= earliestTick && (registry.ConsumeChangeFlag() || tick % TicksPerForcedEvaluation == 0))
+                {
+                    var facts = await collectFacts(cancellationToken);
+                    await EvaluateAsync(facts, cancellationToken);
+                    earliestTick = tick + ((facts.Configuration.Nodes.Count + NodesPerTick - 1) / NodesPerTick);
+                }
+
                 await timer.WaitForNextTickAsync(cancellationToken);
             }
         }
@@ -85,9 +95,8 @@ internal sealed class ProblemMonitor(
         }
     }
 
-    private async Task EvaluateAsync(CancellationToken cancellationToken)
+    private async Task EvaluateAsync(ProblemFacts facts, CancellationToken cancellationToken)
     {
-        var facts = await collectFacts(cancellationToken);
         var detected = ProblemDetectors.DetectAll(facts);
         WrongKeys?.OnProblemsDetected(detected);
         var problems = registry.RebuildProblemList(detected);

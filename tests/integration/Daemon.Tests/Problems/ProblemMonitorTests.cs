@@ -1,0 +1,46 @@
+using Membership.Daemon.Problems;
+using Membership.Daemon.Tests.Telemetry;
+using Microsoft.Extensions.Time.Testing;
+using Xunit;
+
+namespace Membership.Daemon.Tests.Problems;
+
+public sealed class ProblemMonitorTests
+{
+    [Theory]
+    [InlineData(3, 1)]
+    [InlineData(8, 1)]
+    [InlineData(9, 2)]
+    [InlineData(64, 8)]
+    public async Task Constant_changes_are_evaluated_one_second_apart_for_every_eight_nodes(int nodes, int seconds)
+    {
+        await using var node = await TelemetryTestNode.StartAsync();
+        using var stop = new CancellationTokenSource();
+        var time = new SkippingClock();
+        var facts = new ProblemFactsBuilder(nodes).Facts;
+        var registry = new ProblemRegistry(facts.Self.Id, time);
+        var evaluatedAt = new List<double>();
+        var monitor = new ProblemMonitor(node.Host, registry, async _ =>
+        {
+            evaluatedAt.Add((time.GetUtcNow() - time.Start).TotalSeconds);
+            registry.NotifyChanged();
+            if (evaluatedAt.Count == 3) await stop.CancelAsync();
+            return facts;
+        }, time);
+
+        await monitor.RunAsync(stop.Token);
+
+        Assert.Equal([0, seconds, 2 * seconds], evaluatedAt);
+    }
+
+    /// <summary>Advances to the end of each delay at once.</summary>
+    private sealed class SkippingClock : FakeTimeProvider
+    {
+        public override ITimer CreateTimer(TimerCallback callback, object? state, TimeSpan dueTime, TimeSpan period)
+        {
+            var timer = base.CreateTimer(callback, state, dueTime, period);
+            Advance(dueTime);
+            return timer;
+        }
+    }
+}
