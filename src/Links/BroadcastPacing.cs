@@ -15,6 +15,9 @@ public readonly record struct BroadcastPacing(TimeSpan Spacing)
     /// <summary>True if the cluster is large enough to be paced.</summary>
     public bool IsActive => Spacing > TimeSpan.Zero;
 
+    /// <summary>How much longer than link_down the work of a view may stall an overloaded node.</summary>
+    public TimeSpan ToleratedStall => Spacing * 16;
+
     public static BroadcastPacing For(NodeTable nodes, TimeSpan linkDown) => For(nodes.Count, linkDown);
 
     public static BroadcastPacing For(int nodes, TimeSpan linkDown) =>

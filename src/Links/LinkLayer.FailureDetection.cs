@@ -31,6 +31,8 @@ public sealed partial class LinkLayer
     /// <summary>The end of this node's last stall. Silence before this instant does not count against a peer.</summary>
     private Instant _lastStallEnd;
 
+    private StallAllowance _stallAllowance;
+
     /// <summary>The last time a suspicion from the upper layer was broadcast to the peers.</summary>
     private Instant? _lastSuspicionBroadcast;
 
@@ -64,8 +66,8 @@ public sealed partial class LinkLayer
         }
         if (link.UnansweredProbes >= ProbesBeforeSuspicion && !peer.IsSuspicionSent && IsSilentOnAllLinks(now, peer))
             BroadcastSuspicion(now, peer, effects);
-        var downAt = Later(
-            Later(link.SilentSince, LastReceiveOrStall(link)) + _options.LinkDownTimeout, link.LastProbeAt + ProbeBurstInterval);
+        var timeout = _options.LinkDownTimeout + _stallAllowance.Get(now, _pacing);
+        var downAt = Later(Later(link.SilentSince, LastReceiveOrStall(link)) + timeout, link.LastProbeAt + ProbeBurstInterval);
         if (link.UnansweredProbes < ProbesBeforeLinkDown) return;
         if (now < downAt) { ScheduleTick(downAt); return; }
         EndProbes(link);

@@ -157,6 +157,7 @@ public sealed partial class LinkLayer : IDisposable
     public void OnLocalStall(Instant now)
     {
         _lastStallEnd = now;
+        _stallAllowance.OnStall(now);
         foreach (var peer in _peers)
         {
             peer.CrashHintAt = null;

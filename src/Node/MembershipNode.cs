@@ -105,7 +105,7 @@ public sealed partial class MembershipNode : IDisposable
         _wiring = new LayerEffectRouter(
             start.Totem.Self, _links, _totem, _quorum, _groups, _replicas, start.Totem.Nodes, start.DecisionRecorder,
             start.PersistedTables);
-        SetStallThresholds(start.Totem.LinkDownTimeout);
+        SetStallThresholds(start.Totem);
     }
 
     /// <summary>The time at which the host must next call <see cref="OnTick"/>.</summary>
@@ -472,7 +472,7 @@ public sealed partial class MembershipNode : IDisposable
     {
         _wiring.Reconfigure(links, totem);
         BeginInput(now, effects);
-        SetStallThresholds(totem.LinkDownTimeout);
+        SetStallThresholds(totem);
         EndInput();
     }
 
@@ -498,10 +498,11 @@ public sealed partial class MembershipNode : IDisposable
     /// <summary>Zeroes the keys; no other call may follow.</summary>
     public void Dispose() => _links.Dispose();
 
-    private void SetStallThresholds(TimeSpan linkDown)
+    /// <summary>In a large cluster, the work of a view can itself stall slow nodes, and must not cause the next view (D21).</summary>
+    private void SetStallThresholds(TotemOptions timing)
     {
-        _longStallThreshold = linkDown;
-        _shortStallThreshold = linkDown / 4;
+        _longStallThreshold = timing.LinkDownTimeout + BroadcastPacing.For(timing.Nodes, timing.LinkDownTimeout).ToleratedStall;
+        _shortStallThreshold = timing.LinkDownTimeout / 4;
     }
 
     private static Instant Min(Instant left, Instant right) => left < right ? left : right;

@@ -55,7 +55,7 @@ public sealed partial class TotemNode
         _tokenPacketLength = _commitToken.Write(_tokenPacket);
         _tokenTarget = Successor(_commitToken.Members);
         _tokenRetransmitDelay = InitialTokenRetransmitDelay;
-        _timers.Arm(TotemTimer.TokenLoss, now + TokenLossTimeout);
+        _timers.Arm(TotemTimer.TokenLoss, GetTokenDeadline(now));
         SendStoredToken(now + _tokenRetransmitDelay, effects);
     }
 
@@ -154,7 +154,7 @@ public sealed partial class TotemNode
         _hasOriginatedToken = true;
         CreateFirstToken();
         _timers.Cancel(TotemTimer.TokenRetransmit);
-        _timers.Arm(TotemTimer.TokenLoss, now + TokenLossTimeout);
+        _timers.Arm(TotemTimer.TokenLoss, GetTokenDeadline(now));
         ProcessTokenVisit(now, effects);
     }
 

@@ -89,7 +89,7 @@ public sealed partial class TotemNode
     {
         if (seq <= _previousSeq || _isHoldingToken) return;
         _timers.Cancel(TotemTimer.TokenRetransmit);
-        _timers.Arm(TotemTimer.TokenLoss, now + TokenLossTimeout);
+        _timers.Arm(TotemTimer.TokenLoss, GetTokenDeadline(now));
     }
 
     /// <summary>

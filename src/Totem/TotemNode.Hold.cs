@@ -76,7 +76,7 @@ public sealed partial class TotemNode
         }
 
         _timers.Arm(TotemTimer.Hold, until);
-        _timers.Arm(TotemTimer.TokenLoss, until + _options.TokenTimeout);
+        _timers.Arm(TotemTimer.TokenLoss, GetTokenDeadline(until));
     }
 
     /// <summary>
@@ -134,7 +134,7 @@ public sealed partial class TotemNode
         _timers.Cancel(TotemTimer.Hold);
         var until = now + TokenLingerIdleTimeout;
         _timers.Arm(TotemTimer.Linger, until < _lingerEnd ? until : _lingerEnd);
-        _timers.Arm(TotemTimer.TokenLoss, now + _options.TokenTimeout);
+        _timers.Arm(TotemTimer.TokenLoss, GetTokenDeadline(now));
     }
 
     private void ReleaseHeldToken(Instant now, ITotemEffects effects)
@@ -158,7 +158,7 @@ public sealed partial class TotemNode
         _token.BytesSentLastRotation = _flowControl.UpdateRotationBytes(_token.BytesSentLastRotation, _lingerBytes);
         _token.BacklogBytes = _flowControl.UpdateTokenBacklog(_token.BacklogBytes, _sendQueue.QueuedBytes);
         UpdateAru(Seq.None);
-        _timers.Arm(TotemTimer.TokenLoss, now + _options.TokenTimeout);
+        _timers.Arm(TotemTimer.TokenLoss, GetTokenDeadline(now));
         PassToken(now, effects);
     }
 

@@ -20,7 +20,7 @@ public sealed partial class TotemNode
     private void EnterRecovery(Instant now, ITotemEffects effects)
     {
         ChangeState(TotemState.Recovery, effects);
-        _timers.Arm(TotemTimer.TokenLoss, now + TokenLossTimeout);
+        _timers.Arm(TotemTimer.TokenLoss, GetTokenDeadline(now));
         _quietVisits = 0;
         _stuckSince = default;
         _installSeq = Seq.None;

@@ -29,12 +29,14 @@ public sealed partial class TotemNode
     private Seq _lastOwnSeq;
     private Seq _stuckAru;
     private Instant _stuckSince;
+    private StallAllowance _stallAllowance;
 
     private MessageWindow TokenWindow => State == TotemState.Recovery ? _newRingWindow : _window;
 
     private NodeSet TokenMembers => State == TotemState.Recovery ? _commitToken.Members : _members;
 
-    private TimeSpan TokenLossTimeout => State == TotemState.Operational ? _options.TokenTimeout : Timing.TokenTimeout;
+    private Instant GetTokenDeadline(Instant now) =>
+        now + (State == TotemState.Operational ? _options.TokenTimeout : Timing.TokenTimeout) + _stallAllowance.Get(now, Timing.Pacing);
 
     private void OnToken(Instant now, int peer, ReadOnlySpan<byte> packet, ITotemEffects effects)
     {
@@ -81,7 +83,7 @@ public sealed partial class TotemNode
         _timers.Cancel(TotemTimer.TokenRetransmit);
         _timers.Cancel(TotemTimer.HoldCancel);
         _hasRequestedToken = false;
-        _timers.Arm(TotemTimer.TokenLoss, now + TokenLossTimeout);
+        _timers.Arm(TotemTimer.TokenLoss, GetTokenDeadline(now));
         MeasureRotationTime(now);
         if (State == TotemState.Operational && !_isInstalledByAll)
         {

@@ -212,6 +212,7 @@ public sealed partial class TotemNode
     {
         if (!IsRunning || HasSentLeave) return;
         effects.LogEvent(new TotemLogEvent.LocalNodeStalled(stall, isLong));
+        _stallAllowance.OnStall(now);
         _timers.PostponeAllUntil(now + StallGracePeriod);
         if (isLong && !_isLeaving) EnterGather(now, GatherReason.OwnStall, null, effects);
     }

@@ -350,13 +350,14 @@ public sealed partial class SimulatedHost : INodeEffects, INodeObserver
         AfterInput();
     }
 
-    /// <summary>After a pause, detects whether the node overslept, that is, woke at least link_down after its next deadline.</summary>
+    /// <summary>After a pause, detects whether the node overslept, that is, woke too long after its next deadline (D15, D21).</summary>
     private void DetectOversleep()
     {
         if (_pausedSince is not { } since || _world.Now < BusyUntil || Node is not { } node) return;
         _pausedSince = null;
         var awake = since < node.NextDeadline ? node.NextDeadline : since;
-        if (LocalTime - awake >= _linkDownTimeout && !_isLeaving) (_oversleptView, _deliveredAfterSleep) = (LastRegularView, null);
+        var limit = _linkDownTimeout + BroadcastPacing.For(_world.Hosts.Count, _linkDownTimeout).ToleratedStall;
+        if (LocalTime - awake >= limit && !_isLeaving) (_oversleptView, _deliveredAfterSleep) = (LastRegularView, null);
     }
 
     /// <summary>

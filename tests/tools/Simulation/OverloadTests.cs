@@ -107,6 +107,73 @@ public sealed class OverloadTests
         }
     }
 
+    [Theory]
+    [InlineData(8, 1)]
+    [InlineData(32, 0)]
+    public void Stall_of_all_nodes_costs_a_view_only_in_a_small_cluster(int nodes, int viewsPerNode)
+    {
+        var world = FormRing(nodes, datagramCost: 0);
+        var views = RecordViews(world, world.Hosts);
+
+        foreach (var host in world.Hosts) host.PauseDaemon(750 * Millisecond);   // between link_down and the token timeout
+        world.RunTo(world.Now + (5 * Second));
+
+        Assert.Equal(viewsPerNode * nodes, views.Count);
+        Assert.Empty(world.History.Violations);
+    }
+
+    [Theory]
+    [InlineData(0)]
+    [InlineData(5)]
+    public void Node_of_a_large_cluster_that_was_excluded_during_a_short_stall_rejoins_and_harms_no_other(int stalled)
+    {
+        var world = FormRing(24, datagramCost: 0);
+        var views = RecordViews(world, world.Hosts.Except([world.Hosts[stalled]]));
+
+        world.Hosts[stalled].PauseDaemon(Second);
+        world.RunTo(world.Now + (4 * Second));
+
+        Assert.Equal([.. Enumerable.Repeat(23, 23), .. Enumerable.Repeat(24, 23)], views.Select(view => view.Members.Count));
+        Assert.Empty(world.History.Violations);
+    }
+
+    [Fact]
+    public void Nodes_of_a_large_cluster_that_stall_in_turn_keep_their_view_but_still_exclude_a_frozen_node()
+    {
+        var world = FormRing(32, datagramCost: 0);
+        var survivors = world.Hosts.Skip(1).ToList();
+        var views = RecordViews(world, survivors);
+        foreach (var host in world.Hosts) host.PauseDaemon(400 * Millisecond);
+        world.RunTo(world.Now + Second);
+
+        foreach (var host in world.Hosts.Take(4))
+        {
+            host.PauseDaemon(1100 * Millisecond);   // longer than link_down and the token timeout
+            world.RunTo(world.Now + (2 * Second));
+        }
+
+        Assert.Empty(views);
+        world.Hosts[0].PauseDaemon(60 * Second);
+        world.RunTo(world.Now + (1600 * Millisecond));
+        Assert.Equal(Enumerable.Repeat(31, 31), views.Select(view => view.Members.Count));
+        Assert.Empty(world.History.Violations);
+    }
+
+    [Theory]
+    [InlineData(8, 1)]
+    [InlineData(16, 61)]
+    public void Stall_does_not_delay_failure_detection_in_a_small_cluster_or_a_minute_later(int nodes, int secondsLater)
+    {
+        var world = FormRing(nodes, datagramCost: 0);
+        foreach (var host in world.Hosts) host.PauseDaemon(400 * Millisecond);
+        world.RunTo(world.Now + (secondsLater * Second));
+
+        world.Hosts[0].PauseDaemon(60 * Second);
+        world.RunTo(world.Now + (680 * Millisecond));
+
+        Assert.All(world.Hosts.Skip(1), host => Assert.Equal(nodes - 1, host.LastRegularView!.Members.Count));
+    }
+
     [Fact]
     public void Ring_forms_although_the_commit_token_needs_longer_than_the_token_timeout()
     {
