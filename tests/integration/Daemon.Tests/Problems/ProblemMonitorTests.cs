@@ -1,7 +1,6 @@
 using Membership.Daemon.Problems;
 using Membership.Daemon.Tests.Telemetry;
 using Microsoft.Extensions.Time.Testing;
-using Xunit;
 
 namespace Membership.Daemon.Tests.Problems;
 
