@@ -39,6 +39,9 @@ public sealed partial class LinkLayer
     /// <summary>A suspicion makes every node probe all its quiet peers, so in a large cluster one suspicion suppresses the next.</summary>
     private Instant _suspicionsSuppressedUntil;
 
+    /// <summary>Returns true if this node has quorum, but may not have it without the given nodes.</summary>
+    public Func<IReadOnlyCollection<NodeId>, bool> WouldLoseQuorumWithout { get; set; } = static _ => false;
+
     /// <summary>
     /// Returns how long a link may be silent before probing starts. For a non-neighbour, the threshold tolerates one lost heartbeat.
     /// </summary>
@@ -66,14 +69,44 @@ public sealed partial class LinkLayer
         }
         if (link.UnansweredProbes >= ProbesBeforeSuspicion && !peer.IsSuspicionSent && IsSilentOnAllLinks(now, peer))
             BroadcastSuspicion(now, peer, effects);
-        var timeout = _options.LinkDownTimeout + _stallAllowance.Get(now, _pacing);
-        var downAt = Later(Later(link.SilentSince, LastReceiveOrStall(link)) + timeout, link.LastProbeAt + ProbeBurstInterval);
         if (link.UnansweredProbes < ProbesBeforeLinkDown) return;
+        var downAt = GetSilenceDeadline(link);
+        if (now >= downAt) downAt += GetStallAllowance(now, peer);
+        downAt = Later(downAt, link.LastProbeAt + ProbeBurstInterval);
         if (now < downAt) { ScheduleTick(downAt); return; }
         EndProbes(link);
         link.IsReceiving = false;
         link.ForceHeartbeatBy(now);
         UpdateLinkAndPeerState(now, peer, link, PeerChangeReason.Silent, effects);
+    }
+
+    private Instant GetSilenceDeadline(PeerLink link) => Later(link.SilentSince, LastReceiveOrStall(link)) + _options.LinkDownTimeout;
+
+    /// <summary>
+    /// The allowance is for a peer that may have stalled. It delays neither the failover to another link nor the loss of quorum, which the
+    /// other partition expects within a fixed time.
+    /// </summary>
+    private TimeSpan GetStallAllowance(Instant now, Peer suspect)
+    {
+        var allowance = _stallAllowance.Get(now, _pacing);
+        if (allowance == TimeSpan.Zero || !IsOverdue(now, suspect)) return TimeSpan.Zero;
+        List<NodeId> silent = [];
+        foreach (var peer in _peers)
+            if (peer.State != PeerState.Reachable || IsOverdue(now, peer)) silent.Add(_options.Nodes[peer.Position]);
+        return WouldLoseQuorumWithout(silent) ? TimeSpan.Zero : allowance;
+    }
+
+    /// <summary>Returns true if a peer answers on no link, and one link has been silent for link_down.</summary>
+    private bool IsOverdue(Instant now, Peer peer)
+    {
+        var isOverdue = false;
+        foreach (var link in peer.Links)
+        {
+            if (link.IsReceiving && !link.IsProbing) return false;
+            isOverdue |= link.IsReceiving && now >= GetSilenceDeadline(link);
+        }
+
+        return isOverdue;
     }
 
     private bool IsSilentOnAllLinks(Instant now, Peer peer)

@@ -141,6 +141,18 @@ public sealed record QuorumState(
         Explanation = "this node has withdrawn, because a write to its state directory does not complete",
     };
 
+    /// <summary>Returns true if this view is quorate, but its members other than the given nodes lack the votes for that.</summary>
+    public bool WouldLoseQuorumWithout(IReadOnlyCollection<NodeId> nodes)
+    {
+        var remaining = 0UL;
+        foreach (var member in Members)
+        {
+            if (member.IsPresent && !nodes.Contains(member.Node)) remaining += member.Votes;
+        }
+
+        return IsQuorate && remaining < Needed;
+    }
+
     /// <summary>Returns true if all votes except those of the given nodes make a quorum.</summary>
     public bool IsQuorumWithout(IReadOnlyCollection<NodeId> nodes)
     {

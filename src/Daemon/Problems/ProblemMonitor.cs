@@ -79,7 +79,8 @@ internal sealed class ProblemMonitor(
                     registry.NotifyChanged();
                 }
 
-                if (tick >= earliestTick && (registry.ConsumeChangeFlag() || tick % TicksPerForcedEvaluation == 0))
+                if (tick < earliestTick) await ExchangeUrgentReportsAsync(cancellationToken);
+                else if (registry.ConsumeChangeFlag() || tick % TicksPerForcedEvaluation == 0)
                 {
                     var facts = await collectFacts(cancellationToken);
                     await EvaluateAsync(facts, cancellationToken);
@@ -100,12 +101,35 @@ internal sealed class ProblemMonitor(
         var detected = ProblemDetectors.DetectAll(facts);
         WrongKeys?.OnProblemsDetected(detected);
         var problems = registry.RebuildProblemList(detected);
+        await ReportAsync(facts, detected, cancellationToken);
+        SaveSharedState();
+        await _forecaster.GetForecastAsync(facts, GetDiskFullNodes(problems), isRequested: false, cancellationToken);
+    }
+
+    /// <summary>Reports also carry hidden problems and the web page's sessions, which must not wait for an evaluation.</summary>
+    private async Task ExchangeUrgentReportsAsync(CancellationToken cancellationToken)
+    {
+        registry.ReadReports();
+        if (registry.IsReportUrgent)
+        {
+            var facts = await collectFacts(cancellationToken);
+            await ReportAsync(facts, ProblemDetectors.DetectAll(facts), cancellationToken);
+        }
+
+        SaveSharedState();
+    }
+
+    private async Task ReportAsync(ProblemFacts facts, IEnumerable<Problem> detected, CancellationToken cancellationToken)
+    {
         if (registry.BuildReport(detected) is { } report
             && !await host.InvokeAsync(loop => loop.Node.Report(loop.Now, report, loop), cancellationToken))
             registry.ScheduleReportRetry(retrySoon: facts.Quorum is { OutdatedMembers.Count: 0, RefusedMembers.Count: 0 });
+    }
+
+    private void SaveSharedState()
+    {
         file?.SaveIfChanged(registry.HiddenEntries);
         Logins?.SaveIfChanged();
-        await _forecaster.GetForecastAsync(facts, GetDiskFullNodes(problems), isRequested: false, cancellationToken);
     }
 
     private static HashSet<string> GetDiskFullNodes(IEnumerable<V1.Problem> problems) =>

@@ -96,6 +96,15 @@ internal sealed class ProblemRegistry(NodeId self, TimeProvider time)
         NotifyChanged();
     }
 
+    /// <summary>True if a new view, a hidden problem or a session of the web page has yet to be reported.</summary>
+    public bool IsReportUrgent => Volatile.Read(ref _mustReport);
+
+    /// <summary>Takes over the hidden problems and the sessions from the received reports, without rebuilding the problem list.</summary>
+    public void ReadReports()
+    {
+        lock (_gate) ParsePendingReports();
+    }
+
     /// <summary>Includes the sessions of the web page in this node's reports, and merges those of the other members into them.</summary>
     public void ShareLogins(LoginSessions logins)
     {

@@ -159,6 +159,40 @@ public sealed class OverloadTests
         Assert.Empty(world.History.Violations);
     }
 
+    /// <summary>The other partition's corosync bridge reports quorum after a fixed wait, which the allowance must not use up.</summary>
+    [Theory]
+    [InlineData(1)]
+    [InlineData(15)]
+    public void Minority_of_a_large_cluster_loses_quorum_as_soon_after_a_stall_as_without_one(int minority)
+    {
+        long MeasureLoss(bool hasStalled)
+        {
+            var world = FormRing(32, datagramCost: 0);
+            if (hasStalled) foreach (var host in world.Hosts) host.PauseDaemon(400 * Millisecond);
+            world.RunTo(world.Now + (3 * Second));
+            var cutAt = world.Now;
+            world.Network.DropFilter = (datagram, to) => datagram.SenderIndex < minority != to < minority;
+            Assert.True(world.RunTo(cutAt + (10 * Second), () => world.Hosts.Take(minority).All(host => !host.Node!.Quorum.IsQuorate)));
+            return (world.Now - cutAt) / Millisecond;
+        }
+
+        Assert.InRange(MeasureLoss(hasStalled: true), 0, MeasureLoss(hasStalled: false) + 150);   // the phase of the heartbeats
+    }
+
+    [Fact]
+    public void Stall_does_not_delay_the_failover_to_a_second_link()
+    {
+        var world = FormRing(32, datagramCost: 0, linkCount: 2);
+        var views = RecordViews(world, world.Hosts);
+        foreach (var host in world.Hosts.Skip(1)) host.PauseDaemon(400 * Millisecond);
+        world.RunTo(world.Now + (3 * Second));
+
+        world.Network.DropFilter = static (datagram, to) => datagram.Link == 0 && (datagram.SenderIndex == 5 || to == 5);
+        world.RunTo(world.Now + (5 * Second));
+
+        Assert.Empty(views);
+    }
+
     [Theory]
     [InlineData(8, 1)]
     [InlineData(16, 61)]

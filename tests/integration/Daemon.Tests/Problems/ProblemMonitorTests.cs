@@ -7,11 +7,11 @@ namespace Membership.Daemon.Tests.Problems;
 public sealed class ProblemMonitorTests
 {
     [Theory]
-    [InlineData(3, 1)]
-    [InlineData(8, 1)]
-    [InlineData(9, 2)]
-    [InlineData(64, 8)]
-    public async Task Constant_changes_are_evaluated_one_second_apart_for_every_eight_nodes(int nodes, int seconds)
+    [InlineData(8, false, 1)]
+    [InlineData(9, false, 2)]
+    [InlineData(64, false, 8)]
+    [InlineData(64, true, 1)]
+    public async Task Detectors_run_one_second_apart_for_every_eight_nodes_unless_a_report_is_urgent(int nodes, bool isUrgent, int seconds)
     {
         await using var node = await TelemetryTestNode.StartAsync();
         using var stop = new CancellationTokenSource();
@@ -25,7 +25,11 @@ public sealed class ProblemMonitorTests
             registry.NotifyChanged();
             if (evaluatedAt.Count == 3) await stop.CancelAsync();
             return facts;
-        }, time);
+        }, time, getLocalStateHash: () =>
+        {
+            if (isUrgent) registry.SetMembers([facts.Self.Id]);
+            return 0;
+        });
 
         await monitor.RunAsync(stop.Token);
 
