@@ -1,5 +1,6 @@
 using Membership.Daemon.Problems;
 using Membership.Daemon.Tests.Telemetry;
+using Membership.Namespaces;
 using Microsoft.Extensions.Time.Testing;
 
 namespace Membership.Daemon.Tests.Problems;
@@ -14,6 +15,8 @@ public sealed class ProblemMonitorTests
     public async Task Detectors_run_one_second_apart_for_every_eight_nodes_unless_a_report_is_urgent(int nodes, bool isUrgent, int seconds)
     {
         await using var node = await TelemetryTestNode.StartAsync();
+        await Eventually.HoldsAsync(
+            "the node accepts reports", () => node.Host.InvokeAsync(static loop => loop.Node.Quorum.IsQuorate, CancellationToken.None));
         using var stop = new CancellationTokenSource();
         var time = new SkippingClock();
         var facts = new ProblemFactsBuilder(nodes).Facts;
