@@ -35,6 +35,8 @@ public sealed class RedisTests(ITestOutputHelper output)
         await hosts.RunAsync("n1", $"mbr resource move redis {second}; mbr resource move redis");
         Assert.Equal(second, await WaitForPrimaryAsync(hosts, Nodes));
 
+        // The agent's notify action polls the link to the new primary. If that fails first, a promotion waits for the action's timeout.
+        foreach (var node in Nodes) await hosts.RunAsync(node, "! pgrep -f '/redis notif[y]'", isRepeated: true);
         string[] survivors = [.. Nodes.Except([second])];
         hosts.PowerOff(second);
         await hosts.RunAsync(first, $"mbr node confirm-down {second}", isRepeated: true);
