@@ -39,8 +39,8 @@ public sealed partial class LinkLayer
     /// <summary>A suspicion makes every node probe all its quiet peers, so in a large cluster one suspicion suppresses the next.</summary>
     private Instant _suspicionsSuppressedUntil;
 
-    /// <summary>Returns true if this node has quorum, but may not have it without the given nodes.</summary>
-    public Func<IReadOnlyCollection<NodeId>, bool> WouldLoseQuorumWithout { get; set; } = static _ => false;
+    /// <summary>Limits the stall allowance. Null if no quorum depends on this link layer.</summary>
+    public IQuorumMargin? QuorumMargin { get; set; }
 
     /// <summary>
     /// Returns how long a link may be silent before probing starts. For a non-neighbour, the threshold tolerates one lost heartbeat.
@@ -93,7 +93,7 @@ public sealed partial class LinkLayer
         List<NodeId> silent = [];
         foreach (var peer in _peers)
             if (peer.State != PeerState.Reachable || IsOverdue(now, peer)) silent.Add(_options.Nodes[peer.Position]);
-        return WouldLoseQuorumWithout(silent) ? TimeSpan.Zero : allowance;
+        return QuorumMargin?.WouldLoseQuorumWithout(silent) == true ? TimeSpan.Zero : allowance;
     }
 
     /// <summary>Returns true if a peer answers on no link, and one link has been silent for link_down.</summary>

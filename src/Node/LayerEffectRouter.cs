@@ -15,7 +15,7 @@ namespace Membership.Node;
 internal sealed class LayerEffectRouter(
     NodeId self, LinkLayer links, TotemNode totem, QuorumNode quorum, CpgNode groups, TableReplica[] replicas, NodeTable nodes,
     DecisionLog? decisions, PersistedTableState? tableRecord = null)
-    : ILinkEffects, ITotemEffects, IQuorumEffects, ICpgEffects
+    : ILinkEffects, IQuorumMargin, ITotemEffects, IQuorumEffects, ICpgEffects
 {
     /// <summary>
     /// Client messages are rejected while the send queue holds this many bytes, or one token visit's worth if that is more. This bounds how
@@ -388,6 +388,8 @@ internal sealed class LayerEffectRouter(
         if (_withdrawnQuorum is null) _host.Observer.QuorumChanged(state);
         NotifyReplicas(state);
     }
+
+    bool IQuorumMargin.WouldLoseQuorumWithout(IReadOnlyCollection<NodeId> nodes) => quorum.State.WouldLoseQuorumWithout(nodes);
 
     void IQuorumEffects.DetailsChanged(QuorumState state) => NotifyReplicas(state);
 

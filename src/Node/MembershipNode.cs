@@ -105,7 +105,7 @@ public sealed partial class MembershipNode : IDisposable
         _wiring = new LayerEffectRouter(
             start.Totem.Self, _links, _totem, _quorum, _groups, _replicas, start.Totem.Nodes, start.DecisionRecorder,
             start.PersistedTables);
-        _links.WouldLoseQuorumWithout = silent => _quorum.State.WouldLoseQuorumWithout(silent);
+        _links.QuorumMargin = _wiring;
         SetStallThresholds(start.Totem);
     }
 
