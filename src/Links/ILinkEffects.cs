@@ -150,6 +150,11 @@ public interface ILinkEffects
     /// <summary>Reports a state change of one link to one peer, for logs and status.</summary>
     void LinkChanged(NodeId peer, LinkId link, LinkState state);
 
+    /// <summary>Reports that a peer in a large cluster has answered so late that the <see cref="StallAllowance"/> applies.</summary>
+    void PeerStalled()
+    {
+    }
+
     /// <summary>Reports the new size of the largest frame that reaches all reachable peers without fragmentation.</summary>
     void FrameLimitChanged(int frameBytesMax);
 

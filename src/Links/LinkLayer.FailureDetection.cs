@@ -88,12 +88,19 @@ public sealed partial class LinkLayer
     /// </summary>
     private TimeSpan GetStallAllowance(Instant now, Peer suspect)
     {
-        var allowance = _stallAllowance.Get(now, _pacing);
-        if (allowance == TimeSpan.Zero || !IsOverdue(now, suspect)) return TimeSpan.Zero;
+        if (!_pacing.IsActive || !_stallAllowance.Applies(now) || !IsOverdue(now, suspect)) return TimeSpan.Zero;
         List<NodeId> silent = [];
         foreach (var peer in _peers)
             if (peer.State != PeerState.Reachable || IsOverdue(now, peer)) silent.Add(_options.Nodes[peer.Position]);
-        return QuorumMargin?.WouldLoseQuorumWithout(silent) == true ? TimeSpan.Zero : allowance;
+        return QuorumMargin?.WouldLoseQuorumWithout(silent) == true ? TimeSpan.Zero : _pacing.ToleratedStall;
+    }
+
+    /// <summary>A long round trip shows overload to a node that has not stalled itself, such as one that has just started.</summary>
+    private void DetectPeerStall(Instant now, TimeSpan roundTrip, ILinkEffects effects)
+    {
+        if (!_pacing.IsActive || roundTrip < StallAllowance.GetThreshold(_options.LinkDownTimeout)) return;
+        _stallAllowance.OnStall(now);
+        effects.PeerStalled();
     }
 
     /// <summary>Returns true if a peer answers on no link, and one link has been silent for link_down.</summary>

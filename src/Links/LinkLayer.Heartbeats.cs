@@ -89,7 +89,7 @@ public sealed partial class LinkLayer
         Instant now, Peer peer, PeerLink link, DatagramBodyKind kind, ReadOnlySpan<byte> rest, ILinkEffects effects)
     {
         if (!TryReadConnectivityReport(peer, kind, rest, out var report)) { CountDrop(DropReason.Malformed); return; }
-        MeasureLossAndRtt(now, link, report);
+        MeasureLossAndRtt(now, link, report, effects);
         link.PeerTimestamp = report.Timestamp;
         link.PeerTimestampReceivedAt = now;
         link.PeerIsNeighbour = report.IsNeighbour;
@@ -128,7 +128,7 @@ public sealed partial class LinkLayer
         kind is DatagramBodyKind.ProbeReply or DatagramBodyKind.ProbeReplyWithIds && peer.CrashHintAt is { } hintAt
         && unchecked((int)(report.EchoedTimestamp - ToTimestamp(hintAt))) >= 0;
 
-    private static void MeasureLossAndRtt(Instant now, PeerLink link, in ConnectivityReport report)
+    private void MeasureLossAndRtt(Instant now, PeerLink link, in ConnectivityReport report, ILinkEffects effects)
     {
         link.Loss.Record(now, report.Sequence);
         if (report.EchoedTimestamp == 0 || report.EchoDelayMicroseconds > EchoDelayMicrosecondsMax) return;
@@ -137,6 +137,7 @@ public sealed partial class LinkLayer
         var sample = TimeSpan.FromMicroseconds(microseconds);
         link.RttHistogram.Add(sample);
         link.Rtt = link.Rtt is { } rtt ? rtt + ((sample - rtt) / 8) : sample;
+        DetectPeerStall(now, sample, effects);
     }
 
     private static uint ToTimestamp(Instant now) => Math.Max(1, unchecked((uint)(now.Nanoseconds / 1000)));

@@ -1,6 +1,8 @@
 namespace Membership.Links;
 
-/// <summary>The extra time that a node of a large cluster gives its peers and the token after its own stall (deviation D21).</summary>
+/// <summary>
+/// Tells whether a node of a large cluster gives its peers and the token extra time, because it or a peer has stalled (deviation D21).
+/// </summary>
 /// <remarks>
 /// Nodes that share overloaded hosts stall in turn. If each stall cost a view, the work of that view would cause the next stalls.
 /// </remarks>
@@ -10,9 +12,12 @@ public struct StallAllowance
 
     private Instant _endsAt;
 
-    /// <summary>Records a stall of this node that has just ended.</summary>
+    /// <summary>Returns the shortest delay that counts as a stall.</summary>
+    public static TimeSpan GetThreshold(TimeSpan linkDown) => linkDown / 4;
+
+    /// <summary>Records a stall that has just ended.</summary>
     public void OnStall(Instant now) => _endsAt = now + Memory;
 
-    /// <summary>Returns the time to add to a timeout. It is zero in a small cluster, and without a recent stall.</summary>
-    public readonly TimeSpan Get(Instant now, BroadcastPacing pacing) => now < _endsAt ? pacing.ToleratedStall : TimeSpan.Zero;
+    /// <summary>Returns true if <see cref="BroadcastPacing.ToleratedStall"/> is added to the timeouts.</summary>
+    public readonly bool Applies(Instant now) => now < _endsAt;
 }

@@ -301,6 +301,8 @@ internal sealed class LayerEffectRouter(
         _host.Observer.LogEvent(new NodeLogEvent.Link(peer, link, state));
     }
 
+    void ILinkEffects.PeerStalled() => totem.OnPeerStall(_now);
+
     void ILinkEffects.FrameLimitChanged(int frameBytesMax) => totem.SetFrameSizeLimit(frameBytesMax);
 
     void ILinkEffects.IncompatiblePeerDetected(NodeId peer, string local, string remote) =>

@@ -503,7 +503,7 @@ public sealed partial class MembershipNode : IDisposable
     private void SetStallThresholds(TotemOptions timing)
     {
         _longStallThreshold = timing.LinkDownTimeout + BroadcastPacing.For(timing.Nodes, timing.LinkDownTimeout).ToleratedStall;
-        _shortStallThreshold = timing.LinkDownTimeout / 4;
+        _shortStallThreshold = StallAllowance.GetThreshold(timing.LinkDownTimeout);
     }
 
     private static Instant Min(Instant left, Instant right) => left < right ? left : right;

@@ -124,8 +124,9 @@ public sealed partial class TotemNode
 
         var isHeld = _timers.IsArmed(TotemTimer.Hold);
         if (isHeld && _timers.GetDeadline(TotemTimer.Hold) > now + IdleTokenHoldTime) _timers.Arm(TotemTimer.Hold, now + IdleTokenHoldTime);
+        var passedAt = isHeld ? _timers.GetDeadline(TotemTimer.Hold) : now;
         if (_timers.IsArmed(TotemTimer.TokenLoss))
-            _timers.Arm(TotemTimer.TokenLoss, (isHeld ? _timers.GetDeadline(TotemTimer.Hold) : now) + _options.TokenTimeout);
+            _timers.Arm(TotemTimer.TokenLoss, passedAt + _options.TokenTimeout + GetStallAllowance(now));
         ReconsiderMerge(now);
     }
 }

@@ -36,7 +36,9 @@ public sealed partial class TotemNode
     private NodeSet TokenMembers => State == TotemState.Recovery ? _commitToken.Members : _members;
 
     private Instant GetTokenDeadline(Instant now) =>
-        now + (State == TotemState.Operational ? _options.TokenTimeout : Timing.TokenTimeout) + _stallAllowance.Get(now, Timing.Pacing);
+        now + (State == TotemState.Operational ? _options.TokenTimeout : Timing.TokenTimeout) + GetStallAllowance(now);
+
+    private TimeSpan GetStallAllowance(Instant now) => _stallAllowance.Applies(now) ? Timing.Pacing.ToleratedStall : TimeSpan.Zero;
 
     private void OnToken(Instant now, int peer, ReadOnlySpan<byte> packet, ITotemEffects effects)
     {

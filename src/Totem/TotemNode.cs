@@ -217,6 +217,9 @@ public sealed partial class TotemNode
         if (isLong && !_isLeaving) EnterGather(now, GatherReason.OwnStall, null, effects);
     }
 
+    /// <summary>Handles a stall of a peer, after which a large cluster waits longer for the token (deviation D21).</summary>
+    public void OnPeerStall(Instant now) => _stallAllowance.OnStall(now);
+
     /// <summary>
     /// Forces a new ring. Used when the other members must stop relying on information from this ring and a message would not reach them in
     /// time.

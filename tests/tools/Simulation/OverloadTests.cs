@@ -159,6 +159,25 @@ public sealed class OverloadTests
         Assert.Empty(world.History.Violations);
     }
 
+    /// <summary>A daemon that has just restarted is such a node.</summary>
+    [Fact]
+    public void Node_that_has_not_stalled_itself_waits_for_peers_that_have()
+    {
+        var world = FormRing(32, datagramCost: 0);
+        var views = RecordViews(world, world.Hosts);
+        foreach (var host in world.Hosts.Skip(1)) host.PauseDaemon(400 * Millisecond);
+        world.RunTo(world.Now + Second);
+
+        foreach (var host in world.Hosts.Skip(1).Take(2))
+        {
+            host.PauseDaemon(1100 * Millisecond);   // longer than link_down and the token timeout
+            world.RunTo(world.Now + (2 * Second));
+        }
+
+        Assert.Empty(views);
+        Assert.Empty(world.History.Violations);
+    }
+
     /// <summary>The other partition's corosync bridge reports quorum after a fixed wait, which the allowance must not use up.</summary>
     [Theory]
     [InlineData(1)]
