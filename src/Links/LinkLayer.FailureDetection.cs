@@ -32,6 +32,7 @@ public sealed partial class LinkLayer
     private Instant _lastStallEnd;
 
     private StallAllowance _stallAllowance;
+    private Instant _startedAt;
 
     /// <summary>The last time a suspicion from the upper layer was broadcast to the peers.</summary>
     private Instant? _lastSuspicionBroadcast;
@@ -95,10 +96,14 @@ public sealed partial class LinkLayer
         return QuorumMargin?.WouldLoseQuorumWithout(silent) == true ? TimeSpan.Zero : _pacing.ToleratedStall;
     }
 
-    /// <summary>A long round trip shows overload to a node that has not stalled itself, such as one that has just started.</summary>
+    /// <summary>
+    /// A node that has just started has missed the recent stalls, so it counts a long round trip as one. Later it does not, because one
+    /// slow link would then delay every exclusion.
+    /// </summary>
     private void DetectPeerStall(Instant now, TimeSpan roundTrip, ILinkEffects effects)
     {
-        if (!_pacing.IsActive || roundTrip < StallAllowance.GetThreshold(_options.LinkDownTimeout)) return;
+        if (!_pacing.IsActive || now >= _startedAt + StallAllowance.Memory) return;
+        if (roundTrip < StallAllowance.GetThreshold(_options.LinkDownTimeout)) return;
         _stallAllowance.OnStall(now);
         effects.PeerStalled();
     }

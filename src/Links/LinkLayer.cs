@@ -82,6 +82,7 @@ public sealed partial class LinkLayer : IDisposable
     /// <summary>Starts the handshake with all peers.</summary>
     public void Start(Instant now, ILinkEffects effects)
     {
+        _startedAt = now;
         foreach (var peer in _peers)
             foreach (var link in peer.Links) link.ForceHeartbeatBy(now);
         ScheduleTick(now);

@@ -8,7 +8,8 @@ namespace Membership.Links;
 /// </remarks>
 public struct StallAllowance
 {
-    private static readonly TimeSpan Memory = TimeSpan.FromMinutes(1);
+    /// <summary>How long a stall is remembered.</summary>
+    public static readonly TimeSpan Memory = TimeSpan.FromMinutes(1);
 
     private Instant _endsAt;
 

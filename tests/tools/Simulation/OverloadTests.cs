@@ -159,9 +159,8 @@ public sealed class OverloadTests
         Assert.Empty(world.History.Violations);
     }
 
-    /// <summary>A daemon that has just restarted is such a node.</summary>
     [Fact]
-    public void Node_that_has_not_stalled_itself_waits_for_peers_that_have()
+    public void Node_that_has_just_started_waits_for_peers_that_have_stalled()
     {
         var world = FormRing(32, datagramCost: 0);
         var views = RecordViews(world, world.Hosts);
@@ -176,6 +175,21 @@ public sealed class OverloadTests
 
         Assert.Empty(views);
         Assert.Empty(world.History.Violations);
+    }
+
+    /// <summary>Otherwise one slow link would delay every exclusion.</summary>
+    [Fact]
+    public void Late_answer_does_not_delay_failure_detection_after_the_first_minute()
+    {
+        var world = FormRing(16, datagramCost: 0);
+        world.RunTo(world.Now + (60 * Second));
+        world.Hosts[0].PauseDaemon(400 * Millisecond);
+        world.RunTo(world.Now + Second);
+
+        world.Hosts[0].PauseDaemon(60 * Second);
+        world.RunTo(world.Now + (680 * Millisecond));
+
+        Assert.All(world.Hosts.Skip(1), host => Assert.Equal(15, host.LastRegularView!.Members.Count));
     }
 
     /// <summary>The other partition's corosync bridge reports quorum after a fixed wait, which the allowance must not use up.</summary>
