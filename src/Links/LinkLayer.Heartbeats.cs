@@ -79,6 +79,7 @@ public sealed partial class LinkLayer
                 link.NextHeartbeatAt = now
                     + (link.State == LinkState.Down || peer.State == PeerState.Dead ? _retryInterval
                         : isNeighbour ? _heartbeatInterval
+                        : link.State == LinkState.OneWay ? _retryInterval
                         : _options.NonNeighbourHeartbeatInterval);
             }
         }
@@ -235,8 +236,13 @@ public sealed partial class LinkLayer
         var reachable = state == PeerState.Reachable ? _reachable | peer.SingletonSet : _reachable - peer.SingletonSet;
         if (reachable == _reachable) return;
         _reachable = reachable;
+
+        // Whatever brought this peer back may have brought back the dead ones too. Their next retry would come too late for the merge.
         foreach (var each in _peers)
-            if (each.State == PeerState.Reachable) ScheduleUpdateHeartbeats(now, each, RoundsPerRepeat);
+        {
+            if (each.State == PeerState.Reachable || (each.State == PeerState.Dead && state == PeerState.Reachable))
+                ScheduleUpdateHeartbeats(now, each, RoundsPerRepeat);
+        }
     }
 
     /// <summary>

@@ -303,6 +303,47 @@ public sealed class OverloadTests
         Assert.True(world.Hosts[2].Node!.Quorum.IsQuorate);
     }
 
+    /// <summary>Two of them would be quorate at once, and take over the resources of the third.</summary>
+    [Fact]
+    public void Nodes_return_in_one_view_although_the_outage_of_their_switch_ends_between_their_retries()
+    {
+        for (var phase = 0; phase < 12; phase++)
+        {
+            var world = FormRing(3, datagramCost: 0);
+            world.RunTo(world.Now + (phase * 23 * Millisecond));
+            world.Network.DropFilter = static (_, _) => true;
+            world.RunTo(world.Now + (3 * Second));
+            var views = RecordViews(world, world.Hosts);
+            long? endedAt = null;
+
+            // The outage ends with a retry between the first two nodes, just after those of the third.
+            world.Network.DropFilter = (datagram, to) =>
+            {
+                if (datagram.SenderIndex == 2 || to == 2) return endedAt is null || world.Now < endedAt + Millisecond;
+                endedAt ??= world.Now;
+                return false;
+            };
+            world.RunTo(world.Now + (2 * Second));
+
+            Assert.Equal([3, 3, 3], views.Select(view => view.Members.Count));
+        }
+    }
+
+    [Fact]
+    public void Lost_answer_to_a_returning_node_is_repeated_at_the_retry_interval()
+    {
+        var world = FormRing(3, datagramCost: 0);
+        world.Network.DropFilter = static (_, _) => true;
+        world.RunTo(world.Now + (3 * Second));
+        world.Network.DropFilter = static (datagram, _) => datagram.SenderIndex == 2;
+        world.RunTo(world.Now + (500 * Millisecond));
+
+        world.Network.DropFilter = null;
+        world.RunTo(world.Now + (700 * Millisecond));
+
+        Assert.True(IsOneRing(world));
+    }
+
     [Fact]
     public void Token_is_resent_as_soon_as_its_link_is_known_to_have_failed()
     {
