@@ -84,9 +84,19 @@ internal sealed class DaemonCommandServer(
     private async Task ReadCommandsAsync(LineReader lines, ChannelWriter<KeeperEvent> events, CancellationToken cancellationToken)
     {
         await using var readiness = new ReadinessMonitor(prerequisites, events, time);
+        List<KeeperCommand> batch = [];
         while (await lines.ReadAsync(cancellationToken) is { } line)
         {
-            if (!KeeperJson.TryRead(line.Span, out KeeperCommand? command, out var error)) events.TryWrite(new KeeperEvent.Rejected(error));
+            if (KeeperJson.TryRead(line.Span, out KeeperCommand? command, out var error)
+                && command is KeeperCommand.Start or KeeperCommand.SetExpiryPolicy)
+            {
+                batch.Add(command);
+                if (!lines.HasLine) HandleBatch(batch, events);
+                continue;
+            }
+
+            HandleBatch(batch, events);
+            if (command is null) events.TryWrite(new KeeperEvent.Rejected(error));
             // Not awaited: a probe can take seconds.
             else if (command is KeeperCommand.Probe probe) probes.HandleAsync(probe, events).LogOnFailure("a probe");
             else if (command is KeeperCommand.Fence fenceCommand && resources.IsActiveDaemon(events))
@@ -96,8 +106,15 @@ internal sealed class DaemonCommandServer(
             else if (command is KeeperCommand.Install install) _installs.HandleAsync(install, events).LogOnFailure("an installation");
             else if (command is KeeperCommand.AddReadinessTarget target) readiness.AddTarget(target);
             else if (command is KeeperCommand.WatchReadiness) await readiness.WatchAddedTargetsAsync();
-            else resources.HandleCommand(command, events);
+            else resources.HandleCommands([command], events);
         }
+    }
+
+    /// <summary>Executes the starts and policies that have arrived together. A failover sends many of them at once.</summary>
+    private void HandleBatch(List<KeeperCommand> batch, ChannelWriter<KeeperEvent> events)
+    {
+        if (batch.Count > 0) resources.HandleCommands(batch, events);
+        batch.Clear();
     }
 
     /// <summary>Writes events to the daemon until the channel completes, then shuts the connection down.</summary>

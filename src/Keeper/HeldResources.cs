@@ -83,16 +83,27 @@ internal sealed class HeldResources
     }
 
     /// <summary>
-    /// Executes a daemon command. Commands other than hello are rejected unless they come from the connection that sent hello last.
+    /// Executes daemon commands in order. Commands other than hello are rejected unless they come from the connection that sent hello last.
     /// </summary>
     /// <param name="from">The sender's event channel, which receives the responses and all later events.</param>
-    public void HandleCommand(KeeperCommand command, ChannelWriter<KeeperEvent> from)
+    /// <param name="commands">One command, or several starts and policies, which then share one write of the state file.</param>
+    public void HandleCommands(IReadOnlyList<KeeperCommand> commands, ChannelWriter<KeeperEvent> from)
     {
         lock (_daemon.Gate)
         {
-            if (command is KeeperCommand.Hello hello) HandleHello(hello, from);
-            else if (_daemon.Uses(from)) Dispatch(command, from);
-            else from.TryWrite(new KeeperEvent.Rejected("commands are accepted only from the connection that sent hello last"));
+            try
+            {
+                foreach (var command in commands)
+                {
+                    if (command is KeeperCommand.Hello hello) HandleHello(hello, from);
+                    else if (_daemon.Uses(from)) Dispatch(command, from);
+                    else from.TryWrite(new KeeperEvent.Rejected("commands are accepted only from the connection that sent hello last"));
+                }
+            }
+            finally
+            {
+                Table.SaveBatch();   // No hold may remain in the table without a supervisor.
+            }
         }
     }
 
@@ -167,6 +178,8 @@ internal sealed class HeldResources
 
     private void HandleStartCommand(KeeperCommand.Start start)
     {
+        // This start may refer to a hold that is still waiting for the write.
+        if (start.Continues != 0 || Table.Contains(start.Name)) Table.SaveBatch();
         if (Table.Find(start.Hold) is { } same)
         {
             Table.UpdateExclusiveFlag(same, start.Exclusive);
@@ -222,29 +235,36 @@ internal sealed class HeldResources
                 start.Name, start.Hold, start.Type, start.Settings, start.StopTimeoutMs, HeldState.Starting, Trace: null, group?.Path,
                 start.Exclusive);
             var supervisor = Table.Add(CreateSupervisor(record, start.Claims));
+            var delay = _outcomes.BeginStart(start.Name);
             // Persist the hold before starting it, so that the next keeper finds it no matter when this one exits.
-            if (!Table.TrySave(out var reason))
+            Table.AddToBatch(failure =>
             {
-                Table.Remove(supervisor);
-                group?.Remove();
-                _outcomes.Complete(
-                    new HeldResourceStatus(start.Name, start.Hold, HeldState.Failed, reason, LeaseEnded: false), lackedPrerequisites: true,
-                    CanSaveState);
-                return;
-            }
-
-            var delay = Task.Delay(_outcomes.BeginStart(start.Name), _services.Time);
-
-            // An address that came up before its balancers' ports were reserved would answer their connections with resets.
-            var reserved = supervisor.Descriptor.IsAddress ? _balancers.Settled : Task.CompletedTask;
-            supervisor.StartSupervising(Task.WhenAll([.. older.Select(each => each.Completion), reserved, delay]), isAdopted: false);
-            Lease.Wake();
+                if (failure is null) BeginSupervising(supervisor, older, Task.Delay(delay, _services.Time));
+                else DiscardUnsavedHold(supervisor, group, failure);
+            });
         }
         catch (ResourceException e)
         {
             group?.Remove();
             RejectStart(start, e.Message, leaseEnded: false);
         }
+    }
+
+    private void BeginSupervising(ResourceSupervisor supervisor, List<ResourceSupervisor> older, Task delay)
+    {
+        // An address that came up before its balancers' ports were reserved would answer their connections with resets.
+        var reserved = supervisor.Descriptor.IsAddress ? _balancers.Settled : Task.CompletedTask;
+        supervisor.StartSupervising(Task.WhenAll([.. older.Select(each => each.Completion), reserved, delay]), isAdopted: false);
+        Lease.Wake();
+    }
+
+    private void DiscardUnsavedHold(ResourceSupervisor supervisor, ControlGroup? group, string reason)
+    {
+        Table.Remove(supervisor);
+        group?.Remove();
+        _outcomes.Complete(
+            new HeldResourceStatus(supervisor.Record.Name, supervisor.Record.Hold, HeldState.Failed, reason, LeaseEnded: false),
+            lackedPrerequisites: true, CanSaveState);
     }
 
     private static bool IsValidName(string name) =>

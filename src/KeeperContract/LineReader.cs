@@ -10,6 +10,9 @@ public sealed class LineReader(Stream stream)
     private int _start;
     private int _end;
 
+    /// <summary>Whether a complete line has been received, so that <see cref="ReadAsync"/> returns without waiting.</summary>
+    public bool HasLine => _buffer.AsSpan(_start, _end - _start).Contains((byte)'\n');
+
     /// <summary>
     /// Returns the next line without its line feed, valid until the next call, or null at the end of the stream. Bytes after the last line
     /// feed are discarded.

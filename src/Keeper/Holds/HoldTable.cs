@@ -13,6 +13,7 @@ internal sealed class HoldTable(string stateFile, LeaseMonitor lease, KeeperLog 
     /// </summary>
     private ImmutableDictionary<ulong, bool> _exclusiveOverrides = ImmutableDictionary<ulong, bool>.Empty;
 
+    private readonly Queue<Action<string?>> _batch = [];
     private ImmutableArray<ResourceSupervisor> _supervisors = [];
     private volatile bool _isAdopting = true;   // true until the previous keeper's resources have been added
 
@@ -93,6 +94,18 @@ internal sealed class HoldTable(string stateFile, LeaseMonitor lease, KeeperLog 
             $"{supervisor.Record.Name}: "
             + $"{(newValue ? "is now exclusive (must never run on two nodes at once)" : "is no longer exclusive")}");
         SaveOrLog();
+    }
+
+    /// <summary>Defers an action until <see cref="SaveBatch"/>, which the caller must reach before it releases the lock.</summary>
+    /// <param name="afterSave">Gets null if the state file has been written, and otherwise the reason why not.</param>
+    public void AddToBatch(Action<string?> afterSave) => _batch.Enqueue(afterSave);
+
+    /// <summary>Writes the state file once for all deferred actions, and runs them in order.</summary>
+    public void SaveBatch()
+    {
+        if (_batch.Count == 0) return;
+        var failure = TrySave(out var reason) ? null : reason;
+        while (_batch.TryDequeue(out var afterSave)) afterSave(failure);
     }
 
     public void SaveOrLog()

@@ -41,12 +41,12 @@ internal sealed class SuspensionCommands(ActiveDaemon daemon, HoldTable holds, L
     }
 
     /// <summary>The daemon weakens the grant's terms on this confirmation, so the next keeper must not find the earlier policy.</summary>
-    private void ConfirmPolicy(ResourceSupervisor hold)
+    private void ConfirmPolicy(ResourceSupervisor hold) => holds.AddToBatch(failure =>
     {
-        if (!holds.TrySave(out var failure)) log.WriteLine(failure);
+        if (failure is not null) log.WriteLine(failure);
         else if (hold.Suspension.Policy is { } policy)
             daemon.Send(new KeeperEvent.ExpiryPolicySet(hold.Record.Name, hold.Record.Hold, policy));
-    }
+    });
 
     /// <summary>Returns to stopping every hold with the lease, for a daemon that would resume nothing.</summary>
     public void DropPolicies()
