@@ -12,6 +12,7 @@ builds_find() {
     "$root/scripts/launch.sh" --build-only
     builds_older=$(dotnet "$BUILDS_JUDGE" programs "$1") || exit
     builds_newer=$(dotnet "$BUILDS_JUDGE" programs "$root") || exit
+    [ "$MEMBERSHIPD" = "$root/membershipd" ] || builds_newer=$MEMBERSHIPD$'\n'$MBR     # the caller names others, such as the native ones
     export DOTNET_ROOT=${DOTNET_ROOT:-$(dirname "$(readlink -f "$(command -v dotnet)")")}     # the launchers would find it
 }
 
