@@ -197,6 +197,8 @@ public sealed class CallTests
         await using var server = await TestGrpcServer.StartAsync();
         var call = server.CreateClient().Produce(new Order { Count = 1, Wait = true });
         Assert.True(await call.ResponseStream.MoveNext(CancellationToken.None));
+        // The reply can arrive before the handler's write returns. A cancellation would then fail that write instead of ending the wait.
+        await server.Service.WaitReached.Task.WaitAsync(WaitLimit);
 
         call.Dispose();
 
