@@ -12,7 +12,9 @@ builds_find() {
     "$root/scripts/launch.sh" --build-only
     builds_older=$(dotnet "$BUILDS_JUDGE" programs "$1") || exit
     builds_newer=$(dotnet "$BUILDS_JUDGE" programs "$root") || exit
-    [ "$MEMBERSHIPD" = "$root/membershipd" ] || builds_newer=$MEMBERSHIPD$'\n'$MBR     # the caller names others, such as the native ones
+    # The caller may name other programs, such as the native ones.
+    [ "$MEMBERSHIPD" = "$root/membershipd" ] || builds_newer=$MEMBERSHIPD$'\n'${builds_newer#*$'\n'}
+    [ "$MBR" = "$root/mbr" ] || builds_newer=${builds_newer%$'\n'*}$'\n'$MBR
     export DOTNET_ROOT=${DOTNET_ROOT:-$(dirname "$(readlink -f "$(command -v dotnet)")")}     # the launchers would find it
 }
 
