@@ -59,6 +59,7 @@ public sealed class PageLoginTests
         await Eventually.HoldsAsync("the history has the action", ManagedCluster.WaitTimeout, async () =>
             (await pages.Cluster.RunAsync(1, "history")).Contains("root (web page) ran `mbr resource hold job`", StringComparison.Ordinal));
         Assert.Equal(["release=job"], await ReadOffersAsync("job"));
+        await ActAsync(worker, "release=job", OK);   // A held resource and its keeper would outlive the test.
 
         await pages.ExpectAsync(BadRequest, 1, root, "POST config/try", "{ \"text\": null }");
         await pages.ExpectAsync(OK, 1, root, "POST config/apply", draft);
