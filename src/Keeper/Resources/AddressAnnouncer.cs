@@ -26,7 +26,8 @@ internal sealed class AddressAnnouncer(
     private static readonly TimeSpan PeriodicAnnounceInterval = TimeSpan.FromMinutes(1);
 
     /// <summary>
-    /// A claim by another host within this time after the start counts as a late reply to the probe: that host had the address first.
+    /// A claim by another host within this time after the start may be a late reply to the probe. That host is probed again, and it had
+    /// the address first if it replies within the same time.
     /// </summary>
     private static readonly TimeSpan LateReplyWindow = TimeSpan.FromSeconds(1);
 
@@ -147,6 +148,7 @@ internal sealed class AddressAnnouncer(
     public async Task WatchConflictsAsync(HostInterface nic, long? takenAt, CancellationToken stopping)
     {
         if (_neighbours is not { } neighbours) return;
+        long? probedAt = null;
         while (true)
         {
             var claimant = await neighbours.WaitForConflictingMacAsync(stopping);
@@ -159,13 +161,21 @@ internal sealed class AddressAnnouncer(
                 continue;
             }
 
-            if (takenAt is { } since && time.GetElapsedTime(since) < LateReplyWindow) throw AddressInUseError(nic, claimant);
+            if (IsWithinReplyWindow(probedAt)) throw AddressInUseError(nic, claimant);
             AnnounceIfLeased();
-            if (await DefendAddressAsync(neighbours, claimant, stopping)) RequestAnnouncement();
+            if (IsWithinReplyWindow(takenAt))
+            {
+                // One claim proves nothing: a keeper that froze after checking its lease sends its announcement when it thaws.
+                SendOrLogFailure(each => each.SendProbe(claimant));
+                probedAt = time.GetTimestamp();
+            }
+            else if (await DefendAddressAsync(neighbours, claimant, stopping)) RequestAnnouncement();
             // The host claims the address but ignores probes, and may keep doing so.
             else await Task.Delay(ConflictAnnounceInterval, time, stopping);
         }
     }
+
+    private bool IsWithinReplyWindow(long? since) => since is { } at && time.GetElapsedTime(at) < LateReplyWindow;
 
     /// <summary>
     /// Probes the conflicting host and re-announces the address until that host stops replying. Returns false if it never replied.
@@ -201,8 +211,8 @@ internal sealed class AddressAnnouncer(
     private void AnnounceIfLeased()
     {
         // Outgoing ARP frames bypass the nftables guard. A keeper that was frozen must not announce an address that has moved to another
-        // node.
-        if (guard.RemainingLeaseMs > 0 && !isRemoved() && !router.IsYielding) AnnounceNow();
+        // node, so the lease is checked last.
+        if (!isRemoved() && !router.IsYielding && guard.RemainingLeaseMs > 0) AnnounceNow();
     }
 
     /// <summary>
