@@ -12,16 +12,6 @@ public sealed class FencingTests(ITestOutputHelper output)
     private const int MillisecondsPerMinute = 60_000;
 
     [Trait("Depth", "system")]
-    [RootFact(RequiredTools, Timeout = 4 * MillisecondsPerMinute)]
-    public Task Exclusive_resource_fails_over_once_its_node_is_fenced_or_confirmed_down() =>
-        Task.WhenAll(TestThreeNodesAsync(), TestTwoNodesAsync());
-
-    [Trait("Depth", "system")]
-    [RootFact(RequiredTools, Timeout = 10 * MillisecondsPerMinute)]
-    public Task Lying_slow_or_partly_unreachable_fence_devices_never_cause_a_second_owner() =>
-        Task.WhenAll(TestFalseSuccessAsync(), TestSlowAndUnreachableDevicesAsync());
-
-    [Trait("Depth", "system")]
     [RootFact(RequiredTools, Timeout = 10 * MillisecondsPerMinute)]
     public async Task In_a_partitioned_two_node_cluster_one_node_survives_and_the_fenced_node_rejoins()
     {
@@ -38,7 +28,9 @@ public sealed class FencingTests(ITestOutputHelper output)
         pair.AssertNoSecondOwner();
     }
 
-    private async Task TestThreeNodesAsync()
+    [Trait("Depth", "system")]
+    [RootFact(RequiredTools, Timeout = 4 * MillisecondsPerMinute)]
+    public async Task Exclusive_resource_of_three_nodes_fails_over_once_its_node_is_fenced()
     {
         await using var cluster = await FencedCluster.StartAsync(FencedCluster.ThreeNodes, output.WriteLine);
         var machines = cluster.Hosts;
@@ -58,7 +50,9 @@ public sealed class FencingTests(ITestOutputHelper output)
     /// <summary>
     /// Tests a two-node cluster. The PDU still reports power for a host that has died, so each node waits for its turn to fence.
     /// </summary>
-    private async Task TestTwoNodesAsync()
+    [Trait("Depth", "system")]
+    [RootFact(RequiredTools, Timeout = 4 * MillisecondsPerMinute)]
+    public async Task Exclusive_resource_of_two_nodes_fails_over_once_its_node_is_fenced_or_confirmed_down()
     {
         await using var pair = await FencedCluster.StartAsync(FencedCluster.TwoNodes, output.WriteLine);
         await AssertFailoverAsync(
@@ -91,8 +85,9 @@ public sealed class FencingTests(ITestOutputHelper output)
         await RunAsync(cluster, other, $"mbr fence test {lost}");
     }
 
-    /// <summary>Tests a fence device that reports success without switching off the power.</summary>
-    private async Task TestFalseSuccessAsync()
+    [Trait("Depth", "system")]
+    [RootFact(RequiredTools, Timeout = 10 * MillisecondsPerMinute)]
+    public async Task Fence_device_that_falsely_reports_success_never_causes_a_second_owner()
     {
         await using var cluster = await FencedCluster.StartAsync(FencedCluster.ThreeNodes, output.WriteLine);
         var (isolated, startCount) = (cluster.OwnerOf("db"), cluster.CountStarts("db"));
@@ -108,7 +103,9 @@ public sealed class FencingTests(ITestOutputHelper output)
         cluster.AssertNoSecondOwner();
     }
 
-    private async Task TestSlowAndUnreachableDevicesAsync()
+    [Trait("Depth", "system")]
+    [RootFact(RequiredTools, Timeout = 10 * MillisecondsPerMinute)]
+    public async Task Slow_or_partly_unreachable_fence_devices_never_cause_a_second_owner()
     {
         await using var cluster = await FencedCluster.StartAsync(FencedCluster.ThreeNodes, output.WriteLine);
         cluster.FenceDevices.SetBehavior(FencedCluster.PduAddress, "slow", "2 off");

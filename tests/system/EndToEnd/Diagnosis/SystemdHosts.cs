@@ -11,7 +11,8 @@ namespace Membership.EndToEnd.Diagnosis;
 /// </summary>
 /// <remarks>
 /// The hosts are named n1, n2 and so on. Commands can also run on <see cref="ClientHostName"/>, a host outside the cluster, and on
-/// <see cref="SwitchHostName"/>.
+/// <see cref="SwitchHostName"/>. Only one set of hosts may fence at a time: all hosts share a PID namespace, in which keepers tell their
+/// fence agents apart by the host name.
 /// </remarks>
 internal sealed class SystemdHosts : IPoweredHosts, IAsyncDisposable
 {
