@@ -26,10 +26,11 @@ internal sealed class AddressAnnouncer(
     private static readonly TimeSpan PeriodicAnnounceInterval = TimeSpan.FromMinutes(1);
 
     /// <summary>
-    /// A claim by another host within this time after the start may be a late reply to the probe. That host is probed again, and it had
-    /// the address first if it replies within the same time.
+    /// A claim by another host within this time after the start may be a late reply to the probe. If that host replies to further
+    /// probes, it had the address first.
     /// </summary>
     private static readonly TimeSpan LateReplyWindow = TimeSpan.FromSeconds(1);
+    private const int VerifyingProbes = 3;
 
     /// <summary>
     /// How long to wait for a reply to the duplicate address probe. Slower replies are handled by <see cref="LateReplyWindow"/>.
@@ -59,6 +60,7 @@ internal sealed class AddressAnnouncer(
     private readonly SemaphoreSlim _mustAnnounce = new(0);
     private NeighbourChannel? _neighbours;   // Null if the interface has no MAC address.
     private volatile ConflictClaim? _latestConflictClaim;    // The latest claim by another host.
+    private volatile bool _isVerifyingClaim;
     private Action _onConflict = static () => { };
 
     private sealed record ConflictClaim(string Mac, long At);
@@ -148,7 +150,6 @@ internal sealed class AddressAnnouncer(
     public async Task WatchConflictsAsync(HostInterface nic, long? takenAt, CancellationToken stopping)
     {
         if (_neighbours is not { } neighbours) return;
-        long? probedAt = null;
         while (true)
         {
             var claimant = await neighbours.WaitForConflictingMacAsync(stopping);
@@ -161,21 +162,39 @@ internal sealed class AddressAnnouncer(
                 continue;
             }
 
-            if (IsWithinReplyWindow(probedAt)) throw AddressInUseError(nic, claimant);
-            AnnounceIfLeased();
-            if (IsWithinReplyWindow(takenAt))
+            if (takenAt is { } since && time.GetElapsedTime(since) < LateReplyWindow)
             {
-                // One claim proves nothing: a keeper that froze after checking its lease sends its announcement when it thaws.
-                SendOrLogFailure(each => each.SendProbe(claimant));
-                probedAt = time.GetTimestamp();
+                if (await VerifyClaimAsync(neighbours, claimant, stopping)) throw AddressInUseError(nic, claimant);
+                log($"{claimant} claimed {address} just after the start, but does not reply to probes; the address stays on this node");
+                AnnounceIfLeased();
+                continue;
             }
-            else if (await DefendAddressAsync(neighbours, claimant, stopping)) RequestAnnouncement();
+
+            AnnounceIfLeased();
+            if (await DefendAddressAsync(neighbours, claimant, stopping)) RequestAnnouncement();
             // The host claims the address but ignores probes, and may keep doing so.
             else await Task.Delay(ConflictAnnounceInterval, time, stopping);
         }
     }
 
-    private bool IsWithinReplyWindow(long? since) => since is { } at && time.GetElapsedTime(at) < LateReplyWindow;
+    /// <summary>
+    /// Returns whether the host still has the address. One claim does not prove that: a keeper that froze after checking its lease sends
+    /// its announcement when it thaws. Nothing is announced meanwhile, so that a rightful holder keeps its clients.
+    /// </summary>
+    private async Task<bool> VerifyClaimAsync(NeighbourChannel neighbours, string claimant, CancellationToken stopping)
+    {
+        _isVerifyingClaim = true;
+        for (var probe = 1; probe <= VerifyingProbes; probe++)
+        {
+            SendOrLogFailure(each => each.SendProbe(claimant));
+            await Task.Delay(ProbeRetryInterval, time, stopping);
+            // What arrives during the first interval may be a duplicate of the claim.
+            if (neighbours.TakeConflictingMac() == claimant && probe > 1 && guard.RemainingLeaseMs > 0) return true;
+        }
+
+        _isVerifyingClaim = false;
+        return false;
+    }
 
     /// <summary>
     /// Probes the conflicting host and re-announces the address until that host stops replying. Returns false if it never replied.
@@ -212,7 +231,7 @@ internal sealed class AddressAnnouncer(
     {
         // Outgoing ARP frames bypass the nftables guard. A keeper that was frozen must not announce an address that has moved to another
         // node, so the lease is checked last.
-        if (!isRemoved() && !router.IsYielding && guard.RemainingLeaseMs > 0) AnnounceNow();
+        if (!_isVerifyingClaim && !isRemoved() && !router.IsYielding && guard.RemainingLeaseMs > 0) AnnounceNow();
     }
 
     /// <summary>

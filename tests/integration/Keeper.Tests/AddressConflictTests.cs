@@ -79,8 +79,10 @@ public class AddressConflictTests
 
         network.AnnounceFromNeighbour(address);
 
-        await Eventually.HoldsAsync(
-            "the five initial announcements and one more", WaitTimeout, () => network.GetAnnouncementCount() >= 6, () => keeper.Log);
+        await keeper.WaitForLogAsync(network.GetMacAddress(2));
+        var before = network.GetAnnouncementCount();
+        await daemon.Connection.SendAsync(new KeeperCommand.Announce(), CancellationToken.None);
+        await Eventually.HoldsAsync("announcements continue", WaitTimeout, () => network.GetAnnouncementCount() > before, () => keeper.Log);
         await daemon.StopResourceAsync("web-ip", 1);
         Assert.False((await daemon.WaitForStoppedAsync(1)).Failed);
     }
