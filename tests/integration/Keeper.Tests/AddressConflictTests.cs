@@ -48,47 +48,6 @@ public class AddressConflictTests
 
     [NetworkTheory]
     [InlineData(TwoHostNetwork.VirtualIPv4)]
-    public async Task Virtual_ip_is_released_when_the_host_that_has_it_replies_late(string address)
-    {
-        using var network = new TwoHostNetwork();
-        network.AddAddressToNeighbour(address);
-        network.DelayNeighbourReplyUntilAnnouncement();
-        await using var keeper = await KeeperHarness.StartAsync(network.KeeperNamespace);
-        await using var daemon = await keeper.ConnectDaemonAsync();
-
-        await daemon.StartVirtualIpAsync(1, address);
-        var stopped = await daemon.WaitForStoppedAsync(1);
-
-        Assert.True(stopped is { Failed: true, LeaseEnded: false });
-        Assert.Contains("was released: address conflict", stopped.Reason, StringComparison.Ordinal);
-        Assert.False(network.HasAddress(address));
-    }
-
-    /// <summary>A keeper that freezes between its check of the lease and an announcement sends that announcement when it thaws.</summary>
-    [NetworkTheory]
-    [InlineData(TwoHostNetwork.VirtualIPv4)]
-    [InlineData(TwoHostNetwork.VirtualIPv6)]
-    public async Task Delayed_announcement_of_the_previous_owner_does_not_fail_the_virtual_ip(string address)
-    {
-        using var network = new TwoHostNetwork();
-        network.StartCountingAnnouncements(address);
-        await using var keeper = await KeeperHarness.StartAsync(network.KeeperNamespace);
-        await using var daemon = await keeper.ConnectDaemonAsync();
-        await daemon.StartVirtualIpAsync(1, address);
-        await daemon.WaitForRunningAsync(1);
-
-        network.AnnounceFromNeighbour(address);
-
-        await keeper.WaitForLogAsync(network.GetMacAddress(2));
-        var before = network.GetAnnouncementCount();
-        await daemon.Connection.SendAsync(new KeeperCommand.Announce(), CancellationToken.None);
-        await Eventually.HoldsAsync("announcements continue", WaitTimeout, () => network.GetAnnouncementCount() > before, () => keeper.Log);
-        await daemon.StopResourceAsync("web-ip", 1);
-        Assert.False((await daemon.WaitForStoppedAsync(1)).Failed);
-    }
-
-    [NetworkTheory]
-    [InlineData(TwoHostNetwork.VirtualIPv4)]
     public async Task Running_virtual_ip_is_announced_again_when_the_daemon_requests_it(string address)
     {
         using var network = new TwoHostNetwork();

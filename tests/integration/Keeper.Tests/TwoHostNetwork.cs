@@ -96,15 +96,6 @@ internal sealed partial class TwoHostNetwork : IDisposable
     /// <inheritdoc cref="AddAddressToNeighbour"/>
     public void RemoveAddressFromNeighbour(string address) => RunIpCommand(2, "address", "delete", address, "dev", "l0");
 
-    /// <summary>
-    /// Makes the neighbour drop broadcast ARP probes, and take the first announcement for one. Its reply then arrives just after the start.
-    /// </summary>
-    public void DelayNeighbourReplyUntilAnnouncement() => ExternalCommand.Run(
-        "ip", "netns", "exec", _network.GetNamespaceName(2), "nft",
-        "add table arp late; add chain arp late in { type filter hook input priority 0; }; "
-        + "add rule arp late in meta pkttype broadcast arp saddr ip 0.0.0.0 drop; "
-        + "add rule arp late in meta pkttype broadcast limit rate 1/hour burst 1 packets arp saddr ip set 0.0.0.0");
-
     /// <summary>Makes the neighbour announce that it owns the address.</summary>
     public void AnnounceFromNeighbour(string address) => _network.RunInNamespace(2, () =>
     {

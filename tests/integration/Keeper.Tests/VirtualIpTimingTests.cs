@@ -1,3 +1,4 @@
+using Membership.KeeperContract;
 using Membership.Namespaces;
 
 namespace Membership.Keeper.Tests;
@@ -62,19 +63,45 @@ public class VirtualIpTimingTests
         Assert.False(network.HasAddress(address));
     }
 
-    [NetworkFact]
-    public async Task Virtual_ip_is_released_when_another_host_claims_it_just_after_the_start()
+    [NetworkTheory]
+    [InlineData(TwoHostNetwork.VirtualIPv4)]
+    [InlineData(TwoHostNetwork.VirtualIPv6)]
+    public async Task Virtual_ip_is_released_when_another_host_claims_it_just_after_the_start(string address)
     {
         using var network = new TwoHostNetwork();
         await using var keeper = await KeeperHarness.StartAsync(network.KeeperNamespace);
         await using var daemon = await keeper.ConnectDaemonAsync();
 
-        await daemon.StartVirtualIpAsync(1, TwoHostNetwork.VirtualIPv4);
+        await daemon.StartVirtualIpAsync(1, address);
         await daemon.WaitForRunningAsync(1);
-        network.AnnounceFromNeighbour(TwoHostNetwork.VirtualIPv4);
+        network.AddAddressToNeighbour(address);
+        network.AnnounceFromNeighbour(address);
         var stopped = await daemon.WaitForStoppedAsync(1);
 
         Assert.Contains($"by host {network.GetMacAddress(2)}", stopped.Reason, StringComparison.Ordinal);
-        Assert.False(network.HasAddress(TwoHostNetwork.VirtualIPv4));
+        Assert.False(network.HasAddress(address));
+    }
+
+    /// <summary>A keeper that freezes between its check of the lease and an announcement sends that announcement when it thaws.</summary>
+    [NetworkTheory]
+    [InlineData(TwoHostNetwork.VirtualIPv4)]
+    [InlineData(TwoHostNetwork.VirtualIPv6)]
+    public async Task Delayed_announcement_of_the_previous_owner_does_not_fail_the_virtual_ip(string address)
+    {
+        using var network = new TwoHostNetwork();
+        network.StartCountingAnnouncements(address);
+        await using var keeper = await KeeperHarness.StartAsync(network.KeeperNamespace);
+        await using var daemon = await keeper.ConnectDaemonAsync();
+        await daemon.StartVirtualIpAsync(1, address);
+        await daemon.WaitForRunningAsync(1);
+
+        network.AnnounceFromNeighbour(address);
+
+        await keeper.WaitForLogAsync(network.GetMacAddress(2));
+        var before = network.GetAnnouncementCount();
+        await daemon.Connection.SendAsync(new KeeperCommand.Announce(), CancellationToken.None);
+        await Eventually.HoldsAsync("announcements continue", WaitTimeout, () => network.GetAnnouncementCount() > before, () => keeper.Log);
+        await daemon.StopResourceAsync("web-ip", 1);
+        Assert.False((await daemon.WaitForStoppedAsync(1)).Failed);
     }
 }
