@@ -10,7 +10,8 @@ namespace Membership.Keeper.Resources;
 /// <param name="isRemoved">Whether an operator has removed the address during maintenance.</param>
 [SuppressMessage("Design", "CA1001", Justification = "The semaphore has no wait handle to free. Close disposes _neighbours.")]
 internal sealed class AddressAnnouncer(
-    IPAddress address, AddressGuardHandle guard, RouterSeat router, Func<bool> isRemoved, TimeProvider time, Action<string> log)
+    IPAddress address, AddressGuardHandle guard, RouterSeat router, ContestedAddresses contested, Func<bool> isRemoved, TimeProvider time,
+    Action<string> log)
 {
     /// <summary>
     /// The delays between repeats of an announcement. Neighbours may miss one, switches may learn late, and another host may serve the
@@ -99,7 +100,7 @@ internal sealed class AddressAnnouncer(
     {
         var isDisplacing = router.IsDisplacing;   // The previous master answers for the address until this node advertises.
         if (!isDisplacing) SendOrLogFailure(static neighbours => neighbours.SendProbe());
-        return Task.Delay(_neighbours is null || isDisplacing ? TimeSpan.Zero : ProbeReplyTimeout, time, cancellationToken);
+        return Task.Delay(_neighbours is null || isDisplacing ? TimeSpan.Zero : GetReplyWait(ProbeReplyTimeout), time, cancellationToken);
     }
 
     /// <summary>
@@ -119,9 +120,14 @@ internal sealed class AddressAnnouncer(
                 log($"{address} is still in use by {claimant} on {nic.Name}; waiting up to {waitMax.TotalSeconds:0.#} s for that host to "
                     + $"release it");
             SendOrLogFailure(each => each.SendProbe());
-            await Task.Delay(ProbeRetryInterval, time, cancellationToken);
+            await Task.Delay(GetReplyWait(ProbeRetryInterval), time, cancellationToken);
         }
+
+        contested.Remove(address);
     }
+
+    /// <summary>Allows for a host that has replied late before. Otherwise every retry of the start would take its clients again.</summary>
+    private TimeSpan GetReplyWait(TimeSpan usual) => contested.Contains(address) ? LateReplyWindow : usual;
 
     private ResourceException AddressInUseError(HostInterface nic, string claimant) =>
         new($"address conflict: {address} is already in use on the network of {nic.Name} by host {claimant}. "
@@ -150,6 +156,7 @@ internal sealed class AddressAnnouncer(
     public async Task WatchConflictsAsync(HostInterface nic, long? takenAt, CancellationToken stopping)
     {
         if (_neighbours is not { } neighbours) return;
+        ConflictClaim? unverified = null;
         while (true)
         {
             var claimant = await neighbours.WaitForConflictingMacAsync(stopping);
@@ -162,10 +169,18 @@ internal sealed class AddressAnnouncer(
                 continue;
             }
 
-            if (takenAt is { } since && time.GetElapsedTime(since) < LateReplyWindow)
+            // A host that replied late to the first probe replies equally late to the verifying ones.
+            var isVerified = unverified?.Mac == claimant && time.GetElapsedTime(unverified.At) < LateReplyWindow;
+            if (isVerified || (takenAt is { } since && time.GetElapsedTime(since) < LateReplyWindow))
             {
-                if (await VerifyClaimAsync(neighbours, claimant, stopping)) throw AddressInUseError(nic, claimant);
-                log($"{claimant} claimed {address} just after the start, but does not reply to probes; the address stays on this node");
+                if (isVerified || await VerifyClaimAsync(neighbours, claimant, stopping))
+                {
+                    contested.Add(address);
+                    throw AddressInUseError(nic, claimant);
+                }
+
+                unverified = new ConflictClaim(claimant, time.GetTimestamp());
+                log($"{claimant} claimed {address} just after the start; the address stays on this node unless that host answers a probe");
                 AnnounceIfLeased();
                 continue;
             }
@@ -178,8 +193,8 @@ internal sealed class AddressAnnouncer(
     }
 
     /// <summary>
-    /// Returns whether the host still has the address. One claim does not prove that: a keeper that froze after checking its lease sends
-    /// its announcement when it thaws. Nothing is announced meanwhile, so that a rightful holder keeps its clients.
+    /// Returns whether the host promptly confirms its claim. One claim proves nothing: a keeper that froze after checking its lease sends
+    /// its announcement when it thaws. Nothing is announced meanwhile, because the host may be the rightful holder.
     /// </summary>
     private async Task<bool> VerifyClaimAsync(NeighbourChannel neighbours, string claimant, CancellationToken stopping)
     {

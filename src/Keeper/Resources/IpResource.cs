@@ -53,7 +53,7 @@ internal sealed class IpResource : IResource
         (var record, _time, _getExpiryPolicy) = (hold.Record, hold.Time, hold.GetExpiryPolicy);
         var settings = IpSettings.Parse(record.Settings);
         ((_address, _prefixLength), _interfaceName) = (settings.GetAddress(), settings.Interface);
-        (_interfaces, _listenerPool, _macDevices, var routers) = services;
+        (_interfaces, _listenerPool, _macDevices, var routers, var contested) = services;
         (_mac, _guard, _maintenance, _log) = (IpType.FindMac(settings), guard(_address), hold.Maintenance, hold.Log);
 
         // The device of a virtual MAC has no link-local address of its own, so this one must provide the route for the replies.
@@ -61,7 +61,7 @@ internal sealed class IpResource : IResource
         _router = new RouterSeat(
             routers, record.Name, () => _guard.RemainingLeaseMs > 0, AnnounceAddress,
             () => _ended.TrySetResult($"{_address} was left to the other routers"));
-        _announcer = new AddressAnnouncer(_address, _guard, _router, () => _health.IsStopped, _time, _log);
+        _announcer = new AddressAnnouncer(_address, _guard, _router, contested, () => _health.IsStopped, _time, _log);
     }
 
     public TimeSpan? HealthCheckInterval => null;

@@ -11,7 +11,7 @@ internal sealed class IpType(KeeperServices services) : IResourceType
 {
     private readonly AddressServices _addresses = new(
         services.Interfaces, new NeighbourListenerPool(services.Interfaces.IsLocalMac),
-        new VirtualMacDevices(services.Directory, services.Interfaces), services.Routers);
+        new VirtualMacDevices(services.Directory, services.Interfaces), services.Routers, new ContestedAddresses());
 
     private readonly AddressGuardWorker _guardWorker =
         new(FileCalls.GetDirectoryId(services.Directory), services.LeasePage, services.Log.WriteLine);

@@ -104,6 +104,14 @@ internal sealed partial class TwoHostNetwork : IDisposable
         neighbours.AnnounceAddress();
     });
 
+    /// <summary>Makes the neighbour reply late to probes for an IPv4 address, until the result is disposed.</summary>
+    public SlowArpHost StartSlowNeighbour(string address, TimeSpan delay)
+    {
+        SlowArpHost? host = null;
+        _network.RunInNamespace(2, () => host = new SlowArpHost(_neighbour, IPAddress.Parse(address.Split('/')[0]), delay));
+        return host!;   // assigned in the callback above
+    }
+
     /// <summary>Creates listeners on the keeper's host that detect claims on these addresses.</summary>
     public IReadOnlyList<NeighbourChannel> ListenForAddressClaims(IEnumerable<string> addresses)
     {

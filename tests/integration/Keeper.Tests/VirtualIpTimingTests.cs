@@ -82,6 +82,31 @@ public class VirtualIpTimingTests
         Assert.False(network.HasAddress(address));
     }
 
+    [NetworkTheory]
+    [InlineData(300)]
+    [InlineData(650)]
+    public async Task Address_of_a_host_that_replies_late_is_released_and_not_announced_by_a_retry(int delayMs)
+    {
+        const string Address = TwoHostNetwork.VirtualIPv4;
+        using var network = new TwoHostNetwork();
+        await using var keeper = await KeeperHarness.StartAsync(network.KeeperNamespace);
+        await using var daemon = await keeper.ConnectDaemonAsync();
+        async Task FailToStartAsync(ulong hold)
+        {
+            await using var host = network.StartSlowNeighbour(Address, TimeSpan.FromMilliseconds(delayMs));
+            await daemon.StartVirtualIpAsync(hold, Address);
+            Assert.Contains(network.GetMacAddress(2), (await daemon.WaitForStoppedAsync(hold)).Reason, StringComparison.Ordinal);
+        }
+
+        await FailToStartAsync(1);
+        network.StartCountingAnnouncements(Address);
+        await FailToStartAsync(2);
+
+        Assert.Equal(0, network.GetAnnouncementCount());
+        await daemon.StartVirtualIpAsync(3, Address);
+        await daemon.WaitForRunningAsync(3);
+    }
+
     /// <summary>A keeper that freezes between its check of the lease and an announcement sends that announcement when it thaws.</summary>
     [NetworkTheory]
     [InlineData(TwoHostNetwork.VirtualIPv4)]
