@@ -23,6 +23,9 @@ public enum NotReadyCause : byte
 
     /// <summary>The node must first listen for a master among the VRRP or CARP routers. This ends by itself.</summary>
     RouterListening = 11,
+
+    /// <summary>The keeper cannot write its state file, so it would refuse every start.</summary>
+    StateUnwritable = 12,
 }
 
 /// <summary>A resource that one node's keeper could not start now.</summary>
@@ -78,6 +81,7 @@ public readonly record struct NotReadyNode(NodeId Node, NotReadyCause Cause)
         NotReadyCause.ImageMissing => (ReasonCodes.ImageMissing, "its container image is missing"),
         NotReadyCause.ForwardingOff => (ReasonCodes.ForwardingOff, "IP forwarding is off"),
         NotReadyCause.RouterListening => (ReasonCodes.RouterListening, "it is still listening for other routers"),
+        NotReadyCause.StateUnwritable => (ReasonCodes.StateUnwritable, "the keeper's directory is full or read-only"),
         NotReadyCause.ProbeFails => (ReasonCodes.ProbeFails, "its probe cannot tell whether it is running"),
         _ => throw new UnreachableException($"cause {Cause}"),
     };

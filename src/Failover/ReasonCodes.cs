@@ -104,6 +104,7 @@ public static class ReasonCodes
     public const string ImageMissing = "image-missing";
     public const string ForwardingOff = "forwarding-off";
     public const string RouterListening = "router-listening";
+    public const string StateUnwritable = "state-unwritable";
     public const string ProbeFails = "probe-fails";
 
     // Why this node cannot report on an instance, or another node cannot run it. The daemon sets these.

@@ -389,7 +389,8 @@ internal sealed class HeldResources
         if (Table.HasOnlyUnlimitedSuspensions) _handoverDone?.TrySetResult();
     }
 
-    private bool CanSaveState()
+    /// <summary>Writes the state file, and returns whether that succeeded.</summary>
+    public bool CanSaveState()
     {
         lock (_daemon.Gate) return Table.TrySave(out _);
     }

@@ -138,7 +138,7 @@ internal static class KeeperProcess
         log.WriteLine($"listening in {options.RuntimeDirectory}");
         var server = new DaemonCommandServer(
             listener, resources, new ProbeRunner(children, time), fencing,
-            new PrerequisiteChecker(types), log, time);
+            new PrerequisiteChecker(types, new StateFileCheck(options.RuntimeDirectory, resources.CanSaveState)), log, time);
         var serving = server.RunAsync(shutdown.Token);
         var idle = options.ExitWhenIdle
             ? WaitUntilIdleAsync(() => holds.IsEmpty && !fencing.DependsOnLease && !server.IsConnected, time, shutdown.Token)

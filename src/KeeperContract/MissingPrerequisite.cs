@@ -41,4 +41,7 @@ public enum PrerequisiteFault
 
     [JsonStringEnumMemberName("router-listening")]
     RouterListening,
+
+    [JsonStringEnumMemberName("state-unwritable")]
+    StateUnwritable,
 }

@@ -45,6 +45,7 @@ internal static class ReadinessProblems
             NotReadyCause.DeviceMissing => "Attach the device",
             NotReadyCause.ForwardingOff => "Turn on IP forwarding for all interfaces",
             NotReadyCause.ProbeFails => "Repair its probe",
+            NotReadyCause.StateUnwritable => "Free space in the keeper's directory (below /run with systemd)",
             _ => InstallAdvice,
         }).Distinct().ToList() is [var common] ? common : InstallAdvice;
         return new Problem(

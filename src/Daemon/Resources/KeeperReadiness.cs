@@ -46,6 +46,7 @@ internal static class KeeperReadiness
         PrerequisiteFault.ImageMissing => NotReadyCause.ImageMissing,
         PrerequisiteFault.ForwardingOff => NotReadyCause.ForwardingOff,
         PrerequisiteFault.RouterListening => NotReadyCause.RouterListening,
+        PrerequisiteFault.StateUnwritable => NotReadyCause.StateUnwritable,
         _ => throw new UnreachableException($"fault {fault}"),
     };
 }

@@ -4,12 +4,15 @@ using Membership.KeeperContract;
 namespace Membership.Keeper.Readiness;
 
 /// <summary>Finds out, without starting anything, whether this host has what a resource needs.</summary>
-internal sealed class PrerequisiteChecker(IReadOnlyList<IResourceType> types)
+internal sealed class PrerequisiteChecker(IReadOnlyList<IResourceType> types, StateFileCheck stateFile)
 {
     private const UnixFileMode AnyExecute = UnixFileMode.UserExecute | UnixFileMode.GroupExecute | UnixFileMode.OtherExecute;
 
     /// <summary>The directories of the operating system. No resource mounts a file system there.</summary>
     private static readonly string[] SystemDirectories = ["/usr/bin/", "/usr/sbin/", "/usr/lib/", "/bin/", "/sbin/", "/lib/", "/etc/"];
+
+    /// <summary>Returns what keeps every resource from starting, or null. Blocks for as long as the keeper's file system hangs.</summary>
+    public PrerequisiteFault? FindCommonFault() => stateFile.IsWritable() ? null : PrerequisiteFault.StateUnwritable;
 
     /// <summary>Returns the check for a resource. Null if it needs nothing, or if its settings are invalid, as its start reports.</summary>
     public PrerequisiteCheck? CreateCheck(KeeperCommand.AddReadinessTarget target)

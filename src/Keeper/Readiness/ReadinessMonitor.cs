@@ -18,7 +18,8 @@ internal sealed class ReadinessMonitor(PrerequisiteChecker checker, ChannelWrite
 
     public void AddTarget(KeeperCommand.AddReadinessTarget target)
     {
-        if (_added.Count < KeeperDirectory.ResourcesMax && checker.CreateCheck(target) is { } check) _added.Add(check);
+        if (_added.Count < KeeperDirectory.ResourcesMax)
+            _added.Add(checker.CreateCheck(target) ?? new PrerequisiteCheck(target.Name, ReadsFiles: false, static () => null));
     }
 
     /// <summary>Replaces the watched resources with those that were added since the last call.</summary>
@@ -49,6 +50,11 @@ internal sealed class ReadinessMonitor(PrerequisiteChecker checker, ChannelWrite
            select new MissingPrerequisite(check.Name, fault.Value),
     ];
 
+    private MissingPrerequisite[] CheckFiles(List<PrerequisiteCheck> checks) =>
+        checks.Count > 0 && checker.FindCommonFault() is { } fault
+            ? [.. checks.Select(check => new MissingPrerequisite(check.Name, fault))]
+            : Run(checks, readingFiles: true);
+
     private async Task WatchAsync(List<PrerequisiteCheck> checks, CancellationToken stopped)
     {
         MissingPrerequisite[]? reported = null;
@@ -57,11 +63,11 @@ internal sealed class ReadinessMonitor(PrerequisiteChecker checker, ChannelWrite
         while (!stopped.IsCancellationRequested)
         {
             // At most one thread waits for a hung file system.
-            reading ??= Task.Run(() => Run(checks, readingFiles: true), CancellationToken.None);
+            reading ??= Task.Run(() => CheckFiles(checks), CancellationToken.None);
             await ((Task)reading.WaitAsync(FileTimeout, time, stopped)).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             if (reading.IsCompleted) (files, reading) = (await reading, null);
 
-            MissingPrerequisite[] current = [.. files, .. Run(checks, readingFiles: false)];
+            MissingPrerequisite[] current = [.. files.UnionBy(Run(checks, readingFiles: false), static each => each.Name)];
             if (reported?.SequenceEqual(current) != true && events.TryWrite(new KeeperEvent.Readiness(current))) reported = current;
             await Task.Delay(Interval, time, stopped).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }

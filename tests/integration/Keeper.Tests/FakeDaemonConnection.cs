@@ -82,6 +82,15 @@ internal sealed class FakeDaemonConnection : IAsyncDisposable
     public Task<KeeperEvent.ScanResult> WaitForScanAsync(ulong number) =>
         WaitForEventAsync<KeeperEvent.ScanResult>(result => result.Number == number);
 
+    public async Task WatchReadinessAsync(params KeeperCommand.AddReadinessTarget[] targets)
+    {
+        foreach (var command in targets.Append<KeeperCommand>(new KeeperCommand.WatchReadiness()))
+            Assert.True(await Connection.SendAsync(command, CancellationToken.None));
+    }
+
+    public Task<KeeperEvent.Readiness> WaitForReadinessAsync(MissingPrerequisite[] expected) =>
+        WaitForEventAsync<KeeperEvent.Readiness>(report => report.NotReady.SequenceEqual(expected));
+
     public Task<KeeperEvent.Running> WaitForRunningAsync(ulong hold) =>
         WaitForEventAsync<KeeperEvent.Running>(keeperEvent => keeperEvent.Hold == hold);
 

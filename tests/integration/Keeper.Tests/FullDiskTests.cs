@@ -44,6 +44,22 @@ public class FullDiskTests
     }
 
     [NetworkFact]
+    public async Task Every_resource_is_reported_as_not_ready_until_space_is_freed()
+    {
+        await using var keeper = await KeeperHarness.StartAsync(tmpfsSize: TmpfsSize);
+        await using var daemon = await keeper.ConnectDaemonAsync();
+        FillDisk(keeper);
+
+        await daemon.WatchReadinessAsync(
+            new("db", "process", """{"command":["/mnt/shared/bin/db"]}""", StartsAfterOthers: true),
+            new("ip", "ip", """{"address":"192.0.2.7/24","interface":"no-such-nic"}"""));
+
+        await daemon.WaitForReadinessAsync([new("db", PrerequisiteFault.StateUnwritable), new("ip", PrerequisiteFault.StateUnwritable)]);
+        File.Delete(GetFillerPath(keeper));
+        await daemon.WaitForReadinessAsync([new("ip", PrerequisiteFault.InterfaceMissing)]);
+    }
+
+    [NetworkFact]
     public async Task Process_is_not_blocked_when_its_output_exceeds_the_free_disk_space()
     {
         await using var keeper = await KeeperHarness.StartAsync(tmpfsSize: TmpfsSize);

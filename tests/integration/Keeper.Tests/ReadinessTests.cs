@@ -15,8 +15,7 @@ public class ReadinessTests
         var (program, text) = (Path.Combine(keeper.Directory, "web"), Path.Combine(keeper.Directory, "text"));
         await File.WriteAllTextAsync(text, "");
 
-        await WatchAsync(
-            daemon,
+        await daemon.WatchReadinessAsync(
             new("web", "process", $$"""{"command":["{{program}}"]}"""),
             new("installed", "process", """{"command":["/bin/true"]}"""),
             new("on-shared-disk", "process", """{"command":["/mnt/shared/bin/db"]}""", StartsAfterOthers: true),
@@ -34,11 +33,11 @@ public class ReadinessTests
             new("not-executable", PrerequisiteFault.ScriptMissing), new("checked", PrerequisiteFault.ProgramMissing),
             new("ip", PrerequisiteFault.InterfaceMissing),
         ];
-        await WaitForReportAsync(daemon, [new("web", PrerequisiteFault.ProgramMissing), .. others]);
+        await daemon.WaitForReadinessAsync([new("web", PrerequisiteFault.ProgramMissing), .. others]);
         await keeper.WriteExecutableAsync("web", "#!/bin/sh\n");
-        await WaitForReportAsync(daemon, others);
-        await WatchAsync(daemon);
-        await WaitForReportAsync(daemon, []);
+        await daemon.WaitForReadinessAsync(others);
+        await daemon.WatchReadinessAsync();
+        await daemon.WaitForReadinessAsync([]);
     }
 
     [SystemdFact]
@@ -52,9 +51,9 @@ public class ReadinessTests
         Target[] targets = [.. names.Select(name => new Target(name, "systemd", $$"""{"unit":"{{name}}.service"}"""))];
 
         await daemon.ScanAsync(1, [.. targets.Select(each => new KeeperCommand.AddScanTarget(each.Name, each.Type, each.Settings))]);
-        await WatchAsync(daemon, targets);
+        await daemon.WatchReadinessAsync(targets);
 
-        await WaitForReportAsync(daemon, [new("missing", PrerequisiteFault.UnitMissing), new("masked", PrerequisiteFault.UnitMasked)]);
+        await daemon.WaitForReadinessAsync([new("missing", PrerequisiteFault.UnitMissing), new("masked", PrerequisiteFault.UnitMasked)]);
     }
 
     [Fact]
@@ -67,13 +66,4 @@ public class ReadinessTests
 
         await daemon.WaitForEventAsync<KeeperEvent.Pong>();
     }
-
-    private static async Task WatchAsync(FakeDaemonConnection daemon, params Target[] targets)
-    {
-        foreach (var command in targets.Append<KeeperCommand>(new KeeperCommand.WatchReadiness()))
-            Assert.True(await daemon.Connection.SendAsync(command, CancellationToken.None));
-    }
-
-    private static Task<KeeperEvent.Readiness> WaitForReportAsync(FakeDaemonConnection daemon, MissingPrerequisite[] expected) =>
-        daemon.WaitForEventAsync<KeeperEvent.Readiness>(report => report.NotReady.SequenceEqual(expected));
 }
