@@ -123,8 +123,10 @@ internal sealed class ZooKeeperSession : IAsyncDisposable
 
     public async ValueTask DisposeAsync()
     {
-        if (_stream is not null) await SendRequestAsync(OpCode.Close, static _ => { }, CancellationToken.None);
-        _socket.Dispose();
+        using var socket = _socket;
+        if (_stream is null) return;
+        await SendAsync(++_lastXid, OpCode.Close, static _ => { }, CancellationToken.None);
+        await _stream.CopyToAsync(Stream.Null);   // The server closes the connection, sometimes without a response.
     }
 
     private static void WritePathAndWatchFlag(JuteWriter request, string path, bool isWatched)
