@@ -313,6 +313,9 @@ public sealed class FailoverNode : IInlineReplicatedTable
         _shutdown.ContinueDeparture(now, effects);
     }
 
+    /// <inheritdoc cref="KeeperReconciler.OnLeaseState"/>
+    public void OnLeaseState(bool isExpired) => _reconciler.OnLeaseState(isExpired);
+
     void IReplicatedTable.SetProtocolVersion(uint protocolVersion)
     {
         _context.ProtocolVersion = protocolVersion;

@@ -40,6 +40,7 @@ internal sealed class ResourceReplica : TableReplica, IFailoverEffects
     public override void BeginInput(Instant now)
     {
         _now = now;
+        Failover.OnLeaseState(isExpired: now >= Replication.LeaseExpiresAt);
         if (_decisionLog is not null) _decisionLog.Now = now;
     }
 
@@ -61,6 +62,7 @@ internal sealed class ResourceReplica : TableReplica, IFailoverEffects
 
     public override void EndInput(Instant now)
     {
+        Failover.OnLeaseState(isExpired: now >= Replication.LeaseExpiresAt);
         Failover.Settle(now, this);
         base.EndInput(now);
         if (Replication.IsFullyPersisted) Failover.OnStored(this);

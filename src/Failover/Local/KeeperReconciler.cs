@@ -4,6 +4,18 @@ namespace Membership.Failover.Local;
 internal sealed class KeeperReconciler(ReplicaContext context, KeeperTracker keeper, FencingReporter fencing)
 {
     private readonly HashSet<ulong> _refusedStartNumbers = [];
+    private bool _isLeaseExpired;
+    private bool _awaitsLease;
+
+    /// <summary>
+    /// Starts wait while the lease is expired, as it is when a lone node has just gained quorum. The keeper would refuse each of them, and
+    /// each refusal would cause a new grant.
+    /// </summary>
+    public void OnLeaseState(bool isExpired)
+    {
+        _isLeaseExpired = isExpired;
+        if (!isExpired && _awaitsLease) (_awaitsLease, context.HasChanged) = (false, true);
+    }
 
     /// <summary>Starts, updates and stops resources. The view must be live, and the keeper must be known and connected.</summary>
     public void Reconcile(IReadOnlyList<InstanceView> instances, IFailoverEffects effects)
@@ -61,6 +73,12 @@ internal sealed class KeeperReconciler(ReplicaContext context, KeeperTracker kee
         if (grant.StartNumber < last) Refuse(instance.Name, grant, last, effects);
         if (grant.StartNumber == last) UpdateExclusivity(instance, grant, effects);
         if (grant.StartNumber <= last) return;
+        if (_isLeaseExpired && grant.Phase == GrantPhase.Starting)
+        {
+            _awaitsLease = true;
+            return;
+        }
+
         var spec = instance.Spec;
         bool? isExclusive = spec.Capabilities.RunsInClient ? null : spec.Exclusive;
         var lapse = new EntryLapse();
