@@ -1,10 +1,11 @@
 #!/usr/bin/env bash
 # Plants each bug of this folder into a copy of the tree and lets those look for it who should find it.
-#   tests/coyote/mutants/run.sh [--cpu SECONDS] [--base SEED] [--shard K/N] [--check] [NAME...]
+#   tests/coyote/mutants/run.sh [--cpu SECONDS] [--base SEED] [--shard K/N] [--finder FINDER] [--check] [NAME...]
 #
-#   --cpu SECONDS   processor time a finder may spend on one bug (default 60; four times that for unit tests and the simulator)
+#   --cpu SECONDS   processor time a finder may spend on one bug (default 60; four times that for all but the explorer)
 #   --base SEED     fresh seeds are drawn from this one (default: drawn from the system, printed)
 #   --shard K/N     only the K-th of N equal shares of the mutants
+#   --finder FINDER only this finder looks: for the mutants that name it, or for those given as NAME
 #   --check         only whether each bug still applies and names a finder; nobody looks for it
 #   NAME            only bugs whose file name begins so (01, 07-safe, ...)
 #
@@ -12,7 +13,8 @@
 #   # finder: unit:tests/unit/Quorum.Tests simulator
 #   simulator[:MIX]         fresh seeds of tests/tools/Simulation, with --MIX (fencing, owners, contention)
 #   unit:PROJECT[:NAME]     the tests of a project, or those of it whose full name contains NAME
-#   explorer:SUITE          that suite of tests/coyote
+#   explorer:SUITE          that suite of the project's explorer
+#   coyote[:TEST]           the tests of tests/coyote/Partitions, or that one; the trace of a find must replay in a new process
 # A bug without such a line is refused. The control, each finder on the tree as it is (where it could go on for ever, for a
 # quarter of the time), must find nothing; a seed that fails without the bug too counts for no row.
 #
@@ -27,6 +29,7 @@ base=$(od -An -N5 -tu8 /dev/urandom | tr -d ' ')
 check=no
 shard=1 shards=1
 only=()
+forced=
 
 usage() { sed -n '2,21s/^# \{0,1\}//p' "$0" >&2; exit 64; }
 
@@ -37,6 +40,7 @@ while (($#)); do
         --shard)
             [[ ${2:-} =~ ^([1-9][0-9]*)/([1-9][0-9]*)$ ]] && ((BASH_REMATCH[1] <= BASH_REMATCH[2])) || usage
             shard=${BASH_REMATCH[1]} shards=${BASH_REMATCH[2]}; shift 2 ;;
+        --finder) [[ ${2:-} ]] || usage; forced=$2; shift 2 ;;
         --check) check=yes; shift ;;
         -*) usage ;;
         *) only+=("$1"); shift ;;
@@ -83,6 +87,7 @@ project_of() {
         simulator | simulator:*) echo tests/tools/Simulation ;;
         unit:*) cut -d: -f2 <<< "$1" ;;
         explorer:*) echo tests/coyote/Runner ;;
+        coyote | coyote:*) echo tests/coyote/Partitions ;;
         *) return 1 ;;
     esac
 }
@@ -144,6 +149,25 @@ explore() {
     [[ $what ]]
 }
 
+# One round of the tests after another, each with the next seed, until Coyote reports a bug or the time is spent.
+coyote() {
+    local test=${1#coyote} seed=$((base % 1000000000)) total=0 limit=$((4 * cpu)) trace
+    local run=(dotnet test tests/coyote/Partitions/bin/Release/net10.0/Membership.Partitions.dll --logger 'console;verbosity=minimal')
+    [[ $2 != control/* ]] || limit=$cpu
+    while ((${total%.*} < limit)); do
+        timed unlimited env MEMBERSHIP_TEST_SEED=$((seed++)) "${run[@]}" --filter "PartitionTests.${test#:}"
+        total=$(awk -v a="$total" -v b="$spent" 'BEGIN { printf "%.1f", a + b }')
+        spent=$total
+        grep -q '^Passed!' run.log && continue
+        [[ $(< run.log) =~ (MEMBERSHIP_COYOTE_TRACE=[^ ]+)[^-]*--filter\ ([A-Za-z_]+) ]] || broken "$1 did not look: $(cat run.log)"
+        trace=${BASH_REMATCH[1]} test=${BASH_REMATCH[2]} what=$(grep -m1 -oP 'Bug: \K.*' run.log)
+        env "$trace" "${run[@]}" --filter "$test" > replay.log 2>&1 || true
+        grep -qF "Bug: $what" replay.log || broken "the trace of \"$what\" does not replay: $(cat replay.log)"
+        return 0
+    done
+    return 1
+}
+
 # Lets one finder look for the bug that is planted.
 ask() {
     what=""
@@ -151,19 +175,25 @@ ask() {
         simulator | simulator:*) simulate "${2:-tests/tools/Simulation}" "$1" ;;
         unit:*) unit "$1" ;;
         explorer:*) explore "$1" ;;
+        coyote | coyote:*) coyote "$1" "${2:-}" ;;
     esac
 }
 
 row() { echo "| $1 | $2 | $(cut -c1-220 <<< "${3//|/\\|}") | $4 |"; }
 
 wanted() {
-    ((${#only[@]})) || return 0
+    ((${#only[@]})) || { [[ $(head -n 1 "$here/$1.patch") == *"$forced"* ]]; return; }
     local name
     for name in "${only[@]}"; do [[ $1 == "$name"* ]] && return 0; done
     return 1
 }
 
-finders_of() { sed -n '1s/^# finder: *//p' "$1"; }
+# With --finder, a mutant's own finder of that kind is preferred, because it names the test that is most likely to succeed.
+finders_of() {
+    local named
+    named=$(sed -n '1s/^# finder: *//p' "$1")
+    if [[ $forced ]]; then grep -oE "\\b$forced\\S*" <<< "$named" || echo "$forced"; else echo "$named"; fi
+}
 
 bugs=()
 for patch in "$here"/*.patch; do

@@ -1,0 +1,36 @@
+using Membership.Partitions.Engine;
+using Membership.Quorum;
+using Xunit;
+using Xunit.Abstractions;
+
+[assembly: CollectionBehavior(DisableTestParallelization = true)]   // Coyote's runtime has process-wide state
+
+namespace Membership.Partitions;
+
+/// <summary>
+/// In each iteration, real nodes form a cluster and suffer the faults that Coyote chooses. No safety monitor may fail at any time, and
+/// every liveness monitor must be cold once the faults have healed.
+/// </summary>
+public sealed class PartitionTests(ITestOutputHelper output)
+{
+    private readonly CoyoteTest _coyote = new(output);
+
+    [Fact]
+    public void Three_nodes() => _coyote.Verify(new Topology(NodeCount: 3), iterations: 60);
+
+    [Fact]
+    public void Five_nodes() => _coyote.Verify(new Topology(NodeCount: 5), iterations: 20);
+
+    [Fact]
+    public void Even_split_of_four() => _coyote.Verify(new Topology(NodeCount: 4) { SplitsEvenly = true }, iterations: 14);
+
+    [Fact]
+    public void Tie_breaker_among_four() =>
+        _coyote.Verify(new Topology(NodeCount: 4) { SplitsEvenly = true, TieBreaker = TieBreakerKind.Lowest }, iterations: 14);
+
+    [Fact]
+    public void Pair_with_a_witness() => _coyote.Verify(new Topology(NodeCount: 2) { HasWitness = true }, iterations: 40);
+
+    [Fact]
+    public void Pair_with_fencing() => _coyote.Verify(new Topology(NodeCount: 2) { IsFencedPair = true }, iterations: 40);
+}
