@@ -35,12 +35,17 @@ deep_simulator-data() { simulate_mixes 3 --copies --applies '--nodes 3 --lock-re
 # Six virtual hours with faults that nobody repairs.
 deep_soak() { one_test simulate --soak 6h --seeds 20; }
 
-# The suites of tests/coyote on the project's explorer, and on Microsoft Coyote, an engine that shares none of its bugs.
-deep_explore() { explore membership --seconds 4; }
-deep_coyote() { explore coyote --seconds 4; }
+# Every suite of the project's explorer.
+deep_explore() { explore --seconds 4; }
+
+# The partition tests on Microsoft Coyote, with many times their usual iterations.
+deep_coyote() {
+    hang_limit=20min MEMBERSHIP_COYOTE_ROUNDS=${MEMBERSHIP_COYOTE_ROUNDS:-12} \
+        run_projects PartitionTests tests/coyote/Partitions/Membership.Partitions.csproj
+}
 
 # Runs every exhaustive suite to completion.
-deep_exhaustive() { explore membership --iterations 1; }
+deep_exhaustive() { explore --iterations 1; }
 
 # The unit tests and the tests of the tools. Those that draw seeds use the fresh one, and some draw more of them in this tier.
 deep_unit-seeds() {

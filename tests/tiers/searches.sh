@@ -1,14 +1,14 @@
 # shellcheck shell=bash
 # The searches that the default tier runs briefly and the deep tier runs at length. Each failure prints the command that replays it.
 
-# explore ENGINE OPTION...: first the canaries, which test the engine itself, then the regression traces and the suites.
+# explore OPTION...: first the canaries, which test the explorer itself, then the regression traces and the suites.
 explore() {
-    local runner=(dotnet tests/coyote/Runner/bin/Release/net10.0/Membership.Exploration.dll --explorer "$1") code=0
-    "${runner[@]}" --canary | tee ".build/$1-canary.log" || code=1
-    echo "explorer $1: ${*:2} --seed $MEMBERSHIP_TEST_SEED"
-    "${runner[@]}" "${@:2}" --seed "$MEMBERSHIP_TEST_SEED" --jobs "$(nproc)" | tee ".build/$1-suites.log" |
+    local runner=(dotnet tests/coyote/Runner/bin/Release/net10.0/Membership.Exploration.dll) code=0
+    "${runner[@]}" --canary | tee .build/explorer-canary.log || code=1
+    echo "explorer: $* --seed $MEMBERSHIP_TEST_SEED"
+    "${runner[@]}" "$@" --seed "$MEMBERSHIP_TEST_SEED" --jobs "$(nproc)" | tee .build/explorer-suites.log |
         grep --line-buffered -vE '^  ([a-z]+[0-9]* +[0-9]+ iterations|(not )?exhausted)' || code=1    # these details stay in the log
-    add_up ".build/$1-canary.log" ".build/$1-suites.log"
+    add_up .build/explorer-canary.log .build/explorer-suites.log
     return "$code"
 }
 

@@ -99,8 +99,6 @@ public sealed class RunnerTests : IDisposable
         var suite = CorrectSuite with { Strategies = "dfs", IterationsToExhaustMax = 5 };
 
         Assert.Equal(1, RunCampaign([suite]));
-        Assert.Equal(1, RunCampaign([suite], "--explorer", "membership"));
-        Assert.Equal(0, RunCampaign([suite], "--explorer", "coyote", "--iterations", "5"));   // Coyote only samples the schedules
         // The search exceeds --exhaust, so it need not finish.
         Assert.Equal(0, RunCampaign([suite], "--exhaust", "4", "--iterations", "5"));
         Assert.Equal(1, RunCampaign([suite], "--exhaust", "5"));
@@ -160,9 +158,6 @@ public sealed class RunnerTests : IDisposable
         Assert.Contains(
             "Valid strategies: random", Assert.Throws<UsageException>(() => RunCampaign([CorrectSuite], "--strategy", "fast")).Message,
             StringComparison.Ordinal);
-        Assert.Contains(
-            "Valid explorers: membership, coyote",
-            Assert.Throws<UsageException>(() => RunCampaign([CorrectSuite], "--explorer", "other")).Message, StringComparison.Ordinal);
         File.WriteAllText(_regressions, "sound x4\n");
         Assert.Contains(
             ":1: element 1", Assert.Throws<UsageException>(() => RunCampaign([CorrectSuite])).Message, StringComparison.Ordinal);

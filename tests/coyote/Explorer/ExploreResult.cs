@@ -27,9 +27,6 @@ public sealed record SearchSummary(bool IsComplete, bool IsExhausted, int Delays
 /// <summary>The statistics and failures of one exploration.</summary>
 public sealed record ExploreResult
 {
-    /// <summary>The name of the explorer back end that ran the exploration.</summary>
-    public required string Explorer { get; init; }
-
     /// <summary>The number of iterations that ran.</summary>
     public long Iterations { get; init; }
 
@@ -96,7 +93,7 @@ public sealed record ExploreResult
             + $"{CutOff} cut off, ");
         text.Append(
             CultureInfo.InvariantCulture,
-            $"{Elapsed.TotalSeconds:F2} s, {IterationsPerSecond:F0} iterations/s, base seed {Seed}, explorer {Explorer}");
+            $"{Elapsed.TotalSeconds:F2} s, {IterationsPerSecond:F0} iterations/s, base seed {Seed}");
         if (Search is { } search) text.Append('\n').Append(Describe(search));
         foreach (var share in Shares)
         {

@@ -64,7 +64,7 @@ internal sealed class IterationExecutor : IExploration
         {
             if (Outcome.HasFailed) Outcome.FailureDetails = ended.StackTrace ?? "";
         }
-        catch (Exception thrown) when (strategy.IsFailure(thrown))
+        catch (Exception thrown)
         {
             Outcome.RecordFailure(
                 FailureKind.Exception, $"{thrown.GetType().Name}: {thrown.Message}",

@@ -7,7 +7,7 @@ namespace Membership.Explorer;
 /// The project's own explorer. Each iteration runs on a single thread, with only the test's code between two choices, and several
 /// iterations can run in parallel.
 /// </summary>
-public sealed class ScheduleExplorer : IExplorer
+public sealed class ScheduleExplorer
 {
     /// <summary>
     /// The number of random walks that estimate how many choices an iteration makes. Their seeds are fixed, so that any iteration can be
@@ -21,10 +21,12 @@ public sealed class ScheduleExplorer : IExplorer
     /// <summary>The maximum number of distinct failures that are shrunk. Further failures are reported without shrinking.</summary>
     private const int ShrunkFailuresMax = 4;
 
-    /// <inheritdoc/>
-    public string Name => "membership";
-
-    /// <inheritdoc/>
+    /// <summary>Explores the schedules of a test.</summary>
+    /// <param name="test">
+    /// The test, which must be deterministic given its choices. Several threads may call it concurrently, each running one iteration at a
+    /// time.
+    /// </param>
+    /// <param name="options">The limits, the seed and the strategies.</param>
     public ExploreResult Run(Action<IExploration> test, ExploreOptions options)
     {
         var started = Stopwatch.GetTimestamp();
@@ -47,7 +49,11 @@ public sealed class ScheduleExplorer : IExplorer
         return BuildResult(test, options, workers, Stopwatch.GetElapsedTime(started));
     }
 
-    /// <inheritdoc/>
+    /// <summary>Runs the test once with the choices of a trace.</summary>
+    /// <param name="test">The test; see <see cref="Run"/>.</param>
+    /// <param name="trace">The choices to make. After the trace ends or stops matching the test, the first option is always chosen.</param>
+    /// <param name="options">The step bound and the liveness bound.</param>
+    /// <param name="log">Receives each line that the test logs.</param>
     public ReplayResult Replay(Action<IExploration> test, ScheduleTrace trace, ExploreOptions options, Action<string>? log = null)
     {
         var exploration = new IterationExecutor(options.StepsMax, options.LivenessStepsMax, null) { LogSink = log };
@@ -62,7 +68,7 @@ public sealed class ScheduleExplorer : IExplorer
     /// <summary>
     /// Estimates how many schedule choices with more than one option an iteration makes, as the maximum over a few random walks.
     /// </summary>
-    internal static int EstimateChoiceCount(Action<IExploration> test, ExploreOptions options)
+    private static int EstimateChoiceCount(Action<IExploration> test, ExploreOptions options)
     {
         var needsEstimate = options.Strategies.Any(choice => choice.Kind is StrategyKind.Pct or StrategyKind.Delay);
         if (!needsEstimate) return 1;
@@ -95,7 +101,6 @@ public sealed class ScheduleExplorer : IExplorer
             .ToList();
         return new ExploreResult
         {
-            Explorer = Name,
             Iterations = workers.Sum(worker => worker.Slots.Sum(slot => slot.IterationCount)),
             Steps = workers.Sum(worker => worker.Slots.Sum(slot => slot.StepCount)),
             CutOff = workers.Sum(worker => worker.TruncatedIterationCount),
@@ -123,7 +128,7 @@ public sealed class ScheduleExplorer : IExplorer
     }
 
     /// <summary>Replays a failure to verify that it is reproducible, and then shrinks its trace.</summary>
-    internal IterationFailure VerifyAndShrink(Action<IExploration> test, ExploreOptions options, IterationFailure failure)
+    private IterationFailure VerifyAndShrink(Action<IExploration> test, ExploreOptions options, IterationFailure failure)
     {
         if (failure.Kind == FailureKind.Nondeterminism) return failure;
         var replay = Replay(test, failure.Trace, options);

@@ -33,7 +33,7 @@ public sealed class TraceShrinker
     private RecordedChoice[] _smallestTrace;
     private TraceCost _bestCost;
 
-    /// <param name="test">The test; see <see cref="IExplorer.Run"/>.</param>
+    /// <param name="test">The test; see <see cref="ScheduleExplorer.Run"/>.</param>
     /// <param name="options">The test's step bounds and the shrinking budget, <see cref="ExploreOptions.ShrinkRunsMax"/>.</param>
     /// <param name="failure">The failure that the shrunk trace must still cause.</param>
     public TraceShrinker(Action<IExploration> test, ExploreOptions options, IterationFailure failure)

@@ -13,7 +13,7 @@ internal sealed class CanaryCheckCommand(RunnerArguments arguments)
 
     public int Run(IReadOnlyList<ExplorationSuite> known)
     {
-        var explorer = arguments.SelectExplorer();
+        var explorer = new ScheduleExplorer();
         var (passed, failed) = (0, 0);
         foreach (var suite in known.Where(suite => suite.MustFail))
         {

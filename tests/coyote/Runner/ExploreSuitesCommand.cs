@@ -24,9 +24,8 @@ internal sealed class ExploreSuitesCommand(RunnerArguments arguments)
         var chosen = arguments.SelectSuites(known);
         if (chosen.Count == 0)
             throw new UsageException("no suites found: build the runner together with the suite projects in tests/coyote");
-        var explorer = arguments.SelectExplorer();
         ReplayRegressions(known, chosen);
-        foreach (var suite in chosen) ExploreSuite(suite, explorer);
+        foreach (var suite in chosen) ExploreSuite(suite);
         if (arguments.HasOption("json"))
         {
             Console.WriteLine(
@@ -47,10 +46,10 @@ internal sealed class ExploreSuitesCommand(RunnerArguments arguments)
         return _failedCount > 0 ? 1 : 0;
     }
 
-    private void ExploreSuite(ExplorationSuite suite, IExplorer explorer)
+    private void ExploreSuite(ExplorationSuite suite)
     {
         var options = arguments.BuildOptions(suite);
-        var result = explorer.Run(suite.RunIteration, options);
+        var result = new ScheduleExplorer().Run(suite.RunIteration, options);
         _iterations += result.Iterations;
         _schedules += result.DistinctSchedules;
         var failureReason = FindFailureReason(suite, result);

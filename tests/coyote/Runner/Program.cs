@@ -17,7 +17,6 @@ internal static class Program
           --strategy X[,X]                         random, pctD, pos, delayD, dfs, dfsD, coverage, portfolio
           --seed B  --jobs J  --all-failures       base seed; number of threads; continue after a failure
           --no-shrink  --steps N                   do not shrink failing traces; override the step bound
-          --explorer NAME                          membership (the project's own, default) or coyote (Microsoft Coyote)
           --json                                   print the report as JSON
         --replay "TRACE" --suite NAME [--shrink]   replay one trace step by step; --shrink then minimizes a failing trace
         --canary                                   run the suites with deliberate bugs; each bug must be found, replay and shrink

@@ -10,7 +10,7 @@ internal sealed class UsageException(string message) : Exception(message);
 internal sealed class RunnerArguments
 {
     private static readonly string[] OptionsWithValue =
-        ["suite", "iterations", "seconds", "exhaust", "strategy", "seed", "jobs", "steps", "explorer", "replay", "regressions"];
+        ["suite", "iterations", "seconds", "exhaust", "strategy", "seed", "jobs", "steps", "replay", "regressions"];
     private static readonly string[] Flags = ["list", "canary", "shrink", "json", "all-failures", "no-shrink", "help"];
 
     private const long IterationsDefault = 1000;
@@ -65,11 +65,11 @@ internal sealed class RunnerArguments
 
     /// <summary>
     /// Returns whether the suite's exhaustive search must run to completion, regardless of --iterations. It need not with --strategy,
-    /// --seconds or a lower --exhaust limit, or on Coyote, which cannot search exhaustively.
+    /// --seconds or a lower --exhaust limit.
     /// </summary>
     public bool MustBeExhausted(ExplorationSuite suite) =>
         suite.IterationsToExhaustMax > 0 && suite.IterationsToExhaustMax <= GetNumber("exhaust", long.MaxValue) && !HasOption("strategy")
-        && !HasOption("seconds") && SelectExplorer() is ScheduleExplorer;
+        && !HasOption("seconds");
 
     /// <summary>Returns the suite's options with the command-line overrides applied.</summary>
     public ExploreOptions BuildOptions(ExplorationSuite suite)
@@ -90,16 +90,6 @@ internal sealed class RunnerArguments
             ShrinkRunsMax = HasOption("no-shrink") ? 0 : options.ShrinkRunsMax,
             Strategies = SelectStrategies(options.Strategies),
         };
-    }
-
-    /// <summary>Returns the back end selected by --explorer, or the default one.</summary>
-    public IExplorer SelectExplorer()
-    {
-        var name = GetText("explorer") ?? Explorers.All[0].Name;
-        return Explorers.All.FirstOrDefault(explorer => explorer.Name == name)
-            ?? throw new UsageException(
-                $"--explorer {name}: unknown explorer. "
-                + $"Valid explorers: {string.Join(", ", Explorers.All.Select(explorer => explorer.Name))}");
     }
 
     private IReadOnlyList<StrategySpecification> SelectStrategies(IReadOnlyList<StrategySpecification> defaultValue)

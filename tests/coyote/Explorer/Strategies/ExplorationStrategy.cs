@@ -47,12 +47,6 @@ internal abstract class ExplorationStrategy
     {
     }
 
-    /// <summary>
-    /// Returns whether an exception is a test failure. Returns false for an exception that the underlying engine throws for its own control
-    /// flow.
-    /// </summary>
-    public virtual bool IsFailure(Exception thrown) => true;
-
     /// <summary>Describes how this iteration showed that the test is not deterministic, or null if it did not.</summary>
     public virtual string? NondeterminismEvidence => null;
 }
