@@ -2,14 +2,8 @@ using System.Globalization;
 
 namespace Membership.Tests;
 
-/// <summary>
-/// Provides the first seed of a randomized test. ./test.sh sets a fixed seed, or a fresh one in its deep tier. A manual run uses a random
-/// seed.
-/// </summary>
+/// <summary>Provides the first seed of a randomized test: 1, unless MEMBERSHIP_TEST_SEED sets another, as the deep tier does.</summary>
 internal static class TestSeedSource
 {
-    public static int Next() =>
-        Environment.GetEnvironmentVariable("MEMBERSHIP_TEST_SEED") is { } seed
-            ? int.Parse(seed, CultureInfo.InvariantCulture)
-            : Random.Shared.Next(1 << 30);
+    public static int Next() => int.Parse(Environment.GetEnvironmentVariable("MEMBERSHIP_TEST_SEED") ?? "1", CultureInfo.InvariantCulture);
 }

@@ -9,7 +9,6 @@ gate_stages=(lint format tests explore mutants scripts)
 run_gate() {
     begin_run commit 1
     export DOTNET_TC_CallCountThreshold=0x400    # most code of the tests runs too briefly to be worth optimizing
-    export MBR=${MBR:-$PWD/src/Cli/bin/Release/net10.0/mbr} MEMBERSHIPD=${MEMBERSHIPD:-$PWD/src/Daemon/bin/Release/net10.0/membershipd}
     if (($#)); then run_gate_stages "$@"; else run_whole_gate; fi
     end_run 'left out: real leases, the keeper and fencing (./test.sh daemons), real systems (system), long searches (deep)'
 }
@@ -37,7 +36,7 @@ run_in_background() {
     for stage; do run_stage "$stage" "gate_$stage"; done >/dev/null &
 }
 
-# The unit tests, the simulator's seeds, and the integration tests that run in one process.
+# The unit tests, the simulator's seeds, the Coyote tests, and the integration tests that run in one process.
 gate_tests() {
     local project projects=() projects_at_once
     # shellcheck disable=SC2034  # read by run_projects
@@ -52,9 +51,9 @@ gate_tests() {
 # The linters for shell, Python and JavaScript. The build runs the analyzers for C#.
 gate_lint() { scripts/lint.sh; }
 
-# Every regression trace and every suite of tests/coyote. The exhaustive suites are only sampled: IdealTests completes
+# Every regression trace and every suite of the explorer. The exhaustive suites are only sampled: IdealTests completes
 # those of two nodes, and the deep tier all of them.
-gate_explore() { explore membership --iterations 8 --exhaust 0; }
+gate_explore() { explore --iterations 8 --exhaust 0; }
 
 # Checks that each mutant still applies. The deep tier checks that it is detected.
 gate_mutants() { one_test check_mutants; }

@@ -13,11 +13,13 @@ public sealed class ClusterStartTests
     [Fact]
     public async Task Three_daemons_become_quorate_answer_mbr_status_grant_a_lock_and_stop_cleanly()
     {
-        await using var cluster = new LoopbackCluster(Nodes, timing: "{ token: 10s }");
+        var mbr = ExecutablesUnderTest.GetProjectOutput("Cli", "mbr");
+        var daemon = ExecutablesUnderTest.GetProjectOutput("Daemon", "membershipd");
+        await using var cluster = new LoopbackCluster(Nodes, timing: "{ token: 10s }") { DaemonExecutablePath = daemon };
         await cluster.StartAllAsync();
 
         var (code, output, error) = ExternalCommand.Execute(
-            "env", TestTimeout, $"DOTNET_ROOT={ExecutablesUnderTest.DotnetRoot}", ExecutablesUnderTest.CliPath, "status", "--json",
+            "env", TestTimeout, $"DOTNET_ROOT={ExecutablesUnderTest.DotnetRoot}", mbr, "status", "--json",
             "--socket", cluster.GetSocketPath(1), "--timeout", "60s");
         Assert.True(code == 0, $"exit code {code}\n{output}{error}{cluster.Log}");
         using var status = JsonDocument.Parse(output);

@@ -3,8 +3,8 @@ using System.Reflection;
 namespace Membership.Namespaces;
 
 /// <summary>
-/// Locates the executables under test, which are the ones that <c>./membershipd</c> and <c>./mbr</c> run. Rebuilds them if the sources are
-/// newer.
+/// Locates the executables under test. The slow tiers and the benchmarks use the precompiled ones behind <c>./membershipd</c> and
+/// <c>./mbr</c>, which are rebuilt if the sources are newer. The quick tier uses only <see cref="GetProjectOutput"/>.
 /// </summary>
 public static class ExecutablesUnderTest
 {
@@ -12,6 +12,10 @@ public static class ExecutablesUnderTest
     public static string RepositoryRoot { get; } = typeof(ExecutablesUnderTest).Assembly.GetCustomAttributes<AssemblyMetadataAttribute>()
         .Single(attribute => attribute.Key == nameof(RepositoryRoot)).Value
         ?? throw new InvalidOperationException("the build did not record the repository root");
+
+    /// <summary>The build configuration of the tests, such as Release.</summary>
+    public static string Configuration { get; } =
+        typeof(ExecutablesUnderTest).Assembly.GetCustomAttributes<AssemblyConfigurationAttribute>().Single().Configuration;
 
     private static readonly Lazy<string> Build = new(() =>
     {
@@ -27,13 +31,9 @@ public static class ExecutablesUnderTest
     /// <summary>The path of <c>mbr</c>. The environment variable MBR overrides it.</summary>
     public static string CliPath => Environment.GetEnvironmentVariable("MBR") ?? Path.Combine(Build.Value, "mbr", "mbr");
 
-    /// <summary>
-    /// The path of <c>membership-corosync</c> in the output of <c>dotnet build src/Corosync -c Release</c>. The environment variable
-    /// MEMBERSHIP_COROSYNC overrides it.
-    /// </summary>
+    /// <summary>The path of <c>membership-corosync</c>. The environment variable MEMBERSHIP_COROSYNC overrides it.</summary>
     public static string CorosyncBridgePath =>
-        Environment.GetEnvironmentVariable("MEMBERSHIP_COROSYNC")
-        ?? Path.Combine(RepositoryRoot, "src/Corosync/bin/Release/net10.0/membership-corosync");
+        Environment.GetEnvironmentVariable("MEMBERSHIP_COROSYNC") ?? GetProjectOutput("Corosync", "membership-corosync");
 
     /// <summary>The directory of the .NET runtime, for programs that start without a login environment.</summary>
     public static string? DotnetRoot
@@ -46,4 +46,8 @@ public static class ExecutablesUnderTest
             return Path.GetDirectoryName(target);
         }
     }
+
+    /// <summary>Returns the path of a program from the same build as the tests. The test project must reference its project.</summary>
+    public static string GetProjectOutput(string project, string program) =>
+        Path.Combine(RepositoryRoot, "src", project, "bin", Configuration, "net10.0", program);
 }

@@ -74,7 +74,7 @@ public sealed class LoopbackCluster : IAsyncDisposable
     public string Folder { get; }
 
     /// <summary>The executable that <see cref="Start"/> runs: the daemon under test, or one from another build.</summary>
-    public string DaemonExecutablePath { get; init; } = ExecutablesUnderTest.DaemonPath;
+    public string DaemonExecutablePath { get => field ?? ExecutablesUnderTest.DaemonPath; init; }
 
     /// <summary>Returns additional command-line arguments for the daemon of a given node.</summary>
     public Func<int, IReadOnlyList<string>> ExtraArguments { get; init; } = static _ => [];
