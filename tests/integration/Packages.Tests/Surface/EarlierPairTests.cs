@@ -7,17 +7,22 @@ using Xunit;
 namespace Membership.Packages.Tests.Surface;
 
 /// <summary>
-/// Tests that a managed pair with a witness and replicated data, shut down under release f49aff1, starts with the current programs. In the
-/// recorded state, n1 went on without n2 (see Data/record-pair.sh).
+/// Tests that a managed pair with a witness and replicated data, shut down under an earlier release, starts with the current programs.
+/// In the recorded state, n1 went on without n2 (see Data/record-pair.sh).
 /// </summary>
 [Trait("Depth", "daemons")]
 public sealed partial class EarlierPairTests
 {
-    // These checks share one test because starting the cluster takes most of the time.
     [PythonFact]
-    public async Task Witness_grant_configuration_versions_and_in_sync_record_of_release_f49aff1_survive()
+    public Task Witness_grant_configuration_versions_and_in_sync_record_of_release_f49aff1_survive() => TestUpgradeAsync("f49aff1");
+
+    [PythonFact]
+    public Task Witness_grant_configuration_versions_and_in_sync_record_of_release_4b542a6b_survive() => TestUpgradeAsync("4b542a6b");
+
+    // These checks share one test because starting the cluster takes most of the time.
+    private static async Task TestUpgradeAsync(string release)
     {
-        await using var cluster = new UpgradedCluster("f49aff1", "pair");
+        await using var cluster = new UpgradedCluster(release, "pair");
         var history = cluster.ReadArchivedJsonLines("n1/history");
         var latestFile = cluster.ReadArchivedFile("etc-n1/membership.yaml");
         var earlierFile = cluster.ReadArchivedFile("etc-n2/membership.yaml");

@@ -11,9 +11,6 @@ public sealed class OfflineCommandTests : IDisposable
     /// <summary>Configuration files that together use every key and every keyword value of release cafea3b.</summary>
     private static readonly string[] Files = ["every-key", "expected-votes", "ffsplit", "last-man-standing", "two-node"];
 
-    /// <summary>Configuration files with the keys, keyword values and resource types that release f49aff1 added.</summary>
-    private static readonly string[] AddedFiles = ["network", "serial-link", "services", "storage"];
-
     /// <summary>
     /// The commands under test. The order matters: the first three create the key and the certificates that the files refer to.
     /// </summary>
@@ -48,15 +45,25 @@ public sealed class OfflineCommandTests : IDisposable
     [Fact]
     public void Keys_and_resource_types_that_release_f49aff1_added_keep_their_digests_and_JSON_output()
     {
-        CopyFiles("f49aff1/configuration");
-        foreach (var command in Commands.Take(3)) ProgramsUnderTest.RunAndGetOutput(_folder, command);
-
+        AssertAddedKeysAreKept("f49aff1", "network", "serial-link", "services", "storage");
         ProgramsUnderTest.RunAndGetOutput(_folder, "membershipd --witness --check-config any-cluster.yaml");
-        ReleaseBaseline.AssertNothingRemoved("configuration-outputs", AddedFiles.SelectMany(name =>
-            JsonPaths.FromCommand(_folder, $"membershipd --check-config {name}.yaml --effective --json").Append(Digests(name))));
     }
 
+    [Fact]
+    public void Keys_that_release_4b542a6b_added_keep_their_digests_and_JSON_output() =>
+        AssertAddedKeysAreKept("4b542a6b", "network", "services");
+
     public void Dispose() => Directory.Delete(_folder, recursive: true);
+
+    /// <summary>Checks the configuration files with the keys, keyword values and resource types that a release added.</summary>
+    private void AssertAddedKeysAreKept(string release, params string[] files)
+    {
+        CopyFiles($"{release}/configuration");
+        foreach (var command in Commands.Take(3)) ProgramsUnderTest.RunAndGetOutput(_folder, command);
+
+        ReleaseBaseline.AssertNothingRemovedFrom(release, "configuration-outputs", files.SelectMany(name =>
+            JsonPaths.FromCommand(_folder, $"membershipd --check-config {name}.yaml --effective --json").Append(Digests(name))));
+    }
 
     private void CopyFiles(string source)
     {

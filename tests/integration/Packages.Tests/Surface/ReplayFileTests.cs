@@ -8,6 +8,8 @@ public sealed class ReplayFileTests
     [Theory]
     [InlineData("f49aff1", "cluster")]
     [InlineData("f49aff1", "pair")]
+    [InlineData("4b542a6b", "cluster")]
+    [InlineData("4b542a6b", "pair")]
     public async Task Replay_file_of_a_release_reproduces_the_same_decisions(string release, string archive)
     {
         await using var cluster = new UpgradedCluster(release, archive);
@@ -17,6 +19,16 @@ public sealed class ReplayFileTests
         ProgramsUnderTest.RunAndGetOutput(cluster.Folder, "mbr replay decisions.jsonl");
         // Proves that the replay compares the decisions.
         Assert.Equal(1, ProgramsUnderTest.Run(cluster.Folder, "mbr replay changed.jsonl").Code);
+    }
+
+    [Fact]
+    public async Task Replay_file_of_release_4b542a6b_without_resources_replays_completely()
+    {
+        await using var cluster = new UpgradedCluster("4b542a6b", "sessions");
+
+        var output = ProgramsUnderTest.RunAndGetOutput(cluster.Folder, "mbr replay decisions.jsonl");
+
+        Assert.DoesNotContain("Skipped", output, StringComparison.Ordinal);
     }
 
     // The current programs cannot recompute resource decisions of protocol versions below 4.
