@@ -28,9 +28,10 @@ for project in Client Testing DistributedLock; do
     dotnet pack "$root/src/$project" -o "$work/packages" -nodeReuse:false -v quiet -clp:NoSummary >&2
 done
 echo "building the wheel ..." >&2
-cp -r "$root/clients/python" "$work/python"    # pip writes into the source folder
+# pip writes into the source folder, so it gets a copy, with the file that holds the release number.
+(cd "$root" && cp -r --parents clients/python Directory.Build.props "$work")
 SOURCE_DATE_EPOCH=$("$root/scripts/last-change.sh") \
-    "$python" -m pip wheel --quiet --no-build-isolation --no-deps --no-index -w "$work/packages" "$work/python" >&2
+    "$python" -m pip wheel --quiet --no-build-isolation --no-deps --no-index -w "$work/packages" "$work/clients/python" >&2
 
 (cd "$work/packages" && sha256sum -- *) >"$work/SHA256SUMS"
 mv "$work/SHA256SUMS" "$work/packages"

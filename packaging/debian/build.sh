@@ -17,7 +17,8 @@ case $arch in
     *) echo "unsupported architecture $arch: the package can be built only on amd64 and arm64" >&2; exit 69 ;;
 esac
 changed=$(scripts/last-change.sh)
-version=0.1.$changed
+release=$(scripts/release-number.sh)
+version=${release%.*}.$changed
 export SOURCE_DATE_EPOCH=$changed DOTNET_CLI_TELEMETRY_OPTOUT=1 DOTNET_NOLOGO=1
 
 # The programs say the version of the package, so that an operator sees which nodes an upgrade has reached.

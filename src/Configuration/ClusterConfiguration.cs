@@ -1,5 +1,4 @@
 using System.Collections.ObjectModel;
-using System.Reflection;
 using Membership.Cpg;
 using Membership.Failover;
 using Membership.Grpc.Tls;
@@ -17,10 +16,6 @@ namespace Membership.Configuration;
 /// </remarks>
 public sealed record ClusterConfiguration
 {
-    private static readonly string ProductVersion =
-        typeof(ClusterConfiguration).Assembly.GetCustomAttribute<AssemblyInformationalVersionAttribute>()?.InformationalVersion
-            .Split('+')[0] ?? "unknown";
-
     /// <summary>The absolute path of the configuration file.</summary>
     public required string FilePath { get; init; }
 
@@ -137,7 +132,6 @@ public sealed record ClusterConfiguration
         DatagramBytesMax = DatagramBytesMax,
         ConfigurationDigest = Digest,
         RingDigest = RingDigest,
-        ProductVersion = ProductVersion,
     };
 
     /// <summary>Creates the Totem ring options for the given node.</summary>

@@ -1,3 +1,5 @@
+using System.Reflection;
+
 namespace Membership.Links;
 
 /// <summary>How datagrams are spread over a peer's links.</summary>
@@ -31,6 +33,10 @@ public sealed record ClusterKey(byte Id, bool Active, byte[] Secret)
 /// </summary>
 public sealed record LinkOptions
 {
+    private static readonly string BuildVersion =
+        typeof(LinkOptions).Assembly.GetCustomAttribute<AssemblyInformationalVersionAttribute>()?.InformationalVersion.Split('+')[0]
+            ?? "unknown";
+
     /// <summary>The cluster name, which is an input to every key derivation.</summary>
     public required string ClusterName { get; init; }
 
@@ -86,9 +92,9 @@ public sealed record LinkOptions
 
     /// <summary>
     /// The product version, sent in the handshake so that an incompatible peer can report it. It must be printable ASCII and is truncated
-    /// to 23 characters.
+    /// to 23 characters. The default is the version of this build.
     /// </summary>
-    public string ProductVersion { get; init; } = "0.1.0";
+    public string ProductVersion { get; init; } = BuildVersion;
 
     /// <summary>The lowest wire version that this build supports.</summary>
     internal byte WireVersionMin { get; init; } = WireHeader.HeaderFormatVersion;

@@ -1,7 +1,7 @@
 """The package agrees with the rest of the repository."""
 
+import importlib.util
 import sys
-import tomllib
 import unittest
 
 from support import ROOT, run
@@ -13,7 +13,9 @@ class Package(unittest.TestCase):
     def test_generated_files_match_the_proto_files(self):
         self.assertEqual("", run(sys.executable, PROJECT / "generate.py", "--check"))
 
-    def test_version_and_license_are_those_of_the_product(self):
-        version = tomllib.loads((PROJECT / "pyproject.toml").read_text())["project"]["version"]
-        self.assertIn(f"<Version>{version}</Version>", (ROOT / "Directory.Build.props").read_text())
+    @unittest.skipUnless(importlib.util.find_spec("setuptools"), "needs the Debian package python3-setuptools")
+    def test_version_is_that_of_the_product(self):
+        self.assertEqual(run(ROOT / "scripts/release-number.sh"), run(sys.executable, "setup.py", "--version", cwd=PROJECT))
+
+    def test_license_is_that_of_the_product(self):
         self.assertEqual((ROOT / "LICENSE").read_text(), (PROJECT / "LICENSE").read_text())

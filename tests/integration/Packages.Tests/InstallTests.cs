@@ -14,6 +14,10 @@ public sealed class InstallTests(NuGetPackageFixture packages) : IClassFixture<N
     private static readonly Guid EmbeddedSource = new("0E8A571B-6926-466E-B4AD-8AB04611F5FE");
 
     [Fact]
+    public void Package_version_starts_with_the_release_number() =>
+        Assert.Equal(Version.Parse(ReleaseNumberTests.Number).ToString(2), Version.Parse(packages.Version).ToString(2));
+
+    [Fact]
     public void Project_with_its_own_grpc_dependency_upgrades_the_client_package_builds_and_runs()
     {
         var program = packages.CreateProject("Beside", """

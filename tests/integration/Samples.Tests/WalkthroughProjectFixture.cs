@@ -89,9 +89,10 @@ public sealed partial class WalkthroughProjectFixture : IDisposable
     private string CreateForeignSource()
     {
         var source = Directory.CreateDirectory(Path.Combine(_parentFolder, "foreign")).FullName;
-        using var package = ZipFile.Open(Path.Combine(source, $"Membership.Client.0.1.{int.MaxValue}.nupkg"), ZipArchiveMode.Create);
+        var version = $"{typeof(WalkthroughProjectFixture).Assembly.GetName().Version?.ToString(2)}.{int.MaxValue}";
+        using var package = ZipFile.Open(Path.Combine(source, $"Membership.Client.{version}.nupkg"), ZipArchiveMode.Create);
         using var nuspec = new StreamWriter(package.CreateEntry("Membership.Client.nuspec").Open());
-        nuspec.Write($"<package><metadata><id>Membership.Client</id><version>0.1.{int.MaxValue}</version></metadata></package>");
+        nuspec.Write($"<package><metadata><id>Membership.Client</id><version>{version}</version></metadata></package>");
         return source;
     }
 

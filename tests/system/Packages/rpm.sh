@@ -59,6 +59,7 @@ done
 main=$(echo "$packages"/membership-[0-9]*.rpm)
 version=$(dpkg-deb --field "$packages"/membership_*.deb Version)
 glibc=$(dpkg-deb --field "$packages"/membership_*.deb Depends | sed -E 's/.*libc6 \(>= ([0-9.]+)\).*/\1/')
+check "the version starts with the release number" test "${version%.*}" = "$("$repository/scripts/release-number.sh" | cut -d. -f1,2)"
 check "the versions are equal" test "$(query --queryformat '%{VERSION}' "$main")" = "$version"
 check "glibc $glibc is required" grep -qxF "glibc >= $glibc" <(query --requires "$main")
 check "the manual states that floor" grep -qF "glibc $glibc" "$repository/docs/operating/installation.md"

@@ -272,6 +272,7 @@ public sealed class DroppedDatagramTests
     public void Incompatible_wire_version_is_reported_on_both_nodes()
     {
         using var cluster = new TestCluster(2);
+        cluster.Configure(cluster[1], options => options with { ProductVersion = "0.1.0" });
         cluster.Configure(cluster[2], options => options with { WireVersionMin = 3, WireVersionMax = 4, ProductVersion = "0.9.0" });
         cluster.Start();
         cluster.RunFor(TimeSpan.FromSeconds(1));
@@ -287,6 +288,7 @@ public sealed class DroppedDatagramTests
     public void Peer_product_version_is_learned_in_the_handshake_and_updated_after_a_restart()
     {
         using var cluster = new TestCluster(2);
+        cluster.Configure(cluster[1], options => options with { ProductVersion = "0.1.0" });
         cluster.Configure(cluster[2], options => options with { ProductVersion = "0.2.0" });
         Assert.Equal("", cluster[1].GetPeerStatus(2).ProductVersion);
         cluster.StartAndWaitUntilConnected();

@@ -76,7 +76,7 @@ public sealed class InstalledPackageTests : IDisposable
                 <ImplicitUsings>enable</ImplicitUsings>
                 <NuGetAudit>false</NuGetAudit>
               </PropertyGroup>
-              <ItemGroup><PackageReference Include="Membership.Client" Version="0.1.*" /></ItemGroup>
+              <ItemGroup><PackageReference Include="Membership.Client" Version="*" /></ItemGroup>
             </Project>
             """);
         _host.Run($"""
