@@ -52,6 +52,15 @@ internal sealed class Race(int steps, TimeSpan step) : Event
     public TimeSpan Step => step;
 }
 
+/// <summary>Makes a node's group member send, so that messages race with a fault.</summary>
+internal sealed class Burst : Event;
+
+/// <summary>The witness sees a node's connection close, and the node does not.</summary>
+internal sealed class ConnectionReset(int host) : Event
+{
+    public int Host => host;
+}
+
 internal enum OutageKind { Pause, Crash, PowerLoss }
 
 internal sealed class Outage(OutageKind kind, TimeSpan duration) : Event

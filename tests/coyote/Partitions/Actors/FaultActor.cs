@@ -40,20 +40,28 @@ internal sealed class FaultActor : ClusterActor
 
     private void InjectFault()
     {
-        Choose<Action>(SplitInTwo, SplitInTwo, SplitOneWay, SplitInThree, Reconnect, DegradeNetwork, RaceClock, FailHost, FailHost)();
+        if (Topology.HasWitness && RandomInteger(3) == 0) Choose<Action>(SplitNodesOnly, RejectNode)();
+        else Choose<Action>(SplitInTwo, SplitInTwo, SplitOneWay, SplitInThree, Reconnect, DegradeNetwork, RaceClock, FailHost, FailHost)();
+        foreach (var node in Cluster.Hosts.Take(Topology.NodeCount)) Send(node, new Burst());
 
         // Counting the nodes' protocol states lets the next fault strike in the middle of a membership change.
         _changesUntilFault = RandomInteger(3) == 0 ? 1 + RandomInteger(4 * Topology.NodeCount) : null;
         _nextStepAt = Now + (_changesUntilFault is null ? ChooseDuration() : Topology.LongestFault);
     }
 
-    private void SplitInTwo()
+    private void SplitInTwo() =>
+        CutOff(ChooseHosts(Topology.SplitsEvenly ? Topology.HostCount / 2 : 1 + RandomInteger(Topology.HostCount / 2)));
+
+    private void CutOff(NodeSet side) => Split($"cut off {Describe(side)}", (from, to) => side.Contains(from) == side.Contains(to));
+
+    private void SplitNodesOnly() =>
+        Split("let the nodes reach only the witness", (from, to) => Math.Max(from, to) == Topology.WitnessHost);
+
+    private void RejectNode()
     {
-        var side = ChooseHosts(Topology.SplitsEvenly ? Topology.HostCount / 2 : 1 + RandomInteger(Topology.HostCount / 2));
-        var isWitnessShared = Topology.HasWitness && !side.Contains(Topology.WitnessHost) && RandomBoolean();
-        Split(
-            $"cut off {Describe(side)}{(isWitnessShared ? ", but not from the witness" : "")}",
-            (from, to) => side.Contains(from) == side.Contains(to) || (isWitnessShared && Math.Max(from, to) == Topology.WitnessHost));
+        var node = RandomInteger(Topology.NodeCount);
+        CutOff(NodeSet.FromPosition(node));
+        Inject($"reset the witness's link to {Topology.NameOf(node)}", Cluster.Hosts[Topology.WitnessHost], new ConnectionReset(node));
     }
 
     private void SplitOneWay()

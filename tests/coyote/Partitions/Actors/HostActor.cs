@@ -51,7 +51,7 @@ internal abstract class HostActor : ClusterActor
                 (IsHealed, _pausedUntil) = (true, Now);
                 if (_startAt != Instant.Never) _startAt = Now;
                 break;
-            case Traffic or FenceResult when _startAt == Instant.Never:
+            case not Alarm when _startAt == Instant.Never:
                 _received.Add(e);
                 break;
         }

@@ -5,9 +5,13 @@ internal sealed class NetworkActor : ClusterActor
 {
     private static readonly TimeSpan Latency = TimeSpan.FromMicroseconds(200);
 
+    /// <summary>For so long after a cut, each datagram may still cross it, so a multicast can reach only some of its targets.</summary>
+    private static readonly TimeSpan CutDuration = TimeSpan.FromMilliseconds(30);
+
     /// <summary>The packets that arrive after the next change of the network: TCP's retransmissions, and late duplicates.</summary>
     private List<Packet> _delayed = [];
     private Func<int, int, bool> _reaches = (_, _) => true;
+    private Instant _cutEndsAt;
     private int? _faultyOneIn;
 
     protected override void Handle(Event e)
@@ -18,7 +22,7 @@ internal sealed class NetworkActor : ClusterActor
                 Route(traffic.Packets);
                 return;
             case Partition partition:
-                _reaches = partition.Reaches;
+                (_reaches, _cutEndsAt) = (partition.Reaches, Now + CutDuration);
                 break;
             case Degrade degrade:
                 _faultyOneIn = degrade.OneIn;
@@ -40,7 +44,7 @@ internal sealed class NetworkActor : ClusterActor
         {
             var isReachable = _reaches(packet.From, packet.To);
             if (packet is not Datagram) (isReachable ? arriving : _delayed).Add(packet);
-            else if (isReachable)
+            else if (isReachable || (Now < _cutEndsAt && RandomInteger(3) > 0))
             {
                 if (!ChooseFault()) arriving.Add(packet);
                 if (ChooseFault()) Choose(arriving, _delayed).Add(packet);

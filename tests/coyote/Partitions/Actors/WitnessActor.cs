@@ -6,7 +6,7 @@ namespace Membership.Partitions.Actors;
 /// <summary>Runs the real <see cref="WitnessClusterState"/>, which decides which partition gets the witness's vote.</summary>
 internal sealed class WitnessActor : HostActor
 {
-    private readonly Dictionary<ulong, int> _hostsOfSessions = [];
+    private readonly OrderedDictionary<ulong, int> _hostsOfSessions = [];
     private WitnessClusterState? _witness;
     private PersistedWitnessGrant? _disk;
     private bool _hasCrashed;
@@ -21,11 +21,16 @@ internal sealed class WitnessActor : HostActor
     protected override void Step(IReadOnlyList<Event> received)
     {
         if (_witness is null) return;
-        foreach (var packet in received.Cast<Traffic>().SelectMany(traffic => traffic.Packets).Cast<ReportToWitness>())
+        foreach (var packet in received.OfType<Traffic>().SelectMany(traffic => traffic.Packets).Cast<ReportToWitness>())
         {
             if (TryAccept(_witness, packet)) continue;
             _witness.CloseSession(packet.Session);
             Transmit(new AnswerFromWitness(Host, packet.From, packet.Session, null));
+        }
+
+        foreach (var reset in received.OfType<ConnectionReset>())
+        {
+            foreach (var session in _hostsOfSessions.Where(session => session.Value == reset.Host)) _witness.CloseSession(session.Key);
         }
 
         var responses = _witness.Evaluate(Now, out var record);

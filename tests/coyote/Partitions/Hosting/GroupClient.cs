@@ -26,19 +26,9 @@ internal sealed class GroupClient(NodeActor host, NodeDriver daemon)
         _slot = daemon.Node.JoinGroup(host.Now, _self.Session, _self.Pid, Group, daemon).Slot;
     }
 
-    public void Step()
-    {
-        var count = _members.Contains(_self) ? host.Choose(0, 0, 0, 0, 1, 3) : 0;
-        if (count == 0) return;
-        var (payload, level) = (new byte[MessageBytes], host.Choose(DeliveryLevel.Agreed, DeliveryLevel.Safe));
-        for (var i = 0; i < count; i++)
-        {
-            BitConverter.GetBytes(_sentCount + 1).CopyTo(payload, 0);
-            if (daemon.Node.SendToGroup(host.Now, _slot, payload, level, daemon).Status == GroupRequestStatus.Accepted) _sentCount++;
-        }
+    public void Step() => Send(host.Choose(0, 0, 0, 0, 0, 0, 1, 3));
 
-        daemon.Node.OnSubmitted(host.Now, daemon);
-    }
+    public void SendBurst() => Send(host.Choose(0, 1, 3));
 
     public void OnView(ViewId view) =>
         host.Notify<VirtualSynchronyMonitor>(new VirtualSynchronyMonitor.ViewInstalled(_self, view, _members));
@@ -54,5 +44,18 @@ internal sealed class GroupClient(NodeActor host, NodeDriver daemon)
         var delivered = new Delivered(_self, new Message(sender, BitConverter.ToInt32(payload)), _members);
         host.Notify<AgreedOrderMonitor>(delivered);
         host.Notify<VirtualSynchronyMonitor>(delivered);
+    }
+
+    private void Send(int count)
+    {
+        if (count == 0 || !_members.Contains(_self)) return;
+        var (payload, level) = (new byte[MessageBytes], host.Choose(DeliveryLevel.Agreed, DeliveryLevel.Safe));
+        for (var i = 0; i < count; i++)
+        {
+            BitConverter.GetBytes(_sentCount + 1).CopyTo(payload, 0);
+            if (daemon.Node.SendToGroup(host.Now, _slot, payload, level, daemon).Status == GroupRequestStatus.Accepted) _sentCount++;
+        }
+
+        daemon.Node.OnSubmitted(host.Now, daemon);
     }
 }

@@ -32,7 +32,7 @@ internal sealed class NodeDriver : INodeEffects, INodeObserver, IDisposable
     {
         (_host, Incarnation) = (host, incarnation);
         var self = Topology.IdOf(host.Host);
-        var id = new IncarnationId((1000UL * self.Value) + incarnation, (7919UL * incarnation) + self.Value);
+        var id = new IncarnationId(0, ((ulong)incarnation << 32) | self.Value);
         Node = new MembershipNode(NodeSettings.CreateStartOptions(host.Topology, self, id, host.Disk, seed), new KeyedHashCipherSuite());
         _group = new GroupClient(host, this);
         _lock = new LockClient(host, this);
@@ -75,6 +75,7 @@ internal sealed class NodeDriver : INodeEffects, INodeObserver, IDisposable
             Node.OnPower(Now, result.Request.Order.Number, result.Status, "reported by the device", this);
         if (Node.NextDeadline <= Now) Node.OnTick(Now, this);
         while (NextWriteAt <= Now) _writes.Dequeue().Complete();
+        if (received.Any(e => e is Burst)) _group.SendBurst();
         if (_clientsDueAt <= Now)
         {
             _clientsDueAt = Now + ClientInterval;
@@ -133,7 +134,7 @@ internal sealed class NodeDriver : INodeEffects, INodeObserver, IDisposable
         if (view.IsTransitional) return;
         _host.Log($"installs view {view.Id} of {string.Join('+', view.Members.Select(member => $"n{member.Node}"))}");
         _group.OnView(view.Id);
-        _inputs.Enqueue(_ => _group.Step());   // these messages race with the exchange of the member lists
+        Post(_ => _group.SendBurst());   // these messages race with the exchange of the member lists
     }
 
     public void QuorumChanged(QuorumState state)
