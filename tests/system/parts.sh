@@ -302,7 +302,7 @@ system_owners() {
 system_upgrade() {
     local code=0 logs=(.build/upgrade.log)
     tests/system/Upgrade/run.sh | tee "${logs[-1]}" || code=1
-    # These tests use the build of f49aff1 that run.sh has just made.
+    # These tests use the build of 4b542a6b that run.sh has just made.
     logs+=(.build/upgrade-systemd.log)
     run_system_part upgrade '^tests/system/EndToEnd/' | tee "${logs[-1]}" || code=1
     add_up "${logs[@]}"

@@ -16,10 +16,10 @@ public sealed class EarlierReleaseFactAttribute : FactAttribute
         Timeout = TestTimeoutMilliseconds;
     }
 
-    /// <summary>The programs of commit f49aff1, as <c>tests/system/Upgrade/run.sh</c> builds or finds them.</summary>
+    /// <summary>The programs of release 0.1.0, as <c>tests/system/Upgrade/run.sh</c> builds or finds them.</summary>
     internal static string BuildDirectory => Path.Combine(
         ExecutablesUnderTest.RepositoryRoot,
-        Environment.GetEnvironmentVariable("MEMBERSHIP_BUILD_f49aff1") is { Length: > 0 } existing
+        Environment.GetEnvironmentVariable("MEMBERSHIP_BUILD_4b542a6b") is { Length: > 0 } existing
             ? existing
-            : ".build/earlier/f49aff1/.build/current");
+            : ".build/earlier/4b542a6b/.build/current");
 }

@@ -5,12 +5,12 @@ using Xunit.Abstractions;
 
 namespace Membership.EndToEnd;
 
-/// <summary>Upgrades the daemons and keepers of commit f49aff1 under systemd, one host at a time, while their resources run.</summary>
+/// <summary>Upgrades the daemons and keepers of release 0.1.0 under systemd, one host at a time, while their resources run.</summary>
 [Trait("Depth", "system")]
 public sealed class RollingUpgradeTests(ITestOutputHelper output)
 {
-    private const int EarlierVersion = 4;
-    private const int CurrentVersion = 5;
+    private const int EarlierVersion = 5;
+    private const int CurrentVersion = 6;
     private const string AddressLog = "/run/address-changes";
 
     private static readonly ClusterTopology ThreeNodes = FencedCluster.ThreeNodes with

@@ -108,6 +108,28 @@ has_members() { reports "$1" "\"members\":\\[$2\\]" status; }
 runs_on() { reports "$1" "\"state\":\"running\",\"owner\":\"$2\"" resource show once; }
 print_token() { mbr "$1" lock run report --wait 30s -- printenv MBR_LOCK_TOKEN; }
 
+# partition "NODE..." "NODE...": drops all traffic between two sets of nodes. Both still reach the witness.
+partition() {
+    local one other
+    nft 'add table ip lab; add chain ip lab input { type filter hook input priority 0; }' || return 1
+    for one in $1; do
+        for other in $2; do
+            nft add rule ip lab input ip saddr "127.0.0.4$one" ip daddr "127.0.0.4$other" drop &&
+                nft add rule ip lab input ip saddr "127.0.0.4$other" ip daddr "127.0.0.4$one" drop || return 1
+        done
+    done
+}
+
+join() { (IFS=, && echo "$*"); }
+
+# The log has every change of quorum, however brief.
+never_had_quorum() {
+    local node
+    for node; do ! grep -F "node n$node: quorate:" "$lab/n$node.log" || return 1; done
+}
+
+has_settled_alone() { has_members "$1" "$(join "$@")" && reports "$1" '"synchronizing":false' quorum status; }
+
 # Competes for one lock on a node until the file "done" exists. Each holder proves by flock that it is alone, and appends its token.
 contend() {
     until [[ -e $lab/done ]]; do

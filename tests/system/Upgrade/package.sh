@@ -17,12 +17,13 @@ done
 configure 1 lan '{ mode: majority }' 'prefer: n1'
 start "$old" 1
 await "the old node runs the resource" runs_on 1 n1
+if [[ $3 == restarts ]]; then await "the old node uses protocol version 5" reports 1 '"rules":5,' quorum status; fi
 
 assert "the package is upgraded" upgrade_package
 
 if [[ $3 == waits ]]; then
     assert "nothing was restarted" not grep -F restart "$lab/calls.log"
-    assert "the script says why" grep -F 'protocol version below 4' "$lab/postinst.log"
+    assert "the script says why" grep -F 'protocol version below 5' "$lab/postinst.log"
     stop 1
     assert "the package is upgraded on the stopped node" upgrade_package
 fi

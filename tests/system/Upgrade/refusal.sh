@@ -21,28 +21,6 @@ start_witness() {
     pids[witness]=$!
 }
 
-# Drops all traffic between the old and the new nodes. Both still reach the witness.
-partition() {
-    local one other
-    nft 'add table ip lab; add chain ip lab input { type filter hook input priority 0; }' || return 1
-    for one in "${old_nodes[@]}"; do
-        for other in "${new_nodes[@]}"; do
-            nft add rule ip lab input ip saddr "127.0.0.4$one" ip daddr "127.0.0.4$other" drop &&
-                nft add rule ip lab input ip saddr "127.0.0.4$other" ip daddr "127.0.0.4$one" drop || return 1
-        done
-    done
-}
-
-join() { (IFS=, && echo "$*"); }
-
-# The log has every change of quorum, however brief.
-never_had_quorum() {
-    local node
-    for node; do ! grep -F "node n$node: quorate:" "$lab/n$node.log" || return 1; done
-}
-
-has_settled_alone() { has_members "$1" "$(join "$@")" && reports "$1" '"synchronizing":false' quorum status; }
-
 nodes=(1 2) old_nodes=(1) new_nodes=(2)
 case $topology in
     three-nodes)
@@ -98,7 +76,7 @@ else
 fi
 assert "the refused nodes (${refused[*]}) never had quorum in one ring with the others" never_had_quorum "${refused[@]}"
 
-assert "the network is partitioned between old and new" partition
+assert "the network is partitioned between old and new" partition "${old_nodes[*]}" "${new_nodes[*]}"
 await "the old nodes have a view of their own" has_settled_alone "${old_nodes[@]}"
 await "the new nodes have a view of their own" has_settled_alone "${new_nodes[@]}"
 if [[ ${refused[*]} == 2 ]]; then

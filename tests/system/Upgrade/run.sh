@@ -2,16 +2,19 @@
 # Tests the ways from an earlier release to this tree with real daemons. Each scenario has its own network and process namespaces.
 #   tests/system/Upgrade/run.sh [PATTERN]      runs the scenarios that match the regular expression; default: all
 # Needs root, nft, and the releases in the history of this clone. Builds them once, in .build/earlier. A variable such as
-# MEMBERSHIP_BUILD_f49aff1 names an existing build instead: the folder that holds mbr/, membershipd/ and membership-keeper/.
+# MEMBERSHIP_BUILD_4b542a6b names an existing build instead: the folder that holds mbr/, membershipd/ and membership-keeper/.
 # MEMBERSHIPD names another daemon under test, in such a folder. Last line: "N passed, N failed, N skipped".
 set -uo pipefail
 here=$(dirname "$(readlink -f "${BASH_SOURCE[0]}")")
 cd "$here/../../.." || exit 74
 
-scenarios=("rolling f49aff1" "stop-all cafea3b" "stop-all a2ae137" "package f49aff1 restarts" "package cafea3b waits"
-    "package a2ae137 waits")
-for topology in three-nodes two-node witness; do
-    scenarios+=("refusal cafea3b $topology old-first" "refusal cafea3b $topology new-first")
+# Each scenario is a script, a commit and the script's options. 4b542a6b is release 0.1.0, and the other commits are older builds.
+scenarios=("rolling 4b542a6b" "before-switch 4b542a6b f49aff1" "package 4b542a6b restarts")
+for release in f49aff1 cafea3b a2ae137; do scenarios+=("stop-all $release" "package $release waits"); done
+for release in f49aff1 cafea3b; do
+    for topology in three-nodes two-node witness; do
+        scenarios+=("refusal $release $topology old-first" "refusal $release $topology new-first")
+    done
 done
 
 # Prints the folder with the programs of a release. Returns 2 if the clone lacks the commit.
@@ -50,6 +53,11 @@ for scenario in "${scenarios[@]}"; do
     echo "== $scenario"
     old=$(find_build "$release")
     code=$?
+    if ((code == 0)) && [[ $script == before-switch ]]; then
+        release=$options
+        arguments[0]=$(find_build "$release")
+        code=$?
+    fi
     if ((code == 2)); then
         echo "skipped: commit $release is not in the history of this clone"
         skipped=$((skipped + 1))

@@ -6,8 +6,6 @@ namespace Membership.Packages.Tests.Surface;
 public sealed class ReplayFileTests
 {
     [Theory]
-    [InlineData("f49aff1", "cluster")]
-    [InlineData("f49aff1", "pair")]
     [InlineData("4b542a6b", "cluster")]
     [InlineData("4b542a6b", "pair")]
     public async Task Replay_file_of_a_release_reproduces_the_same_decisions(string release, string archive)
@@ -31,14 +29,17 @@ public sealed class ReplayFileTests
         Assert.DoesNotContain("Skipped", output, StringComparison.Ordinal);
     }
 
-    // The current programs cannot recompute resource decisions of protocol versions below 4.
-    [Fact]
-    public async Task Replay_file_of_release_cafea3b_opens_and_its_skipped_views_are_reported()
+    // The current programs cannot recompute resource decisions of protocol versions below 5.
+    [Theory]
+    [InlineData("cafea3b", "cluster", 3)]
+    [InlineData("f49aff1", "cluster", 3)]
+    [InlineData("f49aff1", "pair", 2)]
+    public async Task Replay_file_of_an_older_build_opens_and_its_skipped_views_are_reported(string release, string archive, int views)
     {
-        await using var cluster = new UpgradedCluster("cafea3b", "cluster");
+        await using var cluster = new UpgradedCluster(release, archive);
 
         var output = ProgramsUnderTest.RunAndGetOutput(cluster.Folder, "mbr replay decisions.jsonl");
 
-        Assert.Contains("Skipped the resource decisions of 3 views", output, StringComparison.Ordinal);
+        Assert.Contains($"Skipped the resource decisions of {views} views", output, StringComparison.Ordinal);
     }
 }
