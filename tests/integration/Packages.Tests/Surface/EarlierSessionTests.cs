@@ -13,6 +13,9 @@ namespace Membership.Packages.Tests.Surface;
 /// Tests that a chosen lease, the sessions of the web page and a rotated cluster key, saved under an earlier release, work with the
 /// current programs (see Data/record-sessions.sh).
 /// </summary>
+/// <remarks>This test runs alone, because the key rotation gives each keeper only 8 s to start and respond.</remarks>
+[CollectionDefinition(nameof(EarlierSessionTests), DisableParallelization = true)]
+[Collection(nameof(EarlierSessionTests))]
 [Trait("Depth", "daemons")]
 public sealed class EarlierSessionTests
 {
