@@ -70,7 +70,7 @@ if [[ ${refused[*]} == *2* ]]; then
     await "the new node says why it has no quorum" reports 2 '"quorate":false.*"reason":"[^"]*an older release' quorum status
     await "the old node shows the problem" reports 1 '"id":"upgrade:[^}]*cannot work with' status
 else
-    await "the old node says why it has no quorum" reports 1 '"quorate":false.*"reason":"[^"]*upgrade this one' quorum status
+    await "the old node says why it has no quorum" reports 1 '"quorate":false.*"reason":"[^"]*upgrade this (one|daemon)' quorum status
     await "the new nodes keep quorum" is_quorate 2
     assert "clients of the new nodes can acquire locks" print_token 2
 fi
