@@ -334,7 +334,7 @@ class MutualTls(ClusterCase):
 
 class Manual(unittest.TestCase):
     def test_examples_run_as_written_and_end_on_an_interrupt(self):
-        examples = re.findall(r"```python\n(.*?)```", (ROOT / "docs/python.md").read_text(), re.DOTALL)
+        examples = re.findall(r"```python\n(.*?)```", (ROOT / "docs/reference/python.md").read_text(), re.DOTALL)
         environment = {**os.environ, "MBR_SOCKET": cluster.socket(1), "PYTHONPATH": str(ROOT / "clients/python/src")}
         # A background job of a shell inherits an ignored SIGINT.
         command = ["env", "--default-signal=INT", sys.executable, "-Buc"]

@@ -1,14 +1,14 @@
 using System.Globalization;
-using System.Text.RegularExpressions;
+using Membership.Manual;
 using Membership.Namespaces;
 using Xunit;
 
 namespace Membership.Samples.Tests;
 
 /// <summary>
-/// Runs the fencing rehearsal from docs/operating/fence-agents.md as written, with the sample agent and three real daemons.
+/// Runs the fencing rehearsal from docs/reference/fence-agents.md as written, with the sample agent and three real daemons.
 /// </summary>
-public sealed partial class FenceRehearsalTests : IDisposable
+public sealed class FenceRehearsalTests : IDisposable
 {
     /// <summary>Shell traps that kill the daemons however the script exits. Only jobs of this shell are signalled.</summary>
     private const string Cleanup =
@@ -26,11 +26,10 @@ public sealed partial class FenceRehearsalTests : IDisposable
     {
         var root = ExecutablesUnderTest.RepositoryRoot;
         File.Copy(Path.Combine(root, "samples/FenceAgent/fence_rehearsal"), Path.Combine(_folder, "fence_rehearsal"));
-        var blocks = ShellBlock().Matches(File.ReadAllText(Path.Combine(root, "docs/operating/fence-agents.md")));
+        var blocks = ManualPage.ReadUnlabelled("reference/fence-agents.md", "sh");
         // A random subnet avoids conflicts with concurrent test runs.
         var network = string.Create(CultureInfo.InvariantCulture, $"127.77.{Random.Shared.Next(256)}.");
-        var commands = string.Concat(blocks.Select(static block => block.Groups["text"].Value))
-            .Replace("127.0.77.", network, StringComparison.Ordinal);
+        var commands = string.Concat(blocks).Replace("127.0.77.", network, StringComparison.Ordinal);
         var path = $"{Path.GetDirectoryName(ExecutablesUnderTest.CliPath)}:{Path.GetDirectoryName(ExecutablesUnderTest.DaemonPath)}:"
             + Environment.GetEnvironmentVariable("PATH");
 
@@ -39,13 +38,10 @@ public sealed partial class FenceRehearsalTests : IDisposable
             "timeout", $"{LimitSeconds}", "bash", "-euc", $"{Cleanup}{commands}wait");
 
         Assert.True(code == 0, $"{output}{error}{string.Concat(Directory.GetFiles(_folder, "*.log").Select(File.ReadAllText))}");
-        Assert.Equal(3, blocks.Count);
+        Assert.Equal(3, blocks.Length);
         Assert.DoesNotContain("(warning)", error, StringComparison.Ordinal);
         Assert.Contains("fence_rehearsal (plug n1) reports power on\n", output, StringComparison.Ordinal);
         Assert.Matches("n1 by n[23]: ", output);
         Assert.Equal(["n1.off"], Directory.GetFiles(_folder, "*.off").Select(Path.GetFileName));
     }
-
-    [GeneratedRegex("(?ms)^```sh\n(?<text>.*?)^```$")]
-    private static partial Regex ShellBlock();
 }

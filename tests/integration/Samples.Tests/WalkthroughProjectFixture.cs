@@ -1,12 +1,12 @@
 using System.IO.Compression;
-using System.Text.RegularExpressions;
+using Membership.Manual;
 using Membership.Namespaces;
 using Xunit;
 
 namespace Membership.Samples.Tests;
 
 /// <summary>A project folder that is set up by running the SDK page's commands verbatim. Only the folder's path is replaced.</summary>
-public sealed partial class WalkthroughProjectFixture : IDisposable
+public sealed class WalkthroughProjectFixture : IDisposable
 {
     private static readonly TimeSpan BuildTimeout = TimeSpan.FromMinutes(5);
 
@@ -42,14 +42,12 @@ public sealed partial class WalkthroughProjectFixture : IDisposable
 
     public void Dispose() => Directory.Delete(_parentFolder, recursive: true);
 
-    private static IEnumerable<(string Language, string Text)> ReadCodeBlocks(string document, string heading)
+    private static IEnumerable<ManualBlock> ReadCodeBlocks(string document, string heading)
     {
         var text = File.ReadAllText(Path.Combine(ExecutablesUnderTest.RepositoryRoot, document));
         var section = text[text.IndexOf(heading, StringComparison.Ordinal)..];
         var end = section.IndexOf("\n## ", StringComparison.Ordinal);
-        return CodeFenceRegex()
-            .Matches(end < 0 ? section : section[..end])
-            .Select(static block => (block.Groups["language"].Value, block.Groups["text"].Value));
+        return ManualPage.Parse(end < 0 ? section : section[..end]).Where(static block => !block.IsIllustration);
     }
 
     private string Prepare()
@@ -94,7 +92,4 @@ public sealed partial class WalkthroughProjectFixture : IDisposable
         nuspec.Write($"<package><metadata><id>Membership.Client</id><version>0.1.{int.MaxValue}</version></metadata></package>");
         return source;
     }
-
-    [GeneratedRegex("(?ms)^```(?<language>[a-z]*)\n(?<text>.*?)^```$")]
-    private static partial Regex CodeFenceRegex();
 }

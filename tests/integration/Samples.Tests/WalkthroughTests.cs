@@ -9,7 +9,7 @@ public sealed class WalkthroughTests(SampleCluster cluster, WalkthroughProjectFi
     : IClassFixture<SampleCluster>, IClassFixture<WalkthroughProjectFixture>
 {
     /// <summary>The page with the examples for C# and the shell.</summary>
-    public const string SdkPage = "docs/sdk.md";
+    public const string SdkPage = "docs/reference/dotnet.md";
 
     /// <summary>The heading above the example that joins a group.</summary>
     public const string GroupExampleHeading = "## A first program";

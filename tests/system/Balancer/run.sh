@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Types docs/operating/load-balancing.md on three nodes, and injects faults while clients are connected.
+# Types docs/recipes/load-balancing.md on three nodes, and injects faults while clients are connected.
 #   run.sh [TEST...]      needs root, nftables and python3; MBR and MEMBERSHIPD name other executables
 # The client is behind a router. s11 to s13 and s20 are the servers for direct routing, s31 and s32 those for NAT.
 set -uo pipefail

@@ -11,10 +11,12 @@ fi
 . "$(dirname "${BASH_SOURCE[0]}")/lab.sh"
 traffic=$root/tests/system/Balancer/traffic.py
 
-# example LANGUAGE NUMBER: prints a code block of the manual.
+# example LANGUAGE NUMBER: prints a code block of the manual. Blocks that name a host or a file in their first line do not count.
 example() {
-    awk -v start="\`\`\`$1" -v wanted="$2" '/^```/ { inside = $0 == start && ++seen == wanted; next } inside' \
-        "$root/docs/operating/load-balancing.md"
+    awk -v start="\`\`\`$1" -v wanted="$2" '
+        /^```/ { is_first = $0 == start; inside = 0; next }
+        is_first { is_first = 0; inside = !/^# (On |File \/)/ && ++seen == wanted }
+        inside' "$root/docs/recipes/load-balancing.md"
 }
 
 # prints PATTERN COMMAND...: the whole output must match.

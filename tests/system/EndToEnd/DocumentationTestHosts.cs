@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using System.Text.RegularExpressions;
+using Membership.Manual;
 using Membership.Namespaces;
 using Xunit;
 
@@ -126,28 +127,14 @@ internal sealed partial class DocumentationTestHosts : IDisposable
         esac
         """;
 
-    /// <summary>Parses the executable code blocks of a page in docs/operating, in order.</summary>
-    public static IReadOnlyList<DocumentationCodeBlock> ReadCodeBlocks(string document)
-    {
-        var text = File.ReadAllText(Path.Combine(ExecutablesUnderTest.RepositoryRoot, "docs/operating", document));
-        var section = "";
-        var blocks = new List<DocumentationCodeBlock>();
-        foreach (Match match in CodeBlockOrHeadingPattern().Matches(text))
-        {
-            var words = match.Groups["info"].Value.Split(' ', StringSplitOptions.RemoveEmptyEntries);
-            if (match.Groups["title"].Success) section = match.Groups["title"].Value;
-            else if (words is ["yaml", var host] && !host.Contains('=', StringComparison.Ordinal))
-                blocks.Add(new DocumentationCodeBlock(section, [host], ConfigurationPath, false, match.Groups["text"].Value));
-            else if (words is ["ini" or "yaml", var file])
-                blocks.Add(new DocumentationCodeBlock(section, [], file["file=".Length..], false, match.Groups["text"].Value));
-            else
-                blocks.Add(new DocumentationCodeBlock(
-                    section, [.. words.Skip(1).TakeWhile(static word => word != "until")], null, words.Contains("until"),
-                    match.Groups["text"].Value));
-        }
-
-        return blocks;
-    }
+    /// <summary>Returns the code blocks of a page that name their hosts or their file, in order.</summary>
+    public static IReadOnlyList<DocumentationCodeBlock> ReadCodeBlocks(string page) =>
+    [
+        .. from block in ManualPage.Parse(ManualPage.Read(page))
+           where block is { Language: "sh" or "ini" or "yaml", IsUnlabelled: false, IsIllustration: false }
+           let file = block.File ?? (block.Language == "yaml" ? ConfigurationPath : null)
+           select new DocumentationCodeBlock(block.Section, block.File is null ? block.Hosts : [], file, block.IsRepeated, block.Text),
+    ];
 
     /// <summary>Carries out a code block. An invitation stays open until a later block uses its token as TOKEN.</summary>
     public async Task RunBlockAsync(DocumentationCodeBlock block)
@@ -161,7 +148,7 @@ internal sealed partial class DocumentationTestHosts : IDisposable
         }
     }
 
-    /// <summary>Creates the managed cluster <c>web</c> without resources, as docs/operating/first-cluster.md does.</summary>
+    /// <summary>Creates the managed cluster <c>web</c> without resources, as docs/guide/first-cluster.md does.</summary>
     public async Task CreateClusterAsync(params string[] nodes)
     {
         await TypeAsync(nodes[0], "mbr cluster init web");
@@ -329,11 +316,6 @@ internal sealed partial class DocumentationTestHosts : IDisposable
 
     private static string MapToTestNetwork(string text) =>
         text.Replace("10.0.0.", "10.98.0.", StringComparison.Ordinal).Replace("eth0", "l0", StringComparison.Ordinal);
-
-    [GeneratedRegex(
-        @"^## (?<title>[^\n]+)$|^```(?<info>(?:sh|ini|yaml) [^\n]+)\n(?<text>.*?)^```$",
-        RegexOptions.Multiline | RegexOptions.Singleline)]
-    private static partial Regex CodeBlockOrHeadingPattern();
 
     [GeneratedRegex(@"^(?<key>\w+):.*\n( .*\n)*", RegexOptions.Multiline)]
     private static partial Regex TopLevelSection();

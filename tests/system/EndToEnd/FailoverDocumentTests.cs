@@ -6,7 +6,7 @@ using Xunit.Abstractions;
 namespace Membership.EndToEnd;
 
 /// <summary>
-/// Runs each command under "Common commands" in docs/operating/failover.md, in order. TutorialTests types the tutorial of that page.
+/// Runs each command under "Common commands" in docs/guide/services.md, in order. TutorialTests types the tutorial of that page.
 /// </summary>
 public sealed partial class FailoverDocumentTests(ITestOutputHelper output) : ClusterTest(output)
 {
@@ -23,7 +23,7 @@ public sealed partial class FailoverDocumentTests(ITestOutputHelper output) : Cl
     [Trait("Depth", "system")]
     public async Task Common_commands_in_the_failover_manual_work_as_written()
     {
-        var document = await File.ReadAllTextAsync(Path.Combine(ExecutablesUnderTest.RepositoryRoot, "docs", "operating", "failover.md"));
+        var document = await File.ReadAllTextAsync(Path.Combine(ExecutablesUnderTest.RepositoryRoot, "docs/guide/services.md"));
         await StartAsync(new NamespaceClusterOptions { ExtraConfiguration = Resources });
         await Eventually.HoldsAsync(
             "web running", WaitTimeout, () => RunMbr("mbr resource show web").Contains("running", StringComparison.Ordinal));

@@ -6,7 +6,7 @@ using Xunit.Abstractions;
 
 namespace Membership.EndToEnd;
 
-/// <summary>Runs docs/operating/fencing.md as written, on simulated hosts whose fake BMCs really power them off and on.</summary>
+/// <summary>Runs docs/guide/fencing.md as written, on simulated hosts whose fake BMCs really power them off and on.</summary>
 public sealed partial class FencingDocumentTests(ITestOutputHelper output)
 {
     private const int MillisecondsPerMinute = 60_000;
@@ -22,7 +22,7 @@ public sealed partial class FencingDocumentTests(ITestOutputHelper output)
     public async Task Configuration_and_commands_in_the_fencing_manual_work_as_written()
     {
         var document = await System.IO.File.ReadAllTextAsync(
-            Path.Combine(ExecutablesUnderTest.RepositoryRoot, "docs/operating/fencing.md"));
+            Path.Combine(ExecutablesUnderTest.RepositoryRoot, "docs/guide/fencing.md"));
         var kind = new ClusterTopology(["n1", "n2", "n3"], 1, "{ mode: majority }");
         await using var machines = new SystemdHosts(kind.HostNames, kind.LinkCount, output.WriteLine);
         await using var bmcs = new FakeFenceDevices(
@@ -38,7 +38,7 @@ public sealed partial class FencingDocumentTests(ITestOutputHelper output)
 
         foreach (var name in kind.HostNames) machines.RunOrFail(name, "mbr cluster manage");
         foreach (var name in kind.HostNames.Skip(1)) machines.RunOrFail(name, "rm /etc/membership/ipmi.secret");
-        var blocks = DocumentationTestHosts.ReadCodeBlocks("fencing.md");
+        var blocks = DocumentationTestHosts.ReadCodeBlocks("guide/fencing.md");
         Assert.Equal(3, blocks.Count);
         foreach (var block in blocks)
             foreach (var name in block.Hosts) machines.RunOrFail(name, $"set -e\n{MapToTestNetwork(block.Text)}");

@@ -6,7 +6,9 @@ namespace Membership.EndToEnd;
 /// <summary>Assertions on the recorded event streams of a cluster's nodes.</summary>
 public static class HistoryAssert
 {
-    /// <summary>Asserts that the recordings are not empty and satisfy all ring invariants (docs/protocol/invariants.md).</summary>
+    /// <summary>
+    /// Asserts that the recordings are not empty and satisfy all ring invariants (docs/internals/protocol/invariants.md).
+    /// </summary>
     public static void InvariantsHold(IReadOnlyList<RingRecorder> recorders)
     {
         Assert.All(recorders, recorder => Assert.NotEmpty(recorder.Views));

@@ -18,7 +18,7 @@ public sealed partial class MovingTests
     public async Task Migration_from_running_heartbeat_and_rollback_work_as_documented()
     {
         using var pair = new DocumentationTestHosts(["clustnode1", "clustnode2"], output.WriteLine, hasLegacyProducts: true);
-        var blocks = DocumentationTestHosts.ReadCodeBlocks("from-heartbeat.md")
+        var blocks = DocumentationTestHosts.ReadCodeBlocks("migration/from-heartbeat.md")
             .Select(static block =>
                 block with
                 {

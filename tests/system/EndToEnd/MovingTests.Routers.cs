@@ -13,7 +13,7 @@ public sealed partial class MovingTests
     [LegacyProductFact("usr/sbin/keepalived")]
     [Trait("Depth", "system")]
     public Task Migration_from_running_keepalived_and_rollback_work_as_documented() =>
-        MigrateAndRollBackAsync("from-keepalived.md", "lb1", "lb2", static async pair =>
+        MigrateAndRollBackAsync("migration/from-keepalived.md", "lb1", "lb2", static async pair =>
         {
             await pair.RunAsync("lb2", "sed -i 's/MASTER/BACKUP/; s/priority 150/priority 100/' /etc/keepalived/keepalived.conf");
             foreach (var machine in (string[])["lb2", "lb1"])
@@ -23,7 +23,7 @@ public sealed partial class MovingTests
     [LegacyProductFact("usr/sbin/ucarp")]
     [Trait("Depth", "system")]
     public Task Migration_from_running_ucarp_and_rollback_work_as_documented() =>
-        MigrateAndRollBackAsync("from-ucarp.md", "gate1", "gate2", static async pair =>
+        MigrateAndRollBackAsync("migration/from-ucarp.md", "gate1", "gate2", static async pair =>
         {
             await pair.RunAsync("gate2", "sed -i 's/--srcip=10.0.0.1/--srcip=10.0.0.2/; s/ --preempt//' /etc/rc.ucarp");
             foreach (var machine in (string[])["gate1", "gate2"]) await pair.RunAsync(machine, "sh /etc/rc.ucarp");

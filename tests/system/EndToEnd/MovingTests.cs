@@ -55,7 +55,7 @@ public sealed partial class MovingTests(ITestOutputHelper output)
             pair.WriteFile(machine, "/etc/ha.d/authkeys", "auth 1\n1 crc\n");
         }
 
-        var blocks = DocumentationTestHosts.ReadCodeBlocks("from-heartbeat.md");
+        var blocks = DocumentationTestHosts.ReadCodeBlocks("migration/from-heartbeat.md");
         foreach (var block in blocks.Where(static block => block.Section != "The way back"))
             await pair.RunBlockAsync(
                 block with

@@ -100,7 +100,7 @@ public sealed class PacemakerMigrationTests(ITestOutputHelper output)
     public async Task Migration_from_running_Pacemaker_and_back_restarts_no_service()
     {
         using var hosts = new DocumentationTestHosts(Hosts, output.WriteLine, packageSets: ["pacemaker"]);
-        var blocks = DocumentationTestHosts.ReadCodeBlocks("from-pacemaker.md");
+        var blocks = DocumentationTestHosts.ReadCodeBlocks("migration/from-pacemaker.md");
         await StartPacemakerAsync(hosts);
         await AssertUndisturbedAsync(hosts);
 
@@ -121,7 +121,8 @@ public sealed class PacemakerMigrationTests(ITestOutputHelper output)
     {
         using var hosts = new DocumentationTestHosts(Hosts, output.WriteLine, packageSets: ["pacemaker"]);
         await StartPacemakerAsync(hosts);
-        foreach (var block in DocumentationTestHosts.ReadCodeBlocks("from-pacemaker.md").Where(static block => block.Section != WayBack))
+        foreach (var block in DocumentationTestHosts.ReadCodeBlocks("migration/from-pacemaker.md")
+            .Where(static block => block.Section != WayBack))
             await hosts.RunBlockAsync(block);
 
         await hosts.RunAsync("alpha", "mbr resource move web alpha; mbr resource move mail alpha");

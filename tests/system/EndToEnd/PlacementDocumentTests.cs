@@ -6,7 +6,7 @@ using Xunit;
 namespace Membership.EndToEnd;
 
 /// <summary>
-/// Runs the examples of docs/operating/placement.md together, on real daemons. Idle processes stand in for the units, and a script for the
+/// Runs the examples of docs/recipes/placement.md together, on real daemons. Idle processes stand in for the units, and a script for the
 /// health agent.
 /// </summary>
 [Trait("Depth", "system")]
@@ -86,7 +86,7 @@ public sealed partial class PlacementDocumentTests : IDisposable
 
     private LoopbackCluster CreateCluster()
     {
-        var page = File.ReadAllText(Path.Combine(ExecutablesUnderTest.RepositoryRoot, "docs", "operating", "placement.md"));
+        var page = File.ReadAllText(Path.Combine(ExecutablesUnderTest.RepositoryRoot, "docs/recipes/placement.md"));
         var resources = string.Concat(ResourceLine().Matches(page).Select(line => $"{line.Value}\n"));
         var daemon = WriteScript(
             Path.Combine(_folder, "membershipd"), $"#!/bin/sh\nOCF_ROOT='{_folder}' exec '{ExecutablesUnderTest.DaemonPath}' \"$@\"\n");

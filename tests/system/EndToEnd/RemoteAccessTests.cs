@@ -9,6 +9,7 @@ using Grpc.Core;
 using Grpc.Net.Client;
 using Membership.Grpc.Tls;
 using Membership.Grpc.Unix;
+using Membership.Manual;
 using Membership.Namespaces;
 using Membership.V1;
 using Xunit;
@@ -17,9 +18,10 @@ using Xunit.Abstractions;
 namespace Membership.EndToEnd;
 
 /// <summary>
-/// Tests access control with real users, certificates and network failures, and runs the commands in docs/operating/security.md as written.
+/// Tests access control with real users, certificates and network failures, and runs the commands in docs/recipes/remote-access.md as
+/// written.
 /// </summary>
-public partial class RemoteAccessTests(ITestOutputHelper output) : ClusterTest(output)
+public class RemoteAccessTests(ITestOutputHelper output) : ClusterTest(output)
 {
     private const string NobodyUserId = "65534";
     private const int PermissionDeniedExitCode = 5;
@@ -333,9 +335,8 @@ public partial class RemoteAccessTests(ITestOutputHelper output) : ClusterTest(o
     }
 
     private static IEnumerable<string> ReadManualCommands() =>
-        from Match block in ShellBlock()
-            .Matches(File.ReadAllText(Path.Combine(ExecutablesUnderTest.RepositoryRoot, "docs/operating/security.md")))
-        from line in block.Groups["commands"].Value.Split('\n', StringSplitOptions.RemoveEmptyEntries)
+        from block in ManualPage.ReadUnlabelled("recipes/remote-access.md", "sh")
+        from line in block.Split('\n', StringSplitOptions.RemoveEmptyEntries)
         select line;
 
     private void IssueCertificates(params string[] clients) => Run(
@@ -360,7 +361,4 @@ public partial class RemoteAccessTests(ITestOutputHelper output) : ClusterTest(o
         ExternalCommand.Run("chmod", "-R", "o+rX", Path.Combine(folder, "mbr"));
         ExternalCommand.Run("chmod", "o+x", folder);
     }
-
-    [GeneratedRegex("^```sh\n(?<commands>.*?)^```", RegexOptions.Multiline | RegexOptions.Singleline)]
-    private static partial Regex ShellBlock();
 }

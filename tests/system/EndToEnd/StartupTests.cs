@@ -132,7 +132,7 @@ public class StartupTests(ITestOutputHelper output) : ClusterTest(output)
         Assert.Equal(0, await Node(1).Daemon.WaitForExitAsync(ExitTimeout));
     }
 
-    /// <summary>Returns the two generations of the ring state file, newest first. See docs/operating/state-directory.md.</summary>
+    /// <summary>Returns the two generations of the ring state file, newest first. See docs/reference/state-directory.md.</summary>
     private FileInfo[] GetStateFiles()
     {
         FileInfo[] files =

@@ -3,7 +3,7 @@ using Xunit.Abstractions;
 
 namespace Membership.EndToEnd;
 
-/// <summary>Types docs/operating/two-node.md, which adds a witness with certificates of its own to a running pair.</summary>
+/// <summary>Types docs/recipes/two-node.md, which adds a witness with certificates of its own to a running pair.</summary>
 public sealed class TwoNodeDocumentTests(ITestOutputHelper output)
 {
     private static readonly string[] Nodes = ["n1", "n2"];
@@ -14,7 +14,7 @@ public sealed class TwoNodeDocumentTests(ITestOutputHelper output)
     {
         using var hosts = new DocumentationTestHosts([.. Nodes, "witness", "authority"], output.WriteLine);
         await hosts.CreateClusterAsync(Nodes);
-        var blocks = DocumentationTestHosts.ReadCodeBlocks("two-node.md");
+        var blocks = DocumentationTestHosts.ReadCodeBlocks("recipes/two-node.md");
 
         foreach (var block in blocks)
             await hosts.RunBlockAsync(block.Hosts is ["authority"] ? block with { Text = $"cd /var/lib\n{block.Text}" } : block);

@@ -61,7 +61,7 @@ version=$(dpkg-deb --field "$packages"/membership_*.deb Version)
 glibc=$(dpkg-deb --field "$packages"/membership_*.deb Depends | sed -E 's/.*libc6 \(>= ([0-9.]+)\).*/\1/')
 check "the versions are equal" test "$(query --queryformat '%{VERSION}' "$main")" = "$version"
 check "glibc $glibc is required" grep -qxF "glibc >= $glibc" <(query --requires "$main")
-check "the manual states that floor" grep -qF "glibc $glibc" "$repository/docs/operating/installation.md"
+check "the manual states that floor" grep -qF "glibc $glibc" "$repository/docs/reference/installation.md"
 check "OpenSSL 3 is required" grep -qxF 'libssl.so.3()(64bit)' <(query --requires "$main")
 check "both formats recommend nftables" \
     test "$(query --recommends "$main") $(dpkg-deb --field "$packages"/membership_*.deb Recommends)" = "nftables nftables"

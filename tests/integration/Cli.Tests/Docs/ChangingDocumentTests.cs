@@ -1,14 +1,16 @@
+using Membership.Manual;
+
 namespace Membership.Cli.Tests.Docs;
 
 /// <summary>
-/// Runs the procedures of docs/operating/manual-setup.md that change and recover a cluster. Each test cluster goes through several
+/// Runs the procedures of docs/recipes/manual-setup.md that change and recover a cluster. Each test cluster goes through several
 /// sections in turn. Between sections, the test causes the node failures that the next section assumes.
 /// </summary>
 public sealed class ChangingDocumentTests
 {
     private const string Majority = "{ mode: majority }";
 
-    private static readonly ILookup<string, DocumentCommand> Sections = ReadPage("manual-setup.md");
+    private static readonly ILookup<string, DocumentCommand> Sections = ReadPage("recipes/manual-setup.md");
 
     [Fact]
     [Trait("Depth", "system")]
@@ -25,7 +27,7 @@ public sealed class ChangingDocumentTests
     }
 
     private static ILookup<string, DocumentCommand> ReadPage(string name) =>
-        MarkdownCommands.ReadBySection(File.ReadAllText(Path.Combine(SourceTree.Root, "docs/operating", name)));
+        MarkdownCommands.ReadBySection(ManualPage.Read(name));
 
     /// <summary>Adapts a command that adds n4 and n5 to three nodes, so that it adds n2 and n3 to one node.</summary>
     private static DocumentCommand ForSingleNode(DocumentCommand command) => command with
@@ -59,7 +61,7 @@ public sealed class ChangingDocumentTests
         cluster.CrashHosts(["n3"]);
         await cluster.RunSectionAsync("Reinstall a node");
         cluster.CrashHosts(nodes);
-        await cluster.RunCheckedAsync(ReadPage("backup.md")["Rebuild the whole cluster"]);
+        await cluster.RunCheckedAsync(ReadPage("recipes/backup.md")["Rebuild the whole cluster"]);
         cluster.CrashHosts(["n2", "n3"]);
         await cluster.RunSectionAsync("Recover from a lost majority");
         return cluster.CompletedSections;

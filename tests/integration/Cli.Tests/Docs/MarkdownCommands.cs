@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Text.RegularExpressions;
+using Membership.Manual;
 
 namespace Membership.Cli.Tests.Docs;
 
@@ -25,35 +26,27 @@ internal sealed record DocumentCommand(int Line, IReadOnlyList<string> Machines,
 
 /// <summary>Extracts the commands from the fenced code blocks of a Markdown page.</summary>
 /// <remarks>
-/// A ```sh MACHINE... block has one command per line. A trailing "# exits N" gives a non-zero exit code. A ```text block is the expected
-/// output of the preceding command.
+/// An sh block names its hosts in its first line, and has one command per line. A trailing "# exits N" gives a non-zero exit code. A text
+/// block is the expected output of the preceding command.
 /// </remarks>
 internal static partial class MarkdownCommands
 {
-    /// <summary>Returns all commands in order. Throws if a code block is neither sh with host names, nor text, nor yaml.</summary>
+    /// <summary>Returns all commands in order. Throws if a code block is not text or yaml, and does not say where it is typed.</summary>
     public static IReadOnlyList<DocumentCommand> Read(string document)
     {
         var commands = new List<DocumentCommand>();
-        string[]? machines = null;
-        List<string>? expectedOutput = null;
-        var inCodeBlock = false;
-        foreach (var (line, index) in document.Split('\n').Select(static (line, index) => (line, index)))
+        var followsTypedBlock = false;
+        foreach (var block in ManualPage.Parse(document))
         {
-            if (line.StartsWith("```", StringComparison.Ordinal))
+            if (block.IsIllustration) followsTypedBlock = false;
+            else if (block is { Language: "sh", Hosts: [_, ..], File: null, IsRepeated: false })
             {
-                var words = line[3..].Split(' ', StringSplitOptions.RemoveEmptyEntries);
-                if (!inCodeBlock && !(words is ["text"] or ["yaml"] or ["sh", _, ..]))
-                    throw new FormatException(
-                        $"line {index + 1}: a code block must start with ```sh MACHINE..., ```text or ```yaml, but starts with {line}");
-                if (expectedOutput is not null && commands is [.., var previous])
-                    commands[^1] = previous with { ExpectedOutput = string.Join('\n', expectedOutput) };
-                machines = !inCodeBlock && words[0] == "sh" ? words[1..] : null;
-                expectedOutput = !inCodeBlock && words[0] == "text" ? [] : null;
-                inCodeBlock = !inCodeBlock;
+                commands.AddRange(ReadCommands(block));
+                followsTypedBlock = true;
             }
-            else if (expectedOutput is not null) expectedOutput.Add(line);
-            else if (machines is not null && line.Trim().Length > 0)
-                commands.Add(new DocumentCommand(index + 1, machines, CommentRegex().Replace(line, ""), ParseExitCodes(line)));
+            else if (block.Language is not ("text" or "yaml"))
+                throw new FormatException($"line {block.Line}: a code block must be text, yaml, or sh with a first line \"# On HOSTS\"");
+            else if (block.Language == "text" && followsTypedBlock) commands[^1] = commands[^1] with { ExpectedOutput = block.Text[..^1] };
         }
         return commands;
     }
@@ -61,10 +54,14 @@ internal static partial class MarkdownCommands
     /// <summary>Returns all commands, grouped by the title of their second-level section.</summary>
     public static ILookup<string, DocumentCommand> ReadBySection(string document)
     {
-        var lines = document.Split('\n');
-        return Read(document)
-            .ToLookup(command => lines.Take(command.Line).Last(static line => line.StartsWith("## ", StringComparison.Ordinal))[3..]);
+        var blocks = ManualPage.Parse(document);
+        return Read(document).ToLookup(command => blocks.Last(block => block.Line <= command.Line).Section);
     }
+
+    private static IEnumerable<DocumentCommand> ReadCommands(ManualBlock block) =>
+        from line in block.Text.Split('\n').Index()
+        where line.Item.Trim().Length > 0
+        select new DocumentCommand(block.Line + line.Index, block.Hosts, CommentRegex().Replace(line.Item, ""), ParseExitCodes(line.Item));
 
     private static List<int> ParseExitCodes(string line)
     {

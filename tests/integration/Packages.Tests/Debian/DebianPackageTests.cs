@@ -18,7 +18,7 @@ public sealed class DebianPackageTests(ITestOutputHelper output)
     [DebootstrapFact]
     public async Task Setup_guides_install_clusters_that_fail_over_a_virtual_ip_and_upgrade()
     {
-        var sections = ReadPage("first-cluster.md");
+        var sections = ReadPage("guide/first-cluster.md");
         using var system = new DebianSystem(output.WriteLine);
         system.Build(Debian12, Assert.Single(sections["Install"]).Text);
 
@@ -58,7 +58,8 @@ public sealed class DebianPackageTests(ITestOutputHelper output)
     {
         await hosts.TypeAsync(
         [
-            .. tutorial["1. Create the cluster"], .. tutorial["2. Add two nodes"].Take(2), .. ReadPage("changing.md")["Add a witness"],
+            .. tutorial["1. Create the cluster"], .. tutorial["2. Add two nodes"].Take(2),
+            .. ReadPage("guide/changing.md")["Add a witness"],
             .. tutorial["3. Add a virtual IP"],
         ]);
         await FailOverVirtualIpAsync(hosts);
@@ -66,7 +67,7 @@ public sealed class DebianPackageTests(ITestOutputHelper output)
 
     private static async Task FollowManualSetupAsync(DebianTestHosts hosts)
     {
-        var steps = ReadPage("manual-setup.md").Where(static section => char.IsDigit(section.Key[0]));
+        var steps = ReadPage("recipes/manual-setup.md").Where(static section => char.IsDigit(section.Key[0]));
         await hosts.TypeAsync(steps.SelectMany(static section => section));
 
         hosts.Run("n1", $"{PrintVirtualIpOwner}; {FetchPage}");

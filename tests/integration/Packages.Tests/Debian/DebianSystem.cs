@@ -1,4 +1,5 @@
 using Membership.Cli.Tests.Docs;
+using Membership.Manual;
 using Membership.Namespaces;
 using Xunit;
 
@@ -17,7 +18,7 @@ internal sealed class DebianSystem(Action<string> output) : IDisposable
     private static string? _package;
 
     public static ILookup<string, DocumentCommand> ReadPage(string name) =>
-        MarkdownCommands.ReadBySection(File.ReadAllText(Path.Combine(ExecutablesUnderTest.RepositoryRoot, "docs/operating", name)));
+        MarkdownCommands.ReadBySection(ManualPage.Read(name));
 
     /// <summary>Builds the system. The packages of the daemon and of the bridge are in root's home folder.</summary>
     /// <param name="install">The command that installs what the hosts need.</param>

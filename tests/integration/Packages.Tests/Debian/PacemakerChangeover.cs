@@ -3,7 +3,7 @@ using Xunit;
 
 namespace Membership.Packages.Tests.Debian;
 
-/// <summary>Types docs/operating/corosync-clients.md on hosts where Debian's Pacemaker runs a virtual IP and a service on n1.</summary>
+/// <summary>Types docs/migration/corosync-clients.md on hosts where Debian's Pacemaker runs a virtual IP and a service on n1.</summary>
 internal sealed class PacemakerChangeover(DebianTestHosts hosts, IReadOnlyList<string> names)
 {
     /// <summary>The command that installs what the hosts have before the page begins.</summary>
@@ -44,7 +44,7 @@ internal sealed class PacemakerChangeover(DebianTestHosts hosts, IReadOnlyList<s
 
     private const string Corosync = "/usr/sbin/corosync", Bridge = "/usr/sbin/membership-corosync";
 
-    private readonly ILookup<string, DocumentCommand> _sections = DebianSystem.ReadPage("corosync-clients.md");
+    private readonly ILookup<string, DocumentCommand> _sections = DebianSystem.ReadPage("migration/corosync-clients.md");
 
     /// <summary>Returns the command that writes the corosync.conf of so many nodes.</summary>
     public static string WriteCorosyncConf(int nodes) => $$"""

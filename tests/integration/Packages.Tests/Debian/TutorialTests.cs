@@ -18,8 +18,8 @@ public sealed class TutorialTests(ITestOutputHelper output)
     /// <summary>The sections that need a pair. <see cref="YearTests"/> types them.</summary>
     private static readonly string[] PairSections = ["Add a witness", "Replace the witness with a third node"];
 
-    private readonly ILookup<string, DocumentCommand> _firstCluster = ReadPage("first-cluster.md");
-    private readonly ILookup<string, DocumentCommand> _backup = ReadPage("backup.md");
+    private readonly ILookup<string, DocumentCommand> _firstCluster = ReadPage("guide/first-cluster.md");
+    private readonly ILookup<string, DocumentCommand> _backup = ReadPage("recipes/backup.md");
     private readonly List<string> _typedRecoveries = [];
 
     [Trait("Depth", "system")]
@@ -48,7 +48,7 @@ public sealed class TutorialTests(ITestOutputHelper output)
         StartClient(hosts);
         hosts.Run("n3", AddressOfN3);
 
-        foreach (var page in (string[])["failover.md", "health-checks.md", "changing.md"])
+        foreach (var page in (string[])["guide/services.md", "guide/changing.md"])
         {
             var sections = ReadPage(page).Where(static section => !PairSections.Contains(section.Key)).ToList();
             Assert.NotEmpty(sections);

@@ -17,13 +17,13 @@ public sealed class YearTests(ITestOutputHelper output)
         systemctl reload membership-witness && ls membership-witness/ | diff ~/state - && test $(wc -l <~/state) -gt 1
         """;
 
-    private readonly ILookup<string, DocumentCommand> _page = ReadPage("changing.md");
+    private readonly ILookup<string, DocumentCommand> _page = ReadPage("guide/changing.md");
 
     [Trait("Depth", "system")]
     [DebootstrapFact]
     public async Task Cluster_lives_through_a_year_of_changes_and_reboots()
     {
-        var tutorial = ReadPage("first-cluster.md");
+        var tutorial = ReadPage("guide/first-cluster.md");
         using var system = new DebianSystem(output.WriteLine);
         system.Build(Debian12, Assert.Single(tutorial["Install"]).Text);
 
@@ -52,9 +52,9 @@ public sealed class YearTests(ITestOutputHelper output)
     {
         await TypeAsync(
             hosts,
-            ReadPage("failover.md")["Configure a virtual IP and a service"]
+            ReadPage("guide/services.md")["Configure a virtual IP and a service"]
                 .Select(static command => command with { Machines = [.. command.Machines.Except(["n3"])] }));
-        await TypeAsync(hosts, ReadPage("health-checks.md")["Add a check"].Take(1));
+        await TypeAsync(hosts, ReadPage("guide/services.md")["Add a check"].Take(1));
         await TypeUnnoticedAsync(hosts, _page["Change the configuration"]);
         await TypeUnnoticedAsync(hosts, _page["Secrets"]);
         await RebootInTurnAsync(hosts, "n1", "n2");
@@ -76,7 +76,7 @@ public sealed class YearTests(ITestOutputHelper output)
         hosts.PowerOff("n2");
         hosts.Run("n1", "until mbr quorum status | grep '2 of 3 votes'; do sleep 0.2; done");
         WaitUntilServed(hosts);
-        await TypeUnnoticedAsync(hosts, ReadPage("backup.md")["Replace a lost node"]);
+        await TypeUnnoticedAsync(hosts, ReadPage("recipes/backup.md")["Replace a lost node"]);
         await RebootInTurnAsync(hosts, "n1", "spare");
     }
 

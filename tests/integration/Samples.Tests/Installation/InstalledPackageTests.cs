@@ -8,7 +8,7 @@ namespace Membership.Samples.Tests.Installation;
 [Collection(nameof(Installation))]
 public sealed class InstalledPackageTests : IDisposable
 {
-    private const string PythonPage = "docs/python.md";
+    private const string PythonPage = "docs/reference/python.md";
 
     private static readonly string Root = Path.TrimEndingDirectorySeparator(ExecutablesUnderTest.RepositoryRoot);
 

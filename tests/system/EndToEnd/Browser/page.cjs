@@ -178,7 +178,7 @@ async function main([url, repository]) {
     see: argument => waitForText(page, argument, true),
     miss: argument => waitForText(page, argument, false),
     click: label => page.click(`button:text-is("${label}")`).then(() => []),
-    picture: () => page.screenshot({ path: `${repository}/${process.env.REWRITE === '1' ? 'docs' : '.build/page'}/page.png` }).then(() => []),
+    picture: () => page.screenshot({ path: `${repository}/${process.env.REWRITE === '1' ? 'docs/images' : '.build/page'}/page.png` }).then(() => []),
   };
   for await (const line of readline.createInterface({ input: process.stdin })) {
     const [, command, argument] = line.match(/^(\w+) ?(.*)$/);

@@ -1,15 +1,16 @@
 using System.Text.RegularExpressions;
+using Membership.Manual;
 using Membership.Namespaces;
 using Xunit;
 using Xunit.Abstractions;
 
 namespace Membership.EndToEnd.Containers;
 
-/// <summary>Runs docs/operating/containers.md as written, with Debian's podman, runc and systemd-nspawn, and then injects faults.</summary>
+/// <summary>Runs docs/recipes/containers.md as written, with Debian's podman, runc and systemd-nspawn, and then injects faults.</summary>
 [Trait("Depth", "system")]
 public sealed partial class ContainerTests(ITestOutputHelper output)
 {
-    private const string Page = "containers.md";
+    private const string Page = "recipes/containers.md";
     private const string Server = "pgrep -x httpd";
     private const string Keeper = "pgrep -o -f '^[^ ]*/membership-keeper( |$)'";
 
@@ -57,8 +58,7 @@ public sealed partial class ContainerTests(ITestOutputHelper output)
     public async Task Nspawn_container_works_as_documented_and_survives_faults()
     {
         using var hosts = await CreateHostsAsync();
-        var page = await File.ReadAllTextAsync(Path.Combine(ExecutablesUnderTest.RepositoryRoot, "docs/operating", Page));
-        var resource = $"{NspawnExample().Match(page).Groups["text"].Value}    prefer: [n1, n2, n3]\n";
+        var resource = $"{ManualPage.ReadUnlabelled(Page, "yaml")[0]}    prefer: [n1, n2, n3]\n";
         foreach (var block in DocumentationTestHosts.ReadCodeBlocks(Page))
             await hosts.RunBlockAsync(block with
             {
@@ -201,9 +201,6 @@ public sealed partial class ContainerTests(ITestOutputHelper output)
 
     private static Task<string> WaitForPageAsync(DocumentationTestHosts hosts, string node) =>
         hosts.RunAsync("n3", $"timeout 2 busybox wget -qO- http://10.0.0.100/ | grep 'wiki on {node}'", isRepeated: true);
-
-    [GeneratedRegex("```yaml\n(?<text>.*?)```", RegexOptions.Singleline)]
-    private static partial Regex NspawnExample();
 
     [GeneratedRegex("  - name: wiki\n(    .*\n)+")]
     private static partial Regex PodmanResource();

@@ -4,7 +4,7 @@ using Xunit;
 
 namespace Membership.EndToEnd.Databases;
 
-/// <summary>The cluster of docs/operating/postgresql.md, with one client for each node that keeps writing numbered records.</summary>
+/// <summary>The cluster of docs/recipes/postgresql.md, with one client for each node that keeps writing numbered records.</summary>
 /// <param name="otherVersion">A set of <c>tests/system/unpack-postgresql.sh</c>, whose version replaces Debian's.</param>
 internal sealed partial class PostgresCluster(Action<string> output, string? otherVersion = null) : IDisposable
 {
@@ -74,8 +74,9 @@ internal sealed partial class PostgresCluster(Action<string> output, string? oth
     public async Task SetUpAsync()
     {
         foreach (var host in Nodes) Hosts.WriteFile(host, "/usr/local/sbin/apt-get", AptGet);
-        await TypeAsync("postgresql.md", "Install PostgreSQL");
-        await TypeAsync("postgresql.md", "Create the cluster", "Add the resources", "Promote the first primary", "Connect", "Switch over");
+        await TypeAsync("recipes/postgresql.md", "Install PostgreSQL");
+        await TypeAsync(
+            "recipes/postgresql.md", "Create the cluster", "Add the resources", "Promote the first primary", "Connect", "Switch over");
         await QueryAsync("n2", "create table records (n bigint primary key)");
         await File.WriteAllTextAsync(AcknowledgedFile, "");
         Hosts.WriteFile(Witness, "/usr/local/sbin/client", Client);

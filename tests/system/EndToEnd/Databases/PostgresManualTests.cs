@@ -4,18 +4,18 @@ using static Membership.EndToEnd.Databases.PostgresCluster;
 
 namespace Membership.EndToEnd.Databases;
 
-/// <summary>Types the rest of docs/operating/postgresql.md and postgresql-maintenance.md while clients write.</summary>
+/// <summary>Types the rest of docs/recipes/postgresql.md and postgresql-maintenance.md while clients write.</summary>
 [Trait("Depth", "system")]
 public sealed class PostgresManualTests(ITestOutputHelper output)
 {
-    private const string Maintenance = "postgresql-maintenance.md";
+    private const string Maintenance = "recipes/postgresql-maintenance.md";
     private const string TakeOut = "Take the database out of the cluster", RunAlone = "Run it without the cluster", PutBack = "Put it back";
     private const string Configuration = "/etc/membership/membership.yaml";
 
     [PackagedHostFact("databases")]
     public Task Parameters_reach_all_copies_and_no_change_stops_them_all() => RunAsync(null, async (cluster, hosts) =>
     {
-        await cluster.TypeAsync("postgresql.md", "Change PostgreSQL's settings");
+        await cluster.TypeAsync("recipes/postgresql.md", "Change PostgreSQL's settings");
         Assert.Equal("n1", await cluster.WaitForSyncAsync());
         await ExpectSettingAsync(hosts, "max_connections", "80");
         await hosts.RunAsync("n1", "mbr status", isRepeated: true);

@@ -6,7 +6,7 @@ using static Membership.EndToEnd.Databases.PostgresCluster;
 
 namespace Membership.EndToEnd.Databases;
 
-/// <summary>Runs Debian's PostgreSQL on two nodes and a witness, as docs/operating/postgresql.md sets them up.</summary>
+/// <summary>Runs Debian's PostgreSQL on two nodes and a witness, as docs/recipes/postgresql.md sets them up.</summary>
 /// <remarks>The simulated power loss kills a host's processes, but keeps what they had written to the page cache.</remarks>
 [Trait("Depth", "system")]
 public sealed class PostgresTests(ITestOutputHelper output)
@@ -62,7 +62,7 @@ public sealed class PostgresTests(ITestOutputHelper output)
         await hosts.RunAsync("n1", "(mbr resource list || true) | grep 'db@n1 .* running .* secondary'", isRepeated: true);
         await hosts.RunAsync("n1", "if mbr resource promote db n1; then exit 1; fi");
 
-        var page = DocumentationTestHosts.ReadCodeBlocks("replicated-data.md");
+        var page = DocumentationTestHosts.ReadCodeBlocks("reference/replicated-data.md");
         foreach (var block in page.Where(static block => block.Section == "Give up writes")) await hosts.RunBlockAsync(block);
         await cluster.WaitForWritesAsync("n1");
         await cluster.PowerOnAsync("n2");

@@ -3,7 +3,7 @@ using Xunit.Abstractions;
 
 namespace Membership.EndToEnd.Databases;
 
-/// <summary>Runs Debian's Redis through its OCF agent with roles, as docs/operating/ocf-agents.md describes.</summary>
+/// <summary>Runs Debian's Redis through its OCF agent with roles, as docs/recipes/ocf-agents.md describes.</summary>
 [Trait("Depth", "system")]
 public sealed class RedisTests(ITestOutputHelper output)
 {
@@ -25,7 +25,7 @@ public sealed class RedisTests(ITestOutputHelper output)
         using var hosts = new DocumentationTestHosts(Nodes, output.WriteLine, packageSets: ["agents", "databases"]);
         await hosts.CreateClusterAsync(Nodes);
         foreach (var node in Nodes) await hosts.RunAsync(node, Install);
-        foreach (var block in DocumentationTestHosts.ReadCodeBlocks("ocf-agents.md")
+        foreach (var block in DocumentationTestHosts.ReadCodeBlocks("recipes/ocf-agents.md")
             .Where(static each => each.Section == "Agents with roles"))
             await hosts.RunBlockAsync(block);
         var first = await WaitForPrimaryAsync(hosts, Nodes);

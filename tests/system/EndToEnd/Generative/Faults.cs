@@ -3,7 +3,7 @@ using System.Diagnostics;
 namespace Membership.EndToEnd.Generative;
 
 /// <summary>
-/// Disturbances and failures. Each declares the harm that docs/operating/disturbances.md allows for it, and is repaired at its end.
+/// Disturbances and failures. Each declares the harm that docs/guide/failures.md allows for it, and is repaired at its end.
 /// </summary>
 internal static class Faults
 {

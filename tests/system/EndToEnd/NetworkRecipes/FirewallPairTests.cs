@@ -5,7 +5,7 @@ using Xunit.Abstractions;
 
 namespace Membership.EndToEnd.NetworkRecipes;
 
-/// <summary>Runs docs/operating/firewall-pair.md with Debian's conntrackd, between a client inside and a server outside.</summary>
+/// <summary>Runs docs/recipes/firewall-pair.md with Debian's conntrackd, between a client inside and a server outside.</summary>
 [Trait("Depth", "system")]
 public sealed class FirewallPairTests(ITestOutputHelper output) : IDisposable
 {
@@ -33,7 +33,7 @@ public sealed class FirewallPairTests(ITestOutputHelper output) : IDisposable
     public async Task All_connections_survive_a_power_loss_and_the_move_back()
     {
         await ConnectCablesAsync();
-        var isFailback = DocumentationTestHosts.ReadCodeBlocks("firewall-pair.md")
+        var isFailback = DocumentationTestHosts.ReadCodeBlocks("recipes/firewall-pair.md")
             .ToLookup(static block => block.Section == FailbackSection);
         foreach (var block in isFailback[false])
             await _hosts.RunBlockAsync(block.File is null ? block with { Text = Units + block.Text } : block);

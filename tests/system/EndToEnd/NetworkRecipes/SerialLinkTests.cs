@@ -5,7 +5,7 @@ using Xunit.Abstractions;
 namespace Membership.EndToEnd.NetworkRecipes;
 
 /// <summary>
-/// Runs the cluster of docs/operating/serial-link.md on a veth pair that the page's own script throttles. PPP itself needs a guest.
+/// Runs the cluster of docs/recipes/serial-link.md on a veth pair that the page's own script throttles. PPP itself needs a guest.
 /// </summary>
 [Trait("Depth", "system")]
 public sealed class SerialLinkTests(ITestOutputHelper output)
@@ -48,7 +48,7 @@ public sealed class SerialLinkTests(ITestOutputHelper output)
 
     private static async Task StartAsync(DocumentationTestHosts hosts)
     {
-        var isPpp = DocumentationTestHosts.ReadCodeBlocks("serial-link.md").ToLookup(static block => block.Section == "Set up PPP");
+        var isPpp = DocumentationTestHosts.ReadCodeBlocks("recipes/serial-link.md").ToLookup(static block => block.Section == "Set up PPP");
         foreach (var block in isPpp[true].Where(static block => block.File is not null)) await hosts.RunBlockAsync(block);
         ExtraNetwork.Connect(hosts, "ppp0", "10.0.9", "n1", "n2");
         foreach (var node in (string[])["n1", "n2"])

@@ -5,7 +5,7 @@ using Xunit.Abstractions;
 
 namespace Membership.EndToEnd.Routers;
 
-/// <summary>Runs docs/operating/gateways.md with a client that never updates its ARP entry.</summary>
+/// <summary>Runs docs/recipes/gateways.md with a client that never updates its ARP entry.</summary>
 [Trait("Depth", "system")]
 public sealed class GatewayTests(ITestOutputHelper output) : RouterTest(output)
 {
@@ -70,7 +70,7 @@ public sealed class GatewayTests(ITestOutputHelper output) : RouterTest(output)
     /// <summary>Returns the page's command for a move.</summary>
     private async Task<string> StartGatewayAsync()
     {
-        var blocks = ReadCodeBlocks("gateways.md");
+        var blocks = ReadCodeBlocks("recipes/gateways.md");
         PrepareNetwork(blocks[1], nodes: 2, quorum: "{ mode: two-node }");
         foreach (var node in Cluster.Nodes) Run(node.Id, $"{blocks[0]}; sysctl -w net.ipv4.conf.all.rp_filter=1");
         Run(Foreign, $"ip link set l0 down; ip address add {Remote} dev lo; ip route add default via 10.98.1.100");

@@ -1,5 +1,6 @@
 using System.Text.RegularExpressions;
 using Membership.Grpc.Unix;
+using Membership.Manual;
 using Membership.Namespaces;
 using Membership.V1;
 using Xunit.Abstractions;
@@ -118,12 +119,11 @@ public abstract class RouterTest(ITestOutputHelper output) : ClusterTest(output)
     }
 
     /// <summary>Returns the code blocks of a page of the manual, with the test network's addresses and interfaces.</summary>
-    protected static string[] ReadCodeBlocks(string page)
-    {
-        var text = File.ReadAllText(Path.Combine(ExecutablesUnderTest.RepositoryRoot, "docs", "operating", page))
-            .Replace("10.0.", "10.98.", StringComparison.Ordinal).Replace(": eth", ": l", StringComparison.Ordinal);
-        return [.. text.Split("```").Where(static (_, index) => index % 2 == 1).Select(static block => block.Split('\n', 2)[1].TrimEnd())];
-    }
+    protected static string[] ReadCodeBlocks(string page) =>
+    [
+        .. ManualPage.Parse(ManualPage.Read(page)).Where(static block => !block.IsIllustration).Select(static block =>
+            block.Text.Replace("10.0.", "10.98.", StringComparison.Ordinal).Replace(": eth", ": l", StringComparison.Ordinal).TrimEnd()),
+    ];
 
     // The end of the PID namespace ends the router's children too.
     private DaemonProcess StartRouter(int host, string program, params string[] arguments)

@@ -5,7 +5,7 @@ using Xunit.Abstractions;
 
 namespace Membership.EndToEnd.Routers;
 
-/// <summary>Types the migration of docs/operating/vrrp.md on two nodes that run Debian's keepalived.</summary>
+/// <summary>Types the migration of docs/recipes/vrrp.md on two nodes that run Debian's keepalived.</summary>
 [Trait("Depth", "system")]
 public sealed class VrrpDocumentTests(ITestOutputHelper output)
 {
@@ -17,7 +17,7 @@ public sealed class VrrpDocumentTests(ITestOutputHelper output)
     public async Task Manual_takes_over_from_keepalived_on_a_node_and_removes_vrrp_without_a_restart()
     {
         using var hosts = new DocumentationTestHosts(["n1", "n2", "router"], output.WriteLine, hasLegacyProducts: true);
-        var blocks = DocumentationTestHosts.ReadCodeBlocks("vrrp.md");
+        var blocks = DocumentationTestHosts.ReadCodeBlocks("recipes/vrrp.md");
         var (takeOver, handBack, finish) = (blocks[0], blocks[1].Text.Split('\n'), blocks[2]);
         await StartKeepalivedAsync(hosts, "n1", priority: 150);
         await StartKeepalivedAsync(hosts, "n2", priority: 100);

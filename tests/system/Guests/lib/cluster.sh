@@ -102,43 +102,53 @@ expect_no_unexpected_error() {
         grep -aE 'membership.*(\b69[02]0\b|please report|Unhandled exception|   at Membership\.)' "$LAB"/*.journal
 }
 
-# type_page PAGE SECTION...: carries out the code blocks of these sections of a page in docs/operating, in order.
-#   ```sh n1 n2        runs on each of these guests; with a final "until", again until it succeeds
-#   ```ini file=PATH   is written on all nodes; so is xml
-#   ```yaml n1         is appended to the configuration on n1, and replaces its "quorum" line if it has one; so is ```yaml
+# type_page PAGE SECTION...: carries out the code blocks of these sections of a page in docs, in order. The first line says where:
+#   sh, "# On n1 and n2"     runs on each of these guests; with ", repeat until ...", again until it succeeds
+#   "# File PATH"            is written on all nodes, also if the line names hosts
+#   yaml, "# On n1" or none  is appended to the configuration on n1, and replaces its "quorum" line if it has one
+#   "# On any node"          and other places in words: is not typed
 type_page() {
-    local line section='' info text='' is_in_block=false typed=()
+    local line section='' language text='' is_in_block=false typed=()
+    local in_words='^(#|<!--) On (any|each|every|the|a|one|your) '
     while IFS= read -r -u 3 line; do
         if $is_in_block && [[ $line == '```' ]]; then
             is_in_block=false
-            if grep -qxF -- "$section" < <(printf '%s\n' "${@:2}"); then
-                type_block "$info" "$text"
+            if [[ ! $text =~ $in_words ]] && grep -qxF -- "$section" < <(printf '%s\n' "${@:2}"); then
+                type_block "$language" "$text"
                 typed+=("$section")
             fi
         elif $is_in_block; then
             text+=$line$'\n'
         elif [[ $line == '```'* ]]; then
-            is_in_block=true info=${line#'```'} text=''
+            is_in_block=true language=${line#'```'} text=''
         elif [[ $line == '#'* ]]; then
             section=${line#*' '}
         fi
-    done 3<"$GUESTS/../../../docs/operating/$1"
+    done 3<"$GUESTS/../../../docs/$1"
     expect_equal "the sections with code blocks in $1" "$(printf '%s\n' "${@:2}")" "$(printf '%s\n' "${typed[@]}" | uniq)"
 }
 
+# type_block LANGUAGE TEXT
 type_block() {
-    case $1 in
-        'sh '*' until') await "the commands succeed: $2" type_block "${1% until}" "$2" ;;
-        'sh '*)
-            printf '%s %s$ %s' "$(date +%T)" "${1#sh }" "$2"
-            on_each "${1#sh }" "$2"
+    local label=${2%%$'\n'*} text=${2#*$'\n'} hosts
+    label=${label% -->}
+    label=${label/#'<!--'/#}
+    [[ $label == '# On '* || $label == '# File /'* ]] || label='' text=$2
+    case "$1 $label" in
+        *' '[Ff]'ile /'*) printf %s "$text" | put "$nodes" "${label##* }" ;;
+        'sh # On '*', repeat until '*) await "the commands succeed: $text" type_block sh "${label%%, repeat until *}"$'\n'"$text" ;;
+        'sh # On '*)
+            hosts=${label#'# On '}
+            hosts=${hosts//,/}
+            hosts=${hosts// and / }
+            printf '%s %s$ %s' "$(date +%T)" "$hosts" "$text"
+            on_each "$hosts" "$text"
             ;;
-        *' file='*) printf %s "$2" | put "$nodes" "${1#*file=}" ;;
-        yaml | 'yaml n1')
-            printf %s "$2" | put n1 /run/addition
-            [[ $2 != quorum:* ]] || on n1 "sed -i /^quorum:/d $configuration"
+        'yaml ' | 'yaml # On n1')
+            printf %s "$text" | put n1 /run/addition
+            [[ $text != quorum:* ]] || on n1 "sed -i /^quorum:/d $configuration"
             on n1 "cat /run/addition >>$configuration; sync $configuration"
             ;;
-        *) fail "a code block does not say where it applies: $1" ;;
+        *) fail "a code block does not say where it applies: $2" ;;
     esac
 }

@@ -1,14 +1,14 @@
 # shellcheck shell=bash
 # shellcheck disable=SC2016  # quoted scripts are expanded in the guest
 # shellcheck disable=SC2154  # begin_fault sets owner, peer and mark
-# The tests that the DRBD suites share: docs/operating/drbd.md, and each kind of fault while a client writes through the virtual IP.
+# The tests that the DRBD suites share: docs/recipes/drbd.md, and each kind of fault while a client writes through the virtual IP.
 
 page_starts_the_service() {
-    type_page drbd.md 'Prepare the nodes'
+    type_page recipes/drbd.md 'Prepare the nodes'
     install_writer 'n1 n2' /srv/data/records
-    type_page drbd.md 'Add the resources'
+    type_page recipes/drbd.md 'Add the resources'
     await "both copies are examined" has_copies 'secondary' 'secondary'
-    type_page drbd.md 'Promote the first primary'
+    type_page recipes/drbd.md 'Promote the first primary'
     type_block yaml $'  - { name: app, type: systemd, unit: app, with: data, exclusive: true }\n'
     on n1 'mbr config apply --yes'
     start_client 10.0.0.100
@@ -16,7 +16,7 @@ page_starts_the_service() {
 }
 
 page_moves_the_service() {
-    type_page drbd.md 'Move the service'
+    type_page recipes/drbd.md 'Move the service'
     await_whole_pair n2
     expect_fenced 0
 }
@@ -86,7 +86,7 @@ page_rebuilds_a_wiped_disk() {
     power_on n1
     await "the disk is reported as failed" has_problem copy-failed n2
 
-    type_page drbd.md 'Replace a failed disk'
+    type_page recipes/drbd.md 'Replace a failed disk'
 
     await_whole_pair n2
     move_to n1

@@ -1,6 +1,6 @@
 # shellcheck shell=bash
 # shellcheck disable=SC2034  # run-suite.sh reads "tests"
-# The repairs and the container of docs/operating/drbd.md, on a pair with fence devices. Shared tests are in lib/drbd.sh.
+# The repairs and the container of docs/recipes/drbd.md, on a pair with fence devices. Shared tests are in lib/drbd.sh.
 
 tests=(
     page_starts_the_service
@@ -39,14 +39,14 @@ page_recovers_from_a_split_brain() {
     await "the split brain is a problem" has_problem copy-diverged n2
     await_writes n2
 
-    type_page drbd.md 'Recover from a split brain'
+    type_page recipes/drbd.md 'Recover from a split brain'
 
     await_whole_pair n2
     move_to n1
 }
 
 page_runs_a_container_that_moves() {
-    type_page drbd.md 'A container on DRBD'
+    type_page recipes/drbd.md 'A container on DRBD'
     await "the container answers on n1" has_page 10.0.0.1:8080 'The wiki works.'
     await "its secondary is in sync" has_copy n2 'secondary in-sync' n1 wiki-disk
 

@@ -2,7 +2,7 @@
 # shellcheck disable=SC2154  # cluster.sh sets nodes
 # shellcheck disable=SC2034  # run-suite.sh reads "tests"
 # shellcheck disable=SC2016  # quoted scripts are expanded in the guest
-# Types docs/operating/cluster-file-systems.md for GFS2 on a shared volume group, and injects its faults while both nodes write.
+# Types docs/recipes/cluster-file-systems.md for GFS2 on a shared volume group, and injects its faults while both nodes write.
 
 tests=(
     page_mounts_the_file_system_on_both_nodes
@@ -22,7 +22,7 @@ set_up() {
 after_each_test() { expect_no_unexpected_error; }
 
 page_mounts_the_file_system_on_both_nodes() {
-    type_page cluster-file-systems.md 'Prepare the nodes' 'Start the lock manager' 'Create a shared volume group' 'Create and mount GFS2'
+    type_page recipes/cluster-file-systems.md 'Prepare the nodes' 'Start the lock manager' 'Create a shared volume group' 'Create and mount GFS2'
     expect_equal "the writers" $'n1\nn2' "$(on n2 'sort /srv/data/hosts')"
     on_each "$nodes" sync
     start_counters
@@ -58,7 +58,7 @@ partition_ends_with_one_fenced_node() {
 page_restarts_a_daemon_without_fencing() {
     local mark
     mark=$(event_mark)
-    type_page cluster-file-systems.md 'Maintain a node'
+    type_page recipes/cluster-file-systems.md 'Maintain a node'
     grep -a 'cannot run while the daemon restarts' "$LAB/n2.journal"
     await_recovery n2
     expect_fenced "$mark"
@@ -76,7 +76,7 @@ lock_manager_starts_without_a_node_that_stopped_cleanly() {
 }
 
 page_finds_the_file_system_clean() {
-    type_page cluster-file-systems.md 'Check the file system'
+    type_page recipes/cluster-file-systems.md 'Check the file system'
     expect_complete_count
 }
 

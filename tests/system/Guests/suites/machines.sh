@@ -43,7 +43,7 @@ frozen_guest_does_not_answer() {
 }
 
 second_mount_is_detected() {
-    type_page shared-storage.md 'Create the volume group'
+    type_page recipes/shared-storage.md 'Create the volume group'
     on_each 'n1 n2' 'vgchange --activate y shared'
     on n1 'mount /dev/shared/data /mnt; unshare --mount sleep infinity >/dev/null 2>&1 & echo $! >/run/holder
         until [[ $(readlink /proc/$!/ns/mnt) != $(readlink /proc/self/ns/mnt) ]]; do sleep 0.1; done; umount /mnt'

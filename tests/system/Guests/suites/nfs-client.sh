@@ -1,6 +1,6 @@
 # shellcheck shell=bash
 # shellcheck disable=SC2034  # run-suite.sh reads "tests"
-# "type: mount" of an NFS share, as in the last section of docs/operating/nfs-server.md. The server is n3, outside the cluster.
+# "type: mount" of an NFS share, as in the last section of docs/recipes/nfs-server.md. The server is n3, outside the cluster.
 
 tests=(
     page_mounts_the_share
@@ -25,7 +25,7 @@ set_up() {
 after_each_test() { expect_no_unexpected_error; }
 
 page_mounts_the_share() {
-    type_page nfs-server.md 'Use an NFS share in a cluster'
+    type_page recipes/nfs-server.md 'Use an NFS share in a cluster'
     await_on_n1 app-ip
     await_writes n1
     has_share n1

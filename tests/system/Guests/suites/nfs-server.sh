@@ -1,6 +1,6 @@
 # shellcheck shell=bash
 # shellcheck disable=SC2034  # run-suite.sh reads "tests"
-# Types docs/operating/nfs-server.md. The writer runs on the client n3, and keeps one file on the share open and locked throughout.
+# Types docs/recipes/nfs-server.md. The writer runs on the client n3, and keeps one file on the share open and locked throughout.
 
 tests=(
     page_exports_the_file_system
@@ -26,10 +26,10 @@ after_each_test() {
 }
 
 page_exports_the_file_system() {
-    type_page shared-storage.md 'Prepare the nodes' 'Create the volume group'
-    type_page nfs-server.md 'Prepare the nodes' 'Create the exported directory' 'Add the resources'
+    type_page recipes/shared-storage.md 'Prepare the nodes' 'Create the volume group'
+    type_page recipes/nfs-server.md 'Prepare the nodes' 'Create the exported directory' 'Add the resources'
     await_on_n1 nfs-ip
-    type_page nfs-server.md 'Mount the share on a client'
+    type_page recipes/nfs-server.md 'Mount the share on a client'
     on n3 'systemctl start app'
     await_share n1
 }

@@ -1,6 +1,6 @@
 # shellcheck shell=bash
 # shellcheck disable=SC2034  # run-suite.sh reads "tests"
-# Types docs/operating/cluster-file-systems.md for OCFS2, and cuts the power of a node while both write.
+# Types docs/recipes/cluster-file-systems.md for OCFS2, and cuts the power of a node while both write.
 
 tests=(
     page_mounts_the_file_system_on_both_nodes
@@ -17,7 +17,7 @@ set_up() {
 after_each_test() { expect_no_unexpected_error; }
 
 page_mounts_the_file_system_on_both_nodes() {
-    type_page cluster-file-systems.md 'Prepare the nodes' 'Start the lock manager' OCFS2
+    type_page recipes/cluster-file-systems.md 'Prepare the nodes' 'Start the lock manager' OCFS2
     start_counters
     expect_complete_count
     expect_fenced 0

@@ -1,6 +1,6 @@
 # shellcheck shell=bash
 # shellcheck disable=SC2034  # run-suite.sh reads "tests"
-# docs/operating/serial-link.md, and IPVS in load-balancing.md. They share a pair of guests, because booting is most of the cost.
+# docs/recipes/serial-link.md, and IPVS in load-balancing.md. They share a pair of guests, because booting is most of the cost.
 
 tests=(
     page_makes_the_serial_line_a_link
@@ -31,7 +31,7 @@ set_up() {
 after_each_test() { expect_no_unexpected_error; }
 
 page_makes_the_serial_line_a_link() {
-    type_page serial-link.md 'Set up PPP'
+    type_page recipes/serial-link.md 'Set up PPP'
     # SerialLinkTests types "Create the cluster". Its timing is too fast for emulated guests.
     put 'n1 n2' /etc/membership/membership.yaml <<YAML
 cluster: pair
@@ -44,7 +44,7 @@ nodes:
 YAML
     on_each 'n1 n2' 'systemctl start membershipd'
     await "the pair has quorum" mbr_at n1 quorum status
-    type_page serial-link.md 'Configure the cluster'
+    type_page recipes/serial-link.md 'Configure the cluster'
     await_on_n1 web-ip
 }
 
@@ -66,7 +66,7 @@ address_moves_over_the_serial_line_without_a_new_view() {
 page_balances_by_least_connections() {
     local busy connection
     on n1 "sed -i '/^resources:/,\$d' /etc/membership/membership.yaml"
-    type_page load-balancing.md 'Configure the directors'
+    type_page recipes/load-balancing.md 'Configure the directors'
     await "server 11 answers" is_answered_by 11
     await "server 12 answers" is_answered_by 12
 

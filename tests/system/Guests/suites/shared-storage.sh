@@ -2,7 +2,7 @@
 # shellcheck disable=SC2034  # run-suite.sh reads "tests"
 # shellcheck disable=SC2016  # quoted scripts are expanded in the guest
 # shellcheck disable=SC2154  # begin_fault sets owner, peer and mark
-# Types docs/operating/shared-storage.md, and injects each fault of its table while a client writes through the virtual IP.
+# Types docs/recipes/shared-storage.md, and injects each fault of its table while a client writes through the virtual IP.
 
 tests=(
     page_starts_the_service
@@ -31,7 +31,7 @@ after_each_test() {
 }
 
 page_starts_the_service() {
-    type_page shared-storage.md 'Prepare the nodes' 'Create the volume group' 'Add the resources'
+    type_page recipes/shared-storage.md 'Prepare the nodes' 'Create the volume group' 'Add the resources'
     await_on_n1 app-ip
     await_service n1
     await_rejoin n2
@@ -39,7 +39,7 @@ page_starts_the_service() {
 }
 
 page_moves_the_service() {
-    type_page shared-storage.md 'Move the service'
+    type_page recipes/shared-storage.md 'Move the service'
     await_service n2
     expect_released n1
     expect_fenced 0
@@ -143,7 +143,7 @@ partition_ends_with_one_fenced_node() {
 }
 
 page_stops_the_service_and_no_write_is_missing() {
-    type_page shared-storage.md 'Stop the service for maintenance'
+    type_page recipes/shared-storage.md 'Stop the service for maintenance'
     expect_released n1
     expect_released n2
     expect_clean_file_system

@@ -1,6 +1,6 @@
 # shellcheck shell=bash
 # shellcheck disable=SC2034  # run-suite.sh reads "tests"
-# Types docs/operating/virtual-machines.md. libvirt in the guests runs a domain whose system is tiny-domain.s.
+# Types docs/recipes/virtual-machines.md. libvirt in the guests runs a domain whose system is tiny-domain.s.
 
 tests=(
     page_boots_the_domain
@@ -26,17 +26,17 @@ after_each_test() {
 }
 
 page_boots_the_domain() {
-    type_page shared-storage.md 'Prepare the nodes' 'Create the volume group'
-    type_page virtual-machines.md 'Prepare the hosts' 'Copy the disk image'
+    type_page recipes/shared-storage.md 'Prepare the nodes' 'Create the volume group'
+    type_page recipes/virtual-machines.md 'Prepare the hosts' 'Copy the disk image'
     # The guests have no KVM and little memory. The domain never flushes, so its writes must go straight to the disk.
     on_each 'n1 n2' "sed -i 's/\"kvm\"/\"qemu\"/; s/>1024</>16</; s/cache=\"none\"/cache=\"directsync\"/' /etc/membership/vm1.xml"
-    type_page virtual-machines.md 'Add the resources'
+    type_page recipes/virtual-machines.md 'Add the resources'
     await_on_n1 vm1
     await_domain n1 '1 0'
 }
 
 page_moves_the_domain_with_an_orderly_shutdown() {
-    type_page virtual-machines.md 'Move the domain'
+    type_page recipes/virtual-machines.md 'Move the domain'
 
     await_domain n2 '2 1'
     expect_no_domain n1
@@ -61,7 +61,7 @@ domain_boots_on_the_other_host_after_a_power_loss() {
 }
 
 page_stops_the_domain() {
-    type_page virtual-machines.md 'Stop the domain'
+    type_page recipes/virtual-machines.md 'Stop the domain'
 
     expect_no_domain n1
     has_counters '4 2'
