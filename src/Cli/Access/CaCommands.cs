@@ -134,7 +134,7 @@ internal static class CaCommands
     private static Option<int> CreateDaysOption(int defaultDays) =>
         new("--days")
         {
-            Description = $"Validity period in days (default {defaultDays}).",
+            Description = "Validity period in days.",
             HelpName = "N",
             DefaultValueFactory = _ => defaultDays,
         };

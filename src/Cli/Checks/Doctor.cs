@@ -94,7 +94,7 @@ internal sealed class Doctor(CommandContext context, DoctorOptions options)
             ? CheckState.Ok
             : CheckState.Warning,
         $"{warning.Location} {warning.Text}",
-        "see docs/operating/configuration.md");
+        "see docs/reference/configuration.md");
 
     private async Task<MembershipClient?> TryConnectAsync(CommandContext daemonContext, CancellationToken cancellationToken)
     {

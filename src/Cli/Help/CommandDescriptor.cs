@@ -1,5 +1,6 @@
 using System.CommandLine;
 using System.CommandLine.Completions;
+using System.Globalization;
 
 namespace Membership.Cli.Help;
 
@@ -14,6 +15,9 @@ internal sealed record OptionDescriptor(
     string Name, IReadOnlyList<string> Aliases, string Description, string? ValueName, IReadOnlyList<string> Choices, bool IsRequired)
 {
     private static readonly string[] PathPlaceholders = ["FILE", "PATH", "DIR", "SOCK"];
+
+    /// <summary>The value that applies if the option is omitted, or null if the option declares none.</summary>
+    public string? Default { get; init; }
 
     /// <summary>Whether the value is a file or directory path.</summary>
     public bool TakesFile => ValueName is { } name && PathPlaceholders.Any(word => name.Contains(word, StringComparison.OrdinalIgnoreCase));
@@ -73,7 +77,12 @@ internal sealed record CommandDescriptor(
             option.Description ?? "",
             isFlag ? null : option.HelpName ?? "VALUE",
             isFlag ? [] : GetChoices(option),
-            option.Required);
+            option.Required)
+        {
+            Default = !isFlag && option.HasDefaultValue && option.GetDefaultValue() is IConvertible value
+                ? value.ToString(CultureInfo.InvariantCulture)
+                : null,
+        };
     }
 
     private static OptionDescriptor From(Argument argument) =>

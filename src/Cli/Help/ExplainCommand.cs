@@ -16,7 +16,7 @@ internal static class ExplainCommand
         };
         code.CompletionSources.Add(static _ =>
             ErrorCatalogue.All.Select(static entry => entry.Code)
-                .Concat(DocumentationEntry.Problems.SelectMany(static row => row.Names))
+                .Concat(ProblemCatalogue.All.Select(static row => row.Name))
                 .Select(static key => new System.CommandLine.Completions.CompletionItem(key)));
         var json = new Option<bool>("--json") { Description = "Write JSON instead of text." };
         var command = new Command(
@@ -36,14 +36,14 @@ internal static class ExplainCommand
         var key = query.Trim('[', ']');
         var error = ErrorCatalogue.All.FirstOrDefault(
             entry => entry.Code.Equals(key, StringComparison.OrdinalIgnoreCase) || entry.Code == $"MB{key}");
-        var logEvent = Find(DocumentationEntry.LogEvents, key);
+        var logEvent = Find(LogEventCatalogue.All, key);
         if (isJson && logEvent is not null && error is not null)
             host.Out.WriteLine(JsonText.Format(
                 new ErrorAndEventExplanationJson(ErrorExplanationJson.From(error), key, logEvent.Level, logEvent.Meaning, logEvent.Fix)));
         else if (logEvent is not null)
             PrintEntry(
                 "event", key, logEvent, error is null ? "" : $"\n  (for the unrelated error {error.Code}, run: mbr explain {error.Code})");
-        else if (Find(DocumentationEntry.Problems, key.Split(':')[0]) is { } problem)
+        else if (Find(ProblemCatalogue.All, key.Split(':')[0]) is { } problem)
             PrintEntry("problem", key.Split(':')[0], problem, "");
         else if (error is not null)
             host.Out.WriteLine(
@@ -61,8 +61,8 @@ internal static class ExplainCommand
             : $"{kind} {name}: {row.Meaning}\n  level: {row.Level}{(row.Fix.Length > 0 ? $"\n  fix: {row.Fix}" : "")}{suffix}");
     }
 
-    private static DocumentationEntry? Find(IReadOnlyList<DocumentationEntry> rows, string name) =>
-        rows.FirstOrDefault(row => row.Names.Contains(name));
+    private static DocumentationEntry? Find(IEnumerable<DocumentationEntry> rows, string name) =>
+        rows.FirstOrDefault(row => row.Name == name)?.ToPlainText();
 
     private static void ListErrors(CliHost host, bool isJson)
     {

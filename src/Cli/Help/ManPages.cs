@@ -13,7 +13,11 @@ internal static class ManPages
 {
     private const string ManualName = "Membership";
 
-    private static readonly (string Name, string Meaning)[] Environment =
+    /// <summary>The options of every command that contacts a daemon.</summary>
+    public static readonly string[] ConnectionOptions = ["--json", "--socket", "--timeout", "--tls-ca", "--tls-cert", "--tls-key"];
+
+    /// <summary>The environment variables that <c>mbr</c> reads.</summary>
+    public static readonly (string Name, string Meaning)[] Environment =
     [
         ("MBR_SOCKET", "The daemon's Unix socket, or https://HOST:PORT of a remote daemon. Overridden by --socket."),
         (TlsFiles.AuthoritiesVariable,
@@ -23,8 +27,12 @@ internal static class ManPages
         (TlsFiles.KeyVariable, $"PEM file of the client certificate's private key. Overridden by {TlsOptions.KeyOptionName}."),
         ("MBR_DAEMON", "Path of the membershipd executable for mbr demo and mbr replay, if it is not in the same directory as mbr."),
         ("MBR_DAEMON_UID", "An additional user ID that the daemon is trusted to run as. Root and your own user are always trusted."),
+        ("MBR_KEEPER", "The keeper's socket, for mbr lock run."),
+        ("VISUAL, EDITOR", "The editor of mbr config edit. The default is vi."),
+        ("TMPDIR", "The directory of the copy that mbr config edit opens. The default is /var/tmp."),
         ("MBR_DEBUG", "If set, print the underlying exception after an error."),
-        ("NO_COLOR", "If set, disable colour. TERM=dumb disables both colour and redrawing."),
+        ("NO_COLOR", "If set, disable colour. TERM=dumb disables both colour and redrawing. "
+            + "Output that does not go to a terminal is always plain and keeps every column."),
     ];
 
     private static readonly (string Name, string Meaning)[] Files =
@@ -55,8 +63,7 @@ internal static class ManPages
         foreach (var command in root.SelfAndDescendants().Where(static command => command is { HasAction: true, Path.Length: > 0 }))
             page.AddTerm($"mbr {command.Path}", FormatArguments(command), DescribeWithAliases(command));
         page.AddSection("DAEMON CONNECTION OPTIONS");
-        foreach (var option in root.Options.Where(
-            static option => option.Name is "--json" or "--socket" or "--timeout" or "--tls-ca" or "--tls-cert" or "--tls-key"))
+        foreach (var option in root.Options.Where(static option => ConnectionOptions.Contains(option.Name)))
             AddOption(page, option);
         AddExitCodes(page);
         page.AddSection("ERRORS").AddText(
@@ -78,10 +85,11 @@ internal static class ManPages
                 $"mbr {subcommand.Path}",
                 subcommand.Options.Select(FormatUsage).Append(FormatArguments(subcommand)).Where(static part => part.Length > 0));
         page.AddSection("DESCRIPTION").AddText(topLevelCommand.Description);
+        AddNotes(page, topLevelCommand);
         foreach (var subcommand in subcommands)
         {
             if (subcommand != topLevelCommand)
-                page.AddSubsection($"mbr {subcommand.Path}").AddText(DescribeWithAliases(subcommand));
+                AddNotes(page.AddSubsection($"mbr {subcommand.Path}").AddText(DescribeWithAliases(subcommand)), subcommand);
             foreach (var argument in subcommand.Arguments)
                 page.AddTerm(argument.Name, "", DescribeWithChoices(argument));
             foreach (var option in subcommand.Options)
@@ -109,6 +117,11 @@ internal static class ManPages
     public static string FinishPage(RoffBuilder page, IEnumerable<string> pages) =>
         page.AddSection("SEE ALSO").AddText(string.Join(", ", pages)).ToString();
 
+    private static void AddNotes(RoffBuilder page, CommandDescriptor command)
+    {
+        foreach (var paragraph in CommandNotes.For(command.Path)) page.AddParagraph(ReferenceMarkdown.ToPlainText(paragraph));
+    }
+
     private static void AddExitCodes(RoffBuilder page) =>
         AddTerms(
             page, "EXIT STATUS",
@@ -122,8 +135,11 @@ internal static class ManPages
     private static string DescribeWithAliases(CommandDescriptor command) =>
         command.Description + string.Concat(command.AllPaths.Skip(1).Select(static path => $" Alias: mbr {path}."));
 
-    private static string DescribeWithChoices(OptionDescriptor option) =>
-        option.Choices.Count is > 0 and < 12 ? $"{option.Description} One of {string.Join(", ", option.Choices)}." : option.Description;
+    /// <summary>Returns the help text of an option, followed by its choices and its default.</summary>
+    public static string DescribeWithChoices(OptionDescriptor option) =>
+        option.Description
+        + (option.Choices.Count is > 0 and < 12 ? $" One of {string.Join(", ", option.Choices)}." : "")
+        + (option.Default is { Length: > 0 } value ? $" [default: {value}]" : "");
 
     private static string FormatUsage(OptionDescriptor option)
     {
@@ -131,7 +147,8 @@ internal static class ManPages
         return option.IsRequired ? usage : $"[{usage}]";
     }
 
-    private static string FormatArguments(CommandDescriptor command) =>
+    /// <summary>Returns the positional arguments of a command as its synopsis shows them.</summary>
+    public static string FormatArguments(CommandDescriptor command) =>
         string.Join(' ', command.Arguments.Select(static argument => argument.IsRequired ? argument.Name : $"[{argument.Name}]"));
 
     private static string ToSentence(string text) => $"{char.ToUpperInvariant(text[0])}{text[1..]}.";

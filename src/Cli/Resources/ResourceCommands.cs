@@ -44,7 +44,7 @@ internal static class ResourceCommands
         var node = new Argument<string?>("NODE")
         {
             Description = "Name or ID of the resource's new preferred node (default: "
-                + "discard earlier moves and use the best node according to the configuration).",
+                + "discard earlier moves, after which the resource moves only if its failback setting requires that).",
             Arity = ArgumentArity.ZeroOrOne,
         };
         return CreateChangeCommand(

@@ -5,7 +5,7 @@ internal static partial class ErrorCatalogue
 {
     public static readonly ErrorEntry LoginDisabled = new("MB1871", ExitCode.Configuration,
         "logins to the web page are turned off",
-        "the configuration has no api.login (docs/operating/web-page.md)",
+        "the configuration has no api.login (docs/recipes/web-page.md)",
         "add api.login.listen with mbr config edit, and run systemctl enable --now membership-page on each node");
 
     public static readonly ErrorEntry PageNotServed = new("MB1872", ExitCode.Failed,

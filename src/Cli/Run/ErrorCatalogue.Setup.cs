@@ -50,6 +50,6 @@ internal static partial class ErrorCatalogue
 
     public static readonly ErrorEntry SetupFailed = new("MB1859", ExitCode.Failed,
         "{problem}",
-        "this host or the cluster does not meet a condition of mbr cluster (docs/operating/changing.md)",
+        "this host or the cluster does not meet a condition of mbr cluster (docs/guide/changing.md)",
         "{fix}");
 }

@@ -65,7 +65,7 @@ internal static partial class ErrorCatalogue
         "unknown error code, log event or problem: {code}",
         "this version of mbr does not know it; error codes are MB plus four digits, log events are four digits, "
         + "and problem ids are shown by mbr problem list",
-        "list all errors with mbr explain; log events are listed in docs/operating/logs.md");
+        "list all errors with mbr explain; log events are listed in docs/reference/log-events.md");
 
     public static readonly ErrorEntry NoSuchManPage = new("MB1012", ExitCode.NotFound,
         "manual page {page} not found",
@@ -135,7 +135,7 @@ internal static partial class ErrorCatalogue
         "cannot reach the daemon at {socket}: permission denied",
         "you are {user}; only users with a role can open the socket, and by default only root and the daemon's own user have one",
         "run the command as root, or ask for a role in api.roles of the configuration, which also grants access to the socket "
-        + "(docs/operating/security.md)");
+        + "(docs/recipes/remote-access.md)");
 
     public static readonly ErrorEntry NotASocket = new("MB1204", ExitCode.Unreachable,
         "cannot reach the daemon: {socket} is {kind}, not a socket",

@@ -75,8 +75,8 @@ internal static class ApiKeys
         },
         new("tcp", AnyText)
         {
-            Meaning = "The listen address for [remote clients](security.md), which need certificates. Given a network, each node listens "
-                + "on its own address in that network.",
+            Meaning = "The listen address for [remote clients](../recipes/remote-access.md), which need certificates. Given a network, "
+                + "each node listens on its own address in that network.",
             RangeText = "a network and port (`10.0.0.0/24:7801`), or `address:port`",
             Effective = static c => c.Api.Tcp ?? "none",
         },
@@ -107,26 +107,28 @@ internal static class ApiKeys
         },
         new("page", AnyText)
         {
-            Meaning = "The HTTP listen address for [metrics and health checks](monitoring.md). Use a loopback address unless a management "
+            Meaning = "The HTTP listen address for [metrics and health checks](metrics.md). Use a loopback address unless a management "
                 + "network protects it.",
             RangeText = "`address:port`",
             Effective = static c => c.Api.PageEndpoint?.ToString() ?? "none",
         },
         new("page_shows", Choice("nothing", "names", "reasons"))
         {
-            Meaning = "What the [web page](web-page.md#without-a-login) at `/` shows: nothing, names and states, or all messages as well.",
+            Meaning = "What the [web page](../recipes/web-page.md#without-a-login) at `/` shows: nothing, names and states, or all "
+                + "messages as well.",
             Default = "nothing",
             Effective = static c => c.Api.PageDetailLevel,
         },
         new("login", Map(Login))
         {
-            Meaning = "Enables [logins to the web page](web-page.md#log-in) over HTTPS.",
+            Meaning = "Enables [logins to the web page](../recipes/web-page.md#log-in) over HTTPS.",
             Scope = KeyScope.Reload,
         },
         new("page_hosts", Names)
         {
             Meaning = "Additional host names under which the web page is served, such as that of a [reverse "
-                + "proxy](web-page.md#behind-a-reverse-proxy). IP addresses, `localhost`, node names and the host's own name always work.",
+                + "proxy](../recipes/web-page.md#behind-a-reverse-proxy). IP addresses, `localhost`, node names and the host's own name "
+                + "always work.",
             RangeText = "a host name or a list, without scheme, port or wildcard",
             Effective = static c => Join(c.Api.PageHostNames, ","),
         },
@@ -154,7 +156,7 @@ internal static class ApiKeys
         },
         new("traces", Flag)
         {
-            Meaning = "Export [traces](monitoring.md#traces) as well as metrics.",
+            Meaning = "Export [traces](metrics.md#traces) as well as metrics.",
             Default = true,
             Effective = static c => c.Telemetry.Traces,
         },
@@ -168,7 +170,7 @@ internal static class ApiKeys
 
     private static ConfigurationKey CreateRoleKey(Role role) => new(RoleText.Format(role), ListOf(AnyText))
     {
-        Meaning = "The callers that have this [role](security.md). List each caller under only one role.",
+        Meaning = "The callers that have this [role](../recipes/remote-access.md). List each caller under only one role.",
         RangeText = "a list of `user:NAME`, `group:NAME`, `cert:NAME` or `others`",
         Effective = c => Join(c.Api.Roles.Where(grant => grant.Role == role).Select(static grant => Printable.Escape(grant.Text)), ", "),
     };

@@ -14,7 +14,7 @@ public enum KeyScope
 }
 
 /// <summary>One key of the configuration file. The parser, the JSON Schema, the manual and <c>--effective</c> all read this.</summary>
-/// <remarks>The texts are Markdown. Their links are relative to <c>docs/operating</c>.</remarks>
+/// <remarks>The texts are Markdown. Their links are relative to <c>docs/reference</c>.</remarks>
 internal sealed record ConfigurationKey(string Name, ValueShape Shape)
 {
     public required string Meaning { get; init; }

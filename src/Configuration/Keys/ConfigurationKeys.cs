@@ -65,8 +65,8 @@ public static class ConfigurationKeys
         },
         new("link_rates", ListOf(TextLike("^(any|[0-9]+baud)$")))
         {
-            Meaning = "Declares a [serial line](serial-link.md). While it is the only working link, the node limits its clients' "
-                + "messages. Its low MTU is not reported as a problem.",
+            Meaning = "Declares a [serial line](../recipes/serial-link.md). While it is the only working link, the node limits its "
+                + "clients' messages. Its low MTU is not reported as a problem.",
             DefaultText = "`any` for all",
             RangeText = "per link, `any` or a rate from `115200baud`",
             Scope = KeyScope.Restart,

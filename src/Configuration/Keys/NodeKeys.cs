@@ -26,7 +26,7 @@ internal static class NodeKeys
         },
         new("secret_file", AnyText)
         {
-            Meaning = "The file with the device's [main secret](fencing.md#secrets), which is `password` for most agents.",
+            Meaning = "The file with the device's [main secret](../guide/fencing.md#secrets), which is `password` for most agents.",
             RangeText = "a file with mode 0600",
         },
         new("secret_files", MapOf(AnyText))
@@ -36,9 +36,9 @@ internal static class NodeKeys
         },
         new("off_within", Duration(FromSeconds(1), ConfigurationLimits.PowerOffTimeoutMax))
         {
-            Meaning = "The [time limit](fencing.md#how-long-a-device-may-take) for powering the node off and verifying it. Too low: "
-                + "fencing is recorded as failed, and both nodes of a pair can end up off. Too high: the next level, and the other node "
-                + "of a pair, wait longer.",
+            Meaning = "The [time limit](../guide/fencing.md#how-long-a-device-may-take) for powering the node off and verifying it. Too "
+                + "low: fencing is recorded as failed, and both nodes of a pair can end up off. Too high: the next level, and the other "
+                + "node of a pair, wait longer.",
             Default = ConfigurationLimits.PowerOffTimeoutDefault,
         },
         new("after", Choice("on", "off"))
@@ -119,7 +119,7 @@ internal static class NodeKeys
         },
         new("has", MapOf(Scalar))
         {
-            Meaning = "The node's [attributes and capacities](placement.md), such as `{ rack: a, memory: 32 }`.",
+            Meaning = "The node's [attributes and capacities](../recipes/placement.md), such as `{ rack: a, memory: 32 }`.",
             RangeText = "up to 64 names with values of up to 256 bytes, without quotes, `$` or backslashes",
         },
     ])

@@ -58,7 +58,8 @@ internal static class QuorumKeys
         },
         new("fingerprint", AnyText)
         {
-            Meaning = "The SHA-256 of the public key of an [invited witness](changing.md#add-a-witness). Replaces the three files.",
+            Meaning = "The SHA-256 of the public key of an [invited witness](../guide/changing.md#add-a-witness). Replaces the three "
+                + "files.",
             RangeText = "64 lower-case hexadecimal digits",
             Effective = static c => c.Quorum.Witness?.Enrollment?.Fingerprint,
         },
@@ -116,7 +117,7 @@ internal static class QuorumKeys
         new("wait_for_all", Flag)
         {
             Meaning = "After every start, withhold quorum until all nodes have been seen once. The [first "
-                + "start](quorum.md#nodes-without-saved-cluster-state) always waits.",
+                + "start](../guide/quorum.md#nodes-without-saved-cluster-state) always waits.",
             DefaultText = "`false`; `true` with `two-node` unless `start_wait` is set",
             Effective = static c => c.Quorum.WaitForAll,
         },

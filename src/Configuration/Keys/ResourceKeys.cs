@@ -30,24 +30,25 @@ internal static class ResourceKeys
         },
         new("only", OneOf(Names, MapOf(OneOf(Scalar, ListOf(Scalar)))))
         {
-            Meaning = "The nodes on which the resource may run, or the [attributes](placement.md#node-attributes) that they must have.",
+            Meaning = "The nodes on which the resource may run, or the [attributes](../recipes/placement.md#node-attributes) that they "
+                + "must have.",
             DefaultText = "all nodes",
             RangeText = "a node or a list, by name or id; or a map, such as `{ rack: [a, b] }`",
         },
         new("needs", MapOf(Number(0, uint.MaxValue)))
         {
-            Meaning = "The [capacity](placement.md#capacity) that the resource uses, such as `{ memory: 12 }`.",
+            Meaning = "The [capacity](../recipes/placement.md#capacity) that the resource uses, such as `{ memory: 12 }`.",
             RangeText = "up to 8 attributes of `has`, each with a whole number",
         },
         new("copies", OneOf(Constant("all"), ListOf(AnyName, min: 1)))
         {
-            Meaning = "Makes the resource a [clone](placement.md#clones), which runs once on each of these nodes. For a [resource with "
-                + "roles](replicated-data.md), these nodes have a copy, and the keys about placement apply to the primary.",
+            Meaning = "Makes the resource a [clone](../recipes/placement.md#clones), which runs once on each of these nodes. For a "
+                + "[resource with roles](replicated-data.md), these nodes have a copy, and the keys about placement apply to the primary.",
             RangeText = "`all`, or a list of nodes",
         },
         new("with_secondary", AnyName)
         {
-            Meaning = "Run with a [readable secondary](postgresql.md#connect) of that database, or else with its primary.",
+            Meaning = "Run with a [readable secondary](../recipes/postgresql.md#connect) of that database, or else with its primary.",
             RangeText = "a `postgresql` resource",
         },
         new("with_copy", Names)
@@ -62,8 +63,8 @@ internal static class ResourceKeys
         },
         new("critical", Flag)
         {
-            Meaning = "With `false`, a resource that runs `with` another [fails alone](failover.md#restarts-and-retries): its failures never move the "
-                + "group.",
+            Meaning = "With `false`, a resource that runs `with` another [fails alone](resources.md#restarts-and-retries): its failures "
+                + "never move the group.",
             Default = true,
         },
         new("after", Names)
@@ -119,7 +120,7 @@ internal static class ResourceKeys
         },
         new("freeze", Flag)
         {
-            Meaning = "Whether the resource may be [frozen](disturbances.md) while its node has no lease. With `false` it is killed "
+            Meaning = "Whether the resource may be [frozen](../guide/failures.md) while its node has no lease. With `false` it is killed "
                 + "instead.",
             Default = true,
         },
@@ -132,7 +133,7 @@ internal static class ResourceKeys
         new("split", Choice("serve-both"))
         {
             Meaning = "With `quorum.mode: two-node`, accept split brain: [both nodes run the "
-                + "resource](failover.md#two-nodes-without-a-witness) during a network partition. Conflicts with `exclusive`.",
+                + "resource](../guide/quorum.md#two-nodes-without-a-witness) during a network partition. Conflicts with `exclusive`.",
         },
     ]);
 

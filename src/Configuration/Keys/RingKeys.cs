@@ -41,7 +41,7 @@ internal static class RingKeys
         new("grace", Duration(Zero, FromHours(1)))
         {
             Meaning = "How long an absent node is not fenced and keeps its exclusive resources and primaries. Too low: "
-                + "[disturbances](disturbances.md) cause fencing. Too high: those resources fail over late.",
+                + "[disturbances](../guide/failures.md) cause fencing. Too high: those resources fail over late.",
             DefaultText = "2s with `fast`, 8s up to the `link_down` of `lan`, otherwise 4 x `link_down` and at least 20s",
             Effective = static c => c.Timing.Grace,
         },

@@ -138,7 +138,7 @@ internal sealed class BalancerReader() : ResourceReader(Table)
         },
     ])
     {
-        Summary = "a [load balancer](load-balancing.md) on a virtual IP",
+        Summary = "a [load balancer](../recipes/load-balancing.md) on a virtual IP",
         AlsoRequires = ["with"],
         Example = """{ "with": "web-ip", "ports": [80], "servers": ["10.0.0.11"] }""",
     };

@@ -7,7 +7,7 @@ internal sealed class ConsumerReader() : ResourceReader(Table)
 {
     private static readonly KeySection Table = new(NameOf<ConsumerSettings>(), [])
     {
-        Summary = "[work inside your own application](../sdk.md#consumers), which is connected to its daemon",
+        Summary = "[work inside your own application](dotnet.md#consumers), which is connected to its daemon",
     };
 
     public override string ReadSettings(YamlMapBinder map, IReadOnlyList<NodeConfiguration> nodes) =>

@@ -67,7 +67,7 @@ internal sealed partial class ContainerReader() : ResourceReader(Table)
         SharedKeys.StartTimeout,
     ])
     {
-        Summary = "a [container](containers.md) of podman, docker or systemd-nspawn",
+        Summary = "a [container](../recipes/containers.md) of podman, docker or systemd-nspawn",
         Example = """{ "image": "localhost/wiki" }""",
     };
 

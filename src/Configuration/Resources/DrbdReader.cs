@@ -15,7 +15,7 @@ internal sealed class DrbdReader() : ResourceReader(Table)
         },
     ])
     {
-        Summary = "a [DRBD device](drbd.md) that is mirrored between two nodes",
+        Summary = "a [DRBD device](../recipes/drbd.md) that is mirrored between two nodes",
         AlsoRequires = ["copies"],
         Example = """{ "resource": "r0", "copies": ["n1", "n2"] }""",
     };

@@ -81,7 +81,7 @@ internal sealed class OcfReader() : ResourceReader(Table)
         },
     ])
     {
-        Summary = "anything that an [OCF resource agent](ocf-agents.md) manages",
+        Summary = "anything that an [OCF resource agent](../recipes/ocf-agents.md) manages",
         Example = """{ "agent": "heartbeat:nginx" }""",
     };
 

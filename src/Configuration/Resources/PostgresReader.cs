@@ -108,7 +108,7 @@ internal sealed class PostgresReader() : ResourceReader(Table)
         },
     ])
     {
-        Summary = "a [PostgreSQL database](postgresql.md) with synchronous standbys",
+        Summary = "a [PostgreSQL database](../recipes/postgresql.md) with synchronous standbys",
         AlsoRequires = ["copies"],
         Example = """{ "copies": "all", "data": "/var/lib/postgresql/15/main", "replication": { "secret_file": "db.secret" } }""",
     };

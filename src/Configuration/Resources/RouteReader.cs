@@ -43,7 +43,7 @@ internal sealed class RouteReader() : ResourceReader(Table)
         },
     ])
     {
-        Summary = "a [route](gateways.md) that moves with other resources",
+        Summary = "a [route](../recipes/gateways.md) that moves with other resources",
         Example = """{ "to": "default", "via": "10.0.0.254" }""",
     };
 

@@ -31,9 +31,9 @@ internal sealed class ScriptReader() : ResourceReader(Table)
         },
         new("monitor", Flag)
         {
-            Meaning = "`false` calls the script [as heartbeat does](from-heartbeat.md#how-scripts-are-called): `status` runs only around "
-                + "`start` and `stop`, never periodically and never on a standby node. Unmanaged copies of the service then go "
-                + "undetected, and so do failures unless it has a health check. `check` then requires `check_command`.",
+            Meaning = "`false` calls the script [as heartbeat does](../migration/from-heartbeat.md#how-scripts-are-called): `status` "
+                + "runs only around `start` and `stop`, never periodically and never on a standby node. Unmanaged copies of the service "
+                + "then go undetected, and so do failures unless it has a health check. `check` then requires `check_command`.",
             Default = true,
         },
         SharedKeys.Environment,

@@ -50,6 +50,15 @@ internal sealed record MetricDefinition(
     /// </summary>
     public string? PrometheusName { get; init; }
 
+    /// <summary>The names of the labels of each sample, for the manual.</summary>
+    public IReadOnlyList<string> Labels { get; init; } = [];
+
+    /// <summary>True if a node without quorum has no samples, for the manual.</summary>
+    public bool NeedsQuorum { get; init; }
+
+    /// <summary>Markdown that follows the help text in the manual, or null.</summary>
+    public string? Remarks { get; init; }
+
     /// <summary>True if the .NET runtime's own meter also provides this metric. The OTLP export then uses the runtime's version.</summary>
     public bool IsProvidedByRuntime { get; init; }
 }

@@ -8,7 +8,7 @@ namespace Membership.Daemon.Telemetry;
 
 /// <summary>
 /// Defines all metrics of the daemon. The names must not change, because dashboards and alerts depend on them
-/// (docs/operating/monitoring.md).
+/// (docs/reference/metrics.md).
 /// </summary>
 internal static class MetricTable
 {
@@ -19,17 +19,22 @@ internal static class MetricTable
     [
         new(
             "membership.problems", MetricKind.Gauge, "{problem}",
-            "1 for each current cluster problem, as known to all members. Hidden problems are excluded.", ProblemSamples),
+            "1 for each current cluster problem, as known to all members. Hidden problems are excluded.", ProblemSamples)
+        { Labels = ["level", "kind", "about"] },
         new(
             "membership.members", MetricKind.Gauge, "{node}", "Number of configured nodes in each state, as seen by this node.",
-            MemberSamples),
+            MemberSamples)
+        { Labels = ["state"], Remarks = "`state` is member, held_out or unreachable." },
         new(
             "membership.node.state", MetricKind.Gauge, "", "1 for the current state of each configured node, as seen by this node.",
-            NodeStateSamples),
-        new("membership.node.version", MetricKind.Gauge, "", "1 for the software version that each known node runs.", VersionSamples),
+            NodeStateSamples)
+        { Labels = ["node", "state"] },
+        new("membership.node.version", MetricKind.Gauge, "", "1 for the software version that each known node runs.", VersionSamples)
+        { Labels = ["node", "version"] },
         new(
             "membership.view.changes", MetricKind.Counter, "{change}",
-            "Number of membership changes (regular views installed after the first), by cause.", ViewCountSamples),
+            "Number of membership changes (regular views installed after the first), by cause.", ViewCountSamples)
+        { Labels = ["cause"], Remarks = "`cause` is join, leave, crash, merge or config." },
         new(
             "membership.view.duration", MetricKind.Histogram, "s", "Time from detecting a membership change to installing the new view.",
             s => [Sample.Create(s.Ring.Metrics.ViewChange)]),
@@ -37,13 +42,15 @@ internal static class MetricTable
             [Sample.Create(s.Ring.Quorum.IsQuorate ? 1 : 0)]),
         new(
             "membership.quorum.votes", MetricKind.Gauge, "{vote}",
-            "Number of votes that are present, needed for quorum and expected in total.", VoteSamples),
+            "Number of votes that are present, needed for quorum and expected in total.", VoteSamples)
+        { Labels = ["kind"], Remarks = "`kind` is present, needed or expected." },
         new(
             "membership.witness.granted", MetricKind.Gauge, "",
             "1 while the witness grants its votes to this node. At 0, the next failure may cause loss of quorum.",
-            s => s.Process.WitnessGranted is { } granted ? [Sample.Create(granted ? 1 : 0)] : []),
+            s => s.Process.WitnessGranted is { } granted ? [Sample.Create(granted ? 1 : 0)] : [])
+        { Remarks = "Absent without a witness." },
         new("membership.quorum.malformed", MetricKind.Counter, "{message}", "Number of malformed quorum messages that were dropped.", s =>
-            [Sample.Create(s.Ring.QuorumMalformed)]),
+            [Sample.Create(s.Ring.QuorumMalformed)]) { Remarks = "They indicate a node with another version, or a bug." },
 
         new("membership.ring.rotation.duration", MetricKind.Histogram, "s", "Duration of one token rotation while the ring is busy.", s =>
             [Sample.Create(s.Ring.Metrics.Rotation)]),
@@ -51,32 +58,45 @@ internal static class MetricTable
             [Sample.Create(s.Ring.TokenLosses)]),
         new(
             "membership.ring.hold.duration", MetricKind.Histogram, "s", "Time that this node spends processing the token on each visit.",
-            s => [Sample.Create(s.Ring.Metrics.TokenVisitDurations)]),
+            s => [Sample.Create(s.Ring.Metrics.TokenVisitDurations)])
+        { Remarks = "The node with the highest value is the slow one." },
         new(
             "membership.ring.input.slowest", MetricKind.Gauge, "s",
             "Highest CPU time that the ring thread spent on one input of each kind in the last two minutes. Inputs under 1 ms are omitted.",
-            SlowestInputSamples),
+            SlowestInputSamples)
+        {
+            Labels = ["input"],
+            Remarks = "`input` is `datagram`, `tick` or a call such as `acquire-locks`. A suffix after `+` names what it delivered: "
+                + "`locks`, `resources`, `groups`, `quorum` or `view`. Times above a third of `link_down` are logged (event 1029).",
+        },
 
         new(
             "membership.message.sent", MetricKind.Counter, "{message}",
             "Number of messages sent by this node's clients, counted when they are delivered locally.",
-            s => SamplesByDeliveryLevel(s.Ring.Metrics.Sent)),
+            s => SamplesByDeliveryLevel(s.Ring.Metrics.Sent))
+        { Labels = ["delivery"], Remarks = "`delivery` is agreed or safe." },
         new("membership.message.delivered", MetricKind.Counter, "{message}", "Number of client messages delivered on this node.", s =>
-            SamplesByDeliveryLevel(s.Ring.Metrics.Delivered)),
+            SamplesByDeliveryLevel(s.Ring.Metrics.Delivered)) { Labels = ["delivery"] },
         new(
             "membership.message.delivery.duration", MetricKind.Histogram, "s",
-            "Latency of messages from this node's clients, from acceptance to local delivery.", DeliveryLatencySamples),
+            "Latency of messages from this node's clients, from acceptance to local delivery.", DeliveryLatencySamples)
+        { Labels = ["delivery"] },
         new(
             "membership.message.retransmits", MetricKind.Counter, "{message}",
             "Number of frames that this node retransmitted because another node missed them.", s => [Sample.Create(s.Ring.FramesResent)]),
-        new("membership.packet.io", MetricKind.Counter, "By", "UDP bytes sent and received on each link.", LinkTrafficSamples),
+        new("membership.packet.io", MetricKind.Counter, "By", "UDP bytes sent and received on each link.", LinkTrafficSamples)
+        { Labels = ["direction", "link"] },
         new(
             "membership.packet.dropped", MetricKind.Counter, "{packet}", "Number of UDP packets and frames dropped, by reason.",
-            DroppedDatagramSamples),
+            DroppedDatagramSamples)
+        {
+            Labels = ["reason"],
+            Remarks = "The reasons are [those of the status](status.md#dropped-packets), plus `duplicate`.",
+        },
         new("membership.link.up", MetricKind.Gauge, "", "1 while a link to a peer works in both directions.", s =>
-            SamplesPerLink(s, static link => Sample.Create(link.State == LinkState.Up ? 1 : 0))),
+            SamplesPerLink(s, static link => Sample.Create(link.State == LinkState.Up ? 1 : 0))) { Labels = ["link", "peer"] },
         new("membership.link.rtt", MetricKind.Histogram, "s", "Round-trip time on a link to a peer.", s =>
-            SamplesPerLink(s, static link => Sample.Create(link.RttHistogram))),
+            SamplesPerLink(s, static link => Sample.Create(link.RttHistogram))) { Labels = ["link", "peer"] },
         new(
             "membership.flow.backlog", MetricKind.UpDown, "{message}", "Number of messages waiting for the token before they can be sent.",
             s => [Sample.Create(s.Ring.QueuedMessages)]),
@@ -86,70 +106,90 @@ internal static class MetricTable
         new(
             "membership.group.members", MetricKind.Gauge, "{member}",
             "Number of process group members. Groups listed in the configuration are reported by name; all others are summed.",
-            GroupMemberSamples),
+            GroupMemberSamples)
+        { Labels = ["group"], Remarks = "`telemetry.groups` lists the names. The sum has an empty `group`." },
 
-        new("membership.resource.state", MetricKind.Gauge, "", "1 for the current state of each resource.", ResourceSamples.StateSamples),
+        new("membership.resource.state", MetricKind.Gauge, "", "1 for the current state of each resource.", ResourceSamples.StateSamples)
+        { Labels = ["resource", "state"], NeedsQuorum = true },
         new(
             "membership.resource.owner", MetricKind.Gauge, "", "1 for the node that is running, starting or stopping a resource.",
-            ResourceSamples.OwnerSamples),
+            ResourceSamples.OwnerSamples)
+        { Labels = ["resource", "node"], NeedsQuorum = true },
         new(
             "membership.resource.owner.age", MetricKind.Gauge, "s",
             "Time since a resource moved to its current owner from another node, if this daemon observed the move.",
-            ResourceSamples.OwnerAgeSamples),
+            ResourceSamples.OwnerAgeSamples)
+        { Labels = ["resource"], NeedsQuorum = true },
         new(
             "membership.resource.failures", MetricKind.Gauge, "{failure}",
-            "Number of uncleared failures of a resource, summed over all nodes.", ResourceSamples.FailureSamples),
+            "Number of uncleared failures of a resource, summed over all nodes.", ResourceSamples.FailureSamples)
+        { Labels = ["resource"], NeedsQuorum = true },
         new(
             "membership.resource.last_stop", MetricKind.Gauge, "", "1 for the reason for which the cluster last stopped a resource.",
-            ResourceSamples.LastStopSamples),
+            ResourceSamples.LastStopSamples)
+        { Labels = ["resource", "reason"], NeedsQuorum = true, Remarks = "The reasons are those of the [history](history.md)." },
         new(
             "membership.resource.copy.primary", MetricKind.Gauge, "", "1 for the copy of a resource with roles that is the primary.",
-            ResourceSamples.CopyPrimarySamples),
+            ResourceSamples.CopyPrimarySamples)
+        { Labels = ["resource", "node"], NeedsQuorum = true },
         new(
             "membership.resource.copy.in_sync", MetricKind.Gauge, "",
             "1 for each copy of replicated data that has every acknowledged write.",
-            ResourceSamples.CopyInSyncSamples),
+            ResourceSamples.CopyInSyncSamples)
+        { Labels = ["resource", "node"], NeedsQuorum = true },
         new(
             "membership.resource.copy.lag", MetricKind.Gauge, "By", "How far a replicating secondary is behind its primary.",
-            ResourceSamples.CopyLagSamples),
+            ResourceSamples.CopyLagSamples)
+        { Labels = ["resource", "node"], NeedsQuorum = true },
         new(
             "membership.resource.copy.replay_lag", MetricKind.Gauge, "By", "How far a secondary's replay is behind its primary.",
-            ResourceSamples.CopyReplayLagSamples),
+            ResourceSamples.CopyReplayLagSamples)
+        { Labels = ["resource", "node"], NeedsQuorum = true },
         new(
             "membership.resource.copy.position", MetricKind.Gauge, "By",
-            "How far a primary has written its log, or a secondary has replayed it.", ResourceSamples.CopyPositionSamples),
+            "How far a primary has written its log, or a secondary has replayed it.", ResourceSamples.CopyPositionSamples)
+        { Labels = ["resource", "node"], NeedsQuorum = true },
         new(
             "membership.resource.copy.pending_restart", MetricKind.Gauge, "", "1 while a changed parameter waits for the copy's restart.",
-            ResourceSamples.CopyPendingRestartSamples),
+            ResourceSamples.CopyPendingRestartSamples)
+        { Labels = ["resource", "node"], NeedsQuorum = true },
         new(
             "membership.balancer.server.up", MetricKind.Gauge, "", "1 while a balancer's server passes its health check.",
-            BalancerSamples.HealthSamples),
+            BalancerSamples.HealthSamples)
+        { Labels = ["resource", "server"], NeedsQuorum = true },
         new(
             "membership.balancer.server.weight", MetricKind.Gauge, "",
-            "The weight of a balancer's server, or 0 while it gets no new connections.", BalancerSamples.WeightSamples),
+            "The weight of a balancer's server, or 0 while it gets no new connections.", BalancerSamples.WeightSamples)
+        { Labels = ["resource", "server"], NeedsQuorum = true },
         new(
             "membership.balancer.server.connections", MetricKind.Gauge, "{connection}",
-            "Number of open TCP connections or recent UDP flows of a balancer's server.", BalancerSamples.ConnectionSamples),
+            "Number of open TCP connections or recent UDP flows of a balancer's server.", BalancerSamples.ConnectionSamples)
+        { Labels = ["resource", "server"], NeedsQuorum = true },
         new(
             "membership.resource.section.differs", MetricKind.Gauge, "",
             "1 while the resources section of this node's configuration file differs from the active one.",
-            ResourceSamples.ConfigurationDiffersSamples),
+            ResourceSamples.ConfigurationDiffersSamples)
+        { NeedsQuorum = true },
         new(
             "membership.keeper.answering", MetricKind.Gauge, "",
             "1 while the local keeper (the resource executor) responds. At 0, no resource can start on this node.",
-            ResourceSamples.KeeperSamples),
+            ResourceSamples.KeeperSamples)
+        { Remarks = "Absent if the file has no resources." },
 
         new(
             "membership.fencing.devices.answering", MetricKind.Gauge, "",
             "1 while a node's fence devices respond to this node. At 0, this node cannot fence that node.",
-            FencingSamples.DeviceReachability),
+            FencingSamples.DeviceReachability)
+        { Labels = ["machine"], NeedsQuorum = true },
         new(
             "membership.fencing.switched.off", MetricKind.Gauge, "{time}", "Number of times the cluster fenced a node in the last hour.",
-            FencingSamples.FencingCounts),
+            FencingSamples.FencingCounts)
+        { Labels = ["machine"], NeedsQuorum = true },
         new(
             "membership.watchdog.time", MetricKind.Gauge, "s",
             "Watchdog timeout after which this host is reset if its keeper stops responding. 0 if there is no usable watchdog.",
-            FencingSamples.WatchdogTimeout),
+            FencingSamples.WatchdogTimeout)
+        { NeedsQuorum = true, Remarks = "Absent if none is configured." },
 
         new("membership.client.connected", MetricKind.UpDown, "{client}", "Number of open client streams.", s =>
             [Sample.Create(s.Process.Clients.Streams.Connected)]),
@@ -159,7 +199,8 @@ internal static class MetricTable
             s => [Sample.Create(s.Process.Clients.Streams.QueuedBytes)]),
         new(
             "membership.client.disconnects", MetricKind.Counter, "{client}", "Number of client disconnections, by reason.",
-            ClientDisconnectSamples),
+            ClientDisconnectSamples)
+        { Labels = ["reason"], Remarks = "`reason` is closed, or slow if the daemon disconnected a client that did not read." },
         new(
             "membership.client.wait", MetricKind.Counter, "s",
             "Time that the ring thread, and with it the whole ring, paused so that slow clients could catch up.",
@@ -175,30 +216,37 @@ internal static class MetricTable
         new(
             "membership.disturbance.margin", MetricKind.Gauge, "s",
             "Time that was left of the lease and the grace when the last disturbance ended.",
-            s => s.Ring.Metrics.LastDisturbanceMargin is { } margin ? [Sample.Create(margin.TotalSeconds)] : []),
+            s => s.Ring.Metrics.LastDisturbanceMargin is { } margin ? [Sample.Create(margin.TotalSeconds)] : [])
+        { Remarks = "Absent before the first." },
         new(
             "membership.health.score", MetricKind.Gauge, "",
             "Local slowness score: 0 is healthy, and each stall in the last few minutes adds 1, up to 8.",
-            s => [Sample.Create(s.Ring.Metrics.GetHealthScore)]),
+            s => [Sample.Create(s.Ring.Metrics.GetHealthScore)])
+        { Remarks = "Each 30 s without a stall subtracts 1." },
         new(
             "membership.key.age", MetricKind.Gauge, "s", "Time since the key file was last modified, reported for each key in it.",
-            KeyAgeSamples),
+            KeyAgeSamples)
+        { Labels = ["key_id", "state"], Remarks = "A key that was already in the file is older than this." },
         new(
             "membership.certificate.left", MetricKind.Gauge, "s",
             "Time until the TLS certificate for remote clients, or one of its CA certificates, expires. Negative after expiry.",
-            s => s.Process.CertificateTimeToExpiry is { } left ? [Sample.Create(left.TotalSeconds)] : []),
+            s => s.Process.CertificateTimeToExpiry is { } left ? [Sample.Create(left.TotalSeconds)] : [])
+        { Remarks = "Absent without `api.tcp`." },
         new(
             "rpc.server.call.duration", MetricKind.Histogram, "s",
-            "Duration of completed client calls, including streams and rejected calls.", CallDurationSamples),
+            "Duration of completed client calls, including streams and rejected calls.", CallDurationSamples)
+        { Labels = ["method", "status"] },
         new("rpc.server.call.active", MetricKind.UpDown, "{call}", "Number of client calls in progress.", s =>
-            s.Process.Clients.Calls.Active.Select(static call => Sample.Create(call.Count, new Label("method", call.Method)))),
+            s.Process.Clients.Calls.Active.Select(static call => Sample.Create(call.Count, new Label("method", call.Method))))
+        { Labels = ["method"] },
         new(
             "membership.auth.denied", MetricKind.Counter, "{call}", "Number of calls denied because the caller lacked the required role.",
-            DeniedCallSamples),
+            DeniedCallSamples)
+        { Labels = ["rpc", "role"] },
         new("membership.audit.dropped", MetricKind.Counter, "{line}", "Number of audit log lines that were dropped.", s =>
             [Sample.Create(s.Process.Clients.AuditDropped)]),
         new("membership.disk.errors", MetricKind.Counter, "{error}", "Number of failed writes to the state directory.", s =>
-            [Sample.Create(s.Process.Clients.DiskErrors)]),
+            [Sample.Create(s.Process.Clients.DiskErrors)]) { Remarks = "The daemon stops after such a failure." },
         new("membership.disk.free", MetricKind.Gauge, "By", "Free space on the file system of the state directory.", s =>
             s.Process.StateFreeBytes is { } free ? [Sample.Create(free)] : []),
         new(
@@ -213,7 +261,7 @@ internal static class MetricTable
         new("process.start.time", MetricKind.Gauge, "s", "Start time of the daemon since the Unix epoch.", s =>
             [Sample.Create(s.Process.StartTime)]) { PrometheusName = "process_start_time_seconds" },
         new("dotnet.gc.collections", MetricKind.Counter, "{collection}", "Number of garbage collections since the daemon started.", _ =>
-            GarbageCollectionSamples()) { IsProvidedByRuntime = true },
+            GarbageCollectionSamples()) { IsProvidedByRuntime = true, Labels = ["gc_heap_generation"] },
         new("dotnet.gc.pause.time", MetricKind.Counter, "s", "Time that threads were paused for garbage collection.", _ =>
             [Sample.Create(GC.GetTotalPauseDuration().TotalSeconds)]) { IsProvidedByRuntime = true },
         new(

@@ -78,7 +78,7 @@ public sealed class BalancerImportTests : IDisposable
         var text = await _harness.ImportAsync(Keepalived(line, ""));
 
         Assert.DoesNotContain("type: balancer", text, StringComparison.Ordinal);
-        Assert.Matches($"{reason}.*docs/operating/load-balancing.md#ipvs", text);
+        Assert.Matches($"{reason}.*docs/recipes/load-balancing.md#ipvs", text);
         await _harness.AssertRefusedAsync(Keepalived(line, ""), reason, "--strict");
     }
 

@@ -79,7 +79,7 @@ public sealed partial class HelpTests : IDisposable
             """
             event 1014: a node cannot join because its version or its cluster, ring or link settings differ
               level: error
-              fix: use the same settings on all nodes (docs/operating/configuration.md), then restart the node that you corrected
+              fix: use the same settings on all nodes (docs/reference/configuration.md), then restart the node that you corrected
               (for the unrelated error MB1014, run: mbr explain MB1014)
 
             """, run.Output);
@@ -87,17 +87,9 @@ public sealed partial class HelpTests : IDisposable
     }
 
     [Fact]
-    public void Manual_table_rows_are_parsed_without_markdown_markup()
-    {
-        var row = Assert.Single(
-            DocumentationEntry.Parse(
-                "| kind | level | meaning | mend |\n|---|---|---|---|\n"
-                + "| <a id=\"node-lost\"></a>`node-lost` | warning | a \\| b | `mbr x` |\n| a | b | c |\n"),
-            static row => row.Names[0] != "kind");
-
-        Assert.Equal(("node-lost", "warning", "a | b", "mbr x"), (row.Names[0], row.Level, row.Meaning, row.Fix));
-        Assert.True(DocumentationEntry.LogEvents.Count > 50);
-    }
+    public void Markdown_is_printed_as_plain_text_with_the_paths_of_its_links() => Assert.Equal(
+        "run mbr x; see keys (docs/reference/configuration.md#timing) and quorum (docs/guide/quorum.md)",
+        ReferenceMarkdown.ToPlainText("run `mbr x`; see [keys](configuration.md#timing) and [quorum](../guide/quorum.md)"));
 
     [Theory]
     [MemberData(nameof(Commands))]
@@ -234,11 +226,11 @@ public sealed partial class HelpTests : IDisposable
     {
         var command = CommandTree.SelfAndDescendants().Single(each => each.Path == path);
         var page = (await Run("man", $"mbr-{path.Split(' ')[0]}")).Output.Replace("\\-", "-", StringComparison.Ordinal);
-        var table = await File.ReadAllTextAsync(Path.Combine(SourceTree.Root, "docs/operating/cli.md"));
+        var table = await File.ReadAllTextAsync(Path.Combine(SourceTree.Root, "docs/reference/commands.md"));
 
         Assert.All(command.AllPaths, typed => Assert.Contains($"mbr {typed}", page, StringComparison.Ordinal));
         Assert.All(command.Options, option => Assert.Contains(option.Name, page, StringComparison.Ordinal));
-        Assert.All(command.AllPaths, typed => Assert.Matches($@"`{Regex.Escape(typed)}[` ]", table));
+        Assert.All(command.AllPaths, typed => Assert.Matches($@"`mbr {Regex.Escape(typed)}[` ]", table));
     }
 
     [Fact]

@@ -11,9 +11,9 @@ public sealed class ScriptCompatibilityTests
     {
         var shared = (
             from error in ErrorCatalogue.All
-            from logEvent in DocumentationEntry.LogEvents
-            where logEvent.Names.Contains(error.Code["MB".Length..])
-            select (error, logEvent)).ToList();
+            from logEvent in LogEventCatalogue.All
+            where logEvent.Name == error.Code["MB".Length..]
+            select (error, logEvent: logEvent.ToPlainText())).ToList();
 
         Assert.Contains(shared, static pair => pair.error.Code == "MB1014");
         foreach (var (error, logEvent) in shared)

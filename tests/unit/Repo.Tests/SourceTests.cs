@@ -70,24 +70,20 @@ public partial class SourceTests
     [Fact]
     public void Every_daemon_log_event_is_documented()
     {
-        var rows = Repository.ReadLines("docs/operating/logs.md")
-            .Select(static line => line.Split('|'))
-            .Where(static cells => cells.Length > 3)
-            .SelectMany(static cells => cells[1].Split(',', StringSplitOptions.TrimEntries))
-            .ToHashSet();
+        var page = Repository.Read("docs/reference/log-events.md");
         var logged = Sources.Where(static path => path.StartsWith("src/Daemon/", StringComparison.Ordinal))
             .SelectMany(path => EventId().Matches(Repository.Read(path)))
             .Select(static found => found.Groups["id"].Value)
             .ToList();
 
         Assert.NotEmpty(logged);
-        Assert.Empty(logged.Except(rows));
+        Assert.All(logged, id => Assert.Contains($"<a id=\"{id}\">", page, StringComparison.Ordinal));
     }
 
     [Fact]
     public void Every_invariant_that_the_code_checks_is_documented()
     {
-        var listed = Repository.Exists("docs/protocol/invariants.md") ? Repository.Read("docs/protocol/invariants.md") : "";
+        var listed = Repository.Read("docs/internals/protocol/invariants.md");
         var checkedIds = Sources.Concat(Repository.Files("tests", ".cs"))
             .SelectMany(path => InvariantId().Matches(Repository.Read(path)))
             .Select(static found => found.Groups["id"].Value)

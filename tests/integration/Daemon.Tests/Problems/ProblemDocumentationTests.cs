@@ -3,14 +3,14 @@ using Membership.Daemon.Problems;
 
 namespace Membership.Daemon.Tests.Problems;
 
-/// <summary>Checks that docs/operating/problems.md matches the problem kinds in the code.</summary>
+/// <summary>Checks that docs/reference/problems.md matches the problem kinds in the code.</summary>
 public sealed partial class ProblemDocumentationTests
 {
     [Fact]
     public void Documentation_has_a_row_for_each_problem_kind_with_its_levels()
     {
         var rows = Row()
-            .Matches(File.ReadAllText(Path.Combine(FindRepositoryRoot(), "docs", "operating", "problems.md")))
+            .Matches(File.ReadAllText(Path.Combine(FindRepositoryRoot(), "docs/reference/problems.md")))
             .Select(static row => (row.Groups[1].Value, row.Groups[2].Value, row.Groups[3].Value));
 
         Assert.Equal(

@@ -42,12 +42,12 @@ public sealed partial class PackagingTests
         var rules = await File.ReadAllTextAsync(AlertRulesPath);
         var alerts = AlertNameRegex().Matches(rules).Select(found => found.Groups["name"].Value).ToList();
         var documented = AnchorRegex()
-            .Matches(await File.ReadAllTextAsync(Path.Combine(FindRepositoryRoot(), "docs", "operating", "monitoring.md")))
+            .Matches(await File.ReadAllTextAsync(Path.Combine(FindRepositoryRoot(), "docs/reference/metrics.md")))
             .Select(found => found.Groups["name"].Value);
 
         Assert.Equal(alerts, documented);
         Assert.All(alerts, alert =>
-            Assert.Contains($"docs/operating/monitoring.md#{alert.ToLowerInvariant()}\n", rules, StringComparison.Ordinal));
+            Assert.Contains($"docs/reference/metrics.md#{alert.ToLowerInvariant()}\n", rules, StringComparison.Ordinal));
     }
 
     [Fact]
@@ -81,7 +81,7 @@ public sealed partial class PackagingTests
     {
         var unit = await File.ReadAllLinesAsync(Path.Combine(PackagingDirectory, "systemd", "membership-witness.service"));
         var daemon = await File.ReadAllLinesAsync(Path.Combine(PackagingDirectory, "systemd", "membershipd.service"));
-        var manual = await File.ReadAllTextAsync(Path.Combine(FindRepositoryRoot(), "docs", "operating", "two-node.md"));
+        var manual = await File.ReadAllTextAsync(Path.Combine(FindRepositoryRoot(), "docs/recipes/two-node.md"));
 
         Assert.Contains("Type=notify", unit);
         var command = Assert.Single(unit, line => line.StartsWith("ExecStart=", StringComparison.Ordinal))["ExecStart=/usr/sbin/".Length..];

@@ -7,7 +7,7 @@ using static Membership.Daemon.Tests.Witness.WitnessTestReports;
 namespace Membership.Daemon.Tests.Witness;
 
 /// <summary>
-/// Tests which partition gets the witness's votes. There is one test for each rule in docs/operating/two-node.md and for each case that
+/// Tests which partition gets the witness's votes. There is one test for each rule in docs/recipes/two-node.md and for each case that
 /// older witnesses decided wrongly.
 /// </summary>
 public class WitnessRuleTests

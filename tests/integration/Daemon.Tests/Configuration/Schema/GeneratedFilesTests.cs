@@ -12,7 +12,7 @@ public sealed class GeneratedFilesTests
     [Fact]
     public void Reference_page_is_current()
     {
-        var page = $"{ExecutablesUnderTest.RepositoryRoot}/docs/operating/configuration.md";
+        var page = $"{ExecutablesUnderTest.RepositoryRoot}/docs/reference/configuration.md";
 
         AssertCurrent(page, ReferencePage.Update(File.ReadAllText(page)));
     }
