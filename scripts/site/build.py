@@ -1,7 +1,7 @@
 """Builds the manual: build.py REPOSITORY OUTPUT_FOLDER. scripts/build-site.sh runs this, and describes the output.
 
 Hugo renders the pages with the templates in the folder "hugo". This script gives it the pages and the navigation, then writes the search
-index and checks the links.
+index, checks the links, and copies moved pages to their earlier addresses.
 """
 
 import json
@@ -14,6 +14,7 @@ from pathlib import Path
 
 from html_page import HtmlPage, find_broken_references
 from manual import INDEX, Manual, is_image, is_page
+from moved_pages import copy_moved_pages
 
 
 def main(root: Path, out: Path) -> int:
@@ -27,6 +28,7 @@ def main(root: Path, out: Path) -> int:
 
     sources = {manual.url(path): path for path in manual.files}
     errors = [f"{sources.get(page, page)}: {error}" for page, error in find_broken_references(site, pages)]
+    errors += copy_moved_pages(manual, site)
     if errors:
         print(*errors, "the manual has broken references. Correct them in the pages above.", sep="\n", file=sys.stderr)
         return os.EX_DATAERR

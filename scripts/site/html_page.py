@@ -12,7 +12,7 @@ _HEADINGS = ("h1", "h2", "h3", "h4", "h5", "h6")
 
 @dataclass
 class Section:
-    """A heading and the text up to the next heading."""
+    """A heading and the text up to the next heading. A table cell with an anchor counts as a heading."""
 
     anchor: str
     heading: str = ""
@@ -30,6 +30,7 @@ class HtmlPage(HTMLParser):
         self.sections: list[Section] = []
         self._in_main = False
         self._in_heading = False
+        self._in_cell = False
         self.feed(file.read_text(encoding="utf-8"))
 
     def handle_starttag(self, tag: str, attrs: list[tuple[str, str | None]]) -> None:
@@ -40,15 +41,17 @@ class HtmlPage(HTMLParser):
         references.extend(attributes[name] for name in ("href", "src", "action") if name in attributes)
         if tag == "main":
             self._in_main = True
-        elif tag in _HEADINGS and self._in_main:
+        elif tag == "td":
+            self._in_cell = True
+        elif self._in_main and (tag in _HEADINGS or (self._in_cell and "id" in attributes)):
             self._in_heading = True
             self.sections.append(Section(attributes.get("id", "")))
 
     def handle_endtag(self, tag: str) -> None:
         if tag == "main":
             self._in_main = False
-        elif tag in _HEADINGS:
-            self._in_heading = False
+        elif tag in _HEADINGS or tag == "td":
+            self._in_heading = self._in_cell = False
 
     def handle_data(self, data: str) -> None:
         if self._in_heading:

@@ -42,9 +42,7 @@ class Manual:
         """Returns the place of a file or folder in the site."""
         if path in self.folders:
             return self.url(f"{path}/README.md") if f"{path}/README.md" in self.files else f"{path}/index.html"
-        if path == INDEX:
-            return "index.html"
-        return path if is_image(path) else f"{path.removesuffix('.md')}.html"
+        return "index.html" if path == INDEX else file_url(path)
 
     def title(self, path: str) -> str:
         heading = re.search(r"^# (.+)", self._read(path), re.MULTILINE) if is_page(path) else None
@@ -52,7 +50,7 @@ class Manual:
 
     def markdown(self, page: str) -> str:
         """Returns a page for the Markdown copy, in which every file keeps its path."""
-        return self._rewrite_links(page, lambda path: _relative_url(path, page))
+        return self._rewrite_links(page, lambda path: relative_url(path, page))
 
     def site_pages(self) -> Iterator[tuple[str, str]]:
         """Yields the path and the Markdown source of each page of the site. Browsers download source files, so those get pages too."""
@@ -67,13 +65,17 @@ class Manual:
                 yield folder, f"# `{folder}`\n\n{self._listing(folder)}"
 
     def navigation(self) -> list[dict[str, object]]:
-        """Returns the sections of the index with their links. Of a table, only the first column counts."""
+        """Returns the sections of the index with their links. Of a table, only the first column counts. A subheading has no URL."""
         sections: list[dict[str, object]] = []
         for section in re.split(r"^## ", self._read(INDEX), flags=re.MULTILINE)[1:]:
             title, _, body = section.partition("\n")
-            body = re.sub(r"^\|([^|\n]*)\|.*", r"\1", body, flags=re.MULTILINE)
-            pages = [{"title": (text[:1].upper() + text[1:]).replace("`", ""), "url": self.url(path)}
-                     for text, path in self._links(INDEX, body) if self._contains(path)]
+            pages = []
+            for group in re.split(r"^(?=### )", body, flags=re.MULTILINE):
+                if heading := re.match("### (.+)", group):
+                    pages.append({"title": heading[1], "url": ""})
+                entries = re.sub(r"^\|([^|\n]*)\|.*", r"\1", group, flags=re.MULTILINE)
+                pages += [{"title": _capitalize(text).replace("`", ""), "url": self.url(path)}
+                          for text, path in self._links(INDEX, entries) if self._contains(path)]
             sections.append({"title": title, "pages": pages})
         return sections
 
@@ -91,7 +93,7 @@ class Manual:
                 self._include(linked)
 
     def _site_page(self, page: str) -> str:
-        text = self._rewrite_links(page, lambda path: _relative_url(self.url(path), self.url(page)))
+        text = self._rewrite_links(page, lambda path: relative_url(self.url(path), self.url(page)))
         folder, name = posixpath.split(page)
         if name == "README.md" and folder in self.folders and page != INDEX:
             text += f"\n## Files\n\n{self._listing(folder)}"
@@ -102,7 +104,7 @@ class Manual:
         for entry in self._entries(folder):
             if self.url(entry) != self.url(folder):
                 label = self.title(entry) if is_page(entry) else f"`{posixpath.basename(entry)}`"
-                lines.append(f"- [{label}]({_relative_url(self.url(entry), self.url(folder))})\n")
+                lines.append(f"- [{label}]({relative_url(self.url(entry), self.url(folder))})\n")
         return "".join(lines)
 
     def _rewrite_links(self, page: str, locate: Callable[[str], str]) -> str:
@@ -152,5 +154,14 @@ def is_image(path: str) -> bool:
     return path.endswith(_IMAGES)
 
 
-def _relative_url(target: str, page: str) -> str:
+def file_url(path: str) -> str:
+    return path if is_image(path) else f"{path.removesuffix('.md')}.html"
+
+
+def relative_url(target: str, page: str) -> str:
     return quote(posixpath.relpath(f"/{target}", posixpath.dirname(f"/{page}")))
+
+
+def _capitalize(text: str) -> str:
+    """Leaves names such as gRPC as they are."""
+    return text if text[1:2].isupper() else text[:1].upper() + text[1:]

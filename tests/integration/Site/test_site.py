@@ -12,6 +12,21 @@ from pathlib import Path
 
 REPOSITORY = Path(__file__).resolve().parents[3]
 INDEX = "# Documentation\n\n## Start\n\n| Page | Contents |\n|---|---|\n| [guide](guide.md) | not the [changelog](../CHANGELOG.md) |\n"
+ANSWERS = {
+    "which ports to open": "reference/ports.html#which-ports-to-open",
+    "reboot a node": "recipes/routine-tasks.html#reboot-a-node",
+    "remove a node": "guide/changing.html#remove-a-node",
+    "change a node's address": "guide/changing.html#change-a-nodes-address",
+    "add a link": "recipes/routine-tasks.html#add-a-link",
+    "rename a node": "recipes/routine-tasks.html#rename-a-node",
+    "fail back": "recipes/routine-tasks.html#fail-back",
+    "restore a backup": "recipes/backup.html#restore-a-backup",
+    "uninstall": "recipes/routine-tasks.html#uninstall",
+    "elect a leader": "guide/applications.html#elect-a-leader",
+    "send to a group": "guide/applications.html#send-a-message-to-a-group",
+    "what happens in a partition": "guide/failures.html#what-happens-in-a-partition",
+}
+needs_node = unittest.skipUnless(shutil.which("node"), "the search needs the Debian package nodejs")
 
 
 class SiteTests(unittest.TestCase):
@@ -24,6 +39,7 @@ class SiteTests(unittest.TestCase):
         for page in ("README.md", "CHANGELOG.md", "SECURITY.md", "CONTRIBUTING.md", "docs/guide.md"):
             self.write(page, "# Title\n")
         self.write("docs/README.md", INDEX)
+        self.write("scripts/site/moved-pages.txt", "")
 
     def test_real_manual_has_no_broken_link_in_either_format(self) -> None:
         result = run(REPOSITORY / "scripts/build-site.sh", self.out)
@@ -55,7 +71,7 @@ class SiteTests(unittest.TestCase):
                          ["1-fencing-stonith", "timingtoken_max-and---json", "whats-new", "a--b", "a--b-1"])
 
     def test_code_and_options_stay_as_they_were_typed(self) -> None:
-        html = self.build_guide("Use --json or `[a](../README.md)`.\n\n1. Run:\n\n   ```text n1 n2\n   # [b](../README.md)\n   ```\n")
+        html = self.build_guide("Use --json or `[a](../README.md)`.\n\n1. Run:\n\n   ```text\n   # [b](../README.md)\n   ```\n")
 
         self.assertIn("Use --json or <code>[a](../README.md)</code>.", html)
         self.assertRegex(html, r"(?s)<ol>.*<pre.*# \[b\]\(\.\./README\.md\).*</pre>.*</ol>")
@@ -91,6 +107,49 @@ class SiteTests(unittest.TestCase):
             {"anchor": "guide", "heading": "Guide", "text": ""},
             {"anchor": "fencing", "heading": "Fencing", "text": "Key Value a b < c"}]}, pages)
 
+    @needs_node
+    def test_real_manual_answers_common_questions_within_three_hits(self) -> None:
+        run(REPOSITORY / "scripts/build-site.sh", self.out)
+
+        hits = self.search(*ANSWERS)
+
+        self.assertEqual({question: hits[question] for question, answer in ANSWERS.items() if f"docs/{answer}" not in hits[question]}, {})
+
+    @needs_node
+    def test_search_ranks_the_guide_and_the_recipes_first(self) -> None:
+        parts = ("guide", "recipes", "reference", "migration", "internals")
+        for part in parts:
+            self.write(f"docs/{part}/a.md", "# Page\n\n## Draining servers\n\nWait.\n")
+        self.build_guide(" ".join(f"[a]({part}/a.md)" for part in parts))
+        question = "How do I drain a server?"
+
+        self.assertEqual(self.search(question)[question], [f"docs/{part}/a.html#draining-servers" for part in parts[:3]])
+
+    @needs_node
+    def test_search_leads_to_a_table_row_with_an_anchor(self) -> None:
+        self.build_guide('| Code | Fix |\n|---|---|\n| <a id="mb1"></a>`MB1` | wait |\n| <a id="mb2"></a>`MB2` | retry |\n')
+
+        self.assertEqual(self.search("MB1", "retry"), {"MB1": ["docs/guide.html#mb1"], "retry": ["docs/guide.html#mb2"]})
+
+    def test_moved_page_is_served_at_its_old_address_but_is_not_listed(self) -> None:
+        self.write("scripts/site/moved-pages.txt", "docs/earlier/start.md docs/guide.md\n")
+
+        html = self.build_guide("## Step\n\n[a](../README.md#title) [b](#step) [c](https://example.invalid/)")
+
+        for expected in ('<link rel="canonical" href="../guide.html">', '<h2 id="step">', '"../../README.html#title"', '"#step">b',
+                         '"https://example.invalid/"', '"../../site.css"', '"../../search.html"'):
+            self.assertIn(expected, self.read("html/docs/earlier/start.html"))
+        self.assertNotIn("earlier", html + self.read("html/search-index.js"))
+
+    def test_move_that_cannot_be_served_fails_the_build(self) -> None:
+        self.write("scripts/site/moved-pages.txt", "docs/a.md docs/gone.md\nREADME.md docs/guide.md\n")
+
+        result = run(self.script)
+
+        self.assertEqual(result.returncode, 65)
+        self.assertIn("docs/gone.md is not in the manual", result.stderr)
+        self.assertIn("another page has the address of README.md", result.stderr)
+
     def test_folder_with_other_files_is_refused(self) -> None:
         self.assertEqual(run(self.script, self.root / "docs").returncode, 73)
         self.assertEqual(sorted(os.listdir(self.root / "docs")), ["README.md", "guide.md"])
@@ -111,6 +170,11 @@ class SiteTests(unittest.TestCase):
         self.assertEqual(result.returncode, 0, result.stderr)
         return self.read("html/docs/guide.html")
 
+    def search(self, *queries: str) -> dict[str, list[str]]:
+        result = run("node", Path(__file__).with_name("search.cjs"), self.out / "html", *queries)
+        self.assertEqual(result.returncode, 0, result.stderr)
+        return json.loads(result.stdout)
+
     def write(self, path: str, text: str) -> None:
         (self.root / path).parent.mkdir(parents=True, exist_ok=True)
         (self.root / path).write_text(text)
@@ -126,5 +190,6 @@ def run(*command: str | Path) -> subprocess.CompletedProcess[str]:
 if __name__ == "__main__":
     result = unittest.main(exit=False).result
     failed = len(result.failures) + len(result.errors)
-    print(f"{result.testsRun - failed} passed, {failed} failed, 0 skipped")
+    skipped = len(result.skipped)
+    print(f"{result.testsRun - failed - skipped} passed, {failed} failed, {skipped} skipped")
     sys.exit(bool(failed))

@@ -11,7 +11,7 @@ const SCREENS = { desktop: { width: 1440, height: 900 }, phone: { width: 390, he
 async function search(page, query) {
   await page.getByRole('searchbox').fill(query);
   await Promise.all([page.waitForEvent('load'), page.keyboard.press('Enter')]);
-  return page.locator('#Results h2 a').evaluateAll(links => links.map(link => link.getAttribute('href')));
+  return page.locator('#Results h2 a').evaluateAll(links => links.map(link => link.getAttribute('href').split('#')[0]));
 }
 
 async function look(page, name) {
@@ -22,21 +22,21 @@ async function look(page, name) {
 async function read(page, name) {
   await page.goto(index);
   await look(page, `index-${name}`);
-  assert.equal((await search(page, 'fencing'))[0], 'docs/operating/fencing.html');
+  assert.equal((await search(page, 'fencing'))[0], 'docs/guide/fencing.html');
   await look(page, `search-${name}`);
-  await page.locator('#Results p a').first().click();
+  await page.locator('#Results h2 a').first().click();
   await page.waitForURL(/fencing\.html#./);
-  await page.waitForSelector(':is(h2, h3):target');
+  await page.waitForSelector(':is(h1, h2, h3):target');
   await look(page, `page-${name}`);
 }
 
 async function checkQueries(page) {
-  assert.ok((await search(page, 'timing.grace')).includes('docs/operating/configuration.html'));
-  assert.ok((await search(page, '--json exit')).includes('docs/operating/cli.html'));
+  assert.ok((await search(page, 'timing.grace')).includes('docs/reference/configuration.html'));
+  assert.ok((await search(page, '--json exit')).includes('docs/reference/commands.html'));
   assert.deepEqual(await search(page, 'fencing xyzzy'), []);
   assert.deepEqual(await search(page, ' '), []);
   assert.deepEqual(await search(page, '<b>([*\\'), []);
-  assert.equal(await page.locator('#Summary').innerText(), '0 pages match "<b>([*\\".');
+  assert.equal(await page.locator('#Summary').innerText(), '0 sections match "<b>([*\\".');
   await page.getByRole('searchbox').fill('fenced');
   assert.ok((await page.locator('#Results mark').allInnerTexts()).includes('fencing'), 'typing updates the results, with other endings');
 }
@@ -45,6 +45,7 @@ async function checkEveryPageFits(page) {
   for (const url of await page.locator('nav.pages a').evaluateAll(links => links.map(link => link.href))) {
     await page.goto(url);
     assert.ok(await page.evaluate(() => document.documentElement.scrollWidth <= innerWidth), `${url} is wider than the screen`);
+    assert.ok(await page.evaluate(() => [...document.images].every(image => image.naturalWidth > 0)), `${url} has a broken picture`);
   }
 }
 
