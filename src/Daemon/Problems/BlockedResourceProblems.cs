@@ -62,7 +62,7 @@ internal static class BlockedResourceProblems
                 ProblemKind.ResourcePinned,
                 resource.Spec.Name,
                 ProblemLevel.Warning,
-                $"{resource.Spec.Name} should stop on {facts.NameOf(node)}, but stays, because {held} is on hold and stands on it.",
+                $"{resource.Spec.Name} should stop on {facts.NameOf(node)}, but stays, because {held} is on hold and depends on it.",
                 $"Release the hold on {held} when its maintenance is finished.")
             { SuggestedCommand = $"mbr resource release {held}" }
             : null;

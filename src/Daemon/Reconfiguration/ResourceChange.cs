@@ -75,6 +75,6 @@ internal sealed class ResourceChange
     private string DescribeSupports(ResourceStatus forgotten) =>
         _active.Where(each => each.PinnedBy == forgotten.Spec.Name).Except(Forgotten).Select(static each => each.Spec.Name).ToList()
             is [_, ..] supports
-            ? $" It stands on {NameListFormatter.Join(supports)}, which the cluster may then stop or move."
+            ? $" It depends on {NameListFormatter.Join(supports)}, which the cluster may then stop or move."
             : "";
 }

@@ -11,7 +11,7 @@ internal readonly struct StopSentences(InstanceCatalog catalog, StopRule stops, 
         new(ReasonCodes.Removed, "it was removed during a hold, and keeps running without the cluster");
 
     public static CodedSentence DescribePin(NodeId node, string held) =>
-        new(ReasonCodes.KeptForHold, $"it stays on node {node}, because {held} is on hold and stands on it");
+        new(ReasonCodes.KeptForHold, $"it stays on node {node}, because {held} is on hold and depends on it");
 
     public static CodedSentence DescribeRename(InstanceCatalog catalog, InstanceEntry entry) => new(
         ReasonCodes.Renamed,

@@ -9,7 +9,7 @@ namespace Membership.Requests;
 /// <summary>Refuses the operator's commands that the stop rule would not carry out, and says why.</summary>
 public static class StopCommandChecks
 {
-    /// <exception cref="RpcException">A resource on hold stands on one of these.</exception>
+    /// <exception cref="RpcException">A resource on hold depends on one of these.</exception>
     public static void RequireUnpinned(IEnumerable<ResourceStatus> resources)
     {
         if (resources.FirstOrDefault(static each => each.PinnedBy is not null) is { PinnedBy: { } held } pinned)
@@ -50,7 +50,7 @@ public static class StopCommandChecks
         : resource.Owner == node || resource.AwaitedProbes.Contains(node) || resource.UnmanagedOn.Contains(node);
 
     private static string DescribePin(ResourceStatus pinned) =>
-        $"{pinned.Spec.Name} cannot stop, because {pinned.PinnedBy} is on hold and stands on it";
+        $"{pinned.Spec.Name} cannot stop, because {pinned.PinnedBy} is on hold and depends on it";
 
     private static RpcException Refuse(string code, string resource, string message) =>
         RichError.Of(StatusCode.FailedPrecondition, code, message, ("resource", resource)).ToException();
