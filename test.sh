@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Runs one tier of tests; docs/testing.md describes them. Last line: "N passed, N failed, N skipped". Exit 0 only if nothing failed.
+# Runs one tier of tests; docs/internals/testing.md describes them. Last line: "N passed, N failed, N skipped". Exit 0 only if nothing failed.
 set -uo pipefail
 cd "$(dirname "$(readlink -f "${BASH_SOURCE[0]}")")" || exit 74
 

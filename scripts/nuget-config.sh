@@ -7,7 +7,7 @@ fail() { echo "$2" >&2; exit "$1"; }
 escape_xml() { sed 's/&/\&amp;/g; s/</\&lt;/g; s/"/\&quot;/g'; }
 
 [[ $# == 1 && -d $1 ]] || fail 64 "usage: nuget-config.sh PACKAGES    (the output directory of dotnet pack)"
-[[ -z $(find . -maxdepth 1 -iname nuget.config) ]] || fail 73 "nuget.config already exists here; docs/sdk.md has the lines to add to it"
+[[ -z $(find . -maxdepth 1 -iname nuget.config) ]] || fail 73 "nuget.config already exists here; docs/reference/dotnet.md has the lines to add to it"
 
 # Once one package is mapped, NuGet uses only mapped sources, and their names differ between installations.
 others=$(DOTNET_CLI_UI_LANGUAGE=en dotnet nuget list source | escape_xml |

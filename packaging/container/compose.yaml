@@ -1,4 +1,4 @@
-# Three nodes on one host, for development. docs/operating/in-containers.md shows how to build the image and create cluster.key.
+# Three nodes on one host, for development. docs/recipes/in-containers.md shows how to build the image and create cluster.key.
 name: membership
 
 x-node: &node

@@ -1,4 +1,4 @@
-# Three nodes as a StatefulSet. docs/operating/in-containers.md shows how to build the image and create the Secret membership-key.
+# Three nodes as a StatefulSet. docs/recipes/in-containers.md shows how to build the image and create the Secret membership-key.
 apiVersion: v1
 kind: ConfigMap
 metadata:

@@ -17,4 +17,4 @@ tests:
             exp_annotations:
               summary: "n1 has seen nodes with different software versions for 24 hours"
               description: "Finish the rolling upgrade or roll it back."
-              runbook_url: docs/operating/monitoring.md#membershipmixedversions
+              runbook_url: docs/reference/metrics.md#membershipmixedversions

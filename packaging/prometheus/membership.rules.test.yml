@@ -64,7 +64,7 @@ tests:
             exp_annotations:
               summary: "The cluster fenced (powered off) node n3, or tried to"
               description: "Run `mbr fence history` to see which node ran the fencing operation, why, and whether it succeeded. Inspect the fenced node before it rejoins the cluster."
-              runbook_url: docs/operating/monitoring.md#membershipmachineswitchedoff
+              runbook_url: docs/reference/metrics.md#membershipmachineswitchedoff
       - { eval_time: 9m, alertname: MembershipFencingUnready, exp_alerts: [] }
       - eval_time: 11m
         alertname: MembershipFencingUnready
@@ -73,7 +73,7 @@ tests:
             exp_annotations:
               summary: "The fence devices of n2 are not responding"
               description: "If n2 fails, its exclusive resources stay blocked until an operator intervenes. Run `mbr fence list` to see which nodes get no response, then run `mbr fence test n2` on those nodes."
-              runbook_url: docs/operating/monitoring.md#membershipfencingunready
+              runbook_url: docs/reference/metrics.md#membershipfencingunready
       - { eval_time: 2m, alertname: MembershipProblemWarning, exp_alerts: [] }
       - eval_time: 4m
         alertname: MembershipProblemWarning
@@ -82,7 +82,7 @@ tests:
             exp_annotations:
               summary: "Cluster warning clock affects n3"
               description: "Run `mbr status` on any node to see the problem and how to fix it. Run `mbr explain clock` for details."
-              runbook_url: docs/operating/monitoring.md#membershipproblemwarning
+              runbook_url: docs/reference/metrics.md#membershipproblemwarning
       - eval_time: 4m
         alertname: MembershipProblemCritical
         exp_alerts:
@@ -90,7 +90,7 @@ tests:
             exp_annotations:
               summary: "Critical cluster problem resource-unknown affects web"
               description: "Run `mbr status` on any node to see the problem and how to fix it. Run `mbr explain resource-unknown` for details."
-              runbook_url: docs/operating/monitoring.md#membershipproblemcritical
+              runbook_url: docs/reference/metrics.md#membershipproblemcritical
       - { eval_time: 1m, alertname: MembershipResourceNotRunning, exp_alerts: [] }
       - eval_time: 2m30s
         alertname: MembershipResourceNotRunning
@@ -99,7 +99,7 @@ tests:
             exp_annotations:
               summary: "Resource web should be running but is not"
               description: "Run `mbr why web` to see what blocks the resource on each node and how to unblock it."
-              runbook_url: docs/operating/monitoring.md#membershipresourcenotrunning
+              runbook_url: docs/reference/metrics.md#membershipresourcenotrunning
       - { eval_time: 2m, alertname: MembershipResourceStopHangs, exp_alerts: [] }
       - eval_time: 2m30s
         alertname: MembershipResourceStopHangs
@@ -108,7 +108,7 @@ tests:
             exp_annotations:
               summary: "Resource db is stuck stopping"
               description: "The resource cannot start on another node until it has stopped. Run `mbr why db` to find the node that is stopping it, then check the membership-keeper log on that node."
-              runbook_url: docs/operating/monitoring.md#membershipresourcestophangs
+              runbook_url: docs/reference/metrics.md#membershipresourcestophangs
       - { eval_time: 1m, alertname: MembershipResourceFailed, exp_alerts: [] }
       - eval_time: 2m
         alertname: MembershipResourceFailed
@@ -117,7 +117,7 @@ tests:
             exp_annotations:
               summary: "Resource web has uncleared failures (fail count 2)"
               description: "Run `mbr resource show web` to see where and why the resource failed. Fix the cause, then run `mbr resource clear web`."
-              runbook_url: docs/operating/monitoring.md#membershipresourcefailed
+              runbook_url: docs/reference/metrics.md#membershipresourcefailed
       - { eval_time: 1m30s, alertname: MembershipKeeperMissing, exp_alerts: [] }
       - eval_time: 5m
         alertname: MembershipKeeperMissing
@@ -126,7 +126,7 @@ tests:
             exp_annotations:
               summary: "membership-keeper is not responding on n1"
               description: "Resources cannot start on this node or move to it. Run `systemctl start membership-keeper` on the node."
-              runbook_url: docs/operating/monitoring.md#membershipkeepermissing
+              runbook_url: docs/reference/metrics.md#membershipkeepermissing
       - { eval_time: 10m, alertname: MembershipResourcesDiffer, exp_alerts: [] }
       - eval_time: 16m
         alertname: MembershipResourcesDiffer
@@ -135,7 +135,7 @@ tests:
             exp_annotations:
               summary: "The resources section in the configuration file of n1 differs from the active configuration"
               description: "A changed resources section takes effect only when all members have it. Copy the correct file to every node, then run `mbr config reload` on one node."
-              runbook_url: docs/operating/monitoring.md#membershipresourcesdiffer
+              runbook_url: docs/reference/metrics.md#membershipresourcesdiffer
       - { eval_time: 1m15s, alertname: MembershipNoQuorum, exp_alerts: [] }
       - eval_time: 5m
         alertname: MembershipNoQuorum
@@ -144,7 +144,7 @@ tests:
             exp_annotations:
               summary: "n1 has no quorum"
               description: "This partition of the cluster must not run resources or grant locks. Run `mbr status` on the node to see which nodes are missing."
-              runbook_url: docs/operating/monitoring.md#membershipnoquorum
+              runbook_url: docs/reference/metrics.md#membershipnoquorum
       - eval_time: 5m
         alertname: MembershipNodeMissing
         exp_alerts:
@@ -152,7 +152,7 @@ tests:
             exp_annotations:
               summary: "n2 reports that node n3 is missing from the cluster"
               description: "Check the missing node, then check the links to it with `mbr link list` on another node."
-              runbook_url: docs/operating/monitoring.md#membershipnodemissing
+              runbook_url: docs/reference/metrics.md#membershipnodemissing
       - eval_time: 5m
         alertname: MembershipLinkDown
         exp_alerts:
@@ -160,7 +160,7 @@ tests:
             exp_annotations:
               summary: "Link B from n1 to n2 is down"
               description: "The peer is still a cluster member through its other links, but network redundancy is reduced."
-              runbook_url: docs/operating/monitoring.md#membershiplinkdown
+              runbook_url: docs/reference/metrics.md#membershiplinkdown
       - eval_time: 5m
         alertname: MembershipWitnessLost
         exp_alerts:
@@ -168,7 +168,7 @@ tests:
             exp_annotations:
               summary: "n2 does not have the witness's votes"
               description: "The next failure may stop the cluster. Run `mbr quorum status` on the node to see the cause, then check the witness host."
-              runbook_url: docs/operating/monitoring.md#membershipwitnesslost
+              runbook_url: docs/reference/metrics.md#membershipwitnesslost
       - eval_time: 10m
         alertname: MembershipViewChurn
         exp_alerts:
@@ -176,7 +176,7 @@ tests:
             exp_annotations:
               summary: "n1 saw 40 membership changes in 10 minutes"
               description: "Check for a flapping link, an overloaded host, or timeouts that are too short for the network."
-              runbook_url: docs/operating/monitoring.md#membershipviewchurn
+              runbook_url: docs/reference/metrics.md#membershipviewchurn
       - eval_time: 10m
         alertname: MembershipCertificateEnding
         exp_alerts:
@@ -184,7 +184,7 @@ tests:
             exp_annotations:
               summary: "The TLS certificate of n1 expires in 10d 0h 0m 0s"
               description: "Remote clients cannot connect after the certificate expires. Issue a new certificate. No downtime is required."
-              runbook_url: docs/operating/monitoring.md#membershipcertificateending
+              runbook_url: docs/reference/metrics.md#membershipcertificateending
       - { eval_time: 4m, alertname: MembershipSlowNode, exp_alerts: [] }
       - eval_time: 10m
         alertname: MembershipSlowNode
@@ -193,7 +193,7 @@ tests:
             exp_annotations:
               summary: "The daemon on n1 is stalling or not responding"
               description: "Check for high load, swapping or a paused virtual machine. After a longer stall, the other nodes remove this node from the membership."
-              runbook_url: docs/operating/monitoring.md#membershipslownode
+              runbook_url: docs/reference/metrics.md#membershipslownode
       - eval_time: 10m
         alertname: MembershipAuthFailures
         exp_alerts:
@@ -201,12 +201,12 @@ tests:
             exp_annotations:
               summary: "n1 is rejecting unauthorized API calls or unauthenticated UDP packets"
               description: "Check for a client without the required role, a node with an outdated key file, or an intrusion attempt."
-              runbook_url: docs/operating/monitoring.md#membershipauthfailures
+              runbook_url: docs/reference/metrics.md#membershipauthfailures
           - exp_labels: { severity: warning, instance: n2 }
             exp_annotations:
               summary: "n2 is rejecting unauthorized API calls or unauthenticated UDP packets"
               description: "Check for a client without the required role, a node with an outdated key file, or an intrusion attempt."
-              runbook_url: docs/operating/monitoring.md#membershipauthfailures
+              runbook_url: docs/reference/metrics.md#membershipauthfailures
       - eval_time: 5m
         alertname: MembershipKeyOld
         exp_alerts:
@@ -214,7 +214,7 @@ tests:
             exp_annotations:
               summary: "The cluster keys on n1 have not been rotated for a year"
               description: "Rotate the keys. No downtime is required."
-              runbook_url: docs/operating/monitoring.md#membershipkeyold
+              runbook_url: docs/reference/metrics.md#membershipkeyold
       - eval_time: 10m
         alertname: MembershipClientSlow
         exp_alerts:
@@ -222,7 +222,7 @@ tests:
             exp_annotations:
               summary: "n1 disconnected a slow client that was not reading its messages"
               description: "The daemon log identifies the client (event 6018). A group member must rejoin and can then read the messages that it missed. A group watcher or a reader of the raw ring can resume."
-              runbook_url: docs/operating/monitoring.md#membershipclientslow
+              runbook_url: docs/reference/metrics.md#membershipclientslow
       - eval_time: 10m
         alertname: MembershipDiskErrors
         exp_alerts:
@@ -230,9 +230,9 @@ tests:
             exp_annotations:
               summary: "The state directory of n1 is low on disk space or cannot be written"
               description: "Free disk space or replace the disk. The daemon stops if it cannot write its ring sequence number reservations to disk."
-              runbook_url: docs/operating/monitoring.md#membershipdiskerrors
+              runbook_url: docs/reference/metrics.md#membershipdiskerrors
           - exp_labels: { severity: critical, instance: n2 }
             exp_annotations:
               summary: "The state directory of n2 is low on disk space or cannot be written"
               description: "Free disk space or replace the disk. The daemon stops if it cannot write its ring sequence number reservations to disk."
-              runbook_url: docs/operating/monitoring.md#membershipdiskerrors
+              runbook_url: docs/reference/metrics.md#membershipdiskerrors

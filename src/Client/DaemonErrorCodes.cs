@@ -1,7 +1,7 @@
 namespace Membership.Client;
 
 /// <summary>
-/// Interprets the daemon's error codes where they are more specific than the gRPC status. The codes are listed in docs/sdk.md.
+/// Interprets the daemon's error codes where they are more specific than the gRPC status. docs/reference/error-codes.md lists them.
 /// </summary>
 internal static class DaemonErrorCodes
 {

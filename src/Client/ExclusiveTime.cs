@@ -9,7 +9,7 @@ namespace Membership.Client;
 /// If one node is not in another's view, their intervals never overlap, even if daemons, clients or hosts stall, because an old lease
 /// expires by itself. While you act, request a new one at least once per second, check <see cref="IsNow"/> immediately before each step
 /// that must not run in two partitions, and finish the step within <see cref="Left"/>. The guarantee assumes that clock rates differ
-/// by at most 20 % and that no host is suspended while it acts; see docs/operating/quorum.md.
+/// by at most 20 % and that no host is suspended while it acts; see docs/reference/guarantees.md.
 /// </remarks>
 public sealed class ExclusiveTime
 {

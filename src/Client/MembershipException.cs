@@ -75,7 +75,7 @@ public class MembershipException : Exception
 
     /// <summary>
     /// The daemon's error code (the <c>reason</c> of <c>google.rpc.ErrorInfo</c>), for example <c>QUORUM_CHANGE_REFUSED</c>. Null if the
-    /// daemon sent none or the failure occurred in the client. The error codes are listed in docs/sdk.md.
+    /// daemon sent none or the failure occurred in the client. The error codes are listed in docs/reference/error-codes.md.
     /// </summary>
     public string? ErrorCode { get; internal init; }
 

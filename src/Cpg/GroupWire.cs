@@ -14,7 +14,7 @@ internal enum GroupMessageKind : byte
     Describe = 5,
 }
 
-/// <summary>Serializes process group messages (docs/protocol/wire.md, "Groups").</summary>
+/// <summary>Serializes process group messages (docs/internals/protocol/wire.md, "Groups").</summary>
 internal static class GroupWire
 {
     /// <summary>The maximum size of the header (kind and slot) that precedes a payload.</summary>

@@ -8,7 +8,7 @@ namespace Membership.Dlm;
 /// <remarks>
 /// I74, I87: a client gets a long lease only when every possible quorum includes a node that has the lease on disk. Each later primary view
 /// adopts the newest list of its members, so it knows of the lease. A member counts the lease from when it learned that no daemon can
-/// renew it, which is later than the client does, and adds the clock drift margin. See docs/protocol/long-leases.md.
+/// renew it, which is later than the client does, and adds the clock drift margin. See docs/internals/protocol/long-leases.md.
 /// </remarks>
 internal sealed class LongLeaseTracker(DaemonRunId self)
 {

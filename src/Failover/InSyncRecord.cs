@@ -7,7 +7,7 @@ namespace Membership.Failover;
 /// <summary>The durable record of a resource with roles: the copies that have every acknowledged write.</summary>
 /// <remarks>
 /// A record is true from its submission until a later one is durable, and all that time the primary waits for each copy in it
-/// (invariant I63). docs/replicated-data-model.md has the argument.
+/// (invariant I63). docs/internals/replicated-data-model.md has the argument.
 /// </remarks>
 /// <param name="Branch">
 /// The history that <c>mbr resource promote</c> began. The top 16 bits count the branches, and the others tell rivals apart.

@@ -16,7 +16,9 @@ public enum LapseAction : byte
     Run,
 }
 
-/// <summary>How the keeper treats an instance from the expiry of the lease until the grant is confirmed (docs/protocol/grace.md).</summary>
+/// <summary>
+/// How the keeper treats an instance from the expiry of the lease until the grant is confirmed (docs/internals/protocol/grace.md).
+/// </summary>
 /// <param name="Action">What happens at the expiry. Anything but a stop suspends the instance.</param>
 /// <param name="Grace">The time after which a suspended instance is stopped; null for no limit.</param>
 /// <param name="IsGuarded">Other nodes need proof, such as fencing, that the instance has stopped. An expired lease is not enough.</param>

@@ -4,7 +4,7 @@ using Membership.Links;
 
 namespace Membership.Failover;
 
-/// <summary>One node's part in riding through a disturbance (docs/protocol/grace.md).</summary>
+/// <summary>One node's part in riding through a disturbance (docs/internals/protocol/grace.md).</summary>
 /// <remarks>Part of <see cref="FailoverNode"/>, whose <see cref="FailoverNode.Settle"/> acts on these inputs.</remarks>
 public sealed class RideThrough
 {

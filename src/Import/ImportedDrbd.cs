@@ -13,7 +13,7 @@ internal static partial class ImportedDrbd
     public static string DescribeNextSteps(string name, string resource) =>
         $"becomes type: drbd. On both nodes, give {resource} the settings disk {{ fencing resource-and-stonith; }} and "
         + $"handlers {{ fence-peer \"/usr/lib/membership/{DrbdResourceFile.HandlerName}\"; }}. "
-        + $"Then run mbr resource promote {name} NODE once, for the node of the primary: docs/operating/drbd.md";
+        + $"Then run mbr resource promote {name} NODE once, for the node of the primary: docs/recipes/drbd.md";
 
     [GeneratedRegex(@"^[A-Za-z0-9][A-Za-z0-9._-]*\z")]
     private static partial Regex NamePattern();

@@ -10,7 +10,7 @@ public static class Invariant
 {
     /// <summary>Stops the node when <paramref name="condition"/> is false.</summary>
     /// <param name="condition">The condition that must be true.</param>
-    /// <param name="id">The invariant's id in docs/protocol/invariants.md.</param>
+    /// <param name="id">The invariant's id in docs/internals/protocol/invariants.md.</param>
     /// <param name="details">Diagnostic values, formatted only if the condition is false.</param>
     /// <exception cref="InvariantBrokenException">The condition is false.</exception>
     public static void Holds(
@@ -45,8 +45,8 @@ public readonly struct InvariantDetails
 
 /// <summary>Thrown when an invariant is violated. The node must stop and report the invariant's id.</summary>
 public sealed class InvariantBrokenException(string id, string details)
-    : Exception($"invariant {id} was violated: {details}; see docs/protocol/invariants.md")
+    : Exception($"invariant {id} was violated: {details}; see docs/internals/protocol/invariants.md")
 {
-    /// <summary>The invariant's id in docs/protocol/invariants.md.</summary>
+    /// <summary>The invariant's id in docs/internals/protocol/invariants.md.</summary>
     public string Id { get; } = id;
 }

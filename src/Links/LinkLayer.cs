@@ -5,7 +5,7 @@ namespace Membership.Links;
 /// <summary>Manages all links from this node to its peers: encryption, replay protection, routing and failure detection.</summary>
 /// <remarks>
 /// Single-threaded and deterministic. The host supplies the incarnation id and the seed of <c>random</c>. Wire formats are in
-/// docs/protocol/wire.md.
+/// docs/internals/protocol/wire.md.
 /// </remarks>
 public sealed partial class LinkLayer : IDisposable
 {

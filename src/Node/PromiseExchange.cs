@@ -7,7 +7,7 @@ namespace Membership.Node;
 
 /// <summary>
 /// Sends this node's requests for promises, answers those of its peers, and passes the result to the replicas' leases
-/// (docs/protocol/leases.md). Its packets bypass the ring and its send queue, and use every link.
+/// (docs/internals/protocol/leases.md). Its packets bypass the ring and its send queue, and use every link.
 /// </summary>
 internal sealed class PromiseExchange(NodeId self, LinkLayer links, QuorumNode quorum, TableReplica[] replicas, LayerEffectRouter router)
 {

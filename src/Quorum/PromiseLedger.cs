@@ -5,7 +5,7 @@ namespace Membership.Quorum;
 
 /// <summary>
 /// Decides to whom a voter (a node or the witness) gives a promise, and remembers when it last did. A promise lets its receiver extend its
-/// lease, so a view without the receiver must wait until that lease has expired (docs/protocol/leases.md).
+/// lease, so a view without the receiver must wait until that lease has expired (docs/internals/protocol/leases.md).
 /// </summary>
 /// <param name="startedAt">The time until which an earlier run of this voter may have promised. Nothing is persisted.</param>
 public sealed class PromiseLedger(Instant startedAt)

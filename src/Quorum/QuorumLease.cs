@@ -9,7 +9,7 @@ namespace Membership.Quorum;
 /// </summary>
 /// <remarks>
 /// Both ends are measured on this node's clock. If one node is not in another node's view, their intervals never overlap, even if either
-/// node stalls (docs/protocol/deviations.md, D19). The lease is renewed on the node's thread and may be read from any thread.
+/// node stalls (docs/internals/protocol/deviations.md, D19). The lease is renewed on the node's thread and may be read from any thread.
 /// </remarks>
 public sealed class QuorumLease
 {

@@ -5,8 +5,8 @@ namespace Membership.Quorum;
 
 /// <content>
 /// <para>
-/// The lease of a primary view (invariant I31; docs/protocol/deviations.md, D19). The hazard is that this node still acts after a later
-/// primary view has formed without it.
+/// The lease of a primary view (invariant I31; docs/internals/protocol/deviations.md, D19). The hazard is that this node still acts after a
+/// later primary view has formed without it.
 /// </para>
 /// <para>
 /// Let T be the time at which this node forwarded a token that later came back. Every member handled that token after T. By quorum

@@ -2,7 +2,7 @@ using Membership.Links;
 
 namespace Membership.Quorum;
 
-/// <summary>The rule that decides quorum from the votes. See docs/operating/quorum.md.</summary>
+/// <summary>The rule that decides quorum from the votes. See docs/guide/quorum.md.</summary>
 public enum QuorumMode
 {
     /// <summary>Quorum requires more than half of the expected votes.</summary>

@@ -21,7 +21,7 @@ public sealed record QuorumDecision(
 /// <remarks>
 /// A partition needs a majority of the votes (or exactly half plus the tie-breaker node) under the committed configuration and under every
 /// pending one, which may have been committed elsewhere. This is joint consensus: a configuration change cannot make two partitions
-/// quorate. docs/operating/quorum.md describes the rule for operators.
+/// quorate. docs/guide/quorum.md describes the rule for operators.
 /// </remarks>
 public static class QuorumRule
 {

@@ -5,7 +5,7 @@ namespace Membership.Replication;
 
 /// <summary>
 /// Decides when this node asks for promises because the token is late, and how far the answers extend its lease
-/// (docs/protocol/leases.md).
+/// (docs/internals/protocol/leases.md).
 /// </summary>
 /// <remarks>A request is identified by its <em>stamp</em>, the time at which it was made. A promise repeats the stamp.</remarks>
 public sealed class PromiseCollector(NodeId self, QuorumNode quorum)

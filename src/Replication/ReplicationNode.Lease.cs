@@ -13,7 +13,7 @@ namespace Membership.Replication;
 /// <para>
 /// Expiry. Each member of a new primary view waits for one lease plus a clock drift margin, counted from the last time it handled a token
 /// of an earlier ring or gave a promise to an absent node, and then sends LeasesExpired. When the last such message is delivered, no node
-/// outside the view holds a lease. docs/protocol/leases.md has the proof for promises.
+/// outside the view holds a lease. docs/internals/protocol/leases.md has the proof for promises.
 /// For tokens, let H be an outside holder. The first primary view after H's shares a member M with H's view (I30). M handled a token after
 /// the instant from which H's lease counts, so M's wait ends after H's lease. Every member must confirm, because a member that was
 /// disconnected earlier than M finishes waiting too soon.

@@ -2,7 +2,8 @@ using Membership.Links;
 
 namespace Membership.Totem;
 
-// Peer state from the link layer, discovery of other rings, flap damping and merge decisions (docs/protocol/deviations.md: D7, D8, D11).
+// Peer state from the link layer, discovery of other rings, flap damping and merge decisions (docs/internals/protocol/deviations.md: D7,
+// D8, D11).
 public sealed partial class TotemNode
 {
     private static readonly TimeSpan AnnounceInterval = TimeSpan.FromMilliseconds(500);

@@ -6,8 +6,8 @@ namespace Membership.Totem;
 /// One node's instance of the Totem single-ring protocol, which totally orders messages and installs membership views. It performs no I/O.
 /// </summary>
 /// <remarks>
-/// Single-threaded and deterministic. Implements TOCS'95 with the deviations in docs/protocol/deviations.md. The inputs are authenticated
-/// packets, peer state from the link layer, ticks, submitted messages and completed reservations. The outputs are calls on
+/// Single-threaded and deterministic. Implements TOCS'95 with the deviations in docs/internals/protocol/deviations.md. The inputs are
+/// authenticated packets, peer state from the link layer, ticks, submitted messages and completed reservations. The outputs are calls on
 /// <see cref="ITotemEffects"/>.
 /// </remarks>
 public sealed partial class TotemNode

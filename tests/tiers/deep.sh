@@ -56,7 +56,7 @@ deep_fuzz() { fuzz --executions 10000000; }
 deep_activity() { one_test dotnet tests/tools/ActivitySearch/bin/Release/net10.0/Membership.ActivitySearch.dll; }
 
 # The ring's membership protocol in Promela. Counts one test for each property and each inserted fault.
-deep_model() { docs/protocol/model/check.sh .build/model deep; }
+deep_model() { docs/internals/protocol/model/check.sh .build/model deep; }
 
 deep_activity-mutants() { tests/tools/ActivitySearch/mutants/run.sh; }
 deep_mutants() { tests/coyote/mutants/run.sh --shard "$1/$mutant_shards" --base "$MEMBERSHIP_TEST_SEED"; }

@@ -3,7 +3,8 @@ using Microsoft.Extensions.Logging;
 namespace Membership.Daemon.Access;
 
 /// <summary>
-/// Log messages for access control and auditing: event ids 6030 to 6037, 6050 to 6055 and 6057. docs/operating/logs.md explains each one.
+/// Log messages for access control and auditing: event ids 6030 to 6037, 6050 to 6055 and 6057. docs/reference/log-events.md explains each
+/// one.
 /// </summary>
 internal static partial class AccessLog
 {

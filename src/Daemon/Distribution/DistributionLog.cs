@@ -2,7 +2,7 @@ using Microsoft.Extensions.Logging;
 
 namespace Membership.Daemon.Distribution;
 
-/// <summary>Log messages of the managed configuration. docs/operating/logs.md explains each one.</summary>
+/// <summary>Log messages of the managed configuration. docs/reference/log-events.md explains each one.</summary>
 internal static partial class DistributionLog
 {
     [LoggerMessage(EventId = 6080, Level = LogLevel.Information, Message =

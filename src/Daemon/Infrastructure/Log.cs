@@ -4,7 +4,7 @@ namespace Membership.Daemon.Infrastructure;
 
 /// <summary>
 /// The daemon's log messages. Event ids 1000 to 1099 cover the ring and its links, 2000 to 2099 quorum, and 6000 to 6099 the daemon itself.
-/// Ids are never reused; docs/operating/logs.md explains each one.
+/// Ids are never reused; docs/reference/log-events.md explains each one.
 /// </summary>
 internal static partial class Log
 {

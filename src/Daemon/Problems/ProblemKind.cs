@@ -3,7 +3,7 @@ using Membership.V1;
 namespace Membership.Daemon.Problems;
 
 /// <summary>
-/// A kind of problem. Operators, alerts and scripts depend on the names, so a name must never change. docs/operating/problems.md explains
+/// A kind of problem. Operators, alerts and scripts depend on the names, so a name must never change. ProblemCatalogue in mbr explains
 /// each kind.
 /// </summary>
 /// <param name="Name">The public name: one or more lower-case words joined by hyphens.</param>

@@ -4,8 +4,8 @@ using Membership.Links;
 namespace Membership.Daemon.Ring;
 
 /// <summary>
-/// The unencrypted header of a datagram (docs/protocol/wire.md). Its fields are untrusted until the link layer has authenticated the
-/// datagram.
+/// The unencrypted header of a datagram (docs/internals/protocol/wire.md). Its fields are untrusted until the link layer has authenticated
+/// the datagram.
 /// </summary>
 /// <param name="Sender">The node that claims to have sent the datagram.</param>
 /// <param name="Link">The link id according to the sender's configuration.</param>

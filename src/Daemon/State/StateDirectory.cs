@@ -12,7 +12,7 @@ internal sealed record RingSequenceReservation(ulong UpTo);
 /// A node's exclusively locked state directory. It holds the ring sequence reservation, the quorum record and the replicated tables.
 /// </summary>
 /// <remarks>
-/// See docs/operating/state-directory.md for the format and for recovery. Each reservation is written to both copies in turn before it is
+/// See docs/reference/state-directory.md for the format and for recovery. Each reservation is written to both copies in turn before it is
 /// confirmed. Losing one file therefore never loses a confirmed number, however far the number jumped.
 /// </remarks>
 internal sealed class StateDirectory : INodeStateStore, IDisposable
@@ -30,12 +30,13 @@ internal sealed class StateDirectory : INodeStateStore, IDisposable
         "MBRRING1", reservation => BitConverter.GetBytes(reservation.UpTo),
         bytes => bytes.Length == 8 ? new RingSequenceReservation(BinaryPrimitives.ReadUInt64LittleEndian(bytes)) : null);
 
-    /// <summary>The format of the quorum file. See docs/protocol/wire.md, "Quorum".</summary>
+    /// <summary>The format of the quorum file. See docs/internals/protocol/wire.md, "Quorum".</summary>
     public static readonly StateFileFormat<QuorumRecord> QuorumFileFormat =
         new("MBRQUOR1", record => record.Encode(), QuorumRecord.Decode) { BytesMax = 4 * 1024 * 1024 };
 
     /// <summary>
-    /// The format of the tables file, large enough for 500 resources with long commands. See docs/protocol/wire.md, "Replicated tables".
+    /// The format of the tables file, large enough for 500 resources with long commands. See docs/internals/protocol/wire.md, "Replicated
+    /// tables".
     /// </summary>
     public static readonly StateFileFormat<PersistedTableState> TablesFileFormat =
         new("MBRTABL1", record => record.Encode(), PersistedTableState.Decode) { BytesMax = 16 * 1024 * 1024 };

@@ -78,7 +78,7 @@ internal sealed record RingSnapshot(
             UnboundLinks = [.. ring.LinkCounters.Where(static link => !link.IsBound).Select(static link => link.Link)],
         };
 
-    // These counter names are documented in docs/operating/status.md and must not change.
+    // These counter names are documented in docs/reference/status.md and must not change.
     private static Dictionary<string, long> CollectCounters(RingQueryContext ring)
     {
         var totem = ring.Node.RingCounters;

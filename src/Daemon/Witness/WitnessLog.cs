@@ -4,7 +4,7 @@ namespace Membership.Daemon.Witness;
 
 /// <summary>
 /// The log events about the witness: ids 2100 to 2119 on the witness, and 2120 to 2139 on a node. Ids are never reused.
-/// docs/operating/logs.md explains each one.
+/// docs/reference/log-events.md explains each one.
 /// </summary>
 internal static partial class WitnessLog
 {

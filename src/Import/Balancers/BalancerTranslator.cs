@@ -11,7 +11,7 @@ internal sealed record ImportedBalancer(
 internal sealed class BalancerTranslator(ImportOptions options, List<ImportNote> notes)
 {
     /// <summary>The end of each note about something that only IPVS can do.</summary>
-    public const string IpvsAdvice = "keep IPVS for this service (docs/operating/load-balancing.md#ipvs)";
+    public const string IpvsAdvice = "keep IPVS for this service (docs/recipes/load-balancing.md#ipvs)";
 
     /// <summary>The most servers that a balancer can have, and that all balancers can have together.</summary>
     public const int ServersMax = 1024;

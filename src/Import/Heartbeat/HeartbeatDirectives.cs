@@ -17,7 +17,7 @@ internal static class HeartbeatDirectives
         ("deadping", "a probe result takes effect once the probe has returned it twice"),
         ("udpport",
             "links use UDP and TCP port 5405, so that both products can coexist during the migration; open that port in the firewall"),
-        ("baud", "a serial link needs PPP and at least 115200 baud: docs/operating/serial-link.md"),
+        ("baud", "a serial link needs PPP and at least 115200 baud: docs/recipes/serial-link.md"),
         ("hbaping", "Fibre Channel ping is not supported"),
         ("watchdog",
             "a two-node cluster benefits from a watchdog only with a witness; once you have one, add watchdog: { device: "
@@ -30,7 +30,7 @@ internal static class HeartbeatDirectives
         ("realtime rtprio", "the ring thread requests nice value -5"),
         ("compression compression_threshold traditional_compression", "messages are not compressed"),
         ("env", "set a program's variables in the environment: setting of its resource"),
-        ("quorum_server", "use a witness instead: docs/operating/two-node.md"),
+        ("quorum_server", "use a witness instead: docs/recipes/two-node.md"),
         ("max_rexmit_delay", "derived from the timing setting and not configurable"),
         ("memreserve hopfudge msgfmt hbgenmethod uuidfrom use_apphbd rtenable", "applies only to the heartbeat daemon"),
         ("crm_daemon_dir crmd_spawns_pengine record_config_changes record_pengine_inputs enable_config_writes",

@@ -84,7 +84,7 @@ internal sealed partial class HeartbeatImport
                     ReportActionNeeded(
                         line.Origin,
                         $"{line.Origin.Text}: not imported, so a network failure makes both nodes active (split brain); "
-                        + $"add a second network to each node's links, or run PPP on the cable: docs/operating/serial-link.md");
+                        + $"add a second network to each node's links, or run PPP on the cable: docs/recipes/serial-link.md");
                     break;
             }
         foreach (var line in otherHosts.SelectMany(static host => host.Directives)

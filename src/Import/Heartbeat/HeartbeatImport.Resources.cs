@@ -14,7 +14,7 @@ internal sealed partial class HeartbeatImport
         "Two nodes alone cannot distinguish a node failure from a network partition. split: serve-both keeps heartbeat's behavior: "
         + "during a partition BOTH nodes",
         "run these resources (split brain), and afterwards only the first node in prefer keeps them. "
-        + "A witness on a third host prevents this: docs/operating/two-node.md.",
+        + "A witness on a third host prevents this: docs/recipes/two-node.md.",
     ];
 
     /// <summary>The resource names in use, each with the last numeric suffix that was appended to make it unique.</summary>
@@ -78,7 +78,7 @@ internal sealed partial class HeartbeatImport
             ReportInformation(
                 resources[0].SourceLines[^1],
                 "during a network partition both nodes run the resources (split brain), as with heartbeat (split: serve-both); "
-                + "a witness prevents this: docs/operating/two-node.md");
+                + "a witness prevents this: docs/recipes/two-node.md");
         return resources;
     }
 

@@ -5,7 +5,7 @@ namespace Membership.Import.Pacemaker;
 /// <summary>Lists the parts of Pacemaker's configuration that neither the fencing import nor the resource import reads.</summary>
 internal static class PacemakerSkippedItems
 {
-    private const string Hint = "see docs/operating/from-pacemaker.md, \"What is not imported\"";
+    private const string Hint = "see docs/migration/from-pacemaker.md#what-is-not-imported";
 
     /// <summary>Properties that Pacemaker maintains itself, or that tune only its own daemons.</summary>
     private static readonly string[] InternalProperties =

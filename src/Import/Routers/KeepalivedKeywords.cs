@@ -14,7 +14,7 @@ internal static class KeepalivedKeywords
         ("authentication", Information, "all cluster traffic is encrypted and authenticated with a new key"),
         ("lvs_sync_daemon lvs_sync_daemon_interface", Difference,
             "connections are not synchronized. With direct routing they survive a failover nevertheless; "
-            + "for NAT, see docs/operating/firewall-pair.md"),
+            + "for NAT, see docs/recipes/firewall-pair.md"),
         ("net_namespace net_namespace_ipvs", Decision, "the resources run in the network namespace of membership-keeper"),
         ("static_ipaddress static_routes static_rules", Decision,
             "not managed by the cluster; move it to the host's own network configuration"),

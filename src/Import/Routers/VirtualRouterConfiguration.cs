@@ -22,7 +22,7 @@ internal sealed record VirtualRouterConfiguration(string Name, string NewKeyReas
         "Two nodes alone cannot distinguish a node failure from a network partition. split: serve-both keeps the VRRP and CARP behavior: "
         + "during a partition BOTH nodes",
         "hold the virtual IPs (split brain), and afterwards only the first node in prefer keeps them. "
-        + "A witness on a third host prevents this: docs/operating/two-node.md.",
+        + "A witness on a third host prevents this: docs/recipes/two-node.md.",
     ];
 
     /// <summary>Translates the routers and services. Returns null only if <paramref name="notes"/> contains an error.</summary>
@@ -86,12 +86,12 @@ internal sealed record VirtualRouterConfiguration(string Name, string NewKeyReas
             notes.Add(CreateInformationNote(
                 routers[0].Origin,
                 "during a network partition both nodes hold the virtual IPs (split brain), as before (split: serve-both); "
-                + "a witness prevents this: docs/operating/two-node.md"));
+                + "a witness prevents this: docs/recipes/two-node.md"));
         var failover = string.Create(
             CultureInfo.InvariantCulture, $"failover starts {failoverTimeout.TotalSeconds:0.##} s after a node fails");
         if (Hosts[0].Routers.Count > 0)
             notes.Add(CreateInformationNote(routers[0].Origin, options.Coexists
-                ? $"{failover}, before the old routers would take over; migrate one node at a time: docs/operating/vrrp.md"
+                ? $"{failover}, before the old routers would take over; migrate one node at a time: docs/recipes/vrrp.md"
                 : $"{failover}, as before; with timing: lan it would start after 1.1 s, with fast after 0.3 s"));
         return notes.Exists(static note => note.IsError) ? null : new ImportedConfiguration
         {

@@ -5,7 +5,7 @@ using Membership.Totem;
 
 namespace Membership.Node.Distribution;
 
-/// <summary>Distributes the managed configuration. See docs/protocol/wire.md, "Managed configuration".</summary>
+/// <summary>Distributes the managed configuration. See docs/internals/protocol/wire.md, "Managed configuration".</summary>
 /// <remarks>
 /// <see cref="ApplyCoordinator"/> stages and commits a bundle, and <see cref="InstallLoop"/> installs the committed one. The installed file
 /// then becomes active in the same way as a file that an operator has copied. A cluster that never applies a bundle sends nothing.

@@ -21,7 +21,7 @@ public enum TransferPurpose : byte
 /// <summary>A message about one bundle or one change of keys. It is valid only on the ring on which it was sent.</summary>
 /// <remarks>
 /// The messages use the quorum service. Older releases drop unknown messages of that service, but would pass those of an unknown service,
-/// with their secrets, to clients. See docs/protocol/wire.md, "Managed configuration".
+/// with their secrets, to clients. See docs/internals/protocol/wire.md, "Managed configuration".
 /// </remarks>
 public abstract record DistributionMessage
 {

@@ -3,7 +3,7 @@ using Membership.Quorum;
 
 namespace Membership.Node.Distribution;
 
-/// <summary>Leads the members through the phases of a key rotation. See docs/protocol/wire.md, "Key rotation".</summary>
+/// <summary>Leads the members through the phases of a key rotation. See docs/internals/protocol/wire.md, "Key rotation".</summary>
 /// <remarks>
 /// A phase begins only when every configured node has the previous one on disk, so any node accepts the key of any other at all times
 /// (I85). A rotation keeps no record: the next one starts from the key files, whichever phase they are in.

@@ -160,7 +160,7 @@ public class SuiteTests
         var hosts = string.Concat(
             Directory.GetFiles(Path.Combine(GetRepositoryRoot(), "tests", "coyote", "Hosts"), "*.cs", SearchOption.AllDirectories)
                 .Select(File.ReadAllText));
-        var named = File.ReadLines(Path.Combine(GetRepositoryRoot(), "docs", "guarantees.md"))
+        var named = File.ReadLines(Path.Combine(GetRepositoryRoot(), "docs/internals/protocol/guarantee-tests.md"))
             .Where(line => line.StartsWith("| ", StringComparison.Ordinal) && line.Split('|').Length > 4)
             .SelectMany(line => line.Split('|')[3].Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries))
             .Where(name => name.StartsWith('`'))

@@ -8,7 +8,7 @@ namespace Membership.Invariants;
 /// <remarks>
 /// An incarnation <i>knows</i> another while its groups contain the other's members. This relation follows from the views. Members of the
 /// transitional view remain known. All other members of a new view become known together, or not at all if the view ends first
-/// (docs/protocol/deviations.md, D18).
+/// (docs/internals/protocol/deviations.md, D18).
 /// </remarks>
 public sealed partial class HistoryChecker
 {

@@ -43,9 +43,9 @@ public sealed record HistoryEnding
 /// The test oracle for a cluster history. It receives the events of all incarnations in time order and checks the invariants I1 to I40.
 /// </summary>
 /// <remarks>
-/// The invariants are defined in docs/protocol/invariants.md (Moser, Amir, Melliar-Smith, Agarwal: Extended Virtual Synchrony, and
-/// TOCS'95). Safety properties that a single event can violate are checked immediately, in constant time per delivery.
-/// <see cref="RunFinalChecks"/> checks the rest. Not thread-safe. Used by the simulator, by the schedule tests and for end-to-end histories
+/// The invariants are defined in docs/internals/protocol/invariants.md (Moser, Amir, Melliar-Smith, Agarwal: Extended Virtual Synchrony,
+/// and TOCS'95). Safety properties that a single event can violate are checked immediately, in constant time per delivery. <see
+/// cref="RunFinalChecks"/> checks the rest. Not thread-safe. Used by the simulator, by the schedule tests and for end-to-end histories
 /// (<see cref="JsonHistoryReader"/>).
 /// </remarks>
 public sealed partial class HistoryChecker(HistoryOptions options)

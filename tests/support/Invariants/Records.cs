@@ -3,7 +3,7 @@ using Membership.Totem;
 namespace Membership.Invariants;
 
 /// <summary>An invariant violation, with a description and the events that show it.</summary>
-/// <param name="Id">The invariant, I1 to I40 in docs/protocol/invariants.md.</param>
+/// <param name="Id">The invariant, I1 to I40 in docs/internals/protocol/invariants.md.</param>
 /// <param name="Description">A description of the violation and the nodes involved.</param>
 /// <param name="Events">The relevant events, oldest first.</param>
 public sealed record Violation(string Id, string Description, IReadOnlyList<string> Events)

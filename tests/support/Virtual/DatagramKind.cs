@@ -1,8 +1,8 @@
 namespace Membership.Virtual;
 
 /// <summary>
-/// The content type of a datagram, numbered as in docs/protocol/wire.md. Link-layer bodies are below 100; ring packets are 100 plus their
-/// type.
+/// The content type of a datagram, numbered as in docs/internals/protocol/wire.md. Link-layer bodies are below 100; ring packets are 100
+/// plus their type.
 /// </summary>
 public enum DatagramKind
 {

@@ -524,7 +524,9 @@ public sealed record DiskImage(IReadOnlyList<ulong?> Reservations, Quorum.Quorum
 public sealed class LivelockException(string message) : Exception(message);
 
 /// <summary>Thrown when a guarantee that the history checker does not cover is violated.</summary>
-/// <param name="id">The ID of the violated invariant (docs/protocol/invariants.md) or deviation (docs/protocol/deviations.md).</param>
+/// <param name="id">
+/// The ID of the violated invariant (docs/internals/protocol/invariants.md) or deviation (docs/internals/protocol/deviations.md).
+/// </param>
 public sealed class InvariantViolationException(string id, string message) : Exception(message)
 {
     public string Id { get; } = id;

@@ -16,7 +16,7 @@ public sealed partial record RandomizedRunSettings
 
     /// <summary>
     /// Adds configuration changes to some runs, and removes disk loss from those without keepers. A node that loses its disk forgets the
-    /// voter set, so the files of such nodes could form a second cluster (docs/operating/quorum.md).
+    /// voter set, so the files of such nodes could form a second cluster (docs/guide/quorum.md).
     /// </summary>
     private static RandomizedRunSettings WithConfigurationChanges(RandomizedRunSettings swarm, ulong seed)
     {

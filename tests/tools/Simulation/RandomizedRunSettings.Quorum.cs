@@ -14,7 +14,7 @@ public sealed partial record RandomizedRunSettings
 
     /// <summary>
     /// Whether at most one partition is quorate at any instant (I29). This holds for a majority of fixed votes. If votes change, a node
-    /// that has not yet noticed its exclusion may still consider itself quorate alongside the new partition (docs/operating/quorum.md).
+    /// that has not yet noticed its exclusion may still consider itself quorate alongside the new partition (docs/guide/quorum.md).
     /// </summary>
     public bool HasSingleQuoratePartition =>
         QuorumChangeInterval is null && ConfigurationChangeInterval is null
@@ -23,7 +23,7 @@ public sealed partial record RandomizedRunSettings
 
     /// <summary>
     /// Whether the exclusive times of partitions never overlap (I31). This holds however votes change, unless a node loses the disk that
-    /// stored its changed votes (docs/operating/quorum.md).
+    /// stored its changed votes (docs/guide/quorum.md).
     /// </summary>
     public bool HasDisjointExclusivePeriods =>
         HasSingleQuoratePartition || !FaultKinds.Contains(StepKind.CrashWithoutDisk)

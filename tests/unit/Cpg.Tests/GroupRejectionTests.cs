@@ -4,7 +4,7 @@ namespace Membership.Cpg.Tests;
 
 public class GroupRejectionTests
 {
-    /// <summary>Clients depend on these error codes, which docs/sdk.md lists.</summary>
+    /// <summary>Clients depend on these error codes, which docs/reference/error-codes.md lists.</summary>
     [Fact]
     public void Every_rejection_has_an_API_error_code_and_a_message()
     {

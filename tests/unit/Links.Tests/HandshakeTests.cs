@@ -179,7 +179,7 @@ public sealed class HandshakeTests
     }
 
     /// <summary>
-    /// Decrypts a datagram with an independent implementation of docs/protocol/wire.md that uses only .NET cryptography classes.
+    /// Decrypts a datagram with an independent implementation of docs/internals/protocol/wire.md that uses only .NET cryptography classes.
     /// </summary>
     private static byte[] Decrypt(byte[] datagram, string purpose, byte[] salt, byte sender, byte[] nonceHead)
     {

@@ -176,7 +176,7 @@ public sealed class QuorumNodeTests
     public void In_two_node_mode_the_survivor_keeps_quorum_and_an_isolated_restarted_node_waits()
     {
         var simulation = CreateCluster(2, o => o with { Mode = QuorumMode.TwoNode, WaitForAll = true });
-        simulation.ChecksForSplitBrain = false; // two-node mode is the exception documented in docs/operating/quorum.md
+        simulation.ChecksForSplitBrain = false; // two-node mode is the exception documented in docs/guide/quorum.md
         FormViews(simulation, [1, 2]);
         simulation.Stop(simulation.Nodes[0], losesDisk: false);
         FormViews(simulation, [2]);
@@ -193,7 +193,7 @@ public sealed class QuorumNodeTests
     {
         var simulation = CreateCluster(
             2, o => o with { Mode = QuorumMode.TwoNode, WaitForAll = true, WaitForAllTimeout = TimeSpan.FromHours(1) });
-        simulation.ChecksForSplitBrain = false; // two-node mode is the exception documented in docs/operating/quorum.md
+        simulation.ChecksForSplitBrain = false; // two-node mode is the exception documented in docs/guide/quorum.md
         FormViews(simulation, [1, 2]);
         foreach (var node in simulation.Nodes) simulation.Stop(node, losesDisk: node.Id.Value == 2);
         foreach (var node in simulation.Nodes) simulation.Start(node);

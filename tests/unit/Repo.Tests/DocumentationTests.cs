@@ -9,6 +9,10 @@ namespace Membership.Repo.Tests;
 /// </summary>
 public partial class DocumentationTests
 {
+    // These name the pages of earlier releases, or of a test's own manual.
+    private static readonly string[] FilesWithOtherPaths =
+        ["tests/integration/Packages.Tests/Data/", "tests/integration/Site/test_site.py", "scripts/site/moved-pages.txt"];
+
     public static TheoryData<string> Documents => [.. Repository.TextFiles.Where(path => path.EndsWith(".md", StringComparison.Ordinal))];
 
     [Theory]
@@ -43,12 +47,27 @@ public partial class DocumentationTests
     }
 
     [Fact]
+    public void Pages_and_sections_that_other_files_name_exist()
+    {
+        var broken =
+            from path in Repository.TextFiles
+            where !FilesWithOtherPaths.Any(prefix => path.StartsWith(prefix, StringComparison.Ordinal))
+            from found in PathInManual().Matches(Repository.Read(path))
+            let page = $"docs/{found.Groups["path"]}"
+            let anchor = found.Groups["anchor"]
+            where !Repository.Exists(page) || (anchor.Success && !ReadAnchors(page).Contains(anchor.Value))
+            select $"{path}: {found.Value}";
+
+        Assert.Empty(broken);
+    }
+
+    [Fact]
     public void Index_lists_every_page_of_the_manual()
     {
         var index = Repository.Read("docs/README.md");
         var pages = Repository.Files("docs", ".md")
             .Select(static path => path["docs/".Length..])
-            .Where(static page => page != "README.md" && !page.StartsWith("adr/", StringComparison.Ordinal));
+            .Where(static page => page != "README.md" && !page.StartsWith("internals/adr/", StringComparison.Ordinal));
 
         Assert.All(pages, page => Assert.Contains($"({page})", index, StringComparison.Ordinal));
     }
@@ -68,7 +87,7 @@ public partial class DocumentationTests
     [Fact]
     public void Every_NuGet_dependency_is_justified_in_the_dependencies_ADR()
     {
-        var reasons = Repository.Read("docs/adr/0002-dependencies.md");
+        var reasons = Repository.Read("docs/internals/adr/0002-dependencies.md");
         var packages = XDocument.Load(Path.Combine(Repository.Root, "Directory.Packages.props"))
             // Restore fails if a PackageVersion has no Include.
             .Descendants("PackageVersion").Select(version => version.Attribute("Include")!.Value).ToList();
@@ -84,7 +103,7 @@ public partial class DocumentationTests
             .GroupBy(path => path.Split('/')[2])
             .ToDictionary(group => group.Key, group => string.Concat(group.Select(Repository.Read)));
         var violations = new List<string>();
-        foreach (var line in Repository.ReadLines("docs/guarantees.md")
+        foreach (var line in Repository.ReadLines("docs/internals/protocol/guarantee-tests.md")
             .Where(line => line.StartsWith("| ", StringComparison.Ordinal) && !line.StartsWith("| promise", StringComparison.Ordinal)))
         {
             var project = "";
@@ -107,7 +126,7 @@ public partial class DocumentationTests
     [Fact]
     public void Every_guarantee_names_an_exploration_suite_or_explains_why_it_has_none()
     {
-        var rows = Repository.ReadLines("docs/guarantees.md")
+        var rows = Repository.ReadLines("docs/internals/protocol/guarantee-tests.md")
             .Where(line => line.StartsWith("| ", StringComparison.Ordinal) && !line.StartsWith("| promise", StringComparison.Ordinal))
             .ToList();
 
@@ -136,6 +155,12 @@ public partial class DocumentationTests
             select string.Concat(heading.Where(static letter => char.IsLetterOrDigit(letter) || letter is '-' or '_'));
         return headings.Concat(ExplicitAnchor().Matches(text).Select(static found => found.Groups[1].Value));
     }
+
+    // A path from the repository's root, or one within docs as the tests give it. The pages of the built site do not count.
+    [GeneratedRegex(
+        @"(\bdocs/|(?<=""|type_page )(?=(guide|recipes|migration|reference)/))"
+        + @"(?<path>(?>[\w/-]+(\.\w+)?))(?<!\.html)(#(?<anchor>[\w-]+))?")]
+    private static partial Regex PathInManual();
 
     [GeneratedRegex("<a id=\"([^\"]+)\">")]
     private static partial Regex ExplicitAnchor();

@@ -3,7 +3,7 @@ using Xunit;
 
 namespace Membership.Repo.Tests;
 
-/// <summary>Checks the project files against the projects and dependencies that docs/architecture.md allows.</summary>
+/// <summary>Checks the project files against the projects and dependencies that docs/internals/architecture.md allows.</summary>
 public class ProjectReferenceTests
 {
     /// <summary>The projects that each project may reference. The permission is transitive.</summary>
@@ -51,7 +51,7 @@ public class ProjectReferenceTests
     {
         var name = GetProjectName(path);
 
-        Assert.True(AllowedReferences.ContainsKey(name), $"{path} is not among the projects in docs/architecture.md");
+        Assert.True(AllowedReferences.ContainsKey(name), $"{path} is not among the projects in docs/internals/architecture.md");
         var allowed = FindAllowedReferences(name);
         var references = ReadIncludes(path, "ProjectReference").Select(GetProjectName);
 

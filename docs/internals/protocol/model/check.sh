@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Checks ring.pml in every order of events: what must hold holds, and what is broken on purpose is found. README.md explains the properties.
-#   docs/protocol/model/check.sh FOLDER [deep]
+#   docs/internals/protocol/model/check.sh FOLDER [deep]
 # FOLDER takes what spin and gcc make. Last line: "N passed, N failed, N skipped"; exit 0 only when nothing failed.
 set -uo pipefail
 here=$(dirname "$(readlink -f "${BASH_SOURCE[0]}")")

@@ -28,7 +28,7 @@ internal static class ClusterStorage
         draft.Settings.Add(("agent", ImportedConfiguration.Quote("membership:dlm")));
         draft.Report(ImportNoteSeverity.Decision,
             "becomes membership:dlm, which needs a fence device for each node and cannot take over a running lock manager. "
-            + "Stop it in Pacemaker before you switch; see docs/operating/cluster-file-systems.md");
+            + "Stop it in Pacemaker before you switch; see docs/recipes/cluster-file-systems.md");
         if (draft.Definition.Parameters.Count > 0)
             draft.Report(ImportNoteSeverity.Decision,
                 $"parameters that are not imported: {string.Join(", ", draft.Definition.Parameters.Keys)}. "

@@ -74,7 +74,7 @@ internal static partial class ReplicationTranslator
             ImportedConfiguration.FormatMap([("user", ReplicationUser), ("secret_file", ImportedConfiguration.Quote(secret))])));
         draft.ReportPlacement(PlacementCauses.Copies,
             $"becomes type: postgresql, so commits wait for the standbys. Put a new password into {secret} beside the configuration on "
-            + $"each node. Then run mbr resource promote {draft.Name} NODE once, for the node of the primary: docs/operating/postgresql.md",
+            + $"each node. Then run mbr resource promote {draft.Name} NODE once, for the node of the primary: docs/recipes/postgresql.md",
             ImportNoteSeverity.Decision);
         if (parameters.Count > 0)
             draft.Report(ImportNoteSeverity.Difference, $"parameters that are not imported: {string.Join(", ", parameters.Keys)}");

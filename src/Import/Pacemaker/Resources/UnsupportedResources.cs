@@ -20,7 +20,7 @@ internal static partial class UnsupportedResources
         if (agent is { Class: "ocf", Provider: "pacemaker", Type: "remote" })
             return "it connects a Pacemaker Remote node; make that host a member of the cluster instead";
         if (agent is { Class: "ocf", Type: "ClusterMon" })
-            return "it reports Pacemaker's status; see docs/operating/monitoring.md";
+            return "it reports Pacemaker's status; see docs/reference/metrics.md";
         if (agent.Class is not ("ocf" or "systemd" or "lsb" or "service"))
             return "only the resource classes ocf, systemd, lsb and service are supported";
         if ((draft.IsClone || draft.HasRoles)

@@ -7,7 +7,7 @@ using Membership.Virtual;
 
 namespace Membership.Simulation.Soak;
 
-/// <summary>The configuration and faults of one soak run, chosen at random from the ranges in docs/operating/configuration.md.</summary>
+/// <summary>The configuration and faults of one soak run, chosen at random from the ranges in docs/reference/configuration.md.</summary>
 /// <remarks>One value in five is the lower or upper limit of its range. The others are distributed on a logarithmic scale.</remarks>
 internal sealed record SoakSettings(
     ulong Seed, TimeSpan Duration, SimulatedClusterOptions World, NetworkOptions Network, IReadOnlyList<PersistentFault> Faults)
