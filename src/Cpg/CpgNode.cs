@@ -51,9 +51,6 @@ public sealed partial class CpgNode
     /// <summary>Returns the program behind a member, or null if it is unknown.</summary>
     public ClientDescription? FindClient(GroupMember member) => _directory.Find(member);
 
-    /// <summary>Reports that all nodes understand descriptions. Until then those of the local sessions are held back.</summary>
-    public void EnableDescriptions(ICpgEffects effects) => _directory.Enable(effects);
-
     /// <summary>Tells all nodes which program is behind a local session. Later calls for the session have no effect.</summary>
     public void DescribeSession(uint session, ClientDescription client, ICpgEffects effects) =>
         _directory.Describe(session, client, effects);

@@ -14,17 +14,8 @@ internal sealed class MemberDirectory(int messageBytesMax)
 
     private readonly SortedDictionary<uint, ClientDescription> _own = [];
     private readonly Dictionary<NodeId, Dictionary<uint, ClientDescription>> _byNode = [];
-    private bool _isEnabled;
 
     public ClientDescription? Find(GroupMember member) => _byNode.GetValueOrDefault(member.Node)?.GetValueOrDefault(member.Session);
-
-    /// <summary>Starts sending descriptions, which the members of an earlier protocol version would count as errors.</summary>
-    public void Enable(ICpgEffects effects)
-    {
-        if (_isEnabled) return;
-        _isEnabled = true;
-        SubmitAll(effects);
-    }
 
     public void Describe(uint session, ClientDescription client, ICpgEffects effects)
     {
@@ -62,7 +53,6 @@ internal sealed class MemberDirectory(int messageBytesMax)
 
     private void Submit(IEnumerable<(uint Session, byte[] Description)> sessions, ICpgEffects effects)
     {
-        if (!_isEnabled) return;
         List<byte> message = [(byte)GroupMessageKind.Describe];
         Span<byte> header = stackalloc byte[2 * GroupWire.VarintBytesMax];
         foreach (var (session, description) in sessions)

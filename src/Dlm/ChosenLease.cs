@@ -14,9 +14,6 @@ public enum ChosenLeaseState
     /// <summary>The lease covers all locks that have been reported to the client.</summary>
     Valid,
 
-    /// <summary>A member runs a release without chosen leases.</summary>
-    Unsupported,
-
     /// <summary>The absent nodes could form a quorum that would not know of the lease.</summary>
     TooFewNodes,
 

@@ -59,7 +59,7 @@ internal sealed class LockOwner(SessionId id)
     /// <summary>The id of the long lease under which the locks are reserved, or null.</summary>
     public SessionId? Lease => ChosenMilliseconds == 0 && ReservedFor is { } former ? former with { Number = 0 } : ReservedFor;
 
-    /// <summary>The session's client. Null before protocol version 5, and for a moment after the session's first request.</summary>
+    /// <summary>The session's client. Null for a moment after the session's first request.</summary>
     public ClientProfile? Profile { get; set; }
 
     /// <summary>True if the session stays in the table without locks, so that its daemon need not describe it again.</summary>
@@ -151,10 +151,6 @@ internal sealed class LockEntry(LockQueue queue, LockOwner owner, ulong request)
     /// locks. Work units are the nodes of the wait-for graph.
     /// </summary>
     public ulong WorkUnit => FirstRequestOfWorkUnit > 0 ? FirstRequestOfWorkUnit : RequestNumber;
-
-    /// <summary>True if this is the first of several locks of its work unit and has not been granted yet.</summary>
-    public bool IsWaitingFirstLock =>
-        this is { HeldMode: null, FirstRequestOfWorkUnit: 0 } && Owner.AdditionalLocksOf(RequestNumber) is not null;
 
     /// <summary>The entry's index in the <see cref="AdditionalWorkUnitLocks"/> of its work unit.</summary>
     public int IndexInWorkUnit { get; set; }

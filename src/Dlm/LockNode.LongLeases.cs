@@ -18,7 +18,6 @@ public sealed partial class LockNode
 
     private readonly LongLeaseTracker _longLeases;
     private QuorumState? _quorum;
-    private bool _describesClients;
 
     /// <summary>True while this node knows of any long lease.</summary>
     public bool HasLongLeases => !_longLeases.IsEmpty;
@@ -30,7 +29,7 @@ public sealed partial class LockNode
     public IEnumerable<SessionId> UnlistedLeases => _longLeases.Missing.Select(static lease => lease.Id);
 
     /// <summary>The clients whose long leases block locks although they have no session.</summary>
-    public IEnumerable<AbsentClient> AbsentClients => !HasCurrentTableInPrimaryView || !_describesClients
+    public IEnumerable<AbsentClient> AbsentClients => !HasCurrentTableInPrimaryView
         ? []
         : _table.ReservedOwners.Where(static owner => owner.HasNodeLeftView)
             .Select(static owner => new AbsentClient(owner.ReservedFor!.Value, owner.Profile?.Processes ?? []))   // reserved owners have it
@@ -58,7 +57,7 @@ public sealed partial class LockNode
     /// <summary>Renews a session's chosen lease if that is possible now.</summary>
     public ChosenLease RenewChosenLease(uint session, Instant now, ILockEffects effects)
     {
-        if (Find(session) is not { } found || !MayHaveChosenLease(found, inAnyVersion: true)) return default;
+        if (Find(session) is not { } found || !MayHaveChosenLease(found)) return default;
         if (found.Locks.Count > 0) DescribeIfNeeded(session, found, effects);
         var state = _needsReconciliation ? ChosenLeaseState.Pending : GetChosenLeaseState(session, found, out _);
         if (state != ChosenLeaseState.Valid || _table.FindOwner(GetSessionId(session)) is not { Lease: { } id } owner)
@@ -110,10 +109,7 @@ public sealed partial class LockNode
     }
 
     /// <summary>Frees the reserved locks of a client that has exited or has given up its lease. This is always accepted.</summary>
-    public void EndLease(SessionId lease, ILockEffects effects)
-    {
-        if (_describesClients) SubmitOrQueue(new LockOperation.EndLease(lease), effects);
-    }
+    public void EndLease(SessionId lease, ILockEffects effects) => SubmitOrQueue(new LockOperation.EndLease(lease), effects);
 
     /// <summary>Restores the last record that <see cref="AdvanceLongLeases"/> returned in an earlier daemon run.</summary>
     public void RestoreLongLeases(ReadOnlySpan<byte> record) => _longLeases.Restore(record);
@@ -130,8 +126,7 @@ public sealed partial class LockNode
         return record;
     }
 
-    private bool MayHaveChosenLease(Session session, bool inAnyVersion = false) =>
-        (_describesClients || inAnyVersion) && (session.ChosenMilliseconds > 0 || session.ChosenLease is not null);
+    private static bool MayHaveChosenLease(Session session) => session.ChosenMilliseconds > 0 || session.ChosenLease is not null;
 
     private static void ExtendChosenLease(Session session, Instant from, TimeSpan duration)
     {
@@ -141,8 +136,7 @@ public sealed partial class LockNode
 
     private void DescribeIfNeeded(uint number, Session session, ILockEffects effects)
     {
-        if (!_describesClients || _isRestarting
-            || session is not { Profile: { } profile, IsDescribing: false, ResumeOperationNumber: 0, IsReclaiming: false })
+        if (_isRestarting || session is not { Profile: { } profile, IsDescribing: false, ResumeOperationNumber: 0, IsReclaiming: false })
             return;
         if (_table.FindOwner(GetSessionId(number)) is { IsKeptWithoutLocks: true } owner
             && (session.ChosenMilliseconds == 0 || owner.ReservedFor is not null || owner.IsRevoked || IsAtLongLeaseLimit))
@@ -157,7 +151,6 @@ public sealed partial class LockNode
     {
         lease = null;
         if (!HasCurrentTableInPrimaryView || _isSuspended || _quorum is not { } quorum) return ChosenLeaseState.Pending;
-        if (!_describesClients) return ChosenLeaseState.Unsupported;
         if (IsLeaseExpired || session.IsRevoked || session.ResumeOperationNumber > 0) return ChosenLeaseState.Pending;
         if (_table.FindOwner(GetSessionId(number)) is not { ChosenMilliseconds: > 0, IsRevoked: false, Lease: { } id })
             return IsAtLongLeaseLimit ? ChosenLeaseState.LimitReached : ChosenLeaseState.Pending;
@@ -170,7 +163,7 @@ public sealed partial class LockNode
     /// <summary>Adds to an event what it means for the session's chosen lease.</summary>
     private LockEvent AddChosenLeaseState(in LockEvent lockEvent, Session session)
     {
-        if (!MayHaveChosenLease(session, inAnyVersion: true)) return lockEvent;
+        if (!MayHaveChosenLease(session)) return lockEvent;
         if (lockEvent.Kind == LockEventKind.Lost)
             return session.ChosenLease is null ? lockEvent : lockEvent with { ChosenLease = ChosenLeaseState.Valid };
         if (lockEvent.Kind != LockEventKind.Granted) return lockEvent;

@@ -29,13 +29,6 @@ public sealed partial class LockNode
         if (_haveOrdinaryLeasesExpired && !_table.EarlierLeasesExpired && !_longLeases.CoversUnknownLocks) OnAllLeasesExpired(position);
     }
 
-    void IReplicatedTable.SetProtocolVersion(uint protocolVersion)
-    {
-        var describesClients = protocolVersion >= ProtocolFeatures.ClientDescriptions;
-        _needsReconciliation |= HasCurrentTableInPrimaryView && describesClients != _describesClients;
-        _describesClients = describesClients;
-    }
-
     void IReplicatedTable.BeginView(LogPosition position, IReadOnlyList<ReplicaMember> members, bool earlierLeasesExpired)
     {
         HashSet<SessionId> sessions = [], interrupted = [];
@@ -45,10 +38,9 @@ public sealed partial class LockNode
         {
             var reader = new StateReader(member.Local.Span);
             ReadSessions(ref reader, member, reader.ReadBoolean() ? interrupted : sessions);
-            if (member.ProtocolVersion >= EarlierEncodings.Versioned) ReadSessions(ref reader, member, sessions);
-            if ((member.ProtocolVersion >= EarlierEncodings.LockStaleness && reader.ReadBoolean()) || member.HasDivergentState)
-                outOfStep.Add(member.Node);
-            if (member.ProtocolVersion >= EarlierEncodings.LockRestartLeases && LongLeaseList.Read(ref reader) is var reported
+            ReadSessions(ref reader, member, sessions);
+            if (reader.ReadBoolean() || member.HasDivergentState) outOfStep.Add(member.Node);
+            if (LongLeaseList.Read(ref reader) is var reported
                 && (reported.Position.IsAfter(longLeases.Position) || (reported.Position == longLeases.Position && reported.HasTable)))
                 longLeases = reported;
             // The bytes come from WriteLocal on another member.

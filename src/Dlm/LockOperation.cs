@@ -95,12 +95,6 @@ public abstract record LockOperation(uint Session)
     /// </summary>
     public sealed record Sweep() : LockOperation(0);
 
-    /// <summary>
-    /// Checks the work unit that waits for this lock, the first of several, for deadlock and breaks any cycle. Only a member of the
-    /// previous release sends it, for requests that were waiting when it switched from protocol version 0.
-    /// </summary>
-    public sealed record CheckDeadlock(uint Session, ulong Request) : LockOperation(Session);
-
     /// <summary>Reserves the held locks of the sender's sessions under a restart lease, and cancels their waiting requests.</summary>
     public sealed record AnnounceRestart(uint Milliseconds, IReadOnlyList<uint> Sessions) : LockOperation(0);
 
@@ -170,7 +164,6 @@ public abstract record LockOperation(uint Session)
             10 => new Close(session, IsLost: true),
             11 => new Sweep(),
             12 => new Revoke(session, reader.ReadNodeId(), reader.ReadUInt64()),
-            13 => new CheckDeadlock(session, reader.ReadUInt64()),
             14 => ReadAnnouncement(ref reader),
             15 => new RestartLeasesStored(reader.ReadPosition()),
             16 => new Reclaim(session, ReadSession(ref reader)),
@@ -240,10 +233,6 @@ public abstract record LockOperation(uint Session)
                 WriteSession(writer, resume.Former);
                 break;
             case Sweep: WriteHeader(11); break;
-            case CheckDeadlock check:
-                WriteHeader(13);
-                writer.WriteUInt64(check.Request);
-                break;
             case AnnounceRestart restart:
                 WriteHeader(14);
                 writer.WriteUInt32(restart.Milliseconds);

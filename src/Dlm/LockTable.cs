@@ -158,9 +158,6 @@ internal sealed partial class LockTable
                 CancelConversion(entry, held);
                 break;
             case LockOperation.Release release when Find(session, release.Request) is { } entry: Release(entry, release.IsReplay); break;
-            case LockOperation.CheckDeadlock check when Find(session, check.Request) is { IsWaitingFirstLock: true } entry:
-                BreakDeadlocks(entry);
-                break;
             case LockOperation.Use use when Find(session, use.Request) is { IsCached: true } entry: MarkCachedLockInUse(entry); break;
             case LockOperation.Write write
                 when Find(session, write.Request) is { HeldMode: LockMode.ProtectedWrite or LockMode.Exclusive } entry:

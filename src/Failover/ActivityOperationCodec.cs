@@ -109,7 +109,7 @@ internal static class ActivityOperationCodec
         _ => null,
     };
 
-    /// <summary>Writes the operations of <see cref="ProtocolFeatures.StopRule"/>.</summary>
+    /// <summary>Writes the operations that concern claims and stops.</summary>
     private static bool TryWriteStopOperation(StateWriter writer, Operation operation)
     {
         switch (operation)

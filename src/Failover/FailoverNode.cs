@@ -171,8 +171,7 @@ public sealed class FailoverNode : IInlineReplicatedTable
         _keeper.OnClaimsResolved(resolved, effects);
 
     /// <summary>Reports, before <see cref="OnEnded"/>, that the resource may be active on this host although its run ends.</summary>
-    public void OnEndedInDoubt(string name, IFailoverEffects effects) =>
-        effects.Submit(_context.HasStopRule ? new Operation.ProbeRequired(name) : new Operation.ProbeReport(default, [], [name]));
+    public void OnEndedInDoubt(string name, IFailoverEffects effects) => effects.Submit(new Operation.ProbeRequired(name));
 
     /// <summary>Reports whether the disk of the state directory is full. The node's resources then move while it can still act.</summary>
     public void OnStateDisk(bool isFull) => (_isStateDiskFull, _context.HasChanged) = (isFull, true);
@@ -427,8 +426,8 @@ public sealed class FailoverNode : IInlineReplicatedTable
     /// <summary>Replaces the table with the serialized one, in whichever format that is. Malformed input changes nothing.</summary>
     private void ReadTable(ref StateReader reader, bool isDurable)
     {
-        var state = EarlierVersions.Includes(reader.ProtocolVersion)
-            ? EarlierTableReader.Read(ref reader, isDurable)
+        var state = isDurable && EarlierVersions.Includes(reader.ProtocolVersion)
+            ? EarlierTableReader.Read(ref reader)
             : TableCodec.Read(ref reader, isDurable);
         if (state is not null) _context.Table = Table.WithState(state);
     }
@@ -479,7 +478,7 @@ public sealed class FailoverNode : IInlineReplicatedTable
     }
 
     /// <summary>Returns the keeper's missing prerequisites, and the resources whose probe fails for another reason.</summary>
-    private NotReadyResource[] ListNotReady() => !_context.HasStopRule ? NotReadyResource.WithFirstCauses(_keeperReadiness) :
+    private NotReadyResource[] ListNotReady() =>
     [
         .. _keeperReadiness.UnionBy(
             _prober.ListInconclusive().Select(static name => new NotReadyResource(name, NotReadyCause.ProbeFails)),
@@ -520,9 +519,7 @@ public sealed class FailoverNode : IInlineReplicatedTable
     private static ReportingMember ReadReport(ReplicaMember member, IReadOnlyList<ReplicaMember> members)
     {
         var reader = new StateReader(member.Local.Span) { ProtocolVersion = member.ProtocolVersion };
-        var report = EarlierVersions.Includes(member.ProtocolVersion)
-            ? EarlierReportReader.Read(member.Node, ref reader)
-            : MemberReport.Read(member.Node, ref reader);
+        var report = MemberReport.Read(member.Node, ref reader);
 
         // The writer runs the same table, so the report must parse.
         Invariant.Holds(

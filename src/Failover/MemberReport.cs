@@ -148,8 +148,7 @@ internal sealed record MemberReport(KeeperState Keeper, bool IsLeaving, ulong Di
         };
     }
 
-    /// <summary>Reads the fields with which a report begins in every protocol version.</summary>
-    public static MemberReport ReadKeeperAndDigest(NodeId node, ref StateReader reader)
+    private static MemberReport ReadKeeperAndDigest(NodeId node, ref StateReader reader)
     {
         var (keeper, isLeaving, digest) = ((KeeperState)reader.ReadByte(), reader.ReadBoolean(), reader.ReadUInt64());
         List<HeldResource> held = [];

@@ -31,11 +31,6 @@ public enum NotReadyCause : byte
 /// <summary>A resource that one node's keeper could not start now.</summary>
 public readonly record struct NotReadyResource(string Name, NotReadyCause Cause)
 {
-    /// <summary>Replaces the causes that members without the stop rule cannot read with the nearest one that they can.</summary>
-    internal static NotReadyResource[] WithFirstCauses(IReadOnlyList<NotReadyResource> resources) =>
-        [.. resources.Select(
-            static each => each.Cause > NotReadyCause.ImageMissing ? each with { Cause = NotReadyCause.NoCarrier } : each)];
-
     internal static void WriteAll(StateWriter writer, IReadOnlyList<NotReadyResource> resources)
     {
         writer.WriteUInt16((ushort)resources.Count);

@@ -35,7 +35,7 @@ public sealed class RideThrough
     internal Dictionary<string, LapsePolicy> SuspendedResources => _suspensions.ListSuspended();
 
     /// <summary>Supplies <c>timing.grace</c>. It is zero until then.</summary>
-    public void SetGrace(TimeSpan grace) => (_context.ConfiguredGrace, _context.HasChanged) = (grace, true);
+    public void SetGrace(TimeSpan grace) => (_context.Grace, _context.HasChanged) = (grace, true);
 
     /// <summary>Reports whether a keeper can suspend resources. Call it before the keeper's inventory is passed on.</summary>
     public void OnKeeperConnected(bool canSuspend) => _policies.IsSupportedByKeeper = canSuspend;

@@ -20,6 +20,7 @@ internal sealed class DaemonCommandServer(
 
     private readonly InstallCommandHandler _installs = new(log, time);
     private int _connectionCount;
+    private string? _lastRefusedIncarnation;
 
     /// <summary>Whether at least one connection is open.</summary>
     public bool IsConnected => Volatile.Read(ref _connectionCount) > 0;
@@ -96,6 +97,12 @@ internal sealed class DaemonCommandServer(
             }
 
             HandleBatch(batch, events);
+            if (command is KeeperCommand.Hello { IsSupported: false } older)
+            {
+                ReportRefusal(older, events);
+                return;
+            }
+
             if (command is null) events.TryWrite(new KeeperEvent.Rejected(error));
             // Not awaited: a probe can take seconds.
             else if (command is KeeperCommand.Probe probe) probes.HandleAsync(probe, events).LogOnFailure("a probe");
@@ -108,6 +115,15 @@ internal sealed class DaemonCommandServer(
             else if (command is KeeperCommand.WatchReadiness) await readiness.WatchAddedTargetsAsync();
             else resources.HandleCommands([command], events);
         }
+    }
+
+    /// <summary>Gives the reason only once for each run of a daemon, because it reconnects several times a second.</summary>
+    private void ReportRefusal(KeeperCommand.Hello hello, ChannelWriter<KeeperEvent> events)
+    {
+        const string reason = "the daemon is older than release 0.1.0, and this keeper cannot work with it";
+        if (Interlocked.Exchange(ref _lastRefusedIncarnation, hello.Boot) == hello.Boot) return;
+        log.WriteLine($"node {hello.Node}: {reason}. Run the same release of membershipd and membership-keeper.");
+        events.TryWrite(new KeeperEvent.Rejected(reason));
     }
 
     /// <summary>Executes the starts and policies that have arrived together. A failover sends many of them at once.</summary>

@@ -122,9 +122,9 @@ internal sealed class HeldResources
         lock (_daemon.Gate)
         {
             _handoverDone = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
-            if (_daemon.SentVersion) _daemon.Send(new KeeperEvent.Leaving());
+            _daemon.Send(new KeeperEvent.Leaving());
             // Without a daemon, lease expiry stops everything, unless an operator made the lease unlimited.
-            var willBeStopped = _daemon.IsConnected ? _daemon.SentVersion : !Lease.IsUnlimited;
+            var willBeStopped = _daemon.IsConnected || !Lease.IsUnlimited;
             if (Table.HasOnlyUnlimitedSuspensions || !willBeStopped) _handoverDone.SetResult();
             return _handoverDone.Task;
         }
@@ -141,9 +141,7 @@ internal sealed class HeldResources
             case KeeperCommand.Stop stop: HandleStopCommand(stop); break;
             case KeeperCommand.Abandon abandon when Table.Find(abandon.Hold) is { } held: held.Abandon(); break;
             case KeeperCommand.Abandon abandon: HandleStopCommand(new KeeperCommand.Stop(abandon.Name, abandon.Hold)); break;
-            case KeeperCommand.SetMaintenance change:
-                SetMaintenance(Table.All.Where(each => each.Record.Hold == change.Hold), change.InMaintenance, change.Active);
-                break;
+            case KeeperCommand.SetMaintenance change: SetMaintenance(change); break;
             case KeeperCommand.SetExpiryPolicy policy: _suspensions.SetPolicy(policy); break;
             case KeeperCommand.Resume resume: _suspensions.Resume(resume); break;
             case KeeperCommand.Ping: _daemon.Send(new KeeperEvent.Pong()); break;
@@ -158,19 +156,15 @@ internal sealed class HeldResources
 
     private void HandleHello(KeeperCommand.Hello hello, ChannelWriter<KeeperEvent> connection)
     {
-        _daemon.Replace(hello, connection);
+        _daemon.Replace(connection);
         _services.Node.SetNodeName(hello.Node);
         _scans.Reset();
-        if (!hello.SupportsMaintenance) SetMaintenance(Table.All, inMaintenance: false, active: null);
-        if (!hello.SupportsSuspension) _suspensions.DropPolicies();
         _services.Log.WriteLine(
-            $"node {hello.Node}: daemon connected (incarnation {hello.Boot}{(hello.Version is null ? "" : $", version {hello.Version}")}); "
+            $"node {hello.Node}: daemon connected (incarnation {hello.Boot}, version {hello.Version}); "
             + $"resources held: {(Table.IsEmpty ? "none" : string.Join(", ", Table.All.Select(static each => each.Record.Name)))}");
-        _daemon.Send(new KeeperEvent.Inventory(
-            [.. Table.All.Select(_reports.Describe), .. _outcomes.All], KeeperVersion.Text, _watchdog.ReliableTimeoutMs, Fences: true,
-            SupportsMaintenance: true, ReportsInactive: true, ReportsReadiness: true, SupportsAttributes: true,
-            HasRouters: !_services.Routers.IsEmpty, SupportsBalancers: true, SupportsSuspension: true,
-            SupportsClaims: true));
+        _daemon.Send(KeeperEvent.Inventory.Create(
+            [.. Table.All.Select(_reports.Describe), .. _outcomes.All], KeeperVersion.Text, _watchdog.ReliableTimeoutMs,
+            hasRouters: !_services.Routers.IsEmpty));
         _relay.SendState();
         foreach (var supervisor in Table.All) _reports.Repeat(supervisor);
         if (_handoverDone is not null) _daemon.Send(new KeeperEvent.Leaving());
@@ -294,17 +288,15 @@ internal sealed class HeldResources
         else _daemon.Send(new KeeperEvent.Stopped(stop.Name, stop.Hold, "is not running on this node", Failed: false, LeaseEnded: false));
     }
 
-    private void SetMaintenance(IEnumerable<ResourceSupervisor> supervisors, bool inMaintenance, KeeperCommand.AddScanTarget? active)
+    private void SetMaintenance(KeeperCommand.SetMaintenance change)
     {
-        foreach (var supervisor in supervisors)
-        {
-            if (supervisor.Maintenance.IsSet && !inMaintenance && _daemon.SupportsClaims) supervisor.Stopper.Waiver?.OnReleased(active);
-            if (!supervisor.Maintenance.Set(inMaintenance)) continue;
-            _services.Log.WriteLine(
-                $"{supervisor.Record.Name}: "
-                + (inMaintenance ? "is in maintenance; failures are reported but not acted on" : "is no longer in maintenance"));
-            Table.SaveOrLog();
-        }
+        if (Table.Find(change.Hold) is not { } supervisor) return;
+        if (supervisor.Maintenance.IsSet && !change.InMaintenance) supervisor.Stopper.Waiver?.OnReleased(change.Active);
+        if (!supervisor.Maintenance.Set(change.InMaintenance)) return;
+        _services.Log.WriteLine(
+            $"{supervisor.Record.Name}: "
+            + (change.InMaintenance ? "is in maintenance; failures are reported but not acted on" : "is no longer in maintenance"));
+        Table.SaveOrLog();
     }
 
     private void AnnounceAddresses()
@@ -378,9 +370,8 @@ internal sealed class HeldResources
             : null;
         return new ResourceSupervisor(record, suspension, resource, maintenance, OnStateChanged, _services.Time)
         {
-            WaitForDaemonWithoutStopOrder = () => _daemon.WithoutStopOrder,
             Claims = new HoldClaims(resource, acceptedClaims, () => _reports.SendClaims(started.Hold)),
-            Stopper = new HoldStopper(resource, waiver, () => _daemon.SupportsClaims, _services.Time),
+            Stopper = new HoldStopper(resource, waiver, _services.Time),
         };
     }
 

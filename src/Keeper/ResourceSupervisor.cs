@@ -43,9 +43,6 @@ internal sealed partial class ResourceSupervisor
     /// <summary>Whether failed health checks are only reported. Stop requests apply regardless.</summary>
     public MaintenanceFlag Maintenance { get; }
 
-    /// <summary>Returns a task that completes once the connected daemon is one that sends no stop command for a failed resource.</summary>
-    public Func<Task> WaitForDaemonWithoutStopOrder { get; init; } = static () => Task.CompletedTask;
-
     public HoldSuspension Suspension { get; }
 
     public required HoldClaims Claims { get; init; }
@@ -226,11 +223,8 @@ internal sealed partial class ResourceSupervisor
     /// </summary>
     private async Task<StopCause> WaitForStopCommandAsync(StopCause failure)
     {
-        var unordered = WaitForDaemonWithoutStopOrder();
-        if (unordered.IsCompleted) return failure;
         ReportProblem(HeldResourceProblem.Stopping, failure.Reason);
-        await Task.WhenAny(_stopRequested.Task, unordered);
-        return _stopRequested.Task.IsCompleted ? await _stopRequested.Task with { Reason = failure.Reason, Failed = true } : failure;
+        return await _stopRequested.Task with { Reason = failure.Reason, Failed = true };
     }
 
     /// <summary>Starts or adopts the resource and runs its health checks until it fails. Returns the reason for the failure.</summary>

@@ -44,21 +44,8 @@ public abstract record KeeperCommand
     /// </summary>
     /// <param name="Node">The node's name, used in the keeper's log.</param>
     /// <param name="Boot">The daemon's incarnation ID (one run of the daemon), used in the keeper's log.</param>
-    /// <param name="Version">
-    /// The daemon's version. Null for a daemon that predates this field and does not understand <see cref="KeeperEvent.Leaving"/>.
-    /// </param>
-    /// <param name="SupportsMaintenance">
-    /// Whether the daemon sends <see cref="SetMaintenance"/>, understands the problems that result from it, and matches each scan result to
-    /// its request. If not, the keeper ends all maintenance, because this daemon never would.
-    /// </param>
-    /// <param name="SupportsAttributes">Whether the daemon understands <see cref="KeeperEvent.TransientAttributes"/>.</param>
-    /// <param name="SupportsSuspension">
-    /// Whether the daemon understands <see cref="KeeperEvent.Suspended"/>. If not, the keeper stops what is suspended and drops all
-    /// policies, because this daemon would never resume anything.
-    /// </param>
-    /// <param name="SupportsClaims">
-    /// Whether the daemon understands <see cref="KeeperEvent.ClaimsResolved"/> and <see cref="KeeperEvent.Stopped.InDoubt"/>.
-    /// </param>
+    /// <param name="Version">The daemon's version, used in the keeper's log.</param>
+    /// <remarks>Every supported daemon sets all capability flags. A keeper of release 0.1.0 still reads each of them.</remarks>
     public sealed record Hello(
         string Node,
         string Boot,
@@ -66,7 +53,16 @@ public abstract record KeeperCommand
         bool SupportsMaintenance = false,
         bool SupportsAttributes = false,
         bool SupportsSuspension = false,
-        bool SupportsClaims = false) : KeeperCommand;
+        bool SupportsClaims = false) : KeeperCommand
+    {
+        /// <summary>The daemon is of release 0.1.0 or later. Earlier builds may report the same version, so the flags decide.</summary>
+        [JsonIgnore]
+        public bool IsSupported => SupportsSuspension && SupportsClaims;
+
+        /// <summary>Creates the hello of this release.</summary>
+        public static Hello Create(string node, string boot, string version) =>
+            new(node, boot, version, SupportsMaintenance: true, SupportsAttributes: true, SupportsSuspension: true, SupportsClaims: true);
+    }
 
     /// <summary>Starts a resource, after stopping any earlier hold (run) of the same resource.</summary>
     /// <remarks>
@@ -82,11 +78,11 @@ public abstract record KeeperCommand
     /// <param name="StopTimeoutMs">The time in milliseconds that a stop may take before the resource is killed.</param>
     /// <param name="Breaks">
     /// The lease expiry count (<see cref="LeasePage.ExpiryCount"/>) when the command was issued. A frozen keeper may read the command under
-    /// a later lease, when another node already owns the resource. Null from an older daemon.
+    /// a later lease, when another node already owns the resource. Null to start without that check.
     /// </param>
     /// <param name="Exclusive">
-    /// Whether the resource must never run on two nodes at once. The watchdog is not fed while such a resource outlives the lease. Null,
-    /// from an older daemon, counts as true. Repeating the command updates only this flag.
+    /// Whether the resource must never run on two nodes at once. The watchdog is not fed while such a resource outlives the lease. Null
+    /// counts as true. Repeating the command updates only this flag.
     /// </param>
     public sealed record Start(
         string Name,
@@ -128,8 +124,7 @@ public abstract record KeeperCommand
 
     /// <summary>
     /// Begins or ends maintenance, during which the keeper reports a failed check or a stopped service as
-    /// <see cref="KeeperEvent.Troubled"/> and does not act on it. There is no response. Sent only to a keeper that reports
-    /// <see cref="KeeperEvent.Inventory.SupportsMaintenance"/>.
+    /// <see cref="KeeperEvent.Troubled"/> and does not act on it. There is no response.
     /// </summary>
     /// <param name="Name">The resource name, as in <see cref="Start"/>.</param>
     /// <param name="Hold">The hold ID from the start command. An unknown ID is ignored.</param>
@@ -184,26 +179,23 @@ public abstract record KeeperCommand
 
     /// <summary>
     /// Replaces the watched resources with those added since the last such command. The keeper sends
-    /// <see cref="KeeperEvent.Readiness"/> in response and after each change. Sent only to a keeper that reports
-    /// <see cref="KeeperEvent.Inventory.ReportsReadiness"/>.
+    /// <see cref="KeeperEvent.Readiness"/> in response and after each change.
     /// </summary>
     public sealed record WatchReadiness : KeeperCommand;
 
     /// <summary>
-    /// Asks for <see cref="KeeperEvent.Pong"/>, which shows that the keeper is not frozen. Sent only to a keeper that reports
-    /// <see cref="KeeperEvent.Inventory.ReportsReadiness"/>.
+    /// Asks for <see cref="KeeperEvent.Pong"/>, which shows that the keeper is not frozen.
     /// </summary>
     public sealed record Ping : KeeperCommand;
 
     /// <summary>
-    /// Announces this node's virtual IPs again, because a node that may have had them has joined or left the view. Sent only to a keeper
-    /// that reports a version.
+    /// Announces this node's virtual IPs again, because a node that may have had them has joined or left the view.
     /// </summary>
     public sealed record Announce : KeeperCommand;
 
     /// <summary>
     /// Runs a probe, a command that tests this node's fitness. The response is <see cref="KeeperEvent.ProbeResult"/>; responses may arrive
-    /// in any order. Sent only to a keeper that reports a version.
+    /// in any order.
     /// </summary>
     /// <param name="Number">The request ID, which the response repeats.</param>
     /// <param name="Command">The program's absolute path, followed by its arguments.</param>
@@ -212,8 +204,7 @@ public abstract record KeeperCommand
 
     /// <summary>
     /// Queries or switches another node's power through its fence devices (STONITH). The response is <see cref="KeeperEvent.FenceResult"/>.
-    /// The operation is aborted, even midway, when the lease expires. Sent only to a keeper that reports
-    /// <see cref="KeeperEvent.Inventory.Fences"/>.
+    /// The operation is aborted, even midway, when the lease expires.
     /// </summary>
     /// <param name="Number">The request ID, which the response repeats.</param>
     /// <param name="Node">The name of the target node, used in the log.</param>
@@ -245,7 +236,7 @@ public abstract record KeeperCommand
 
     /// <summary>
     /// Arms a watchdog, or disarms the current one. The response is <see cref="KeeperEvent.WatchdogStatus"/>, which is sent again if the
-    /// status changes. Sent only to a keeper that reports <see cref="KeeperEvent.Inventory.Fences"/>.
+    /// status changes.
     /// </summary>
     /// <param name="Device">The watchdog's device path, or null to disarm.</param>
     /// <param name="IsTrusted">
@@ -255,7 +246,7 @@ public abstract record KeeperCommand
 
     /// <summary>
     /// Replaces the keeper's picture of the cluster, from which it answers the Pacemaker commands that OCF agents call. There is no
-    /// response. Sent only to a keeper that reports <see cref="KeeperEvent.Inventory.SupportsAttributes"/>.
+    /// response.
     /// </summary>
     /// <param name="Node">The name of this node.</param>
     /// <param name="Nodes">All configured nodes, including those that are not members.</param>

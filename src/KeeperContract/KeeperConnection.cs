@@ -67,7 +67,7 @@ public sealed class KeeperConnection : IAsyncDisposable
         }
     }
 
-    /// <summary>Sanitizes an event's reason texts. They quote program output, which an older keeper passes on unfiltered.</summary>
+    /// <summary>Sanitizes an event's reason texts, which quote program output.</summary>
     private static KeeperEvent Sanitize(KeeperEvent keeperEvent) => keeperEvent switch
     {
         KeeperEvent.Stopped stopped => stopped with { Reason = SingleLineText.Sanitize(stopped.Reason) },

@@ -42,23 +42,8 @@ public abstract record KeeperEvent
     /// The time in milliseconds after the last feed at which the armed watchdog resets this host. 0 if there is no watchdog that is
     /// reliable for self-fencing.
     /// </param>
-    /// <param name="Fences">
-    /// Whether the keeper supports <see cref="KeeperCommand.Fence"/> and <see cref="KeeperCommand.ConfigureWatchdog"/>.
-    /// </param>
-    /// <param name="SupportsMaintenance">Whether the keeper supports <see cref="KeeperCommand.SetMaintenance"/>.</param>
-    /// <param name="ReportsInactive">Whether the keeper responds to every scan, and sets <see cref="ScanResult.Inactive"/>.</param>
-    /// <param name="ReportsReadiness">
-    /// Whether the keeper supports <see cref="KeeperCommand.WatchReadiness"/> and <see cref="KeeperCommand.Ping"/>.
-    /// </param>
-    /// <param name="SupportsAttributes">
-    /// Whether the keeper supports <see cref="KeeperCommand.SetClusterState"/> and sends <see cref="TransientAttributes"/>.
-    /// </param>
     /// <param name="HasRouters">Whether the keeper has routers from an earlier <see cref="KeeperCommand.SetRouters"/>.</param>
-    /// <param name="SupportsBalancers">Whether the keeper supports <see cref="KeeperCommand.SetBalancers"/>.</param>
-    /// <param name="SupportsSuspension">Whether the keeper supports <see cref="KeeperCommand.SetExpiryPolicy"/>.</param>
-    /// <param name="SupportsClaims">
-    /// Whether the keeper supports <see cref="KeeperCommand.Abandon"/>, and the claims and the continuation in a start command.
-    /// </param>
+    /// <remarks>Every supported keeper sets all capability flags. A daemon of release 0.1.0 still reads each of them.</remarks>
     public sealed record Inventory(
         IReadOnlyList<HeldResourceStatus> Resources,
         string? Version = null,
@@ -71,7 +56,18 @@ public abstract record KeeperEvent
         bool HasRouters = false,
         bool SupportsBalancers = false,
         bool SupportsSuspension = false,
-        bool SupportsClaims = false) : KeeperEvent;
+        bool SupportsClaims = false) : KeeperEvent
+    {
+        /// <summary>The keeper is of release 0.1.0 or later. Earlier builds may report the same version, so the flags decide.</summary>
+        [JsonIgnore]
+        public bool IsSupported => SupportsSuspension && SupportsClaims;
+
+        /// <summary>Creates the inventory of this release.</summary>
+        public static Inventory Create(IReadOnlyList<HeldResourceStatus> resources, string version, long watchdogMs, bool hasRouters) =>
+            new(
+                resources, version, watchdogMs, Fences: true, SupportsMaintenance: true, ReportsInactive: true, ReportsReadiness: true,
+                SupportsAttributes: true, hasRouters, SupportsBalancers: true, SupportsSuspension: true, SupportsClaims: true);
+    }
 
     /// <summary>Reports what a hold occupies beyond the claims of its settings. Repeated after <see cref="Inventory"/>.</summary>
     /// <param name="Claims">Each claim as <c>KIND:HASH</c>.</param>
@@ -90,8 +86,7 @@ public abstract record KeeperEvent
     public sealed record Resumed(string Name, ulong Hold) : KeeperEvent;
 
     /// <summary>
-    /// The complete set of this node's transient attributes, sent after <see cref="Inventory"/> and after each change. Sent only to a
-    /// daemon that reports <see cref="KeeperCommand.Hello.SupportsAttributes"/>.
+    /// The complete set of this node's transient attributes, sent after <see cref="Inventory"/> and after each change.
     /// </summary>
     /// <param name="Values">The values by name, within the <see cref="TransientAttributeLimits"/>.</param>
     public sealed record TransientAttributes(IReadOnlyDictionary<string, string> Values) : KeeperEvent;
@@ -161,9 +156,9 @@ public abstract record KeeperEvent
     /// time during the scan. The keeper repeats its last result unasked when an address conflict arises.
     /// </summary>
     /// <param name="Names">The resources that run on this node although the cluster did not start them here.</param>
-    /// <param name="Remarks">Warnings for the operator about this node. Null from an older keeper.</param>
+    /// <param name="Remarks">Warnings for the operator about this node.</param>
     /// <param name="Inactive">
-    /// The resources that are certainly not running, including those that are not installed. Null from an older keeper, and in a repeat.
+    /// The resources that are certainly not running, including those that are not installed. Null in a repeat.
     /// </param>
     public sealed record ScanResult(
         ulong Number, IReadOnlyList<string> Names, IReadOnlyList<ScanWarning>? Remarks = null, IReadOnlyList<string>? Inactive = null)
@@ -171,7 +166,7 @@ public abstract record KeeperEvent
 
     /// <summary>
     /// Reports that a held resource is not running or stopping normally. A later <see cref="Running"/> or <see cref="Stopped"/> event
-    /// clears this. Sent only to a daemon that reports a version.
+    /// clears this.
     /// </summary>
     /// <param name="Reason">The explanation shown to the operator.</param>
     public sealed record Troubled(string Name, ulong Hold, HeldResourceProblem Trouble, string Reason) : KeeperEvent
@@ -182,8 +177,7 @@ public abstract record KeeperEvent
     }
 
     /// <summary>
-    /// Reports that the missing prerequisite (a link, interface or disk) that made a resource fail is available again. Sent only to a
-    /// daemon that reports a version.
+    /// Reports that the missing prerequisite (a link, interface or disk) that made a resource fail is available again.
     /// </summary>
     public sealed record PrerequisitesRestored(string Name, ulong Hold) : KeeperEvent;
 
@@ -317,11 +311,11 @@ public enum HeldResourceProblem
     [JsonStringEnumMemberName("stuck")]
     Stuck,
 
-    /// <summary>The resource is in maintenance and fails its health check. Sent only to a daemon that supports maintenance.</summary>
+    /// <summary>The resource is in maintenance and fails its health check.</summary>
     [JsonStringEnumMemberName("check-fails-in-maintenance")]
     CheckFailsInMaintenance,
 
-    /// <summary>The resource is in maintenance and is not running. Sent only to a daemon that supports maintenance.</summary>
+    /// <summary>The resource is in maintenance and is not running.</summary>
     [JsonStringEnumMemberName("stopped-in-maintenance")]
     StoppedInMaintenance,
 

@@ -525,7 +525,6 @@ public sealed partial class MembershipNode : IDisposable
         // The state exchange of a new view may void confirmations, so they count only while the resource table is live.
         if (_resources.Replication.IsPrimary)
             _quorum.OnConfirmedDown(((IReplicatedTable)_resources.Failover).ConfirmedDown, _resources.Failover.PermanentlyDown, _wiring);
-        if (_quorum.State.ProtocolVersion >= ProtocolFeatures.ClientDescriptions) _groups.EnableDescriptions(_wiring);
         _wiring.DrainControlMessages();
         _links.Flush(_wiring);
         _expectedWakeup = NextDeadline;

@@ -43,8 +43,7 @@ public sealed partial class QuorumNode
 
     /// <summary>The witness's promises matter only to a view that needs its votes. Any other shares a node with every quorum.</summary>
     private Instant LastPromiseOutsideView =>
-        _dependsOnWitness && Record.HighestProtocolVersion >= ProtocolFeatures.Promises
-        && _lastWitnessPromiseOutsideView > Promises.LastPromiseOutsideView
+        _dependsOnWitness && _lastWitnessPromiseOutsideView > Promises.LastPromiseOutsideView
             ? _lastWitnessPromiseOutsideView
             : Promises.LastPromiseOutsideView;
 

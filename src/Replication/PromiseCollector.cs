@@ -31,7 +31,6 @@ public sealed class PromiseCollector(NodeId self, QuorumNode quorum)
     public void OnLeaseRenewed(Instant until)
     {
         _leaseExpiresAt = until;
-        if (quorum.State.ProtocolVersion < ProtocolFeatures.Promises) return;
         var late = until + (Lease * -2 / 3) + (Pacing.Spacing * RoundsPerRequest);
         NextDeadline = late > _nextRequestNotBefore ? late : _nextRequestNotBefore;
     }

@@ -38,7 +38,6 @@ public static class LockProtoConverter
     /// <summary>Says why a client does not get its chosen lease. Empty if it does, or will in a moment.</summary>
     public static string DescribeLack(ChosenLeaseState state) => state switch
     {
-        ChosenLeaseState.Unsupported => "not all nodes have been upgraded",
         ChosenLeaseState.TooFewNodes => "the absent nodes could form a quorum that does not know of the lease",
         ChosenLeaseState.LimitReached => "the cluster has reached its limit of clients with a long lease",
         _ => "",

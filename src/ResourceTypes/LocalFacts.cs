@@ -3,7 +3,7 @@ using System.Text.Json.Serialization;
 namespace Membership.ResourceTypes;
 
 /// <summary>The facts that differ between nodes. A daemon adds them to the settings only when it commands its keeper.</summary>
-/// <param name="GetStateId">Returns the id of the daemon's state directory, or 0 if the keeper must not get one.</param>
+/// <param name="GetStateId">Returns the id of the daemon's state directory, or 0 if there is none.</param>
 /// <param name="ResolvePath">Resolves a path against the directory of this node's configuration file.</param>
 public sealed record LocalFacts(string NodeName, uint NodeId, Func<ulong> GetStateId, Func<string, string> ResolvePath)
 {

@@ -3,7 +3,6 @@ using Membership.Daemon.Ring;
 using Membership.Daemon.Views;
 using Membership.Links;
 using Membership.Node.Distribution;
-using Membership.Quorum;
 
 namespace Membership.Daemon.Distribution;
 
@@ -23,11 +22,9 @@ internal sealed class KeyRequests(DaemonContext node, DistributionQueue queue)
         },
         cancellationToken);
 
-    /// <summary>Returns null if every member accepts the key, or cannot be asked because of its version; otherwise the reason.</summary>
+    /// <summary>Returns null if every member accepts the key; otherwise the reason.</summary>
     public async Task<string?> OfferAsync(ClusterKey key, CancellationToken cancellationToken) =>
-        await node.Host.QueryAsync(
-            static ring =>
-                ring.Node.Quorum.ProtocolVersion >= ProtocolFeatures.KeyRotation && ring.Node.View?.Members.Count > 1, cancellationToken)
+        await node.Host.QueryAsync(static ring => ring.Node.View?.Members.Count > 1, cancellationToken)
             ? await RunAsync(
                 () => KeySealer.GetFingerprint(key), (loop, id) => loop.Node.OfferKey(loop.Now, id, key.Id, loop), cancellationToken)
             : null;

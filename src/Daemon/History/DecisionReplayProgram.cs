@@ -1,6 +1,7 @@
 using System.Globalization;
 using Membership.Failover;
 using Membership.Links;
+using Membership.Quorum;
 
 namespace Membership.Daemon.History;
 
@@ -24,7 +25,9 @@ internal static class DecisionReplayProgram
 
         var difference = Replay(path, file);
         if (DecisionReplay.CountSkippedViews(file.Steps) is > 0 and var skipped)
-            output.WriteLine($"Skipped the resource decisions of {Plural.Format(skipped, "view")} under a protocol version below 4.");
+            output.WriteLine(
+                $"Skipped the resource decisions of {Plural.Format(skipped, "view")} under a protocol version below "
+                + $"{ProtocolVersions.Oldest}.");
         if (difference is null)
         {
             output.WriteLine(

@@ -9,17 +9,11 @@ internal static class KeeperProblems
 {
     public const string RestartCommand = "systemctl restart membership-keeper";
 
-    /// <summary>
-    /// The silence after which a keeper that is too old to be pinged counts as frozen. By then it has missed the response to at least one
-    /// periodic scan (see <see cref="Resources.KeeperScanClient"/>).
-    /// </summary>
-    public static readonly TimeSpan FrozenAfter = TimeSpan.FromSeconds(32);
-
     /// <summary>Returns the problems with keepers, standby nodes and mismatched resources sections.</summary>
     public static IEnumerable<Problem> Detect(ProblemFacts facts)
     {
         var self = facts.Self.Name;
-        if (facts.Keeper is { Version: not null } keeper && (keeper.IsFrozen || keeper.TimeSinceLastMessage > FrozenAfter))
+        if (facts.Keeper is { IsResponding: true, IsFrozen: true })
             yield return new Problem(
                 ProblemKind.KeeperMissing, self, ProblemLevel.Critical,
                 $"The keeper on {self} is frozen: it is connected but not responding, and its virtual IPs are unreachable.",
@@ -55,10 +49,15 @@ internal static class KeeperProblems
 
         foreach (var problem in DetectResourcesSectionMismatch(facts)) yield return problem;
 
-        if (facts.Keeper is { IsResponding: true, Version: var version } && version != DaemonVersion.Text)
+        if (facts.Keeper is { IsRefused: true })
+            yield return new Problem(
+                ProblemKind.KeeperVersion, self, $"The keeper on {self} is older than release 0.1.0, and the daemon cannot use it.",
+                $"Restart membership-keeper on {self}. Its services keep running if that happens before their lease ends.")
+            { SuggestedCommand = RestartCommand, NodeToRunCommandOn = self, IsObservedLocally = true };
+        if (facts.Keeper is { IsResponding: true, Version: { } version } && version != DaemonVersion.Text)
             yield return new Problem(
                 ProblemKind.KeeperVersion, self,
-                $"The keeper on {self} runs version {Printable.Quote(version ?? "before 0.1")}, but the daemon runs {DaemonVersion.Text}.",
+                $"The keeper on {self} runs version {Printable.Quote(version)}, but the daemon runs {DaemonVersion.Text}.",
                 $"Restart membership-keeper on {self}. Its services keep running.")
             {
                 SuggestedCommand = RestartCommand,

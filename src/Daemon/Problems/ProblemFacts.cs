@@ -78,14 +78,14 @@ internal sealed record ProblemFacts(
 
 /// <summary>The known state of the local keeper.</summary>
 /// <param name="IsResponding">True if the keeper responds.</param>
-/// <param name="Version">The version that the keeper reported. Null for older keepers, which report none.</param>
+/// <param name="Version">The version that the keeper reported. Null while it is not responding.</param>
 internal sealed record KeeperFacts(bool IsResponding, string? Version)
 {
     /// <summary>The keeper is connected but does not answer pings.</summary>
     public bool IsFrozen { get; init; }
 
-    /// <summary>The time since the keeper's last message, or null if it is not connected.</summary>
-    public TimeSpan? TimeSinceLastMessage { get; init; }
+    /// <summary>The running keeper is too old for this daemon.</summary>
+    public bool IsRefused { get; init; }
 
     /// <summary>The conflicts with services on this host that the keeper found in its last scan.</summary>
     public IReadOnlyList<ScanWarning> ScanWarnings { get; init; } = [];

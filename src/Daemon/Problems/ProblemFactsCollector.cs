@@ -44,7 +44,7 @@ internal sealed class ProblemFactsCollector(
     public int GetLocalStateHash() =>
         HashCode.Combine(
             hostInspector.FreeSpaceLevel, resources.IsKeeperResponding,
-            resources.IsKeeperFrozen || resources.TimeSinceKeeperMessage > KeeperProblems.FrozenAfter,
+            resources.IsKeeperFrozen,
             (hostInspector.ConfigurationWriteTime, hostInspector.DirectoryWriteTime), hostInspector.CompletedAgentQueries,
             reload.ReloadCount, configuration.ResolvedNames,
             resources.ScanWarnings.Aggregate(0, static (hash, remark) => HashCode.Combine(hash, remark.Name, remark.Kind)));
@@ -73,7 +73,7 @@ internal sealed class ProblemFactsCollector(
                 ? new KeeperFacts(answers, resources.KeeperVersion)
                 {
                     IsFrozen = resources.IsKeeperFrozen,
-                    TimeSinceLastMessage = resources.TimeSinceKeeperMessage,
+                    IsRefused = resources.IsKeeperRefused,
                     ScanWarnings = resources.ScanWarnings,
                     Watchdog = resources.WatchdogStatus,
                 }

@@ -84,8 +84,9 @@ internal static class QuorumProblems
             + "lock is granted while both run.",
             quorum.IsSynchronizing
                 ? "Stop all nodes together, upgrade them and start them again. Or reinstall the older release on every upgraded node, and "
-                    + $"upgrade node by node once the cluster runs protocol version {ProtocolVersions.Oldest}, for which all nodes need "
-                    + "f49aff1. An older release may fence a node that is stopped alone. See the manual's page on upgrading."
+                    + $"upgrade node by node once the cluster runs protocol version {ProtocolVersions.Oldest}, for which all nodes must "
+                    + "be present and run release 0.1.0. An older release may fence a node that is stopped alone. "
+                    + "See the manual's page on upgrading."
                 : $"Stop the daemon on {older}, and upgrade it before it starts again.")
         { IsObservedLocally = true };
     }

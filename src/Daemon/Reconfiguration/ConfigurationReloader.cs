@@ -4,7 +4,6 @@ using Membership.Daemon.Ring;
 using Membership.Failover;
 using Membership.Links;
 using Membership.Quorum;
-using Membership.Settings;
 using Proto = Membership.V1;
 
 namespace Membership.Daemon.Reconfiguration;
@@ -208,14 +207,14 @@ internal sealed class ConfigurationReloader(
     public async Task<(ConfigurationResult File, Proto.ReloadResponse Response)> CompareAsync(
         Func<ConfigurationResult> readFile, CancellationToken cancellationToken)
     {
-        var (resources, members, unknownNodes, version) = await host.InvokeAsync(
+        var (resources, members, unknownNodes) = await host.InvokeAsync(
             static loop => (loop.Node.Resources, loop.Node.View?.Members.Select(static member => member.Node).ToList() ?? [],
-                loop.UnconfiguredNodes, loop.Node.Quorum.ProtocolVersion), cancellationToken);
+                loop.UnconfiguredNodes), cancellationToken);
         // Read last, so that the later of two overlapping reloads announces the newer file.
         var file = readFile();
         if (file.Configuration is { } read
-            && (CheckNodeIdsUnchanged(read, members) ?? CheckWitnessChange(read, members) ?? CheckResources(read, resources)
-                ?? CheckSecretReferences(read, members.Count > 1 ? version : ProtocolVersions.Newest)) is { } error)
+            && (CheckNodeIdsUnchanged(read, members) ?? CheckWitnessChange(read, members) ?? CheckResources(read, resources))
+                is { } error)
             file = new ConfigurationResult(null, [error], file.Warnings);
         var response = new Proto.ReloadResponse();
         response.Mistakes.Add(file.Errors.Select(ToProtoError));
@@ -255,13 +254,6 @@ internal sealed class ConfigurationReloader(
 
     private static ConfigurationError? CheckResources(ClusterConfiguration file, FailoverState state) =>
         new ResourceChange(state, file.Resources).FindRefusal() is { } reason ? new(file.FilePath, 0, 0, "resources", reason) : null;
-
-    private static ConfigurationError? CheckSecretReferences(ClusterConfiguration file, uint version) =>
-        version < ProtocolFeatures.SecretReferences
-            && file.Resources.FirstOrDefault(static spec => SecretReferences.IsIn(spec.Settings)) is { } user
-            ? new(file.FilePath, 0, 0, "resources",
-                $"has ${{secret_file:...}} in {user.ConfiguredName}. Finish the upgrade of all nodes first.")
-            : null;
 
     private ConfigurationError? CheckWitnessChange(ClusterConfiguration file, List<NodeId> members) =>
         members.Count > 0 && QuorumImpact.CheckWitnessReplacement(file, current.Value, members) is { } reason

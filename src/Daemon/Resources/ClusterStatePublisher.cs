@@ -19,17 +19,9 @@ internal sealed class ClusterStatePublisher(
     private ResolvedNames? _sentNames;
     private (ulong Quorum, ulong Resources) _sentRevisions;
 
-    /// <summary>Whether the keeper understands the command. Known once its inventory has arrived.</summary>
-    public bool IsSupported
-    {
-        get => Volatile.Read(ref field);
-        set => Volatile.Write(ref field, value);
-    }
-
     /// <summary>Sends the current state unless the keeper already has it. Thread-safe.</summary>
     public async Task SendIfChangedAsync(CancellationToken cancellationToken)
     {
-        if (!IsSupported) return;
         await _sendingSlot.Writer.WriteAsync(true, cancellationToken);
         try
         {

@@ -27,6 +27,8 @@ internal sealed record FenceDeviceResult(PowerState State, string Reason, string
 /// <param name="time">The clock for timeouts.</param>
 internal sealed class KeeperFencingClient(TimeProvider time)
 {
+    private const string NotConnected = "the local keeper is not connected";
+
     /// <summary>
     /// Extra time allowed for the keeper's response. The keeper enforces each command's deadline, so a longer silence means that it is
     /// frozen or gone.
@@ -39,27 +41,18 @@ internal sealed class KeeperFencingClient(TimeProvider time)
     // By node name: when its devices last reported a power state.
     private readonly ConcurrentDictionary<string, long> _lastResponseAt = [];
     private Func<KeeperCommand, CancellationToken, ValueTask<bool>>? _sendToKeeper;
-    private volatile string _unavailableReason = "the local keeper is not connected";
     private ulong _lastRequestNumber;
 
     /// <summary>Tracks fence devices that cut the power after the fencing attempt had ended.</summary>
     public LatePowerOffTracker LatePowerOffs { get; } = new(time);
 
     /// <summary>Called when a keeper has connected and identified itself.</summary>
-    /// <param name="send">
-    /// Sends a command to the keeper and returns false if the connection is lost. Null if the keeper is too old to support fencing.
-    /// </param>
-    public void OnConnected(Func<KeeperCommand, CancellationToken, ValueTask<bool>>? send)
-    {
-        if (send is null)
-            _unavailableReason = "the local keeper is older than the daemon and does not support fence devices. Restart membership-keeper";
-        Volatile.Write(ref _sendToKeeper, send);
-    }
+    /// <param name="send">Sends a command to the keeper and returns false if the connection is lost.</param>
+    public void OnConnected(Func<KeeperCommand, CancellationToken, ValueTask<bool>> send) => Volatile.Write(ref _sendToKeeper, send);
 
     /// <summary>Called when the connection to the keeper is lost. Pending requests complete without a result.</summary>
     public void OnDisconnected()
     {
-        _unavailableReason = "the local keeper is not connected";
         Volatile.Write(ref _sendToKeeper, null);
         foreach (var pending in _pending.Values) pending.TrySetResult(null);
     }
@@ -101,7 +94,7 @@ internal sealed class KeeperFencingClient(TimeProvider time)
     {
         var files = new Dictionary<string, string>(device.SecretFiles);
         if (device.SecretFile is { } file) files[device.SecretFileParameter] = file;
-        // The password has its own field, which older keepers also understand.
+        // The password has its own field.
         files.Remove(FenceAgents.PasswordParameter, out var password);
         return new FenceDeviceSpec(device.Agent, device.Parameters, password, (long)device.OffWithin.TotalMilliseconds)
         {
@@ -123,9 +116,9 @@ internal sealed class KeeperFencingClient(TimeProvider time)
         {
             // The request is registered before the connection is checked, so that losing the connection always ends the wait.
             // Sending needs a timeout too, because a frozen keeper accepts nothing once its socket buffer is full.
-            if (Volatile.Read(ref _sendToKeeper) is not { } send) return CreateUnknownResult(_unavailableReason);
+            if (Volatile.Read(ref _sendToKeeper) is not { } send) return CreateUnknownResult(NotConnected);
             var sent = send(command with { Number = number }, cancellationToken).AsTask();
-            if (!await sent.WaitAsync(ResponseMargin, time, cancellationToken)) return CreateUnknownResult(_unavailableReason);
+            if (!await sent.WaitAsync(ResponseMargin, time, cancellationToken)) return CreateUnknownResult(NotConnected);
             var remaining = TimeSpan.FromMicroseconds(Math.Max(0, command.Until - LeasePage.MonotonicNowNs) / 1000);
             return await completion.Task.WaitAsync(remaining + ResponseMargin, time, cancellationToken) is { } report
                 ? RecordResult(command, startedAt, report)

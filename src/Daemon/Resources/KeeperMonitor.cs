@@ -19,7 +19,7 @@ internal sealed class KeeperMonitor(
 
     public void OnMessage() => _heartbeat.OnMessage();
 
-    /// <summary>Runs until the connection ends. The keeper must report <see cref="KeeperEvent.Inventory.ReportsReadiness"/>.</summary>
+    /// <summary>Runs until the connection ends.</summary>
     public async Task RunAsync(CancellationToken cancellationToken)
     {
         var timer = new HousekeepingTimer(KeeperHeartbeat.TickInterval, time);

@@ -27,16 +27,10 @@ internal sealed class KeeperProbeClient(TimeProvider time) : IDisposable
     /// <summary>Completes when a keeper first connects and identifies itself.</summary>
     public Task FirstConnection => _firstConnection.Task;
 
-    /// <summary>True if the most recently connected keeper is too old to support probes.</summary>
-    public bool IsKeeperTooOldForProbes { get; private set; }
-
     /// <summary>Called when a keeper has connected and identified itself.</summary>
-    /// <param name="send">
-    /// Sends a command to the keeper and returns false if the connection is lost. Null if the keeper is too old to support probes.
-    /// </param>
-    public void OnConnected(Func<KeeperCommand, CancellationToken, ValueTask<bool>>? send)
+    /// <param name="send">Sends a command to the keeper and returns false if the connection is lost.</param>
+    public void OnConnected(Func<KeeperCommand, CancellationToken, ValueTask<bool>> send)
     {
-        IsKeeperTooOldForProbes = send is null;
         Volatile.Write(ref _sendToKeeper, send);
         _firstConnection.TrySetResult();
     }

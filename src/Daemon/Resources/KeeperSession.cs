@@ -41,7 +41,7 @@ internal sealed class KeeperSession(
     /// <summary>The longest time that this node waits for the keeper's first scan for unmanaged resources.</summary>
     private static readonly TimeSpan FirstScanTimeout = TimeSpan.FromSeconds(1);
 
-    private readonly KeeperUpgradeLimit _upgradeLimit = new(node, logger);
+    private readonly KeeperUpgradeLimit _upgradeLimit = new();
     private readonly TaskCompletionSource _firstReport = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private bool _isUnresponsive;   // initially false, because the node expects a keeper from startup
 
@@ -62,9 +62,6 @@ internal sealed class KeeperSession(
 
     /// <summary>Returns the id of the state directory, or 0 if there is none.</summary>
     public Func<ulong> GetStateId { get; init; } = static () => 0;
-
-    /// <summary>The keeper is of this release. An earlier one refuses settings that it does not know.</summary>
-    private bool IsKeeperCurrent { get; set; }
 
     /// <summary>Connects to the keeper, and reconnects after each loss, until cancelled.</summary>
     public async Task RunAsync(CancellationToken cancellationToken)
@@ -125,98 +122,100 @@ internal sealed class KeeperSession(
         await using (link)
         {
             var commands = feed.ResetCommandQueue();
-            var hello =
-                new KeeperCommand.Hello(
-                node, incarnationId, DaemonVersion.Text, SupportsMaintenance: true, SupportsAttributes: true, SupportsSuspension: true,
-                SupportsClaims: true);
-            if (!await link.SendAsync(hello, cancellationToken)) return false;
-            using var ended = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
-            var clusterState = CreateStatePublisher?.Invoke(link);
-            var balancers = new KeeperBalancerClient(link, self, host, feed.StateHistory, GetConfiguredResources, ResolvePath);
-            var routers = new RouterPublisher(link, self, host, feed.StateHistory, GetConfiguredResources, ResolvePath);
-            var sending = ForwardCommandsAsync(link, commands, clusterState, routers, balancers, ended.Token);
-            var firstProbe = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
-            var watchdogController = new KeeperWatchdogClient(node, link, host, feed, watchdog, logger, time);
-            var monitor = new KeeperMonitor(link, host, feed, self, StartupResources, clusterState, routers, time);
-            var handshakeCompleted = false;
-            List<Task> work = [StopDaemonOnFailure(sending)];
+            if (!await link.SendAsync(KeeperCommand.Hello.Create(node, incarnationId, DaemonVersion.Text), cancellationToken)) return false;
             await using var events = link.ReadAsync(cancellationToken).GetAsyncEnumerator(cancellationToken);
-            var next = events.MoveNextAsync().AsTask();
-            if (!await FirstMessageArrivesInTimeAsync(next, grace.Remaining, ended.Token)) await ReportUnresponsiveAsync(cancellationToken);
-            for (; await next; next = events.MoveNextAsync().AsTask())
+            if (!await ReadDuringHandshakeAsync(events, grace, cancellationToken)) return false;
+            if (events.Current is not KeeperEvent.Inventory inventory)
             {
-                feed.RecordKeeperMessage();
-                monitor.OnMessage();
-                handshakeCompleted |= events.Current is KeeperEvent.Inventory;
-                if (events.Current is KeeperEvent.Inventory first)
-                {
-                    feed.ProbeClient.OnConnected(first.Version is null ? null : link.SendAsync);
-                    feed.FencingClient.OnConnected(first.Fences ? link.SendAsync : null);
-                    clusterState?.IsSupported = first.SupportsAttributes;
-                    if (first.HasRouters) routers.KeeperHasRouters = true;
-                    if (first.SupportsBalancers) work.Add(StopDaemonOnFailure(balancers.RunAsync(ended.Token)));
-                    _upgradeLimit.OnConnected(first);
-                    await ApplyUpgradeLimitAsync(cancellationToken);
-                    await host.InvokeAsync(loop => BeginProbing(loop, first, firstProbe), cancellationToken);
-                    work.Add(StopDaemonOnFailure(TickScanClientAsync(ended.Token)));
-                    if (first.ReportsReadiness) work.Add(StopDaemonOnFailure(monitor.RunAsync(ended.Token)));
-                }
-
-                // Not awaited, so that keeper events are still processed meanwhile.
-                if (events.Current is KeeperEvent.Leaving) work.Add(StopDaemonOnFailure(HandleKeeperShutdownAsync(link, ended.Token)));
-                else if (events.Current is KeeperEvent.ProbeResult probed) feed.ProbeClient.HandleResponse(probed);
-                else if (events.Current is KeeperEvent.FenceResult powered) feed.FencingClient.HandleResponse(powered);
-                else if (events.Current is KeeperEvent.ServersObserved servers) await balancers.ReportAsync(servers, cancellationToken);
-                else if (events.Current is KeeperEvent.ScanResult seen)
-                    await host.InvokeAsync(loop => HandleScanResult(loop, seen, firstProbe), cancellationToken);
-                else if (events.Current is KeeperEvent.WatchdogStatus guarded)
-                    await watchdogController.HandleStatusAsync(guarded, cancellationToken);
-                else if (events.Current is KeeperEvent.Inventory { Version: not null } holding)
-                {
-                    work.Add(StopDaemonOnFailure(watchdogController.RunAsync(holding, ended.Token)));
-                    work.Add(StopDaemonOnFailure(CompleteHandshakeAsync(
-                        holding, watchdogController, Task.WhenAll(firstProbe.Task, watchdogController.FirstResponse), ended.Token)));
-                }
-                else if (events.Current is KeeperEvent.Inventory unversioned)
-                    await ReportInventoryAsync(unversioned, watchdogController, cancellationToken);
-                else await HandleEventAsync(events.Current, cancellationToken);
+                if (events.Current is KeeperEvent.Rejected rejected) KeeperSessionLog.CommandRejected(logger, node, rejected.Reason);
+                return false;
             }
 
-            feed.ProbeClient.OnDisconnected();
-            feed.FencingClient.OnDisconnected();
-            await ended.CancelAsync();
-            await Task.WhenAll(work);
-            // Must follow this connection's last event and precede the next connection's first command.
-            await host.InvokeAsync(EndConnection, cancellationToken);
-            return handshakeCompleted;
+            _upgradeLimit.OnConnected(inventory);
+            await ApplyUpgradeLimitAsync(cancellationToken);
+            if (inventory.IsSupported) await ServeAsync(link, inventory, events, commands, cancellationToken);
+            else await RefuseAsync(events, grace, cancellationToken);
+            return inventory.IsSupported;
         }
     }
 
-    /// <param name="firstProbe">Completed here if there is no probe to wait for.</param>
-    private void BeginProbing(RingLoop loop, KeeperEvent.Inventory keeper, TaskCompletionSource firstProbe)
+    /// <summary>
+    /// Ignores a keeper that is too old until it exits. It gets no command, so the next keeper can adopt its resources while their lease
+    /// lasts. The node treats it like a keeper that does not respond.
+    /// </summary>
+    private async Task RefuseAsync(IAsyncEnumerator<KeeperEvent> events, KeeperGracePeriod grace, CancellationToken cancellationToken)
     {
-        var scans = feed.OnKeeperConnected(keeper);
-        IsKeeperCurrent = keeper.SupportsSuspension;
-        loop.Node.SetKeeperCanSuspend(keeper.SupportsSuspension);
-        if (!keeper.ReportsReadiness) loop.Node.OnReadiness(loop.Now, [], loop);
-        if (!keeper.SupportsAttributes) loop.Node.OnAttributes(loop.Now, [], loop);
+        KeeperSessionLog.KeeperTooOld(logger, node);
+        feed.IsKeeperRefused = true;
+        while (feed.IsKeeperRefused) feed.IsKeeperRefused = await ReadDuringHandshakeAsync(events, grace, cancellationToken);
+    }
+
+    /// <summary>Exchanges commands and events with a keeper that has completed the handshake, until the connection is lost.</summary>
+    private async Task ServeAsync(
+        KeeperConnection link, KeeperEvent.Inventory inventory, IAsyncEnumerator<KeeperEvent> events, ChannelReader<KeeperCommand> commands,
+        CancellationToken cancellationToken)
+    {
+        using var ended = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
+        var clusterState = CreateStatePublisher?.Invoke(link);
+        var balancers = new KeeperBalancerClient(link, self, host, feed.StateHistory, GetConfiguredResources, ResolvePath);
+        var routers = new RouterPublisher(link, self, host, feed.StateHistory, GetConfiguredResources, ResolvePath);
+        if (inventory.HasRouters) routers.KeeperHasRouters = true;
+        var firstProbe = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        var watchdogController = new KeeperWatchdogClient(node, link, host, feed, watchdog, logger, time);
+        var monitor = new KeeperMonitor(link, host, feed, self, StartupResources, clusterState, routers, time);
+        feed.ProbeClient.OnConnected(link.SendAsync);
+        feed.FencingClient.OnConnected(link.SendAsync);
+        List<Task> work =
+        [
+            StopDaemonOnFailure(ForwardCommandsAsync(link, commands, clusterState, routers, balancers, ended.Token)),
+            StopDaemonOnFailure(balancers.RunAsync(ended.Token)),
+        ];
+        await host.InvokeAsync(loop => BeginProbing(loop, firstProbe), cancellationToken);
+        work.Add(StopDaemonOnFailure(TickScanClientAsync(ended.Token)));
+        work.Add(StopDaemonOnFailure(monitor.RunAsync(ended.Token)));
+        work.Add(StopDaemonOnFailure(watchdogController.RunAsync(inventory, ended.Token)));
+        work.Add(StopDaemonOnFailure(CompleteHandshakeAsync(
+            inventory, watchdogController, Task.WhenAll(firstProbe.Task, watchdogController.FirstResponse), ended.Token)));
+        while (await events.MoveNextAsync())
+        {
+            monitor.OnMessage();
+            // Not awaited, so that keeper events are still processed meanwhile.
+            if (events.Current is KeeperEvent.Leaving) work.Add(StopDaemonOnFailure(HandleKeeperShutdownAsync(link, ended.Token)));
+            else if (events.Current is KeeperEvent.ProbeResult probed) feed.ProbeClient.HandleResponse(probed);
+            else if (events.Current is KeeperEvent.FenceResult powered) feed.FencingClient.HandleResponse(powered);
+            else if (events.Current is KeeperEvent.ServersObserved servers) await balancers.ReportAsync(servers, cancellationToken);
+            else if (events.Current is KeeperEvent.ScanResult seen)
+                await host.InvokeAsync(loop => HandleScanResult(loop, seen, firstProbe), cancellationToken);
+            else if (events.Current is KeeperEvent.WatchdogStatus guarded)
+                await watchdogController.HandleStatusAsync(guarded, cancellationToken);
+            else await HandleEventAsync(events.Current, cancellationToken);
+        }
+
+        feed.ProbeClient.OnDisconnected();
+        feed.FencingClient.OnDisconnected();
+        await ended.CancelAsync();
+        await Task.WhenAll(work);
+        // Must follow this connection's last event and precede the next connection's first command.
+        await host.InvokeAsync(EndConnection, cancellationToken);
+    }
+
+    /// <param name="firstProbe">Completed here if there is no probe to wait for.</param>
+    private void BeginProbing(RingLoop loop, TaskCompletionSource firstProbe)
+    {
+        var scans = feed.OnKeeperConnected();
+        loop.Node.SetKeeperCanSuspend(true);
         loop.Node.OnKeeperConnected(loop.Now, loop);
         if (scans.IsProbeInFlight) return;
         firstProbe.SetResult();
-        ReportProbeResult(loop, scans.OnTick());
+        scans.OnTick();
     }
 
     private void HandleScanResult(RingLoop loop, KeeperEvent.ScanResult scan, TaskCompletionSource firstProbe)
     {
         feed.ScanWarnings = scan.Remarks ?? [];
         if (feed.ScanClient?.HandleResult(scan) is not { } result) return;
-        ReportProbeResult(loop, result);
+        loop.Node.OnActivityProbeResult(loop.Now, result, loop);
         firstProbe.TrySetResult();
-    }
-
-    private static void ReportProbeResult(RingLoop loop, ActivityProbeResult? result)
-    {
-        if (result is not null) loop.Node.OnActivityProbeResult(loop.Now, result, loop);
     }
 
     private async Task TickScanClientAsync(CancellationToken cancellationToken)
@@ -225,7 +224,7 @@ internal sealed class KeeperSession(
         {
             var timer = new HousekeepingTimer(KeeperScanClient.TickInterval, time);
             while (await timer.WaitForNextTickAsync(cancellationToken))
-                await host.InvokeAsync(loop => ReportProbeResult(loop, feed.ScanClient?.OnTick()), cancellationToken);
+                await host.InvokeAsync(_ => feed.ScanClient?.OnTick(), cancellationToken);
         }
         catch (Exception exception) when (exception is OperationCanceledException or RingStoppedException)
         {
@@ -250,16 +249,19 @@ internal sealed class KeeperSession(
     }
 
     /// <summary>
-    /// Returns true if a connection's first message arrives before the keeper counts as unresponsive. A frozen keeper accepts connections
-    /// but sends nothing until it resumes.
+    /// Reads the next message, and returns false if the connection has ended. Reports the keeper as unresponsive if the grace period ends
+    /// first: a frozen keeper accepts connections but sends nothing until it resumes.
     /// </summary>
-    private async Task<bool> FirstMessageArrivesInTimeAsync(Task first, TimeSpan remaining, CancellationToken cancellationToken)
+    private async Task<bool> ReadDuringHandshakeAsync(
+        IAsyncEnumerator<KeeperEvent> events, KeeperGracePeriod grace, CancellationToken cancellationToken)
     {
         using var limit = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
-        var timeout = Task.Delay(remaining, time, limit.Token);
-        var arrivedInTime = await Task.WhenAny(first, timeout) == first;
+        var next = events.MoveNextAsync().AsTask();
+        var timeout = Task.Delay(grace.Remaining, time, limit.Token);
+        var isLate = await Task.WhenAny(next, timeout) == timeout && !timeout.IsCanceled;
         await limit.CancelAsync();
-        return arrivedInTime;
+        if (isLate) await ReportUnresponsiveAsync(cancellationToken);
+        return await next;
     }
 
     private async Task ForwardCommandsAsync(
@@ -272,8 +274,6 @@ internal sealed class KeeperSession(
             {
                 while (commands.TryRead(out var command))
                 {
-                    // An older keeper does not support this command.
-                    if (command is KeeperCommand.Announce && feed.KeeperVersion is null) continue;
                     if (command is KeeperCommand.Start or KeeperCommand.Scan or KeeperCommand.OrderCopy && clusterState is not null)
                         await clusterState.SendIfChangedAsync(cancellationToken);
                     if (command is KeeperCommand.Start or KeeperCommand.Stop or KeeperCommand.Scan)
@@ -292,7 +292,7 @@ internal sealed class KeeperSession(
     }
 
     private KeeperCommand AddEnvironment(KeeperCommand command) => ResourceEnvironment.AddTo(
-        command, new LocalFacts(node, self.Value, () => IsKeeperCurrent ? GetStateId() : 0, ResolvePath), GetConfiguredResources());
+        command, new LocalFacts(node, self.Value, GetStateId, ResolvePath), GetConfiguredResources());
 
     /// <summary>
     /// Handles a permanent keeper shutdown: stops its resources so that they start on other nodes. Resources that an operator put on hold

@@ -53,9 +53,10 @@ internal static partial class KeeperSessionLog
         "Node {Node}: other nodes cannot rely on this node's watchdog for self-fencing: {Reason}.")]
     public static partial void WatchdogUnusable(ILogger logger, string node, string reason);
 
-    [LoggerMessage(EventId = 5013, Level = LogLevel.Warning, Message =
-        "Node {Node}: the running keeper is too old for cluster protocol version 4, so exclusive resources may wait for this node before "
-        + "they start. Run `systemctl restart membership-keeper`, or without systemd send the keeper SIGTERM; resources keep running.")]
+    [LoggerMessage(EventId = 5013, Level = LogLevel.Error, Message =
+        "Node {Node}: the running keeper is older than release 0.1.0, and this daemon cannot use it. Run "
+        + "`systemctl restart membership-keeper`, or without systemd send the keeper SIGTERM. Its resources keep running if it is "
+        + "restarted before their lease ends.")]
     public static partial void KeeperTooOld(ILogger logger, string node);
 
     [LoggerMessage(EventId = 5014, Level = LogLevel.Warning, Message =

@@ -1,16 +1,13 @@
 using Membership.KeeperContract;
 using Membership.Quorum;
-using Microsoft.Extensions.Logging;
 
 namespace Membership.Daemon.Resources;
 
 /// <summary>
-/// Decides whether the local keeper holds back an upgrade beyond the oldest protocol version. A node must not offer a version that needs
-/// more than its running keeper supports.
+/// Decides whether the local keeper holds back an upgrade beyond the oldest protocol version. While the keeper is too old for this
+/// daemon, the cluster stays at that version, so that the previous release can still be reinstalled.
 /// </summary>
-/// <param name="node">The name of the local node.</param>
-/// <param name="logger">Logs when an old keeper is found.</param>
-internal sealed class KeeperUpgradeLimit(string node, ILogger logger)
+internal sealed class KeeperUpgradeLimit
 {
     private bool _isKnownOld;
 
@@ -20,9 +17,8 @@ internal sealed class KeeperUpgradeLimit(string node, ILogger logger)
     /// <summary>Records what a keeper that has just connected supports.</summary>
     public void OnConnected(KeeperEvent.Inventory keeper)
     {
-        var isOld = !keeper.ReportsInactive || !keeper.SupportsMaintenance;
-        if (isOld && !_isKnownOld) KeeperSessionLog.KeeperTooOld(logger, node);
-        (_isKnownOld, Highest) = (isOld, isOld ? ProtocolVersions.Oldest : null);
+        _isKnownOld = !keeper.IsSupported;
+        Highest = _isKnownOld ? ProtocolVersions.Oldest : null;
     }
 
     /// <summary>Lifts the limit unless the keeper is known to be old, so that a missing keeper does not block the upgrade.</summary>

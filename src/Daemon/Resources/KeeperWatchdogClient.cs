@@ -52,12 +52,6 @@ internal sealed class KeeperWatchdogClient(
     public async Task RunAsync(KeeperEvent.Inventory holding, CancellationToken cancellationToken)
     {
         Volatile.Write(ref _timeoutMs, holding.WatchdogMs);
-        if (!holding.Fences)
-        {
-            _firstResponse.SetResult();   // an older keeper does not support watchdogs
-            return;
-        }
-
         try
         {
             var timer = new HousekeepingTimer(PollInterval, time);

@@ -1,6 +1,4 @@
-using Membership.Configuration;
 using Membership.Daemon.Ring;
-using Membership.Daemon.Witness.Client;
 using Membership.Failover;
 
 namespace Membership.Daemon.Resources;
@@ -77,9 +75,7 @@ internal sealed class ProbeScheduler(RingHost host, ResourceHistory states, Keep
         await host.InvokeAsync(loop => loop.Node.OnProbes(loop.Now, failed, loop), cancellationToken);
     }
 
-    /// <summary>
-    /// The result is null if the keeper is disconnected or frozen. With a keeper too old for probes, the daemon runs the probe itself.
-    /// </summary>
+    /// <summary>The result is null if the keeper is disconnected or frozen.</summary>
     private async Task<(bool? Fails, TimeSpan NextAt)> RunOnceAsync(string text, TimeSpan at, CancellationToken cancellationToken)
     {
         if (at - Now is { Ticks: > 0 } wait) await Task.Delay(wait, time, cancellationToken);
@@ -87,9 +83,6 @@ internal sealed class ProbeScheduler(RingHost host, ResourceHistory states, Keep
         var probe = ResourceProbe.Parse(text);
         var (every, timeout) = (TimeSpan.FromMilliseconds(probe.EveryMs), TimeSpan.FromMilliseconds(probe.TimeoutMs));
         var nextAt = Now + (every > PeriodMin ? every : PeriodMin);
-        var fails = keeper.IsKeeperTooOldForProbes
-            ? await HeuristicsRunner.RunAsync(new HeuristicsOptions([probe.Command], timeout), time, cancellationToken) is not null
-            : !await keeper.RunProbeAsync(probe.Command, timeout, cancellationToken);
-        return (fails, nextAt);
+        return (!await keeper.RunProbeAsync(probe.Command, timeout, cancellationToken), nextAt);
     }
 }

@@ -26,10 +26,7 @@ internal sealed class ResourceOutputRouter : IDisposable
     private bool _hasTakenConfirmations;
     private bool _isLeaseFinal;
     private bool _isKeeperResponding;
-    private long _lastKeeperMessageAt;
     private ulong _lastAnnouncedEra;   // the era of the last announcement; used only on the ring thread
-    private bool _keeperSupportsMaintenance;   // used only on the ring thread
-    private bool _keeperSupportsClaims;        // used only on the ring thread
     private Channel<KeeperCommand> _commands = CreateCommandQueue();
 
     /// <param name="lease">The shared lease page that the keeper reads, or null if this node has no keeper.</param>
@@ -74,7 +71,7 @@ internal sealed class ResourceOutputRouter : IDisposable
     /// <summary>Whether the local keeper is responding, or null if this node has no keeper.</summary>
     public bool? IsKeeperResponding => _lease is null ? null : Volatile.Read(ref _isKeeperResponding);
 
-    /// <summary>The version that the local keeper reported, or null if it is too old to report one or has not responded yet.</summary>
+    /// <summary>The version that the local keeper reported, or null if it is not responding.</summary>
     public string? KeeperVersion { get; private set; }
 
     /// <summary>
@@ -103,12 +100,12 @@ internal sealed class ResourceOutputRouter : IDisposable
         Volatile.Write(ref _isKeeperResponding, isResponding);
     }
 
-    /// <summary>
-    /// The time since the keeper's last message, or null if it is not connected. A scan is requested at least every 20 seconds, so a longer
-    /// silence reveals a frozen keeper that is too old to be pinged.
-    /// </summary>
-    public TimeSpan? TimeSinceKeeperMessage =>
-        Volatile.Read(ref _isKeeperResponding) ? TimeProvider.System.GetElapsedTime(Volatile.Read(ref _lastKeeperMessageAt)) : null;
+    /// <summary>The connected keeper has failed the handshake, because it is too old.</summary>
+    public bool IsKeeperRefused
+    {
+        get => Volatile.Read(ref field);
+        set => Volatile.Write(ref field, value);
+    }
 
     /// <summary>The keeper is connected but does not answer pings (see <see cref="KeeperHeartbeat"/>).</summary>
     public bool IsKeeperFrozen
@@ -116,9 +113,6 @@ internal sealed class ResourceOutputRouter : IDisposable
         get => Volatile.Read(ref field);
         set => Volatile.Write(ref field, value);
     }
-
-    /// <summary>Records that a message from the keeper has just arrived.</summary>
-    public void RecordKeeperMessage() => Volatile.Write(ref _lastKeeperMessageAt, TimeProvider.System.GetTimestamp());
 
     /// <summary>
     /// Replaces the command queue with an empty one and returns its reader. Call this for each new connection, before the ring thread
@@ -131,15 +125,11 @@ internal sealed class ResourceOutputRouter : IDisposable
         return next.Reader;
     }
 
-    /// <summary>Enables the commands that a newly connected keeper supports. Called on the ring thread.</summary>
-    public KeeperScanClient OnKeeperConnected(KeeperEvent.Inventory keeper)
-    {
-        (_keeperSupportsMaintenance, _keeperSupportsClaims) = (keeper.SupportsMaintenance, keeper.SupportsClaims);
-        return ScanClient = new KeeperScanClient(keeper, (ulong)LeasePage.MonotonicNowNs, EnqueueCommand);
-    }
+    /// <summary>Enables probes through a newly connected keeper. Called on the ring thread.</summary>
+    public KeeperScanClient OnKeeperConnected() => ScanClient = new KeeperScanClient(EnqueueCommand);
 
     /// <summary>Forgets the connection's probe in flight. Called on the ring thread, before the command queue is replaced.</summary>
-    public void OnKeeperLost() => (ScanClient, _keeperSupportsMaintenance, _keeperSupportsClaims) = (null, false, false);
+    public void OnKeeperLost() => ScanClient = null;
 
     /// <summary>
     /// Records the time until which this node may hold its resources, in CLOCK_MONOTONIC nanoseconds. Called on the ring thread.
@@ -208,28 +198,16 @@ internal sealed class ResourceOutputRouter : IDisposable
     }
 
     /// <summary>Queues a command to start a resource. Called on the ring thread.</summary>
-    public void EnqueueResourceStart(ResourceSpec spec, ulong hold, StartOptions options = default)
-    {
-        // An older keeper would start a second copy. The end of this hold makes the table stop the former one instead.
-        if (options.ContinuedNumber != 0 && !_keeperSupportsClaims)
-        {
-            EnqueueResourceStop(spec.Name, hold, within: null);
-            return;
-        }
-
+    public void EnqueueResourceStart(ResourceSpec spec, ulong hold, StartOptions options = default) =>
         EnqueueCommand(new KeeperCommand.Start(
             spec.Name, hold, spec.Type, spec.Settings, (long)spec.StopTimeout.TotalMilliseconds, LeaseLapseCount, spec.Exclusive)
         {
-            Claims = _keeperSupportsClaims ? options.AcceptedClaims?.Select(static claim => claim.ToString()).ToList() : null,
+            Claims = options.AcceptedClaims?.Select(static claim => claim.ToString()).ToList(),
             Continues = options.ContinuedNumber,
         });
-    }
 
-    /// <summary>Queues the end of a hold without a stop. With an older keeper, the hold lasts. Called on the ring thread.</summary>
-    public void EnqueueAbandon(string name, ulong hold)
-    {
-        if (_keeperSupportsClaims) EnqueueCommand(new KeeperCommand.Abandon(name, hold));
-    }
+    /// <summary>Queues the end of a hold without a stop. Called on the ring thread.</summary>
+    public void EnqueueAbandon(string name, ulong hold) => EnqueueCommand(new KeeperCommand.Abandon(name, hold));
 
     /// <summary>
     /// The lapse count of the lease under which a command is issued. An expired lease adds one, because the page counts that lapse only at
@@ -242,13 +220,11 @@ internal sealed class ResourceOutputRouter : IDisposable
     public void EnqueueResourceStop(string name, ulong hold, TimeSpan? within) =>
         EnqueueCommand(new KeeperCommand.Stop(name, hold, (long?)within?.TotalMilliseconds));
 
-    /// <summary>Tells a keeper that supports it whether an operator has put a resource on hold. Called on the ring thread.</summary>
+    /// <summary>Tells the keeper whether an operator has put a resource on hold. Called on the ring thread.</summary>
     public void EnqueueResourceHold(string name, ulong startNumber, bool isOnHold, ResourceSpec? active = null)
     {
-        var target = active is null || isOnHold || !_keeperSupportsClaims
-            ? null
-            : new KeeperCommand.AddScanTarget(name, active.Type, active.Settings);
-        if (_keeperSupportsMaintenance) EnqueueCommand(new KeeperCommand.SetMaintenance(name, startNumber, isOnHold, target));
+        var target = active is null || isOnHold ? null : new KeeperCommand.AddScanTarget(name, active.Type, active.Settings);
+        EnqueueCommand(new KeeperCommand.SetMaintenance(name, startNumber, isOnHold, target));
     }
 
     /// <summary>Queues what the keeper does with a resource when the lease expires. Called on the ring thread.</summary>

@@ -27,8 +27,6 @@ internal sealed class ActivityTable(NodeEvidence nodes)
     /// <summary>The version by which the table decides. It is not stored, because each view sets it.</summary>
     public uint ProtocolVersion { get; set; } = ProtocolVersions.Newest;
 
-    public bool HasStopRule => ProtocolVersion >= ProtocolFeatures.StopRule;
-
     public ClaimIndex Claims => _claims ??= new ClaimIndex(_instances.Values);
 
     /// <summary>The current log position.</summary>
@@ -104,14 +102,14 @@ internal sealed class ActivityTable(NodeEvidence nodes)
         var instance = before ?? Add(new InstanceActivity(name, traits) { IsNew = true });
 
         // A name that returns may have passed its service to another meanwhile.
-        instance.IsNew |= HasStopRule && instance.IsRemoved;
+        instance.IsNew |= instance.IsRemoved;
         var (earlier, isUnknown) = (instance.Traits, before is null || before.IsRemoved || isRedefined);
         (instance.Traits, instance.IsRemoved) = (traits, false);
         _removed.Remove(instance);
         instance.IsForgotten = false;
         if (traits is { IsExclusive: true, CanProbe: true }) instance.ExpectDoubts(nodes.AllNodes.Length);
         OnClaimsChanged();
-        if (isRedefined && HasStopRule && ClaimEvidence.OnRedefined(instance, earlier)) ProbeEvidence.EndDoubtsOfHolders(instance);
+        if (isRedefined && ClaimEvidence.OnRedefined(instance, earlier)) ProbeEvidence.EndDoubtsOfHolders(instance);
         else if (isRedefined) instance.OutdatedThrough = Math.Max(instance.LastGrantNumber, LastNumberInView);
 
         foreach (var node in traits.IsExclusive ? nodes.AllNodes : [])
@@ -185,7 +183,7 @@ internal sealed class ActivityTable(NodeEvidence nodes)
         instance.SetGrant(grant with { Number = number, GrantedAt = grantedAt });
         (instance.LastGrantNumber, instance.Earlier) = (number, null);
         // A reservation starts nothing, and another change may replace an instance before it is confirmed.
-        instance.IsNew &= HasStopRule && grant.Phase == GrantPhase.Reserved;
+        instance.IsNew &= grant.Phase == GrantPhase.Reserved;
         if (grant.Phase != GrantPhase.Reserved) instance.IsReleasedInView = false;
         nodes.HaveHadGrants.Add(grant.Node);
         if (instance.Traits.IsExclusive && grantedAt == Position) Disks.Await(Position);

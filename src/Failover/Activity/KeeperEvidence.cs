@@ -146,7 +146,7 @@ internal static class KeeperEvidence
             var grant = new Grant(node, number, phase, held.IsExclusive ?? instance.Traits.IsExclusive);
             instance.SetGrant(grant with { IsSuperseded = isSuperseded });
             instance.LastGrantNumber = Math.Max(instance.LastGrantNumber, number);
-            instance.IsNew &= table.HasStopRule && instance.IsOutdated(grant);
+            instance.IsNew &= instance.IsOutdated(grant);
             table.Nodes.HaveHadGrants.Add(node);
         }
 

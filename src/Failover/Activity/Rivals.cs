@@ -29,7 +29,7 @@ internal static class Rivals
     /// <summary>Returns the instances with a common claim, whether or not they are active.</summary>
     public static IEnumerable<Rival> ListByClaim(ActivityTable table, InstanceActivity instance)
     {
-        if (!table.HasStopRule || table.Claims.IsEmpty) return [];
+        if (table.Claims.IsEmpty) return [];
         var awaitsFirstGrant = instance.IsNew || instance.LastGrantNumber <= instance.OutdatedThrough;
         return
             from claim in instance.Traits.Claims.Concat(instance.ResolvedClaims)
@@ -51,14 +51,12 @@ internal static class Rivals
         if (!instance.IsNew)
         {
             // New settings may make it the service that a removed instance of its type still is.
-            return table.HasStopRule && instance.LastGrantNumber <= instance.OutdatedThrough
+            return instance.LastGrantNumber <= instance.OutdatedThrough
                 ? table.RemovedInstances.Where(other => other != instance && other.Traits.RenameKey == key
                     && other is { MayBeGranted: true, IsForgotten: false, Traits.IsExclusive: true })
                 : [];
         }
 
-        if (!table.HasStopRule)
-            return table.RemovedInstances.Where(removed => removed != instance && removed.Traits.RenameKey == key && !removed.IsInactive);
         return table.Claims.Replaced.Where(other => other != instance && other is { MayBeGranted: true, Traits.RenameKey: { } otherKey }
             && (other.IsRemoved
                 ? !other.IsForgotten && (other.Traits.IsExclusive || other.Earlier is { IsExclusive: true } || otherKey == key)

@@ -74,7 +74,6 @@ internal static class SafetyRule
     {
         if (FindDoubtAfterStop(instance, node, holder, IsVacated) is { } doubt)
             return new Refusal(RefusalKind.Doubted, doubt.Node, doubt.Cause);
-        if (!table.HasStopRule) return null;
         if (FindRival(table, instance, node, holder, willEnd) is { } refusal) return refusal;
 
         // An instance with a grant gives it back in this view, and then needs no lease to expire.
@@ -88,7 +87,7 @@ internal static class SafetyRule
         bool IsVacatedByRival(Doubt other) => !other.IsAboutGrant && Rivals.ListByClaim(table, instance).Any(
             rival => rival.Instance.FindGrant(other.Node) is { } grant && rival.Blocks(grant, node) && willEnd(rival.Instance, grant));
 
-        bool IsVacatedByPredecessor(Doubt other) => other.Cause == DoubtCause.Unmanaged && table.HasStopRule
+        bool IsVacatedByPredecessor(Doubt other) => other.Cause == DoubtCause.Unmanaged
             && Rivals.ListPredecessors(table, instance).Any(former => former.FindGrant(other.Node) is { } grant && willEnd(former, grant));
     }
 

@@ -55,7 +55,7 @@ internal sealed class ViewReconciliation
             ReconcileGrants(instance, [.. held[instance.Name]], complete, started);
             DoubtNodesThatMayHaveActed(instance);
             RequireProbes(instance, started);
-            if (IsMerge && _view.MayHaveLapseTerms) DistrustTerms(instance);
+            if (IsMerge) DistrustTerms(instance);
         }
 
         foreach (var member in _view.Members)
@@ -119,10 +119,6 @@ internal sealed class ViewReconciliation
         if (instance.Traits.IsExclusive)
         {
             if (instance.FindGrant(node) is null) LoseGrant(instance, node, isExclusiveInKeeper: false);
-        }
-        else if (!_view.MayHaveLapseTerms)
-        {
-            LoseGrant(instance, node, isExclusiveInKeeper: true);
         }
         else if (!TableMemories.ListHolders(_table, instance).Contains(node))
         {

@@ -17,7 +17,4 @@ internal sealed record ViewStart(LogPosition Position, IReadOnlyList<ReportingMe
 
     /// <summary>The absent nodes that may have had the witness's votes in a view that no member knows of.</summary>
     public IReadOnlyCollection<NodeId> PossiblyActiveAbsentNodes { get; init; } = [];
-
-    /// <summary>The protocol version has <see cref="LapseTerms"/>.</summary>
-    public bool MayHaveLapseTerms { get; init; }
 }

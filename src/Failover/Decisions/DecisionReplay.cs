@@ -5,7 +5,7 @@ using Membership.Replication;
 namespace Membership.Failover;
 
 /// <summary>Replays a <see cref="DecisionLog"/> and finds the first decision that differs from the recorded one.</summary>
-/// <remarks>Views that began under a protocol version below 4 are skipped, because another table decided in them.</remarks>
+/// <remarks>Views that began below <see cref="ProtocolVersions.Oldest"/> are skipped, because other rules decided in them.</remarks>
 public sealed class DecisionReplay : IFailoverEffects
 {
     private readonly NodeId _self;

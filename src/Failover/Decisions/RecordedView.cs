@@ -1,4 +1,3 @@
-using Membership.Failover.EarlierFormats;
 using Membership.Failover.Table;
 using Membership.Quorum;
 using Membership.Replication;
@@ -17,9 +16,9 @@ internal sealed record RecordedView(uint ProtocolVersion, IReadOnlyDictionary<ul
     byte[] State, QuorumState Quorum, LogPosition Position, bool EarlierLeasesExpired, IReadOnlyList<ReplicaMember> Members)
 {
     /// <summary>The view began under a protocol version whose decisions this release cannot make.</summary>
-    public bool IsOfEarlierVersion => EarlierVersions.Includes(ProtocolVersion);
+    public bool IsOfEarlierVersion => ProtocolVersion < ProtocolVersions.Oldest;
 
-    /// <summary>Serializes the view. Replacing its texts also converts the reports of earlier protocol versions.</summary>
+    /// <summary>Serializes the view. Replacing its texts also re-encodes the reports under the view's protocol version.</summary>
     public byte[] ToBytes(Func<string, string>? mapText = null)
     {
         var writer = new StateWriter { ProtocolVersion = ProtocolVersion, MapText = mapText };
@@ -82,9 +81,7 @@ internal sealed record RecordedView(uint ProtocolVersion, IReadOnlyDictionary<ul
     private byte[] Anonymize(ReplicaMember member, Func<string, string> mapText)
     {
         var reader = new StateReader(member.Local.Span) { ProtocolVersion = member.ProtocolVersion };
-        var report = EarlierVersions.Includes(member.ProtocolVersion)
-            ? EarlierReportReader.Read(member.Node, ref reader)
-            : MemberReport.Read(member.Node, ref reader);
+        var report = MemberReport.Read(member.Node, ref reader);
         var writer = new StateWriter { ProtocolVersion = ProtocolVersion, MapText = mapText };
         report.Write(writer);
         return writer.ToArray();

@@ -12,7 +12,7 @@ internal sealed class EarlierResource(ResourceSpec spec)
 {
     public ResourceSpec Spec => spec;
 
-    /// <summary>The operator's intent and the failures. The reason for the placement was a sentence, which cannot become a code.</summary>
+    /// <summary>The operator's intent.</summary>
     public InstanceRecord Record { get; } = new() { PlacedBy = PlacementCause.AlreadyRunning };
 
     public bool IsHeld { get; set; }
@@ -21,21 +21,8 @@ internal sealed class EarlierResource(ResourceSpec spec)
 
     public bool IsNew { get; set; }
 
-    /// <summary>The nodes that may still be running the resource. A durable record lists the holder here too.</summary>
+    /// <summary>The nodes that may still be running the resource, including its last holder.</summary>
     public IReadOnlyList<NodeId> LostWith { get; set; } = [];
-
-    /// <summary>The owner, or else the node that is reserved for a follower.</summary>
-    public NodeId? Holder { get; set; }
-
-    public GrantPhase Phase { get; set; }
-
-    public ulong StartNumber { get; set; }
-
-    /// <summary>The latest start had another type or other settings than <see cref="Spec"/>.</summary>
-    public bool IsOutdated { get; set; }
-
-    /// <summary>The nodes on which the resource is or may be running.</summary>
-    public IEnumerable<NodeId> PossibleHolders => Holder is { } holder ? LostWith.Append(holder) : LostWith;
 }
 
 /// <summary>The contents of a table of protocol versions 0 to 3, and their conversion.</summary>
@@ -50,7 +37,7 @@ internal sealed record EarlierTable(
     /// <summary>Returns the equivalent current state, which takes over the parts of this table. It starts and stops nothing.</summary>
     public TableState Convert()
     {
-        Nodes.HaveHadGrants.UnionWith(Resources.SelectMany(static resource => resource.PossibleHolders));
+        Nodes.HaveHadGrants.UnionWith(Resources.SelectMany(static resource => resource.LostWith));
         var activity = new ActivityTable(Nodes);
         foreach (var resource in Resources) activity.Add(ConvertActivity(resource));
 
@@ -65,7 +52,7 @@ internal sealed record EarlierTable(
         return state;
     }
 
-    /// <summary>The holder gets a grant, and every node that the resource was lost with gets a lost grant.</summary>
+    /// <summary>Every node that the resource was lost with gets a lost grant.</summary>
     private InstanceActivity ConvertActivity(EarlierResource resource)
     {
         var isExclusive = resource.Spec.Exclusive;
@@ -74,15 +61,7 @@ internal sealed record EarlierTable(
             IsHeld = resource.IsHeld,
             IsRemoved = resource.IsRemoved,
             IsNew = resource.IsNew,
-            LastGrantNumber = resource.StartNumber,
-            OutdatedThrough = resource.IsOutdated ? resource.StartNumber : 0,
         };
-        if (resource.Holder is { } holder)
-        {
-            instance.SetGrant(
-                new Grant(holder, resource.StartNumber, resource.Phase, isExclusive) { HasRun = resource.Phase == GrantPhase.Running });
-        }
-
         foreach (var node in resource.LostWith)
         {
             // Without a restart lease, these versions kept a lost node only for a resource that was exclusive when it was lost.

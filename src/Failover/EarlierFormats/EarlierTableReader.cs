@@ -8,14 +8,11 @@ using Membership.Replication;
 
 namespace Membership.Failover.EarlierFormats;
 
-/// <summary>Reads a resource table of protocol versions 0 to 3, from the disk or from the state exchange.</summary>
+/// <summary>Reads the saved resource table of protocol versions 0 to 3.</summary>
 internal static class EarlierTableReader
 {
-    /// <summary>The phases by their earlier numbers. An idle resource has a holder only if a node is reserved for it.</summary>
-    private static readonly GrantPhase[] Phases = [GrantPhase.Reserved, GrantPhase.Starting, GrantPhase.Running, GrantPhase.Stopping];
-
     /// <summary>Reads and converts a table. Returns null, and fails the reader, if the bytes are malformed.</summary>
-    public static TableState? Read(ref StateReader reader, bool isDurable)
+    public static TableState? Read(ref StateReader reader)
     {
         var (digest, standby, nodes) = (reader.ReadUInt64(), reader.ReadNodeIds(), new NodeEvidence());
         nodes.ConfirmedDown.UnionWith(reader.ReadNodeIds());
@@ -27,47 +24,20 @@ internal static class EarlierTableReader
         }
 
         List<EarlierResource> resources = [];
-        for (var left = reader.ReadCount(1); left > 0 && !reader.HasFailed; left--)
-            resources.Add(isDurable ? ReadDurableResource(ref reader) : ReadExchangedResource(ref reader));
+        for (var left = reader.ReadCount(1); left > 0 && !reader.HasFailed; left--) resources.Add(ReadResource(ref reader));
         if (reader.ProtocolVersion >= EarlierVersions.RestartLeases) nodes.Absences = Absences.Read(ref reader);
         var fencing = reader.ProtocolVersion >= EarlierVersions.Fencing ? ReadFencing(ref reader) : new FencingRecords();
         if (ResourceRelations.AreMalformed(resources.Select(static resource => resource.Spec))) reader.MarkFailed();
         return reader.HasFailed ? null : new EarlierTable(digest, standby, nodes, resources, fencing).Convert();
     }
 
-    private static EarlierResource ReadDurableResource(ref StateReader reader)
+    private static EarlierResource ReadResource(ref StateReader reader)
     {
         var resource = new EarlierResource(ResourceSpecCodec.Read(ref reader));
         ReadIntent(ref reader, resource);
         if (reader.ProtocolVersion >= EarlierVersions.RestartLeases)
             (resource.IsRemoved, resource.IsNew) = (reader.ReadBoolean(), reader.ReadBoolean());
         resource.LostWith = ReadLostWith(ref reader);
-        return resource;
-    }
-
-    private static EarlierResource ReadExchangedResource(ref StateReader reader)
-    {
-        var resource = new EarlierResource(ResourceSpecCodec.Read(ref reader)) { IsRemoved = reader.ReadBoolean() };
-        var phase = reader.ReadByte();
-        if (phase < Phases.Length) resource.Phase = Phases[phase];
-        else reader.MarkFailed();
-        (resource.Holder, resource.StartNumber) = (ReadOptionalNode(ref reader), reader.ReadUInt64());
-        var startedAs = reader.ReadString();
-        resource.IsOutdated = startedAs.Length > 0 && startedAs != $"{resource.Spec.Type} {resource.Spec.Settings}";
-        _ = reader.ReadString();   // the reason for the placement
-        resource.LostWith = ReadLostWith(ref reader);
-        if (reader.ProtocolVersion >= EarlierVersions.RestartLeases)
-        {
-            resource.IsNew = reader.ReadBoolean();
-            var reserved = ReadOptionalNode(ref reader);
-            resource.Holder ??= reserved;
-        }
-
-        ReadIntent(ref reader, resource);
-        resource.Record.IsFailbackDue = reader.ReadBoolean();
-        var failures = resource.Record.Failures;
-        for (var left = reader.ReadCount(sizeof(ushort) + sizeof(ulong) + sizeof(uint) + sizeof(uint)); left > 0; left--)
-            failures[reader.ReadNodeId()] = new ResourceFailure(reader.ReadUInt64(), (int)reader.ReadUInt32(), reader.ReadString());
         return resource;
     }
 

@@ -101,8 +101,7 @@ internal sealed class InstanceStatusBuilder(
         var stops = new StopSentences(catalog, _stops, waits);
         if (stops.DescribeDeferral(entry) is { } deferral)
         {
-            if (!catalog.Activity.HasStopRule || stops.FindBlockedStart(entry) is not var (other, refusal))
-                return placed with { Reason = deferral };
+            if (stops.FindBlockedStart(entry) is not var (other, refusal)) return placed with { Reason = deferral };
             var blocker = other.Activity.IsHeld ? other.Name : refusal.Rival is { IsReplaced: true } rival ? rival.Name : null;
             return placed with { Reason = deferral, NeedsOperator = NeedsOperator(other.Activity, refusal), AwaitedInstance = blocker };
         }

@@ -186,7 +186,7 @@ internal sealed class FencingPolicy(FencingState state, ActivityTable activity, 
     }
 
     private bool AwaitsHeldPredecessor(InstanceActivity instance, NodeId node) =>
-        activity.HasStopRule && WithPredecessor(instance).Any(other => other.IsHeld && other.HasDoubt(node, DoubtCause.LostGrant));
+        WithPredecessor(instance).Any(other => other.IsHeld && other.HasDoubt(node, DoubtCause.LostGrant));
 
     private bool IsInGrace(NodeId node) =>
         demand.Waiting.Any(instance => instance.FindDoubt(node, DoubtCause.LostGrant) is { Terms.Kind: LapseKind.Awaited });
@@ -198,7 +198,7 @@ internal sealed class FencingPolicy(FencingState state, ActivityTable activity, 
 
     /// <summary>Returns the instance, and the replaced instances for which it waits.</summary>
     private IEnumerable<InstanceActivity> WithPredecessor(InstanceActivity instance) =>
-        Rivals.ListPredecessors(activity, instance).Take(activity.HasStopRule ? int.MaxValue : 1)
+        Rivals.ListPredecessors(activity, instance)
             .Concat(Rivals.ListByClaim(activity, instance).Where(static rival => rival is { SpansNodes: true, Instance.IsReplaced: true })
                 .Select(static rival => rival.Instance))
             .Prepend(instance);

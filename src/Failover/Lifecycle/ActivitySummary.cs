@@ -1,7 +1,6 @@
 using Membership.Failover.Activity;
 using Membership.Failover.Placement;
 using Membership.Links;
-using Membership.Quorum;
 
 namespace Membership.Failover.Lifecycle;
 
@@ -12,7 +11,6 @@ internal static class ActivitySummary
     {
         var (activity, record) = (entry.Activity, entry.Record);
         var grant = activity.ActiveGrant is { IsSuperseded: false } current ? current : (Grant?)null;
-        var hasStopRule = catalog.Activity.HasStopRule;
         var holder = grant?.Node ?? default;
         var doubt = grant is { IsStopping: false } ? SafetyRule.FindDoubtAfterStop(activity, holder, holder) : null;
         var adoptableOn = FindAdoptableCopy(entry);
@@ -28,11 +26,10 @@ internal static class ActivitySummary
             IsRunning = entry.IsRunning,
             IsStopping = grant is { IsStopping: true },
             IsPinnedByHold = isPinnedByHold,
-            HeldFollower = hasStopRule && grant is null && adoptableOn is null ? FindHeldFollower(catalog, entry.Instance) : null,
-            FailsAlone = hasStopRule && entry.Instance.FailsAlone,
+            HeldFollower = grant is null && adoptableOn is null ? FindHeldFollower(catalog, entry.Instance) : null,
+            FailsAlone = entry.Instance.FailsAlone,
             IsUnproven = record.IsUnproven,
             UnprobedNodes = activity.GetNodesInDoubt(DoubtCause.NotProbed),
-            StaysWithGroup = hasStopRule,
             HolderCause = record.PlacedNumber == grant?.Number ? record.PlacedBy : PlacementCause.AlreadyRunning,
             IsPinned = doubt is not null,
             OnlyMovableTo = doubt is { Node: var node } && SafetyRule.FindDoubtAfterStop(activity, node, holder) is null ? node : null,
@@ -41,9 +38,7 @@ internal static class ActivitySummary
             RestartingOn = FindRestartingNode(catalog.Activity.Nodes, activity),
             IsBlocked = grant is null && IsBlocked(catalog, entry, adoptableOn),
             Replicas = ReplicaSets.Describe(catalog, entry),
-            FollowedCopies = entry.Spec.WithSecondary is { } name && catalog.ProtocolVersion >= ProtocolFeatures.RollingRestart
-                ? ReplicaSets.Describe(catalog, catalog.Find(name))
-                : null,
+            FollowedCopies = entry.Spec.WithSecondary is { } name ? ReplicaSets.Describe(catalog, catalog.Find(name)) : null,
         };
     }
 

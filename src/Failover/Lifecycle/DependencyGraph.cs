@@ -37,7 +37,6 @@ internal readonly struct DependencyGraph(InstanceCatalog catalog)
             if (clone.FindCopyOn(node) is { } copy) yield return new Edge(catalog[copy], EdgeKind.Requires);
         }
 
-        if (!catalog.Activity.HasStopRule) yield break;
         foreach (var former in instance.FormerSupports)
         {
             if (IsStillUsed(entry, catalog[former])) yield return new Edge(catalog[former], EdgeKind.Uses);
@@ -60,7 +59,6 @@ internal readonly struct DependencyGraph(InstanceCatalog catalog)
             if (dependent.MayRunOn(node) || catalog[dependent].Holder == node) yield return new Edge(catalog[dependent], EdgeKind.Requires);
         }
 
-        if (!catalog.Activity.HasStopRule) yield break;
         foreach (var dependent in instance.FormerDependents)
         {
             if (IsStillUsed(catalog[dependent], entry)) yield return new Edge(catalog[dependent], EdgeKind.Uses);
@@ -91,7 +89,7 @@ internal readonly struct DependencyGraph(InstanceCatalog catalog)
     public Dictionary<InstanceEntry, InstanceEntry> FindPins()
     {
         Dictionary<InstanceEntry, InstanceEntry> pins = [];
-        foreach (var held in catalog.Activity.HasStopRule ? catalog.Entries : [])
+        foreach (var held in catalog.Entries)
         {
             if (!held.Activity.IsHeld) continue;
             var nodes = held.Activity.GetNodesInDoubt(DoubtCause.Unmanaged);

@@ -59,8 +59,6 @@ internal sealed class InstanceCatalog(ActivityTable activity)
 
     public ReplicaTable Replicas { get; init; } = new();
 
-    public uint ProtocolVersion => activity.ProtocolVersion;
-
     public InstanceEntry this[Instance instance] => _entries[instance.Index];
 
     /// <summary>Translates a resource's configuration into what the Activity part needs to know.</summary>
@@ -85,15 +83,15 @@ internal sealed class InstanceCatalog(ActivityTable activity)
     /// <summary>Activates a configuration. An instance that it lacks stays in the table until it is inactive everywhere.</summary>
     public void Configure(IReadOnlyList<ResourceSpec> resources)
     {
-        var succession = activity.HasStopRule ? new Succession(this) : null;
+        var succession = new Succession(this);
         List<(ResourceSpec, InstanceRecord)> next = [];
         foreach (var spec in resources)
         {
             var before = Find(spec.Name);
             var isRedefined = before is not null && (before.Spec.Type != spec.Type || before.Spec.Settings != spec.Settings);
-            if (isRedefined && activity.HasStopRule && before is { Holder: null }) InstanceEvents.OnResetFailures(this, before);
+            if (isRedefined && before is { Holder: null }) InstanceEvents.OnResetFailures(this, before);
             var defined = activity.Define(spec.Name, GetTraits(spec), isRedefined);
-            if (before is null && activity.HasStopRule && IsCloneHeld(spec.CopyOf)) ProbeEvidence.SetHeld(activity, defined, isHeld: true);
+            if (before is null && IsCloneHeld(spec.CopyOf)) ProbeEvidence.SetHeld(activity, defined, isHeld: true);
             next.Add((spec, before?.Record ?? new InstanceRecord { IsStopped = IsStoppedEverywhere(spec.ConfiguredName) }));
         }
 
@@ -105,8 +103,8 @@ internal sealed class InstanceCatalog(ActivityTable activity)
         }
 
         Load(next);
-        succession?.Apply();
-        if (succession is not null && Array.Exists(_entries, static entry => entry.Record.FormerSupports.Count > 0)) Load(next);
+        succession.Apply();
+        if (Array.Exists(_entries, static entry => entry.Record.FormerSupports.Count > 0)) Load(next);
     }
 
     public void DropInactiveRemovedInstances()

@@ -81,8 +81,7 @@ internal static class InstanceEvents
 
         // The whole group leaves that node.
         ForgetMove(entry, node);
-        if (!record.IsUnproven && !(catalog.Activity.HasStopRule && entry.Instance.FailsAlone))
-            ForgetMove(catalog[entry.Instance.FindHead()], node);
+        if (!record.IsUnproven && !entry.Instance.FailsAlone) ForgetMove(catalog[entry.Instance.FindHead()], node);
     }
 
     /// <summary>Forgets old failures. A waiting follower is tried again beside its group, and does not take the group elsewhere.</summary>
@@ -125,8 +124,7 @@ internal static class InstanceEvents
         entry.Activity.IsForgotten &= isHeld;
         foreach (var former in catalog.Entries.Where(static each => each.Activity is { IsRemoved: true, IsForgotten: false }))
         {
-            if (catalog.Activity.HasStopRule && former.Spec.IsRenamedAs(entry.Spec))
-                ProbeEvidence.SetHeld(catalog.Activity, former.Activity, isHeld);
+            if (former.Spec.IsRenamedAs(entry.Spec)) ProbeEvidence.SetHeld(catalog.Activity, former.Activity, isHeld);
         }
     }
 

@@ -77,7 +77,7 @@ internal sealed class InstanceRecord
     public void Write(StateWriter writer, bool isDurable)
     {
         var hasServers = Servers.HasContent(isDurable);
-        var lastStop = isDurable || writer.ProtocolVersion < ProtocolFeatures.StopRule ? null : LastStop;
+        var lastStop = isDurable ? null : LastStop;
         var abandoned = isDurable ? 0 : AbandonedNumber;
         var hasMore = lastStop is not null || FormerSupports.Count > 0 || RenamedFrom is not null || IsUnproven || abandoned != 0
             || FencedFor is not null;

@@ -101,8 +101,7 @@ internal static class ReplicaSets
         return new ReplicaCopy(node, nodes.IsMember(node) || nodes.IsRestarting(node), grant is { IsStopping: true }, report)
         {
             IsStarted = grant is not null,
-            IsGoingDown = catalog.ProtocolVersion >= ProtocolFeatures.RollingRestart
-                && (grant is { IsStopping: true } || copy.Record.Trouble is { Trouble: Trouble.Stopping or Trouble.Stuck }),
+            IsGoingDown = grant is { IsStopping: true } || copy.Record.Trouble is { Trouble: Trouble.Stopping or Trouble.Stuck },
         };
     }
 

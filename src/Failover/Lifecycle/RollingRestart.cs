@@ -1,5 +1,4 @@
 using Membership.Links;
-using Membership.Quorum;
 
 namespace Membership.Failover.Lifecycle;
 
@@ -56,8 +55,7 @@ internal static class RollingRestart
         entry.Activity is { IsHeld: false, ActiveGrant: { IsStopping: false } grant } && entry.IsRestartDue(grant);
 
     private static (InstanceEntry Role, ReplicaSet Set)? FindSet(InstanceCatalog catalog, InstanceEntry entry) =>
-        catalog.ProtocolVersion >= ProtocolFeatures.RollingRestart && entry.Spec.Capabilities.KeepsInSyncSet
-        && catalog.Find(entry.Spec.ConfiguredName) is { } role
+        entry.Spec.Capabilities.KeepsInSyncSet && catalog.Find(entry.Spec.ConfiguredName) is { } role
         && ReplicaSets.Describe(catalog, role) is { Record.InSync.Count: > 0, OpenPrimary: not null } set
             ? (role, set)
             : null;

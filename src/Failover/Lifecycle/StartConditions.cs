@@ -71,7 +71,7 @@ internal static class StartConditions
     /// </summary>
     private static StartWait? FindDependentWait(InstanceCatalog catalog, InstanceEntry entry, NodeId target)
     {
-        if (!catalog.Activity.HasStopRule || entry is not { Activity.IsNew: true, Spec.Capabilities.AwaitsStopAfterFailure: true }
+        if (entry is not { Activity.IsNew: true, Spec.Capabilities.AwaitsStopAfterFailure: true }
             || entry.Activity.HasDoubt(target, DoubtCause.Unmanaged))
             return null;
         var graph = new DependencyGraph(catalog);

@@ -18,9 +18,7 @@ internal static class StartOutlook
         Dictionary<InstanceActivity, (InstanceEntry, Refusal)?> blockedRestarts = [];
         foreach (var (starting, node) in ListStarts(catalog, entry, holder, target).Where(static start => IsWanted(start.Entry)))
         {
-            // Under protocol version 4, a follower on another node is judged too.
-            var from = catalog.Activity.HasStopRule ? holder : starting.Holder ?? holder;
-            if (Check(starting, node, from) is { } blocked) return blocked;
+            if (Check(starting, node, holder) is { } blocked) return blocked;
         }
 
         return null;
@@ -50,8 +48,6 @@ internal static class StartOutlook
     private static IEnumerable<(InstanceEntry Entry, NodeId Node)> ListStarts(
         InstanceCatalog catalog, InstanceEntry entry, NodeId holder, NodeId target)
     {
-        if (!catalog.Activity.HasStopRule)
-            return entry.Instance.CollectGroup().Select(instance => catalog[instance]).Where(IsActive).Select(each => (each, target));
         var graph = new DependencyGraph(catalog);
         var stopping = graph.CollectDependents(entry, holder, EdgeKind.Uses).FindAll(each => each.Holder == holder && IsActive(each));
         var heirs = stopping.Where(static each => each.Activity.IsRemoved).SelectMany(each => ListPossibleHeirs(catalog, each));

@@ -75,12 +75,9 @@ internal sealed class StopRule(InstanceCatalog catalog)
         if (entry.Holder is not { } node) return null;
         foreach (var (other, kind) in _graph.ListDependents(entry, node))
         {
-            var isAwaited = catalog.Activity.HasStopRule
-                ? other.Activity.FindGrant(node) is { Phase: not GrantPhase.Reserved }
-                    && (kind != EdgeKind.Follows || IsStopping(other, node))
-                : other is { Holder: not null, Activity.IsHeld: false }
-                    && (other.Holder == node || other.Instance.Leader == entry.Instance);
-            if (isAwaited) return other;
+            if (other.Activity.FindGrant(node) is { Phase: not GrantPhase.Reserved }
+                && (kind != EdgeKind.Follows || IsStopping(other, node)))
+                return other;
         }
 
         return null;
@@ -122,8 +119,7 @@ internal sealed class StopRule(InstanceCatalog catalog)
         if (demand.Origin != entry) return demand;
         var isRestart = demand.Reason is StopReason.NewSettings or StopReason.OperatorRestart;
         var preparesStart = isRestart
-            || (catalog.Activity.HasStopRule
-                && demand.Reason is StopReason.OperatorMove or StopReason.Failback or StopReason.NewLeader or StopReason.Removed);
+            || demand.Reason is StopReason.OperatorMove or StopReason.Failback or StopReason.NewLeader or StopReason.Removed;
         var target = isRestart ? grant.Node : entry.Wish.Target ?? grant.Node;
         if (preparesStart && grant.Phase != GrantPhase.Starting
             && StartOutlook.FindBlockedStart(catalog, Pins, entry, target) is { } blocked)
@@ -146,7 +142,7 @@ internal sealed class StopRule(InstanceCatalog catalog)
         if (entry.Instance.Leader is { } leader && wish.Cause is PlacementCause.Colocated or PlacementCause.LeaderNotPlaced)
         {
             // A follower beside its leader stops only for that leader, whose own stop may be refused.
-            if (catalog[leader].Holder == node && (catalog.Activity.HasStopRule || IsLosingSupport(entry, node))) return null;
+            if (catalog[leader].Holder == node) return null;
             return DescribeMissingLeader(entry, catalog[leader]);
         }
 
@@ -185,8 +181,8 @@ internal sealed class StopRule(InstanceCatalog catalog)
     }
 
     /// <summary>Returns true if an instance is to start on the node, and has been or may still be found running there.</summary>
-    private bool MayBeAdopted(InstanceEntry support, NodeId node) =>
-        catalog.Activity.HasStopRule && support is { Holder: null, Activity: var activity } && support.Wish.Target == node
+    private static bool MayBeAdopted(InstanceEntry support, NodeId node) =>
+        support is { Holder: null, Activity: var activity } && support.Wish.Target == node
         && (activity.HasDoubt(node, DoubtCause.Unmanaged) || (activity.IsNew && activity.HasDoubt(node, DoubtCause.NotProbed)));
 
     /// <summary>Tells a support that has ended from one that a new configuration has put under a running instance.</summary>

@@ -21,7 +21,7 @@ internal sealed class Transitions
         var steps = Place(entries, facts, members);
 
         // A move that the stop rule will refuse is deferred, so that a follower that is down starts beside its leader meanwhile.
-        var deferred = catalog.Activity.HasStopRule ? entries.Where(IsMoveBlocked).ToList() : [];
+        var deferred = entries.Where(IsMoveBlocked).ToList();
         foreach (var index in deferred.Select(static head => head.Instance.Index))
             facts[index] = facts[index] with { IsPinned = true, OnlyMovableTo = null };
         return deferred.Count == 0 ? steps : steps + Place(entries, facts, members);
@@ -50,12 +50,9 @@ internal sealed class Transitions
         catalog.DropInactiveRemovedInstances();
         ReplicaSets.DropStaleRequests(catalog);
         ChooseSurvivors(catalog);
-        if (catalog.Activity.HasStopRule)
-        {
-            ClaimEvidence.DropEndedDefinitions(catalog.Activity);
-            StopSuperseded(catalog);
-            Succession.ContinueRenamed(catalog);
-        }
+        ClaimEvidence.DropEndedDefinitions(catalog.Activity);
+        StopSuperseded(catalog);
+        Succession.ContinueRenamed(catalog);
 
         var steps = Plan(catalog, members);
         var transitions = new Transitions(catalog);
@@ -156,7 +153,7 @@ internal sealed class Transitions
     private void Stop(InstanceEntry entry, in Grant grant, StopVerdict verdict)
     {
         // The stop rule has judged the start with the new settings on this node, so it must not go to a preferred one.
-        if (_catalog.Activity.HasStopRule && verdict.Reason == StopReason.NewSettings && entry.Spec.Replication is null)
+        if (verdict.Reason == StopReason.NewSettings && entry.Spec.Replication is null)
             entry.Record.Restart = (grant.Node, 0);
         Revoke(entry, grant, verdict);
     }
@@ -191,7 +188,7 @@ internal sealed class Transitions
         (record.FormerSupports, record.RenamedFrom) = ([], null);
 
         // The keeper may hand the grant back with the claims that it has resolved. The next grant goes to the same node.
-        record.Restart = _catalog.Activity.HasStopRule && record.Restart?.Node == target ? (target, 0) : null;
+        record.Restart = record.Restart?.Node == target ? (target, 0) : null;
         ReserveFollowers(entry, target);
 
         // Followers that were to stop only because this instance ran nowhere may stay.

@@ -11,7 +11,6 @@ internal sealed class CopyCoordinator(ReplicaContext context, KeeperTracker keep
     private readonly SortedDictionary<string, LocalCopy> _copies = new(StringComparer.Ordinal);
     private readonly SortedDictionary<string, (RecordWriter Writer, DurableAttributes Attributes)> _records = new(StringComparer.Ordinal);
     private WitnessGrantId? _reportedWitnessHistory;
-    private (bool IsLive, uint Version) _reportedUnder;
 
     public IReadOnlyList<CopyReport> Reports => _reports.Latest;
 
@@ -75,9 +74,8 @@ internal sealed class CopyCoordinator(ReplicaContext context, KeeperTracker keep
 
     public void Settle(IFailoverEffects effects)
     {
-        if (_reportedUnder != (context.IsLive, context.ProtocolVersion) && _copies.Count > 0) UpdateReports();
         _reports.Settle(effects);
-        if (context.ProtocolVersion >= ProtocolFeatures.ReplayPositions) _positions.Settle(effects);
+        _positions.Settle(effects);
         if (!context.CanDecide || context.IsDeparting) return;
         if (context.Table.Quorum?.LastWitnessGrantWithoutSelf is { } grant && grant != _reportedWitnessHistory
             && context.Table.IsAnyRecordInDoubt)
@@ -99,20 +97,9 @@ internal sealed class CopyCoordinator(ReplicaContext context, KeeperTracker keep
 
     private void UpdateReports()
     {
-        _reportedUnder = (context.IsLive, context.ProtocolVersion);
-        _reports.OnChanged([.. _copies.Values.Select(copy => AdaptToProtocolVersion(copy.Channel.Status.Report))]);
+        _reports.OnChanged([.. _copies.Values.Select(static copy => copy.Channel.Status.Report)]);
         _positions.OnChanged([.. _copies.Values.SelectMany(static copy => copy.Channel.Status.Positions)]);
     }
-
-    /// <summary>The next view may have a later version, in which a cold copy must not pass for one that needs no comparison.</summary>
-    private CopyReport AdaptToProtocolVersion(CopyReport report) => context.ProtocolVersion >= ProtocolFeatures.CopyConditions
-        ? report
-        : report with
-        {
-            Conditions = CopyConditions.None,
-            IsUsable = report.IsUsable && (context.IsLive || !report.IsCold),
-            Position = report is { State: CopyState.Primary, Position.Database: not 0 } ? null : report.Position,
-        };
 
     private (RecordWriter Writer, DurableAttributes Attributes) GetRecord(string name)
     {

@@ -32,7 +32,7 @@ internal sealed class KeeperReconciler(ReplicaContext context, KeeperTracker kee
     /// <summary>Stops everything but what a hold keeps, without waiting for the table.</summary>
     public void StopAll(IFailoverEffects effects)
     {
-        var kept = context.HasStopRule ? context.Table.ListKeptForHolds(context.Self) : [];
+        var kept = context.Table.ListKeptForHolds(context.Self);
         foreach (var (name, entry) in keeper.Entries.ToArray())
         {
             if (!kept.Contains(name) && !AwaitsDependents(name, kept)) Stop(name, entry, effects);
@@ -43,8 +43,7 @@ internal sealed class KeeperReconciler(ReplicaContext context, KeeperTracker kee
     /// Orders the stops that the table has not ordered, such as those of a superseded group. An address that two nodes have goes at once.
     /// </summary>
     private bool AwaitsDependents(string name, HashSet<string> staying) =>
-        context.HasStopRule && context.Table.ListDependents(name, context.Self)
-            .Any(other => keeper.Entries.ContainsKey(other) && !staying.Contains(other))
+        context.Table.ListDependents(name, context.Self).Any(other => keeper.Entries.ContainsKey(other) && !staying.Contains(other))
         && context.FindInstance(name) is not { Spec.Capabilities.IsAddress: true };
 
     private static bool IsStopping(LocalGrant grant) => grant.Phase is GrantPhase.Stopping or GrantPhase.StopFailed;

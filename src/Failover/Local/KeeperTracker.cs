@@ -109,10 +109,10 @@ internal sealed class KeeperTracker(ReplicaContext context, KeeperState initialS
         State = KeeperState.None;
     }
 
-    /// <summary>Tells the members of a frozen keeper. Without the stop rule they would restart its resources when it continues.</summary>
+    /// <summary>Tells the members of a frozen keeper.</summary>
     public void OnFrozen(bool isFrozen, IFailoverEffects effects)
     {
-        if (isFrozen == IsFrozen || !context.HasStopRule || !AcceptsCommands || IsLeaving) return;
+        if (isFrozen == IsFrozen || !AcceptsCommands || IsLeaving) return;
         IsFrozen = isFrozen;
         effects.Submit(isFrozen ? new Operation.KeeperChanged(false) : CreateInventory());
     }
@@ -175,7 +175,7 @@ internal sealed class KeeperTracker(ReplicaContext context, KeeperState initialS
     public void OnView(MemberReport ownReport)
     {
         IsKnown |= ownReport.Keeper == KeeperState.Answering;
-        _owesLeaving = IsLeaving && context.HasStopRule;
+        _owesLeaving = IsLeaving;
         foreach (var entry in _entries.Values) (entry.ReportedExclusivity, entry.AreClaimsReported) = (null, false);
     }
 

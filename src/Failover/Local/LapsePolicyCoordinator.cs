@@ -11,7 +11,7 @@ internal sealed class LapsePolicyCoordinator(ReplicaContext context, KeeperTrack
 {
     private bool _isChangeInFlight;
 
-    /// <summary>The connected keeper can suspend resources.</summary>
+    /// <summary>The resources run in a keeper, which can suspend them. An in-process test cluster has none.</summary>
     public bool IsSupportedByKeeper { get; set; }
 
     /// <summary>Starts a view. A change that the previous view did not order is dropped, and made again.</summary>
@@ -37,8 +37,7 @@ internal sealed class LapsePolicyCoordinator(ReplicaContext context, KeeperTrack
     /// <summary>Takes the next step for each instance. The keeper must be known and connected.</summary>
     public void Settle(IReadOnlyList<InstanceView> instances, IFailoverEffects effects)
     {
-        if (!IsSupportedByKeeper || !context.SupportsGrace || !context.CanDecide || context.IsDeparting || keeper.Entries.Count == 0)
-            return;
+        if (!IsSupportedByKeeper || !context.CanDecide || context.IsDeparting || keeper.Entries.Count == 0) return;
         var catalog = context.Table.State.Catalog;
         var neverFrozen = context.OwnResources.Where(static spec => spec.MustNotFreeze).Select(static spec => spec.Name).ToHashSet();
         var planner = new LapsePlanner(catalog, context.Self, context.Grace, neverFrozen);

@@ -1,6 +1,5 @@
 using Membership.Failover.Table;
 using Membership.Links;
-using Membership.Quorum;
 using Membership.Replication;
 
 namespace Membership.Failover.Local;
@@ -35,14 +34,7 @@ internal sealed class ReplicaContext(NodeId self)
     public bool HasChanged { get; set; }
 
     /// <summary>The value of <c>timing.grace</c>.</summary>
-    public TimeSpan ConfiguredGrace { get; set; }
-
-    public bool SupportsGrace => ProtocolVersion >= ProtocolFeatures.Grace;
-
-    public bool HasStopRule => ProtocolVersion >= ProtocolFeatures.StopRule;
-
-    /// <summary>The grace that applies under the active protocol version.</summary>
-    public TimeSpan Grace => SupportsGrace ? ConfiguredGrace : TimeSpan.Zero;
+    public TimeSpan Grace { get; set; }
 
     public bool CanDecide => IsLive && !IsSuspended;
 

@@ -90,9 +90,6 @@ internal sealed record PlacementFacts
     /// <summary>For an instance with <see cref="ResourceSpec.WithSecondary"/>, the state of those copies.</summary>
     public ReplicaSet? FollowedCopies { get; init; }
 
-    /// <summary>A group stays with its running members, also if its head has to start again or a hold keeps it on a standby node.</summary>
-    public bool StaysWithGroup { get; init; }
-
     public bool IsWanted => !IsStopped && !IsRemoved;
 
     /// <summary>The node whose capacity the instance uses now, or keeps during a restart.</summary>

@@ -138,7 +138,7 @@ internal sealed class PlacementPlanner(IReadOnlyList<PlacementFacts> facts, Cand
 
     /// <summary>A follower may outlast its leader on a former one, but not on a node that shuts down.</summary>
     private List<Obstacle> ListShutdownOfHolder(Instance follower) =>
-        facts[follower.Index] is { StaysWithGroup: true, Holder: { } holder } && IndexOf(holder) is >= 0 and var member
+        facts[follower.Index].Holder is { } holder && IndexOf(holder) is >= 0 and var member
         && members[member].Obstacle == ObstacleKind.Leaving
             ? [new Obstacle(holder, ObstacleKind.Leaving, follower.Name)]
             : [];
@@ -155,7 +155,7 @@ internal sealed class PlacementPlanner(IReadOnlyList<PlacementFacts> facts, Cand
         var index = obstacles.FindIndex(obstacle => obstacle.Node == target);
         if (index < 0) return new Wish(target, PlacementCause.Colocated, obstacles);
         // It could run nowhere else, so a stop would only cause an outage.
-        if (obstacles[index].Kind == ObstacleKind.Standby && facts[follower.Index] is { StaysWithGroup: true, IsStopping: false } own
+        if (obstacles[index].Kind == ObstacleKind.Standby && facts[follower.Index] is { IsStopping: false } own
             && own.Holder == target)
             return new Wish(target, PlacementCause.KeptForHold, obstacles);
         (obstacles[0], obstacles[index]) = (obstacles[index], obstacles[0]);
@@ -176,14 +176,14 @@ internal sealed class PlacementPlanner(IReadOnlyList<PlacementFacts> facts, Cand
         }
 
         if (own is { Holder: null, ReturnsTo: { } earlier } && IsEligible(earlier)) return (earlier, PlacementCause.AlreadyRunning);
-        if (own is { Holder: null, StaysWithGroup: true } && FindNodeOfFollowers(head, group) is { } used && IsEligible(used))
+        if (own.Holder is null && FindNodeOfFollowers(head, group) is { } used && IsEligible(used))
             return (used, PlacementCause.AlreadyRunning);
         var staying = (own.Holder.GetValueOrDefault(), own.HolderCause);
         var canStay = own.Holder is { } holder && IsEligible(holder);
         if (canStay && head.Spec.Failback != Failback.Always && !own.IsFailbackDue) return staying;
 
         // A restart finishes before a failback. Otherwise its grant would be revoked and made here again, endlessly.
-        if (canStay && own is { StaysWithGroup: true, IsRunning: false, IsStopping: false } && own.ReturnsTo == own.Holder) return staying;
+        if (canStay && own is { IsRunning: false, IsStopping: false } && own.ReturnsTo == own.Holder) return staying;
         foreach (var preferred in head.Spec.Prefer)
         {
             _steps++;

@@ -102,7 +102,6 @@ internal sealed class ResourceTable(TableState state, Dictionary<ulong, IReadOnl
             ConfiguredNodes = [.. Quorum?.Members.Select(static member => member.Node) ?? []],
             NodesQuorateAlone = Quorum?.NodesQuorateAlone ?? [],
             PossiblyActiveAbsentNodes = Quorum?.PossiblyActiveAbsentNodes ?? [],
-            MayHaveLapseTerms = protocolVersion >= ProtocolFeatures.Grace,
         });
         SetProtocolVersion(protocolVersion);
         state.Members.Clear();
@@ -121,13 +120,7 @@ internal sealed class ResourceTable(TableState state, Dictionary<ulong, IReadOnl
     }
 
     /// <summary>All members call this at the same position, which may be within a view.</summary>
-    public void SetProtocolVersion(uint protocolVersion)
-    {
-        var hadStopRule = Activity.HasStopRule;
-        Activity.ProtocolVersion = protocolVersion;
-        // The earlier version did not replicate the reasons, so the members may have different ones.
-        foreach (var entry in Activity.HasStopRule && !hadStopRule ? Catalog.Entries : []) entry.Record.LastStop = null;
-    }
+    public void SetProtocolVersion(uint protocolVersion) => Activity.ProtocolVersion = protocolVersion;
 
     public void OnEarlierLeasesExpired()
     {
@@ -185,7 +178,7 @@ internal sealed class ResourceTable(TableState state, Dictionary<ulong, IReadOnl
         var held = Catalog.Entries.Where(static entry => entry.Activity is { IsHeld: true, IsBeingAbandoned: false }).ToList();
 
         // Until a restarted daemon is in a primary view, its table has only lost grants, which pin nothing.
-        var supports = held.Where(entry => Activity.HasStopRule && entry.Activity.HasDoubt(node, DoubtCause.LostGrant))
+        var supports = held.Where(entry => entry.Activity.HasDoubt(node, DoubtCause.LostGrant))
             .SelectMany(entry => graph.CollectSupports(entry, node, EdgeKind.Follows));
         return [.. held.Concat(graph.FindPins().Keys).Concat(supports).Select(static entry => entry.Name)];
     }
@@ -295,7 +288,7 @@ internal sealed class ResourceTable(TableState state, Dictionary<ulong, IReadOnl
                 }
                 : null,
             IsUnproven = entry.Record.IsUnproven,
-            ResolvedClaims = Activity.HasStopRule ? ClaimEvidence.GetResolved(activity, own) : null,
+            ResolvedClaims = ClaimEvidence.GetResolved(activity, own),
             IsHeld = activity.IsHeld,
             IsRemoved = activity.IsRemoved,
             IsRunning = entry.IsRunning,

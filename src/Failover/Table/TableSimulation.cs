@@ -104,7 +104,7 @@ internal sealed class TableSimulation(ResourceTable table, QuorumState quorum)
             foreach (var node in instance.GetNodesInDoubt(DoubtCause.NotProbed).Where(Nodes.IsAnswering))
             {
                 // A keeper probes only what it does not hold.
-                if (State.Activity.HasStopRule && instance.FindGrant(node) is { Phase: not GrantPhase.Reserved }) continue;
+                if (instance.FindGrant(node) is { Phase: not GrantPhase.Reserved }) continue;
                 if (State.Members[node].NotReady?.GetValueOrDefault(instance.Name) == NotReadyCause.ProbeFails) continue;
                 ProbeEvidence.SkipProbe(instance, node);
                 hasAnswered = true;

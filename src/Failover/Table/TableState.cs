@@ -102,7 +102,7 @@ internal sealed class TableState(InstanceCatalog catalog, FencingState fencing) 
                 NotReady = member.Value.NotReady,
                 Unhealthy = member.Value.Unhealthy,
                 IsReadinessCertain = IsReadinessCertain,
-                IsKeeperLate = Activity.HasStopRule && !member.Value.IsKeeperLeaving
+                IsKeeperLate = !member.Value.IsKeeperLeaving
                     && FindObstacle(member.Key, member.Value) is ObstacleKind.NoKeeper or ObstacleKind.KeeperStarts,
             }),
         ];
@@ -111,7 +111,7 @@ internal sealed class TableState(InstanceCatalog catalog, FencingState fencing) 
         {
             // A follower may stay with a held leader on a node in standby, but not on one that shuts down.
             var isLeaving = status.IsLeaving || Nodes.Departures.ContainsKey(node);
-            if (Standby.Contains(node) && !(isLeaving && Activity.HasStopRule)) return ObstacleKind.Standby;
+            if (Standby.Contains(node) && !isLeaving) return ObstacleKind.Standby;
             if (isLeaving) return ObstacleKind.Leaving;
             if (fencing.Evacuating.Contains(node)) return ObstacleKind.Going;
             if (Nodes.Members[node] == KeeperState.None) return ObstacleKind.NoKeeper;
@@ -129,10 +129,9 @@ internal sealed class TableState(InstanceCatalog catalog, FencingState fencing) 
     };
 
     bool IFencingDemand.CanRunElsewhere(InstanceActivity instance, NodeId node) =>
-        catalog.Find(instance.Name) is { } entry && !(Activity.HasStopRule && WouldHarmOthers(entry, node))
+        catalog.Find(instance.Name) is { } entry && !WouldHarmOthers(entry, node)
         && Members.Any(member => member.Key != node && !member.Value.IsLeaving && Nodes.IsAnswering(member.Key)
-            && !Standby.Contains(member.Key) && IsSuitable(entry, member.Key)
-            && (!Activity.HasStopRule || WouldStart(entry, member.Key, node)));
+            && !Standby.Contains(member.Key) && IsSuitable(entry, member.Key) && WouldStart(entry, member.Key, node));
 
     bool IFencingDemand.WasFencedInVain(InstanceActivity instance, ulong number) =>
         catalog.Find(instance.Name)?.Record.FencedFor is var (decidedAt, earlier) && earlier != number
@@ -140,7 +139,7 @@ internal sealed class TableState(InstanceCatalog catalog, FencingState fencing) 
 
     void IFencingDemand.OnMemberFenced(NodeId node)
     {
-        foreach (var entry in Activity.HasStopRule ? catalog.Entries : [])
+        foreach (var entry in catalog.Entries)
         {
             if (entry.Activity.FindGrant(node) is { RequestsFencing: true } grant)
                 entry.Record.FencedFor = (Activity.Position, grant.Number);
@@ -161,7 +160,7 @@ internal sealed class TableState(InstanceCatalog catalog, FencingState fencing) 
 
     bool IFencingDemand.WasLeftForHold(InstanceActivity instance, NodeId node)
     {
-        if (!Activity.HasStopRule || catalog.Find(instance.Name) is not { } entry) return false;
+        if (catalog.Find(instance.Name) is not { } entry) return false;
 
         // A hold or a pin may have ended after the node had decided what it leaves running.
         var hasKeptForHolds = Nodes.RestartLeases.TryGetValue(node, out var lease)
@@ -200,5 +199,5 @@ internal sealed class TableState(InstanceCatalog catalog, FencingState fencing) 
     /// <summary>An instance stops only after those that stand on it, so one of them that does not stop keeps it on the node.</summary>
     private bool CannotLeave(InstanceEntry entry, NodeId node) =>
         Graph.CollectDependents(entry, node, EdgeKind.Follows).Exists(each => each.Activity.FindGrant(node) is { } grant
-            && (grant.RequestsFencing || (Activity.HasStopRule && grant.Phase == GrantPhase.StopFailed)));
+            && (grant.RequestsFencing || grant.Phase == GrantPhase.StopFailed));
 }

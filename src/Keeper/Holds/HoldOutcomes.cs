@@ -82,7 +82,7 @@ internal sealed class HoldOutcomes(ActiveDaemon daemon, KeeperLog log, TimeProvi
         while (IsLatestHold() && !await Task.Run(hasPrerequisites));
         lock (daemon.Gate)
         {
-            if (_finalStatusByName.GetValueOrDefault(ended.Name) != ended || !daemon.SentVersion) return;
+            if (_finalStatusByName.GetValueOrDefault(ended.Name) != ended || !daemon.IsConnected) return;
             log.WriteLine($"{ended.Name}: the missing prerequisite is available again on this node");
             daemon.Send(new KeeperEvent.PrerequisitesRestored(ended.Name, ended.Hold));
         }

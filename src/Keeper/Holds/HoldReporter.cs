@@ -41,15 +41,12 @@ internal sealed class HoldReporter(ActiveDaemon daemon, HoldTable holds, KeeperL
         var record = hold.Record;
         reason = SecretFile.Hide(reason, record.Settings);
         log.WriteLine($"{record.Name}: {reason}");
-        if (!daemon.SupportsMaintenance && kind is HeldResourceProblem.CheckFailsInMaintenance or HeldResourceProblem.StoppedInMaintenance)
-            kind = HeldResourceProblem.Unknown;
-        if (!daemon.SentVersion) return;
         daemon.Send(new KeeperEvent.Troubled(record.Name, record.Hold, kind, reason) { SurvivesFencing = hold.Stopper.SurvivesFencing });
     }
 
     private void SendClaims(ResourceSupervisor hold)
     {
-        if (daemon.SupportsClaims && hold.Claims.List(hold.Record) is { } claims)
+        if (hold.Claims.List(hold.Record) is { } claims)
             daemon.Send(new KeeperEvent.ClaimsResolved(hold.Record.Name, hold.Record.Hold, claims));
     }
 }

@@ -11,9 +11,8 @@ internal sealed record StopOutcome(string Suffix = "", bool IsInDoubt = false);
 
 /// <summary>Stops one hold, retrying until that succeeds. The keeper never reports as certain a stop that it has not confirmed.</summary>
 /// <param name="waiver">Null for a type whose stop needs no program of the operator's.</param>
-/// <param name="acceptsDoubt">Returns true if the daemon understands an end in doubt.</param>
 [SuppressMessage("Design", "CA1001", Justification = "The cancellation token source has no timer, so it holds nothing to free.")]
-internal sealed class HoldStopper(IResource resource, StopWaiver? waiver, Func<bool> acceptsDoubt, TimeProvider time)
+internal sealed class HoldStopper(IResource resource, StopWaiver? waiver, TimeProvider time)
 {
     /// <summary>
     /// A resource that still exists this long after it was killed is reported as stuck. It is probably blocked on I/O, possibly forever.
@@ -84,7 +83,7 @@ internal sealed class HoldStopper(IResource resource, StopWaiver? waiver, Func<b
         {
             case WaiverVerdict.AlreadyStopped:
                 return await LeaveAsync(new StopOutcome("; it had been stopped during maintenance, so its stop action was not run"));
-            case WaiverVerdict.Replaced when acceptsDoubt():
+            case WaiverVerdict.Replaced:
                 return await LeaveAsync(new StopOutcome("; it was left running, because it has its new settings already", IsInDoubt: true));
         }
 
@@ -93,7 +92,7 @@ internal sealed class HoldStopper(IResource resource, StopWaiver? waiver, Func<b
             await resource.StopAsync(cause.Timeout);
             return new StopOutcome();
         }
-        catch (StopException e) when (e.Obstacle == StopObstacle.Foreign && acceptsDoubt())
+        catch (StopException e) when (e.Obstacle == StopObstacle.Foreign)
         {
             return await LeaveAsync(new StopOutcome(cause.Failed ? "" : $"; {e.Message}", IsInDoubt: true));
         }

@@ -59,8 +59,7 @@ internal sealed class ScanResponder(
         _scanTargets.Clear();
         if (_pendingScanCount >= PendingScansMax)
         {
-            // An older daemon would read the empty result as "nothing is running".
-            if (daemon.SupportsMaintenance) SendScanResult(new KeeperEvent.ScanResult(number, [], _lastScanResult?.Remarks, []));
+            SendScanResult(new KeeperEvent.ScanResult(number, [], _lastScanResult?.Remarks, []));
             return;
         }
 
@@ -137,7 +136,7 @@ internal sealed class ScanResponder(
         {
             if (_lastScanResult is { } last)
                 SendScanResult(last with { Names = [.. last.Names.Where(name => !holds.Contains(name))], Inactive = null });
-            else if (daemon.SupportsMaintenance) SendScanResult(new KeeperEvent.ScanResult(0, []));
+            else SendScanResult(new KeeperEvent.ScanResult(0, []));
         }
     }
 

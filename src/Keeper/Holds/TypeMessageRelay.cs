@@ -15,9 +15,9 @@ internal sealed class TypeMessageRelay(ActiveDaemon daemon, KeeperServices servi
         services.Node.Warnings.Changed += onWarningsChanged;
         services.Routers.WarningsChanged += onWarningsChanged;
         services.Routers.Restore();
-        services.Node.Durable.Requested += daemon.SendIfSupported;
+        services.Node.Durable.Requested += daemon.LockAndSend;
         services.Copies.StatusChanged += SendCopyStatus;
-        balancers.Observed += daemon.SendIfSupported;
+        balancers.Observed += daemon.LockAndSend;
     }
 
     public IEnumerable<ScanWarning> ListWarnings() => [.. services.Node.Warnings.GetAll(), .. services.Routers.Warnings];
@@ -40,20 +40,20 @@ internal sealed class TypeMessageRelay(ActiveDaemon daemon, KeeperServices servi
     {
         SendAttributes();
         foreach (var copy in services.Copies.All) SendCopyStatus(copy);
-        foreach (var request in services.Node.Durable.ListUnanswered()) daemon.SendIfSupported(request);
+        foreach (var request in services.Node.Durable.ListUnanswered()) daemon.Send(request);
     }
 
     // Both methods read the state under the lock, so that the daemon never gets an older one after a newer one.
     private void SendAttributes()
     {
-        lock (daemon.Gate) daemon.SendIfSupported(new KeeperEvent.TransientAttributes(services.Node.Attributes.GetValues()));
+        lock (daemon.Gate) daemon.Send(new KeeperEvent.TransientAttributes(services.Node.Attributes.GetValues()));
     }
 
     private void SendCopyStatus(IRoleCopy copy)
     {
         lock (daemon.Gate)
         {
-            if (copy.Status is { } status) daemon.SendIfSupported(status);
+            if (copy.Status is { } status) daemon.Send(status);
         }
     }
 }

@@ -50,7 +50,7 @@ internal sealed class HoldSuspension(HoldRecord record, IResource resource, Leas
     public long? SuspendedMs => (LeasePage.MonotonicNowNs - Expiry?.ExpiredAt) / NanosecondsPerMillisecond;
 
     /// <summary>Sets the policy. Returns false if it has to wait for the end of a suspension that began under the present one.</summary>
-    public bool TrySetPolicy(LeaseExpiryPolicy? policy)
+    public bool TrySetPolicy(LeaseExpiryPolicy policy)
     {
         lock (_gate)
         {

@@ -48,18 +48,6 @@ internal sealed class SuspensionCommands(ActiveDaemon daemon, HoldTable holds, L
             daemon.Send(new KeeperEvent.ExpiryPolicySet(hold.Record.Name, hold.Record.Hold, policy));
     });
 
-    /// <summary>Returns to stopping every hold with the lease, for a daemon that would resume nothing.</summary>
-    public void DropPolicies()
-    {
-        var withPolicy = holds.All.Where(static hold => hold.Suspension.Policy is not null).ToList();
-        if (withPolicy.Count == 0) return;
-        lease.HandleExpiry(ExpiryHandler.OnExpired, () =>
-        {
-            foreach (var hold in withPolicy.Where(static hold => !hold.Suspension.TrySetPolicy(null))) hold.StopAfterGrace();
-        });
-        holds.SaveOrLog();
-    }
-
     private void OnSuspended(IReadOnlyList<ResourceSupervisor> suspended)
     {
         lock (daemon.Gate)
@@ -77,7 +65,7 @@ internal sealed class SuspensionCommands(ActiveDaemon daemon, HoldTable holds, L
 
     private void ReportSuspension(ResourceSupervisor hold)
     {
-        if (daemon.SupportsSuspension && hold.Suspension.Expiry is { } expiry)
+        if (hold.Suspension.Expiry is { } expiry)
             daemon.Send(new KeeperEvent.Suspended(hold.Record.Name, hold.Record.Hold, expiry.LastValidAt));
     }
 

@@ -115,7 +115,6 @@ internal sealed class KeyCoordinator(QuorumNode quorum, LayerEffectRouter router
             return (ApplyOutcome.Refused,
                 $"{NodeText.FromNodeList(absent)} would miss the new key. Start or remove the absent nodes first");
         if (!state.IsQuorate) return (ApplyOutcome.Refused, "this node has no quorum");
-        if (state.ProtocolVersion < ProtocolFeatures.KeyRotation) return (ApplyOutcome.Refused, "not all nodes have been upgraded yet");
         return ReferenceEquals(quorum.Desired, quorum.NewestDesired) ? null : (ApplyOutcome.Unknown, "the configuration is changing");
     }
 

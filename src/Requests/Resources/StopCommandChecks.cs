@@ -36,9 +36,7 @@ public static class StopCommandChecks
     public static ResourceStatus FindUnconfirmed(IReadOnlyList<ResourceStatus> named, NodeId node, QuorumState? quorum, string nodeName)
     {
         var name = named[0].Spec.ConfiguredName;
-        if (quorum is not { ProtocolVersion: >= ProtocolFeatures.StopRule })
-            throw Refuse("PROTOCOL_TOO_OLD", name, "a stop can be confirmed only once all nodes have been upgraded to this release.");
-        if (!quorum.Members.Any(member => member.Node == node && member.IsPresent))
+        if (quorum is null || !quorum.Members.Any(member => member.Node == node && member.IsPresent))
             throw Refuse(
                 "NODE_ABSENT", name, $"{nodeName} is not a member. If its host is powered off, run `mbr node confirm-down {nodeName}`.");
         return named.FirstOrDefault(each => IsInDoubt(each, node)) ?? throw Refuse(
