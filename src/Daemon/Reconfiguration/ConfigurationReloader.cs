@@ -3,7 +3,6 @@ using Membership.Daemon.Configuration;
 using Membership.Daemon.Ring;
 using Membership.Failover;
 using Membership.Links;
-using Membership.Quorum;
 using Proto = Membership.V1;
 
 namespace Membership.Daemon.Reconfiguration;

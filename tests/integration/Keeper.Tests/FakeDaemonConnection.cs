@@ -47,7 +47,7 @@ internal sealed class FakeDaemonConnection : IAsyncDisposable
             type: "ip");
 
     /// <summary>Starts a simulated disk resource from the script <see cref="FakeWatchdogDevice.DiskScript"/>.</summary>
-    /// <param name="isExclusive">Whether the resource is exclusive, or null to omit the field as an older daemon does.</param>
+    /// <param name="isExclusive">Whether the resource is exclusive, or null to omit the field.</param>
     public async Task StartDiskResourceAsync(string script, bool? isExclusive) =>
         Assert.True(await Connection.SendAsync(
             new KeeperCommand.Start("disk", 1, "script", $$"""{"script":"{{script}}","arguments":["x"]}""", 500, Exclusive: isExclusive),

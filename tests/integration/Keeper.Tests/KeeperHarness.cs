@@ -165,15 +165,10 @@ internal sealed class KeeperHarness : IAsyncDisposable
     }
 
     /// <summary>Connects as a daemon, sends the hello message and waits for the keeper's inventory.</summary>
-    /// <param name="version">The daemon version to report, or null to omit it as the first release does.</param>
-    public async Task<FakeDaemonConnection> ConnectDaemonAsync(
-        string? version = "0.1.0", bool supportsMaintenance = true, bool supportsAttributes = false, bool supportsClaims = false)
+    public async Task<FakeDaemonConnection> ConnectDaemonAsync()
     {
         var daemon = new FakeDaemonConnection(await KeeperConnection.ConnectAsync(Directory, CancellationToken.None));
-        await daemon.Connection.SendAsync(
-            new KeeperCommand.Hello(
-                "n1", "test", version, supportsMaintenance && version is not null, supportsAttributes, version is not null, supportsClaims),
-            CancellationToken.None);
+        await daemon.Connection.SendAsync(KeeperCommand.Hello.Create("n1", "test", "0.1.0"), CancellationToken.None);
         await daemon.WaitForEventAsync<KeeperEvent.Inventory>();
         return daemon;
     }

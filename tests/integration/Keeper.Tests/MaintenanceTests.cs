@@ -46,7 +46,7 @@ public class MaintenanceTests
     public async Task Script_that_was_stopped_and_replaced_during_maintenance_needs_no_stop()
     {
         await using var keeper = await KeeperHarness.StartAsync();
-        await using var daemon = await keeper.ConnectDaemonAsync(supportsClaims: true);
+        await using var daemon = await keeper.ConnectDaemonAsync();
         var script = await StartScriptInMaintenanceAsync(keeper, daemon, NeverMs);
         File.Delete($"{script}.up");
         File.Move(script, $"{script}2");
@@ -88,7 +88,7 @@ public class MaintenanceTests
     }
 
     [Fact]
-    public async Task Maintenance_survives_a_keeper_restart_but_not_an_older_daemon()
+    public async Task Maintenance_survives_a_keeper_restart()
     {
         await using var keeper = await KeeperHarness.StartAsync();
         await using var daemon = await keeper.ConnectDaemonAsync();
@@ -102,10 +102,6 @@ public class MaintenanceTests
         var inventory = await next.WaitForEventAsync<KeeperEvent.Inventory>();
         Assert.True(inventory is { SupportsMaintenance: true, ReportsInactive: true, Resources: [{ InMaintenance: true }] });
         await WaitForProblemAsync(next, HeldResourceProblem.StoppedInMaintenance);
-
-        await using var older = await keeper.ConnectDaemonAsync(supportsMaintenance: false);
-        Assert.True((await older.WaitForStoppedAsync(1)).Failed);
-        Assert.All(older.Events.OfType<KeeperEvent.Troubled>(), static each => Assert.True(each.Trouble <= HeldResourceProblem.Stuck));
     }
 
     [Fact]

@@ -50,18 +50,14 @@ internal sealed class OcfHarness : IAsyncDisposable
     public string[] Calls =>
         [.. Read("calls").Split('\n', StringSplitOptions.RemoveEmptyEntries).Where(static call => call != "meta-data")];
 
-    /// <param name="isCurrentDaemon">
-    /// Whether the daemon supports attributes and claims. The keeper then waits for its stop command after a running resource has failed.
-    /// </param>
-    public static async Task<OcfHarness> StartAsync(bool isCurrentDaemon = false)
+    public static async Task<OcfHarness> StartAsync()
     {
         var root = Directory.CreateTempSubdirectory("ocf").FullName;
         var agent = Path.Combine(Directory.CreateDirectory(Path.Combine(root, "resource.d", "test")).FullName, "Fake");
         ExecutableFile.Write(agent, Agent);
         await File.WriteAllTextAsync(Path.Combine(root, "metadata"), Metadata);
         var keeper = await KeeperHarness.StartAsync(wrapperCommand: ["env", $"OCF_ROOT={root}"]);
-        return new OcfHarness(
-            root, keeper, await keeper.ConnectDaemonAsync(supportsAttributes: isCurrentDaemon, supportsClaims: isCurrentDaemon));
+        return new OcfHarness(root, keeper, await keeper.ConnectDaemonAsync());
     }
 
     /// <param name="settings">A JSON object with the settings other than the agent.</param>
@@ -119,7 +115,7 @@ internal sealed class OcfHarness : IAsyncDisposable
         await Daemon.DisposeAsync();
         if (meanwhile is not null) await meanwhile();
         await Keeper.StartKeeperAsync();
-        Daemon = await Keeper.ConnectDaemonAsync(supportsAttributes: true);
+        Daemon = await Keeper.ConnectDaemonAsync();
     }
 
     public async ValueTask DisposeAsync()

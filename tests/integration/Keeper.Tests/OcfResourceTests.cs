@@ -120,7 +120,7 @@ public class OcfResourceTests
     [Trait("Depth", "system")]
     public async Task Failed_resource_is_stopped_only_when_the_daemon_has_stopped_its_dependents()
     {
-        await using var ocf = await OcfHarness.StartAsync(isCurrentDaemon: true);
+        await using var ocf = await OcfHarness.StartAsync();
         await ocf.RunResourceAsync();
 
         File.Delete(ocf.PathOf("running"));
@@ -191,7 +191,7 @@ public class OcfResourceTests
     [Fact]
     public async Task Secret_reaches_the_agent_but_no_log_or_message()
     {
-        await using var ocf = await OcfHarness.StartAsync(isCurrentDaemon: true);
+        await using var ocf = await OcfHarness.StartAsync();
         ocf.Write("secret", "hunter2-hunter2\n");
         ocf.Override("start", """
             printf '%4090s%s\n' '' "$OCF_RESKEY_password"

@@ -60,7 +60,7 @@ public class OcfShimTests
     [Fact]
     public async Task Commands_answer_from_the_state_of_the_cluster()
     {
-        await using var ocf = await OcfHarness.StartAsync(isCurrentDaemon: true);
+        await using var ocf = await OcfHarness.StartAsync();
         await ocf.SendAsync(Cluster);
         ocf.Override(
             "start", string.Concat(Calls.Select(static call => $"out=$({call.Command}); echo \"$? $out\" | paste -sd'|' >>results\n")));
@@ -92,7 +92,7 @@ public class OcfShimTests
     [Trait("Depth", "system")]
     public async Task Attributes_are_limited_survive_a_keeper_restart_and_end_with_the_lease()
     {
-        await using var ocf = await OcfHarness.StartAsync(isCurrentDaemon: true);
+        await using var ocf = await OcfHarness.StartAsync();
         await ocf.SendAsync(Cluster);
         ocf.Override("start", """
             for i in $(seq 65); do attrd_updater -n "a$i" -U old || echo "$i" >refused; done
@@ -141,6 +141,7 @@ public class OcfShimTests
 
         ocf.Override("monitor", "crm_resource -B -r db -N n1");
 
-        Assert.Equal("agent test:Fake reported a failure with crm_resource --ban", (await ocf.Daemon.WaitForStoppedAsync(1)).Reason);
+        await ocf.WaitForTroubleAsync(HeldResourceProblem.Stopping);
+        Assert.Equal("agent test:Fake reported a failure with crm_resource --ban", (await ocf.StopResourceAsync()).Reason);
     }
 }

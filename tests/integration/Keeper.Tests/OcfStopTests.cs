@@ -14,7 +14,7 @@ public class OcfStopTests
     [InlineData("stop", "exit 0", """{"trust_stop":true}""")]
     public async Task Successful_stop_counts_unless_a_probe_contradicts_it(string action, string shell, string settings)
     {
-        await using var ocf = await OcfHarness.StartAsync(isCurrentDaemon: true);
+        await using var ocf = await OcfHarness.StartAsync();
         await ocf.RunResourceAsync(settings);
         ocf.Override(action, shell);
 
@@ -49,7 +49,7 @@ public class OcfStopTests
     public async Task Next_keeper_does_not_take_a_trusted_stop_for_a_running_copy()
     {
         const string settings = """{"trust_stop":true}""";
-        await using var ocf = await OcfHarness.StartAsync(isCurrentDaemon: true);
+        await using var ocf = await OcfHarness.StartAsync();
         await ocf.RunResourceAsync(settings);
         ocf.Override("stop", "exit 0");
         await ocf.StopResourceAsync();
@@ -65,7 +65,7 @@ public class OcfStopTests
     [InlineData("exit 1", false)]
     public async Task Failed_stop_says_whether_fencing_would_help_and_can_be_abandoned(string stop, bool survivesFencing)
     {
-        await using var ocf = await OcfHarness.StartAsync(isCurrentDaemon: true);
+        await using var ocf = await OcfHarness.StartAsync();
         await ocf.RunResourceAsync("""{"stop_timeout_ms":1000}""");
         ocf.Override("stop", stop);
 
@@ -81,7 +81,7 @@ public class OcfStopTests
     [Fact]
     public async Task Agent_is_not_started_before_the_cluster_has_accepted_its_unique_parameters()
     {
-        await using var ocf = await OcfHarness.StartAsync(isCurrentDaemon: true);
+        await using var ocf = await OcfHarness.StartAsync();
         const string parameters = """<parameters><parameter name="lun" unique="1"><content type="string"/></parameter></parameters>""";
         ocf.Write("metadata", OcfHarness.Metadata.Replace("<actions>", $"{parameters}<actions>", StringComparison.Ordinal));
         var start = new KeeperCommand.Start("db", 1, "ocf", OcfHarness.CreateSettings("""{"parameters":{"lun":"7"}}"""), 60_000);

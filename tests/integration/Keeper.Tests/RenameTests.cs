@@ -13,7 +13,7 @@ public class RenameTests
     {
         await using var keeper = await KeeperHarness.StartAsync();
         IReadOnlyList<int> processes;
-        await using (var first = await keeper.ConnectDaemonAsync(supportsClaims: true))
+        await using (var first = await keeper.ConnectDaemonAsync())
         {
             await first.StartResourceAsync("old", 1, Settings);
             await first.WaitForRunningAsync(1);
@@ -27,7 +27,7 @@ public class RenameTests
         }
 
         await keeper.StartKeeperAsync();
-        await using var daemon = await keeper.ConnectDaemonAsync(supportsClaims: true);
+        await using var daemon = await keeper.ConnectDaemonAsync();
 
         var held = Assert.Single(daemon.Events.OfType<KeeperEvent.Inventory>().Single().Resources);
         Assert.Equal(("new", 2UL), (held.Name, held.Hold));
@@ -41,7 +41,7 @@ public class RenameTests
     public async Task Rename_of_a_hold_that_does_not_run_starts_nothing()
     {
         await using var keeper = await KeeperHarness.StartAsync();
-        await using var daemon = await keeper.ConnectDaemonAsync(supportsClaims: true);
+        await using var daemon = await keeper.ConnectDaemonAsync();
 
         var rename = new KeeperCommand.Start("new", 2, "process", Settings, 10_000) { Continues = 1 };
         Assert.True(await daemon.Connection.SendAsync(rename, CancellationToken.None));

@@ -26,10 +26,35 @@ public class SocketTests
         await using var stream = new NetworkStream(socket);
         var responses = new LineReader(stream);
 
-        await stream.WriteAsync(Encoding.UTF8.GetBytes(line + "\n{\"message\":\"hello\",\"node\":\"n1\",\"boot\":\"b\"}\n"));
+        await stream.WriteAsync(Encoding.UTF8.GetBytes(line + "\n"));
+        await stream.WriteAsync(KeeperJson.SerializeLine(KeeperCommand.Hello.Create("n1", "b", "0.1.0")));
 
         Assert.IsType<KeeperEvent.Rejected>(await NextAsync(responses));
         Assert.IsType<KeeperEvent.Inventory>(await NextAsync(responses));
+    }
+
+    [Fact]
+    public async Task Older_daemon_is_told_once_why_it_is_refused_and_changes_nothing()
+    {
+        await using var keeper = await KeeperHarness.StartAsync();
+        await using var daemon = await keeper.ConnectDaemonAsync();
+        await daemon.StartShellProcessAsync("web", 1, "exec sleep 1000");
+        await daemon.WaitForRunningAsync(1);
+        using var limit = new CancellationTokenSource(WaitTimeout);
+        List<KeeperEvent> responses = [];
+
+        for (var attempt = 0; attempt < 2; attempt++)
+        {
+            await using var older = await KeeperConnection.ConnectAsync(keeper.Directory, limit.Token);
+            await older.SendAsync(new KeeperCommand.Hello("n1", "old", "0.1.0", SupportsMaintenance: true), limit.Token);
+            await older.SendAsync(new KeeperCommand.Stop("web", 1), limit.Token);
+            responses.AddRange(await older.ReadAsync(limit.Token).ToListAsync(limit.Token));
+        }
+
+        var reason = Assert.IsType<KeeperEvent.Rejected>(Assert.Single(responses)).Reason;
+        Assert.Contains("older than release 0.1.0", reason, StringComparison.Ordinal);
+        await using var next = await keeper.ConnectDaemonAsync();
+        Assert.Equal(HeldState.Running, Assert.Single((await next.WaitForEventAsync<KeeperEvent.Inventory>()).Resources).State);
     }
 
     [Fact]

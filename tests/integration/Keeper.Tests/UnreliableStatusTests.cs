@@ -44,28 +44,6 @@ public class UnreliableStatusTests
         Assert.True((await daemon.WaitForStoppedAsync(1)).Failed);
     }
 
-    [Fact]
-    public async Task First_release_daemon_is_not_sent_problem_events_that_it_cannot_parse()
-    {
-        await using var keeper = await KeeperHarness.StartAsync();
-        await using var daemon = await keeper.ConnectDaemonAsync(version: null);
-        var script = await keeper.WriteExecutableAsync(
-            "service",
-            "#!/bin/sh\n[ \"$1\" != status ] || [ ! -e \"$0.hangs\" ] || sleep 1000\n[ \"$1\" != stop ] || touch \"$0.gone\"\n"
-            + "[ \"$1\" != status ] || [ ! -e \"$0.gone\" ]\n");
-        await daemon.StartResourceAsync(
-            "web", 1, $$"""{"script":"{{script}}","check_interval_ms":20,"check_timeout_ms":1000}""", type: "script");
-        await daemon.WaitForRunningAsync(1);
-        await File.WriteAllTextAsync($"{script}.hangs", "");
-        await keeper.WaitForLogAsync("did not respond to a status query within");
-        File.Delete($"{script}.hangs");
-
-        await daemon.StopResourceAsync("web", 1);
-        await daemon.WaitForStoppedAsync(1);
-
-        Assert.Empty(daemon.Events.OfType<KeeperEvent.Troubled>());
-    }
-
     [SystemdFact]
     public async Task Systemd_reexec_and_a_slow_manual_unit_restart_do_not_fail_the_resource()
     {

@@ -49,7 +49,7 @@ public class WatchdogTests
     [Trait("Depth", "daemons")]
     [InlineData(true)]
     [InlineData(false)]
-    [InlineData(null)]   // an older daemon, which does not send this field, started the resource
+    [InlineData(null)]   // a hold that an earlier release has saved may lack this field
     public async Task After_lease_expiry_the_watchdog_is_fed_only_if_no_adopted_exclusive_resource_remains(bool? isExclusive)
     {
         await using var keeper = await KeeperHarness.StartAsync(useFakeWatchdog: true);

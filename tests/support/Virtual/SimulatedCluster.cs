@@ -69,7 +69,7 @@ public sealed record SimulatedClusterOptions
     /// <summary>The delays of keepers and resource processes. If null, they execute commands immediately.</summary>
     public KeeperDelays? KeeperTiming { get; init; }
 
-    /// <summary>The value of <c>timing.grace</c>. If null, the keepers are those of the previous release, which suspend nothing.</summary>
+    /// <summary>The value of <c>timing.grace</c>. If null, the keepers suspend nothing.</summary>
     public TimeSpan? Grace { get; init; }
 
     /// <summary>The fence devices and watchdogs of the hosts, or null if there are none.</summary>

@@ -10,9 +10,6 @@ namespace Membership.Virtual;
 /// </summary>
 public sealed partial class SimulatedHost
 {
-    /// <summary>The protocol version of an imagined next release, to which the simulated clusters upgrade.</summary>
-    public const uint NextProtocolVersion = ProtocolVersions.Newest + 1;
-
     private const long ReconfigureDelay = 2_000_000;
 
     private TimeSpan _linkDownTimeout;

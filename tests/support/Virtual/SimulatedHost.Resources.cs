@@ -59,7 +59,7 @@ public sealed partial class SimulatedHost
     /// <summary>The number of resource starts on this host since the run began.</summary>
     public int ResourceStartCount => Keeper.ResourceStartCount;
 
-    /// <summary>True if this host has carried out a grant of protocol version 4 since its disk was last replaced.</summary>
+    /// <summary>True if this host has carried out a grant since its disk was last replaced.</summary>
     internal bool HasHadGrant { get; set; }
 
     /// <summary>

@@ -1,3 +1,4 @@
+using Membership.Quorum;
 using Membership.Virtual;
 
 namespace Membership.Simulation;
@@ -16,7 +17,7 @@ public sealed partial record RandomizedRunSettings
     /// </summary>
     public bool HasLeaseLengthFaults { get; init; }
 
-    /// <summary>Whether the nodes get a rolling upgrade to the next protocol version while faults continue.</summary>
+    /// <summary>Whether the nodes get a rolling upgrade to the newest protocol version while faults continue.</summary>
     public bool HasRollingUpgrade { get; init; }
 
     /// <summary>Schedules the upgrades. Each one installs the newer version, which takes effect at the restart that follows.</summary>
@@ -26,15 +27,15 @@ public sealed partial record RandomizedRunSettings
         var random = new SeededRandom(seed).Fork(23);
         foreach (var host in world.Hosts)
         {
-            if (random.Chance(0.6))
-                world.ScheduleAt((long)(random.NextDouble() * FaultPhaseDuration.TotalNanoseconds), () => Upgrade(host));
-            else host.SupportedProtocolVersion = SimulatedHost.NextProtocolVersion;
+            if (!random.Chance(0.6)) continue;
+            host.SupportedProtocolVersion = ProtocolVersions.Oldest;
+            world.ScheduleAt((long)(random.NextDouble() * FaultPhaseDuration.TotalNanoseconds), () => Upgrade(host));
         }
     }
 
     private static void Upgrade(SimulatedHost host)
     {
-        host.SupportedProtocolVersion = SimulatedHost.NextProtocolVersion;
+        host.SupportedProtocolVersion = ProtocolVersions.Newest;
         if (!host.IsRunning) return;
         host.Crash();
         host.Start(hasDisk: true);

@@ -323,24 +323,6 @@ public sealed class SessionTests : ILockEffects
         Assert.Empty(_submitted);
     }
 
-    /// <summary>A member of the previous release encodes its first report under an earlier version. Each report lists session 7.</summary>
-    [Theory]
-    [InlineData(0u, "00" + "0100000007000000")]
-    [InlineData(1u, "00" + "0100000007000000" + "00000000")]
-    [InlineData(3u, "00" + "0100000007000000" + "00000000" + "00")]
-    public void Session_in_a_report_of_an_earlier_encoding_keeps_its_lock(uint version, string report)
-    {
-        var (other, writer) = (new NodeId(2), new StateWriter());
-        Table.WriteLocal(writer);
-        ReplicaMember[] members = [new(Self, 1, writer.ToArray()), new(other, 1, Convert.FromHexString(report), version)];
-        Table.BeginView(new LogPosition(++_era, 0), members, earlierLeasesExpired: true);
-        Table.Apply(new LogPosition(_era, 1), other, new LockOperation.Acquire(7, 1, "kept", LockMode.Exclusive, Waits: true).ToBytes());
-
-        Table.BeginView(new LogPosition(++_era, 0), members, earlierLeasesExpired: true);
-
-        Assert.Equal(new SessionId(other, 1, 7), Assert.Single(_node.Entries).Session);
-    }
-
     [Theory]
     [InlineData(false, LatencyHint.NoMemberWaits, LatencyHint.SenderWaits)]
     [InlineData(true, LatencyHint.AnyMemberWaits, LatencyHint.AnyMemberWaits)]

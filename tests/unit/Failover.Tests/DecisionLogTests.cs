@@ -1,4 +1,3 @@
-using Membership.Failover.Tests.EarlierFormats;
 using Membership.Links;
 using Membership.Quorum;
 using Membership.Replication;
@@ -88,15 +87,16 @@ public sealed class DecisionLogTests : IFailoverEffects
         Assert.Null(DecisionReplay.Run(Self, DecisionLogAnonymizer.Anonymize(_log.Steps)));
     }
 
-    [Fact]
-    public void Views_of_earlier_protocol_versions_are_skipped_and_later_views_are_checked()
+    [Theory]
+    [InlineData(3u)]
+    [InlineData(4u)]
+    public void Views_of_earlier_protocol_versions_are_skipped_and_later_views_are_checked(uint version)
     {
         var earlier = RecordedView.Read(_log.Steps.First(static step => step.Input == DecisionInput.View).Bytes.Span)!;
-        var table = EarlierSample.Load("States.txt").First(static sample => sample is { Name: "rich", Version: 3 });
         var wrong = new DecisionStep(default, DecisionInput.Settled, default, [KeyValuePair.Create("db", "Running on node 2")]);
         List<DecisionStep> steps =
         [
-            new(default, DecisionInput.View, (earlier with { ProtocolVersion = 3, State = table.Bytes }).ToBytes(), []), wrong,
+            new(default, DecisionInput.View, (earlier with { ProtocolVersion = version, State = [0xff] }).ToBytes(), []), wrong,
             .. _log.Steps,
         ];
 
@@ -110,13 +110,10 @@ public sealed class DecisionLogTests : IFailoverEffects
     {
         var local = new StateWriter();
         _table.WriteLocal(local);
-        foreach (var report in EarlierSample.Load("Reports.txt"))
-        {
-            ReplicaMember[] members =
-                [new(Self, 1, local.ToArray(), ProtocolVersions.Newest), new(new NodeId(2), 1, report.Bytes, report.Version)];
-            _table.BeginView(new LogPosition(++_era, 0), members, earlierLeasesExpired: true);
-            Settle();
-        }
+        // A new node of release 0.1.0 encodes its first report under version 4.
+        ReplicaMember[] members = [new(Self, 1, local.ToArray(), ProtocolVersions.Oldest), new(new NodeId(2), 1, local.ToArray(), 4)];
+        _table.BeginView(new LogPosition(++_era, 0), members, earlierLeasesExpired: true);
+        Settle();
 
         Assert.Null(DecisionReplay.Run(Self, _log.Steps));
         Assert.Null(DecisionReplay.Run(Self, DecisionLogAnonymizer.Anonymize(_log.Steps)));

@@ -64,7 +64,7 @@ public sealed class GuardedGrantTests
         new(Owner, 2, new MemberReport(KeeperState.Starting, false, 1, []) { MayHave = TableMemories.GetGrantedTo(own, Owner) });
 
     private static void BeginView(ActivityTable table, ulong era, params ReportingMember[] members) => ViewReconciliation
-        .Install(table, new ViewStart(new LogPosition(era, 0), members, IsClear: false) { MayHaveLapseTerms = true })
+        .Install(table, new ViewStart(new LogPosition(era, 0), members, IsClear: false))
         .ApplyReports();
 
     private static LapseTerms? FindLostTerms(ActivityTable table) => table.Instances.Single().FindDoubt(Owner, DoubtCause.LostGrant)?.Terms;

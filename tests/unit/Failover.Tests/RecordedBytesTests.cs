@@ -5,22 +5,22 @@ using Membership.Tests;
 namespace Membership.Failover.Tests;
 
 /// <summary>
-/// Checks that, under protocol version 4, all resource messages and disk records are byte for byte those of commit f49aff1. The expected
+/// Checks that, under protocol version 5, all resource messages and disk records are byte for byte those of release 0.1.0. The expected
 /// bytes are in Recorded.txt.
 /// </summary>
 public sealed class RecordedBytesTests
 {
-    private const uint Version = 4;
+    private const uint Version = ProtocolVersions.V5;
 
     [Fact]
-    public void Version_4_resource_messages_and_disk_records_match_the_recorded_bytes()
+    public void Version_5_resource_messages_and_disk_records_match_the_recorded_bytes()
     {
         var cluster = new FailoverTestCluster(3, "db prefer=2,1 exclusive; web with=db failback=10s; ip both; big probes=a,b restarts=2")
         {
             QuorumStateOverride = static state => state with { ProtocolVersion = Version },
         };
 
-        // Without a record, that commit sends its first report in an earlier format.
+        // Without a record, that release labels its first report with version 4.
         var empty = new StateWriter { ProtocolVersion = Version };
         new ResourceTable().WriteDurable(empty);
         foreach (var node in cluster.Nodes) node.StartFrom(new(default, [empty.ToArray(), [0, 0]]) { ProtocolVersion = Version });

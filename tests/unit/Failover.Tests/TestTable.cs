@@ -7,7 +7,7 @@ using Membership.Replication;
 
 namespace Membership.Failover.Tests;
 
-/// <summary>Builds the resource table of protocol version 4, or parts of it, without replication or keepers.</summary>
+/// <summary>Builds the resource table, or parts of it, without replication or keepers.</summary>
 internal static class TestTable
 {
     /// <summary>Creates a table in a clear view of nodes 1 to <paramref name="members"/>.</summary>

@@ -37,10 +37,6 @@ public sealed class PromiseCollectorTests
     }
 
     [Fact]
-    public void Node_asks_for_nothing_under_protocol_version_4() =>
-        Assert.Equal(Instant.Never, Create(Majority(3), version: ProtocolVersions.V4).NextDeadline);
-
-    [Fact]
     public void Lease_counts_from_the_latest_request_that_a_quorum_has_answered()
     {
         var collector = Create(Majority(5));
@@ -104,9 +100,14 @@ public sealed class PromiseCollectorTests
     };
 
     /// <summary>Creates the collector of a node whose lease the token last renewed at 1000 ms.</summary>
-    private static PromiseCollector Create(QuorumOptions options, uint version = ProtocolVersions.V5, Voter? pendingVotes = null)
+    private static PromiseCollector Create(QuorumOptions options, Voter? pendingVotes = null)
     {
-        var voting = VotingConfiguration.Initial with { Number = Voting, VoterSet = new VoterSet(options, ""), ProtocolVersion = version };
+        var voting = VotingConfiguration.Initial with
+        {
+            Number = Voting,
+            VoterSet = new VoterSet(options, ""),
+            ProtocolVersion = ProtocolVersions.Newest,
+        };
         VotingConfiguration[] pending = pendingVotes is { } votes ? [voting with { Number = Voting + 1, Votes = [votes] }] : [];
         var collector = new PromiseCollector(One, new QuorumNode(options, 1, new QuorumRecord(1, [One], voting, pending, 0)));
         collector.OnLeaseRenewed(At(1900));

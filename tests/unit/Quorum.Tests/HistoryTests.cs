@@ -16,7 +16,7 @@ public sealed class HistoryTests(ITestOutputHelper output)
     /// </param>
     /// <param name="LostDisks">How many different nodes may lose their state directory.</param>
     /// <param name="UpgradesFrom">
-    /// The protocol version of the release on which the nodes start, if they are upgraded one by one. Some are downgraded again. The next
+    /// The protocol version of the release on which the nodes start, if they are upgraded one by one. Some are downgraded again. This
     /// release refuses the daemons below <see cref="ProtocolVersions.Oldest"/>.
     /// </param>
     private sealed record HistoryProfile(
@@ -26,10 +26,7 @@ public sealed class HistoryTests(ITestOutputHelper output)
         bool Changes,
         bool Overrides,
         int LostDisks,
-        uint? UpgradesFrom = null)
-    {
-        public uint LastVersion => UpgradesFrom is null ? ProtocolVersions.Newest : ProtocolVersions.Newest + 1;
-    }
+        uint? UpgradesFrom = null);
 
     private static readonly HistoryProfile[] Profiles =
     [
@@ -63,11 +60,12 @@ public sealed class HistoryTests(ITestOutputHelper output)
         new("witness ffsplit", 4, o => o with { Witness = WitnessAlgorithm.FiftyFiftySplit, WitnessVotes = 1 }, false, false, 4),
         new("witness lms", 3, o => o with { Witness = WitnessAlgorithm.LastManStanding, WitnessVotes = 2 }, false, false, 3),
         new("two nodes and a witness", 2, o => o with { Witness = WitnessAlgorithm.FiftyFiftySplit, WitnessVotes = 1 }, false, false, 2),
-        new("upgrade, majority, changes", 3, o => o, true, false, 0, UpgradesFrom: ProtocolVersions.Newest),
-        new("upgrade, lost disks", 5, o => o, false, false, 2, UpgradesFrom: ProtocolVersions.Newest),
+        new("upgrade, majority, changes", 3, o => o, true, false, 0, UpgradesFrom: ProtocolVersions.Oldest),
+        new("upgrade, lost disks", 5, o => o, false, false, 2, UpgradesFrom: ProtocolVersions.Oldest),
         new(
             "upgrade, witness", 4, o => o with { Witness = WitnessAlgorithm.FiftyFiftySplit, WitnessVotes = 1 }, true, false, 0,
-            UpgradesFrom: ProtocolVersions.Newest),
+            UpgradesFrom: ProtocolVersions.Oldest),
+        new("refusal of version 4, changes", 3, o => o, true, false, 0, UpgradesFrom: 4),
         new("refusal of version 3, changes", 3, o => o, true, false, 0, UpgradesFrom: 3),
         new("refusal of version 3, tie-breaker", 4, o => o with { TieBreaker = TieBreakerKind.Lowest }, false, false, 1, UpgradesFrom: 3),
         new(
@@ -141,7 +139,7 @@ public sealed class HistoryTests(ITestOutputHelper output)
             if (node.Core is null && random.Next(3) == 0)
             {
                 if (setting.UpgradesFrom is { } first && random.Next(3) == 0)
-                    InstallRelease(node, random.Next(4) == 0 ? first : setting.LastVersion);
+                    InstallRelease(node, random.Next(4) == 0 ? first : ProtocolVersions.Newest);
                 simulation.Start(node);
             }
             else if (node.Core is not null && random.Next(10) == 0)
@@ -162,7 +160,7 @@ public sealed class HistoryTests(ITestOutputHelper output)
     private static void InstallRelease(SimulatedQuorumNode node, uint protocolVersion)
     {
         if (node.PersistedRecord?.HighestProtocolVersion > protocolVersion) return;
-        (node.SupportedProtocolVersion, node.IsEarlierRelease) = (protocolVersion, protocolVersion < ProtocolVersions.Oldest);
+        (node.SupportedProtocolVersion, node.IsEarlierRelease) = (protocolVersion, protocolVersion < ProtocolVersions.Newest);
     }
 
     private static void RequestRandomChange(QuorumSimulation simulation, HistoryProfile setting, Random random)
@@ -193,8 +191,9 @@ public sealed class HistoryTests(ITestOutputHelper output)
     {
         foreach (var node in simulation.Nodes)
         {
-            if (node.SupportedProtocolVersion != setting.LastVersion && node.Core is not null) simulation.Stop(node, losesDisk: false);
-            InstallRelease(node, setting.LastVersion);
+            if (node.SupportedProtocolVersion != ProtocolVersions.Newest && node.Core is not null)
+                simulation.Stop(node, losesDisk: false);
+            InstallRelease(node, ProtocolVersions.Newest);
             if (node.Core is null) simulation.Start(node);
         }
 
@@ -213,7 +212,8 @@ public sealed class HistoryTests(ITestOutputHelper output)
             if (state.IsQuorate && node.PersistedRecord is not { Pending.Count: 0, Voting.Excluded.Count: 0 })
                 throw new GuaranteeViolatedException($"node {node.Id} has an unfinished voting change: {node.PersistedRecord}");
             if (state.IsQuorate
-                && (state.ProtocolVersion, state.OutdatedMembers.Count, state.NodesBlockingUpgrade.Count) != (setting.LastVersion, 0, 0))
+                && (state.ProtocolVersion, state.OutdatedMembers.Count, state.NodesBlockingUpgrade.Count)
+                    != (ProtocolVersions.Newest, 0, 0))
                 throw new GuaranteeViolatedException(
                     $"all nodes support the newest protocol version, but node {node.Id} uses version {state.ProtocolVersion}\n"
                     + $"{string.Join('\n', simulation.Trace.TakeLast(60))}");

@@ -6,6 +6,7 @@ namespace Membership.Quorum.Tests;
 public sealed class OlderDaemonTests
 {
     private const uint Current = ProtocolVersions.Newest;
+    private const uint Previous = ProtocolVersions.Oldest;
 
     private static readonly Dictionary<string, (int Nodes, Func<QuorumOptions, QuorumOptions> Options)> Setups = new()
     {
@@ -17,11 +18,13 @@ public sealed class OlderDaemonTests
         ["last man standing"] = (3, static o => o with { Mode = QuorumMode.LastManStanding }),
     };
 
-    /// <summary>Each setup with a release that predates protocol versions, and with the last release before version 4.</summary>
+    /// <summary>Each setup with a release that predates protocol versions, and with those of versions 3 and 4.</summary>
     public static IEnumerable<object[]> SetupsAndReleases =>
         from setup in Setups.Keys
-        from version in new uint[] { 0, 3 }
+        from version in new uint[] { 0, 3, 4 }
         select new object[] { setup, version };
+
+    public static TheoryData<string> SetupNames => [.. Setups.Keys];
 
     [Theory]
     [MemberData(nameof(SetupsAndReleases))]
@@ -65,6 +68,7 @@ public sealed class OlderDaemonTests
     [Theory]
     [InlineData(0u)]
     [InlineData(3u)]
+    [InlineData(4u)]
     public void Node_without_saved_state_does_not_take_quorum_from_an_older_cluster(uint version)
     {
         var simulation = StartOlderCluster("majority", version);
@@ -95,6 +99,7 @@ public sealed class OlderDaemonTests
     [Theory]
     [InlineData(0u, 2)]
     [InlineData(3u, 1)]
+    [InlineData(4u, 1)]
     public void Only_one_node_of_a_pair_keeps_quorum_when_both_had_it_alone(uint version, int quorateNode)
     {
         var simulation = StartOlderCluster("pair without wait_for_all", version);
@@ -131,6 +136,7 @@ public sealed class OlderDaemonTests
     [Theory]
     [InlineData(0u)]
     [InlineData(3u)]
+    [InlineData(4u)]
     public void Converted_majority_continues_beside_an_older_daemon_that_has_no_quorum(uint version)
     {
         var simulation = StartOlderCluster("majority", version);
@@ -144,57 +150,108 @@ public sealed class OlderDaemonTests
         Assert.Equal([new NodeId(3)], simulation.Nodes[0].Core!.State.OutdatedMembers);
     }
 
-    [Fact]
-    public void Previous_release_is_refused_while_its_cluster_has_not_switched_to_the_oldest_version()
+    [Theory]
+    [MemberData(nameof(SetupNames))]
+    public void Previous_release_is_refused_while_its_cluster_has_not_switched_to_the_oldest_version(string setup)
     {
-        var simulation = StartOlderCluster("majority", 3);
-        simulation.Install(2, ProtocolVersions.Oldest, isEarlierRelease: true);
-        simulation.Install(3, ProtocolVersions.Oldest, isEarlierRelease: true);
+        var simulation = StartUnswitchedCluster(setup);
+        var (upgraded, record) = (simulation.Nodes[0], simulation.Nodes[0].PersistedRecord);
+
         simulation.Install(1, Current);
+        Merge(simulation);
+        upgraded.RequestChange(new QuorumChange.CancelWaitForAll());
+        upgraded.RequestChange(new QuorumChange.SetExpectedVotes(1));
+        simulation.GrantWitnessVotes(1, number: 1);
+
+        AssertRefuses(upgraded, [.. simulation.Nodes.Skip(1)]);
+        Assert.Contains("protocol version below 5", upgraded.Core!.State.Reason, StringComparison.Ordinal);
+        Assert.Same(record, upgraded.PersistedRecord);
+        Assert.All(simulation.Nodes.Skip(1), static node => Assert.True(node.Core!.State is { IsQuorate: true, IsSynchronizing: true }));
+
+        simulation.Install(1, Previous, isEarlierRelease: true);
+        Merge(simulation);
+        foreach (var node in simulation.Nodes)
+        {
+            AssertAllDecide(simulation, Previous);
+            simulation.Install(node.Id.Value, Current);
+            Merge(simulation);
+        }
+
+        AssertAllDecide(simulation, Current);
+    }
+
+    [Fact]
+    public void Unswitched_node_of_a_pair_adopts_the_version_to_which_its_peer_has_converted_alone()
+    {
+        var simulation = StartUnswitchedCluster("pair without wait_for_all");
+        simulation.Install(1, Current);
+        simulation.FormViews([1], [2]);
 
         Merge(simulation);
 
-        AssertRefuses(simulation.Nodes[0], simulation.Nodes[1], simulation.Nodes[2]);
+        AssertAllDecide(simulation, Previous);
     }
 
-    [Theory]
-    [InlineData(true)]
-    [InlineData(false)]
-    public void Node_without_saved_state_joins_a_cluster_of_the_previous_release_and_the_reverse(bool isClusterEarlier)
+    [Fact]
+    public void New_cluster_does_not_form_from_nodes_of_both_releases()
     {
-        var simulation = StartOlderCluster("majority", ProtocolVersions.Oldest);
-        for (var id = 1; id <= 2; id++) simulation.Install(id, ProtocolVersions.Oldest, isClusterEarlier);
+        var simulation = StartOlderCluster("pair", Previous);
+        simulation.Install(1, Current, losesDisk: true);
+        simulation.Install(2, Previous, isEarlierRelease: true, losesDisk: true);
 
-        simulation.Install(3, ProtocolVersions.Oldest, !isClusterEarlier, losesDisk: true);
         Merge(simulation);
 
-        AssertAllDecide(simulation, ProtocolVersions.Oldest);
+        AssertRefuses(simulation.Nodes[0], simulation.Nodes[1]);
+        Assert.False(simulation.Nodes[1].Core!.State.IsQuorate);
     }
 
     [Theory]
-    [InlineData(true)]
-    [InlineData(false)]
-    public void Change_left_pending_under_an_older_version_is_completed_only_after_its_node_is_upgraded(bool isUpgraded)
+    [InlineData(Previous, Current)]
+    [InlineData(Current, Previous)]
+    public void Node_without_saved_state_joins_a_cluster_of_the_previous_release_and_the_reverse(uint cluster, uint joiner)
     {
-        var simulation = StartOlderCluster("majority", 3);
+        var simulation = StartOlderCluster("majority", Previous);
+        for (var id = 1; id <= 2; id++) simulation.Install(id, cluster, cluster == Previous);
+
+        simulation.Install(3, joiner, joiner == Previous, losesDisk: true);
+        Merge(simulation);
+
+        AssertAllDecide(simulation, Previous);
+    }
+
+    /// <summary>Node 3 brings the change. The previous release would return to version 4 by committing it.</summary>
+    [Theory]
+    [InlineData(4u, 3)]
+    [InlineData(4u, 2)]
+    [InlineData(3u, 3)]
+    public void Change_left_pending_under_an_older_version_is_completed_only_after_all_members_are_upgraded(uint version, int previous)
+    {
+        var simulation = StartOlderCluster("majority", version);
         var record = simulation.Nodes[2].PersistedRecord!;
-        var change = record.Voting with { Number = record.Voting.Number + 1, Votes = [new Voter(new NodeId(1), 2)] };
+        var change = record.Voting with { Number = record.Voting.Number + 1, Votes = [new Voter(new NodeId(1), 2)], ProtocolVersion = 4 };
         simulation.Nodes[2].PersistedRecord = record with { Pending = [change] };
-        var thirdVersion = isUpgraded ? Current : ProtocolVersions.Oldest;
-        for (var id = 1; id <= 2; id++) simulation.Install(id, Current);
-        simulation.Install(3, thirdVersion, isEarlierRelease: !isUpgraded);
+        for (var id = 1; id <= 3; id++) simulation.Install(id, Current);
         simulation.FormViews([1, 2], [3]);
-        simulation.ChecksForAgreement = isUpgraded;   // the previous release does not know of the refusal
+        simulation.ChecksForAgreement = false;   // the previous release does not know of the refusal
 
+        // By its second start, the previous release has adopted the converted record.
+        for (var start = 0; start < 2; start++)
+        {
+            simulation.Install(previous, Previous, isEarlierRelease: true);
+            Merge(simulation);
+            AssertRefuses(simulation.Nodes[0], simulation.Nodes[previous - 1]);
+        }
+
+        simulation.Install(previous, Current);
         Merge(simulation);
-
-        var (state, voting) = (simulation.Nodes[0].Core!.State, simulation.Nodes[0].PersistedRecord!.Voting);
-        Assert.Equal((isUpgraded, thirdVersion, isUpgraded ? 1 : 0), (state.IsQuorate, voting.ProtocolVersion, voting.Votes.Count));
+        AssertAllDecide(simulation, Current);
+        Assert.Single(simulation.Nodes[0].PersistedRecord!.Voting.Votes);
     }
 
     [Theory]
     [InlineData(0u)]
     [InlineData(3u)]
+    [InlineData(4u)]
     public void Conversion_keeps_votes_that_one_node_missed_and_survives_a_crash_before_it_is_saved_everywhere(uint version)
     {
         var simulation = StartOlderCluster("majority", version);
@@ -210,6 +267,16 @@ public sealed class OlderDaemonTests
 
         AssertAllDecide(simulation, Current);
         Assert.All(simulation.Nodes, static node => Assert.Equal(4UL, node.Core!.State.Votes));
+    }
+
+    /// <summary>Starts a cluster of the previous release that node 1, with an even older one, keeps at version 4.</summary>
+    private static QuorumSimulation StartUnswitchedCluster(string setup)
+    {
+        var simulation = StartOlderCluster(setup, 4);
+        foreach (var node in simulation.Nodes.Skip(1)) simulation.Install(node.Id.Value, Previous, isEarlierRelease: true);
+        Merge(simulation);
+        AssertAllDecide(simulation, 4);
+        return simulation;
     }
 
     private static QuorumSimulation StartOlderCluster(string setup, uint version) => StartOlderCluster(Setups[setup], version);

@@ -33,8 +33,8 @@ internal sealed class SimulatedQuorumNode(QuorumSimulation world, NodeId id) : I
     public uint SupportedProtocolVersion { get; set; } = ProtocolVersions.Newest;
 
     /// <summary>
-    /// Whether the installed release runs every version from 0 up, as all releases did until version 4. It never converts its record or
-    /// withholds its report. If it supports only version 0, it also neither sends nor reads announcements.
+    /// Whether an earlier release is installed. Release 0.1.0 runs versions 4 and 5. Those before it run every version from 0 up, and never
+    /// convert their record or withhold their report. One that supports only version 0 also neither sends nor reads announcements.
     /// </summary>
     public bool IsEarlierRelease { get; set; }
 
@@ -78,7 +78,7 @@ internal sealed class SimulatedQuorumNode(QuorumSimulation world, NodeId id) : I
         HadNoRecord = PersistedRecord is null;
         options = options with { SupportedProtocolVersion = SupportedProtocolVersion };
         (Incarnation, Core) =
-            (incarnation, new QuorumNode(IsEarlierRelease ? FromVersion0(options) : options, incarnation, PersistedRecord));
+            (incarnation, new QuorumNode(IsEarlierRelease ? AsEarlierRelease(options) : options, incarnation, PersistedRecord));
         (CurrentRing, ReceivedMessageCount, DeliveredMessageCount, PendingTransition, _view, AnnouncedLeave, HoldsWitnessGrant) =
             (null, 0, 0, null, null, false, false);
         _queue.Clear();
@@ -175,7 +175,8 @@ internal sealed class SimulatedQuorumNode(QuorumSimulation world, NodeId id) : I
         world.CheckAgreement(this);
     }
 
-    private static QuorumOptions FromVersion0(QuorumOptions options) => options with { OldestProtocolVersion = 0 };
+    private static QuorumOptions AsEarlierRelease(QuorumOptions options) =>
+        options with { OldestProtocolVersion = options.SupportedProtocolVersion == ProtocolVersions.V5 ? 4u : 0 };
 
     private bool IsUnknownMessage(ReadOnlySpan<byte> payload) =>
         SupportedProtocolVersion == 0 && payload[0] == (byte)QuorumMessageKind.ProtocolVersion;

@@ -5,8 +5,8 @@ using static Membership.Exploration.Cluster.Services.ServiceScenario;
 namespace Membership.Exploration.Cluster.Services;
 
 /// <summary>
-/// Suites in which two releases have no protocol version in common. This release plays the older daemon, with its real resources and
-/// fencing, and the newer one runs only <see cref="SimulatedHost.NextProtocolVersion"/>.
+/// Suites in which a daemon does not run the protocol version of another. This release plays both, with its real resources and fencing:
+/// the older one runs <see cref="ProtocolVersions.Oldest"/>, and the newer one only <see cref="ProtocolVersions.Newest"/>.
 /// </summary>
 internal static class OlderDaemonSuites
 {
@@ -18,17 +18,22 @@ internal static class OlderDaemonSuites
     public static IEnumerable<ClusterSuite> All =>
     [
         new ServiceSetup(QuorumSetups.All).CreateSuite(
-            "older-daemon-refused", "I77: a node that skips a release gets no quorum, and nothing is fenced or started twice", UpgradeOne),
+            "older-daemon-refused", "I77: a node that skips a release gets no quorum, and nothing is fenced or started twice",
+            static scenario => UpgradeOne(scenario, othersSupport: ProtocolVersions.Oldest)),
+        new ServiceSetup(QuorumSetups.All).CreateSuite(
+            "older-daemon-unswitched", "I77: a node upgraded before the version switch gets no quorum, and nothing is fenced",
+            static scenario => UpgradeOne(scenario, othersSupport: ProtocolVersions.Newest)),
         new ServiceSetup(QuorumSetups.All).CreateSuite(
             "older-daemon-joins", "I77: an older daemon in a converted cluster gets no quorum, and is not fenced", ReinstallOne),
     ];
 
-    private static void UpgradeOne(ServiceScenario scenario)
+    private static void UpgradeOne(ServiceScenario scenario, uint othersSupport)
     {
-        var (run, owner) = (scenario.Run, scenario.Boot());
+        var (run, upgraded) = (scenario.Run, scenario.Run.ChooseHost());
+        foreach (var host in run.Hosts) host.SupportedProtocolVersion = host == upgraded ? ProtocolVersions.Oldest : othersSupport;
+        var owner = scenario.Boot();
         scenario.ForbidSecondCopy();
-        var upgraded = run.ChooseHost();
-        Restart(scenario, upgraded, SimulatedHost.NextProtocolVersion);
+        Restart(scenario, upgraded, ProtocolVersions.Newest);
 
         scenario.Expect("I77: the older daemons are not refused", () => upgraded.Node?.Quorum.RefusedMembers.Count == run.Hosts.Count - 1);
         run.AdvanceTime(MixedPeriod);
@@ -39,20 +44,20 @@ internal static class OlderDaemonSuites
             "I77: the refusal stopped the service on an older node that has quorum");
         foreach (var host in run.Hosts) scenario.AssertNeverFenced(host, "it only runs another release");
 
-        if (run.Choose()) Restart(scenario, upgraded, ProtocolVersions.Newest);
+        if (run.Choose()) Restart(scenario, upgraded, ProtocolVersions.Oldest);
         else RestartAllWithNewerRelease(scenario);
     }
 
     private static void ReinstallOne(ServiceScenario scenario)
     {
         var run = scenario.Run;
-        foreach (var host in run.Hosts) Install(host, SimulatedHost.NextProtocolVersion);
+        foreach (var host in run.Hosts) Install(host, ProtocolVersions.Newest);
         scenario.Boot();
         scenario.ForbidSecondCopy();
         var older = run.Hosts[^1];
         run.RunNow(() => older.LeaveForRestart(RestartLease));
         scenario.Expect("I60: the daemon does not leave", () => !older.IsRunning);
-        Install(older, ProtocolVersions.Newest);
+        Install(older, ProtocolVersions.Oldest);
         scenario.Interleave(older, () => older.Start(hasDisk: false));
 
         scenario.Expect("I77: the older daemon is not excluded", () => run.Hosts[0].Node?.Quorum.OutdatedMembers.Count == 1);
@@ -60,7 +65,7 @@ internal static class OlderDaemonSuites
         scenario.AssertNeverFenced(older, "it is a member that only runs an older release");
         run.Assert(older.Node is { Quorum.IsQuorate: false }, "I77: the older daemon has quorum");
 
-        Install(older, SimulatedHost.NextProtocolVersion);
+        Install(older, ProtocolVersions.Newest);
         run.RunNow(older.Crash);
     }
 
@@ -78,7 +83,7 @@ internal static class OlderDaemonSuites
         foreach (var host in scenario.Run.Hosts)
         {
             host.Crash();
-            Install(host, SimulatedHost.NextProtocolVersion);
+            Install(host, ProtocolVersions.Newest);
         }
     });
 

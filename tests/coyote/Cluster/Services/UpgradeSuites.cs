@@ -1,4 +1,5 @@
 using Membership.Exploration.Cluster.Suites;
+using Membership.Quorum;
 using Membership.Virtual;
 using static Membership.Exploration.Cluster.Services.QuorumSetups;
 using static Membership.Exploration.Cluster.Services.ServiceScenario;
@@ -20,7 +21,7 @@ internal static class UpgradeSuites
 
     private static void UpgradeAll(ServiceScenario scenario)
     {
-        var (run, owner) = (scenario.Run, scenario.Boot());
+        var (run, owner) = (scenario.Run, BootPreviousRelease(scenario));
         run.World.IsFaultFree = true;
         var isHeld = run.Choose();
         if (isHeld) scenario.Hold();
@@ -39,7 +40,7 @@ internal static class UpgradeSuites
     private static void InterruptSwitch(ServiceScenario scenario)
     {
         var run = scenario.Run;
-        scenario.Boot();
+        BootPreviousRelease(scenario);
         scenario.PowersOnByHand = true;
         UpgradeInTurn(scenario);
         if (run.Choose()) run.AdvanceTime(5 * Second, () => run.Hosts.Any(UsesNextVersion));
@@ -48,6 +49,12 @@ internal static class UpgradeSuites
         run.AdvanceByChosenTime();
         if (run.Choose()) scenario.Disturb();
         run.AdvanceTime(run.Choose(4) * Second);
+    }
+
+    private static SimulatedHost BootPreviousRelease(ServiceScenario scenario)
+    {
+        foreach (var host in scenario.Run.Hosts) host.SupportedProtocolVersion = ProtocolVersions.Oldest;
+        return scenario.Boot();
     }
 
     /// <summary>Restarts each daemon with the new software. Returns as soon as the last one is back in the view.</summary>
@@ -60,11 +67,11 @@ internal static class UpgradeSuites
             run.AdvanceTime(2 * Second);
             run.RunNow(() => host.LeaveForRestart(RestartLease));
             scenario.Expect("I60: the daemon does not leave", () => !host.IsRunning);
-            host.SupportedProtocolVersion = SimulatedHost.NextProtocolVersion;
+            host.SupportedProtocolVersion = ProtocolVersions.Newest;
             scenario.Interleave(host, () => host.Start(hasDisk: true));
             run.AdvanceTime(RestartLease, () => host.LastRegularView?.Members.Count == run.Hosts.Count);
         }
     }
 
-    private static bool UsesNextVersion(SimulatedHost host) => host.Node?.Quorum.ProtocolVersion == SimulatedHost.NextProtocolVersion;
+    private static bool UsesNextVersion(SimulatedHost host) => host.Node?.Quorum.ProtocolVersion == ProtocolVersions.Newest;
 }

@@ -352,17 +352,14 @@ public sealed class ProblemDetectorsTests
         Assert.Equal(ProblemLevel.Critical, Assert.Single(problems, static problem => problem.Id == "keeper-missing:n1").Level);
     }
 
-    [Theory]
-    [InlineData(20, false)]
-    [InlineData(40, true)]
-    public void Keeper_that_is_unresponsive_for_too_long_is_critical(int seconds, bool isReported)
+    [Fact]
+    public void Refused_keeper_is_reported_with_the_command_that_replaces_it()
     {
         var problems = new ProblemFactsBuilder(3)
-            .DetectProblems(facts =>
-                facts with { Keeper = new KeeperFacts(true, DaemonVersion.Text) { TimeSinceLastMessage = TimeSpan.FromSeconds(seconds) } });
+            .DetectProblems(facts => facts with { Keeper = new KeeperFacts(false, null) { IsRefused = true } });
 
         Assert.Equal(
-            isReported ? [("keeper-missing:n1", ProblemLevel.Critical, "systemctl restart membership-keeper")] : [],
+            [("keeper-version:n1", ProblemLevel.Note, "systemctl restart membership-keeper")],
             problems.Select(static problem => (problem.Id, problem.Level, problem.SuggestedCommand)));
     }
 

@@ -54,16 +54,11 @@ public class KeeperFencingClientTests
     }
 
     [Fact]
-    public async Task Missing_disconnected_or_older_keeper_gives_an_unknown_state_with_the_reason()
+    public async Task Missing_or_disconnected_keeper_gives_an_unknown_state_with_the_reason()
     {
         var client = new KeeperFencingClient(_time);
         Assert.Equal(
             "the local keeper is not connected", (await client.ExecuteAsync(Target, PowerAction.Status, CancellationToken.None)).Reason);
-
-        client.OnConnected(null);
-        Assert.Contains(
-            "Restart membership-keeper", (await client.ExecuteAsync(Target, PowerAction.Status, CancellationToken.None)).Reason,
-            StringComparison.Ordinal);
 
         client.OnConnected(Send);
         var lost = client.ExecuteAsync(Target, PowerAction.Status, CancellationToken.None);

@@ -10,6 +10,7 @@ using Membership.Daemon.Views;
 using Membership.Failover;
 using Membership.KeeperContract;
 using Membership.Links;
+using Membership.Namespaces;
 using Membership.Node;
 using Membership.ResourceTypes;
 using Microsoft.Extensions.Logging;
@@ -20,6 +21,8 @@ namespace Membership.Daemon.Tests.Resources;
 /// <summary>Tests the session between a real node, alone in its cluster, and a keeper that the test plays.</summary>
 public sealed class KeeperSessionTests : IDisposable
 {
+    private static readonly KeeperEvent.Inventory Empty = KeeperEvent.Inventory.Create([], "1", watchdogMs: 0, hasRouters: false);
+
     private readonly DirectoryInfo _directory = Directory.CreateTempSubdirectory("membership-session-");
     private readonly CancellationTokenSource _limit = new(InProcessCluster.WaitTimeout);
 
@@ -33,7 +36,7 @@ public sealed class KeeperSessionTests : IDisposable
     public Task Resource_is_probed_and_started_and_its_hold_reaches_the_keeper() => PlayAsync(NullLogger.Instance, async keeper =>
     {
         Assert.True((await keeper.ReceiveAsync<KeeperCommand.Hello>()).SupportsMaintenance);
-        await keeper.SendAsync(new KeeperEvent.Inventory([], "1", SupportsMaintenance: true, ReportsInactive: true));
+        await keeper.SendAsync(Empty);
         var target = await keeper.ReceiveAsync<KeeperCommand.AddScanTarget>();
         Assert.Contains(LocalFacts.NodeNameVariable, target.Settings, StringComparison.Ordinal);
         var start = await keeper.ReceiveAsync<KeeperCommand.Start>();
@@ -53,7 +56,7 @@ public sealed class KeeperSessionTests : IDisposable
         var log = new StallingLog(eventId: 5001);   // "connected to the keeper"
         await PlayAsync(log, async keeper =>
         {
-            await keeper.SendAsync(new KeeperEvent.Inventory([], "1", Fences: true, ReportsInactive: true));
+            await keeper.SendAsync(Empty);
             await log.HasStalled.Task.WaitAsync(_limit.Token);
             await keeper.SendAsync(new KeeperEvent.WatchdogStatus(10_000, "armed"));
             await keeper.WaitForStateAsync(static state => state.Fencing.Any(static node => node.Watchdog > TimeSpan.Zero));
@@ -65,6 +68,25 @@ public sealed class KeeperSessionTests : IDisposable
             Assert.Equal(TimeSpan.FromSeconds(10), Assert.Single(state.Fencing).Watchdog);
         });
     }
+
+    [Fact]
+    public Task Older_keeper_gets_no_command_and_its_successor_is_used() => PlayAsync(NullLogger.Instance, async keeper =>
+    {
+        await keeper.ReceiveAsync<KeeperCommand.Hello>();
+        await keeper.SendAsync(Empty with { SupportsSuspension = false, SupportsClaims = false });
+        await keeper.WaitForStateAsync(static state => state.WithoutKeeper.Count == 1);
+        await Eventually.HoldsAsync("the refusal", () => keeper.IsRefused);
+
+        keeper.EndSending();
+        await Assert.ThrowsAsync<EndOfStreamException>(keeper.ReceiveAsync<KeeperCommand>);
+
+        await keeper.PlaySuccessorAsync(static async next =>
+        {
+            await next.SendAsync(Empty);
+            await next.ReceiveAsync<KeeperCommand.Start>();
+            Assert.False(next.IsRefused);
+        });
+    });
 
     private async Task PlayAsync(ILogger logger, Func<PlayedKeeper, Task> play)
     {
@@ -78,7 +100,7 @@ public sealed class KeeperSessionTests : IDisposable
             _directory.FullName, "n1", new NodeId(1), "1", host, feed, static () => null, null, logger, TimeProvider.System)
             .RunAsync(_limit.Token);
         await using var stream = new NetworkStream(await listener.AcceptAsync(_limit.Token), ownsSocket: true);
-        await play(new PlayedKeeper(stream, host, feed, _limit.Token));
+        await play(new PlayedKeeper(listener, stream, host, feed, _limit.Token));
         await _limit.CancelAsync();
         await session;
     }
@@ -111,11 +133,22 @@ public sealed class KeeperSessionTests : IDisposable
             new RingObserver(self, incarnation.ShortId, records, static _ => { }, resources: feed), state);
     }
 
-    private sealed class PlayedKeeper(Stream stream, RingHost host, ResourceOutputRouter feed, CancellationToken limit)
+    private sealed class PlayedKeeper(
+        Socket listener, NetworkStream stream, RingHost host, ResourceOutputRouter feed, CancellationToken limit)
     {
         private readonly LineReader _lines = new(stream);
 
         public RingHost Host => host;
+
+        public bool IsRefused => feed.IsKeeperRefused;
+
+        public void EndSending() => stream.Socket.Shutdown(SocketShutdown.Send);
+
+        public async Task PlaySuccessorAsync(Func<PlayedKeeper, Task> play)
+        {
+            await using var next = new NetworkStream(await listener.AcceptAsync(limit), ownsSocket: true);
+            await play(new PlayedKeeper(listener, next, host, feed, limit));
+        }
 
         public ValueTask SendAsync(KeeperEvent keeperEvent) => stream.WriteAsync(KeeperJson.SerializeLine(keeperEvent), limit);
 
@@ -126,6 +159,8 @@ public sealed class KeeperSessionTests : IDisposable
                 var line = await _lines.ReadAsync(limit) ?? throw new EndOfStreamException();
                 Assert.True(KeeperJson.TryRead(line.Span, out KeeperCommand? command, out _));
                 if (command is T wanted) return wanted;
+                if (command is KeeperCommand.Ping) await SendAsync(new KeeperEvent.Pong());
+                if (command is KeeperCommand.WatchReadiness) await SendAsync(new KeeperEvent.Readiness([]));
                 if (command is KeeperCommand.Scan scan) await SendAsync(new KeeperEvent.ScanResult(scan.Number, [], [], ["db"]));
             }
         }

@@ -1,14 +1,13 @@
 using Membership.Daemon.Resources;
 using Membership.KeeperContract;
 using Membership.Quorum;
-using Microsoft.Extensions.Logging.Abstractions;
 
 namespace Membership.Daemon.Tests.Resources;
 
 /// <summary>Tests when the local keeper holds back an upgrade of the protocol version.</summary>
 public sealed class KeeperUpgradeLimitTests
 {
-    private readonly KeeperUpgradeLimit _limit = new("n1", NullLogger.Instance);
+    private readonly KeeperUpgradeLimit _limit = new();
 
     [Fact]
     public void Keeper_that_never_responds_holds_the_upgrade_back_only_until_it_counts_as_unresponsive()
@@ -27,7 +26,7 @@ public sealed class KeeperUpgradeLimitTests
         _limit.OnUnresponsive();
         Assert.Equal(ProtocolVersions.Oldest, _limit.Highest);
 
-        _limit.OnConnected(new KeeperEvent.Inventory([], "2", SupportsMaintenance: true, ReportsInactive: true));
+        _limit.OnConnected(KeeperEvent.Inventory.Create([], "2", watchdogMs: 0, hasRouters: false));
 
         Assert.Null(_limit.Highest);
     }

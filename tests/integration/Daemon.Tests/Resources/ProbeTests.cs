@@ -53,8 +53,5 @@ public class ProbeTests
         probes.OnDisconnected();
 
         Assert.Null(await second);
-        Assert.False(probes.IsKeeperTooOldForProbes);
-        probes.OnConnected(null);
-        Assert.True(probes.IsKeeperTooOldForProbes);
     }
 }

@@ -63,7 +63,9 @@ public sealed class QuorumRecordPersistenceTests
     [InlineData(1)]
     [InlineData(2)]
     [InlineData(3)]
-    [InlineData(ProtocolVersions.V4)]
+    [InlineData(4)]
+    [InlineData(ProtocolVersions.V5)]
+    [InlineData(ProtocolVersions.V6)]
     public void Directory_of_each_supported_protocol_version_opens(uint version)
     {
         using var temporary = new TemporaryStateDirectory();

@@ -26,7 +26,7 @@ public class MountMonitoringTests
         await bed.Daemon.WaitForEventAsync<KeeperEvent.Troubled>();
         await SetMaintenanceAsync(bed, false);
 
-        Assert.Contains(reason, await bed.WaitForFailureAsync(), StringComparison.Ordinal);
+        Assert.Contains(reason, await bed.StopAfterFailureAsync(), StringComparison.Ordinal);
         Assert.False(bed.IsMounted);
         Assert.True(bed.IsDeviceFree);
     }
@@ -40,7 +40,7 @@ public class MountMonitoringTests
 
         bed.Run($"truncate --size 0 $(losetup --noheadings --output BACK-FILE {bed.Device.Path}); losetup -c {bed.Device.Path}");
 
-        Assert.Contains($"the device {bed.Device.Path} cannot be read", await bed.WaitForFailureAsync(), StringComparison.Ordinal);
+        Assert.Contains($"the device {bed.Device.Path} cannot be read", await bed.StopAfterFailureAsync(), StringComparison.Ordinal);
     }
 
     [MountFact]

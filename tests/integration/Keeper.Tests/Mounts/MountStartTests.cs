@@ -69,22 +69,20 @@ public class MountStartTests
 
     [MountFact]
     [Trait("Depth", "system")]
-    public async Task Device_that_is_mounted_elsewhere_is_not_mounted_and_has_not_stopped_until_it_is_released()
+    public async Task Device_that_is_mounted_elsewhere_is_not_mounted_and_its_hold_ends_in_doubt()
     {
         await using var bed = await MountTestBed.StartAsync();
         var user = await bed.SpawnAsync("mkdir $DIR/other; mount $DEV $DIR/other; cd $DIR/other; echo; exec cat");
 
         await bed.RequestStartAsync(stopTimeoutMs: 100);
-        var reason = await bed.WaitForProblemAsync(HeldResourceProblem.Stuck);
-        Assert.Contains($"is mounted at {bed.Folder}/other", reason, StringComparison.Ordinal);
-        await bed.RestartKeeperAsync();
-        Assert.Contains("release it by hand", await bed.WaitForProblemAsync(HeldResourceProblem.Stuck), StringComparison.Ordinal);
+        var stopped = await bed.Daemon.WaitForStoppedAsync(1);
 
+        Assert.True(stopped is { Failed: true, InDoubt: true });
+        Assert.Contains($"is mounted at {bed.Folder}/other", stopped.Reason, StringComparison.Ordinal);
         Assert.False(bed.IsMounted);
         user.StandardInput.Close();
         Assert.Equal(0, await MountTestBed.WaitForExitAsync(user));
         bed.Run("umount $DIR/other");
-        await bed.Daemon.WaitForStoppedAsync(1);
     }
 
     [MountFact]
@@ -196,7 +194,8 @@ public class MountStartTests
         Assert.Equal("unknown", await bed.ScanAsync());
         await bed.RequestStartAsync(stopTimeoutMs: 100);
 
-        Assert.Contains("operating system", await bed.WaitForProblemAsync(HeldResourceProblem.Stuck), StringComparison.Ordinal);
+        Assert.Contains("operating system", await bed.WaitForFailureAsync(), StringComparison.Ordinal);
+        Assert.True((await bed.Daemon.WaitForStoppedAsync(1)).InDoubt);
         Assert.True(bed.IsMounted);
         Assert.False(bystander.HasExited);
     }
@@ -211,7 +210,7 @@ public class MountStartTests
 
         bed.Run("""xfs_io -x -c shutdown "$AT" """);
 
-        Assert.Contains("Input/output error", await bed.WaitForFailureAsync(), StringComparison.Ordinal);
+        Assert.Contains("Input/output error", await bed.StopAfterFailureAsync(), StringComparison.Ordinal);
         Assert.True(bed.IsDeviceFree);
     }
 
@@ -232,7 +231,7 @@ public class MountStartTests
     [MountFact]
     public async Task Two_paths_to_one_disk_have_the_same_claim_and_nothing_is_mounted_before_it_is_accepted()
     {
-        await using var bed = await MountTestBed.StartAsync(supportsClaims: true);
+        await using var bed = await MountTestBed.StartAsync();
         bed.Run("ln -s $DEV $DIR/alias");
         List<string> claims = [];
 

@@ -63,13 +63,13 @@ internal sealed class MountTestBed : IAsyncDisposable
         "nsenter", $"--mount=/proc/{_processes[0].Id}/ns/mnt", "env", $"DEV={Device.Path}", $"AT={At}", $"DIR={Folder}",
     ];
 
-    public static async Task<MountTestBed> StartAsync(string type = "ext4", bool supportsClaims = false)
+    public static async Task<MountTestBed> StartAsync(string type = "ext4")
     {
         var bed = new MountTestBed(type);
         await bed.SpawnAsync(["unshare", "--mount", "--propagation", "private", "sh", "-c", "mount --make-rshared / && echo && exec cat"]);
         bed._keeper = await KeeperHarness.StartAsync(
             wrapperCommand: [.. bed.Enter, $"PATH={bed.Folder}/bin:{Environment.GetEnvironmentVariable("PATH")}"]);
-        bed._daemon = await bed.Keeper.ConnectDaemonAsync(supportsClaims: supportsClaims);
+        bed._daemon = await bed.Keeper.ConnectDaemonAsync();
         return bed;
     }
 
@@ -95,6 +95,14 @@ internal sealed class MountTestBed : IAsyncDisposable
     {
         await RequestStartAsync(settings, hold);
         return await WaitForFailureAsync(hold);
+    }
+
+    /// <summary>Waits until a running resource fails, stops it as the daemon would, and returns the reason.</summary>
+    public async Task<string> StopAfterFailureAsync()
+    {
+        await WaitForProblemAsync(HeldResourceProblem.Stopping);
+        await RequestStopAsync();
+        return await WaitForFailureAsync();
     }
 
     public async Task<string> WaitForFailureAsync(ulong hold = 1)

@@ -102,7 +102,7 @@ internal sealed class DrbdStandIn : IAsyncDisposable
 
     private async Task ConnectAsync()
     {
-        Daemon = await Keeper.ConnectDaemonAsync(supportsAttributes: true);
+        Daemon = await Keeper.ConnectDaemonAsync();
         Dictionary<string, string> none = [];
         var cluster = new KeeperCommand.SetClusterState(
             "n1", IsQuorate: true, [new(1, "n1", true, none, none), new(2, "n2", true, none, none)],

@@ -26,7 +26,6 @@ internal sealed class LockTableHarness
         new LockOperation.Use(2, 1),
         new LockOperation.Acquire(1, 2, "b", LockMode.Exclusive, true),
         new LockOperation.Convert(2, 1, LockMode.Exclusive, true),
-        new LockOperation.CheckDeadlock(2, 2),
         new LockOperation.Release(1, 1),
         new LockOperation.Resume(3, new SessionId(new NodeId(2), 2, 1)),
         new LockOperation.Revoke(2, new NodeId(2), 2),

@@ -1,7 +1,6 @@
 using System.Diagnostics;
 using Membership.Failover;
 using Membership.Links;
-using Membership.Quorum;
 using Membership.Simulation.Maintenance;
 using Membership.Tests.Edits;
 using Membership.Virtual;
@@ -30,7 +29,7 @@ internal sealed class EditSimulator
     private long _faultEndsAt;
     private int _fencedCount;
 
-    private EditSimulator(ulong seed, bool hasFaults, uint protocolVersion, Action<string>? trace)
+    private EditSimulator(ulong seed, bool hasFaults, Action<string>? trace)
     {
         (_random, _hasFaults) = (new SeededRandom(seed), hasFaults);
         _editor = new FileEditor(_random, _nodes);
@@ -49,16 +48,15 @@ internal sealed class EditSimulator
         _world.Network.Options = new NetworkOptions { Latency = 5_000_000 };
         _world.Services = _checker = new StopChecker(_world);
         _checker.OnIntent(_intent);
-        foreach (var host in _world.Hosts) host.SupportedProtocolVersion = protocolVersion;
     }
 
     private SimulatedHost Console =>
         _world.Hosts.MaxBy(static host => (host is { IsRunning: true, IsLeaving: false }, host.Node?.Resources.IsPrimary))!;   // not empty
 
-    public static SimulationRunResult Run(ulong seed, bool hasFaults, Action<string>? trace, uint protocolVersion = ProtocolVersions.Newest)
+    public static SimulationRunResult Run(ulong seed, bool hasFaults, Action<string>? trace)
     {
         var began = Stopwatch.GetTimestamp();
-        var simulator = new EditSimulator(seed, hasFaults, protocolVersion, trace);
+        var simulator = new EditSimulator(seed, hasFaults, trace);
         return SimulationRunResult.Capture(seed, simulator._world, began, simulator.RunRounds);
     }
 

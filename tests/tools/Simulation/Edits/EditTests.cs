@@ -1,4 +1,3 @@
-using Membership.Quorum;
 using Membership.Tests;
 using Xunit;
 
@@ -53,15 +52,4 @@ public sealed class EditTests
     [InlineData(223173668643161, true)]   // a hold follows a rename and its rollback, and then makes a removed process a forgotten one
     [InlineData(45933788541522, true)]   // the probe of a held name finds the service that still runs under another
     public void Rare_history_does_no_harm(ulong seed, bool hasFaults) => Assert.Empty(EditSimulator.Run(seed, hasFaults, null).Violations);
-
-    [Theory]
-    [InlineData("I83", " under ")]
-    [InlineData("I83", "nothing asks for that")]
-    [InlineData("I84", "uses the same thing")]
-    public void Check_detects_the_harm_that_protocol_version_4_does(string invariant, string harm)
-    {
-        var runs = Enumerable.Range(1, 200).Select(static seed => EditSimulator.Run((ulong)seed, false, null, ProtocolVersions.V4));
-
-        Assert.Contains(runs, run => run.Violations is [var first] && first.Id == invariant && first.Description.Contains(harm));
-    }
 }

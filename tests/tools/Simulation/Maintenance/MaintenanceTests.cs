@@ -1,5 +1,5 @@
 using Membership.Failover;
-using Membership.Virtual;
+using Membership.Quorum;
 using Xunit;
 using Xunit.Abstractions;
 
@@ -72,11 +72,11 @@ public sealed class MaintenanceTests(ITestOutputHelper output)
     public void Rolling_upgrade_moves_nothing(QuorumSetup setup, bool hasFenceDevices) => Run(setup, hasFenceDevices, cluster =>
     {
         var starts = cluster.StartCount;
-        foreach (var host in cluster.Hosts) host.SupportedProtocolVersion = SimulatedHost.NextProtocolVersion;
+        foreach (var host in cluster.Hosts) host.SupportedProtocolVersion = ProtocolVersions.Newest;
         RestartEachDaemon(cluster);
-        Assert.All(cluster.Hosts, static host => Assert.Equal(SimulatedHost.NextProtocolVersion, host.ActiveProtocolVersion));
+        Assert.All(cluster.Hosts, static host => Assert.Equal(ProtocolVersions.Newest, host.ActiveProtocolVersion));
         Assert.Equal(starts, cluster.StartCount);
-    });
+    }, ProtocolVersions.Oldest);
 
     [Theory]
     [MemberData(nameof(Setups))]
@@ -237,7 +237,7 @@ public sealed class MaintenanceTests(ITestOutputHelper output)
     }
 
     /// <summary>Runs a procedure on a new cluster. If it fails, runs it again with tracing, and prints the end of the trace.</summary>
-    private void Run(QuorumSetup setup, bool hasFenceDevices, Action<MaintainedCluster> procedure)
+    private void Run(QuorumSetup setup, bool hasFenceDevices, Action<MaintainedCluster> procedure, uint version = ProtocolVersions.Newest)
     {
         try
         {
@@ -254,6 +254,7 @@ public sealed class MaintenanceTests(ITestOutputHelper output)
         void RunOnce(Action<string>? trace)
         {
             var cluster = new MaintainedCluster(setup, hasFenceDevices, trace);
+            foreach (var host in cluster.Hosts) host.SupportedProtocolVersion = version;
             cluster.StartAll();
             procedure(cluster);
         }

@@ -25,7 +25,7 @@ internal sealed class HiccupSimulator
     private readonly CopyScenario _database;
     private readonly bool _isTwoNode;
 
-    private HiccupSimulator(ulong seed, uint protocolVersion, Action<string>? trace)
+    private HiccupSimulator(ulong seed, bool hasGrace, Action<string>? trace)
     {
         _random = new SeededRandom(seed);
         var quorum = RideThroughSimulator.QuorumModes[_random.Next(RideThroughSimulator.QuorumModes.Length)];
@@ -34,7 +34,7 @@ internal sealed class HiccupSimulator
         var options = CopyScenario.AddDatabase(new SimulatedClusterOptions { NodeCount = nodes, Quorum = quorum }, _random.Next);
         options = options with
         {
-            Grace = TimeSpan.FromTicks(Grace / TimeSpan.NanosecondsPerTick),
+            Grace = hasGrace ? TimeSpan.FromTicks(Grace / TimeSpan.NanosecondsPerTick) : TimeSpan.Zero,
             Resources = [.. options.Resources, .. ListServices(quorum)],
             Fencing = new VirtualFencingOptions
             {
@@ -51,15 +51,14 @@ internal sealed class HiccupSimulator
         };
         _world = new SimulatedCluster(options, seed, new KeyedHashCipherSuite()) { TraceSink = trace };
         _world.Network.Options = new NetworkOptions { Latency = (long)_random.NextLogUniform(1e6, 1e7) };
-        foreach (var host in _world.Hosts)
-            (host.SupportedProtocolVersion, host.DiskLatency) = (protocolVersion, (long)_random.NextLogUniform(1e6, 1e8));
+        foreach (var host in _world.Hosts) host.DiskLatency = (long)_random.NextLogUniform(1e6, 1e8);
         _database = new CopyScenario(_world, _random.Next, Advance, static action => action());
     }
 
-    public static SimulationRunResult Run(ulong seed, Action<string>? trace, uint protocolVersion = ProtocolVersions.Newest)
+    public static SimulationRunResult Run(ulong seed, Action<string>? trace, bool hasGrace = true)
     {
         var began = Stopwatch.GetTimestamp();
-        var simulator = new HiccupSimulator(seed, protocolVersion, trace);
+        var simulator = new HiccupSimulator(seed, hasGrace, trace);
         return SimulationRunResult.Capture(seed, simulator._world, began, simulator.RunHiccups);
     }
 

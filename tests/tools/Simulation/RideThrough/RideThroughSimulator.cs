@@ -37,7 +37,7 @@ internal sealed class RideThroughSimulator
     private readonly VirtualWitness? _witness;
     private readonly Disturbances _disturbances;
 
-    private RideThroughSimulator(ulong seed, uint protocolVersion, Action<string>? trace)
+    private RideThroughSimulator(ulong seed, Action<string>? trace)
     {
         _random = new SeededRandom(seed);
         var quorum = QuorumModes[_random.Next(QuorumModes.Length)];
@@ -62,16 +62,15 @@ internal sealed class RideThroughSimulator
         var hasHeavyDrift = _random.Chance(0.5);
         foreach (var host in _world.Hosts)
         {
-            host.SupportedProtocolVersion = protocolVersion;
             host.DiskLatency = (long)_random.NextLogUniform(1e6, 1e8);
             if (hasHeavyDrift) host.ClockDriftPpm = _random.Chance(0.5) ? HeavyDriftPpm : -HeavyDriftPpm;
         }
     }
 
-    public static SimulationRunResult Run(ulong seed, Action<string>? trace, uint protocolVersion = ProtocolVersions.Newest)
+    public static SimulationRunResult Run(ulong seed, Action<string>? trace)
     {
         var began = Stopwatch.GetTimestamp();
-        var simulator = new RideThroughSimulator(seed, protocolVersion, trace);
+        var simulator = new RideThroughSimulator(seed, trace);
         return SimulationRunResult.Capture(seed, simulator._world, began, simulator.RunPhases);
     }
 

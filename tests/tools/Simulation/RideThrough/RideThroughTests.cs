@@ -1,4 +1,3 @@
-using Membership.Quorum;
 using Membership.Tests;
 using Xunit;
 
@@ -21,14 +20,6 @@ public sealed class RideThroughTests
     public void Regression_seeds_pass(ulong seed) => Assert.Empty(RideThroughSimulator.Run(seed, trace: null).Violations);
 
     [Fact]
-    public void Check_detects_that_healthy_nodes_lose_their_leases_without_promises()
-    {
-        var runs = Enumerable.Range(1, 20).Select(static seed => RideThroughSimulator.Run((ulong)seed, trace: null, ProtocolVersions.V4));
-
-        Assert.Contains(runs, static run => run.Violations is [{ Id: "I78" }]);
-    }
-
-    [Fact]
     public void Disturbance_shorter_than_the_grace_does_no_harm()
     {
         var runs = Enumerable.Range(1, SeedCount.Choose(8, 200)).Select(static seed => HiccupSimulator.Run((ulong)seed, trace: null));
@@ -43,7 +34,7 @@ public sealed class RideThroughTests
     [Fact]
     public void Check_detects_the_harm_of_a_disturbance_without_the_grace()
     {
-        var runs = Enumerable.Range(1, 8).Select(static seed => HiccupSimulator.Run((ulong)seed, trace: null, ProtocolVersions.V4));
+        var runs = Enumerable.Range(1, 8).Select(static seed => HiccupSimulator.Run((ulong)seed, trace: null, hasGrace: false));
 
         Assert.Contains(runs, static run => run.Violations is [{ Id: "I81" }]);
     }
