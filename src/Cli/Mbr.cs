@@ -75,7 +75,7 @@ internal static class Mbr
             NodeResourceCommands.CreateStandbyCommand(host), WithAlias(NodeResourceCommands.CreateOnlineCommand(host), "unstandby"),
             NodeResourceCommands.CreateConfirmDownCommand(host)));
         root.Subcommands.Add(CreateCommandGroup(
-            "resource", "List and manage resources: services and virtual IPs that run on exactly one node.",
+            "resource", "List and manage resources: services and virtual IPs that the cluster runs.",
             ResourceCommands.CreateListCommand(host), ResourceCommands.CreateShowCommand(host), ResourceCommands.CreateMoveCommand(host),
             WithAlias(ResourceCommands.CreateStartCommand(host), "enable"), WithAlias(ResourceCommands.CreateStopCommand(host), "disable"),
             ResourceCommands.CreateRestartCommand(host), ResourceCommands.CreateHoldCommand(host),

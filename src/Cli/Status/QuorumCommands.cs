@@ -52,7 +52,7 @@ internal static class QuorumCommands
         var command = new Command(
             "set-expected",
             "Change the cluster's expected votes, for example after removing nodes permanently. "
-            + "Rejected if a quorate cluster would lose quorum.") { votes };
+            + "Rejected if a quorate cluster would lose quorum. If the missing nodes are running, it can cause a split brain.") { votes };
         return command.WithDaemon(host, async (context, parse, cancellationToken) =>
         {
             var expected = OptionValues.RequireInRange(votes.Name, parse.GetValue(votes), 1UL, ExpectedVotesMax);

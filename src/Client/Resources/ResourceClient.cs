@@ -85,7 +85,7 @@ public sealed class ResourceClient : IResourceClient
     /// <see cref="ActOnResourceResponse.Companions"/>.
     /// </remarks>
     /// <param name="name">The name of the resource.</param>
-    /// <param name="node">The target node's id, or 0 to clear earlier moves and let the cluster choose the best node.</param>
+    /// <param name="node">The target node's id, or 0 to end an earlier move, so that the usual placement applies again.</param>
     /// <param name="cancellationToken">Cancels the wait, but not the change.</param>
     public Task<ActOnResourceResponse> MoveAsync(string name, uint node, CancellationToken cancellationToken = default) =>
         ActAsync("Moving", name, ResourceAction.Move, node, cancellationToken);

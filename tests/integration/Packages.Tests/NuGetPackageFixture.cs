@@ -1,5 +1,4 @@
 using Membership.Namespaces;
-using Membership.Packages.Tests.Surface;
 
 namespace Membership.Packages.Tests;
 
@@ -79,7 +78,7 @@ public sealed class NuGetPackageFixture : IDisposable
             Path,
             [
                 "pack", System.IO.Path.Combine(ExecutablesUnderTest.RepositoryRoot, "src", project), "--no-build",
-                "-c", ProgramsUnderTest.Configuration, "-o", _packages, .. more,
+                "-c", ExecutablesUnderTest.Configuration, "-o", _packages, .. more,
             ]);
 
     // Restores Membership packages from the folder just packed, and their dependencies from this build's package cache. No registry is

@@ -21,6 +21,7 @@ public sealed class WalkthroughTests(SampleCluster cluster, WalkthroughProjectFi
     public async Task Group_example_has_at_most_ten_lines_joins_a_group_and_prints_messages()
     {
         var program = WalkthroughProjectFixture.ReadProgram(SdkPage, GroupExampleHeading);
+        Assert.Equal(program, WalkthroughProjectFixture.ReadProgram("README.md", "## Use it from an application"));
         Assert.True(program.Split('\n').Length <= 10, program);
         var commands = WalkthroughProjectFixture.ReadCommands(SdkPage, GroupExampleHeading);
         Assert.Equal(2, commands.Length);   // one block before the program and one after it

@@ -87,6 +87,16 @@ public class ProjectReferenceTests
         Assert.Empty(missing);
     }
 
+    [Theory]
+    [InlineData("src")]
+    [InlineData("tests/unit")]
+    public void Solution_filter_has_every_project_of(string folder)
+    {
+        var filter = Repository.Read("src/Membership.slnf").Replace(@"\\", "/", StringComparison.Ordinal);
+
+        Assert.All(Repository.Files(folder, ".csproj"), path => Assert.Contains($"\"{path}\"", filter, StringComparison.Ordinal));
+    }
+
     private static HashSet<string> FindAllowedReferences(string project)
     {
         var reached = new HashSet<string>();

@@ -14,10 +14,6 @@ internal static class ProgramsUnderTest
     /// <summary>A program that takes longer than this is considered hung.</summary>
     public static readonly TimeSpan HangTimeout = TimeSpan.FromMinutes(2);
 
-    /// <summary>The build configuration of the tests, such as Release.</summary>
-    public static readonly string Configuration = typeof(ProgramsUnderTest).Assembly.GetCustomAttributes<AssemblyMetadataAttribute>()
-        .Single(attribute => attribute.Key == nameof(Configuration)).Value!;   // Set in the project file.
-
     /// <summary>Returns the full path of a file or folder in the test data.</summary>
     public static string GetDataPath(string path) => Path.Combine(AppContext.BaseDirectory, "Data", path);
 
@@ -58,16 +54,13 @@ internal static class ProgramsUnderTest
 
     private static string PathOf(string program) => program switch
     {
-        "mbr" => Environment.GetEnvironmentVariable("MBR") ?? GetOutputPath("Cli", program),
-        "membershipd" => Environment.GetEnvironmentVariable("MEMBERSHIPD") ?? GetOutputPath("Daemon", program),
+        "mbr" => Environment.GetEnvironmentVariable("MBR") ?? ExecutablesUnderTest.GetProjectOutput("Cli", program),
+        "membershipd" => Environment.GetEnvironmentVariable("MEMBERSHIPD") ?? ExecutablesUnderTest.GetProjectOutput("Daemon", program),
         // The launchers' build has the keeper next to the daemon's folder.
         _ => Path.GetFullPath(Path.Combine(PathOf("membershipd"), "..", "..", program, program)) is var sibling && File.Exists(sibling)
             ? sibling
-            : GetOutputPath("Keeper", program),
+            : ExecutablesUnderTest.GetProjectOutput("Keeper", program),
     };
-
-    private static string GetOutputPath(string project, string program) =>
-        Path.Combine(ExecutablesUnderTest.RepositoryRoot, "src", project, "bin", Configuration, "net10.0", program);
 
     private sealed class ProgramLoadContext(string folder) : AssemblyLoadContext
     {
