@@ -98,7 +98,7 @@ internal static class CheckCommands
         var crit = new Option<long?>("--crit") { Description = critDescription, HelpName = "N" };
         var command = new Command(
             name,
-            $"{description} Exits 0 ok, 7 warning, 2 critical; with --format nagios 0 ok, 1 warning, 2 critical, 3 unknown.")
+            $"{description} Exits 0 ok, 7 warning, 2 critical; with an explicit --format nagios, 0 ok, 1 warning, 2 critical, 3 unknown.")
             {
                 format,
                 warn,
