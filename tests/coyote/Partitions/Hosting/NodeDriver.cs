@@ -158,9 +158,6 @@ internal sealed class NodeDriver : INodeEffects, INodeObserver, IDisposable
 
     public void StopResource(string name, ulong startNumber, TimeSpan? within) => _host.Keeper.Stop(name, startNumber);
 
-    public void SetLapsePolicy(string name, ulong startNumber, LapsePolicy policy) =>
-        Post(_ => Node.OnLapsePolicySet(Now, name, startNumber, policy, this));
-
     public void RunActivityProbe(ActivityProbe probe) => _host.Keeper.Probe(probe);
 
     public void KeeperKnown()
