@@ -5,7 +5,7 @@ namespace Membership.Replication;
 
 /// <summary>
 /// Decides when this node asks for promises because the token is late, and how far the answers extend its lease
-/// (docs/protocol/leases.md).
+/// (docs/internals/protocol/leases.md).
 /// </summary>
 /// <remarks>A request is identified by its <em>stamp</em>, the time at which it was made. A promise repeats the stamp.</remarks>
 public sealed class PromiseCollector(NodeId self, QuorumNode quorum)
@@ -31,7 +31,6 @@ public sealed class PromiseCollector(NodeId self, QuorumNode quorum)
     public void OnLeaseRenewed(Instant until)
     {
         _leaseExpiresAt = until;
-        if (quorum.State.ProtocolVersion < ProtocolFeatures.Promises) return;
         var late = until + (Lease * -2 / 3) + (Pacing.Spacing * RoundsPerRequest);
         NextDeadline = late > _nextRequestNotBefore ? late : _nextRequestNotBefore;
     }

@@ -3,7 +3,7 @@ using Membership.Quorum;
 
 namespace Membership.Node.Distribution;
 
-/// <summary>Leads the members through the phases of a key rotation. See docs/protocol/wire.md, "Key rotation".</summary>
+/// <summary>Leads the members through the phases of a key rotation. See docs/internals/protocol/wire.md, "Key rotation".</summary>
 /// <remarks>
 /// A phase begins only when every configured node has the previous one on disk, so any node accepts the key of any other at all times
 /// (I85). A rotation keeps no record: the next one starts from the key files, whichever phase they are in.
@@ -115,7 +115,6 @@ internal sealed class KeyCoordinator(QuorumNode quorum, LayerEffectRouter router
             return (ApplyOutcome.Refused,
                 $"{NodeText.FromNodeList(absent)} would miss the new key. Start or remove the absent nodes first");
         if (!state.IsQuorate) return (ApplyOutcome.Refused, "this node has no quorum");
-        if (state.ProtocolVersion < ProtocolFeatures.KeyRotation) return (ApplyOutcome.Refused, "not all nodes have been upgraded yet");
         return ReferenceEquals(quorum.Desired, quorum.NewestDesired) ? null : (ApplyOutcome.Unknown, "the configuration is changing");
     }
 

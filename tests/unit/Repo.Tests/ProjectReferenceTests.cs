@@ -3,7 +3,7 @@ using Xunit;
 
 namespace Membership.Repo.Tests;
 
-/// <summary>Checks the project files against the projects and dependencies that docs/architecture.md allows.</summary>
+/// <summary>Checks the project files against the projects and dependencies that docs/internals/architecture.md allows.</summary>
 public class ProjectReferenceTests
 {
     /// <summary>The projects that each project may reference. The permission is transitive.</summary>
@@ -51,7 +51,7 @@ public class ProjectReferenceTests
     {
         var name = GetProjectName(path);
 
-        Assert.True(AllowedReferences.ContainsKey(name), $"{path} is not among the projects in docs/architecture.md");
+        Assert.True(AllowedReferences.ContainsKey(name), $"{path} is not among the projects in docs/internals/architecture.md");
         var allowed = FindAllowedReferences(name);
         var references = ReadIncludes(path, "ProjectReference").Select(GetProjectName);
 
@@ -85,6 +85,16 @@ public class ProjectReferenceTests
             .Where(path => !solution.Contains($"\"{path}\"", StringComparison.Ordinal));
 
         Assert.Empty(missing);
+    }
+
+    [Theory]
+    [InlineData("src")]
+    [InlineData("tests/unit")]
+    public void Solution_filter_has_every_project_of(string folder)
+    {
+        var filter = Repository.Read("src/Membership.slnf").Replace(@"\\", "/", StringComparison.Ordinal);
+
+        Assert.All(Repository.Files(folder, ".csproj"), path => Assert.Contains($"\"{path}\"", filter, StringComparison.Ordinal));
     }
 
     private static HashSet<string> FindAllowedReferences(string project)
