@@ -88,9 +88,11 @@ internal sealed class MountResource : IResource
 
     public async Task<HealthCheckResult> CheckHealthAsync(CancellationToken cancellationToken)
     {
+        // Asked first, because the command could mount and exit just after the table has been read.
+        var isCommandRunning = _isAdopted && _hold.Record.State is HeldState.Starting && _family.ListRunning().Count > 0;
         if (MountTable.Read().FindAt(_settings.At) is not { } mount)
         {
-            return _isAdopted && _hold.Record.State is HeldState.Starting && _family.ListRunning().Count > 0
+            return isCommandRunning
                 ? new HealthCheckResult(Health.Transitioning, "a command of the previous keeper is still running")
                 : new HealthCheckResult(Health.Exited, $"{_settings.Device} is not mounted at {_settings.At}") { IsStopped = true };
         }
