@@ -13,7 +13,7 @@ from pathlib import Path
 REPOSITORY = Path(__file__).resolve().parents[3]
 INDEX = "# Documentation\n\n## Start\n\n| Page | Contents |\n|---|---|\n| [guide](guide.md) | not the [changelog](../CHANGELOG.md) |\n"
 ANSWERS = {
-    "which ports to open": "reference/ports.html#which-ports-to-open",
+    "which ports to open": "reference/ports.html#firewall-rules-which-ports-to-open",
     "reboot a node": "recipes/routine-tasks.html#reboot-a-node",
     "remove a node": "guide/changing.html#remove-a-node",
     "change a node's address": "guide/changing.html#change-a-nodes-address",
@@ -25,6 +25,14 @@ ANSWERS = {
     "elect a leader": "guide/applications.html#elect-a-leader",
     "send to a group": "guide/applications.html#send-a-message-to-a-group",
     "what happens in a partition": "guide/failures.html#what-happens-in-a-partition",
+    "firewall rules": "reference/ports.html#firewall-rules-which-ports-to-open",
+    "put a node in standby for maintenance": "recipes/routine-tasks.html#put-a-node-in-standby",
+    "delete a dead member": "recipes/backup.html#remove-a-failed-node",
+    "add a second ring": "recipes/routine-tasks.html#add-a-link",
+    "change hostname": "recipes/routine-tasks.html#rename-a-node",
+    "destroy the cluster": "recipes/routine-tasks.html#destroy-a-cluster",
+    "broadcast a message": "guide/applications.html#send-a-message-to-a-group",
+    "network split": "guide/failures.html#what-happens-in-a-partition",
 }
 needs_node = unittest.skipUnless(shutil.which("node"), "the search needs the Debian package nodejs")
 
@@ -124,6 +132,19 @@ class SiteTests(unittest.TestCase):
         question = "How do I drain a server?"
 
         self.assertEqual(self.search(question)[question], [f"docs/{part}/a.html#draining-servers" for part in parts[:3]])
+
+    @needs_node
+    def test_search_shows_partial_matches_only_if_no_section_has_all_words(self) -> None:
+        self.build_guide("## A\n\nred green\n\n## B\n\nred\n")
+
+        self.assertEqual(self.search("red green", "green blue", "blue"),
+                         {"red green": ["docs/guide.html#a"], "green blue": ["docs/guide.html#a"], "blue": []})
+
+    @needs_node
+    def test_search_ranks_a_word_above_its_synonym(self) -> None:
+        self.build_guide("## Remove\n\n## Delete\n")
+
+        self.assertEqual(self.search("delete"), {"delete": ["docs/guide.html#delete", "docs/guide.html#remove"]})
 
     @needs_node
     def test_search_leads_to_a_table_row_with_an_anchor(self) -> None:

@@ -15,34 +15,55 @@ const PARTS = [
 const OTHER_PART = { name: 'Project', weight: 0.4 };
 const STOP_WORDS = new Set(
   'a an and are at be by can do does for from how i if in is it must my of on or should that the to what when which with your'.split(' '));
+const SYNONYMS = [
+  'node member host machine server', 'remove delete destroy evict', 'failed dead crashed broken', 'link ring', 'partition split netsplit',
+  'send broadcast multicast publish', 'fence stonith', 'witness qdevice arbiter', 'standby drain evacuate', 'upgrade update', 'lock mutex',
+].map(line => line.split(' '));
+const SYNONYM_WEIGHT = 0.6;
 const ENDING = '(?:ing|ion|ed|es|e|s)';
 const TYPICAL_SECTION_LENGTH = 800;   // characters
 
 /**
  * Returns the matching sections, best first. A section must have all words, but may lack one of three or more.
+ * If no section does, those with any of the words are returned. A synonym counts as the word, with less weight.
  * @param {Page[]} pages
  * @param {string} query
- * @returns {{ hits: Hit[], words: RegExp[] }}
+ * @returns {{ hits: Hit[], words: RegExp[], isPartial: boolean }}
  */
 function rankSections(pages, query) {
   const words = splitWords(query).map(toPattern);
-  if (words.length === 0) return { hits: [], words };
-  const candidates = pages.flatMap(page => page.sections.map(section =>
-    ({ page, section, scores: words.map(word => scoreWord(page, section, word)) })));
+  if (words.length === 0) return { hits: [], words, isPartial: false };
+  const synonyms = words.map(withSynonyms);
+  const candidates = pages.flatMap(page => page.sections.map(section => {
+    const scores = words.map((word, index) =>
+      Math.max(scoreWord(page, section, word), SYNONYM_WEIGHT * scoreWord(page, section, synonyms[index])));
+    return { page, section, scores, missing: scores.filter(score => score === 0).length };
+  }));
+  const fewestMissing = Math.min(...candidates.map(each => each.missing));
+  const tolerated = words.length >= 3 ? 1 : 0;
+  const missingMax = fewestMissing > tolerated ? words.length - 1 : tolerated;
   const rarities = words.map((_, index) => Math.log1p(candidates.length / (1 + candidates.filter(each => each.scores[index]).length)));
   const phrase = new RegExp(words.map(word => word.source).join('\\S* (?:\\S+ ){0,2}'), 'i');
 
-  const hits = candidates.flatMap(({ page, section, scores }) => {
-    const missing = scores.filter(score => score === 0).length;
-    if (missing > (words.length >= 3 ? 1 : 0)) return [];
+  const hits = candidates.flatMap(({ page, section, scores, missing }) => {
+    if (missing > missingMax) return [];
     const part = PARTS.find(each => page.url.startsWith(each.folder)) ?? OTHER_PART;
     const relevance = scores.reduce((sum, score, index) => sum + score * rarities[index], 0);
     const closeness = phrase.test(section.heading) || phrase.test(section.text) ? 1.3 : 1;
     const prominence = section === page.sections[0] && words.every(word => page.title.match(word)) ? 1.25 : 1;
-    const score = relevance * closeness * prominence * (1 + headingShare(section, words) / 2) * part.weight / (1 + missing);
+    const score = relevance * closeness * prominence * (1 + headingShare(section, synonyms) / 2) * part.weight / (1 + missing);
     return [{ page, section, part: part.name, score }];
   });
-  return { hits: hits.sort((first, second) => second.score - first.score), words };
+  return { hits: hits.sort((first, second) => second.score - first.score), words: synonyms, isPartial: fewestMissing > 0 };
+}
+
+/**
+ * Returns a pattern for the word and its synonyms.
+ * @param {RegExp} word
+ */
+function withSynonyms(word) {
+  const synonyms = SYNONYMS.find(group => group.some(each => each.match(word))) ?? [];
+  return new RegExp([word, ...synonyms.map(toPattern)].map(each => each.source).join('|'), 'gi');
 }
 
 /**

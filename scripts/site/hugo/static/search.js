@@ -9,7 +9,7 @@ startSearch(query => Reflect.get(window, 'rankSections')(Reflect.get(window, 'se
 
 /**
  * Shows the results for the query in the URL, and updates them while the reader types.
- * @param {(query: string) => { hits: Result[], words: RegExp[] }} search
+ * @param {(query: string) => { hits: Result[], words: RegExp[], isPartial: boolean }} search
  */
 function startSearch(search) {
   const input = /** @type {HTMLInputElement} */ (document.querySelector('input[name=q]'));
@@ -17,12 +17,13 @@ function startSearch(search) {
   const list = /** @type {HTMLElement} */ (document.getElementById('Results'));
   const update = () => {
     const query = input.value.trim();
-    const { hits, words } = search(query);
+    const { hits, words, isPartial } = search(query);
     const anyWord = new RegExp(`(${words.map(word => word.source).join('|')})`, 'i');
     list.replaceChildren(...hits.slice(0, RESULTS_MAX).map(hit => renderResult(hit, anyWord)));
     const count = hits.length === 1 ? '1 section matches' : `${hits.length} sections match`;
     const limit = hits.length > RESULTS_MAX ? ` These are the best ${RESULTS_MAX}.` : '';
-    summary.textContent = query ? `${count} "${query}".${limit}` : 'Type words, a configuration key or an error code into the search field.';
+    const found = `${count} ${isPartial && hits.length > 0 ? 'only some words of ' : ''}"${query}".${limit}`;
+    summary.textContent = query ? found : 'Type words, a configuration key or an error code into the search field.';
   };
   input.value = new URLSearchParams(location.search).get('q') ?? '';
   input.addEventListener('input', () => {
