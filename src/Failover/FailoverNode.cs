@@ -171,7 +171,7 @@ public sealed class FailoverNode : IInlineReplicatedTable
         _keeper.OnClaimsResolved(resolved, effects);
 
     /// <summary>Reports, before <see cref="OnEnded"/>, that the resource may be active on this host although its run ends.</summary>
-    public void OnEndedInDoubt(string name, IFailoverEffects effects) => effects.Submit(new Operation.ProbeRequired(name));
+    public static void OnEndedInDoubt(string name, IFailoverEffects effects) => effects.Submit(new Operation.ProbeRequired(name));
 
     /// <summary>Reports whether the disk of the state directory is full. The node's resources then move while it can still act.</summary>
     public void OnStateDisk(bool isFull) => (_isStateDiskFull, _context.HasChanged) = (isFull, true);

@@ -194,7 +194,7 @@ public sealed partial class MembershipNode
     public void OnResourceEndedInDoubt(Instant now, string name, INodeEffects effects)
     {
         BeginInput(now, effects);
-        _resources.Failover.OnEndedInDoubt(name, _resources);
+        FailoverNode.OnEndedInDoubt(name, _resources);
         EndInput();
     }
 

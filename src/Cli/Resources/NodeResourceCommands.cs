@@ -25,7 +25,7 @@ internal static class NodeResourceCommands
     public static Command CreateConfirmDownCommand(CliHost host) => CreateChangeCommand(
         host, "confirm-down",
         "Confirm that a missing node is down, so that its exclusive resources can start elsewhere. "
-        + "Use this only if the host has been powered off or rebooted since the time that `mbr why` shows for the resource. "
+        + "Use this only if the host has been powered off or rebooted since the time that mbr why shows for the resource. "
         + "A stopped daemon or a paused host is not enough. Any resource still running there will run twice (split brain).",
         static (resources, node, token) => resources.ConfirmDownAsync(node, token), "is confirmed down");
 

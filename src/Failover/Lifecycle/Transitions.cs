@@ -150,7 +150,7 @@ internal sealed class Transitions
         else if (entry is { Holder: null, Wish.Target: { } target }) Start(entry, target);
     }
 
-    private void Stop(InstanceEntry entry, in Grant grant, StopVerdict verdict)
+    private static void Stop(InstanceEntry entry, in Grant grant, StopVerdict verdict)
     {
         // The stop rule has judged the start with the new settings on this node, so it must not go to a preferred one.
         if (verdict.Reason == StopReason.NewSettings && entry.Spec.Replication is null)

@@ -1,5 +1,3 @@
-using Xunit;
-
 namespace Membership.Manual;
 
 /// <summary>Checks a part of a page that is generated from the code. With REWRITE=1, the check rewrites that part.</summary>

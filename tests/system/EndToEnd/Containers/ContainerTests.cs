@@ -1,6 +1,5 @@
 using System.Text.RegularExpressions;
 using Membership.Manual;
-using Membership.Namespaces;
 using Xunit;
 using Xunit.Abstractions;
 
