@@ -141,7 +141,7 @@ internal sealed class FaultActor : ClusterActor
 
     private void End()
     {
-        (_phase, _nextStepAt) = (Phase.Ended, Instant.Never);
+        (_phase, _nextStepAt, Cluster.History.IsComplete) = (Phase.Ended, Instant.Never, true);
         foreach (var (host, status) in _statuses) Cluster.History.Add(Now, $"{Topology.NameOf(host)} ends {status}");
         foreach (var actor in Cluster.Actors) Send(actor, new Stop());
     }

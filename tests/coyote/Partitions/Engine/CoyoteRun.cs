@@ -7,6 +7,8 @@ namespace Membership.Partitions.Engine;
 /// <summary>One run of Coyote's engine, which stops at the first bug. The trace and the history are of the last iteration.</summary>
 internal sealed record CoyoteRun(int Iterations, long Steps, string? Bug, string Trace, History History)
 {
+    public const string EndedEarly = "an iteration ended early. In a replay, the trace does not fit this test or this code.";
+
     /// <summary>Prioritization may starve an actor for so many steps, and then schedules fairly.</summary>
     private const uint UnfairSteps = 20_000;
 
@@ -31,11 +33,13 @@ internal sealed record CoyoteRun(int Iterations, long Steps, string? Bug, string
             new TestCluster(runtime, topology, history).Start();
         });
         engine.SetLogger(logger);
+        string? incomplete = null;
+        engine.RegisterEndIterationCallBack(_ => incomplete ??= history.IsComplete ? null : EndedEarly);
         engine.Run();
         var report = engine.TestReport;
         return new CoyoteRun(
             iterations, report.TotalExploredFairSteps + report.TotalExploredUnfairSteps,
-            report.BugReports.Concat(report.InternalErrors).FirstOrDefault(), engine.ReproducibleTrace, history);
+            report.BugReports.Concat(report.InternalErrors).FirstOrDefault() ?? incomplete, engine.ReproducibleTrace, history);
     }
 
     /// <summary>Coyote formats a log line for each event, which slows the search. Registering a formatter replaces its own.</summary>

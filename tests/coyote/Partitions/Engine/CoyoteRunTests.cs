@@ -17,4 +17,14 @@ public sealed class CoyoteRunTests
         Assert.Contains("installs view", run.History.Format(int.MaxValue), StringComparison.Ordinal);
         Assert.Equal((run.Bug, run.History.Format(int.MaxValue)), (replay.Bug, replay.History.Format(int.MaxValue)));
     }
+
+    [Fact]
+    public void Replay_of_a_trace_that_does_not_fit_fails()
+    {
+        var run = CoyoteRun.Execute(new Topology(NodeCount: 3), CoyoteRun.Configure(500).WithRandomStrategy().WithRandomGeneratorSeed(1));
+
+        var replay = CoyoteRun.Execute(new Topology(NodeCount: 5), CoyoteRun.Configure().WithReproducibleTrace(run.Trace));
+
+        Assert.Equal(CoyoteRun.EndedEarly, replay.Bug);
+    }
 }

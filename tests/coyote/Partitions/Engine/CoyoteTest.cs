@@ -60,8 +60,10 @@ internal sealed class CoyoteTest(ITestOutputHelper output)
     private void Replay(Topology topology, string path)
     {
         var trace = File.ReadAllText(Path.Combine(RepositoryRoot, path));
+        Assert.False(string.IsNullOrWhiteSpace(trace), $"{path} is empty");
         var run = CoyoteRun.Execute(topology, CoyoteRun.Configure().WithReproducibleTrace(trace));
         output.WriteLine(run.History.Format(int.MaxValue));
         Assert.True(run.Bug is null, $"Bug: {run.Bug}");
+        output.WriteLine($"The replay of {path} found no bug. Unset {TraceVariable} to search.");
     }
 }

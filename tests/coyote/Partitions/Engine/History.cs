@@ -7,6 +7,9 @@ internal sealed class History
 {
     private readonly List<(Instant At, string Text, bool IsFault)> _entries = [];
 
+    /// <summary>The iteration has run to its end. Coyote silently ends a replay whose trace stops fitting.</summary>
+    public bool IsComplete { get; set; }
+
     public void Add(Instant at, string text) => _entries.Add((at, text, false));
 
     public void AddFault(Instant at, string text) => _entries.Add((at, text, true));

@@ -14,11 +14,13 @@ internal sealed class GroupClient(NodeActor host, NodeDriver daemon)
     private const int MessageBytes = 700;
 
     private readonly GroupMember _self = new(Topology.IdOf(host.Host), Pid: daemon.Incarnation, Session: 1);
+    private readonly HashSet<GroupMember> _heard = [];
     private IReadOnlyList<GroupMember> _members = [];
     private uint _slot;
     private int _sentCount;
 
-    public int MemberCount => _members.Count;
+    /// <summary>The number of members from which a message has arrived since the group last changed.</summary>
+    public int HeardCount => _heard.Count;
 
     public void Join()
     {
@@ -26,7 +28,7 @@ internal sealed class GroupClient(NodeActor host, NodeDriver daemon)
         _slot = daemon.Node.JoinGroup(host.Now, _self.Session, _self.Pid, Group, daemon).Slot;
     }
 
-    public void Step() => Send(host.Choose(0, 0, 0, 0, 0, 0, 1, 3));
+    public void Step() => Send(_heard.Contains(_self) ? host.Choose(0, 0, 0, 0, 0, 0, 1, 3) : 1);
 
     public void SendBurst() => Send(host.Choose(0, 1, 3));
 
@@ -36,11 +38,13 @@ internal sealed class GroupClient(NodeActor host, NodeDriver daemon)
     public void OnChange(GroupChange change)
     {
         _members = change.Members;
+        _heard.Clear();
         foreach (var member in change.Left) host.Notify<AgreedOrderMonitor>(new AgreedOrderMonitor.MemberLeft(_self, member));
     }
 
     public void OnMessage(GroupMember sender, ReadOnlySpan<byte> payload)
     {
+        _heard.Add(sender);
         var delivered = new Delivered(_self, new Message(sender, BitConverter.ToInt32(payload)), _members);
         host.Notify<AgreedOrderMonitor>(delivered);
         host.Notify<VirtualSynchronyMonitor>(delivered);

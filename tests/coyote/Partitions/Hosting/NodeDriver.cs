@@ -46,11 +46,13 @@ internal sealed class NodeDriver : INodeEffects, INodeObserver, IDisposable
     public Instant Deadline => VirtualTime.Earlier(Node.NextDeadline, VirtualTime.Earlier(_clientsDueAt, NextWriteAt));
 
     public NodeStatus Status =>
-        new(Node.RingState, Node.View?.Id, Node.Quorum.IsQuorate, _group.MemberCount, _lock.LastGrantAt, _host.Keeper.RunningCount);
+        new(Node.RingState, Node.View?.Id, HasLease, _group.HeardCount, _lock.LastGrantAt, _host.Keeper.RunningCount);
 
     public INodeObserver Observer => this;
 
     private Instant Now => _host.Now;
+
+    private bool HasLease => Node.Quorum.IsQuorate && _quorumLease?.From <= Now && Now < _quorumLease.Until;
 
     private Instant NextWriteAt => _writes.TryPeek(out var write) ? write.At : Instant.Never;
 

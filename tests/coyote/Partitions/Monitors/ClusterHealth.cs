@@ -5,13 +5,13 @@ using Membership.Totem;
 namespace Membership.Partitions.Monitors;
 
 /// <summary>The state of a node, as its clients and its keeper observe it.</summary>
-internal sealed record NodeStatus(TotemState? Ring, ViewId? View, bool IsQuorate, int GroupMembers, Instant? LastGrantAt, int Resources)
+internal sealed record NodeStatus(TotemState? Ring, ViewId? View, bool HasLease, int MembersHeard, Instant? LastGrantAt, int Resources)
 {
     public static readonly NodeStatus Down = new(null, null, false, 0, null, 0);
 
     public override string ToString() => Ring is null
         ? "down"
-        : $"{Ring} in view {View}; quorate: {IsQuorate}, group members: {GroupMembers}, resources: {Resources}, "
+        : $"{Ring} in view {View}; lease: {HasLease}, group members heard: {MembersHeard}, resources: {Resources}, "
             + $"last lock: {(LastGrantAt is { } at ? VirtualTime.Format(at) : "never")}";
 }
 
@@ -19,8 +19,8 @@ internal sealed record NodeStatus(TotemState? Ring, ViewId? View, bool IsQuorate
 internal sealed class ClusterHealth(IReadOnlyList<NodeStatus> nodes, int nodeCount, Instant healedAt) : Monitor.Event
 {
     public bool HasOneView =>
-        HoldsForAll(node => node is { Ring: TotemState.Operational, IsQuorate: true })
-        && HoldsForAll(node => node.View == nodes[0].View && node.GroupMembers == nodeCount);
+        HoldsForAll(node => node is { Ring: TotemState.Operational, HasLease: true })
+        && HoldsForAll(node => node.View == nodes[0].View && node.MembersHeard == nodeCount);
 
     public bool EveryWaiterGotTheLock => HoldsForAll(node => node.LastGrantAt > healedAt);
 

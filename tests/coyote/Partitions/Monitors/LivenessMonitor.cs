@@ -1,6 +1,6 @@
 namespace Membership.Partitions.Monitors;
 
-/// <summary>I14 and I32: after healing, all nodes are quorate in one view, and the group has all its members.</summary>
+/// <summary>I14 and I32: after healing, all nodes have a lease in one view, and receive group messages from all.</summary>
 internal sealed class OneViewMonitor() : LivenessMonitor(health => health.HasOneView);
 
 /// <summary>I48: after healing, the client on every node gets the lock.</summary>
