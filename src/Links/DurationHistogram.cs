@@ -7,7 +7,10 @@ namespace Membership.Links;
 public sealed class DurationHistogram
 {
     /// <summary>The inclusive upper bounds of the buckets in nanoseconds. An additional bucket holds longer durations.</summary>
-    public static ReadOnlySpan<long> BucketUpperBoundsNs =>
+    public static ReadOnlySpan<long> BucketUpperBoundsNs => UpperBoundsNs;
+
+    // An array, because a span of constants allocates on each use in a Debug build.
+    private static readonly long[] UpperBoundsNs =
     [
         50_000, 100_000, 250_000, 500_000,
         1_000_000, 2_500_000, 5_000_000, 10_000_000, 25_000_000, 50_000_000, 100_000_000, 250_000_000, 500_000_000,

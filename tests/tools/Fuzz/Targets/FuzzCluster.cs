@@ -48,6 +48,7 @@ internal sealed class FuzzCluster : IdealCluster<FuzzCluster.FuzzHost>, IDisposa
         {
             Incarnation = Incarnation with { High = 77 };   // must match the stored corpus inputs
             var links = new LinkOptions { ClusterName = "fuzz", Nodes = Table, Self = Id, Keys = [Key], ConfigurationDigest = 42 };
+            links = links with { ProductVersion = "0.1.0" };   // the corpus must not change with the release number
             BuildProtocolStack(
                 links, new TotemOptions { Nodes = Table, Self = Id, FramesInFlightMax = 1024 }, Table, cluster.CreateCipherSuite(),
                 position);
