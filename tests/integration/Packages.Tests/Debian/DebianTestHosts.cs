@@ -26,6 +26,7 @@ internal sealed class DebianTestHosts : IDisposable
     private readonly VirtualNetwork _network;
     // The boot script and the init process ID of each running host.
     private readonly ConcurrentDictionary<string, (Process Boot, string First)> _running = [];
+    private readonly Dictionary<string, string> _secondAddresses = [];
 
     /// <param name="folder">
     /// The folder with the root file system <c>tree</c>, which <c>tree.sh</c> created. The hosts' disks are created next to it.
@@ -46,6 +47,7 @@ internal sealed class DebianTestHosts : IDisposable
     public async Task BootAsync(string host)
     {
         _network.SetAllLinksPlugged(GetHostNumber(host), plugged: true);
+        ConfigureSecondAddress(host);
         var boot = Process.Start(
             Path.Combine(ExecutablesUnderTest.RepositoryRoot, "tests/integration/Packages.Tests/Debian/boot.sh"),
             [host, _network.GetNamespaceName(GetHostNumber(host)), Path.Combine(_folder, "tree"), Path.Combine(_disks, host)]);
@@ -83,6 +85,13 @@ internal sealed class DebianTestHosts : IDisposable
     {
         foreach (var host in hosts) PowerOff(host);
         return Task.WhenAll(hosts.Select(BootAsync));
+    }
+
+    /// <summary>Gives a host the second address 10.0.0.N. Unlike a virtual IP, it is configured again at each boot.</summary>
+    public void AddPermanentAddress(string host, int number)
+    {
+        _secondAddresses.Add(host, $"{VirtualNetwork.Address(number)}/24");
+        ConfigureSecondAddress(host);
     }
 
     public void Unplug(string host) => _network.SetAllLinksPlugged(GetHostNumber(host), plugged: false);
@@ -156,6 +165,11 @@ internal sealed class DebianTestHosts : IDisposable
 
         _network.Dispose();
         Directory.Delete(_disks, recursive: true);
+    }
+
+    private void ConfigureSecondAddress(string host)
+    {
+        if (_secondAddresses.TryGetValue(host, out var address)) RunInNetworkOf(host, "ip", "address", "add", address, "dev", "l0");
     }
 
     private int GetHostNumber(string host) => _names.ToList().IndexOf(host) + 1;

@@ -11,8 +11,6 @@ namespace Membership.Packages.Tests.Debian;
 [Collection(nameof(DebianSystem))]
 public sealed class TutorialTests(ITestOutputHelper output)
 {
-    private const string AddressOfN3 = "ip address add 10.0.0.13/24 dev l0";
-
     private static readonly string[] Nodes = ["n1", "n2", "n3"];
 
     /// <summary>The sections that need a pair. <see cref="YearTests"/> types them.</summary>
@@ -46,7 +44,7 @@ public sealed class TutorialTests(ITestOutputHelper output)
     {
         await hosts.TypeAsync(_firstCluster.Where(static section => char.IsDigit(section.Key[0])).SelectMany(static section => section));
         StartClient(hosts);
-        hosts.Run("n3", AddressOfN3);
+        hosts.AddPermanentAddress("n3", 13);
 
         foreach (var page in (string[])["guide/services.md", "guide/changing.md"])
         {
