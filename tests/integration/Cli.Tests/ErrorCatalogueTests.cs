@@ -33,8 +33,9 @@ public sealed class ErrorCatalogueTests : IDisposable
     [Fact]
     public async Task Refused_or_reset_tcp_connection_fails_with_MB1207()
     {
-        await MbrRun.RunWithDaemonsAsync(new FakeConnector(), "ca", "init", "--dir", _scratch["pki"]);
-        await MbrRun.RunWithDaemonsAsync(new FakeConnector(), "ca", "issue", "me", "--dir", _scratch["pki"]);
+        var today = new MbrSetup(new FakeConnector()) { Time = TimeProvider.System };   // TLS checks the expiry by the real clock
+        await MbrRun.RunWithSetupAsync(today, "ca", "init", "--dir", _scratch["pki"]);
+        await MbrRun.RunWithSetupAsync(today, "ca", "issue", "me", "--dir", _scratch["pki"]);
         using var listener = new TcpListener(IPAddress.Loopback, 0);
         listener.Start();
         var port = ((IPEndPoint)listener.LocalEndpoint).Port;
