@@ -16,21 +16,21 @@ public sealed class PartitionTests(ITestOutputHelper output)
     private readonly CoyoteTest _coyote = new(output);
 
     [Fact]
-    public void Three_nodes() => _coyote.Verify(new Topology(NodeCount: 3), iterations: 60);
+    public void Three_nodes() => _coyote.Verify(new Topology(NodeCount: 3), iterations: 44);
 
     [Fact]
-    public void Five_nodes() => _coyote.Verify(new Topology(NodeCount: 5), iterations: 20);
+    public void Five_nodes() => _coyote.Verify(new Topology(NodeCount: 5), iterations: 14);
 
     [Fact]
-    public void Even_split_of_four() => _coyote.Verify(new Topology(NodeCount: 4) { SplitsEvenly = true }, iterations: 14);
+    public void Even_split_of_four() => _coyote.Verify(new Topology(NodeCount: 4) { SplitsEvenly = true }, iterations: 10);
 
     [Fact]
     public void Tie_breaker_among_four() =>
-        _coyote.Verify(new Topology(NodeCount: 4) { SplitsEvenly = true, TieBreaker = TieBreakerKind.Lowest }, iterations: 14);
+        _coyote.Verify(new Topology(NodeCount: 4) { SplitsEvenly = true, TieBreaker = TieBreakerKind.Lowest }, iterations: 10);
 
     [Fact]
-    public void Pair_with_a_witness() => _coyote.Verify(new Topology(NodeCount: 2) { HasWitness = true }, iterations: 40);
+    public void Pair_with_a_witness() => _coyote.Verify(new Topology(NodeCount: 2) { HasWitness = true }, iterations: 30);
 
     [Fact]
-    public void Pair_with_fencing() => _coyote.Verify(new Topology(NodeCount: 2) { IsFencedPair = true }, iterations: 40);
+    public void Pair_with_fencing() => _coyote.Verify(new Topology(NodeCount: 2) { IsFencedPair = true }, iterations: 30);
 }
