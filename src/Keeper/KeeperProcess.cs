@@ -150,7 +150,11 @@ internal static class KeeperProcess
         if (isPermanent)
         {
             log.WriteLine("stopping: resources are being handed over to other nodes");
-            await resources.HandOverForShutdownAsync();
+            await manager.ExtendStopTimeoutDuringAsync(
+                resources.HandOverForShutdownAsync(),
+                () => holds.All.Any(
+                    static hold => hold.Record.State is HeldState.Stopping && hold.Problem?.Kind is not HeldResourceProblem.Stuck),
+                time);
             await resources.RestoreHostAsync();
         }
 

@@ -39,7 +39,11 @@ internal sealed partial class ResourceSupervisor
             if (result.Health is Health.Exited or Health.CannotCheck) return result;
             if (lease != Suspension.ExpiryCount) (started, lease) = (_time.GetTimestamp(), Suspension.ExpiryCount);
             if (_time.GetElapsedTime(started) > _resource.StartTimeout)
-                return result with { Message = $"did not become healthy within {_resource.StartTimeout.TotalSeconds} s: {result.Message}" };
+                return result with
+                {
+                    Message = $"did not become healthy within its start_timeout of {_resource.StartTimeout.TotalSeconds} s: "
+                        + result.Message,
+                };
             await _resource.WaitForNextCheckAsync(interval < FirstCheckInterval ? interval : FirstCheckInterval, _time, cancellationToken);
         }
 
@@ -93,15 +97,14 @@ internal sealed partial class ResourceSupervisor
             var elapsed = _time.GetElapsedTime(began);
             if (result.Health == Health.Healthy)
             {
-                RecordCgroupsToFreeze();   // An adopted unit is known only after the first check.
-                if (Problem is not null) SetState(HeldState.Running, "is running");
+                if (RecordCgroupsToFreeze() || Problem is not null) SetState(HeldState.Running, "is running");
                 return null;
             }
 
             var isConclusive = result.Health switch
             {
                 Health.NoResponse => NoResponsePolicy.IsFailure(attempts, elapsed, result.IsAlive),
-                Health.Transitioning => elapsed >= _resource.StartTimeout + StopTimeout,   // A manual restart may take this long.
+                Health.Transitioning => elapsed >= (result.TransitionTimeout ?? _resource.StartTimeout + StopTimeout),
                 _ => true,
             };
             if (isConclusive) return result;

@@ -246,7 +246,7 @@ internal sealed partial class ResourceSupervisor
 
             var maintenanceChange = Maintenance.NextChange;
             var inMaintenance = Maintenance.IsSet;
-            RecordCgroupsToFreeze();
+            if (Record.CgroupsToFreeze is null) _ = RecordCgroupsToFreeze();   // An adopted unit is known only after its first check.
             if (startFailure is null) SetState(HeldState.Running, "is running");
             else if (inMaintenance) ReportFailureInMaintenance(startFailure);
             else return startFailure.Message;
@@ -268,10 +268,13 @@ internal sealed partial class ResourceSupervisor
         }
     }
 
-    private void RecordCgroupsToFreeze()
+    /// <summary>Returns true if the cgroups have changed.</summary>
+    private bool RecordCgroupsToFreeze()
     {
-        if (Record.CgroupsToFreeze is null && _resource.FindCgroupsToFreeze() is [_, ..] groups)
-            UpdateRecord(record => record with { CgroupsToFreeze = [.. groups.Select(static group => group.Path)] });
+        List<string> paths = [.. _resource.FindCgroupsToFreeze().Select(static group => group.Path)];
+        if (Suspension.Expiry is not null || paths.SequenceEqual(Record.CgroupsToFreeze ?? [])) return false;
+        UpdateRecord(record => record with { CgroupsToFreeze = paths });
+        return true;
     }
 
     private void SetState(HeldState state, string reason)

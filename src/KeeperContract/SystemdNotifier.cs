@@ -12,6 +12,9 @@ public sealed class SystemdNotifier
     /// <summary>The send timeout for the readiness notification, because systemd can be slow during a busy boot.</summary>
     private const int ReadySendTimeoutMs = 2000;
 
+    private static readonly TimeSpan StopExtension = TimeSpan.FromSeconds(90);
+    private static readonly TimeSpan StopExtensionInterval = TimeSpan.FromSeconds(5);
+
     private readonly UnixDomainSocketEndPoint? _socket;
     private readonly Action<string, string> _onFailure;
     private volatile bool _isReadyPending;
@@ -66,6 +69,19 @@ public sealed class SystemdNotifier
 
     /// <summary>Reports that the daemon is stopping.</summary>
     public void NotifyStopping() => Send("STOPPING=1\nSTATUS=leaving the cluster");
+
+    /// <summary>Awaits a step of the shutdown that has its own time limit, and keeps <c>TimeoutStopSec=</c> from ending it.</summary>
+    /// <param name="isProgressing">While this returns false, systemd's timeout runs.</param>
+    public async Task ExtendStopTimeoutDuringAsync(Task step, Func<bool> isProgressing, TimeProvider time)
+    {
+        while (!step.IsCompleted)
+        {
+            if (isProgressing()) Send($"EXTEND_TIMEOUT_USEC={(long)StopExtension.TotalMicroseconds}");
+            await Task.WhenAny(step, Task.Delay(StopExtensionInterval, time));
+        }
+
+        await step;
+    }
 
     /// <summary>
     /// Connects to the notification socket, so that the caller can send a message with file descriptors. Returns null if there is no

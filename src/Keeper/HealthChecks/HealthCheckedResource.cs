@@ -137,6 +137,8 @@ internal sealed class HealthCheckedResource(
 
     public bool HasEscapedProcesses() => resource.HasEscapedProcesses();
 
+    public void OnFrozen() => resource.OnFrozen();
+
     public void OnLeaseRestored(long expiryCount)
     {
         _wasSuspended = true;

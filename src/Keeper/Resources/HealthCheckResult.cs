@@ -30,6 +30,9 @@ internal sealed record HealthCheckResult(Health Health, string Message, bool IsA
 
     /// <summary>Whether the resource is not running at all, as opposed to running badly.</summary>
     public bool IsStopped { get; init; }
+
+    /// <summary>How long <see cref="Health.Transitioning"/> may last, or null for the time of one stop and one start.</summary>
+    public TimeSpan? TransitionTimeout { get; init; }
 }
 
 /// <summary>

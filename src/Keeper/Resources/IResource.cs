@@ -118,6 +118,11 @@ internal interface IResource
     /// <summary>Returns whether a process of the resource runs outside the cgroups that were frozen. Thread-safe.</summary>
     bool HasEscapedProcesses() => false;
 
+    /// <summary>Reports that the resource was frozen, until <see cref="OnLeaseRestored"/> or a forced stop. Must not block.</summary>
+    void OnFrozen()
+    {
+    }
+
     /// <summary>Reports that a suspension has ended under the lease with this expiry count. Must not block.</summary>
     void OnLeaseRestored(long expiryCount)
     {

@@ -89,6 +89,7 @@ internal sealed class HoldSuspension(HoldRecord record, IResource resource, Leas
             hasNewPolicy = _nextPolicy is not null;
             if (_expiry is null || _isStopping) return false;
             (_expiry, _policy, _nextPolicy) = (null, _nextPolicy ?? _policy, null);
+            SignalFrozen(ProcessCalls.SignalContinue);
             Thaw();
             resource.OnLeaseRestored(lease.HandledExpiryCount);
             Volatile.Write(ref _expiryCount, lease.HandledExpiryCount);
@@ -114,6 +115,23 @@ internal sealed class HoldSuspension(HoldRecord record, IResource resource, Leas
         }
     }
 
+    /// <summary>Leaves a SIGSTOP pending in the frozen processes, so that they stay halted if another program thaws them.</summary>
+    public void SecureFreeze()
+    {
+        lock (_gate)
+        {
+            if (_frozen.Count == 0) return;
+            SignalFrozen(ProcessCalls.SignalStop);
+            resource.OnFrozen();
+        }
+    }
+
+    /// <summary>Returns whether another program has thawed the hold, as systemd does before it reloads, starts or stops a unit.</summary>
+    public bool WasThawed()
+    {
+        lock (_gate) return _frozen.Exists(static group => !group.IsFrozen);
+    }
+
     /// <summary>Returns whether the hold is frozen although some of its processes are not. This reads all of /proc.</summary>
     public bool IsFrozenInPart() => Policy?.Action is LeaseExpiryAction.Freeze && resource.HasEscapedProcesses() && Expiry is not null;
 
@@ -125,6 +143,8 @@ internal sealed class HoldSuspension(HoldRecord record, IResource resource, Leas
         _frozen = [.. groups.OfType<ControlGroup>().Where(children.TryFreeze)];
         return groups.Count > 0 && _frozen.Count == groups.Count;
     }
+
+    private void SignalFrozen(int signal) => ProcessFamily.Signal(_frozen.SelectMany(static group => group.ListProcessKeys()), signal);
 
     /// <summary>Thawing fails only for a cgroup that no longer exists.</summary>
     private void Thaw()

@@ -29,10 +29,11 @@ internal sealed class LeaseExpiryHandler(
         if (suspended.Count > 0) Task.Run(() => CompleteSuspension(suspended)).StopProcessOnFailure("suspending resources");
     }
 
-    /// <summary>Stops the holds whose grace has passed, each after those that stand on it.</summary>
+    /// <summary>Stops the holds that were thawed, and those whose grace has passed, each after those that stand on it.</summary>
     public void StopOverdueHolds()
     {
         var holds = getHolds();
+        foreach (var hold in holds.Where(static hold => hold.Suspension.WasThawed())) hold.ForceStop();
         HashSet<string>? needed = null;
         foreach (var hold in holds.Where(static hold => hold.Suspension.IsOverdue))
         {
@@ -43,6 +44,7 @@ internal sealed class LeaseExpiryHandler(
 
     private void CompleteSuspension(List<ResourceSupervisor> suspended)
     {
+        foreach (var hold in suspended) hold.Suspension.SecureFreeze();
         foreach (var hold in suspended.Where(static hold => hold.Suspension.IsFrozenInPart())) hold.ForceStop();
         onSuspended(suspended);
     }

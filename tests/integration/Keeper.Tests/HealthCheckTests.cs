@@ -90,7 +90,7 @@ public class HealthCheckTests
         await daemon.StartResourceAsync("c", 3, WithCheck(Sleeper, """ "http":"ftp://a:secret@h/" """));
 
         var reason = (await daemon.WaitForStoppedAsync(1)).Reason;
-        Assert.StartsWith($"did not become healthy within 3 s: health check {check} failed", reason, StringComparison.Ordinal);
+        Assert.StartsWith($"did not become healthy within its start_timeout of 3 s: health check {check} failed", reason, StringComparison.Ordinal);
         Assert.EndsWith(@"exited with code 3; last output: <b>\u{1b}[2J http://(hidden)@h/", reason, StringComparison.Ordinal);
         Assert.Contains(
             "cannot start /missing: No such file or directory", (await daemon.WaitForStoppedAsync(2)).Reason, StringComparison.Ordinal);

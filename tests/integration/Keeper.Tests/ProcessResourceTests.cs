@@ -214,7 +214,7 @@ public class ProcessResourceTests
             $$""","check":["/bin/sh","-c","{{check}}"],"check_timeout_ms":{{checkTimeoutMs}},"start_timeout_ms":500""");
         var stopped = await daemon.WaitForStoppedAsync(1);
 
-        Assert.Contains("did not become healthy within 0.5 s", stopped.Reason, StringComparison.Ordinal);
+        Assert.Contains("did not become healthy within its start_timeout of 0.5 s", stopped.Reason, StringComparison.Ordinal);
         Assert.Contains(reason, stopped.Reason, StringComparison.Ordinal);
         Assert.Empty(daemon.Events.OfType<KeeperEvent.Running>());
         Assert.Empty(keeper.ListResourceProcesses());
