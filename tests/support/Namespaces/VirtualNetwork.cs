@@ -11,9 +11,6 @@ namespace Membership.Namespaces;
 /// <remarks>Not thread-safe. <see cref="Dispose"/> removes all namespaces and throws if anything is left behind.</remarks>
 public sealed class VirtualNetwork : IDisposable
 {
-    /// <summary>The directory in which iproute2 keeps named namespaces.</summary>
-    private const string NamedNamespaceDirectory = "/run/netns";
-
     private const string Prefix = "me2e";
     private const int MtuBytes = 1500;
     private const int LinksMax = 8;
@@ -176,36 +173,11 @@ public sealed class VirtualNetwork : IDisposable
     }
 
     /// <summary>Opens a socket in a host's namespace. The socket stays in that namespace, whichever thread uses it.</summary>
-    public Socket OpenSocket(int host, SocketType kind, ProtocolType protocol, AddressFamily family = AddressFamily.InterNetwork)
-    {
-        Socket? socket = null;
-        RunInNamespace(host, () => socket = new Socket(family, kind, protocol));
-        return socket!;   // Not null, because a failure would have thrown.
-    }
+    public Socket OpenSocket(int host, SocketType kind, ProtocolType protocol, AddressFamily family = AddressFamily.InterNetwork) =>
+        new NetworkNamespace(GetNamespaceName(host)).OpenSocket(kind, protocol, family);
 
     /// <summary>Runs an action inside a host's network namespace and waits for it to finish.</summary>
-    public void RunInNamespace(int host, Action action)
-    {
-        Exception? failure = null;
-        // The network namespace is a property of the thread, so use a dedicated thread that exits afterwards.
-        var thread = new Thread(() =>
-        {
-            try
-            {
-                using var network = File.OpenHandle(Path.Combine(NamedNamespaceDirectory, GetNamespaceName(host)));
-                LinuxSystemCalls.EnterNetworkNamespace(network);
-                action();
-            }
-            catch (Exception e)
-            {
-                failure = e;
-            }
-        });
-        thread.Start();
-        thread.Join();
-        if (failure is not null)
-            throw new InvalidOperationException($"action failed in namespace {GetNamespaceName(host)}: {failure.Message}", failure);
-    }
+    public void RunInNamespace(int host, Action action) => new NetworkNamespace(GetNamespaceName(host)).Run(action);
 
     /// <summary>Returns true if the IPv4 address is configured on the host.</summary>
     public bool HasAddress(int host, string address) =>
@@ -287,8 +259,8 @@ public sealed class VirtualNetwork : IDisposable
                 LinuxSystemCalls.Signal(int.Parse(process, CultureInfo.InvariantCulture), LinuxSystemCalls.SignalKill);
     }
 
-    private static IEnumerable<string> ListNamespaces() => Directory.Exists(NamedNamespaceDirectory)
-        ? Directory.EnumerateFiles(NamedNamespaceDirectory).Select(path => Path.GetFileName(path))
+    private static IEnumerable<string> ListNamespaces() => Directory.Exists(NetworkNamespace.Folder)
+        ? Directory.EnumerateFiles(NetworkNamespace.Folder).Select(path => Path.GetFileName(path))
         : [];
 
     /// <summary>
