@@ -10,7 +10,7 @@ system_parts=(owners python-faults cluster quorum configuration fencing diagnosi
     containers databases postgresql-manual balancer balancer-layouts balancer-firewalls
     install upgrade package native network-recipes guests guest-storage guest-nfs guest-drbd guest-drbd-witness
     guest-drbd-procedures guest-drbd-settings guest-gfs2 guest-ocfs2 guest-serial-ipvs rpm distributed-lock host-names scale stand-in
-    debian-13 guest-gfs2-pacemaker year generative generative-mutant release)
+    debian-13 guest-gfs2-pacemaker year lab host-addresses patch-day generative generative-mutant release)
 
 # A part selects the tests whose full name contains one of these strings.
 declare -A system_filters=(
@@ -23,6 +23,9 @@ declare -A system_filters=(
     [pacemaker]='EndToEnd.PacemakerMigrationTests Daemon.Tests.Pacemaker.'
     [corosync]='EndToEnd.Corosync.'
     [generative]='EndToEnd.Generative.'
+    [lab]='EndToEnd.LabTests'
+    [host-addresses]='EndToEnd.HostAddresses.'
+    [patch-day]='EndToEnd.PatchDay.'
     [host-names]='EndToEnd.HostNames.'
     [install]='Samples.Tests.Installation. Packages.Tests.InstallTests'
     [browser]='EndToEnd.Browser.'
@@ -135,11 +138,26 @@ system_containers() {
     run_system_part containers '^tests/system/EndToEnd/'
 }
 
+# run_lab_part PART: builds the lab's image first, so that no test waits for it.
+run_lab_part() {
+    tests/system/Lab/image.sh >/dev/null || echo "could not build the image of the lab"
+    run_system_part "$1" '^tests/system/EndToEnd/'
+}
+
+# The lab's own cables, power switches and confinement.
+system_lab() { run_lab_part lab; }
+
+# Virtual IPs while systemd-networkd or NetworkManager removes and restores the host's own addresses.
+system_host-addresses() { run_lab_part host-addresses; }
+
+# needrestart, package upgrades and reboots under systemd.
+system_patch-day() { run_lab_part patch-day; }
+
 # Real services through the faults and operations that MEMBERSHIP_TEST_SEED draws, for MEMBERSHIP_FAULT_MINUTES.
 # The programs are the native ones, because a daemon that compiles its code as it starts can outlast the grace on a busy host.
 system_generative() { prepare_generative && run_generative .build/native; }
 
-prepare_generative() { tests/system/unpack-packages.sh databases web && packaging/debian/build.sh --programs; }
+prepare_generative() { tests/system/Lab/image.sh >/dev/null && packaging/debian/build.sh --programs; }
 
 # run_generative PROGRAM_FOLDER
 run_generative() {
@@ -152,11 +170,11 @@ run_generative() {
 # The generative test must notice a keeper that kills its resources at the end of a lease. Counts as one test.
 system_generative-mutant() {
     local tree=.build/generative-mutant
-    prepare_generative && rm -rf "$tree" && mkdir -p "$tree/programs/membershipd" || return 1
+    prepare_generative && rm -rf "$tree" && mkdir -p "$tree/programs" || return 1
     git ls-files -z -- src ':(glob)*' | xargs -0 cp --parents -t "$tree"
     patch -s -p1 -d "$tree" <tests/system/EndToEnd/Generative/kill-at-lease-end.patch || return 1
     dotnet build "$tree/src/Keeper" -c Release -o "$tree/programs/membership-keeper" -p:RunAnalyzers=false -v quiet || return 1
-    cp .build/native/membershipd/membershipd "$tree/programs/membershipd" || return 1    # it starts the keeper that lies beside it
+    ln -s "$PWD"/.build/native/{mbr,membershipd} "$tree/programs" || return 1
     run_generative "$tree/programs" >"$tree/log" 2>&1
     if grep -m 1 'failed in round.* without a cause' "$tree/log"; then
         echo "1 passed, 0 failed, 0 skipped"

@@ -16,7 +16,6 @@ declare -A sets=(
     [corosync]='libcpg-dev libquorum-dev libvotequorum-dev libcmap-dev libcfg-dev libcorosync-common-dev libqb-dev dlm-controld sbd'
     [databases]='postgresql-15 pgbackrest redis-server redis-tools'
     [legacy]='heartbeat keepalived ucarp'
-    [web]='nginx'
     [pacemaker]='pacemaker pacemaker-cli-utils corosync crmsh resource-agents'
 )
 base=$(dirname "$(readlink -f "${BASH_SOURCE[0]}")")/../../.build/debian

@@ -37,13 +37,20 @@ internal sealed class VirtualIpMonitor : IDisposable
     /// <summary>Starts probing.</summary>
     /// <param name="pingInterval">The interval between two consecutive pings, across all addresses.</param>
     public VirtualIpMonitor(VirtualNetwork network, int client, int arpProber, IReadOnlyList<IPAddress> addresses, TimeSpan pingInterval)
+        : this(new(network.GetNamespaceName(client)), new(network.GetNamespaceName(arpProber)), "l0", addresses, pingInterval)
+    {
+    }
+
+    /// <summary>Starts probing from any two namespaces.</summary>
+    public VirtualIpMonitor(
+        NetworkNamespace client, NetworkNamespace arpProber, string proberNic, IReadOnlyList<IPAddress> addresses, TimeSpan pingInterval)
     {
         _pingInterval = pingInterval;
         _addresses = addresses;
-        _pingSocket = network.OpenSocket(client, SocketType.Raw, ProtocolType.Icmp);
-        _pingReplySocket = network.OpenSocket(client, SocketType.Raw, LinkLayerEndPoint.ToProtocolType(Ipv4), AddressFamily.Packet);
-        _arpSocket = network.OpenSocket(arpProber, SocketType.Raw, LinkLayerEndPoint.ToProtocolType(Arp), AddressFamily.Packet);
-        var proberInterface = new NamespaceInterface(network.GetNamespaceName(arpProber), "l0");
+        _pingSocket = client.OpenSocket(SocketType.Raw, ProtocolType.Icmp);
+        _pingReplySocket = client.OpenSocket(SocketType.Raw, LinkLayerEndPoint.ToProtocolType(Ipv4), AddressFamily.Packet);
+        _arpSocket = arpProber.OpenSocket(SocketType.Raw, LinkLayerEndPoint.ToProtocolType(Arp), AddressFamily.Packet);
+        var proberInterface = new NamespaceInterface(arpProber.Name, proberNic);
         _proberMac = proberInterface.MacAddress;
         _broadcast = new LinkLayerEndPoint(proberInterface.Index, Arp);
         _threads = [StartThread(SendPings), StartThread(ReadPingReplies), StartThread(SendArpProbes), StartThread(ReadArpReplies)];

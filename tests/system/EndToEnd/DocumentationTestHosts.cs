@@ -204,9 +204,6 @@ internal sealed partial class DocumentationTestHosts : IDisposable
     /// <summary>Suspends or resumes all processes of a host that has Debian's packages.</summary>
     public void SetFrozen(string machine, bool isFrozen) => _packagedHosts[machine].SetFrozen(isFrozen);
 
-    /// <inheritdoc cref="PackagedHost.ListProcesses()"/>
-    public IReadOnlyList<int> ListProcesses(string machine) => _packagedHosts[machine].ListProcesses();
-
     /// <summary>Powers a host on again and starts membershipd, as an enabled unit would at boot.</summary>
     public Task<string> PowerOnAsync(string machine)
     {

@@ -55,9 +55,6 @@ internal sealed class PackagedHost(string name, string network, string root, IRe
     /// <summary>Suspends or resumes all of the host's processes. Its network stack keeps answering.</summary>
     public void SetFrozen(bool isFrozen) => File.WriteAllText(Path.Combine(_cgroup, "cgroup.freeze"), isFrozen ? "1" : "0");
 
-    /// <summary>Returns the ids of the host's processes as this machine numbers them, or nothing while the host is off.</summary>
-    public IReadOnlyList<int> ListProcesses() => [.. ListProcesses(_cgroup)];
-
     /// <summary>Kills all of the host's processes, containers included. Its mounts and /run disappear with them.</summary>
     public void PowerOff()
     {
@@ -102,19 +99,6 @@ internal sealed class PackagedHost(string name, string network, string root, IRe
         _init = File.ReadLines(Path.Combine(_cgroup, "init.scope/cgroup.procs")).First();
         // A cgroup that passes controllers on must have no process of its own.
         File.WriteAllText(Path.Combine(_cgroup, "init.scope/cgroup.procs"), _unshare.Id.ToString(CultureInfo.InvariantCulture));
-    }
-
-    private static IEnumerable<int> ListProcesses(string cgroup)
-    {
-        try
-        {
-            return File.ReadAllLines(Path.Combine(cgroup, "cgroup.procs")).Select(static id => int.Parse(id, CultureInfo.InvariantCulture))
-                .Concat(Directory.GetDirectories(cgroup).SelectMany(ListProcesses));
-        }
-        catch (IOException)
-        {
-            return [];   // The cgroup has just been removed.
-        }
     }
 
     private static string? FindOwnCgroup() =>

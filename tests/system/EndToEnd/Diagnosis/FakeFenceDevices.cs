@@ -26,14 +26,14 @@ internal sealed class FakeFenceDevices : IAsyncDisposable
     private readonly ConcurrentBag<Task> _bootTasks = [];
     // The powered outlets of each host. Only the serving loop accesses this.
     private readonly Dictionary<string, HashSet<Outlet>> _poweredOutlets = [];
-    private readonly IPoweredHosts _hosts;
+    private readonly SystemdHosts _hosts;
     private readonly Task _serverTask;
 
     /// <param name="hosts">The hosts, which must not have booted yet.</param>
     /// <param name="outlets">The outlets of each host.</param>
     /// <param name="agent">The name of the fence agent in the cluster configuration.</param>
     /// <param name="secretFile">The name of the devices' password file in the cluster configuration.</param>
-    public FakeFenceDevices(IPoweredHosts hosts, IReadOnlyDictionary<string, Outlet[]> outlets, string agent, string secretFile)
+    public FakeFenceDevices(SystemdHosts hosts, IReadOnlyDictionary<string, Outlet[]> outlets, string agent, string secretFile)
     {
         (_hosts, _folder) = (hosts, hosts.CreateSharedDirectory("fence-devices"));
         _socket.Bind(new UnixDomainSocketEndPoint(HookSocketPath));

@@ -14,7 +14,7 @@ namespace Membership.EndToEnd.Diagnosis;
 /// <see cref="SwitchHostName"/>. Only one set of hosts may fence at a time: all hosts share a PID namespace, in which keepers tell their
 /// fence agents apart by the host name.
 /// </remarks>
-internal sealed class SystemdHosts : IPoweredHosts, IAsyncDisposable
+internal sealed class SystemdHosts : IAsyncDisposable
 {
     /// <summary>The name of the external host from which the service is used.</summary>
     public const string ClientHostName = "client";

@@ -10,42 +10,43 @@ internal static class Faults
     /// <summary>Durations in seconds: well below <c>link_down</c>, between the lease and the grace, and beyond the grace.</summary>
     private static readonly (double Min, double Max) Hiccup = (0.1, 0.25), Brief = (1, 4), Long = (11, 15);
 
-    public static IReadOnlyList<Func<Round, Task>> All { get; } =
+    public static IReadOnlyList<Step> All { get; } =
     [
-        static round => SilenceSwitchAsync(round, Hiccup, 0),
-        static round => SilenceSwitchAsync(round, Brief, Service.Lock),
-        static round => SilenceSwitchAsync(round, Long, Service.Resources | Service.Lock),
-        static round => SilenceCableAsync(round, Hiccup),
-        static round => SilenceCableAsync(round, Brief),
-        static round => SilenceCableAsync(round, Long),
-        static round => PauseAsync(round, Hiccup),
-        static round => PauseAsync(round, Brief),
-        static round => PauseAsync(round, Long),
-        LosePacketsAsync,
-        SeparateTwoNodesAsync,
-        static round => LosePowerAsync(round, [round.Node]),
-        static round => LosePowerAsync(round, round.Choose<IReadOnlyList<string>>([round.Node, round.Neighbour], round.Machines.Names)),
-        KillDaemonAsync,
-        static round => round.TypeAsync(round.Node, "pkill -KILL -f 'membership-[k]eeper(.dll)? '"),
-        static round => SignalAsync(round, round.Choose(Service.Web, Service.Backend), "KILL"),
-        static round => SignalAsync(round, Service.Writer, "KILL"),
-        static round => SignalAsync(round, Service.Database, "KILL"),
-        static round => SignalAsync(round, Service.Web, "STOP"),
+        new("switch-hiccup", static round => SilenceSwitchAsync(round, Hiccup, 0)),
+        new("switch-brief", static round => SilenceSwitchAsync(round, Brief, Service.Lock)),
+        new("switch-long", static round => SilenceSwitchAsync(round, Long, Service.Resources | Service.Lock)),
+        new("cable-hiccup", static round => SilenceCableAsync(round, Hiccup)),
+        new("cable-brief", static round => SilenceCableAsync(round, Brief)),
+        new("cable-long", static round => SilenceCableAsync(round, Long)),
+        new("pause-hiccup", static round => PauseAsync(round, Hiccup)),
+        new("pause-brief", static round => PauseAsync(round, Brief)),
+        new("pause-long", static round => PauseAsync(round, Long)),
+        new("packet-loss", LosePacketsAsync),
+        new("one-way-loss", SeparateTwoNodesAsync),
+        new("power-loss", static round => LosePowerAsync(round, [round.Node])),
+        new("wide-power-loss", static round =>
+            LosePowerAsync(round, round.Choose<IReadOnlyList<string>>([round.Node, round.Neighbour], round.Lab.Names))),
+        new("kill-daemon", KillDaemonAsync),
+        new("kill-keeper", static round => round.TypeAsync(round.Node, FormatKill("membership-keeper"))),
+        new("kill-nginx", static round => SignalAsync(round, round.Choose(Service.Web, Service.Backend), "KILL")),
+        new("kill-writer", static round => SignalAsync(round, Service.Writer, "KILL")),
+        new("kill-postgresql", static round => SignalAsync(round, Service.Database, "KILL")),
+        new("hang-nginx", static round => SignalAsync(round, Service.Web, "STOP")),
     ];
 
     /// <summary>Disconnects the round's node and runs an action once the others have noticed.</summary>
     public static async Task WhileDisconnectedAsync(Round round, Func<Task> action)
     {
         round.AllowFencing(round.Node);   // The action has no time limit.
-        round.Machines.Drop(MatchCable(round));
+        Drop(round, MatchCable(round));
         await round.EndureAsync($"the cable of {round.Node} is silent", Brief.Min, Brief.Max);
         await action();
-        round.Machines.StopDropping();
+        round.Lab.Heal();
     }
 
     private static Task SilenceSwitchAsync(Round round, (double, double) duration, Service mayEnd)
     {
-        round.AllowEnd(mayEnd, round.Machines.Names);
+        round.AllowEnd(mayEnd, round.Lab.Names);
         return DropAsync(round, "the switch is silent", duration, "");
     }
 
@@ -67,40 +68,46 @@ internal static class Faults
     private static Task SeparateTwoNodesAsync(Round round)
     {
         round.AllowEnd(Service.Ordinary, round.Node, round.Neighbour);
-        var (one, other) = (round.Machines.GetPort(round.Node), round.Machines.GetPort(round.Neighbour));
-        return DropAsync(round, $"packets from {round.Node} to {round.Neighbour} are lost", Brief, $"iifname {one} oifname {other}");
+        return DropAsync(
+            round, $"packets from {round.Node} to {round.Neighbour} are lost", Brief,
+            $"iifname {round.Node}-eth0 oifname {round.Neighbour}-eth0");
     }
 
     private static async Task DropAsync(Round round, string fault, (double Min, double Max) duration, params string[] matches)
     {
-        round.Machines.Drop(matches);
+        Drop(round, matches);
         await round.EndureAsync(fault, duration.Min, duration.Max);
-        round.Machines.StopDropping();
+        round.Lab.Heal();
     }
+
+    /// <summary>Lets ARP pass, so that the observer still sees who answers for a virtual IP.</summary>
+    private static void Drop(Round round, string[] matches) => round.Lab.Drop(matches.Select(static match => $"ether type ip {match}"));
 
     private static async Task PauseAsync(Round round, (double Min, double Max) duration)
     {
         AllowForAbsence(round, duration);
-        await round.Machines.SetFrozenAsync(round.Node, isFrozen: true);
+        round.Lab.SetPaused(round.Node, isPaused: true);
         await round.EndureAsync($"{round.Node} is paused", duration.Min, duration.Max);
-        await round.Machines.SetFrozenAsync(round.Node, isFrozen: false);
+        round.Lab.SetPaused(round.Node, isPaused: false);
         round.Pause = (round.Node, Stopwatch.GetTimestamp());
     }
 
     private static async Task LosePowerAsync(Round round, IReadOnlyList<string> hosts)
     {
         round.AllowFencing(hosts);
-        if (hosts.Count > 1) round.AllowEnd(Service.All, round.Machines.Names);   // The survivor has no quorum.
-        foreach (var host in hosts) await round.Machines.CrashAsync(host);
+        if (hosts.Count > 1) round.AllowEnd(Service.All, round.Lab.Names);   // The survivor has no quorum.
+        foreach (var host in hosts) round.Lab.Crash(host);
         await round.EndureAsync($"the power of {string.Join(" and ", hosts)} is lost", Brief.Min, Long.Max);
-        foreach (var host in hosts) await round.Machines.RebootAsync(host);
+        foreach (var host in hosts) round.Lab.Boot(host);
     }
 
     private static Task KillDaemonAsync(Round round)
     {
         round.AllowEnd(Service.Ordinary, round.Node);
-        return round.TypeAsync(round.Node, "kill -KILL $(cat /run/membershipd.pid); sleep 1; systemctl start membershipd");
+        return round.TypeAsync(round.Node, FormatKill("membershipd"));
     }
+
+    private static string FormatKill(string unit) => $"systemctl kill --signal KILL --kill-whom main {unit}";
 
     /// <summary>Kills or hangs a service, and waits until its process is gone.</summary>
     private static async Task SignalAsync(Round round, Service service, string signal)
@@ -123,5 +130,5 @@ internal static class Faults
     }
 
     private static string[] MatchCable(Round round) =>
-        [$"iifname {round.Machines.GetPort(round.Node)}", $"oifname {round.Machines.GetPort(round.Node)}"];
+        [$"iifname {round.Node}-eth0", $"oifname {round.Node}-eth0"];
 }

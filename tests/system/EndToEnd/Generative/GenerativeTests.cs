@@ -13,26 +13,36 @@ public sealed class GenerativeTests(ITestOutputHelper output)
     /// <summary>The share of faults that strike during a standby, a hold or another of <see cref="Operations.States"/>.</summary>
     private const double StateProbability = 0.4;
 
+    private static readonly Step[] Deck =
+    [
+        .. Faults.All.Select(static fault => fault with { PlayAsync = round => PlayFaultAsync(round, fault.PlayAsync) }),
+        .. Operations.Commands,
+        .. HostMaintenance.All,
+    ];
+
     private readonly int _seed = TestSeedSource.Next();
     private readonly List<string> _steps = [];
 
-    [GenerativeFact]
+    [LabFact]
     public async Task Services_have_one_owner_keep_their_writes_and_recover_without_needless_harm()
     {
-        await using var machines = new ServiceHosts(output.WriteLine);
-        await ServiceCluster.SetUpAsync(machines);
-        await using var observer = new Observer(machines);
+        var named = ReadNamedSteps();
+        var network = _seed % 2 == 0 ? NetworkService.NetworkManager : NetworkService.Networkd;
+        Log($"seed {_seed} uses {network}");
+        using var lab = new DebianLab(output.WriteLine, hosts: 3, network);
+        ServiceCluster.SetUp(lab);
+        await using var observer = new Observer(lab);
         await observer.WaitForRecoveryAsync();
         var duration = TimeSpan.FromMinutes(TestVariables.ReadNumber("MEMBERSHIP_FAULT_MINUTES") ?? 15);
         var began = Stopwatch.GetTimestamp();
         List<Round> rounds = [];
-        foreach (var (number, random, play) in DrawRounds().Skip((TestVariables.ReadNumber("MEMBERSHIP_FIRST_ROUND") ?? 1) - 1))
+        foreach (var (number, random, step) in DrawRounds(named).Skip((TestVariables.ReadNumber("MEMBERSHIP_FIRST_ROUND") ?? 1) - 1))
         {
-            if (Stopwatch.GetElapsedTime(began) > duration) break;
-            rounds.Add(new Round(machines, observer.Census, random, step => Log($"round {number}: {step}")));
+            if (named.Count == 0 && Stopwatch.GetElapsedTime(began) > duration) break;
+            rounds.Add(new Round(lab, observer.Census, random, text => Log($"round {number} ({step.Name}): {text}")));
             try
             {
-                await play(rounds[^1]);
+                await step.PlayAsync(rounds[^1]);
                 await observer.WaitForRecoveryAsync();
                 var violations = await observer.JudgeAsync(rounds);
                 Assert.True(violations.Count == 0, string.Join('\n', violations.Distinct().Take(20)));
@@ -47,19 +57,30 @@ public sealed class GenerativeTests(ITestOutputHelper output)
         Log($"seed {_seed} passed {rounds.Count} rounds: {observer.Summary}");
     }
 
-    /// <summary>Deals all faults and operations in a shuffled order, again and again, so that a short run repeats little.</summary>
-    private IEnumerable<(int Number, Random Random, Func<Round, Task> Play)> DrawRounds()
+    private static List<Step> ReadNamedSteps() =>
+    [
+        .. from name in (Environment.GetEnvironmentVariable("MEMBERSHIP_STEPS") ?? "").Split(',', StringSplitOptions.RemoveEmptyEntries)
+           select Array.Find(Deck, step => step.Name == name) ?? throw new InvalidOperationException(
+               $"there is no step \"{name}\". The steps are: {string.Join(',', Deck.Select(static step => step.Name))}"),
+    ];
+
+    private IEnumerable<(int Number, Random Random, Step Step)> DrawRounds(List<Step> named)
     {
-        Func<Round, Task>[] deck =
-        [
-            .. Faults.All.Select(static fault => (Func<Round, Task>)(round => PlayFaultAsync(round, fault))),
-            .. Operations.Commands,
-        ];
-        var (random, number) = (new Random(_seed), 0);
+        var random = new Random(_seed);
+        foreach (var (index, step) in (named.Count > 0 ? named : Deal(random)).Index())
+            yield return (index + 1, new Random(random.Next()), step);
+    }
+
+    /// <summary>
+    /// Deals all steps in a shuffled order, again and again, so that a short run repeats little. Host maintenance comes early in each
+    /// deal, so that a run of the default length has all of it.
+    /// </summary>
+    private static IEnumerable<Step> Deal(Random random)
+    {
         while (true)
         {
-            random.Shuffle(deck);
-            foreach (var play in deck) yield return (++number, new Random(random.Next()), play);
+            foreach (var step in Deck.OrderBy(step => random.NextDouble() / (HostMaintenance.All.Contains(step) ? 3 : 1)))
+                yield return step;
         }
     }
 
@@ -68,7 +89,7 @@ public sealed class GenerativeTests(ITestOutputHelper output)
         var undo = round.Random.NextDouble() < StateProbability ? await round.Choose([.. Operations.States])(round) : null;
         await fault(round);
         if (undo is null) return;
-        await round.Machines.Hosts.RunAsync(round.Console, "mbr check quorum", isRepeated: true);
+        await round.Lab.WaitUntilAsync(round.Console, "mbr check quorum");
         await round.TypeAsync(undo);
     }
 
@@ -78,10 +99,5 @@ public sealed class GenerativeTests(ITestOutputHelper output)
         _steps.Add($"{DateTime.UtcNow:HH:mm:ss.ff} {step}");
         output.WriteLine($"== {_steps[^1]}");
         if (Environment.GetEnvironmentVariable("MEMBERSHIP_PROGRESS") is { Length: > 0 } path) File.AppendAllLines(path, [_steps[^1]]);
-    }
-
-    private sealed class GenerativeFactAttribute : FactAttribute
-    {
-        public GenerativeFactAttribute() => Skip = PackagedHost.DescribeMissing("databases", "web") ?? LoopDevice.DescribeMissing();
     }
 }

@@ -6,7 +6,7 @@ using Membership.Namespaces;
 namespace Membership.EndToEnd.Generative;
 
 /// <summary>Runs <c>mbr status</c> outside the hosts, so that neither a pause nor a power loss affects the command itself.</summary>
-internal sealed class HeadlineReader(DocumentationTestHosts hosts)
+internal sealed class HeadlineReader(DebianLab lab)
 {
     /// <summary>The answers "healthy", with the <see cref="Stopwatch"/> timestamps between which they were given.</summary>
     public ConcurrentQueue<(string Host, long AskedAt, long AnsweredAt)> Healthy { get; } = [];
@@ -33,12 +33,11 @@ internal sealed class HeadlineReader(DocumentationTestHosts hosts)
 
     private (string Output, string Error) RunMbr(string host, params ReadOnlySpan<string> arguments)
     {
-        if (hosts.ListProcesses(host) is not [.., var process]) return ("", "the host is off");
         var (_, output, error) = ExternalCommand.Execute(
             "env",
             [
                 $"DOTNET_ROOT={ExecutablesUnderTest.DotnetRoot}", ExecutablesUnderTest.CliPath, .. arguments, "--json", "--timeout", "3s",
-                "--socket", $"/proc/{process}/root/run/membership/api.sock",
+                "--socket", lab.GetPath(host, "/run/membership/api.sock"),
             ]);
         return (output, error);
     }

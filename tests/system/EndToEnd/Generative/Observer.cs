@@ -19,34 +19,32 @@ internal sealed class Observer : IAsyncDisposable
 
     private static readonly Service[] Locks = [Service.Lock, Service.LongLock];
 
-    private readonly ServiceHosts _machines;
+    private readonly DebianLab _lab;
     private readonly ServiceClients _clients;
     private readonly HeadlineReader _headlines;
     private readonly VirtualIpMonitor _addresses;
     private readonly CancellationTokenSource _stop = new();
     private readonly Task _watching;
-    private readonly ConcurrentQueue<(string Host, long At)> _fencings = [];
     private readonly ConcurrentQueue<string> _doubleMounts = [];
 
-    public Observer(ServiceHosts machines)
+    public Observer(DebianLab lab)
     {
-        var hosts = machines.Hosts;
-        (_machines, _clients, Census) = (machines, new ServiceClients(hosts), new ProcessCensus(machines));
-        _headlines = new HeadlineReader(hosts);
+        (_lab, _clients, Census) = (lab, new ServiceClients(lab.GetNetwork(DebianLab.Client)), new ProcessCensus(lab));
+        _headlines = new HeadlineReader(lab);
         _addresses = new VirtualIpMonitor(
-            hosts.Network, hosts.GetHostNumber(ServiceHosts.Client), hosts.GetHostNumber(ServiceHosts.Prober),
+            lab.GetNetwork(DebianLab.Client), lab.GetNetwork(DebianLab.Prober), "eth0",
             [.. ServiceClients.Addresses.Values.Select(static server => server.Address)], pingInterval: TimeSpan.FromSeconds(1));
-        machines.Fenced += host => _fencings.Enqueue((host, Stopwatch.GetTimestamp()));
         _watching = Task.WhenAll(
             Task.Run(() => _clients.RunAsync(_stop.Token)), RepeatAsync(CensusInterval, _ => InspectHosts()),
-            RepeatAsync(HeadlineInterval, turn => _headlines.Read(machines.Names[turn % machines.Names.Count])));
+            RepeatAsync(HeadlineInterval, turn => _headlines.Read(lab.Names[turn % lab.Names.Count])));
     }
 
     public ProcessCensus Census { get; }
 
     public string Summary =>
         $"{_clients.Summary} were acknowledged, {Locks.Sum(each => ReadTenures(each).Count)} commands ran under a lock, "
-        + $"{Census.Ends.Count} processes ended, {_fencings.Count} hosts were fenced and {_headlines.Healthy.Count} headlines said healthy";
+        + $"{Census.Ends.Count} processes ended, {_lab.ReadFencings().Count} hosts were fenced "
+        + $"and {_headlines.Healthy.Count} headlines said healthy";
 
     /// <summary>Waits until all services answer, both locks have a new holder, every node is healthy, and all copies are in sync.</summary>
     public Task WaitForRecoveryAsync()
@@ -66,7 +64,7 @@ internal sealed class Observer : IAsyncDisposable
         return
         [
             .. FindSecondOwners(rounds), .. await _clients.FindLostWritesAsync(), .. FindHarmWithoutCause(rounds),
-            .. FindFalseHeadlines(rounds),
+            .. FindFalseHeadlines(rounds), .. FindWrongSourceAddresses(),
         ];
     }
 
@@ -86,7 +84,7 @@ internal sealed class Observer : IAsyncDisposable
         foreach (var text in ListUnserved(since)) yield return text;
         foreach (var each in Locks.Where(each => !ReadTenures(each).Any(tenure => tenure.FirstAt > since)))
             yield return $"{each} has no new holder";
-        foreach (var host in _machines.Names)
+        foreach (var host in _lab.Names)
         {
             var (state, problems) = _headlines.Read(host);
             if (state != "healthy") yield return $"{host} reports \"{state}\": {problems}";
@@ -99,9 +97,9 @@ internal sealed class Observer : IAsyncDisposable
     {
         if (_addresses.GetResultsSince(rounds[^1].BeganAt).GetSplitBrainTime() is { Ticks: > 0 } time)
             yield return $"two hosts answered for one virtual IP for {time.TotalSeconds:0.00} s";
-        if (Path.Join(_machines.Evidence, "second-writer") is var note && File.Exists(note))
+        if (Path.Join(_lab.SharedDirectory, "second-writer") is var note && File.Exists(note))
             yield return $"a second writer started on {File.ReadAllText(note)}";
-        foreach (var hosts in _doubleMounts.Distinct()) yield return $"{hosts} had the shared disk mounted at the same time";
+        foreach (var text in _doubleMounts.Distinct()) yield return text;
         foreach (var each in Locks)
         {
             var tenures = ReadTenures(each);
@@ -125,11 +123,23 @@ internal sealed class Observer : IAsyncDisposable
             if (FindRound(rounds, at)?.MayEnd(service, host) == false) yield return $"{service} ended on {host} without a cause";
         }
 
-        foreach (var (host, at) in _fencings)
+        foreach (var (time, host, _, _) in _lab.ReadFencings())
         {
+            var at = Stopwatch.GetTimestamp() - (long)((DateTimeOffset.UtcNow - time).TotalSeconds * Stopwatch.Frequency);
             if (FindRound(rounds, at)?.MayBeFenced(host) != true) yield return $"{host} was fenced without a cause";
         }
+
+        foreach (var (service, host) in rounds[^1].FixedOwners)
+        {
+            if (Census.FindOwner(service) != host) yield return $"{service} moved away from {host} without a cause";
+        }
     }
+
+    private IEnumerable<string> FindWrongSourceAddresses() =>
+        from host in _lab.Names.Index()
+        let route = _lab.Execute(host.Item, "ip -oneline route get 10.0.0.201").Output
+        where !route.Contains($" src 10.0.0.{host.Index + 1} ", StringComparison.Ordinal)
+        select $"{host.Item} does not connect from its own address: {route}";
 
     private IEnumerable<string> FindFalseHeadlines(IReadOnlyList<Round> rounds) =>
         from headline in _headlines.Healthy
@@ -144,16 +154,19 @@ internal sealed class Observer : IAsyncDisposable
 
     private static Round? FindRound(IReadOnlyList<Round> rounds, long at) => rounds.LastOrDefault(round => round.BeganAt <= at);
 
-    private List<LockTenure> ReadTenures(Service service) => LockHistory.Read(_machines.Evidence, service);
+    private List<LockTenure> ReadTenures(Service service) => LockHistory.Read(_lab.SharedDirectory, service);
 
     private void InspectHosts()
     {
         Census.Update();
-        // A handover during the first pass would look like two mounts, so a second pass must confirm them.
-        if (_machines.Names.Where(IsMounted).ToList().FindAll(IsMounted) is { Count: > 1 } hosts)
-            _doubleMounts.Enqueue(string.Join(" and ", hosts));
+        foreach (var disk in (string[])["shared-files", "shared-db"])
+        {
+            // A handover during the first pass would look like two mounts, so a second pass must confirm them.
+            if (_lab.Names.Where(IsMounted).ToList().FindAll(IsMounted) is { Count: > 1 } hosts)
+                _doubleMounts.Enqueue($"{string.Join(" and ", hosts)} had {disk} mounted at the same time");
 
-        bool IsMounted(string host) => Directory.Exists($"/sys/fs/ext4/{Path.GetFileName(_machines.Disks[host].Path)}");
+            bool IsMounted(string host) => _lab.HasMounted(host, disk);
+        }
     }
 
     private Task RepeatAsync(TimeSpan interval, Action<int> action) => Task.Factory.StartNew(

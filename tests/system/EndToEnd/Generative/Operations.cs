@@ -7,22 +7,23 @@ internal static class Operations
     public static IReadOnlyList<Func<Round, Task<string>>> States { get; } = [StandbyAsync, HoldAsync, StopAsync, DrainAsync, PinAsync];
 
     /// <summary>Commands and configuration changes that are complete in themselves.</summary>
-    public static IReadOnlyList<Func<Round, Task>> Commands { get; } =
+    public static IReadOnlyList<Step> Commands { get; } =
     [
-        static async round => await round.TypeAsync(await MoveAsync(round, Service.Database)),
-        static round => RestartAsync(round, round.Choose(Service.Web, Service.Writer, Service.Database)),
-        RestartDaemonAsync,
-        static round => round.TypeAsync("mbr key rotate"),
-        StopNodeAsync,
-        FenceAsync,
-        static round => ChangeEnvironmentAsync(round, round.Choose(Service.Web, Service.Writer)),
-        AddAndRemoveAsync,
-        ChangeDatabaseAsync,
-        static round => Faults.WhileDisconnectedAsync(round, () => ChangeDatabaseAsync(round)),
-        static round => round.TypeAsync($"mbr resource set farm health.every={round.Random.Next(500, 1500)}ms --yes"),
-        static round => round.TypeAsync(
+        new("switchover", static async round => await round.TypeAsync(await MoveAsync(round, Service.Database))),
+        new("restart-resource", static round => RestartAsync(round, round.Choose(Service.Web, Service.Writer, Service.Database))),
+        new("restart-daemon", static round => round.TypeAsync(round.Node, "systemctl restart membershipd")),
+        new("rotate-key", static round => round.TypeAsync("mbr key rotate")),
+        new("stop-node", StopNodeAsync),
+        new("fence", FenceAsync),
+        new("change-environment", static round => ChangeEnvironmentAsync(round, round.Choose(Service.Web, Service.Writer))),
+        new("add-and-remove", AddAndRemoveAsync),
+        new("change-postgresql", ChangeDatabaseAsync),
+        new("change-while-disconnected", static round => Faults.WhileDisconnectedAsync(round, () => ChangeDatabaseAsync(round))),
+        new("change-balancer", static round =>
+            round.TypeAsync($"mbr resource set farm health.every={round.Random.Next(500, 1500)}ms --yes")),
+        new("change-timing", static round => round.TypeAsync(
             $"sed -i '/^timing:/d; 1i timing: {{ token: 1s, grace: {round.Random.Next(8000, 9000)}ms }}' /etc/membership/membership.yaml; "
-            + "mbr config apply --yes"),
+            + "mbr config apply --yes")),
     ];
 
     public static string GetResourceName(Service service) => service switch
@@ -52,7 +53,7 @@ internal static class Operations
     private static async Task<string> StopAsync(Round round)
     {
         round.Stopped = round.Choose(Service.Web, Service.Writer, Service.Database);
-        round.AllowEnd(round.Stopped, round.Machines.Names);
+        round.AllowEnd(round.Stopped, round.Lab.Names);
         await round.TypeAsync($"mbr resource stop {GetResourceName(round.Stopped)}");
         return $"mbr resource start {GetResourceName(round.Stopped)}";
     }
@@ -68,13 +69,13 @@ internal static class Operations
     private static Task<string> PinAsync(Round round)
     {
         var service = round.Choose(Service.Web, Service.Writer);
-        round.AllowEnd(service, round.Machines.Names);
+        round.AllowEnd(service, round.Lab.Names);
         return MoveAsync(round, service);
     }
 
     private static async Task<string> MoveAsync(Round round, Service service)
     {
-        var owner = GetOwner(round, service);
+        var owner = round.GetOwner(service);
         round.AllowEnd(service, owner);
         await round.TypeAsync($"mbr resource move {GetResourceName(service)} {round.GetNodeAfter(owner, round.Choose(1, 2))}");
         return $"mbr resource move {GetResourceName(service)}";
@@ -82,15 +83,8 @@ internal static class Operations
 
     private static Task RestartAsync(Round round, Service service)
     {
-        round.AllowEnd(service, service == Service.Database ? round.Machines.Names : [GetOwner(round, service)]);
+        round.AllowEnd(service, service == Service.Database ? round.Lab.Names : [round.GetOwner(service)]);
         return round.TypeAsync($"mbr resource restart {GetResourceName(service)}");
-    }
-
-    /// <summary>These hosts have no systemd. A daemon with an exclusive resource then releases everything, as it does for a stop.</summary>
-    private static Task RestartDaemonAsync(Round round)
-    {
-        if (GetOwner(round, Service.Writer) == round.Node) round.AllowEnd(Service.Resources, round.Node);
-        return round.TypeAsync(round.Node, "systemctl restart membershipd");
     }
 
     private static async Task StopNodeAsync(Round round)
@@ -110,7 +104,7 @@ internal static class Operations
 
     private static async Task ChangeEnvironmentAsync(Round round, Service service)
     {
-        round.AllowEnd(service, GetOwner(round, service));
+        round.AllowEnd(service, round.GetOwner(service));
         await round.TypeAsync($"mbr resource set {GetResourceName(service)} environment.RELEASE=r{round.Random.Next()} --yes");
         if (round.Choose(true, false)) await round.TypeAsync("mbr config rollback --yes");
     }
@@ -124,7 +118,4 @@ internal static class Operations
 
     private static Task ChangeDatabaseAsync(Round round) =>
         round.TypeAsync($"mbr resource set db parameters.work_mem={round.Random.Next(1000, 9000)}kB --yes");
-
-    private static string GetOwner(Round round, Service service) =>
-        round.Census.FindOwner(service) ?? throw new InvalidOperationException($"{service} does not run in a recovered cluster");
 }

@@ -20,7 +20,7 @@ internal sealed record ServiceInstance(Service Service, string Host, int Process
 internal sealed record ServiceEnd(Service Service, string Host, long At);
 
 /// <summary>Finds the services in the hosts' process tables, to learn of each end without asking the cluster. Thread-safe.</summary>
-internal sealed class ProcessCensus(ServiceHosts machines)
+internal sealed class ProcessCensus(DebianLab lab)
 {
     private readonly Lock _gate = new();
     private readonly Dictionary<int, ServiceInstance> _instances = [];
@@ -31,8 +31,8 @@ internal sealed class ProcessCensus(ServiceHosts machines)
     public string? FindOwner(Service service)
     {
         if (service == Service.Database)
-            return machines.Names.FirstOrDefault(host => machines.Hosts.HasAddress(host, $"{ServiceCluster.Database.Address}"));
-        return machines.Names.FirstOrDefault(host => FindInstance(service, host) is not null);
+            return lab.Names.FirstOrDefault(host => lab.HasAddress(host, $"{ServiceCluster.Database.Address}"));
+        return lab.Names.FirstOrDefault(host => FindInstance(service, host) is not null);
     }
 
     public ServiceInstance? FindInstance(Service service, string host)
@@ -51,9 +51,9 @@ internal sealed class ProcessCensus(ServiceHosts machines)
                 Ends.Enqueue(new ServiceEnd(instance.Service, instance.Host, Stopwatch.GetTimestamp()));
             }
 
-            foreach (var host in machines.Names)
+            foreach (var host in lab.Names)
             {
-                foreach (var id in machines.Hosts.ListProcesses(host).Where(id => !_instances.ContainsKey(id)))
+                foreach (var id in ListProcesses(lab.GetCgroup(host)).Where(id => !_instances.ContainsKey(id)))
                 {
                     // A new worker has the command line of its parent until it sets its own.
                     if (Identify(id) is { } service && ReadParent(id) is { } parent && Identify(parent) != service)
@@ -63,10 +63,25 @@ internal sealed class ProcessCensus(ServiceHosts machines)
         }
     }
 
+    private static IEnumerable<int> ListProcesses(string cgroup)
+    {
+        try
+        {
+            return File.ReadAllLines(Path.Combine(cgroup, "cgroup.procs")).Select(static id => int.Parse(id, CultureInfo.InvariantCulture))
+                .Concat(Directory.GetDirectories(cgroup).SelectMany(ListProcesses));
+        }
+        catch (IOException)
+        {
+            return [];   // The cgroup has just been removed.
+        }
+    }
+
     private static Service? Identify(int id) => ReadProcessFile(id, "cmdline").TrimEnd('\0', ' ').Split('\0', ' ') switch
     {
         ["nginx:", "master", .., "/etc/nginx/web.conf"] => Service.Web,
         ["nginx:", "master", .., "/etc/nginx/backend.conf"] => Service.Backend,
+        ["nginx:", "master", .., "master_process", "on;"] => Service.Site,
+        ["/usr/sbin/mariadbd", "--bind-address=*", ..] => Service.MariaDb,
         ["/usr/bin/python3", var script, _] when script.EndsWith("/writer.py", StringComparison.Ordinal) => Service.Writer,
         ["/usr/lib/postgresql/15/bin/postgres", "-D", .. var options] when !options.Contains("-C") => Service.Database,
         _ => null,

@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using Membership.Namespaces;
 
 namespace Membership.EndToEnd.Generative;
 
@@ -13,17 +14,17 @@ internal sealed class Round
     private readonly int _nodeOffset;
 
     /// <param name="log">Records a step for the report of a failure.</param>
-    public Round(ServiceHosts machines, ProcessCensus census, Random random, Action<string> log)
+    public Round(DebianLab lab, ProcessCensus census, Random random, Action<string> log)
     {
-        (Machines, Census, Random, _log) = (machines, census, random, log);
-        _targetService = Choose(Service.Web, Service.Writer, Service.Database);
+        (Lab, Census, Random, _log) = (lab, census, random, log);
+        _targetService = Choose(Service.Web, Service.Writer, Service.Database, Service.Site, Service.MariaDb);
         _nodeOffset = Choose(0, 0, 1, 2);
     }
 
     /// <summary>The <see cref="Stopwatch"/> timestamp at which the round began.</summary>
     public long BeganAt { get; } = Stopwatch.GetTimestamp();
 
-    public ServiceHosts Machines { get; }
+    public DebianLab Lab { get; }
 
     public ProcessCensus Census { get; }
 
@@ -44,12 +45,25 @@ internal sealed class Round
     /// <summary>The services that the operator has stopped during this round.</summary>
     public Service Stopped { get; set; }
 
+    /// <summary>The services that may restart during this round, but must then run on the same host.</summary>
+    public Dictionary<Service, string> FixedOwners { get; } = [];
+
+    public string GetOwner(Service service) =>
+        Census.FindOwner(service) ?? throw new InvalidOperationException($"{service} does not run in a recovered cluster");
+
     public T Choose<T>(params ReadOnlySpan<T> choices) => choices[Random.Next(choices.Length)];
 
     /// <summary>Declares that a step is a cause for these services to end on these hosts.</summary>
     public void AllowEnd(Service services, params IEnumerable<string> hosts)
     {
         foreach (var host in hosts) _mayEnd[host] = _mayEnd.GetValueOrDefault(host) | services;
+    }
+
+    /// <summary>Declares that a step is a cause for a service to restart if it runs on this host, but no cause for it to move.</summary>
+    public void AllowRestart(Service service, string host)
+    {
+        AllowEnd(service, host);
+        FixedOwners[service] = GetOwner(service);
     }
 
     /// <summary>Declares that a step is a cause to fence these hosts.</summary>
@@ -61,7 +75,7 @@ internal sealed class Round
     }
 
     /// <summary>Declares that the primary may fail. A secondary that is ahead of its successor is then stopped for a rewind.</summary>
-    public void AllowRewinds() => AllowEnd(Service.Database, Machines.Names);
+    public void AllowRewinds() => AllowEnd(Service.Database, Lab.Names);
 
     public bool MayEnd(Service service, string host) => _mayEnd.GetValueOrDefault(host).HasFlag(service);
 
@@ -75,7 +89,7 @@ internal sealed class Round
     public Task TypeAsync(string node, string command)
     {
         Log($"{node}# {command}");
-        return Machines.Hosts.RunAsync(node, command);
+        return Task.Run(() => Lab.Run(node, command));
     }
 
     /// <summary>Lets a fault last for a random time in this range.</summary>
@@ -87,5 +101,5 @@ internal sealed class Round
     }
 
     public string GetNodeAfter(string node, int offset) =>
-        Machines.Names[(Machines.Hosts.GetHostNumber(node) - 1 + offset) % Machines.Names.Count];
+        Lab.Names[(Lab.Names.ToList().IndexOf(node) + offset) % Lab.Names.Count];
 }

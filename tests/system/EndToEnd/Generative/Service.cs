@@ -22,9 +22,15 @@ internal enum Service
     /// <summary>A command under a lock with a lease of 20 s.</summary>
     LongLock = 32,
 
-    /// <summary>The programs that get no grace, and so may end once their node's lease has expired.</summary>
-    Ordinary = Web | Lock,
+    /// <summary>Debian's nginx.service, an ordinary service with a virtual IP.</summary>
+    Site = 64,
 
-    Resources = Web | Writer | Database | Backend,
+    /// <summary>Debian's mariadb.service, an exclusive service on a second shared disk.</summary>
+    MariaDb = 128,
+
+    /// <summary>The programs that get no grace, and so may end once their node's lease has expired.</summary>
+    Ordinary = Web | Site | Lock,
+
+    Resources = Web | Writer | Database | Backend | Site | MariaDb,
     All = Resources | Lock | LongLock,
 }

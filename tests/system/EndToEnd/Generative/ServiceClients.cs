@@ -8,7 +8,7 @@ using Membership.Namespaces;
 namespace Membership.EndToEnd.Generative;
 
 /// <summary>The clients of all services. They record when they were served, and which writes were acknowledged.</summary>
-internal sealed class ServiceClients(DocumentationTestHosts hosts)
+internal sealed class ServiceClients(NetworkNamespace client)
 {
     private static readonly TimeSpan RequestInterval = TimeSpan.FromMilliseconds(100), RetryInterval = TimeSpan.FromMilliseconds(400);
     private static readonly TimeSpan RequestTimeout = TimeSpan.FromSeconds(2);
@@ -17,7 +17,7 @@ internal sealed class ServiceClients(DocumentationTestHosts hosts)
     private static readonly TimeSpan PatientTimeout = TimeSpan.FromSeconds(30);
 
     private readonly ConcurrentDictionary<IPEndPoint, ConcurrentQueue<long>> _servedAt = [], _connectingAt = [];
-    private readonly ConcurrentQueue<string> _acknowledgedByWriter = [], _acknowledgedByDatabase = [];
+    private readonly ConcurrentQueue<string> _acknowledgedByWriter = [], _acknowledgedByDatabase = [], _acknowledgedByMariaDb = [];
     private long _lastRecord;
 
     /// <summary>The virtual IP of each service. The backends are reached through the balancer.</summary>
@@ -27,19 +27,25 @@ internal sealed class ServiceClients(DocumentationTestHosts hosts)
         [Service.Writer] = ServiceCluster.Writer,
         [Service.Database] = ServiceCluster.Database,
         [Service.Backend] = ServiceCluster.Balancer,
+        [Service.Site] = ServiceCluster.Site,
+        [Service.MariaDb] = ServiceCluster.MariaDb,
     };
 
-    public string Summary => $"{_acknowledgedByWriter.Count} writes to the disk and {_acknowledgedByDatabase.Count} commits";
+    public string Summary =>
+        $"{_acknowledgedByWriter.Count} writes to the disk, {_acknowledgedByDatabase.Count} commits to PostgreSQL "
+        + $"and {_acknowledgedByMariaDb.Count} to MariaDB";
 
     /// <summary>Runs the clients until cancelled. Each database copy has one too, so that a former primary is asked.</summary>
     public Task RunAsync(CancellationToken cancellationToken) => Task.WhenAll(
     [
         RepeatAsync(ServiceCluster.Web, FetchPageAsync, cancellationToken),
         RepeatAsync(ServiceCluster.Balancer, FetchPageAsync, cancellationToken),
+        RepeatAsync(ServiceCluster.Site, FetchPageAsync, cancellationToken),
+        RepeatAsync(ServiceCluster.MariaDb, InsertAsync, cancellationToken),
         RepeatAsync(ServiceCluster.Writer, AppendAsync, cancellationToken),
         RepeatAsync(ServiceCluster.Database, (server, token) => CommitAsync(server, RequestTimeout, token), cancellationToken),
         .. Enumerable.Range(1, 3).Select(node => RepeatAsync(
-            new IPEndPoint(VirtualNetwork.Address(node), ServiceCluster.Database.Port),
+            new IPEndPoint(IPAddress.Parse($"10.0.0.{node}"), ServiceCluster.Database.Port),
             (server, token) => CommitAsync(server, PatientTimeout, token), cancellationToken)),
     ]);
 
@@ -61,10 +67,13 @@ internal sealed class ServiceClients(DocumentationTestHosts hosts)
         var (written, committed) = (_acknowledgedByWriter.ToArray(), _acknowledgedByDatabase.ToArray());
         var onDisk = (await RequestAsync(ServiceCluster.Writer, "list\n", PatientTimeout, CancellationToken.None)).Split('\n');
         var inTable = await QueryAsync("select n from records");
+        var inserted = _acknowledgedByMariaDb.ToArray();
+        var inMariaDb = await QueryMariaDbAsync("select n from lab.records", PatientTimeout, CancellationToken.None);
         return
         [
             .. written.Except(onDisk).Select(static record => $"the shared disk has lost the acknowledged record {record}"),
             .. committed.Except(inTable).Select(static record => $"the database has lost the acknowledged record {record}"),
+            .. inserted.Except(inMariaDb).Select(static record => $"MariaDB has lost the acknowledged record {record}"),
         ];
     }
 
@@ -129,6 +138,23 @@ internal sealed class ServiceClients(DocumentationTestHosts hosts)
         GetAnswers(server).Enqueue(Stopwatch.GetTimestamp());
     }
 
+    private async Task InsertAsync(IPEndPoint server, CancellationToken cancellationToken)
+    {
+        var record = $"{Interlocked.Increment(ref _lastRecord)}";
+        await QueryMariaDbAsync($"insert into lab.records values ({record})", RequestTimeout, cancellationToken);
+        _acknowledgedByMariaDb.Enqueue(record);
+        GetAnswers(server).Enqueue(Stopwatch.GetTimestamp());
+    }
+
+    private async Task<List<string>> QueryMariaDbAsync(string query, TimeSpan limit, CancellationToken cancellationToken)
+    {
+        using var timeout = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
+        timeout.CancelAfter(limit);
+        await using var stream = await ConnectAsync(ServiceCluster.MariaDb, timeout.Token);
+        await MariaDbConnection.LogInAsync(stream, timeout.Token);
+        return await MariaDbConnection.QueryAsync(stream, query, timeout.Token);
+    }
+
     /// <summary>Commits records on one connection until it fails.</summary>
     private async Task CommitAsync(IPEndPoint server, TimeSpan limit, CancellationToken cancellationToken)
     {
@@ -162,7 +188,7 @@ internal sealed class ServiceClients(DocumentationTestHosts hosts)
 
     private async Task<NetworkStream> ConnectAsync(IPEndPoint server, CancellationToken cancellationToken)
     {
-        var socket = hosts.Network.OpenSocket(hosts.GetHostNumber(ServiceHosts.Client), SocketType.Stream, ProtocolType.Tcp);
+        var socket = client.OpenSocket(SocketType.Stream, ProtocolType.Tcp);
         try
         {
             await socket.ConnectAsync(server, cancellationToken);
