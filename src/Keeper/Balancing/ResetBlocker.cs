@@ -11,9 +11,9 @@ namespace Membership.Keeper.Balancing;
 /// <remarks>The numbers come from linux/fib_rules.h.</remarks>
 internal sealed class ResetBlocker(string name, Action<string> log) : IDisposable
 {
-    private const int NewRule = 32, DeleteRule = 33;
+    private const int NewRule = 32, DeleteRule = 33, GetRule = 34, RuleHeaderBytes = 12;
     private const int SourceAttribute = 2, InputAttribute = 3, PriorityAttribute = 6, TableAttribute = 15;
-    private const int ProtocolAttribute = 22, SourcePortsAttribute = 23;
+    private const int ProtocolAttribute = 22, SourcePortsAttribute = 23, DestinationPortsAttribute = 24;
     private const byte Ipv4 = 2, Ipv6 = 10, Blackhole = 6, Tcp = 6;
     private const int PortMax = ushort.MaxValue - 1;
 
@@ -27,12 +27,22 @@ internal sealed class ResetBlocker(string name, Action<string> log) : IDisposabl
     private Netlink? _kernel;
     private BalancerSettings? _blocked;
     private int _lastErrno;
+    private bool _isSuspended;
 
     private Netlink Kernel => _kernel ??= new Netlink(Netlink.RouteProtocol);
 
     /// <summary>Adds the rules that are missing. A failure is only logged, because the balancer works without them.</summary>
     public void Block(BalancerSettings settings)
     {
+        var wasSuspended = _isSuspended;
+        _isSuspended = !settings.IsIpv6 && DoesReversePathSeePorts();
+        if (_isSuspended)
+        {
+            if (!wasSuspended) log("another routing rule matches on a protocol or port, so a firewall reload may reset busy connections");
+            Remove();
+            return;
+        }
+
         if (_blocked?.Address != settings.Address || !_blocked.ListPorts().SequenceEqual(settings.ListPorts())) Remove();
         _blocked = settings;
         var address = IPAddress.Parse(settings.Address).GetAddressBytes();
@@ -60,6 +70,25 @@ internal sealed class ResetBlocker(string name, Action<string> log) : IDisposabl
     }
 
     public void Dispose() => _kernel?.Dispose();
+
+    /// <summary>
+    /// Once any rule without <c>iif lo</c> matches on a protocol or port, rp_filter includes the ports in its lookup. That lookup would
+    /// then end in the blackhole for every packet of a client.
+    /// </summary>
+    private bool DoesReversePathSeePorts()
+    {
+        var (header, isFound) = (new byte[RuleHeaderBytes], false);
+        header[0] = Ipv4;
+        var errno = Kernel.SendAndReceive(
+            (_, body) => isFound |= MatchesPortsOfArrivingPackets(body[RuleHeaderBytes..]),
+            Netlink.BuildMessage(GetRule, Netlink.RequestFlag | Netlink.DumpFlag, header));
+        return isFound || (errno != 0 && _isSuspended);
+    }
+
+    private static bool MatchesPortsOfArrivingPackets(ReadOnlyMemory<byte> rule) =>
+        !Netlink.FindAttribute(rule, InputAttribute).Span.SequenceEqual("lo\0"u8)
+        && Netlink.ParseAttributes(rule).Any(
+            static each => each.Type is ProtocolAttribute or SourcePortsAttribute or DestinationPortsAttribute);
 
     private int Send(int type, byte family, int sourceBits, params ReadOnlySpan<byte[]> attributes) => Kernel.SendAndReceive(
         Netlink.BuildMessage(

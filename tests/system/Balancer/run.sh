@@ -6,7 +6,7 @@ set -uo pipefail
 
 tests=(manual schedulers large_packets drain disable persistence health fallback reload keeper_restart host_firewall firewall_reload
     changed_rules removed_balancer busy_connections neighbours direct_answers forwarding_off full_set monitoring bad_commands move
-    frozen_director power_loss stop)
+    port_rule frozen_director power_loss stop)
 # shellcheck source=steps.sh
 . "$(dirname "$0")/steps.sh"
 web=10.0.0.100 app=10.0.0.101 web6=fd00::100 app6=fd00::101
@@ -296,6 +296,21 @@ test_move() {
     prints "$opened" survivors
     await prints '' at n2 nft list tables
     prints '0:[^:]*32766:[^:]*32767:[^:]*' at n2 ip rule
+}
+
+# With such a rule, the kernel's reverse path filter would find the balancer's blackhole for every client.
+test_port_rule() {
+    local filter
+    move_to n3
+    filter=$(at n3 sysctl -n net.ipv4.conf.all.rp_filter)
+    at n3 sysctl -qw net.ipv4.conf.all.rp_filter=2
+    at n3 ip rule add ipproto tcp dport 25 table 7
+    await prints '' at n3 ip rule list priority 1
+    prints 's11=20 s12=20' ask tcp "$web" 81 40
+    at n3 ip rule delete table 7
+    await prints '.*blackhole.*' at n3 ip rule
+    prints 's11=20 s12=20' ask tcp "$web" 81 40
+    at n3 sysctl -qw "net.ipv4.conf.all.rp_filter=$filter"
 }
 
 # The client and the servers keep sending to the frozen node, as if they had missed the announcements.
