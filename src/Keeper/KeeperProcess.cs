@@ -104,7 +104,7 @@ internal static class KeeperProcess
         var previousState = HoldFile.Read(stateFile);
         var lease = new LeaseMonitor(page, previousState.Breaks);
         var children = new ChildProcesses(time);
-        var interfaces = new InterfaceMonitor();
+        var interfaces = new InterfaceMonitor(new InterfaceMemory(options.RuntimeDirectory, log.WriteLine));
         var hostQueries = new HostQueries(Path.Combine(options.RuntimeDirectory, "watchdog.answer"), children);
         var watchdog = new WatchdogController(
             watchdogs, new SystemdDescriptorStore(manager, hostQueries.CountStoredDescriptorsAsync, time),

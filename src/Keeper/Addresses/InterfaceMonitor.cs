@@ -8,8 +8,9 @@ namespace Membership.Keeper.Addresses;
 /// Tracks the host's network interfaces and addresses through netlink notifications, and adds and removes addresses. One instance is shared
 /// by all resources.
 /// </summary>
+/// <param name="memory">The interfaces that were selected for virtual IPs.</param>
 [SuppressMessage("Design", "CA1001", Justification = "The instance and its thread live until the process exits.")]
-internal sealed class InterfaceMonitor
+internal sealed class InterfaceMonitor(InterfaceMemory memory)
 {
     private const int LinkGroup = 0x1;
     private const int Ipv4AddressGroup = 0x10;
@@ -21,11 +22,27 @@ internal sealed class InterfaceMonitor
     private readonly Lock _gate = new();
     private readonly byte[] _message = new byte[MessageBytesMax];
     private readonly List<AddressWatch> _watches = [];
+    private readonly Dictionary<IPAddress, IPNetwork?> _virtualSubnets = [];
     private InterfaceTable _table = new();
+    private InterfaceAddress[] _hostAddresses = [];
+    private int[] _connected = [];
+    private TaskCompletionSource _hostChanged = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private Socket? _notificationSocket;
     private Netlink? _netlink;
 
-    private sealed record AddressWatch(int InterfaceIndex, IPAddress Address, TaskCompletionSource Lost);
+    private sealed record AddressWatch(int InterfaceIndex, IPAddress Address, bool WasPresent)
+    {
+        public TaskCompletionSource Changed { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    }
+
+    /// <summary>Completes when a carrier or one of the host's own addresses next comes or goes.</summary>
+    public Task NextHostChange
+    {
+        get
+        {
+            lock (_gate) return _hostChanged.Task;
+        }
+    }
 
     /// <summary>Returns the network interface with the given name.</summary>
     /// <exception cref="ResourceException">The interface does not exist.</exception>
@@ -33,18 +50,19 @@ internal sealed class InterfaceMonitor
 
     public HostInterface? FindByName(string name) => Query(table => table.FindByName(name));
 
+    public HostInterface? FindByIndex(int index) => Query(table => table.FindByIndex(index));
+
     /// <summary>Returns the interface on whose network a virtual IP is served. It is never the device of a virtual MAC address.</summary>
-    /// <param name="name">The configured interface, or null to select it by route.</param>
+    /// <param name="name">The configured interface, or null to leave the choice to <see cref="InterfaceSelector"/>.</param>
     /// <exception cref="ResourceException">There is no such interface.</exception>
     public HostInterface GetServingInterface(string? name, IPAddress address)
     {
-        var nic = name is null ? GetByRoute(address) : GetByName(name);
+        var nic = name is null ? new InterfaceSelector(this, memory).Select(address) : GetByName(name);
         return FindParent(nic) ?? nic;
     }
 
     /// <summary>Returns the parent of a virtual MAC address's device, or null for any other interface.</summary>
-    public HostInterface? FindParent(HostInterface nic) =>
-        nic.VirtualMacParent is { } index ? Query(table => table.FindByIndex(index)) : null;
+    public HostInterface? FindParent(HostInterface nic) => nic.VirtualMacParent is { } index ? FindByIndex(index) : null;
 
     /// <summary>
     /// Returns the interface that already has a virtual IP, or null. A link-local address counts only on the configured interface.
@@ -53,24 +71,64 @@ internal sealed class InterfaceMonitor
         ? FindByName(name) is { } nic && HasAddress(nic, address) ? nic : null
         : FindInterfaceWithAddress(address);
 
-    /// <summary>Returns the network interface through which this host routes to an address.</summary>
-    /// <exception cref="ResourceException">There is no route to the address.</exception>
-    public HostInterface GetByRoute(IPAddress address)
+    /// <summary>Returns the network interface through which this host routes to an address, or null if there is no route.</summary>
+    public HostInterface? FindByRoute(IPAddress address)
     {
         try
         {
             using var socket = new Socket(address.AddressFamily, SocketType.Dgram, ProtocolType.Udp);
             socket.Connect(address, DiscardPort);   // Connecting a UDP socket only selects a route. Nothing is sent.
             var localAddress = ((IPEndPoint)socket.LocalEndPoint!).Address;   // Connect has bound the socket.
-            if (FindInterfaceWithAddress(localAddress) is { } nic) return nic;
+            return FindInterfaceWithAddress(localAddress);
         }
         catch (SocketException)
         {
-            // There is no route. The exception below reports that.
+            return null;
         }
-
-        throw new ResourceException($"this node has no route to {address}; set the interface explicitly");
     }
+
+    /// <summary>Records that an address is a virtual IP of this keeper, and so none of the host's own.</summary>
+    /// <param name="subnet">The subnet of the address, or null if that is not known yet.</param>
+    public void MarkVirtual(IPAddress address, IPNetwork? subnet)
+    {
+        lock (_gate)
+        {
+            _virtualSubnets[address] = subnet;
+            if (_table.FindInterfaceWithAddress(address) is not null) NotifyWatchers();
+        }
+    }
+
+    public void UnmarkVirtual(IPAddress address)
+    {
+        lock (_gate)
+        {
+            if (_virtualSubnets.Remove(address) && FindInterfaceWithAddress(address) is not null) NotifyWatchers();
+        }
+    }
+
+    public bool IsVirtual(IPAddress address)
+    {
+        lock (_gate) return _virtualSubnets.ContainsKey(address);
+    }
+
+    /// <summary>Returns whether an address lies in the subnet of a virtual IP that runs on this node.</summary>
+    public bool IsInVirtualSubnet(IPAddress address)
+    {
+        lock (_gate) return _virtualSubnets.Values.Any(subnet => subnet?.Contains(address) == true);
+    }
+
+    /// <summary>
+    /// Returns the host's own global addresses of a virtual IP's family. Those whose subnet contains it come first, the narrowest in front.
+    /// </summary>
+    public IEnumerable<InterfaceAddress> ListHostAddresses(IPAddress virtualIp) =>
+        from each in Query(_ => _hostAddresses)
+        where each.Address.AddressFamily == virtualIp.AddressFamily && !each.Address.Equals(virtualIp)
+        orderby each.Subnet.Contains(virtualIp) ? each.PrefixLength : 0 descending, each.Order
+        select each;
+
+    /// <summary>Returns the entries of an address on an interface, one for each prefix length.</summary>
+    public List<InterfaceAddress> ListEntries(HostInterface nic, IPAddress address) =>
+        Query(table => table.ListEntries(nic.Index, address));
 
     /// <summary>Returns the interface on which an address is configured, or null if there is none.</summary>
     public HostInterface? FindInterfaceWithAddress(IPAddress address) => Query(table => table.FindInterfaceWithAddress(address));
@@ -107,30 +165,14 @@ internal sealed class InterfaceMonitor
     public int RemoveAddress(HostInterface nic, IPAddress address, int prefixLength) =>
         SendRequest(nic.BuildRemoveRequest(address, prefixLength));
 
-    /// <summary>Completes when the interface loses the address or its carrier.</summary>
-    public Task WaitForAddressOrLinkLossAsync(HostInterface nic, IPAddress address, CancellationToken cancellationToken)
+    /// <summary>Begins to watch an address. Call this before looking at the interface, so that no change is missed.</summary>
+    /// <returns>A task that completes when the address comes or goes, at the <see cref="NextHostChange"/>, or on cancellation.</returns>
+    public async Task WatchAsync(HostInterface nic, IPAddress address, CancellationToken cancellationToken)
     {
-        var watch = new AddressWatch(nic.Index, address, new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously));
-        lock (_gate)
-        {
-            ApplyNotifications();
-            if (IsLost(watch)) return Task.CompletedTask;
-            _watches.Add(watch);
-        }
-
-        return WaitAsync(watch, cancellationToken);
-    }
-
-    private async Task WaitAsync(AddressWatch watch, CancellationToken cancellationToken)
-    {
-        try
-        {
-            await watch.Lost.Task.WaitAsync(cancellationToken);
-        }
-        finally
-        {
-            lock (_gate) _watches.Remove(watch);
-        }
+        AddressWatch watch;
+        lock (_gate) _watches.Add(watch = new AddressWatch(nic.Index, address, HasAddress(nic, address)));
+        await watch.Changed.Task.WaitAsync(cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        lock (_gate) _watches.Remove(watch);
     }
 
     private int SendRequest(HostInterface nic, IPAddress address, byte[] message)
@@ -140,9 +182,6 @@ internal sealed class InterfaceMonitor
             _ = SendRequest(nic.BuildPromoteSecondariesRequest());
         return SendRequest(message);
     }
-
-    private bool IsLost(AddressWatch watch) =>
-        !_table.HasCarrier(watch.InterfaceIndex) || !_table.HasAddress(watch.InterfaceIndex, watch.Address);
 
     private static bool PromotesSecondaries(HostInterface nic)
     {
@@ -200,7 +239,25 @@ internal sealed class InterfaceMonitor
 
         if (_table.IsLoaded && !isChanged) return;
         if (!_table.IsLoaded) _table = InterfaceTable.Load(_netlink ??= new Netlink(Netlink.RouteProtocol));
-        foreach (var watch in _watches.Where(IsLost)) watch.Lost.TrySetResult();
+        NotifyWatchers();
+    }
+
+    private void NotifyWatchers()
+    {
+        InterfaceAddress[] own = [.. _table.Addresses.Where(each => each.IsGlobal && !_virtualSubnets.ContainsKey(each.Address))];
+        int[] connected = [.. _table.Connected];
+        var hasHostChanged = !own.SequenceEqual(_hostAddresses) || !connected.SequenceEqual(_connected);
+        if (hasHostChanged)
+        {
+            (_hostAddresses, _connected) = (own, connected);
+            _hostChanged.SetResult();
+            _hostChanged = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        }
+
+        foreach (var watch in _watches)
+        {
+            if (hasHostChanged || _table.HasAddress(watch.InterfaceIndex, watch.Address) != watch.WasPresent) watch.Changed.TrySetResult();
+        }
     }
 
     private void Run()

@@ -20,10 +20,16 @@ internal sealed class InterfaceTable
     private const int MacBytes = 6;
 
     private readonly Dictionary<int, (HostInterface Interface, bool HasCarrier)> _interfaces = [];
-    private readonly Dictionary<IPAddress, List<(int Interface, int PrefixLength)>> _addresses = [];
+    private readonly Dictionary<IPAddress, List<InterfaceAddress>> _addresses = [];
+    private long _addedCount;
 
     /// <summary>Whether the table was initialized from a full dump. If not, it contains only the changes received so far.</summary>
     public bool IsLoaded { get; private init; }
+
+    public IEnumerable<InterfaceAddress> Addresses => _addresses.Values.SelectMany(static each => each);
+
+    /// <summary>The indexes of the interfaces that have a carrier.</summary>
+    public IEnumerable<int> Connected => _interfaces.Keys.Where(HasCarrier);
 
     /// <summary>Loads all current interfaces and addresses from the kernel.</summary>
     public static InterfaceTable Load(Netlink kernel)
@@ -58,6 +64,9 @@ internal sealed class InterfaceTable
     public bool HasAddress(int nic, IPAddress address) =>
         _addresses.TryGetValue(WithoutScope(address), out var owners) && owners.Exists(owner => owner.Interface == nic);
 
+    public List<InterfaceAddress> ListEntries(int nic, IPAddress address) =>
+        _addresses.GetValueOrDefault(WithoutScope(address))?.FindAll(owner => owner.Interface == nic) ?? [];
+
     public bool IsLocalMac(ReadOnlySpan<byte> mac)
     {
         foreach (var (nic, _) in _interfaces.Values)
@@ -71,14 +80,10 @@ internal sealed class InterfaceTable
     /// <summary>Returns the prefix length of the interface's subnet that contains the address, or null if none does.</summary>
     public int? FindPrefixLength(int nic, IPAddress address)
     {
-        // If the address is already configured (by a previous keeper), use its own prefix length.
-        if (_addresses.TryGetValue(WithoutScope(address), out var owners)
-            && owners.Find(owner => owner.Interface == nic) is { PrefixLength: > 0 } own)
-            return own.PrefixLength;
-        return _addresses.Where(each => each.Key.AddressFamily == address.AddressFamily)
-            .SelectMany(
-                each => each.Value.Where(owner => owner.Interface == nic && GetSubnet(each.Key, owner.PrefixLength).Contains(address)))
-            .Max(static owner => (int?)owner.PrefixLength);
+        // A virtual IP that waits for the host's address has the full length, which says nothing about the subnet.
+        var lengths = Addresses.Where(each => each.Interface == nic && each.Subnet.Contains(address)).ToLookup(
+            each => each.PrefixLength < address.GetAddressBytes().Length * 8, static each => (int?)each.PrefixLength);
+        return lengths[true].Max() ?? lengths[false].Max();
     }
 
     /// <summary>Applies all netlink messages in one datagram.</summary>
@@ -126,14 +131,17 @@ internal sealed class InterfaceTable
         // On a point-to-point link, IFA_LOCAL (2) is the local address and IFA_ADDRESS (1) is the peer's.
         if ((attributes[2].Any() ? attributes[2] : attributes[1]).FirstOrDefault() is not { Length: > 0 } bytes) return;
         var address = new IPAddress(bytes.Span);
-        var owner = (Interface: BinaryPrimitives.ReadInt32LittleEndian(body.Span[4..]), PrefixLength: (int)body.Span[1]);
-        RemoveAddressEntries(address, each => each == owner);
-        if (type == DeleteAddress) return;
+        var (nic, prefixLength) = (BinaryPrimitives.ReadInt32LittleEndian(body.Span[4..]), (int)body.Span[1]);
+        if (type == DeleteAddress) RemoveAddressEntries(address, each => each.Interface == nic && each.PrefixLength == prefixLength);
+
+        // The kernel also reports an address when its lifetime is renewed or it is promoted. It keeps its place then.
+        if (type == DeleteAddress || ListEntries(nic, address).Exists(each => each.PrefixLength == prefixLength)) return;
+        var owner = new InterfaceAddress(address, nic, prefixLength, IsGlobal: body.Span[3] == 0, ++_addedCount);
         if (_addresses.TryGetValue(address, out var owners)) owners.Add(owner);
         else _addresses[address] = [owner];
     }
 
-    private void RemoveAddressEntries(IPAddress address, Predicate<(int Interface, int PrefixLength)> condition)
+    private void RemoveAddressEntries(IPAddress address, Predicate<InterfaceAddress> condition)
     {
         if (_addresses.TryGetValue(address, out var owners) && owners.RemoveAll(condition) > 0 && owners.Count == 0)
             _addresses.Remove(address);
@@ -141,11 +149,4 @@ internal sealed class InterfaceTable
 
     /// <summary>Strips the IPv6 scope ID, because the same address may appear with or without one.</summary>
     private static IPAddress WithoutScope(IPAddress address) => new(address.GetAddressBytes());
-
-    private static IPNetwork GetSubnet(IPAddress address, int prefixLength)
-    {
-        var bytes = address.GetAddressBytes();
-        for (var bit = prefixLength; bit < bytes.Length * 8; bit++) bytes[bit / 8] &= (byte)~(0x80 >> (bit % 8));
-        return new IPNetwork(new IPAddress(bytes), prefixLength);
-    }
 }

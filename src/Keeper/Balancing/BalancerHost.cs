@@ -30,18 +30,12 @@ internal sealed class BalancerHost(InterfaceMonitor interfaces)
                 .Select(static name => FindIfOff($"net/ipv4/conf/{name}/forwarding")).FirstOrDefault(static each => each is not null);
     }
 
+    /// <summary>Returns null if there is no route, which the server's health check reports.</summary>
     private string? FindInterface(string text)
     {
-        try
-        {
-            var address = IPAddress.Parse(text);
-            return IPAddress.IsLoopback(address)
-                ? null : (interfaces.FindInterfaceWithAddress(address) ?? interfaces.GetByRoute(address)).Name;
-        }
-        catch (ResourceException)
-        {
-            return null;   // There is no route, which the server's health check reports.
-        }
+        var address = IPAddress.Parse(text);
+        return IPAddress.IsLoopback(address)
+            ? null : (interfaces.FindInterfaceWithAddress(address) ?? interfaces.FindByRoute(address))?.Name;
     }
 
     private static string? FindIfOff(string sysctl)

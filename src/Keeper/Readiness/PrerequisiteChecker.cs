@@ -60,4 +60,8 @@ internal sealed class PrerequisiteChecker(IReadOnlyList<IResourceType> types, St
 /// <summary>The readiness check of one resource.</summary>
 /// <param name="ReadsFiles">The check blocks for as long as a file system hangs.</param>
 /// <param name="FindFault">Runs the check. Returns null if nothing is known to be missing.</param>
-internal sealed record PrerequisiteCheck(string Name, bool ReadsFiles, Func<PrerequisiteFault?> FindFault);
+internal sealed record PrerequisiteCheck(string Name, bool ReadsFiles, Func<PrerequisiteFault?> FindFault)
+{
+    /// <summary>Returns a task that completes when the result may have changed. Null if only the periodic check can tell.</summary>
+    public Func<Task>? GetNextChange { get; init; }
+}

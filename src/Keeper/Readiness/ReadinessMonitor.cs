@@ -9,6 +9,9 @@ internal sealed class ReadinessMonitor(PrerequisiteChecker checker, ChannelWrite
 {
     private static readonly TimeSpan Interval = TimeSpan.FromSeconds(2);
 
+    /// <summary>The pause before a round that a change has caused. Changes of an interface come in bursts.</summary>
+    private static readonly TimeSpan ChangePause = TimeSpan.FromMilliseconds(100);
+
     /// <summary>How long a round waits for the file systems. After that, it reports the previous findings about files.</summary>
     private static readonly TimeSpan FileTimeout = TimeSpan.FromMilliseconds(200);
 
@@ -62,6 +65,8 @@ internal sealed class ReadinessMonitor(PrerequisiteChecker checker, ChannelWrite
         Task<MissingPrerequisite[]>? reading = null;
         while (!stopped.IsCancellationRequested)
         {
+            Task[] changes = [.. checks.Select(static check => check.GetNextChange?.Invoke()).OfType<Task>().Distinct()];
+
             // At most one thread waits for a hung file system.
             reading ??= Task.Run(() => CheckFiles(checks), CancellationToken.None);
             await ((Task)reading.WaitAsync(FileTimeout, time, stopped)).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
@@ -69,7 +74,9 @@ internal sealed class ReadinessMonitor(PrerequisiteChecker checker, ChannelWrite
 
             MissingPrerequisite[] current = [.. files.UnionBy(Run(checks, readingFiles: false), static each => each.Name)];
             if (reported?.SequenceEqual(current) != true && events.TryWrite(new KeeperEvent.Readiness(current))) reported = current;
-            await Task.Delay(Interval, time, stopped).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            var interval = Task.Delay(Interval, time, stopped);
+            if (await Task.WhenAny([interval, .. changes]) != interval)
+                await Task.Delay(ChangePause, time, stopped).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
     }
 }

@@ -3,7 +3,6 @@ using System.Net;
 using System.Net.Sockets;
 using Membership.Keeper.Addresses;
 using Membership.Keeper.Routers;
-using Membership.KeeperContract;
 using Membership.Linux;
 
 namespace Membership.Keeper.Resources;
@@ -17,7 +16,7 @@ internal sealed class IpResource : IResource
 {
     private static readonly TimeSpan RemovalRetryInterval = TimeSpan.FromMilliseconds(50);
 
-    /// <summary>The interval between checks of an address that is missing or has no carrier during maintenance.</summary>
+    /// <summary>How often to check whether maintenance has ended.</summary>
     private static readonly TimeSpan MaintenancePollInterval = TimeSpan.FromMilliseconds(250);
 
     private static readonly TimeSpan KernelSettingsInterval = TimeSpan.FromSeconds(1);
@@ -33,13 +32,13 @@ internal sealed class IpResource : IResource
     private readonly RouterSeat _router;
     private readonly AddressAnnouncer _announcer;
     private readonly MaintenanceFlag _maintenance;
-    private readonly Func<LeaseExpiryPolicy?> _getExpiryPolicy;
+    private readonly HoldContext _hold;
     private readonly Action<string> _log;
     private readonly TimeProvider _time;
     private readonly SemaphoreSlim _healthChanged = new(0);
     private readonly CancellationTokenSource _stopping = new();
     private readonly TaskCompletionSource<string> _ended = new(TaskCreationOptions.RunContinuationsAsynchronously);
-    private HostInterface? _nic;        // Set once the address may be configured on it.
+    private AddressAssignment? _assignment;   // Set once the address may be configured.
     private bool _isGuarded;
     private bool _usesMacDevice;
     private bool _wasLeftToOperator;   // The address or its link was lost during maintenance.
@@ -50,7 +49,7 @@ internal sealed class IpResource : IResource
     /// <param name="guard">Creates the handle to the nftables guard for an address.</param>
     public IpResource(HoldContext hold, AddressServices services, Func<IPAddress, AddressGuardHandle> guard)
     {
-        (var record, _time, _getExpiryPolicy) = (hold.Record, hold.Time, hold.GetExpiryPolicy);
+        (var record, _time, _hold) = (hold.Record, hold.Time, hold);
         var settings = IpSettings.Parse(record.Settings);
         ((_address, _prefixLength), _interfaceName) = (settings.GetAddress(), settings.Interface);
         (_interfaces, _listenerPool, _macDevices, var routers, var contested) = services;
@@ -97,13 +96,14 @@ internal sealed class IpResource : IResource
         _usesMacDevice = _mac is not null;
         if (_mac is not null) nic = _macDevices.Acquire(_mac, nic);
         if (_guard.RemainingLeaseMs == 0) throw new ResourceException("the lease expired before the address could be added");
-        if (_interfaces.AddAddress(nic, _address, _prefixLength) is not 0 and var errno)
+        var assignment = new AddressAssignment(_interfaces, nic, _address, _prefixLength, _time);
+        if (assignment.Add() is not 0 and var errno)
             throw new ResourceException($"cannot add {_address} to {nic.Name}: {Libc.Describe(errno)}");
-        _nic = nic;
+        _assignment = assignment;
         if (_guard.RemainingLeaseMs == 0) throw new ResourceException("the lease expired before the address became active");
         // Announce immediately: until then, clients send to the previous owner.
         _announcer.AnnounceNow();
-        StartMonitoring(nic, _time.GetTimestamp());
+        StartMonitoring(assignment, _time.GetTimestamp());
         _router.Serve();
     }
 
@@ -116,12 +116,13 @@ internal sealed class IpResource : IResource
         {
             var nic = FindInterface();
             _announcer.Open(_listenerPool, nic, _mac);
-            _nic = nic = (_mac is null ? null : _interfaces.FindByName(_mac.Device)) ?? nic;
+            nic = (_mac is null ? null : _interfaces.FindByName(_mac.Device)) ?? nic;
+            _assignment = new AddressAssignment(_interfaces, nic, _address, _prefixLength, _time);
             // Do not restore a missing address. It may have been stopped and moved to another node before the state file was updated.
-            var isIntact = _interfaces.HasAddress(nic, _address) && _interfaces.UpdateAddress(nic, _address, _prefixLength) == 0;
+            var isIntact = _assignment.TryAdopt();
             _wasLeftToOperator = _maintenance.IsSet;
             if (_wasLeftToOperator && FindFault(nic) is { } fault) SetHealth(fault);
-            if (isIntact || _wasLeftToOperator) StartMonitoring(nic, takenAt: null);
+            if (isIntact || _wasLeftToOperator) StartMonitoring(_assignment, takenAt: null);
             else if (_router.HasRouter) _router.Yield();   // The previous keeper was waiting as a backup.
             else _ended.TrySetResult($"{_address} is no longer configured on {nic.Name}");
             if (isIntact) _router.Serve();
@@ -173,12 +174,8 @@ internal sealed class IpResource : IResource
         await _router.LeaveAsync();
         await _stopping.CancelAsync();
         await _monitoringTask;
-        if (_nic is { } nic)
-        {
-            await _time.PollUntilAsync(
-                () => _interfaces.RemoveAddress(nic, _address, _prefixLength) is 0 or Libc.Eaddrnotavail or Libc.Enodev,
-                RemovalRetryInterval, CancellationToken.None);
-        }
+        if (_assignment is { } assignment)
+            await _time.PollUntilAsync(() => assignment.Remove() == 0, RemovalRetryInterval, CancellationToken.None);
 
         // An operator may have added the address again with another prefix length, or on another interface.
         while (_wasLeftToOperator && !_address.IsIPv6LinkLocal && _interfaces.FindAssignment(_address) is var (other, prefixLength))
@@ -188,6 +185,7 @@ internal sealed class IpResource : IResource
 
         if (_usesMacDevice && _mac is not null && _guard.Mac is { } guarded) _macDevices.Release(_mac, guarded.Interface);
         _usesMacDevice = false;
+        if (_isGuarded) _interfaces.UnmarkVirtual(_address);
         if (_isGuarded) await _guard.RemoveAsync();
         _announcer.Close();
     }
@@ -197,6 +195,7 @@ internal sealed class IpResource : IResource
     {
         await _stopping.CancelAsync();
         await _monitoringTask;
+        if (_isGuarded) _interfaces.UnmarkVirtual(_address);
         if (_isGuarded) await _guard.RemoveAsync();
         _announcer.Close();
     }
@@ -220,12 +219,12 @@ internal sealed class IpResource : IResource
     }
 
     /// <param name="takenAt">The timestamp at which the address was added, or null if a previous keeper added it.</param>
-    private void StartMonitoring(HostInterface nic, long? takenAt) => _monitoringTask = Task.WhenAll(
+    private void StartMonitoring(AddressAssignment assignment, long? takenAt) => _monitoringTask = Task.WhenAll(
         Task.Run(() => RunAsync(() => _guard.MaintainAsync(AnnounceAddress, _stopping.Token))),
-        Task.Run(() => RunAsync(() => WatchInterfaceAsync(nic))),
+        Task.Run(() => RunAsync(() => WatchInterfaceAsync(assignment))),
         Task.Run(() => RunAsync(WatchKernelSettingsAsync)),
         Task.Run(() => RunAsync(() => _announcer.AnnounceAsync(_stopping.Token))),
-        Task.Run(() => RunAsync(() => _announcer.WatchConflictsAsync(nic, takenAt, _stopping.Token))));
+        Task.Run(() => RunAsync(() => _announcer.WatchConflictsAsync(assignment.Interface, takenAt, _stopping.Token))));
 
     private async Task RunAsync(Func<Task> work)
     {
@@ -247,40 +246,29 @@ internal sealed class IpResource : IResource
         }
     }
 
-    private async Task WatchInterfaceAsync(HostInterface nic)
+    private async Task WatchInterfaceAsync(AddressAssignment assignment)
     {
-        while (true)
+        var watcher = new AddressWatcher(_address, assignment, _interfaces, _guard, _router, _hold, AnnounceAddress);
+        var (nic, changed) = (assignment.Interface, Task.CompletedTask);
+        while (!_stopping.IsCancellationRequested)
         {
-            if (_health.Health == Health.Healthy) await _interfaces.WaitForAddressOrLinkLossAsync(nic, _address, _stopping.Token);
-            await RideThroughAsync(nic);
-            var fault = FindFault(nic);
-            for (; fault is not null && _maintenance.IsSet; fault = FindFault(nic))
+            if (changed.IsCompleted)
             {
-                _wasLeftToOperator = true;
-                SetHealth(fault);
-                await Task.Delay(MaintenancePollInterval, _time, _stopping.Token);
+                await changed;
+                changed = _interfaces.WatchAsync(nic, _address, _stopping.Token);
             }
 
-            if (!_interfaces.HasCarrier(nic)) throw new ResourceException($"interface {nic.Name} lost its carrier (link down)");
-            // An address that was removed during maintenance is not restored, because the operator may have moved it to another host.
-            if (fault is not null && _health.IsStopped) throw new ResourceException($"it was removed from {nic.Name} during maintenance");
-            if (fault is not null) RestoreAddress(nic);
-            SetHealth(HealthCheckResult.Healthy);
-            AnnounceAddress();
-            await Task.Delay(RemovalRetryInterval, _time, _stopping.Token);   // Avoid a busy loop if something keeps removing the address.
-        }
-    }
+            var isInMaintenance = _maintenance.IsSet;
+            var fault = isInMaintenance ? FindFault(nic) : null;
+            _wasLeftToOperator |= fault is not null;
 
-    /// <summary>Waits while a lost carrier is no failure yet, and while a removed address cannot be restored without a lease.</summary>
-    private async Task RideThroughAsync(HostInterface nic)
-    {
-        if (!_interfaces.HasCarrier(nic)) _log($"interface {nic.Name} has lost its carrier");
-        var loss = new CarrierLoss(_time);
-        await _time.PollUntilAsync(
-            () => _maintenance.IsSet || (_interfaces.HasCarrier(nic)
-                ? _guard.RemainingLeaseMs > 0
-                : loss.HasFailed(_getExpiryPolicy(), _guard.RemainingLeaseMs)),
-            CarrierLoss.CheckInterval, _stopping.Token);
+            // An address that was removed during maintenance is not restored, because the operator may have moved it to another host.
+            if (!isInMaintenance && _health.IsStopped && !_interfaces.HasAddress(nic, _address))
+                throw new ResourceException($"it was removed from {nic.Name} during maintenance");
+            var wait = isInMaintenance ? MaintenancePollInterval : watcher.Settle() ? Timeout.InfiniteTimeSpan : CarrierLoss.CheckInterval;
+            SetHealth(fault ?? HealthCheckResult.Healthy);
+            await changed.WaitAsync(wait, _time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);   // a timeout is expected
+        }
     }
 
     private async Task WatchKernelSettingsAsync()
@@ -304,17 +292,6 @@ internal sealed class IpResource : IResource
         if (health == _health) return;
         _health = health;
         _healthChanged.Release();
-    }
-
-    /// <summary>
-    /// Restores the address after something removed it, as network services do when they start. This is not a failure, because the guard
-    /// stayed in place.
-    /// </summary>
-    private void RestoreAddress(HostInterface nic)
-    {
-        if (_guard.RemainingLeaseMs == 0) throw new ResourceException($"another program removed it from {nic.Name}");
-        if (_interfaces.AddAddress(nic, _address, _prefixLength) is not (0 or Libc.Eexist) and var errno)
-            throw new ResourceException($"another program removed it from {nic.Name}, and it cannot be restored: {Libc.Describe(errno)}");
-        _log($"restored {_address} after another program removed it from {nic.Name}");
+        if (health.Health == Health.Healthy) AnnounceAddress();
     }
 }

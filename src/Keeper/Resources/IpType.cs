@@ -57,7 +57,10 @@ internal sealed class IpType(KeeperServices services) : IResourceType
     public PrerequisiteCheck? CreateReadinessCheck(KeeperCommand.AddReadinessTarget target)
     {
         var settings = IpSettings.Parse(target.Settings);
-        return new PrerequisiteCheck(target.Name, ReadsFiles: false, () => CheckInterface(target, settings));
+        return new PrerequisiteCheck(target.Name, ReadsFiles: false, () => CheckInterface(target, settings))
+        {
+            GetNextChange = () => Interfaces.NextHostChange,
+        };
     }
 
     /// <summary>Installs the nftables guard for all addresses in one step, because the previous keeper may use another format.</summary>
@@ -65,6 +68,7 @@ internal sealed class IpType(KeeperServices services) : IResourceType
     {
         List<GuardedAddress> addresses = [.. records.Select(AdoptAddress)];
         if (addresses.Count == 0) return;
+        foreach (var each in addresses) Interfaces.MarkVirtual(each.Address, subnet: null);
         var guard = _guardWorker.GetGuard(services.Lease.HandledExpiryCount);
         try
         {
@@ -98,11 +102,10 @@ internal sealed class IpType(KeeperServices services) : IResourceType
         try
         {
             var (address, prefixLength) = settings.GetAddress();
-            var nic = settings.Interface is { } name ? Interfaces.GetByName(name) : Interfaces.GetByRoute(address);
+            var nic = Interfaces.GetServingInterface(settings.Interface, address);
             if (!Interfaces.HasCarrier(nic)) return PrerequisiteFault.NoCarrier;
             if (prefixLength == 0) _ = Interfaces.GetPrefixLength(nic, address);
-            return services.Routers.Find(target.Name) is not null
-                && services.Routers.MustListen(target.Name, Interfaces.GetServingInterface(settings.Interface, address))
+            return services.Routers.Find(target.Name) is not null && services.Routers.MustListen(target.Name, nic)
                 ? PrerequisiteFault.RouterListening
                 : null;
         }

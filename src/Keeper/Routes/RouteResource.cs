@@ -1,3 +1,4 @@
+using System.Net;
 using Membership.Keeper.Addresses;
 using Membership.Keeper.Resources;
 using Membership.Linux;
@@ -41,7 +42,7 @@ internal sealed class RouteResource(RouteSettings settings, InterfaceMonitor int
         if (hold.Maintenance.IsSet) return Task.FromResult(HealthCheckResult.Healthy);
         var errno = Add(flags: 0);
         if (errno == 0) hold.Log($"restored the route to {settings.To}, which had been removed");
-        return Task.FromResult(errno is 0 or Libc.Eexist
+        return Task.FromResult(errno is 0 or Libc.Eexist || AwaitsVirtualIp(errno)
             ? HealthCheckResult.Healthy
             : new HealthCheckResult(Health.Exited, Describe(errno)));
     }
@@ -51,6 +52,15 @@ internal sealed class RouteResource(RouteSettings settings, InterfaceMonitor int
         : Task.CompletedTask;
 
     public void ForceStop() => _isExpired = true;
+
+    /// <summary>The gateway or the source is missing while a virtual IP's interface changes. That address decides what fails.</summary>
+    private bool AwaitsVirtualIp(int errno) => errno switch
+    {
+        Libc.Enetunreach or Libc.Ehostunreach or Libc.Enetdown =>
+            settings.Via is { } via && interfaces.IsInVirtualSubnet(IPAddress.Parse(via)),
+        Libc.Einval => settings.Source is { } source && interfaces.IsVirtual(IPAddress.Parse(source)),
+        _ => false,
+    };
 
     private int Add(int flags) => _isExpired
         ? throw new ResourceException("the lease expired before the route could be added")

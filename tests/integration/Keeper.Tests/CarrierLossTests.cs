@@ -13,6 +13,7 @@ public class CarrierLossTests
     [InlineData(0, 3, new long[] { 100, 140, 90, 140, 90 })]
     [InlineData(250, 5, new long[] { 100, 140, 90, 140, 90, 140 })]
     [InlineData(250, null, new long[] { 40, 45, 45, 0, 0, 0, 0 })]
+    [InlineData(200, 8, new long[] { 100, 50, 0, 0, 0, 140, 140, 140, 140 })]
     public void Address_fails_only_after_its_grace_and_while_the_lease_is_renewed(long graceMs, int? failingCheck, long[] remainingMs)
     {
         var time = new FakeTimeProvider();
@@ -27,6 +28,24 @@ public class CarrierLossTests
         }
 
         Assert.Equal(failingCheck, failedAt);
+    }
+
+    [Fact]
+    public void Grace_begins_again_when_another_node_becomes_better_off()
+    {
+        var time = new FakeTimeProvider();
+        var loss = new CarrierLoss(time);
+        bool HasFailedAfter(int seconds, long graceMs)
+        {
+            time.Advance(TimeSpan.FromSeconds(seconds));
+            return loss.HasFailed(new(LeaseExpiryAction.Silence, 8000, Guarded: false, []) { CarrierGraceMs = graceMs }, 900);
+        }
+
+        Assert.False(HasFailedAfter(0, 3000));
+        Assert.False(HasFailedAfter(60, long.MaxValue));
+        Assert.False(HasFailedAfter(1, 3000));
+        Assert.False(HasFailedAfter(2, 3000));
+        Assert.True(HasFailedAfter(1, 3000));
     }
 
     [Fact]

@@ -1,0 +1,78 @@
+using System.Net;
+using System.Net.Sockets;
+using Membership.Linux;
+
+namespace Membership.Keeper.Addresses;
+
+/// <summary>Keeps a virtual IP on its interface in such a way that the host does not take it as the source of its connections.</summary>
+/// <remarks>
+/// An IPv4 address stays behind the host's own. While that is absent, it is a /32, so that no route leads through it. Each change adds the
+/// new entry before it removes the old one, so connections and routes that use the address stay. The methods that return a number return 0
+/// or an errno. Calls must not overlap.
+/// </remarks>
+internal sealed class AddressAssignment(
+    InterfaceMonitor interfaces, HostInterface nic, IPAddress address, int prefixLength, TimeProvider time)
+{
+    private const int FullLength = 32;
+
+    /// <summary>How long the host's address may be absent despite a carrier. After that, the virtual IP serves the subnet alone.</summary>
+    private static readonly TimeSpan HostAddressTimeout = TimeSpan.FromSeconds(10);
+
+    private bool _expectsHostAddress;
+    private long? _absentSince;
+
+    public HostInterface Interface => nic;
+
+    private bool IsIpv4 => address.AddressFamily is AddressFamily.InterNetwork;
+
+    /// <summary>Looks at the interface, and returns true if the host's own address in the subnet is gone and may still return.</summary>
+    public bool AwaitsHostAddress()
+    {
+        var isPresent = FindHostAddress()?.Subnet.Contains(address) == true;
+        _absentSince = isPresent || !interfaces.HasCarrier(nic) ? null : _absentSince ?? time.GetTimestamp();
+        var isOverdue = _absentSince is { } since && time.GetElapsedTime(since) >= HostAddressTimeout;
+        _expectsHostAddress = isPresent || (_expectsHostAddress && !isOverdue);
+        return _expectsHostAddress && !isPresent;
+    }
+
+    public int Add()
+    {
+        interfaces.MarkVirtual(address, InterfaceAddress.GetSubnet(address, prefixLength));
+        return interfaces.AddAddress(nic, address, ChooseLength());
+    }
+
+    /// <summary>Takes the address over from a previous keeper. Returns false if it is not on the interface.</summary>
+    public bool TryAdopt()
+    {
+        interfaces.MarkVirtual(address, InterfaceAddress.GetSubnet(address, prefixLength));
+        if (interfaces.ListEntries(nic, address) is not [var entry, ..]) return false;
+        _expectsHostAddress = IsIpv4 && entry.PrefixLength != prefixLength;
+        return interfaces.UpdateAddress(nic, address, entry.PrefixLength) == 0;
+    }
+
+    /// <summary>Corrects the prefix length and the position of an IPv4 address. A missing address stays missing.</summary>
+    public int Arrange()
+    {
+        var length = ChooseLength();
+        if (!IsIpv4 || interfaces.ListEntries(nic, address) is not [_, ..] entries) return 0;
+        var isInFront = FindHostAddress() is { } own && own.Interface == nic.Index
+            && entries.Exists(entry => entry.PrefixLength == length && entry.Order < own.Order);
+        if (isInFront && Replace(length == FullLength ? FullLength - 1 : FullLength) is not 0 and var errno) return errno;
+        return isInFront || entries.Exists(entry => entry.PrefixLength != length) ? Replace(length) : 0;
+    }
+
+    public int Remove() => RemoveExcept(keptLength: null);
+
+    private int ChooseLength() => AwaitsHostAddress() && IsIpv4 ? FullLength : prefixLength;
+
+    private InterfaceAddress? FindHostAddress() =>
+        interfaces.ListHostAddresses(address).FirstOrDefault(each => each.Interface == (nic.VirtualMacParent ?? nic.Index));
+
+    private int Replace(int length) =>
+        interfaces.AddAddress(nic, address, length) is not (0 or Libc.Eexist) and var errno ? errno : RemoveExcept(length);
+
+    private int RemoveExcept(int? keptLength) => interfaces.ListEntries(nic, address)
+        .Where(entry => entry.PrefixLength != keptLength)
+        .Select(entry => interfaces.RemoveAddress(nic, address, entry.PrefixLength))
+        .FirstOrDefault(static errno => errno is not (0 or Libc.Eaddrnotavail or Libc.Enodev));
+}
