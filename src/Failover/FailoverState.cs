@@ -74,6 +74,9 @@ public sealed record ResourceStatus(
     /// <summary>The members that could not start the resource now, in ascending order. The owner is never among them.</summary>
     public IReadOnlyList<NotReadyNode> NotReady { get; init; } = [];
 
+    /// <summary>The resource's network interface has no carrier on the owner.</summary>
+    public bool LacksCarrier { get; init; }
+
     /// <summary>For a primary role and for each of its copies, the state of all those copies; otherwise null.</summary>
     public ReplicaSet? Replicas { get; init; }
 

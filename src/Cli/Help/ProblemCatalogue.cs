@@ -18,7 +18,7 @@ internal static class ProblemCatalogue
             "No action is needed; this takes less than a second. If it keeps happening, check the network links."),
         new("resource-down", "critical",
             "A [service](../guide/services.md) that should be running is not. It failed on every eligible node, or it is blocked. A "
-            + "wait for the probes of members is listed only after five seconds.",
+            + "wait for the probes of members is listed only after five seconds. An address without a carrier also counts.",
             "Fix the reported error, then run `mbr resource clear NAME`. For a blocked service, the problem names the resource or node "
             + "at the end of the chain of waits, and the command that ends the wait."),
         new("resource-unknown", "critical, warning",

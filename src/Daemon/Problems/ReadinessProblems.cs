@@ -7,7 +7,7 @@ using ResourceStatus = Membership.Failover.ResourceStatus;
 
 namespace Membership.Daemon.Problems;
 
-/// <summary>Detects standby nodes that could not take over a resource, because they lack its unit, program or interface.</summary>
+/// <summary>Detects standby nodes that lack a resource's unit, program or interface, and owners that lack a carrier.</summary>
 internal static class ReadinessProblems
 {
     private const string InstallAdvice = "Install the service";
@@ -18,6 +18,8 @@ internal static class ReadinessProblems
         ColocationGroups? groups = null;
         foreach (var resource in state.Resources)
         {
+            if (resource is { LacksCarrier: true, State: Failover.ResourceState.Running, IsHeld: false, Owner: { } unplugged })
+                yield return CreateCarrierProblem(resource.Spec.Name, facts.NameOf(unplugged));
             if (resource is not { NotReady.Count: > 0, Owner: { } owner, IsStopped: false, IsRemoved: false }) continue;
             groups ??= new ColocationGroups(state.Resources);
             var head = groups.FindHead(resource);
@@ -34,6 +36,11 @@ internal static class ReadinessProblems
             yield return CreateProblem(facts, resource.Spec.Name, notReady, hasReadyStandby);
         }
     }
+
+    private static Problem CreateCarrierProblem(string name, string owner) => new(
+        ProblemKind.ResourceDown, name, ProblemLevel.Critical, $"{name} is unreachable: its network interface on {owner} has no carrier.",
+        $"Check the cable, the switch and the interface on {owner}.")
+    { SuggestedCommand = $"mbr why {name}" };
 
     private static Problem CreateProblem(ProblemFacts facts, string name, List<NotReadyNode> notReady, bool hasReadyStandby)
     {

@@ -50,8 +50,9 @@ internal sealed class StatusBuilder(InstanceCatalog catalog, FencingPolicy fenci
         List<NotReadyNode>? notReady = null;
         foreach (var member in IsLive ? Members : [])
         {
-            if (member.NotReady is { } causes && causes.TryGetValue(resource.Spec.Name, out var cause) && member.Node != resource.Owner)
-                (notReady ??= []).Add(new NotReadyNode(member.Node, cause));
+            if (member.NotReady is not { } causes || !causes.TryGetValue(resource.Spec.Name, out var cause)) continue;
+            if (member.Node != resource.Owner) (notReady ??= []).Add(new NotReadyNode(member.Node, cause));
+            else if (cause == NotReadyCause.NoCarrier) resource = resource with { LacksCarrier = true };
         }
 
         return notReady is null ? resource : resource with { NotReady = notReady };

@@ -10,6 +10,7 @@ internal readonly record struct LapsePlan(LapsePolicy Policy, LapseTerms Terms);
 internal sealed class LapsePlanner
 {
     private readonly InstanceCatalog _catalog;
+    private readonly CarrierRule _carrier;
     private readonly NodeId _node;
     private readonly TimeSpan _grace;
     private readonly IReadOnlySet<string> _neverFrozen;
@@ -20,9 +21,10 @@ internal sealed class LapsePlanner
     private readonly Dictionary<Instance, LapseAction> _actions = [];
 
     /// <param name="neverFrozen">The instances that opt out of freezing.</param>
-    public LapsePlanner(InstanceCatalog catalog, NodeId node, TimeSpan grace, IReadOnlySet<string> neverFrozen)
+    public LapsePlanner(InstanceCatalog catalog, Candidate[] members, NodeId node, TimeSpan grace, IReadOnlySet<string> neverFrozen)
     {
         (_catalog, _node, _grace, _neverFrozen) = (catalog, node, grace, neverFrozen);
+        _carrier = new CarrierRule(catalog, members, node, grace);
         foreach (var entry in catalog.Entries.Where(entry => entry.Activity.FindGrant(node) is not null))
         {
             var (instance, spec) = (entry.Instance, entry.Spec);
@@ -37,19 +39,18 @@ internal sealed class LapsePlanner
     public LapsePlan Plan(Instance instance)
     {
         var (spec, head, action) = (instance.Spec, instance.FindHead(), ChooseAction(instance));
-        if (action == LapseAction.Stop) return new LapsePlan(LapsePolicy.Stop, default);
+        var isKept = _keptForHold.Contains(instance);
+        var isCostlyToMove = isKept || _exclusiveGroups.Contains(head) || _awaitedGroups.Contains(head);
+        var carrierGrace = spec.Capabilities.IsAddress ? _carrier.GetGrace(instance, isCostlyToMove) : TimeSpan.Zero;
+        if (action == LapseAction.Stop) return new LapsePlan(LapsePolicy.Stop with { CarrierGrace = carrierGrace }, default);
 
         // A silenced address serves nobody, but must not leave the held service behind it. No other node can run this node's copy.
-        var isKept = _keptForHold.Contains(instance);
         var isGuarded = spec.Exclusive || (isKept && spec.CopyOf is null && !_catalog[instance].Activity.IsHeld)
             || (action == LapseAction.Run && spec.CopyOf is null && (isKept || _exclusiveGroups.Contains(head)));
-
-        // An address that fails takes its group along, so it waits as long as that group would for an absent node.
-        var isCostlyToMove = isKept || _exclusiveGroups.Contains(head) || _awaitedGroups.Contains(head);
         var policy = new LapsePolicy(
             action, isKept ? null : _grace, isGuarded, [.. ListSupports(instance).Select(static each => each.Name)])
         {
-            CarrierGrace = spec.Capabilities.IsAddress && isCostlyToMove ? _grace : TimeSpan.Zero,
+            CarrierGrace = carrierGrace,
         };
         var isAwaited = !isGuarded && _grace > TimeSpan.Zero && _awaitedGroups.Contains(head);
         return new LapsePlan(policy, isAwaited ? LapseTerms.Create(LapseKind.Awaited, _grace) : policy.RequiredTerms);

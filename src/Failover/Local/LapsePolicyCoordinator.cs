@@ -40,7 +40,7 @@ internal sealed class LapsePolicyCoordinator(ReplicaContext context, KeeperTrack
         if (!IsSupportedByKeeper || !context.CanDecide || context.IsDeparting || keeper.Entries.Count == 0) return;
         var catalog = context.Table.State.Catalog;
         var neverFrozen = context.OwnResources.Where(static spec => spec.MustNotFreeze).Select(static spec => spec.Name).ToHashSet();
-        var planner = new LapsePlanner(catalog, context.Self, context.Grace, neverFrozen);
+        var planner = new LapsePlanner(catalog, context.Table.State.GetCandidates(), context.Self, context.Grace, neverFrozen);
         List<GrantTerms> changes = [];
         for (var index = 0; index < instances.Count; index++)
         {

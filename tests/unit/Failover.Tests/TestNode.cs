@@ -86,6 +86,9 @@ internal sealed class TestNode : IReplicationEffects, IFailoverEffects
     /// <summary>The nodes that receive this node's messages, including itself. Empty while the node is powered off.</summary>
     public TestNode[] PartitionMembers { get; set; } = [];
 
+    /// <summary>The last policy that the keeper got for each resource. It confirms them, but does not follow them.</summary>
+    public Dictionary<string, LapsePolicy> LapsePolicies { get; } = [];
+
     public View? View { get; private set; }
 
     /// <summary>The numbers of this node's operations that have been applied to the tables and written to its disk.</summary>
@@ -105,6 +108,9 @@ internal sealed class TestNode : IReplicationEffects, IFailoverEffects
         RestartDaemon();
         if (hasKeeper && Resources.Length > 0) Failover.OnKeeper([], this);
     }
+
+    public void SetLapsePolicy(string name, ulong startNumber, LapsePolicy policy) =>
+        _keeperCommands.Enqueue(() => Failover.RideThrough.OnPolicySet(name, startNumber, LapsePolicies[name] = policy));
 
     /// <summary>Kills and restarts the daemon. The keeper keeps running and has not yet reported to the new daemon.</summary>
     public void RestartDaemon()

@@ -32,6 +32,14 @@ public sealed class ReadinessProblemsTests
     [Fact]
     public void Stopped_resource_needs_no_standby() => Assert.Empty(Detect(NotInstalledOnN2 with { IsStopped = true }));
 
+    [Fact]
+    public void Owner_without_a_carrier_is_critical()
+    {
+        var problem = Assert.Single(Detect(CreateResourceStatus(ResourceState.Running) with { LacksCarrier = true }));
+
+        Assert.Equal((ProblemKind.ResourceDown, ProblemLevel.Critical), (problem.Kind, problem.Level));
+    }
+
     private static List<Problem> Detect(ResourceStatus resource, int presentNodes = 3)
     {
         var facts = new ProblemFactsBuilder(3) { Resources = CreateFailoverState(resource) }.Facts;

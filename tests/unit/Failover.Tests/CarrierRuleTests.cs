@@ -1,0 +1,62 @@
+using Membership.Failover.Lifecycle;
+
+namespace Membership.Failover.Tests;
+
+/// <summary>Tests how long the keeper of node 1 may leave its address without a carrier.</summary>
+public sealed class CarrierRuleTests
+{
+    private static readonly TimeSpan Grace = TimeSpan.FromSeconds(8);
+    private static readonly NotReadyResource NoCarrier = new("ip", NotReadyCause.NoCarrier);
+
+    private readonly FailoverTestCluster _cluster = FailoverTestCluster.CreateFormed(3, "ip type=ip prefer=1; web type=systemd with=ip");
+
+    public CarrierRuleTests()
+    {
+        _cluster[1].Failover.RideThrough.SetGrace(Grace);
+        _cluster[1].Failover.RideThrough.OnKeeperConnected(canSuspend: true);
+        _cluster[1].Failover.OnReadiness([NoCarrier]);
+        _cluster[2].Failover.OnReadiness([NoCarrier]);
+    }
+
+    [Fact]
+    public void Address_stays_until_another_node_has_a_carrier()
+    {
+        _cluster[3].Failover.OnReadiness([NoCarrier]);
+        Assert.Equal(CarrierRule.Unlimited, SettleGrace());
+        Assert.True(_cluster.StatusOf("ip").LacksCarrier);
+
+        _cluster[3].Failover.OnReadiness([]);
+
+        Assert.Equal(CarrierRule.PortSpread, SettleGrace());
+    }
+
+    [Fact]
+    public void Node_that_cannot_run_the_whole_group_is_not_better_off()
+    {
+        _cluster[3].Failover.OnReadiness([new NotReadyResource("web", NotReadyCause.UnitMissing)]);
+
+        Assert.Equal(CarrierRule.Unlimited, SettleGrace());
+    }
+
+    [Fact]
+    public void Node_in_standby_is_not_better_off()
+    {
+        _cluster.SetStandby(3);
+
+        Assert.Equal(CarrierRule.Unlimited, SettleGrace());
+    }
+
+    [Fact]
+    public void Address_stays_with_a_held_service()
+    {
+        _cluster.ActOnResource("web", ResourceAction.Hold);
+
+        Assert.Equal(CarrierRule.Unlimited, SettleGrace());
+    }
+
+    private TimeSpan SettleGrace()
+    {
+        _cluster.RunForSeconds(2);
+        return _cluster[1].LapsePolicies["ip"].CarrierGrace;
+    }
+}
