@@ -161,5 +161,5 @@ public sealed record ResourceSpec(string Name, string Type, string Settings)
     /// <summary>The longest delay between retries of a resource that has failed on every eligible node.</summary>
     public static readonly TimeSpan RetryAfterMax = TimeSpan.FromMinutes(1);
 
-    public static readonly TimeSpan StopTimeoutDefault = TimeSpan.FromSeconds(60);
+    public static readonly TimeSpan StopTimeoutDefault = TimeSpan.FromMilliseconds(ResourceDefaults.StopTimeoutMs);
 }

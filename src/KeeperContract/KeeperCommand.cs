@@ -175,7 +175,11 @@ public abstract record KeeperCommand
     /// </param>
     public sealed record AddReadinessTarget(
         string Name, string Type, [property: JsonConverter(typeof(JsonTextConverter))] string Settings, bool StartsAfterOthers = false)
-        : KeeperCommand;
+        : KeeperCommand
+    {
+        /// <summary>The resource's stop timeout, or null for the default. The keeper makes a systemd unit allow that much.</summary>
+        public long? StopTimeoutMs { get; init; }
+    }
 
     /// <summary>
     /// Replaces the watched resources with those added since the last such command. The keeper sends

@@ -54,9 +54,8 @@ public static class UnitJobQuery
             {
                 // A process started from a shell or script inside a unit is not that unit's main process.
                 if (GetProperty(output, "MainPID") != Environment.ProcessId.ToString(CultureInfo.InvariantCulture)) return UnitJob.NoUnit;
-                if (GetProperty(output, "Job") is not { Length: > 0 } job || job == "0") return UnitJob.None;
-                if (await run([.. systemctl, "list-jobs", "--no-legend", "--plain", "--full"]) is { } jobs
-                    && FindJobType(job, jobs) is { } type)
+                if (GetProperty(output, "Job") is null or "" or "0") return UnitJob.None;
+                if (await run(GetJobsCommand()) is { } jobs && FindJobType(unit, jobs) is { } type)
                     return type == "stop" ? UnitJob.Stop : UnitJob.Restart;
             }
 
@@ -73,6 +72,23 @@ public static class UnitJobQuery
             && await run([.. GetSystemctlCommand(), "show", $"--property={name}", "--", unit]) is { } output
             ? GetProperty(output, name)
             : null;
+
+    /// <summary>Lets a unit's pending start or restart ignore the order of units. A unit without such a job is not started.</summary>
+    /// <remarks>systemd merges the request into the pending job. If it does not respond, the job keeps its place.</remarks>
+    /// <param name="run">Runs a command and returns its output, as for <see cref="QueryAsync"/>.</param>
+    public static async Task ExpediteStartAsync(string unit, Func<IReadOnlyList<string>, Task<string?>> run)
+    {
+        var time = TimeProvider.System;
+        for (var since = time.GetTimestamp(); time.GetElapsedTime(since) < RetryDuration; await Task.Delay(RetryInterval, time))
+        {
+            if (await run(GetJobsCommand()) is not { } jobs) continue;
+            if (FindJobType(unit, jobs) is not ("start" or "restart")) return;
+            if (await run([.. GetSystemctlCommand(), "start", "--no-block", "--job-mode=ignore-dependencies", "--", unit]) is not null)
+                return;
+        }
+    }
+
+    private static string[] GetJobsCommand() => [.. GetSystemctlCommand(), "list-jobs", "--no-legend", "--plain", "--full"];
 
     private static string[] GetSystemctlCommand() =>
         Environment.GetEnvironmentVariable("MANAGERPID") is null ? [SystemctlPath] : [SystemctlPath, "--user"];
@@ -93,8 +109,8 @@ public static class UnitJobQuery
             .FirstOrDefault(line => line.StartsWith($"{property}=", StringComparison.Ordinal))?[(property.Length + 1)..].Trim();
 
     /// <summary>Finds a job's type in the output of <c>systemctl list-jobs</c>, whose columns are job ID, unit, type and state.</summary>
-    private static string? FindJobType(string job, string jobs) =>
+    private static string? FindJobType(string unit, string jobs) =>
         jobs.Split('\n')
             .Select(static line => line.Split(' ', StringSplitOptions.RemoveEmptyEntries))
-            .FirstOrDefault(fields => fields.Length > 2 && fields[0] == job)?[2];
+            .FirstOrDefault(fields => fields.Length > 2 && fields[1] == unit)?[2];
 }

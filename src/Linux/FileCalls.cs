@@ -154,6 +154,19 @@ public static unsafe partial class FileCalls
     /// <summary>Marks a file descriptor close-on-exec, so that child processes do not inherit it.</summary>
     public static void SetCloseOnExec(int descriptor) => _ = Fcntl(descriptor, SetDescriptorFlags, CloseOnExecFlag);
 
+    /// <summary>Returns whether another process holds an fcntl(2) write lock on a file. False if the file cannot be opened.</summary>
+    public static bool HasRecordLock(string path)
+    {
+        const int GetLock = 5;   // F_GETLK
+        const short WriteLock = 1;   // F_WRLCK
+        var descriptor = Open(path, ReadOnly | CloseOnExec, 0);
+        if (descriptor < 0) return false;
+        var request = stackalloc long[] { 0, 0, 0, 0 };   // struct flock, which begins with its type: a read lock on the whole file
+        var isLocked = Fcntl(descriptor, GetLock, (nint)request) == 0 && *(short*)request == WriteLock;
+        _ = Libc.Close(descriptor);
+        return isLocked;
+    }
+
     /// <summary>Creates a close-on-exec pipe. Returns false on failure.</summary>
     public static bool TryMakePipe(out int reading, out int writing)
     {

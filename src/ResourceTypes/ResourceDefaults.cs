@@ -7,4 +7,9 @@ public static class ResourceDefaults
     public const int CheckIntervalMs = 10_000;
 
     public const int StartTimeoutMs = 60_000;
+
+    public const int StopTimeoutMs = 60_000;
+
+    /// <summary>The longest default timeout that a resource takes from its systemd unit.</summary>
+    public static readonly TimeSpan UnitTimeoutMax = TimeSpan.FromMinutes(15);
 }

@@ -61,6 +61,7 @@ internal static class SharedKeys
         Meaning = "The time limit for a start. The health check must pass within it. For `process`, `ip` and `hook` it requires a health "
             + "check. Too low: a slow start counts as a failure. Too high: a hanging start is detected late.",
         Default = FromMilliseconds(ResourceDefaults.StartTimeoutMs),
+        DefaultText = "60s; for `systemd`, the unit's own if that is longer",
     };
 
     /// <summary>The keys of a type with periodic checks.</summary>

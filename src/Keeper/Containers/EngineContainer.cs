@@ -88,7 +88,7 @@ internal sealed class EngineContainer : IResource
         catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested && !_forceStop.IsCancellationRequested)
         {
             throw new ResourceException(
-                $"{_settings.Runtime} did not start container {_name} within {StartTimeout.TotalSeconds} s"
+                $"{_settings.Runtime} did not start container {_name} within its start_timeout of {StartTimeout.TotalSeconds} s"
                 + (_record is null || _processes.Exist ? "" : "; no process of this node is in the container's cgroup")
                 + Output.LogPipe.LastOutputSuffix);
         }

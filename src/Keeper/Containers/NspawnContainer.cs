@@ -54,7 +54,8 @@ internal sealed class NspawnContainer : IResource
         {
             if (_supervisor.Ended.IsCompleted) throw new ResourceException(await _supervisor.Ended);
             if (_hold.Time.GetElapsedTime(startedAt) > StartTimeout)
-                throw new ResourceException($"systemd-nspawn did not start machine {_machine.Name} within {StartTimeout.TotalSeconds} s");
+                throw new ResourceException(
+                    $"systemd-nspawn did not start machine {_machine.Name} within its start_timeout of {StartTimeout.TotalSeconds} s");
             await Task.Delay(ContainerProcesses.PollInterval, _hold.Time, cancellationToken);
         }
 

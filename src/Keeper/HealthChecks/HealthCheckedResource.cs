@@ -33,7 +33,7 @@ internal sealed class HealthCheckedResource(
 
     public TimeSpan? HealthCheckInterval => resource.HealthCheckInterval ?? TimeSpan.FromMilliseconds(settings.EveryMs);
 
-    public TimeSpan StartTimeout => startTimeout;
+    public TimeSpan StartTimeout => IsUnit ? resource.StartTimeout : startTimeout;
 
     public Task<string> Ended => resource.Ended;
 
@@ -50,6 +50,9 @@ internal sealed class HealthCheckedResource(
     public string? FrequentFailures => _isStarting || maintenance.IsSet ? null : _monitor.Verdict.DescribeFrequentFailures(check.Target);
 
     public bool ResolvesClaims => resource.ResolvesClaims;
+
+    /// <summary>systemd answers even if the service hangs, and only its answer tells a restart from a failure.</summary>
+    private bool IsUnit => resource is ServiceResource { IsUnit: true };
 
     public Task<IReadOnlyList<ResourceClaim>> ResolveClaimsAsync(CancellationToken cancellationToken) =>
         resource.ResolveClaimsAsync(cancellationToken);
@@ -120,8 +123,8 @@ internal sealed class HealthCheckedResource(
         await check.CleanUpAsync();
         if (_hasFailed) resource.Resume();
         _hasFailed = false;
-        await resource.StopAsync(
-            _isHung && settings.KillAfterMs is { } limit && limit < timeout.TotalMilliseconds ? TimeSpan.FromMilliseconds(limit) : timeout);
+        if (_isHung && settings.KillAfterMs is { } limit) await resource.StopWithinAsync(timeout, TimeSpan.FromMilliseconds(limit));
+        else await resource.StopAsync(timeout);
     }
 
     public async Task AbandonAsync()
@@ -174,7 +177,7 @@ internal sealed class HealthCheckedResource(
         using var timeout = new CancellationTokenSource(Timeout.InfiniteTimeSpan, time);
         using var cancellation = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, timeout.Token);
         var status = resource.CheckHealthAsync(cancellation.Token);
-        if (_isStarting || _isTransitioning || maintenance.IsSet) return await status;
+        if (_isStarting || _isTransitioning || IsUnit || maintenance.IsSet) return await status;
         if (_monitor.Verdict.IsPassing) await Task.WhenAny(status, change);
         timeout.CancelAfter(StatusWait);
         try

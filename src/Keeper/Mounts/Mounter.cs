@@ -108,7 +108,8 @@ internal sealed class Mounter(
         claims.Save(new MountClaim(source));
         string[] options = settings.Options is { Count: > 0 } all ? ["-o", string.Join(',', all)] : [];
         var result = await commands.RunAsync(["mount", .. TypeArguments, .. options, device, settings.At], Remaining, cancellationToken);
-        if (!result.IsSuccess) throw new ResourceException($"cannot mount {settings.Device} at {settings.At}: {result}");
+        var advice = result.Exit is null ? "; raise start_timeout if it needs longer" : "";
+        if (!result.IsSuccess) throw new ResourceException($"cannot mount {settings.Device} at {settings.At}: {result}{advice}");
         var mount = MountTable.Read().FindAt(settings.At)
             ?? throw new ResourceException($"mount reported success, but nothing is mounted at {settings.At}");
         claims.Save(new MountClaim(source, mount));

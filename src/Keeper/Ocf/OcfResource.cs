@@ -121,7 +121,8 @@ internal sealed class OcfResource : IResource
         // A stop request does not kill the action, because a start that is cut short leaves the most to clean up.
         var starting = _actions.RunAsync(new OcfAction("start", _times.StartTimeout), _abortStart.Token);
         _starting = starting;
-        if (await starting.WaitAsync(cancellationToken) is { IsRunning: false } result) throw new ResourceException($"{Subject}: {result}");
+        if (await starting.WaitAsync(cancellationToken) is { IsRunning: false } result)
+            throw new ResourceException($"{Subject}: {result}{(result.Exit is null ? "; raise start_timeout if it needs longer" : "")}");
     }
 
     public void Adopt(ProcessKey? mainProcess)

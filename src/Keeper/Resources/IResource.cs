@@ -95,6 +95,9 @@ internal interface IResource
     /// </summary>
     Task StopAsync(TimeSpan timeout);
 
+    /// <summary>Like <see cref="StopAsync"/>, with an upper limit that also applies to a longer default of the resource's own.</summary>
+    Task StopWithinAsync(TimeSpan timeout, TimeSpan limit) => StopAsync(limit < timeout ? limit : timeout);
+
     /// <summary>
     /// Ends the keeper's own work for the resource, and leaves the resource as it is. Called instead of a stop, or after a failed one.
     /// </summary>

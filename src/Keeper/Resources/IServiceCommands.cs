@@ -22,8 +22,14 @@ internal enum ServiceState
 /// <summary>The result of a service status query.</summary>
 /// <param name="Description">A predicate to follow the service's name in a message, such as <c>is failed (exit-code)</c>.</param>
 /// <param name="Restarts">The number of automatic restarts by the service manager since the last explicit start.</param>
-/// <param name="HasQueuedJob">Whether the service manager has a job for the service that is queued behind another job.</param>
-internal sealed record ServiceStatus(ServiceState State, string Description, int Restarts = 0, bool HasQueuedJob = false);
+internal sealed record ServiceStatus(ServiceState State, string Description, int Restarts = 0)
+{
+    /// <summary>Whether the unit, or a part of it, has stopped without an error and is not about to start.</summary>
+    public bool WasStoppedInOrder { get; init; }
+
+    /// <summary>What systemd reported. It changes when the unit is restarted or gains a dependent unit.</summary>
+    public string? Report { get; init; }
+}
 
 /// <summary>
 /// Provides the start, stop and status commands for one kind of service. <see cref="ServiceResource"/> decides when to run them.
@@ -39,19 +45,10 @@ internal interface IServiceCommands
     /// <summary>The command that stops the service and exits when it has stopped.</summary>
     IReadOnlyList<string> StopCommand { get; }
 
-    /// <summary>
-    /// The command that stops the service even if its service manager has queued the stop. Null if stops are never queued.
-    /// </summary>
-    IReadOnlyList<string>? ImmediateStopCommand { get; }
-
     IReadOnlyList<string> StatusCommand { get; }
 
     /// <summary>The systemd unit that may be running the service, whoever started it. Null if there can be none.</summary>
     string? Unit { get; }
-
-    /// <summary>Returns the commands to use once the service is known to run as a systemd unit.</summary>
-    /// <param name="parts">The units that run on behalf of this one, if it has no process of its own.</param>
-    IServiceCommands AsSystemdUnit(IReadOnlyList<string> parts);
 
     /// <summary>Whether a "stopped" status right after the start is final. If false, the service may still be coming up.</summary>
     bool HasReliableStatus { get; }

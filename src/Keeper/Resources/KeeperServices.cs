@@ -23,5 +23,7 @@ internal sealed record KeeperServices(string Directory, LeasePage LeasePage, Lea
     /// <summary>The state of the cluster as the daemon has reported it, and the attributes that agents set.</summary>
     public OcfNodeState Node { get; } = new(Directory, Log);
 
+    public ManagedUnits Units { get; } = new();
+
     public ProbeWarnings ProbeWarnings { get; } = new(Log);
 }

@@ -4,8 +4,7 @@ using Membership.Keeper.Processes;
 namespace Membership.Keeper.Resources;
 
 /// <summary>A service controlled by a script: an init.d script, or a resource script written for heartbeat.</summary>
-/// <param name="unit">The systemd unit that runs the service, or null if the script starts and stops it directly.</param>
-internal sealed partial class ScriptService(ScriptSettings settings, SystemdService? unit = null) : IServiceCommands
+internal sealed partial class ScriptService(ScriptSettings settings) : IServiceCommands
 {
     /// <summary>
     /// The init script directories. These scripts redirect to systemd unless that is disabled, and the service is then not a child of the
@@ -43,16 +42,14 @@ internal sealed partial class ScriptService(ScriptSettings settings, SystemdServ
 
     public IReadOnlyList<string> StartCommand => BuildCommand("start");
 
-    public IReadOnlyList<string> StopCommand => unit?.StopCommand ?? BuildCommand("stop");
-
-    public IReadOnlyList<string>? ImmediateStopCommand => unit?.ImmediateStopCommand;
+    public IReadOnlyList<string> StopCommand => BuildCommand("stop");
 
     public IReadOnlyList<string> StatusCommand =>
         settings.StatusIsText ? [.. DiscardStderrWrapper, .. BuildCommand("status")] : BuildCommand("status");
 
     public string? Unit =>
         SystemdService.IsHostBooted && FindScript() is var script && InitDirectories.Contains(Path.GetDirectoryName(script))
-            ? $"{(script.EndsWith(".sh", StringComparison.Ordinal) ? Path.GetFileNameWithoutExtension(script) : Path.GetFileName(script))}.service"
+            ? GetUnitName(script)
             : null;
 
     public bool HasReliableStatus => false;
@@ -62,9 +59,10 @@ internal sealed partial class ScriptService(ScriptSettings settings, SystemdServ
             ? File.Exists(settings.Script)
             : SearchPaths.Any(directory => IsExecutable(Path.Combine(directory, settings.Script)));
 
-    // Unit is not null: the unit was found by that name.
-    public IServiceCommands AsSystemdUnit(IReadOnlyList<string> parts) =>
-        new ScriptService(settings, new SystemdService(new SystemdSettings(Unit!)) { PartOfUnits = parts });
+    /// <summary>Returns the name of the unit under which systemd runs an init script.</summary>
+    public static string GetUnitName(string script) =>
+        (script.EndsWith(".sh", StringComparison.Ordinal) ? Path.GetFileNameWithoutExtension(script) : Path.GetFileName(script))
+        + ".service";
 
     public IReadOnlyDictionary<string, string> Environment { get; } = new Dictionary<string, string>(
         [

@@ -1,6 +1,5 @@
 using Membership.Keeper.Readiness;
 using Membership.KeeperContract;
-using Membership.Linux;
 
 namespace Membership.Keeper.Resources;
 
@@ -14,12 +13,8 @@ internal sealed class ScriptType(KeeperServices services) : IResourceType
     public IResource Create(HoldContext hold)
     {
         var settings = ScriptSettings.Parse(hold.Record.Settings);
-        var service = new ServiceResource(
-            new ScriptService(settings), settings, hold.MarkerVariable, ControlGroup.Find(hold.Record.Group), services.Children,
-            hold.Maintenance, () => new ServiceOutput(hold.OpenOutput()), hold.Log, hold.Time)
-        {
-            RanBeforeStart = hold.Record.RanBeforeStart,
-        };
+        services.Units.Add(this, ScriptService.GetUnitName(settings.Script));
+        var service = new ServiceResource(new ScriptService(settings), settings, hold, services);
         return settings.IsMonitored
             ? service
             : new UnmonitoredResource(service, hold.Record.State is HeldState.Starting && settings.Health is null);
@@ -32,6 +27,13 @@ internal sealed class ScriptType(KeeperServices services) : IResourceType
         SettingsJson.TryRead<ScriptSettings>(target.Settings) is { IsMonitored: true }
             ? (await ScanAsync([target])).GetValueOrDefault(target.Name)
             : ScannedState.Unknown;
+
+    public Task UpdateHostAsync(IReadOnlyList<KeeperCommand.AddScanTarget> resources)
+    {
+        services.Units.Replace(
+            this, resources.ParseValid(ScriptSettings.Parse).Select(static each => ScriptService.GetUnitName(each.Settings.Script)));
+        return Task.CompletedTask;
+    }
 
     public PrerequisiteCheck? CreateReadinessCheck(KeeperCommand.AddReadinessTarget target)
     {

@@ -11,7 +11,7 @@ namespace Membership.Keeper.Resources;
 /// </summary>
 [SuppressMessage(
     "Design", "CA1001",
-    Justification = "The cancellation token source has no timer, so it holds nothing to free. StopAsync disposes _output.")]
+    Justification = "Neither the token source nor the semaphore holds anything to free. StopAsync disposes _output.")]
 internal sealed class ServiceResource : IResource
 {
     /// <summary>The time that a stop command gets to clean up after the stop timeout has expired and the service was killed.</summary>
@@ -24,10 +24,12 @@ internal sealed class ServiceResource : IResource
     private static readonly TimeSpan JobQueueBypassDelay = TimeSpan.FromMilliseconds(500);
     private static readonly TimeSpan KillRetryInterval = TimeSpan.FromMilliseconds(50);
 
+    /// <summary>The interval between looks at a set of several units, while it is frozen or one of them has a job.</summary>
+    private static readonly TimeSpan MemberPollInterval = TimeSpan.FromMilliseconds(500);
+
     private IServiceCommands _service;
-    private readonly IServiceCommands _configuredService;
     private readonly MaintenanceFlag _maintenance;
-    private readonly IServiceTimeouts _timeouts;
+    private readonly IServiceTimeouts _settings;
     private readonly IReadOnlyList<string> _environment;
     private readonly ProcessFamily _family;
     private readonly ControlGroup? _cgroup;
@@ -36,7 +38,12 @@ internal sealed class ServiceResource : IResource
     private readonly Action<string> _log;
     private readonly TaskCompletionSource<string> _ended = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly CancellationTokenSource _forceStop = new();
+    private readonly SemaphoreSlim _queryTurn = new(1);
+    private readonly UnitSet _units;
     private readonly UnitStopper _unitStopper;
+    private readonly ServiceTimeouts _timeouts;
+    private readonly PackageUpgradeWait _upgrade;
+    private readonly TimeSpan _recordedStopTimeout;
     private readonly TimeProvider _time;
     private TimeSpan _cleanupTimeout = CleanupTimeout;
     private bool _wasStopKilled;   // The last stop command was killed by a signal.
@@ -44,45 +51,41 @@ internal sealed class ServiceResource : IResource
     private Task _starting = Task.CompletedTask;
     private Task _maintenanceChange;   // Completes when maintenance has begun or ended since the last unit lookup.
     private Task<bool>? _unitLookup;
-    private volatile ControlGroup? _unitCgroup;   // The cgroup of the systemd unit that runs the service, if any.
+    private string? _lastReport;   // The status at which the units were last discovered.
+    private volatile Func<bool>? _mustForceStop;   // Set when the stop begins.
+    private Task _frozenWatch = Task.CompletedTask;
+    private int _suspensionsEnded;
     private bool _isStarted;
     private bool _hadProcesses;   // The service had processes at some point under this keeper.
     private int? _lastRestartCount;   // The service manager's restart count at the last status query.
 
-    /// <param name="marker">The environment variable (NAME=VALUE) that identifies the service's processes.</param>
-    /// <param name="group">The cgroup for the processes that its commands start, or null if cgroups are unavailable.</param>
-    /// <param name="openOutput">Opens the pipes and log for the service's output.</param>
-    /// <param name="log">Writes a message to the keeper's log.</param>
-    public ServiceResource(
-        IServiceCommands service,
-        IServiceTimeouts timeouts,
-        string marker,
-        ControlGroup? group,
-        ChildProcesses children,
-        MaintenanceFlag maintenance,
-        Func<ServiceOutput> openOutput,
-        Action<string> log,
-        TimeProvider time)
+    public ServiceResource(IServiceCommands service, IServiceTimeouts settings, HoldContext hold, KeeperServices services)
     {
-        _time = time;
-        (_service, _timeouts, _cgroup, _children, _openOutput, _log) = (service, timeouts, group, children, openOutput, log);
-        (_configuredService, _maintenance, _maintenanceChange) = (service, maintenance, maintenance.NextChange);
-        (_environment, _family) =
-            (ProgramEnvironment.Build(service.Environment, marker), new ProcessFamily(marker, leader: null, group, _time));
-        _unitStopper = new UnitStopper(
-            async (command, token) => await QueryAsync(command, token) is ({ IsSuccess: true }, var text) ? text : null, _time);
-        if (service is SystemdService unit) _unitStopper.TrackUnit(unit.Unit);
+        (_service, _settings, _children, _log, _time) = (service, settings, services.Children, hold.Log, hold.Time);
+        (_cgroup, _openOutput) = (ControlGroup.Find(hold.Record.Group), () => new ServiceOutput(hold.OpenOutput()));
+        (_maintenance, _maintenanceChange) = (hold.Maintenance, hold.Maintenance.NextChange);
+        (RanBeforeStart, _recordedStopTimeout) = (hold.Record.RanBeforeStart, TimeSpan.FromMilliseconds(hold.Record.StopTimeoutMs));
+        _environment = ProgramEnvironment.Build(service.Environment, hold.MarkerVariable);
+        _family = new ProcessFamily(hold.MarkerVariable, leader: null, _cgroup, _time);
+        _units = new UnitSet(services.Units, QueryTextAsync);
+        _unitStopper = new UnitStopper(_units, QueryTextAsync, _time);
+        _timeouts = new ServiceTimeouts(settings, _units, QueryTextAsync);
+        _upgrade = new PackageUpgradeWait(QueryTextAsync, _time);
     }
 
-    public TimeSpan? HealthCheckInterval => TimeSpan.FromMilliseconds(_timeouts.CheckIntervalMs);
+    public bool IsUnit => _service is SystemdService;
 
-    public TimeSpan StartTimeout => TimeSpan.FromMilliseconds(_timeouts.StartTimeoutMs);
+    public bool IsStoppingGracefully => _mustForceStop?.Invoke() == false;
+
+    public TimeSpan? HealthCheckInterval => TimeSpan.FromMilliseconds(_settings.CheckIntervalMs);
+
+    public TimeSpan StartTimeout => _timeouts.Start;
 
     public Task<string> Ended => _ended.Task;
 
     public ProcessKey? MainProcess => null;
 
-    public bool RanBeforeStart { get; set; }
+    public bool RanBeforeStart { get; private set; }
 
     /// <summary>The journal of the service's unit, or null if the service is a script.</summary>
     public UnitJournal? Journal { get; init; }
@@ -112,26 +115,40 @@ internal sealed class ServiceResource : IResource
         _starting = ended;
         try
         {
-            var exitStatus = await ended.WaitAsync(StartTimeout, _time, cancellationToken);
+            var exitStatus = await WaitForStartAsync(ended, cancellationToken);
             // systemctl fails if systemd re-executes itself during the call, but the start job still completes. So check the status before
             // failing.
             var after = !exitStatus.IsSuccess && _service.HasReliableStatus ? await QueryStatusWithRetryAsync(cancellationToken) : null;
+            await FindUnitOnceAsync(cancellationToken);
             if (!exitStatus.IsSuccess && after is not { State: ServiceState.Running or ServiceState.Transitioning })
                 throw new ResourceException($"{_service.Name} failed to start: {DescribeFailedStart(exitStatus, after)}");
-            await FindUnitOnceAsync(cancellationToken);
         }
         catch (TimeoutException)
         {
             KillProcessGroup(process);
             throw new ResourceException(
-                $"{_service.Name} failed to start: the start command timed out after {StartTimeout.TotalSeconds} "
-                + $"s{Output.LogPipe.LastOutputSuffix}");
+                $"{_service.Name} failed to start: the start command timed out after {StartTimeout.TotalSeconds} s; "
+                + $"raise start_timeout if it needs longer{Output.LogPipe.LastOutputSuffix}");
         }
+    }
+
+    /// <summary>A start that is not over at once has its units looked up, for their timeouts and for a forced stop.</summary>
+    /// <exception cref="TimeoutException">The start timeout has passed.</exception>
+    private async Task<ExitStatus> WaitForStartAsync(Task<ExitStatus> command, CancellationToken cancellationToken)
+    {
+        var began = _time.GetTimestamp();
+        TimeSpan GetRemaining() => TimeSpan.FromTicks(Math.Max(0, (StartTimeout - _time.GetElapsedTime(began)).Ticks));
+        while (IsUnit && _units.Members.Count == 0 && GetRemaining() > MemberPollInterval
+            && await Task.WhenAny(command, Task.Delay(MemberPollInterval, _time, cancellationToken)) != command)
+            _ = await DiscoverUnitsAsync(cancellationToken);
+        return await command.WaitAsync(GetRemaining(), _time, cancellationToken);
     }
 
     /// <param name="unitStatus">The unit's status after the start, or null if the service is a script.</param>
     private string DescribeFailedStart(ExitStatus exitStatus, ServiceStatus? unitStatus)
     {
+        if (IsUnit && _units.Members is [{ HasStartTimedOut: true, Timeouts.Start: { } limit }, ..])
+            return $"systemd gave up after {limit.TotalSeconds} s; set a start_timeout above that if it needs longer";
         var suffix = Output.LogPipe.LastOutputSuffix;
         return unitStatus is not null && SystemdService.RemoveJournalHint(Output.LogPipe.LastLine) is { } message
             ? message.Length > 0 ? message : $"it {unitStatus.Description}"
@@ -158,8 +175,12 @@ internal sealed class ServiceResource : IResource
     public async Task<HealthCheckResult> CheckHealthAsync(CancellationToken cancellationToken)
     {
         await FindUnitOnceAsync(cancellationToken);
+        if (_upgrade.IsActive && !_starting.IsCompleted) return DescribeTransition("is starting after a package upgrade");
         var status = await QueryStatusAsync(cancellationToken);
+        if (await FollowPackageUpgradeAsync(status, cancellationToken)) return DescribeTransition("is waiting for a package upgrade");
         if (status.State == ServiceState.Running && MayHaveBeenRestartedByHand) await FindUnitAgainAsync(cancellationToken);
+        else if (status.State == ServiceState.Running && IsUnit && (status.Report != _lastReport || _units.Members.Count > 1))
+            _lastReport = await DiscoverUnitsAsync(cancellationToken) ? status.Report : null;
         if (status.State == ServiceState.Running && await IsMaskedAsync(cancellationToken))
             return new HealthCheckResult(Health.Exited, $"{_service.Name} reports that it is running, but it is not: {MaskedMessage}");
         var health = status.State switch
@@ -176,24 +197,50 @@ internal sealed class ServiceResource : IResource
         if (status.State != ServiceState.Unknown) _lastRestartCount = status.Restarts;
         return isRestarted ? new HealthCheckResult(Health.Exited, $"{_service.Name} exited and was restarted by systemd")
             : health == Health.Healthy ? HealthCheckResult.Healthy
+            : health == Health.Transitioning ? DescribeTransition(status.Description)
             : new HealthCheckResult(
-                health, $"{_service.Name} {status.Description}", IsAlive: _service.HasReliableStatus && _unitCgroup?.HasProcesses == true)
+                health, $"{_service.Name} {status.Description}", IsAlive: IsUnit && (HaveUnitsProcesses || _upgrade.IsActive))
             {
                 // A script also reports "not running" for a service that still has processes but does not work.
                 IsStopped = health == Health.Exited || (health == Health.Unhealthy && !HasProcesses),
             };
     }
 
-    // systemd does not restart the service, so check immediately when its last process exits instead of waiting for the interval.
-    public Task WaitForNextCheckAsync(TimeSpan interval, TimeProvider time, CancellationToken cancellationToken) =>
-        LastProcessWatcher.WaitAsync(() => HasProcesses, interval, time, cancellationToken);
+    private HealthCheckResult DescribeTransition(string description) => new(Health.Transitioning, $"{_service.Name} {description}")
+    {
+        TransitionTimeout = _timeouts.GetStop(_recordedStopTimeout) + StartTimeout
+            + (_upgrade.IsActive ? PackageUpgradeWait.Limit : TimeSpan.Zero),
+    };
+
+    /// <summary>Returns true if a package upgrade has stopped the unit, and starts the unit again when that is over.</summary>
+    private async Task<bool> FollowPackageUpgradeAsync(ServiceStatus status, CancellationToken cancellationToken)
+    {
+        if (_maintenance.IsSet) return false;
+        var step = await _upgrade.DecideAsync(status, cancellationToken);
+        if (step == PackageUpgradeWait.Step.StartUnit && !_forceStop.IsCancellationRequested)
+            (_, _starting) = SpawnCommand(_service.StartCommand, Output.LogPipe.Path);
+        return step != PackageUpgradeWait.Step.None;
+    }
+
+    // systemd does not restart the service, so check immediately when a unit's last process exits instead of waiting for the interval.
+    public Task WaitForNextCheckAsync(TimeSpan interval, TimeProvider time, CancellationToken cancellationToken)
+    {
+        var populated = _units.Cgroups.Where(static group => group.HasProcesses).ToList();
+        var isSettling = IsUnit && interval > MemberPollInterval
+            && _units.Members.Any(static unit => unit.IsInactiveOrFailed && unit.HasJob);
+        return LastProcessWatcher.WaitAsync(
+            () => HasProcesses && populated.TrueForAll(static group => group.HasProcesses), isSettling ? MemberPollInterval : interval,
+            time, cancellationToken);
+    }
+
+    private bool HaveUnitsProcesses => _units.Cgroups.Any(static group => group.HasProcesses);
 
     /// <summary>Whether the service's cgroups contain any process. Some services have no processes.</summary>
     private bool HasProcesses
     {
         get
         {
-            var hasProcesses = _unitCgroup?.HasProcesses == true || _cgroup?.HasProcesses == true;
+            var hasProcesses = HaveUnitsProcesses || _cgroup?.HasProcesses == true;
             _hadProcesses |= hasProcesses;
             return hasProcesses;
         }
@@ -207,28 +254,36 @@ internal sealed class ServiceResource : IResource
         _unitStopper.Resume(_forceStop.Token);
     }
 
-    public async Task StopAsync(TimeSpan timeout)
+    public Task StopAsync(TimeSpan timeout) => StopWithinAsync(timeout, TimeSpan.MaxValue);
+
+    public async Task StopWithinAsync(TimeSpan timeout, TimeSpan limit)
     {
         if (_isStarted)
         {
             _output ??= _openOutput();
             var requestedAt = _time.GetTimestamp();
-            bool MustForce() => _forceStop.IsCancellationRequested || _time.GetElapsedTime(requestedAt) >= timeout;
+            TimeSpan GetRemaining() =>
+                (_timeouts.GetStop(timeout) is var own && own < limit ? own : limit) - _time.GetElapsedTime(requestedAt);
+            bool MustForce() => _forceStop.IsCancellationRequested || GetRemaining() <= TimeSpan.Zero;
+            bool IsOverdue() => _time.GetElapsedTime(requestedAt) >= timeout;
             async Task StopUntilConfirmedAsync()
             {
-                while (!await TryStopAsync(MustForce(), timeout - _time.GetElapsedTime(requestedAt)))
+                while (!await TryStopAsync(MustForce(), GetRemaining(), IsOverdue()))
                     await Task.WhenAny(Task.Delay(StopRetryInterval, _time, _forceStop.Token));
             }
 
-            await WaitForExitAsync(_starting, timeout);   // Concurrent start and stop commands would interfere with each other.
+            _mustForceStop = MustForce;
+            await WaitForExitAsync(_starting, GetRemaining());   // Concurrent start and stop commands would interfere with each other.
             if (MustForce()) KillAll();             // Kill before querying systemd, which may not respond.
+            await _frozenWatch.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             await FindUnitOnceAsync(CancellationToken.None);
             // Retry: the query in progress was killed along with everything else.
             if (_unitLookup is null) await FindUnitOnceAsync(CancellationToken.None);
-            if (MayHaveBeenRestartedByHand && !_service.HasReliableStatus) await FindUnitAgainAsync(CancellationToken.None);
-            if (!MustForce()) await _unitStopper.RecordStartingUnitsAsync();
+            if (MayHaveBeenRestartedByHand && !IsUnit) await FindUnitAgainAsync(CancellationToken.None);
+            else if (_units.Members.Count > 0) _ = await DiscoverUnitsAsync(CancellationToken.None);
+            _unitStopper.MarkStopping();
             await StopUntilConfirmedAsync();
-            for (var isConfirmed = false; await TerminateLeftoversAsync(MustForce) && !isConfirmed;)
+            for (var isConfirmed = false; await TerminateLeftoversAsync(() => MustForce() || IsOverdue()) && !isConfirmed;)
             {
                 // A leftover process may have completed its work after the status query, such as a mount that was blocked in the kernel.
                 // Query again.
@@ -265,10 +320,36 @@ internal sealed class ServiceResource : IResource
         KillCgroups();
     }
 
-    public IReadOnlyList<ControlGroup> FindCgroupsToFreeze() =>
-        _configuredService is SystemdService && _unitLookup is { IsCompletedSuccessfully: true } ? _unitStopper.FindCgroupsToFreeze() : [];
+    public IReadOnlyList<ControlGroup> FindCgroupsToFreeze() => IsUnit ? _units.FindCgroupsToFreeze() : [];
 
-    public bool HasEscapedProcesses() => _unitStopper.HasEscapedMainProcess();
+    public bool HasEscapedProcesses() => _units.HasEscapedMainProcess();
+
+    public void OnFrozen()
+    {
+        var ended = Volatile.Read(ref _suspensionsEnded);
+        bool IsFrozen() => Volatile.Read(ref _suspensionsEnded) == ended && !_forceStop.IsCancellationRequested;
+        _frozenWatch = Task.Run(() => WatchFrozenUnitsAsync(IsFrozen));
+        _frozenWatch.LogOnFailure("watching the units of a frozen service");
+    }
+
+    public void OnLeaseRestored(long expiryCount) => Interlocked.Increment(ref _suspensionsEnded);
+
+    /// <summary>Ends the service if one of its units runs although the others are frozen, having started since the last check.</summary>
+    private async Task WatchFrozenUnitsAsync(Func<bool> isFrozen)
+    {
+        while (isFrozen() && _output is not null)
+        {
+            var isKnown = await DiscoverUnitsAsync(CancellationToken.None);
+            if (isKnown && _units.Members.Count == 1) return;
+            if (isKnown && !_units.IsFrozenWhole && isFrozen())
+            {
+                ForceStop();
+                _ended.TrySetResult("was stopped because this node's lease expired, and not all of its units were frozen");
+            }
+
+            await Task.WhenAny(Task.Delay(MemberPollInterval, _time, _forceStop.Token));
+        }
+    }
 
     private void KillAll()
     {
@@ -294,7 +375,6 @@ internal sealed class ServiceResource : IResource
     private Task FindUnitAgainAsync(CancellationToken cancellationToken)
     {
         (_maintenanceChange, _unitLookup) = (_maintenance.NextChange, null);
-        if (!_service.HasReliableStatus) (_service, _unitCgroup) = (_configuredService, null);
         return FindUnitOnceAsync(cancellationToken);
     }
 
@@ -304,50 +384,24 @@ internal sealed class ServiceResource : IResource
     /// </summary>
     private async Task<bool> FindUnitAsync(CancellationToken cancellationToken)
     {
-        if (_service.Unit is not { } name) return true;
-        var (exitStatus, text) = await QueryAsync(SystemdService.BuildCgroupQuery(name), cancellationToken);
-        if (exitStatus is not { IsSuccess: true }) return false;
-        var reported = UnitProperties.Parse(text, 1)[0];
-        var cgroupPath = reported.GetValueOrDefault("ControlGroup", "");
-        // An inactive unit has an empty cgroup path, which would mean the root cgroup. An alias reports the cgroup of the real unit.
-        if (Path.GetExtension(cgroupPath) == ".service" && ControlGroup.FindByName(cgroupPath) is { } unit
-            && unit.ListProcessIds().Count > 0)
-        {
-            (_unitCgroup, _service) = (unit, _service.AsSystemdUnit([]));
-            var isKnown = await _unitStopper.RefreshUnitSnapshotAsync(name, cancellationToken) is not null;
-            if (_forceStop.IsCancellationRequested) KillCgroups();
-            return isKnown;
-        }
+        if (!await DiscoverUnitsAsync(cancellationToken)) return false;
+        if (_units.Members is not [var own, ..] || own.FindCgroup() is { HasProcesses: true }) return true;
 
-        return await FindPartOfUnitsAsync(
-            [
-                .. reported.GetValueOrDefault("ConsistsOf", "")
-                    .Split(' ')
-                    .Where(static part => part.EndsWith(".service", StringComparison.Ordinal)),
-            ], cancellationToken);
+        // A unit without processes, such as postgresql.service, has the state of its running parts.
+        string[] parts =
+            [.. _units.Parts.Where(static part => SystemdService.IsRunningOrStarting(part.ActiveState)).Select(static part => part.Name)];
+        if (parts.Length > 0 && _service is SystemdService unit) _service = unit.WithParts(parts);
+        if (parts.Length == 0 && !IsUnit) _units.Clear();   // The script stops the service, not systemd.
+        return true;
     }
 
-    /// <summary>
-    /// Finds the running parts of a unit that has no process itself, such as postgresql.service, which only groups its database clusters.
-    /// Returns false if systemd did not respond.
-    /// </summary>
-    private async Task<bool> FindPartOfUnitsAsync(string[] parts, CancellationToken cancellationToken)
+    /// <summary>Returns false if systemd did not respond.</summary>
+    private async Task<bool> DiscoverUnitsAsync(CancellationToken cancellationToken)
     {
-        if (parts.Length == 0) return true;
-        var (exitStatus, text) = await QueryAsync(SystemdService.BuildStatesQuery(parts), cancellationToken);
-        if (exitStatus is not { IsSuccess: true }) return false;
-        string[] running =
-        [
-            .. parts.Zip(UnitProperties.Parse(text, parts.Length))
-                .Where(static part => SystemdService.IsRunningOrStarting(part.Second.GetValueOrDefault("ActiveState", "")))
-                .Select(static part => part.First),
-        ];
-        if (running.Length > 0) _service = _service.AsSystemdUnit(running);
-        if (_service.ImmediateStopCommand is null) return true;   // The script stops the service, not systemd.
-        // Track all parts, not only the running ones: a restarted keeper may find them stopping, or failed during their stop.
-        var isKnown = true;
-        foreach (var part in parts) isKnown &= await _unitStopper.RefreshUnitSnapshotAsync(part, cancellationToken) is not null;
-        return isKnown;
+        if ((_units.Members is [var own, ..] ? own.Name : _service.Unit) is not { } name) return true;
+        if (!await _units.DiscoverAsync(name, cancellationToken)) return false;
+        if (!_forceStop.IsCancellationRequested) await _timeouts.LearnDefaultsAsync(cancellationToken);
+        return true;
     }
 
     /// <summary>
@@ -374,7 +428,8 @@ internal sealed class ServiceResource : IResource
         $"its unit {_service.Unit} is masked on this node, so its init.d script does nothing. Run: systemctl unmask {_service.Unit}";
 
     /// <summary>Makes one stop attempt. Returns false if the service is still running and the stop should be retried.</summary>
-    private async Task<bool> TryStopAsync(bool mustForce, TimeSpan remaining)
+    /// <param name="isOverdue">The cluster's own timeout has passed. A unit's longer one applies only while the unit is stopping.</param>
+    private async Task<bool> TryStopAsync(bool mustForce, TimeSpan remaining, bool isOverdue)
     {
         if (mustForce)
         {
@@ -382,9 +437,9 @@ internal sealed class ServiceResource : IResource
             await _unitStopper.ForceStopAsync();
         }
 
-        var (process, stopping) = SpawnCommand(_service.StopCommand, Output.LogPipe.Path);
+        var (process, stopping) = SpawnCommand(_unitStopper.BuildStopCommand() ?? _service.StopCommand, Output.LogPipe.Path);
         if (mustForce) await KillUntilStoppedAsync(stopping);
-        else await Task.WhenAll(BypassJobQueueIfSlowAsync(stopping), WaitForExitAsync(stopping, remaining));
+        else await ExpediteStopUntilAsync(WaitForExitAsync(stopping, remaining));
         var hasEnded = stopping.IsCompleted;
         if (!hasEnded && mustForce)
         {
@@ -402,7 +457,7 @@ internal sealed class ServiceResource : IResource
         if (status.State == ServiceState.Stopped)
         {
             if (await GetUnconfirmedStopReasonAsync() is not { } reason) return true;
-            return mustForce ? throw new ResourceException(reason) : false;
+            return mustForce || isOverdue ? throw new ResourceException(reason) : false;
         }
 
         var isMasked = hasEnded && status.State == ServiceState.Running && !_service.HasReliableStatus
@@ -445,21 +500,9 @@ internal sealed class ServiceResource : IResource
             : await _unitStopper.GetUnconfirmedStopReasonAsync();
     }
 
-    /// <summary>
-    /// Bypasses systemd's job queue if the stop is slow. At shutdown, systemd queues the unit's stop behind the daemon's, while the daemon
-    /// waits for the unit: a deadlock.
-    /// </summary>
-    private async Task BypassJobQueueIfSlowAsync(Task stopping)
+    private async Task ExpediteStopUntilAsync(Task end)
     {
-        if (_service.ImmediateStopCommand is not null && await Task.WhenAny(stopping, Task.Delay(JobQueueBypassDelay, _time)) != stopping)
-            await BypassJobQueueAsync();
-    }
-
-    private async Task BypassJobQueueAsync()
-    {
-        // The original stop command returns when this one completes.
-        if (_service.ImmediateStopCommand is { } immediateStop && (await QueryStatusAsync(CancellationToken.None)).HasQueuedJob)
-            _ = SpawnCommand(immediateStop, Output.LogPipe.Path);
+        while (await Task.WhenAny(end, Task.Delay(JobQueueBypassDelay, _time)) != end) await _unitStopper.ExpediteStopAsync();
     }
 
     /// <summary>
@@ -469,17 +512,12 @@ internal sealed class ServiceResource : IResource
     private async Task KillUntilStoppedAsync(Task stopping)
     {
         var since = _time.GetTimestamp();
-        var hasBypassedQueue = false;
         while (!stopping.IsCompleted && _time.GetElapsedTime(since) < _cleanupTimeout)
         {
             await _unitStopper.ForceStopAsync();
-            if (!hasBypassedQueue && _time.GetElapsedTime(since) >= JobQueueBypassDelay)
-            {
-                hasBypassedQueue = true;
-                await BypassJobQueueAsync();
-            }
-
-            await Task.WhenAny(stopping, Task.Delay(hasBypassedQueue ? JobQueueBypassDelay : KillRetryInterval, _time));
+            var isSlow = _time.GetElapsedTime(since) >= JobQueueBypassDelay;
+            if (isSlow) await _unitStopper.ExpediteStopAsync();
+            await Task.WhenAny(stopping, Task.Delay(isSlow ? JobQueueBypassDelay : KillRetryInterval, _time));
         }
     }
 
@@ -505,7 +543,7 @@ internal sealed class ServiceResource : IResource
         var (exitStatus, text) = await QueryAsync(_service.StatusCommand, cancellationToken);
         return exitStatus is { } ended
             ? _service.ParseStatus(ended, text)
-            : new ServiceStatus(ServiceState.Unknown, $"did not respond to a status query within {_timeouts.CheckTimeoutMs} ms");
+            : new ServiceStatus(ServiceState.Unknown, $"did not respond to a status query within {_settings.CheckTimeoutMs} ms");
     }
 
     /// <summary>
@@ -516,12 +554,23 @@ internal sealed class ServiceResource : IResource
     {
         using var end = CancellationTokenSource.CreateLinkedTokenSource(
             cancellationToken, _forceStop.IsCancellationRequested ? default : _forceStop.Token);
-        var status = await Output.QueryPipe.RunAsync(
-            _children, new SpawnRequest(command, "/", _environment, Group: _cgroup), TimeSpan.FromMilliseconds(_timeouts.CheckTimeoutMs),
-            cancellationToken: end.Token);
-        cancellationToken.ThrowIfCancellationRequested();
-        return status;
+        await _queryTurn.WaitAsync(cancellationToken);
+        try
+        {
+            var status = await Output.QueryPipe.RunAsync(
+                _children, new SpawnRequest(command, "/", _environment, Group: _cgroup),
+                TimeSpan.FromMilliseconds(_settings.CheckTimeoutMs), cancellationToken: end.Token);
+            cancellationToken.ThrowIfCancellationRequested();
+            return status;
+        }
+        finally
+        {
+            _queryTurn.Release();
+        }
     }
+
+    private async Task<string?> QueryTextAsync(IReadOnlyList<string> command, CancellationToken cancellationToken) =>
+        await QueryAsync(command, cancellationToken) is ({ IsSuccess: true }, var text) ? text : null;
 
     private (ProcessKey Process, Task<ExitStatus> Ended) SpawnCommand(IReadOnlyList<string> command, string output) =>
         _children.Start(new SpawnRequest(command, "/", _environment, output, _cgroup));

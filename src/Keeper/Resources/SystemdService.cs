@@ -11,6 +11,9 @@ internal sealed class SystemdService(SystemdSettings settings) : IServiceCommand
     /// <summary>The marker variable for query processes that belong to no resource.</summary>
     public const string QueryMarker = "MEMBERSHIP_LOOK=1";
 
+    private const string StatusProperties = "--property=LoadState,ActiveState,SubState,Result,Job,NRestarts,MainPID,"
+        + $"{UnitTimeouts.Properties},{SystemdUnitSnapshot.StopPropagationProperties}";
+
     /// <summary>Whether the host was booted with systemd. See sd_booted(3).</summary>
     public static bool IsHostBooted => Directory.Exists("/run/systemd/system");
 
@@ -21,13 +24,9 @@ internal sealed class SystemdService(SystemdSettings settings) : IServiceCommand
 
     public IReadOnlyList<string> StartCommand => [SystemctlPath, "start", "--", settings.Unit];
 
-    public IReadOnlyList<string> StopCommand => [SystemctlPath, "stop", "--", settings.Unit, .. PartOfUnits];
+    public IReadOnlyList<string> StopCommand => [SystemctlPath, "stop", "--", settings.Unit];
 
-    public IReadOnlyList<string> ImmediateStopCommand =>
-        [SystemctlPath, "stop", "--job-mode=ignore-dependencies", "--", settings.Unit, .. PartOfUnits];
-
-    public IReadOnlyList<string> StatusCommand =>
-        [SystemctlPath, "show", "--property=LoadState,ActiveState,SubState,Result,Job,NRestarts", "--", settings.Unit, .. PartOfUnits];
+    public IReadOnlyList<string> StatusCommand => [SystemctlPath, "show", StatusProperties, "--", settings.Unit, .. PartOfUnits];
 
     public string Unit => settings.Unit;
 
@@ -53,10 +52,6 @@ internal sealed class SystemdService(SystemdSettings settings) : IServiceCommand
             ? text.Trim()
             : null;
 
-    /// <summary>Returns the command that shows a unit's cgroup and the units that stop together with it.</summary>
-    public static IReadOnlyList<string> BuildCgroupQuery(string unit) =>
-        [SystemctlPath, "show", "--property=ControlGroup,ConsistsOf", "--", unit];
-
     /// <summary>
     /// Returns the command that shows the state and triggers of several units. Parse its output with <see cref="UnitProperties"/> and
     /// <see cref="IsRunningOrStarting"/>.
@@ -74,8 +69,7 @@ internal sealed class SystemdService(SystemdSettings settings) : IServiceCommand
             ? line[..hint].TrimEnd(' ', '.')
             : null;
 
-    public IServiceCommands AsSystemdUnit(IReadOnlyList<string> parts) =>
-        parts.Count == 0 ? this : new SystemdService(settings) { PartOfUnits = parts };
+    public SystemdService WithParts(IReadOnlyList<string> parts) => new(settings) { PartOfUnits = parts };
 
     public ServiceStatus ParseStatus(ExitStatus exitStatus, string text)
     {
@@ -85,16 +79,24 @@ internal sealed class SystemdService(SystemdSettings settings) : IServiceCommand
                 $"cannot be queried: systemctl {exitStatus}; last output: "
                 + $"{text.Split('\n', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries).LastOrDefault()}");
         var statuses = UnitProperties.Parse(text, 1 + PartOfUnits.Count).Select(ParseUnit).ToList();
-        var (own, hasQueuedJob) = (statuses[0], statuses.Exists(static status => status.HasQueuedJob));
+        var own = statuses[0] with
+        {
+            Restarts = statuses.Sum(static status => status.Restarts),
+            WasStoppedInOrder = statuses.Exists(static status => status.WasStoppedInOrder)
+                && statuses.TrueForAll(static status => status.WasStoppedInOrder || status.State == ServiceState.Running),
+            Report = text,
+        };
         var other = statuses.FindIndex(status => status.State != own.State);
-        if (other < 0) return own with { Restarts = statuses.Sum(static status => status.Restarts), HasQueuedJob = hasQueuedJob };
+        if (other < 0) return own;
         // The unit and its parts are in different states.
         var state = statuses.Exists(static status => status.State == ServiceState.Unknown) ? ServiceState.Unknown
             : statuses.Exists(static status => status.State == ServiceState.Transitioning) ? ServiceState.Transitioning
             : ServiceState.Restarting;
-        return new ServiceStatus(
-            state, $"{own.Description}, but its member unit {PartOfUnits[other - 1]} {statuses[other].Description}",
-            HasQueuedJob: hasQueuedJob);
+        return own with
+        {
+            State = state,
+            Description = $"{own.Description}, but its member unit {PartOfUnits[other - 1]} {statuses[other].Description}",
+        };
     }
 
     private static ServiceStatus ParseUnit(IReadOnlyDictionary<string, string> unit)
@@ -115,7 +117,9 @@ internal sealed class SystemdService(SystemdSettings settings) : IServiceCommand
             ? "is not installed on this node"
             : $"is {activeState} ({(activeState == "failed" ? GetProperty("Result") : subState)})";
         return new ServiceStatus(
-            state, description, int.TryParse(GetProperty("NRestarts"), CultureInfo.InvariantCulture, out var restarts) ? restarts : 0,
-            HasQueuedJob: hasJob && activeState is not ("activating" or "deactivating"));
+            state, description, int.TryParse(GetProperty("NRestarts"), CultureInfo.InvariantCulture, out var restarts) ? restarts : 0)
+        {
+            WasStoppedInOrder = activeState == "inactive" && !hasJob,
+        };
     }
 }

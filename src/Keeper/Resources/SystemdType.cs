@@ -1,6 +1,5 @@
 using Membership.Keeper.Readiness;
 using Membership.KeeperContract;
-using Membership.Linux;
 
 namespace Membership.Keeper.Resources;
 
@@ -19,11 +18,9 @@ internal sealed class SystemdType(KeeperServices services) : IResourceType
     public IResource Create(HoldContext hold)
     {
         var settings = SystemdSettings.Parse(hold.Record.Settings);
-        return new ServiceResource(
-            new SystemdService(settings), settings, hold.MarkerVariable, ControlGroup.Find(hold.Record.Group), services.Children,
-            hold.Maintenance, () => new ServiceOutput(hold.OpenOutput()), hold.Log, hold.Time)
+        services.Units.Add(this, settings.Unit);
+        return new ServiceResource(new SystemdService(settings), settings, hold, services)
         {
-            RanBeforeStart = hold.Record.RanBeforeStart,
             Journal = new UnitJournal(
                 settings.Unit, hold.Record.State is HeldState.Starting ? hold.Time.GetUtcNow() : null, services.Children,
                 () => hold.OpenCommandOutput("journal"), hold.Time),
@@ -39,8 +36,10 @@ internal sealed class SystemdType(KeeperServices services) : IResourceType
 
     public PrerequisiteCheck? CreateReadinessCheck(KeeperCommand.AddReadinessTarget target)
     {
-        var unit = SystemdSettings.Parse(target.Settings).Unit;
-        return new PrerequisiteCheck(target.Name, ReadsFiles: false, () => _scanner.GetLoadState(unit) switch
+        static TimeSpan? ToDuration(long? milliseconds) => milliseconds is { } given ? TimeSpan.FromMilliseconds(given) : null;
+        var settings = SystemdSettings.Parse(target.Settings);
+        _dropIns.SetTimeouts(settings.Unit, new(ToDuration(settings.ConfiguredStartTimeoutMs), ToDuration(target.StopTimeoutMs)));
+        return new PrerequisiteCheck(target.Name, ReadsFiles: false, () => _scanner.GetLoadState(settings.Unit) switch
         {
             "not-found" => PrerequisiteFault.UnitMissing,
             "masked" => PrerequisiteFault.UnitMasked,
@@ -48,8 +47,12 @@ internal sealed class SystemdType(KeeperServices services) : IResourceType
         });
     }
 
-    public Task UpdateHostAsync(IReadOnlyList<KeeperCommand.AddScanTarget> resources) =>
-        _dropIns.UpdateAsync(ListUnits(resources).Select(static each => each.Unit));
+    public Task UpdateHostAsync(IReadOnlyList<KeeperCommand.AddScanTarget> resources)
+    {
+        var units = ListUnits(resources).ConvertAll(static each => each.Unit);
+        services.Units.Replace(this, units);
+        return _dropIns.UpdateAsync(units);
+    }
 
     public Task RestoreHostAsync() => _dropIns.RemoveAllAsync();
 

@@ -32,8 +32,7 @@ internal sealed class SystemdUnitOrdering
             foreach (var (unit, properties) in level.Zip(UnitProperties.Parse(text, level.Count)))
             {
                 if (!properties.ContainsKey("Id")) return null;
-                order._afterDependencies[unit] =
-                    [.. properties.GetValueOrDefault("After", "").Split(' ', StringSplitOptions.RemoveEmptyEntries).Select(Unquote)];
+                order._afterDependencies[unit] = UnitProperties.SplitNames(properties.GetValueOrDefault("After", ""));
             }
 
             var skipped = EarlyBootTargets.Intersect(order._afterDependencies[target]);
@@ -56,8 +55,4 @@ internal sealed class SystemdUnitOrdering
 
         return null;
     }
-
-    /// <summary>Undoes systemctl's quoting: it quotes a name that contains a backslash, and doubles the backslash.</summary>
-    private static string Unquote(string name) =>
-        name is ['"', .. var inner, '"'] ? inner.Replace(@"\\", @"\", StringComparison.Ordinal) : name;
 }

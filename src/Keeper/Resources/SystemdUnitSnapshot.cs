@@ -1,4 +1,5 @@
 using System.Globalization;
+using Membership.Linux;
 
 namespace Membership.Keeper.Resources;
 
@@ -8,11 +9,14 @@ namespace Membership.Keeper.Resources;
 /// <remarks>Every conclusion depends only on the snapshot, so a restarted keeper reaches the same one.</remarks>
 internal sealed class SystemdUnitSnapshot
 {
+    /// <summary>The properties that list the units to which systemd passes on a stop.</summary>
+    public const string StopPropagationProperties = "ConsistsOf,BoundBy,RequiredBy,RequisiteOf,PropagatesStopTo";
+
     /// <summary>The variable that a unit can set in <c>Environment=</c> to override <see cref="HasExternalWorkload"/>.</summary>
     private const string WorkloadVariable = "MEMBERSHIP_WORKLOAD";
 
     private const string QueriedProperties = "ActiveState,Result,Job,Type,RemainAfterExit,Environment,ControlGroup,MainPID,ControlPID,"
-        + "WatchdogUSec,"
+        + $"WatchdogUSec,Names,Triggers,Accept,{UnitTimeouts.Properties},{StopPropagationProperties},"
         + "ExecStart,ExecStop,ExecStopPost,ExecMainPID,ExecMainCode,ExecMainStatus,ExecMainExitTimestampMonotonic,"
         + "InactiveExitTimestampMonotonic,ActiveEnterTimestampMonotonic,ActiveExitTimestampMonotonic,InactiveEnterTimestampMonotonic";
 
@@ -24,14 +28,40 @@ internal sealed class SystemdUnitSnapshot
     private readonly IReadOnlyList<UnitExecCommand> _stopPostCommands;
 
     /// <param name="text">The output of <see cref="BuildQuery"/>.</param>
-    public SystemdUnitSnapshot(string text)
+    public SystemdUnitSnapshot(string name, string text)
     {
+        Name = name;
         _values = text.Split('\n').Select(static line => line.Split('=', 2)).Where(static pair => pair.Length == 2)
             .DistinctBy(static pair => pair[0]).ToDictionary(static pair => pair[0], static pair => pair[1]);
         _startCommands = UnitExecCommand.Parse(text, "ExecStart");
         _stopCommands = UnitExecCommand.Parse(text, "ExecStop");
         _stopPostCommands = UnitExecCommand.Parse(text, "ExecStopPost");
     }
+
+    public string Name { get; }
+
+    /// <summary>All names of the unit.</summary>
+    public IReadOnlyList<string> Aliases => GetUnits("Names");
+
+    /// <summary>The units that are <c>PartOf=</c> this one.</summary>
+    public IReadOnlyList<string> Parts => GetUnits("ConsistsOf");
+
+    public IEnumerable<string> StoppedWithIt => StopPropagationProperties.Split(',').SelectMany(GetUnits);
+
+    public UnitTimeouts Timeouts => UnitTimeouts.Parse(_values);
+
+    public bool IsService => Path.GetExtension(Name) == ".service";
+
+    /// <summary>Whether the unit is neither running nor about to start.</summary>
+    public bool IsAtRest => IsInactiveOrFailed && !HasJob;
+
+    /// <summary>Whether the unit runs nothing and its stop undoes nothing, like a target or Debian's postgresql.service.</summary>
+    public bool OnlyGroupsUnits => Path.GetExtension(Name) == ".target"
+        || (ActiveState == "active" && HasNoMainProcess && !NeedsStopCommands && !CallsWorkloadManager && !DeclaresWorkload("external")
+            && FindCgroup() is not { HasProcesses: true });
+
+    /// <summary>Whether systemd gave up waiting for the unit's last start.</summary>
+    public bool HasStartTimedOut => GetText("Result") == "timeout" && !HasStarted;
 
     public string ActiveState => GetText("ActiveState");
 
@@ -40,9 +70,6 @@ internal sealed class SystemdUnitSnapshot
     public bool IsStopping => ActiveState == "deactivating";
 
     public bool HasJob => GetText("Job") is not ("" or "0");
-
-    /// <summary>The unit's cgroup path, or empty if it has none.</summary>
-    public string CgroupPath => GetText("ControlGroup");
 
     /// <summary>The PID of the unit's main process, or 0 if there is none.</summary>
     public int MainPid => (int)GetNumber("MainPID");
@@ -93,6 +120,14 @@ internal sealed class SystemdUnitSnapshot
     public static IReadOnlyList<string> BuildQuery(string unit) =>
         [SystemdService.SystemctlPath, "show", $"--property={QueriedProperties}", "--", unit];
 
+    /// <summary>Returns the cgroup of a service. An inactive unit has an empty path, which would mean the root cgroup.</summary>
+    public ControlGroup? FindCgroup() =>
+        GetText("ControlGroup") is var path && Path.GetExtension(path) == ".service" ? ControlGroup.FindByName(path) : null;
+
+    /// <summary>Returns whether this is a socket unit that can start no other units than the given ones.</summary>
+    public bool IsSocketOf(IEnumerable<SystemdUnitSnapshot> units) =>
+        GetText("Accept") == "no" && !GetUnits("Triggers").Except(units.SelectMany(static unit => unit.Aliases)).Any();
+
     /// <summary>Returns why the workload of an inactive or failed unit may still be running, or null if it has ended.</summary>
     /// <remarks>Stopping a failed unit runs no command, so the result stays the same until the unit is started or reset.</remarks>
     /// <param name="since">
@@ -121,6 +156,8 @@ internal sealed class SystemdUnitSnapshot
             : null;
 
     private bool DeclaresWorkload(string location) => GetText("Environment").Split(' ').Contains($"{WorkloadVariable}={location}");
+
+    private string[] GetUnits(string property) => UnitProperties.SplitNames(GetText(property));
 
     private string GetText(string property) => _values.GetValueOrDefault(property, "");
 

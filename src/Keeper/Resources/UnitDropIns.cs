@@ -1,10 +1,12 @@
+using System.Collections.Concurrent;
 using Membership.Keeper.Processes;
+using Membership.KeeperContract;
 
 namespace Membership.Keeper.Resources;
 
 /// <summary>
-/// Writes runtime systemd drop-ins, valid until the next boot, for the cluster's units. They disable systemd's own restarts, and make a
-/// shutdown stop the daemon first, so that it can stop the units in the cluster's order.
+/// Writes runtime systemd drop-ins, valid until the next boot, for the cluster's units. They disable systemd's own restarts, raise its
+/// timeouts to the configured ones, and make a shutdown stop the daemon first, so that it can stop the units in the cluster's order.
 /// </summary>
 /// <remarks>
 /// Not thread-safe. If the keeper cannot write drop-ins, it still detects a restart by systemd from the unit's restart count.
@@ -14,7 +16,6 @@ namespace Membership.Keeper.Resources;
 /// </param>
 internal sealed class UnitDropIns(string directory, ChildProcesses children, KeeperLog log, TimeProvider time)
 {
-    private const string DaemonUnitName = "membershipd.service";
     private const int FileNameLengthMax = 200;
 
     private static readonly TimeSpan CommandTimeout = TimeSpan.FromSeconds(30);
@@ -29,12 +30,20 @@ internal sealed class UnitDropIns(string directory, ChildProcesses children, Kee
     /// </summary>
     private readonly string _fileName = $"zz{KeepNameTail(directory.Replace('/', '-'))}.conf";
 
+    private readonly ConcurrentDictionary<string, UnitTimeouts> _timeouts = [];
+    private volatile bool _haveTimeoutsChanged;
     private SortedSet<string> _appliedUnits = new(StringComparer.Ordinal);
     private SortedSet<string> _previousUnits = new(StringComparer.Ordinal);
     private bool _isFirstUpdate = true;
     private bool _mustReload;
     private long? _orderCheckedAt;   // When systemd last reported the unit ordering. Null if it did not respond.
     private HashSet<string> _loggedWarnings = [];   // The ordering warnings that were already logged.
+
+    /// <summary>Sets the timeouts that the configuration gives a unit, for the next update. Thread-safe.</summary>
+    public void SetTimeouts(string unit, UnitTimeouts timeouts)
+    {
+        if (_timeouts.GetValueOrDefault(unit) != timeouts) (_timeouts[unit], _haveTimeoutsChanged) = (timeouts, true);
+    }
 
     /// <summary>Updates the drop-ins, so that exactly the given units have one.</summary>
     /// <param name="units">
@@ -48,7 +57,8 @@ internal sealed class UnitDropIns(string directory, ChildProcesses children, Kee
         _previousUnits = current;
         var isOrderCurrent = wanted.Count == 0
             || (_orderCheckedAt is { } at && time.GetElapsedTime(at) < OrderCheckInterval);
-        if (!_isFirstUpdate && !_mustReload && isOrderCurrent && wanted.SetEquals(_appliedUnits)) return;
+        if (!_isFirstUpdate && !_mustReload && !_haveTimeoutsChanged && isOrderCurrent && wanted.SetEquals(_appliedUnits)) return;
+        _haveTimeoutsChanged = false;
         try
         {
             using var outputPipe = new CommandOutputPipe(Path.Combine(directory, "units.answer"));
@@ -121,16 +131,20 @@ internal sealed class UnitDropIns(string directory, ChildProcesses children, Kee
 
         if (wanted.Count == 0) return isChanged;
         var order = await SystemdUnitOrdering.ReadAsync(
-            wanted, DaemonUnitName, units => RunSystemctlAsync(outputPipe, ["show", "--property=Id,After", "--", .. units]));
+            wanted, OwnUnits.Daemon, units => RunSystemctlAsync(outputPipe, ["show", "--property=Id,After", "--", .. units]));
         _orderCheckedAt = order is null ? null : time.GetTimestamp();
         if (order is not null) WarnAboutOrderCycles(wanted, order);
         var known = UnitProperties.Parse(
-            await RunSystemctlAsync(outputPipe, ["show", "--property=Id,DropInPaths", "--", .. wanted]) ?? "", wanted.Count);
+            await RunSystemctlAsync(outputPipe, ["show", $"--property=Id,DropInPaths,{UnitTimeouts.Properties}", "--", .. wanted]) ?? "",
+            wanted.Count);
+        var defaults = UnitTimeouts.ParseDefaults(
+            await SystemdService.QueryAsync(outputPipe, children, UnitTimeouts.DefaultsQuery, CommandTimeout) ?? "");
         foreach (var (unit, properties) in wanted.Zip(known))
         {
             var path = Path.Combine(unitDirectory, $"{unit}.d", _fileName);
-            if (order is null && File.Exists(path)) continue;   // Keep the file while the ordering is unknown. The next call queries again.
-            var text = BuildDropIn(unit, hasOrder: order is not null && order.FindAfterChainToTarget(unit) is null);
+            if ((order is null || !properties.ContainsKey("Id")) && File.Exists(path)) continue;   // until systemd responds again
+            var timeouts = _timeouts.GetValueOrDefault(unit).FormatOverrides(UnitTimeouts.Parse(properties), defaults);
+            var text = BuildDropIn(unit, timeouts, hasOrder: order is not null && order.FindAfterChainToTarget(unit) is null);
             if (!File.Exists(path) || await File.ReadAllTextAsync(path) != text)
             {
                 Directory.CreateDirectory(Path.GetDirectoryName(path)!);   // The path was built with a parent directory.
@@ -149,7 +163,7 @@ internal sealed class UnitDropIns(string directory, ChildProcesses children, Kee
         HashSet<string> warnings =
         [
             .. units.Select(order.FindAfterChainToTarget).OfType<IReadOnlyList<string>>().Select(static path =>
-                $"unit {path[0]} cannot be ordered before {DaemonUnitName}, because it is configured to start after it "
+                $"unit {path[0]} cannot be ordered before {OwnUnits.Daemon}, because it is configured to start after it "
                 + $"({string.Join(" after ", path)}). "
                 + "At shutdown, systemd will stop it before the cluster does, ignoring the cluster's stop order. "
                 + "Remove that After= dependency from the unit"),
@@ -162,13 +176,13 @@ internal sealed class UnitDropIns(string directory, ChildProcesses children, Kee
     /// Whether to add <c>Before=</c>. False for a unit that starts after the daemon, because systemd would drop a job to break the
     /// resulting cycle.
     /// </param>
-    private static string BuildDropIn(string unit, bool hasOrder)
+    private static string BuildDropIn(string unit, string timeouts, bool hasOrder)
     {
         return $"# Written by membership-keeper: the cluster starts and stops this unit. "
             + $"Gone when it does not any more, and with the next boot.\n"
             + "[Unit]\nCollectMode=inactive\n"   // Keeps systemd from discarding the record of a failed stop.
-            + (hasOrder ? $"Before={DaemonUnitName}\n" : "")
-            + (unit.EndsWith(".service", StringComparison.Ordinal) ? "[Service]\nRestart=no\n" : "");
+            + (hasOrder ? $"Before={OwnUnits.Daemon}\n" : "")
+            + (unit.EndsWith(".service", StringComparison.Ordinal) ? $"[Service]\nRestart=no\n{timeouts}" : "");
     }
 
     private async Task<bool> ReloadSystemdAsync(CommandOutputPipe outputPipe)

@@ -58,6 +58,9 @@ internal sealed class UnitJournal(
                 ? await SystemdService.QueryAsync(output, children, command, remaining) ?? ""
                 : "";
 
+        async Task<string> ReadAsync(IEnumerable<string> filter) =>
+            JoinLastLines(string.Join('\n', Enumerable.Reverse((await QueryAsync(BuildQuery(filter))).Split('\n'))));
+
         // The journal knows a unit only by its real name, not by an alias. An umbrella unit has no output of its own.
         var properties = UnitProperties.Parse(
             await QueryAsync([SystemdService.SystemctlPath, "show", "--property=Id,ConsistsOf", "--", unit]), 1)[0];
@@ -67,16 +70,15 @@ internal sealed class UnitJournal(
             .. properties.GetValueOrDefault("ConsistsOf", "").Split(' ', StringSplitOptions.RemoveEmptyEntries),
         ];
         _ = await SystemdService.QueryAsync(output, children, [JournalctlPath, "--sync"], SyncTimeout);
-        var own = JoinLastLines(await QueryAsync(BuildQuery(units.Select(static each => $"_SYSTEMD_UNIT={each}"))));
+        var own = await ReadAsync(units.Select(static each => $"_SYSTEMD_UNIT={each}"));
         // If the programs printed nothing, only systemd's messages about the unit can explain the failure.
-        return own.Length > 0
-            ? own
-            : JoinLastLines(await QueryAsync(BuildQuery(["--priority=notice", .. units.Select(static each => $"--unit={each}")])));
+        return own.Length > 0 ? own : await ReadAsync(["--priority=notice", .. units.Select(static each => $"--unit={each}")]);
     }
 
+    /// <summary>Without <c>--reverse</c>, some versions of journalctl return the first lines since the start instead of the last.</summary>
     private List<string> BuildQuery(IEnumerable<string> filter) =>
     [
-        JournalctlPath, "--quiet", "--no-pager", "--output=cat", $"--lines={LinesMax}",
+        JournalctlPath, "--quiet", "--no-pager", "--output=cat", "--reverse", $"--lines={LinesMax}",
         since is { } start
             ? string.Create(CultureInfo.InvariantCulture, $"--since=@{start.ToUnixTimeMilliseconds() / 1000m:F3}")
             : "--boot",

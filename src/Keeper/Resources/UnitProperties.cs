@@ -17,4 +17,11 @@ internal static class UnitProperties
             .ToDictionary(static parts => parts[0], static parts => parts[1])).ToList();
         return units.Count == count ? units : [.. Enumerable.Repeat(new Dictionary<string, string>(), count)];
     }
+
+    /// <summary>Splits a list of units. systemctl quotes a name that contains a backslash, and doubles the backslash.</summary>
+    public static string[] SplitNames(string list) =>
+    [
+        .. list.Split(' ', StringSplitOptions.RemoveEmptyEntries)
+            .Select(static name => name is ['"', .. var inner, '"'] ? inner.Replace(@"\\", @"\", StringComparison.Ordinal) : name),
+    ];
 }

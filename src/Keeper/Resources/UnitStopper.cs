@@ -1,4 +1,3 @@
-using System.Collections.Immutable;
 using Membership.Keeper.Processes;
 using Membership.KeeperContract;
 using Membership.Linux;
@@ -14,7 +13,8 @@ namespace Membership.Keeper.Resources;
 /// for <see cref="KillOrPause"/>.
 /// </remarks>
 /// <param name="runCommand">Runs a command and returns its output, or null if it fails or times out.</param>
-internal sealed class UnitStopper(Func<IReadOnlyList<string>, CancellationToken, Task<string?>> runCommand, TimeProvider time)
+internal sealed class UnitStopper(
+    UnitSet units, Func<IReadOnlyList<string>, CancellationToken, Task<string?>> runCommand, TimeProvider time)
 {
     private const long NanosecondsPerMicrosecond = 1000;
 
@@ -23,59 +23,53 @@ internal sealed class UnitStopper(Func<IReadOnlyList<string>, CancellationToken,
     /// <summary>Serializes <see cref="KillOrPause"/> with the SIGCONT that resumes a stop command.</summary>
     private readonly Lock _gate = new();
     private readonly HashSet<string> _interrupted = [];
-    // The latest report for each unit.
-    private ImmutableDictionary<string, SystemdUnitSnapshot?> _snapshotsByUnit = ImmutableDictionary<string, SystemdUnitSnapshot?>.Empty;
     private long _startedAt;
+    private long? _stopBeganAt;
 
     /// <summary>Whether any unit was running a stop command in its latest report.</summary>
-    public bool IsStopCommandRunning => _snapshotsByUnit.Values.Any(static report => report is { StopCommandPid: not 0 });
+    public bool IsStopCommandRunning => units.Members.Any(static report => report is { StopCommandPid: not 0 });
 
     /// <summary>Records that the resource starts now, so that earlier failures of its units are ignored.</summary>
     public void MarkStarted() => _startedAt = LeasePage.MonotonicNowNs / NanosecondsPerMicrosecond;
 
-    /// <summary>Tracks a unit without querying systemd.</summary>
-    public void TrackUnit(string unit) =>
-        _snapshotsByUnit = _snapshotsByUnit.ContainsKey(unit) ? _snapshotsByUnit : _snapshotsByUnit.Add(unit, null);
-
-    /// <summary>Tracks a unit and fetches its current report. Returns null if systemd did not respond.</summary>
-    public async Task<SystemdUnitSnapshot?> RefreshUnitSnapshotAsync(string unit, CancellationToken cancellationToken)
+    /// <summary>Records which units are still starting, because the stop that follows cancels their start.</summary>
+    public void MarkStopping()
     {
-        TrackUnit(unit);
-        if (await runCommand(SystemdUnitSnapshot.BuildQuery(unit), cancellationToken) is not { } text) return null;
-        if (new SystemdUnitSnapshot(text) is not { ActiveState.Length: > 0 } report) return null;
-        _snapshotsByUnit = _snapshotsByUnit.SetItem(unit, report);
-        return report;
+        _stopBeganAt ??= LeasePage.MonotonicNowNs / NanosecondsPerMicrosecond;
+        _interrupted.UnionWith(units.Members.Where(static unit => unit.ActiveState == "activating").Select(static unit => unit.Name));
     }
 
-    /// <summary>Records which units are still starting. Called before a graceful stop, which cancels a start in progress.</summary>
-    public async Task RecordStartingUnitsAsync()
-    {
-        foreach (var unit in _snapshotsByUnit.Keys)
-        {
-            if (await RefreshUnitSnapshotAsync(unit, CancellationToken.None) is { ActiveState: "activating" }) _interrupted.Add(unit);
-        }
-    }
+    /// <summary>Returns the command that stops all the units and waits for them, or null if none is known.</summary>
+    public IReadOnlyList<string>? BuildStopCommand() => units.Members.Count == 0
+        ? null
+        :
+        [
+            SystemdService.SystemctlPath, "stop", "--",
+            .. units.Members.Where(static (unit, index) => index == 0 || !unit.IsAtRest).Select(static unit => unit.Name),
+        ];
 
-    /// <summary>Returns the cgroups of the units, or none if freezing would not be right for one of them.</summary>
-    public IReadOnlyList<ControlGroup> FindCgroupsToFreeze()
+    /// <summary>
+    /// Lets the next stop skip systemd's job queue, unless one of the units is stopping. At a shutdown, systemd queues their stops behind
+    /// the daemon's, while the daemon waits for them.
+    /// </summary>
+    public async Task ExpediteStopAsync()
     {
-        var groups = _snapshotsByUnit.Values.Select(static report => report is { MayBeFrozen: true } ? FindCgroup(report) : null).ToList();
-        return groups.Contains(null) ? [] : [.. groups.OfType<ControlGroup>()];
+        foreach (var unit in units.Members) _ = await units.RefreshAsync(unit);
+        if (units.Members.Any(static unit => unit.IsStopping) || units.Members.FirstOrDefault(static unit => unit.HasJob) is not { } next)
+            return;
+        _ = await runCommand(
+            [SystemdService.SystemctlPath, "stop", "--no-block", "--job-mode=ignore-dependencies", "--", next.Name],
+            CancellationToken.None);
     }
-
-    /// <summary>Returns whether a unit's main process runs outside its cgroup, as in a login session of its own.</summary>
-    public bool HasEscapedMainProcess() =>
-        _snapshotsByUnit.Values.Any(static report => report is { MainPid: not 0 and var main }
-            && FindCgroup(report)?.ListProcessIds().Contains(main) != true && ProcessEntry.Read(main) is { IsZombie: false });
 
     /// <summary>Immediately kills or pauses the units' processes, without querying systemd.</summary>
     public void KillOrPause()
     {
         lock (_gate)
         {
-            foreach (var report in _snapshotsByUnit.Values)
+            foreach (var report in units.Members)
             {
-                if (report is null or { NeedsSigterm: true } || FindCgroup(report) is not { } group) continue;
+                if (report.NeedsSigterm || report.FindCgroup() is not { } group) continue;
                 ProcessFamily.Signal(group.ListProcessKeys(), report.NeedsStopCommands ? ProcessCalls.SignalStop : ProcessCalls.SignalKill);
             }
         }
@@ -87,7 +81,7 @@ internal sealed class UnitStopper(Func<IReadOnlyList<string>, CancellationToken,
         lock (_gate)
         {
             if (forceStop.IsCancellationRequested) return;
-            foreach (var group in _snapshotsByUnit.Values.Select(FindCgroup).OfType<ControlGroup>())
+            foreach (var group in units.Cgroups)
                 ProcessFamily.Signal(group.ListProcessKeys(), ProcessCalls.SignalContinue);
         }
     }
@@ -97,25 +91,22 @@ internal sealed class UnitStopper(Func<IReadOnlyList<string>, CancellationToken,
     /// </summary>
     public async Task ForceStopAsync()
     {
-        foreach (var (unit, earlier) in _snapshotsByUnit)
+        foreach (var earlier in units.Members)
         {
             // List the processes before fetching the report, so that a stop command that starts in between is not in the list and is not
             // killed.
-            var group = FindCgroup(earlier);
+            var (unit, group) = (earlier.Name, earlier.FindCgroup());
             List<ProcessEntry> processes =
                 [.. (group?.ListProcessKeys() ?? []).Select(static key => ProcessEntry.Read(key.Id)).OfType<ProcessEntry>()];
-            if (await RefreshUnitSnapshotAsync(unit, CancellationToken.None) is not { } report
-                || (report.NeedsSigterm && !report.IsInactiveOrFailed))
-                continue;
+            if (await units.RefreshAsync(earlier) is not { } report || (report.NeedsSigterm && !report.IsInactiveOrFailed)) continue;
             if (report.ActiveState == "activating") _interrupted.Add(unit);
-            var protectStopCommands = report.NeedsStopCommands
-                || (report.StopCommandPid != 0 && !unit.EndsWith(".service", StringComparison.Ordinal));
+            var protectStopCommands = report.NeedsStopCommands || (report.StopCommandPid != 0 && !report.IsService);
             SignalUnitProcesses(report, processes, protectStopCommands);
             if (report.IsInactiveOrFailed) continue;
             if (!protectStopCommands) await SignalViaSystemctlAsync(unit, "all", "SIGKILL");
             // The main process may be outside the unit's cgroup.
             else if (report.IsStopping && report.MainPid != 0) await SignalViaSystemctlAsync(unit, "main", "SIGKILL");
-            else if (FindCgroup(report) is null && report is { ActiveState: "active", HasJob: false })
+            else if (report.FindCgroup() is null && report is { ActiveState: "active", HasJob: false })
                 await SignalViaSystemctlAsync(unit, "all", "SIGSTOP");
         }
     }
@@ -126,8 +117,7 @@ internal sealed class UnitStopper(Func<IReadOnlyList<string>, CancellationToken,
     /// </summary>
     public async Task<bool> TerminateLeftoversAsync(Func<bool> shouldKill)
     {
-        List<ControlGroup> groups =
-            [.. _snapshotsByUnit.Values.Select(FindCgroup).OfType<ControlGroup>().Where(static group => group.HasProcesses)];
+        List<ControlGroup> groups = [.. units.Cgroups.Where(static group => group.HasProcesses)];
         ProcessFamily.Signal(groups.SelectMany(static group => group.ListProcessKeys()), ProcessCalls.SignalTerminate);
         await time.PollUntilAsync(() =>
         {
@@ -142,12 +132,14 @@ internal sealed class UnitStopper(Func<IReadOnlyList<string>, CancellationToken,
     /// <summary>Returns a message that explains why the units' stop is not confirmed, or null if it is.</summary>
     public async Task<string?> GetUnconfirmedStopReasonAsync()
     {
-        foreach (var unit in _snapshotsByUnit.Keys)
+        // An earlier failure of a unit that merely requires the service, such as last night's backup, says nothing about this stop.
+        var own = units.Members.Take(1).Concat(units.Parts).ToList();
+        foreach (var member in units.Members)
         {
-            if (await RefreshUnitSnapshotAsync(unit, CancellationToken.None) is not { } report)
-                return $"systemd did not report how unit {unit} stopped";
+            var (unit, since) = (member.Name, own.Contains(member) ? _startedAt : _stopBeganAt ?? _startedAt);
+            if (await units.RefreshAsync(member) is not { } report) return $"systemd did not report how unit {unit} stopped";
             if (!report.IsInactiveOrFailed) return $"unit {unit} is still {report.ActiveState}";
-            if (report.GetUnconfirmedStopReason(_startedAt, _interrupted.Contains(unit)) is { } reason)
+            if (report.GetUnconfirmedStopReason(since, _interrupted.Contains(unit)) is { } reason)
             {
                 return $"the workload of unit {unit} may still be running: {reason}. Stop it manually, then run: "
                     + $"systemctl reset-failed {unit}";
@@ -156,12 +148,6 @@ internal sealed class UnitStopper(Func<IReadOnlyList<string>, CancellationToken,
 
         return null;
     }
-
-    /// <summary>
-    /// Returns a unit's cgroup if the unit is a service, since only services have their own. An empty path would mean the root cgroup.
-    /// </summary>
-    private static ControlGroup? FindCgroup(SystemdUnitSnapshot? report) =>
-        report is not null && Path.GetExtension(report.CgroupPath) == ".service" ? ControlGroup.FindByName(report.CgroupPath) : null;
 
     /// <summary>Returns the PIDs of a command and its descendants. systemd starts each command in its own session.</summary>
     private static HashSet<int> FindDescendants(int leader, List<ProcessEntry> processes)

@@ -89,9 +89,9 @@ internal sealed class HoldSuspension(HoldRecord record, IResource resource, Leas
             hasNewPolicy = _nextPolicy is not null;
             if (_expiry is null || _isStopping) return false;
             (_expiry, _policy, _nextPolicy) = (null, _nextPolicy ?? _policy, null);
+            resource.OnLeaseRestored(lease.HandledExpiryCount);
             SignalFrozen(ProcessCalls.SignalContinue);
             Thaw();
-            resource.OnLeaseRestored(lease.HandledExpiryCount);
             Volatile.Write(ref _expiryCount, lease.HandledExpiryCount);
             Interlocked.Exchange(ref _resumed, new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously)).SetResult();
             return true;

@@ -15,14 +15,15 @@ public class UnitJournalTests
     {
         using var systemd = await PrivateSystemd.StartAsync(
             "web.service",
-            Service + "ExecStartPre=/bin/sh -c \"echo unknown directive gzipp; echo test failed; journalctl --sync; exit 1\"\n"
+            Service + "ExecStartPre=/bin/sh -c \"echo 6; echo 7; echo 8; echo 9; echo unknown directive gzipp; "
+            + "echo test failed; journalctl --sync; exit 1\"\n"
             + "ExecStart=/bin/sleep 1000\n", withJournal: true);
         await using var keeper = await KeeperHarness.StartAsync(wrapperCommand: systemd.WrapperCommand);
         await using var daemon = await keeper.ConnectDaemonAsync();
 
         await daemon.StartResourceAsync("web", 1, """{"unit":"web.service"}""", type: "systemd");
         Assert.Equal(
-            "unit web.service failed to start: it is failed (exit-code); journal: unknown directive gzipp | test failed",
+            "unit web.service failed to start: it is failed (exit-code); journal: 7 | 8 | 9 | unknown directive gzipp | test failed",
             (await daemon.WaitForStoppedAsync(1)).Reason);
 
         systemd.AddUnit(

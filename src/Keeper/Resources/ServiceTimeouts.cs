@@ -1,0 +1,31 @@
+namespace Membership.Keeper.Resources;
+
+/// <summary>A service's timeouts: the configured ones, or else the longer of the cluster's default and its units' own.</summary>
+/// <param name="runCommand">Runs a command and returns its output, or null if it fails or times out.</param>
+internal sealed class ServiceTimeouts(
+    IServiceTimeouts settings, UnitSet units, Func<IReadOnlyList<string>, CancellationToken, Task<string?>> runCommand)
+{
+    private static readonly TimeSpan StopDefault = TimeSpan.FromMilliseconds(ResourceDefaults.StopTimeoutMs);
+
+    private UnitTimeouts? _ofSystemd;
+
+    public TimeSpan Start => TimeSpan.FromMilliseconds(settings.StartTimeoutMs) is var configured
+        && settings is SystemdSettings { ConfiguredStartTimeoutMs: null }
+            ? UnitTimeouts.ChooseDefault(configured, OfUnits.Select(static each => each.Start), _ofSystemd?.Start)
+            : configured;
+
+    private IEnumerable<UnitTimeouts> OfUnits => units.Members.Take(1).Concat(units.Parts).Select(static unit => unit.Timeouts);
+
+    /// <param name="requested">The timeout that the daemon sent. It does not say whether the file names the default or omits it.</param>
+    public TimeSpan GetStop(TimeSpan requested) => requested == StopDefault && settings is SystemdSettings
+        ? UnitTimeouts.ChooseDefault(requested, OfUnits.Select(static each => each.Stop), _ofSystemd?.Stop)
+        : requested;
+
+    /// <summary>Asks systemd for its defaults, if a unit has a long timeout that may merely be one of them.</summary>
+    public async Task LearnDefaultsAsync(CancellationToken cancellationToken)
+    {
+        if (_ofSystemd is null && (Start.TotalMilliseconds > settings.StartTimeoutMs || GetStop(StopDefault) > StopDefault)
+            && await runCommand(UnitTimeouts.DefaultsQuery, cancellationToken) is { } text)
+            _ofSystemd = UnitTimeouts.ParseDefaults(text);
+    }
+}

@@ -1,0 +1,54 @@
+using Membership.Keeper.Resources;
+using Membership.KeeperContract;
+using Membership.Namespaces;
+
+namespace Membership.Keeper.Tests;
+
+/// <summary>Tests that neither systemd nor the cluster cuts short a timeout that the other was given.</summary>
+public class UnitTimeoutTests
+{
+    [Theory]
+    [InlineData("5min 30s", "1min 30s", 330)]
+    [InlineData("1h", "1min 30s", 900)]
+    [InlineData("infinity", "1min 30s", 60)]
+    [InlineData("1.500000s", "1min 30s", 60)]
+    [InlineData("1min 30s", "1min 30s", 60)]
+    [InlineData("3min", "3min", 60)]
+    public void Unit_sets_the_default_only_with_a_longer_finite_timeout_of_its_own(string unit, string systemd, int seconds) =>
+        Assert.Equal(
+            TimeSpan.FromSeconds(seconds), UnitTimeouts.ChooseDefault(TimeSpan.FromSeconds(60), [Parse(unit).Start], Parse(systemd).Start));
+
+    [Theory]
+    [InlineData("1min 30s", "TimeoutStartSec=300000ms\nTimeoutStopSec=300000ms\n")]
+    [InlineData("5min", "TimeoutStartSec=300000ms\nTimeoutStopSec=300000ms\n")]   // raised already
+    [InlineData("5s", "TimeoutStartSec=300000ms\n")]
+    [InlineData("15min", "")]
+    [InlineData("infinity", "")]
+    public void Configured_timeouts_raise_those_of_the_unit_and_never_lower_them(string unit, string lines) =>
+        Assert.Equal(lines, Parse("5min").FormatOverrides(Parse(unit), Parse("1min 30s")));
+
+    [SystemdFact]
+    [Trait("Depth", "daemons")]
+    public async Task Start_that_systemd_cuts_short_names_the_key_and_succeeds_once_that_is_raised()
+    {
+        const string Raised = """{"unit":"db.service","start_timeout_ms":120000}""";
+        using var systemd = await PrivateSystemd.StartAsync(
+            "db.service", "[Service]\nExecStartPre=/bin/sleep 1\nExecStart=/bin/sleep 1000\nTimeoutStartSec=100ms\n");
+        await using var keeper = await KeeperHarness.StartAsync(wrapperCommand: systemd.WrapperCommand);
+        await using var daemon = await keeper.ConnectDaemonAsync();
+        await daemon.StartResourceAsync("db", 1, """{"unit":"db.service"}""", type: "systemd");
+        Assert.Contains("after 0.1 s; set a start_timeout", (await daemon.WaitForStoppedAsync(1)).Reason, StringComparison.Ordinal);
+
+        await daemon.WatchReadinessAsync(new KeeperCommand.AddReadinessTarget("db", "systemd", Raised) { StopTimeoutMs = 300_000 });
+        await daemon.WaitForReadinessAsync([]);
+        await daemon.ScanUnmanagedResourcesAsync(1, new KeeperCommand.AddScanTarget("db", "systemd", Raised));
+        await Eventually.HoldsAsync("systemd load the drop-in", TimeSpan.FromSeconds(20), () =>
+            systemd.Systemctl("show", "--property=TimeoutStopUSec", "--value", "db").Output.Trim() == "5min");
+
+        await daemon.StartResourceAsync("db", 2, Raised, type: "systemd");
+        await daemon.WaitForRunningAsync(2);
+    }
+
+    private static UnitTimeouts Parse(string both) =>
+        UnitTimeouts.ParseDefaults($"DefaultTimeoutStartUSec={both}\nDefaultTimeoutStopUSec={both}");
+}
