@@ -250,7 +250,8 @@ internal sealed class DaemonProcess
         _serviceManager.NotifyStopping();
         if (signal is not null)
         {
-            foreach (var module in modules) await module.HandOverAsync(mayRestart);
+            foreach (var module in modules)
+                await _serviceManager.ExtendStopTimeoutDuringAsync(module.HandOverAsync(mayRestart), () => true, TimeProvider.System);
         }
 
         // This ends all lock grants on this node, so it follows the resources, which may need locks in order to stop.

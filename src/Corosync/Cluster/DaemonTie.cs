@@ -10,7 +10,7 @@ namespace Membership.Corosync.Cluster;
 /// <summary>Ties the daemon's life to the bridge's: the daemon leaves the cluster when the bridge stops, dies or hangs.</summary>
 internal sealed class DaemonTie(string apiSocket, TimeProvider time) : IDisposable
 {
-    /// <summary>Longer than the daemon's own unit allows for a stop.</summary>
+    /// <summary>A daemon whose own resources need longer continues its stop without the bridge.</summary>
     private static readonly TimeSpan StopTimeout = TimeSpan.FromSeconds(100);
 
     private static readonly TimeSpan ExitPollInterval = TimeSpan.FromMilliseconds(10);

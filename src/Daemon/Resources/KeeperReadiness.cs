@@ -13,7 +13,13 @@ internal static class KeeperReadiness
     {
         var byName = resources.ToDictionary(static spec => spec.Name);
         foreach (var spec in resources.Where(spec => spec.MayRunOn(self) && !spec.Capabilities.RunsInClient))
-            yield return new KeeperCommand.AddReadinessTarget(spec.Name, spec.Type, spec.Settings, StartsAfterOthers(spec, byName));
+        {
+            yield return new KeeperCommand.AddReadinessTarget(spec.Name, spec.Type, spec.Settings, StartsAfterOthers(spec, byName))
+            {
+                StopTimeoutMs = spec.StopTimeout == ResourceSpec.StopTimeoutDefault ? null : (long)spec.StopTimeout.TotalMilliseconds,
+            };
+        }
+
         yield return new KeeperCommand.WatchReadiness();
     }
 

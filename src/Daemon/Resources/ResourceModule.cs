@@ -42,12 +42,13 @@ internal sealed class ResourceModule(
         HasBegunHandover = startupConfiguration.Resources.Count > 0
             || (feed.HasKeeper && feed.StateHistory.Current?.State is { Resources.Count: > 0 } or { LocalResources.Count: > 0 });
         if (!HasBegunHandover) return Task.CompletedTask;
-        return new ShutdownHandover(
+        var handover = new ShutdownHandover(
             node.Identity.Self.Name, node.Host, feed,
-            ResourceStopTimeEstimator.GetWorstCase(
+            new ReleaseDeadline(
                 feed.StateHistory.Current is { State.Resources: { Count: > 0 } activeResources }
                     ? [.. activeResources.Select(static resource => resource.Spec)]
                     : startupConfiguration.Resources),
             node.CurrentConfiguration.Value, node.Logger).HandOverAsync(isSigTerm);
+        return Task.WhenAll(handover, SystemdJobs.ExpediteStartsAsync(handover, () => feed.IsKeeperResponding == false));
     }
 }

@@ -9,11 +9,14 @@ internal static class ResourceStopTimeEstimator
     /// <summary>The time allowed for an OCF agent that has no <c>stop_timeout</c>. Only the keeper knows what the agent advises.</summary>
     private static readonly TimeSpan AgentStopTimeMax = TimeSpan.FromMinutes(10);
 
-    /// <summary>
-    /// Returns the worst-case time to stop all resources. Colocated resources stop in sequence, a copy after all that need it,
-    /// and independent resources in parallel.
-    /// </summary>
-    public static TimeSpan GetWorstCase(IReadOnlyList<ResourceSpec> specs)
+    /// <summary>Returns the time to stop all resources if each takes its <c>stop_timeout</c> or the cluster's default.</summary>
+    public static TimeSpan GetConfigured(IReadOnlyList<ResourceSpec> specs) => AddUp(specs, static spec => spec.StopTimeout);
+
+    /// <summary>Like <see cref="GetConfigured"/>, but allows for the longer defaults of agents and units.</summary>
+    public static TimeSpan GetWorstCase(IReadOnlyList<ResourceSpec> specs) => AddUp(specs, GetLongestTimeout);
+
+    /// <summary>Colocated resources stop in sequence, a copy after all that need it, and independent resources in parallel.</summary>
+    private static TimeSpan AddUp(IReadOnlyList<ResourceSpec> specs, Func<ResourceSpec, TimeSpan> getTimeout)
     {
         var followers = specs.ToLookup(static spec => spec.With, StringComparer.Ordinal);
         Dictionary<string, TimeSpan> known = [];
@@ -23,10 +26,13 @@ internal static class ResourceStopTimeEstimator
         {
             if (!known.TryAdd(spec.Name, TimeSpan.Zero)) return known[spec.Name];
             var dependents = spec.CopyOf is { } clone ? specs.Where(other => other.WithCopy.Contains(clone)) : followers[spec.Name];
-            return known[spec.Name] = GetStopTimeout(spec) + dependents.Select(GetChainStopTime).DefaultIfEmpty().Max();
+            return known[spec.Name] = getTimeout(spec) + dependents.Select(GetChainStopTime).DefaultIfEmpty().Max();
         }
     }
 
-    private static TimeSpan GetStopTimeout(ResourceSpec spec) =>
-        spec.FindSettings<OcfSettings>() is { StopTimeoutMs: null } ? AgentStopTimeMax : spec.StopTimeout;
+    private static TimeSpan GetLongestTimeout(ResourceSpec spec) =>
+        spec.FindSettings<OcfSettings>() is { StopTimeoutMs: null } ? AgentStopTimeMax
+        : spec.StopTimeout == ResourceSpec.StopTimeoutDefault && spec.FindSettings<SystemdSettings>() is not null
+            ? ResourceDefaults.UnitTimeoutMax
+        : spec.StopTimeout;
 }

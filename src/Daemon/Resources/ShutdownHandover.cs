@@ -1,7 +1,6 @@
 using Membership.Configuration;
 using Membership.Daemon.Ring;
 using Membership.KeeperContract;
-using Membership.Linux;
 using Membership.Quorum;
 using Microsoft.Extensions.Logging;
 
@@ -14,11 +13,11 @@ namespace Membership.Daemon.Resources;
 /// <param name="node">The name of the local node.</param>
 /// <param name="host">Runs work on the ring thread.</param>
 /// <param name="feed">Writes the lease that the keeper reads.</param>
-/// <param name="stopTimeoutMax">The longest time that stopping all resources can take.</param>
+/// <param name="deadline">Limits the wait for the resources to stop.</param>
 /// <param name="configuration">The active configuration.</param>
 /// <param name="logger">Logs what happens to the resources.</param>
 internal sealed class ShutdownHandover(
-    string node, RingHost host, ResourceOutputRouter feed, TimeSpan stopTimeoutMax, ClusterConfiguration configuration, ILogger logger)
+    string node, RingHost host, ResourceOutputRouter feed, ReleaseDeadline deadline, ClusterConfiguration configuration, ILogger logger)
 {
     /// <summary>
     /// How long resources keep running during a systemd restart. The next daemon starts immediately, but this one may need time to finish
@@ -36,10 +35,9 @@ internal sealed class ShutdownHandover(
     private static readonly TimeSpan AcknowledgementTimeout = TimeSpan.FromSeconds(3);
 
     /// <summary>The timeout for a keeper that was restarted just before this daemon to reconnect.</summary>
-    private static readonly TimeSpan KeeperTimeout = TimeSpan.FromSeconds(3);
+    private static readonly TimeSpan KeeperTimeout = TimeSpan.FromSeconds(10);
 
-    /// <summary>Extra time for the ring to deliver the message that the last resource has stopped.</summary>
-    private static readonly TimeSpan ReleaseMargin = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan DeadlineCheckInterval = TimeSpan.FromSeconds(1);
 
     /// <summary>The timeout for the node's final probe and the ordering of its departure.</summary>
     private static readonly TimeSpan DepartureTimeout = TimeSpan.FromSeconds(5);
@@ -51,11 +49,11 @@ internal sealed class ShutdownHandover(
     /// <param name="isSignal">As in <see cref="HandOverAsync"/>.</param>
     public static async Task DepartWithoutResourcesAsync(string node, RingHost host, bool isSignal, ILogger logger)
     {
-        if (!isSignal || await UnitJobQuery.QueryAsync(RunCommandAsync) != UnitJob.Restart) await DepartAsync(node, host, logger);
+        if (!isSignal || await SystemdJobs.QueryOwnAsync() != UnitJob.Restart) await DepartAsync(node, host, logger);
     }
 
     /// <summary>Returns true if another daemon may follow this one after SIGTERM.</summary>
-    public static async Task<bool> MayRestartAsync() => await UnitJobQuery.QueryAsync(RunCommandAsync) switch
+    public static async Task<bool> MayRestartAsync() => await SystemdJobs.QueryOwnAsync() switch
     {
         UnitJob.Restart => true,
         UnitJob.NoUnit => Environment.ProcessId != 1,
@@ -109,7 +107,7 @@ internal sealed class ShutdownHandover(
     /// Returns how long to wait for the next daemon run, or null if none is expected. When PID 1 of a container exits, everything in the
     /// container ends with it.
     /// </summary>
-    private async Task<TimeSpan?> GetRestartGracePeriodAsync() => await UnitJobQuery.QueryAsync(RunCommandAsync) switch
+    private async Task<TimeSpan?> GetRestartGracePeriodAsync() => await SystemdJobs.QueryOwnAsync() switch
     {
         UnitJob.Restart => RestartGracePeriod,
         UnitJob.NoUnit when Environment.ProcessId != 1 && await IsWrongGuessHarmlessAsync() => UncertainRestartGracePeriod,
@@ -133,11 +131,6 @@ internal sealed class ShutdownHandover(
             && (configuration.Quorum.Mode != QuorumMode.TwoNode
                 || !(ring.Node.HoldsNoResources || configuration.Nodes.Any(static each => each.FencingLevels.Count > 0))),
         CancellationToken.None);
-
-    private static async Task<string?> RunCommandAsync(IReadOnlyList<string> command) =>
-        await new CapturedProgram(command, UnitJobQuery.CommandTimeout).RunAsync(CancellationToken.None) is { ExitCode: 0 } run
-            ? run.Output
-            : null;
 
     /// <summary>Lets the keeper run the resources without a daemon for the given time, or indefinitely if it is null.</summary>
     /// <returns>False if that is unsafe, because other nodes might start the same resources meanwhile.</returns>
@@ -186,11 +179,25 @@ internal sealed class ShutdownHandover(
     /// <summary>Stops the local resources, so that they start on other nodes before this node leaves.</summary>
     private async Task StopLocalResourcesAsync()
     {
-        using var limit = new CancellationTokenSource(stopTimeoutMax + ReleaseMargin);
+        using var limit = new CancellationTokenSource();
+        var (since, releasing) = (TimeProvider.System.GetTimestamp(), ReleaseAsync(limit.Token));
+        while (await Task.WhenAny(releasing, Task.Delay(DeadlineCheckInterval, TimeProvider.System)) != releasing)
+        {
+            var hasFailedStop = feed.StateHistory.Current?.State is { } state && ReleaseDeadline.HasFailedStop(state);
+            if (deadline.HasPassed(TimeProvider.System.GetElapsedTime(since), feed.IsKeeperResponding != false, hasFailedStop)
+                || host.Completion.IsCompleted)
+                await limit.CancelAsync();
+        }
+
+        await releasing;
+    }
+
+    private async Task ReleaseAsync(CancellationToken cancellationToken)
+    {
         try
         {
-            await host.InvokeAsync(loop => loop.Node.ReleaseResources(loop.Now, loop), limit.Token);
-            await feed.WaitUntilResourcesStoppedAsync(host, limit.Token);
+            await host.InvokeAsync(loop => loop.Node.ReleaseResources(loop.Now, loop), cancellationToken);
+            await feed.WaitUntilResourcesStoppedAsync(host, cancellationToken);
         }
         catch (OperationCanceledException)
         {

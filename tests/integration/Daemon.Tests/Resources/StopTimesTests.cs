@@ -21,4 +21,18 @@ public sealed class StopTimesTests
         static ResourceSpec CreateSpec(string name, int seconds, string? with = null) =>
             new(name, "process", "{}") { With = with, StopTimeout = TimeSpan.FromSeconds(seconds) };
     }
+
+    [Theory]
+    [InlineData(900, true, false, false)]
+    [InlineData(906, true, false, true)]
+    [InlineData(64, true, true, false)]
+    [InlineData(66, true, true, true)]
+    [InlineData(60, false, false, true)]
+    public void Daemon_allows_for_a_units_own_timeout_unless_a_stop_has_failed_or_the_keeper_is_gone(
+        int seconds, bool hasKeeper, bool hasFailedStop, bool givesUp)
+    {
+        var deadline = new ReleaseDeadline([new ResourceSpec("db", "systemd", """{"unit":"db.service"}""")]);
+
+        Assert.Equal(givesUp, deadline.HasPassed(TimeSpan.FromSeconds(seconds), hasKeeper, hasFailedStop));
+    }
 }

@@ -1,0 +1,128 @@
+using System.Globalization;
+using Membership.Namespaces;
+using Xunit;
+using Xunit.Abstractions;
+
+namespace Membership.EndToEnd.PatchDay;
+
+/// <summary>Upgrades, restarts and reboots on hosts with systemd and apt, with the default timing. None of them is a failure.</summary>
+[Trait("Depth", "system")]
+public sealed class PatchDayTests(ITestOutputHelper output)
+{
+    private const string WebResources = """
+          - { name: web-ip, type: ip, address: 10.0.0.100/24, prefer: n2 }
+          - { name: web, type: systemd, unit: nginx, with: web-ip, health: { http: "http://127.0.0.1/" } }
+        """;
+
+    private static readonly TimeSpan BeyondRestartLease = TimeSpan.FromSeconds(40);
+    private static readonly TimeSpan BeyondDefaultTimeouts = TimeSpan.FromSeconds(100);
+
+    [LabFact]
+    public async Task Needrestart_after_an_upgrade_of_libc_moves_and_fences_nothing()
+    {
+        var rounds = int.Parse(Environment.GetEnvironmentVariable("MEMBERSHIP_FAULT_ROUNDS") ?? "1", CultureInfo.InvariantCulture);
+        using var lab = new DebianLab(output.WriteLine);
+        var before = await StartAsync(lab);
+
+        foreach (var host in Enumerable.Repeat(lab.Names, rounds).SelectMany(static names => names))
+        {
+            var daemon = lab.Run(host, "systemctl show --property=InvocationID membershipd");
+            lab.Run(host, "apt-get install --reinstall libc6 && needrestart -l -r a");
+
+            Assert.NotEqual(daemon, lab.Run(host, "systemctl show --property=InvocationID membershipd"));
+            await AssertUndisturbedAsync(lab, before);
+        }
+    }
+
+    [LabFact]
+    public async Task Daemon_and_keeper_restart_in_any_order_and_beside_a_slow_service()
+    {
+        using var lab = new DebianLab(output.WriteLine, hosts: 2);
+        var before = await StartAsync(lab);
+        lab.SlowDownMariaDb(BeyondRestartLease, TimeSpan.Zero);
+        // The keeper is then certainly gone when the daemon gets its signal, and its start is queued behind the daemon's stop.
+        const string DelayBothStops = """
+            mkdir -p /run/systemd/system/{membershipd,membership-keeper}.service.d && cd /run/systemd/system
+            printf '[Service]\nExecStop=/bin/sleep 1\n' >membership-keeper.service.d/late.conf
+            printf '[Service]\nExecStop=/bin/sleep 2\n' >membershipd.service.d/late.conf
+            systemctl daemon-reload
+            """;
+        string[] restarts =
+        [
+            "systemctl restart membershipd membership-keeper",
+            "systemctl restart membershipd && systemctl restart membership-keeper",
+            "systemctl restart membership-keeper && systemctl restart membershipd",
+            "systemctl restart mariadb membership-keeper membershipd",
+            $"{DelayBothStops}\nsystemctl restart membership-keeper membershipd",
+        ];
+
+        foreach (var restart in restarts)
+        {
+            lab.Run("n1", restart);
+            await AssertUndisturbedAsync(lab, before);
+        }
+    }
+
+    [LabFact]
+    public async Task Package_that_stops_its_unit_is_left_to_finish_and_the_unit_is_started_once()
+    {
+        using var lab = new DebianLab(output.WriteLine, hosts: 2);
+        var before = await StartAsync(lab);
+        lab.WriteFile(
+            "n1", "/run/systemd/system/mariadb.service.d/record.conf",
+            "[Service]\nExecStartPre=+/bin/sh -c 'dpkg-query --status mariadb-server | grep ^Status: >>/run/starts'\n");
+
+        lab.Run("n1", "systemctl daemon-reload && apt-get install --reinstall mariadb-server");
+        lab.Run("n2", "apt-get install --reinstall nginx mariadb-server");
+
+        await AssertUndisturbedAsync(lab, before);
+        Assert.Equal("Status: install ok installed", lab.Run("n1", "cat /run/starts").Trim());
+    }
+
+    [LabFact]
+    public async Task Reboot_honours_the_timeouts_of_the_unit_and_of_the_configuration()
+    {
+        using var lab = new DebianLab(output.WriteLine, hosts: 2);
+        foreach (var host in lab.Names)
+        {
+            lab.WriteFile(
+                host, "/etc/systemd/system/app.service",
+                "[Service]\nExecStart=/bin/sleep 1d\n"
+                + $"ExecStop=/bin/sh -c 'sleep {BeyondDefaultTimeouts.TotalSeconds}; touch /lab/stopped'\n");
+        }
+
+        await StartAsync(lab, "  - { name: app, type: systemd, unit: app, with: data, stop_timeout: 5m }");
+        await lab.WaitUntilAsync("n1", "systemctl show --property=TimeoutStopUSec app | grep =5min");
+        lab.SlowDownMariaDb(TimeSpan.FromSeconds(70), BeyondDefaultTimeouts);
+
+        lab.Reboot("n1");
+
+        await lab.WaitUntilRunningAsync("db-ip", "n2");
+        Assert.Empty(lab.ReadFencings());
+        Assert.Contains("Shutdown complete", lab.ReadJournal("n1", "-u", "mariadb"), StringComparison.Ordinal);
+        Assert.True(File.Exists(Path.Combine(lab.SharedDirectory, "stopped")));
+        Assert.DoesNotContain("timed out", lab.ReadJournal("n2", "-u", "membership-keeper"), StringComparison.Ordinal);
+    }
+
+    private static async Task<string> StartAsync(DebianLab lab, string otherResources = WebResources)
+    {
+        lab.StartCluster($"resources:\n{DebianLab.MariaDbResources}\n{otherResources}\n");
+        await lab.WaitUntilRunningAsync("db-ip", "n1");
+        return await ReadSettledStartsAsync(lab);
+    }
+
+    private static async Task AssertUndisturbedAsync(DebianLab lab, string before)
+    {
+        Assert.Empty(lab.ReadFencings());
+        Assert.Equal(before, await ReadSettledStartsAsync(lab));
+        Assert.Empty(lab.ReadFencings());
+    }
+
+    /// <summary>Returns the start numbers of all resources, once they run. Any restart or move by the cluster changes one.</summary>
+    private static async Task<string> ReadSettledStartsAsync(DebianLab lab)
+    {
+        await lab.WaitUntilAsync("n1", "mariadb -e 'select 1'");
+        foreach (var host in lab.Names) await lab.WaitUntilAsync(host, "mbr check quorum --warn 0 && mbr check resources");
+        return lab.Run("n1", """mbr resource list --json | grep -o '"hold":[0-9]*'""");
+    }
+}
