@@ -35,7 +35,7 @@ internal sealed class DebianSystem(Action<string> output) : IDisposable
     /// <summary>Boots hosts with empty disks, and runs a test on them.</summary>
     public async Task OnFreshHostsAsync(string[] names, Func<DebianTestHosts, Task> test)
     {
-        using var hosts = new DebianTestHosts(_folder, names, output);
+        using var hosts = new DebianTestHosts(Path.Combine(_folder, "tree"), names, output);
         await Task.WhenAll(names.Select(hosts.BootAsync));
         await test(hosts);
     }

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Makes a Debian system in a folder: the smallest one, then what the words behind it install, then what lets three copies of it be machines (boot.sh).
+# Makes a Debian system in a folder: the smallest one, then what the words behind it install, then what lets three copies of it be machines (tests/system/Lab).
 #   tree.sh RELEASE TREE PACKAGE COMMAND...      PACKAGE is the file that COMMAND finds in the current folder
 set -euo pipefail
 release=$1 tree=$2 package=$3
@@ -21,9 +21,4 @@ unshare --mount bash -euo pipefail -c '
     chroot "$1" mbr version
     chroot "$1" apt-get install --no-install-recommends systemd-sysv openssh-server openssh-client' _ "$tree" "$*" </dev/null
 
-# The three trust each other, as the machines of one operator do.
-install -d -m 700 "$tree/root/.ssh"
-ssh-keygen -q -t ed25519 -N '' -f "$tree/root/.ssh/id_ed25519"
-cp "$tree/root/.ssh/id_ed25519.pub" "$tree/root/.ssh/authorized_keys"
-printf 'StrictHostKeyChecking no\nLogLevel ERROR\n' >"$tree/root/.ssh/config"
 rm -r "$tree/usr/sbin/policy-rc.d" "$tree/var/lib/apt/lists"     # the machines reach no packages
