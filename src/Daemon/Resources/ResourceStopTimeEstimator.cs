@@ -15,7 +15,7 @@ internal static class ResourceStopTimeEstimator
     /// <summary>Like <see cref="GetConfigured"/>, but allows for the longer defaults of agents and units.</summary>
     public static TimeSpan GetWorstCase(IReadOnlyList<ResourceSpec> specs) => AddUp(specs, GetLongestTimeout);
 
-    /// <summary>Colocated resources stop in sequence, a copy after all that need it, and independent resources in parallel.</summary>
+    /// <summary>A resource stops after all that run with it or start after it. Independent resources stop in parallel.</summary>
     private static TimeSpan AddUp(IReadOnlyList<ResourceSpec> specs, Func<ResourceSpec, TimeSpan> getTimeout)
     {
         var followers = specs.ToLookup(static spec => spec.With, StringComparer.Ordinal);
@@ -26,6 +26,7 @@ internal static class ResourceStopTimeEstimator
         {
             if (!known.TryAdd(spec.Name, TimeSpan.Zero)) return known[spec.Name];
             var dependents = spec.CopyOf is { } clone ? specs.Where(other => other.WithCopy.Contains(clone)) : followers[spec.Name];
+            dependents = dependents.Concat(specs.Where(other => other.After.Contains(spec.CopyOf ?? spec.Name)));
             return known[spec.Name] = getTimeout(spec) + dependents.Select(GetChainStopTime).DefaultIfEmpty().Max();
         }
     }

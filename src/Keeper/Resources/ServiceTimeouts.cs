@@ -11,14 +11,12 @@ internal sealed class ServiceTimeouts(
 
     public TimeSpan Start => TimeSpan.FromMilliseconds(settings.StartTimeoutMs) is var configured
         && settings is SystemdSettings { ConfiguredStartTimeoutMs: null }
-            ? UnitTimeouts.ChooseDefault(configured, OfUnits.Select(static each => each.Start), _ofSystemd?.Start)
+            ? UnitTimeouts.ChooseDefault(configured, units.Own.Select(static unit => unit.Timeouts.Start), _ofSystemd?.Start)
             : configured;
-
-    private IEnumerable<UnitTimeouts> OfUnits => units.Members.Take(1).Concat(units.Parts).Select(static unit => unit.Timeouts);
 
     /// <param name="requested">The timeout that the daemon sent. It does not say whether the file names the default or omits it.</param>
     public TimeSpan GetStop(TimeSpan requested) => requested == StopDefault && settings is SystemdSettings
-        ? UnitTimeouts.ChooseDefault(requested, OfUnits.Select(static each => each.Stop), _ofSystemd?.Stop)
+        ? UnitTimeouts.ChooseDefault(requested, units.Members.Select(static unit => unit.Timeouts.Stop), _ofSystemd?.Stop)
         : requested;
 
     /// <summary>Asks systemd for its defaults, if a unit has a long timeout that may merely be one of them.</summary>

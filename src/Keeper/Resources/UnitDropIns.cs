@@ -143,9 +143,10 @@ internal sealed class UnitDropIns(string directory, ChildProcesses children, Kee
         {
             var path = Path.Combine(unitDirectory, $"{unit}.d", _fileName);
             if ((order is null || !properties.ContainsKey("Id")) && File.Exists(path)) continue;   // until systemd responds again
-            var timeouts = _timeouts.GetValueOrDefault(unit).FormatOverrides(UnitTimeouts.Parse(properties), defaults);
+            var present = File.Exists(path) ? await File.ReadAllTextAsync(path) : "";
+            var timeouts = _timeouts.GetValueOrDefault(unit).FormatOverrides(UnitTimeouts.Parse(properties), defaults, present);
             var text = BuildDropIn(unit, timeouts, hasOrder: order is not null && order.FindAfterChainToTarget(unit) is null);
-            if (!File.Exists(path) || await File.ReadAllTextAsync(path) != text)
+            if (present != text)
             {
                 Directory.CreateDirectory(Path.GetDirectoryName(path)!);   // The path was built with a parent directory.
                 await File.WriteAllTextAsync(path, text);

@@ -18,6 +18,9 @@ internal sealed class UnitSet(ManagedUnits managed, Func<IReadOnlyList<string>, 
     public IEnumerable<SystemdUnitSnapshot> Parts =>
         _members is [var own, .. var others] ? others.Where(unit => unit.IsService && own.Parts.Contains(unit.Name)) : [];
 
+    /// <summary>The resource's own unit and its <see cref="Parts"/>, without the units that merely depend on them.</summary>
+    public IEnumerable<SystemdUnitSnapshot> Own => _members.Take(1).Concat(Parts);
+
     public IEnumerable<ControlGroup> Cgroups => _members.Select(static unit => unit.FindCgroup()).OfType<ControlGroup>();
 
     public bool IsFrozenWhole => FindCgroupsToFreeze() is [_, ..] groups && groups.All(static group => group.IsFrozen);

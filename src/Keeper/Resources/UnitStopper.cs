@@ -49,14 +49,14 @@ internal sealed class UnitStopper(
         ];
 
     /// <summary>
-    /// Lets the next stop skip systemd's job queue, unless one of the units is stopping. At a shutdown, systemd queues their stops behind
-    /// the daemon's, while the daemon waits for them.
+    /// Lets the next stop skip systemd's job queue. At a shutdown, systemd queues the stops behind the daemon's, while the daemon waits
+    /// for them. The resource's own unit does not even wait for a slow dependent, which would use up its stop timeout.
     /// </summary>
     public async Task ExpediteStopAsync()
     {
         foreach (var unit in units.Members) _ = await units.RefreshAsync(unit);
-        if (units.Members.Any(static unit => unit.IsStopping) || units.Members.FirstOrDefault(static unit => unit.HasJob) is not { } next)
-            return;
+        var candidates = units.Members.Any(static unit => unit.IsStopping) ? units.Members.Take(1) : units.Members;
+        if (candidates.FirstOrDefault(static unit => unit.HasJob && !unit.IsStopping) is not { } next) return;
         _ = await runCommand(
             [SystemdService.SystemctlPath, "stop", "--no-block", "--job-mode=ignore-dependencies", "--", next.Name],
             CancellationToken.None);
@@ -133,7 +133,7 @@ internal sealed class UnitStopper(
     public async Task<string?> GetUnconfirmedStopReasonAsync()
     {
         // An earlier failure of a unit that merely requires the service, such as last night's backup, says nothing about this stop.
-        var own = units.Members.Take(1).Concat(units.Parts).ToList();
+        var own = units.Own.ToList();
         foreach (var member in units.Members)
         {
             var (unit, since) = (member.Name, own.Contains(member) ? _startedAt : _stopBeganAt ?? _startedAt);

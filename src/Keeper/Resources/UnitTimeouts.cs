@@ -33,11 +33,16 @@ internal readonly record struct UnitTimeouts(TimeSpan? Start, TimeSpan? Stop)
 
     /// <summary>Returns the lines of a drop-in that raise a unit's timeouts to these configured ones.</summary>
     /// <remarks>A stop timeout below systemd's default stays: the unit relies on it to end a program that ignores signals.</remarks>
-    public string FormatOverrides(UnitTimeouts unit, UnitTimeouts ofSystemd) =>
-        (Start is { } start && start >= unit.Start ? $"TimeoutStartSec={(long)start.TotalMilliseconds}ms\n" : "")
-        + (Stop is { } stop && stop >= unit.Stop && (unit.Stop >= ofSystemd.Stop || unit.Stop >= StockDefault)
-            ? $"TimeoutStopSec={(long)stop.TotalMilliseconds}ms\n"
-            : "");
+    /// <param name="present">The present drop-in. A line in it hides the unit's own timeout, so that line stays.</param>
+    public string FormatOverrides(UnitTimeouts unit, UnitTimeouts ofSystemd, string present)
+    {
+        string Format(string key, TimeSpan? timeout, bool isRaise) =>
+            timeout is { } value && (isRaise || present.Contains(key, StringComparison.Ordinal))
+                ? $"{key}={(long)value.TotalMilliseconds}ms\n"
+                : "";
+        return Format("TimeoutStartSec", Start, Start > unit.Start)
+            + Format("TimeoutStopSec", Stop, Stop > unit.Stop && (unit.Stop >= ofSystemd.Stop || unit.Stop >= StockDefault));
+    }
 
     /// <summary>Parses a duration such as <c>1min 30s</c>. Returns null for <c>infinity</c> and for no text.</summary>
     private static TimeSpan? ParseDuration(string text)

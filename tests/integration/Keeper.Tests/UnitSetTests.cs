@@ -96,6 +96,19 @@ public class UnitSetTests
     }
 
     [SystemdFact]
+    public async Task Slow_dependent_does_not_delay_the_stop_of_the_unit_itself()
+    {
+        await using var host = await Host.StartAsync(
+            Sleeper, ("worker.service", $"{Sleeper}KillSignal=SIGCONT\n[Unit]\nRequires=app.service\nAfter=app.service\n"));
+        Assert.Equal(0, host.Systemd.Systemctl("start", "worker").Code);
+
+        await host.Daemon.StopResourceAsync("app", 1, stopTimeoutMs: 600_000);
+
+        await Eventually.HoldsAsync("the unit stop in order", WaitTimeout, () => host.Show("app", "ActiveState") == "inactive");
+        Assert.Empty(host.Daemon.Events.OfType<KeeperEvent.Stopped>());
+    }
+
+    [SystemdFact]
     public async Task Unit_that_another_program_thaws_is_stopped_without_running_again()
     {
         await using var host = await Host.StartAsync(

@@ -20,12 +20,15 @@ public class UnitTimeoutTests
 
     [Theory]
     [InlineData("1min 30s", "TimeoutStartSec=300000ms\nTimeoutStopSec=300000ms\n")]
-    [InlineData("5min", "TimeoutStartSec=300000ms\nTimeoutStopSec=300000ms\n")]   // raised already
     [InlineData("5s", "TimeoutStartSec=300000ms\n")]
     [InlineData("15min", "")]
     [InlineData("infinity", "")]
     public void Configured_timeouts_raise_those_of_the_unit_and_never_lower_them(string unit, string lines) =>
-        Assert.Equal(lines, Parse("5min").FormatOverrides(Parse(unit), Parse("1min 30s")));
+        Assert.Equal(lines, Parse("5min").FormatOverrides(Parse(unit), Parse("1min 30s"), ""));
+
+    [Fact]
+    public void Lowered_timeout_replaces_its_earlier_override() =>
+        Assert.Equal("TimeoutStopSec=300000ms\n", Parse("5min").FormatOverrides(Parse("10min"), default, "TimeoutStopSec=600000ms\n"));
 
     [SystemdFact]
     [Trait("Depth", "daemons")]

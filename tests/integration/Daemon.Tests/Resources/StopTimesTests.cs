@@ -22,6 +22,11 @@ public sealed class StopTimesTests
             new(name, "process", "{}") { With = with, StopTimeout = TimeSpan.FromSeconds(seconds) };
     }
 
+    [Fact]
+    public void Worst_case_stop_time_adds_up_along_a_start_order() => Assert.Equal(
+        TimeSpan.FromSeconds(120),
+        ResourceStopTimeEstimator.GetWorstCase([new("db", "process", "{}"), new("app", "process", "{}") { After = ["db"] }]));
+
     [Theory]
     [InlineData(900, true, false, false)]
     [InlineData(906, true, false, true)]
