@@ -7,8 +7,7 @@ namespace Membership.Keeper.Resources;
 /// Some Debian packages stop their unit before they are unpacked, and do not start it again, because it is disabled. A start in between
 /// would run half of the new version, beside the package's own conversion of the data. rpm packages restart their units in one step.
 /// </remarks>
-/// <param name="runCommand">Runs a command and returns its output, or null if it fails or times out.</param>
-internal sealed class PackageUpgradeWait(Func<IReadOnlyList<string>, CancellationToken, Task<string?>> runCommand, TimeProvider time)
+internal sealed class PackageUpgradeWait(ServiceCommandRunner commands, TimeProvider time)
 {
     /// <summary>The longest wait, for an upgrade that hangs or has asked a question.</summary>
     public static readonly TimeSpan Limit = TimeSpan.FromMinutes(15);
@@ -48,6 +47,6 @@ internal sealed class PackageUpgradeWait(Func<IReadOnlyList<string>, Cancellatio
     }
 
     private async Task<bool> HasUnfinishedPackageAsync(CancellationToken cancellationToken) =>
-        await runCommand(StatesQuery, cancellationToken) is not { } states
+        await commands.QueryTextAsync(StatesQuery, cancellationToken) is not { } states
         || states.Split('\n').Any(static state => state is "half-installed" or "unpacked" or "half-configured");
 }

@@ -9,9 +9,7 @@ namespace Membership.Keeper.Resources;
 /// The <c>systemd</c> and <c>script</c> resource types: services with separate start, status and stop commands that outlive the command
 /// that started them.
 /// </summary>
-[SuppressMessage(
-    "Design", "CA1001",
-    Justification = "Neither the token source nor the semaphore holds anything to free. StopAsync disposes _output.")]
+[SuppressMessage("Design", "CA1001", Justification = "The cancellation token source has no timer, so it holds nothing to free.")]
 internal sealed class ServiceResource : IResource
 {
     /// <summary>The time that a stop command gets to clean up after the stop timeout has expired and the service was killed.</summary>
@@ -24,21 +22,18 @@ internal sealed class ServiceResource : IResource
     private static readonly TimeSpan JobQueueBypassDelay = TimeSpan.FromMilliseconds(500);
     private static readonly TimeSpan KillRetryInterval = TimeSpan.FromMilliseconds(50);
 
-    /// <summary>The interval between looks at a set of several units, while it is frozen or one of them has a job.</summary>
+    /// <summary>The interval between looks at the units while one of them is about to start.</summary>
     private static readonly TimeSpan MemberPollInterval = TimeSpan.FromMilliseconds(500);
 
     private IServiceCommands _service;
     private readonly MaintenanceFlag _maintenance;
     private readonly IServiceTimeouts _settings;
-    private readonly IReadOnlyList<string> _environment;
     private readonly ProcessFamily _family;
-    private readonly ControlGroup? _cgroup;
-    private readonly ChildProcesses _children;
-    private readonly Func<ServiceOutput> _openOutput;
     private readonly Action<string> _log;
     private readonly TaskCompletionSource<string> _ended = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly CancellationTokenSource _forceStop = new();
-    private readonly SemaphoreSlim _queryTurn = new(1);
+    private readonly ServiceCommandRunner _commands;
+    private readonly FrozenUnitWatch? _frozenWatch;   // A script is never frozen.
     private readonly UnitSet _units;
     private readonly UnitStopper _unitStopper;
     private readonly ServiceTimeouts _timeouts;
@@ -47,30 +42,29 @@ internal sealed class ServiceResource : IResource
     private readonly TimeProvider _time;
     private TimeSpan _cleanupTimeout = CleanupTimeout;
     private bool _wasStopKilled;   // The last stop command was killed by a signal.
-    private ServiceOutput? _output;   // Opened before any command runs.
     private Task _starting = Task.CompletedTask;
     private Task _maintenanceChange;   // Completes when maintenance has begun or ended since the last unit lookup.
     private Task<bool>? _unitLookup;
     private string? _lastReport;   // The status at which the units were last discovered.
     private volatile Func<bool>? _mustForceStop;   // Set when the stop begins.
-    private Task _frozenWatch = Task.CompletedTask;
-    private int _suspensionsEnded;
     private bool _isStarted;
     private bool _hadProcesses;   // The service had processes at some point under this keeper.
     private int? _lastRestartCount;   // The service manager's restart count at the last status query.
 
     public ServiceResource(IServiceCommands service, IServiceTimeouts settings, HoldContext hold, KeeperServices services)
     {
-        (_service, _settings, _children, _log, _time) = (service, settings, services.Children, hold.Log, hold.Time);
-        (_cgroup, _openOutput) = (ControlGroup.Find(hold.Record.Group), () => new ServiceOutput(hold.OpenOutput()));
+        (_service, _settings, _log, _time) = (service, settings, hold.Log, hold.Time);
         (_maintenance, _maintenanceChange) = (hold.Maintenance, hold.Maintenance.NextChange);
         (RanBeforeStart, _recordedStopTimeout) = (hold.Record.RanBeforeStart, TimeSpan.FromMilliseconds(hold.Record.StopTimeoutMs));
-        _environment = ProgramEnvironment.Build(service.Environment, hold.MarkerVariable);
-        _family = new ProcessFamily(hold.MarkerVariable, leader: null, _cgroup, _time);
-        _units = new UnitSet(services.Units, QueryTextAsync);
-        _unitStopper = new UnitStopper(_units, QueryTextAsync, _time);
-        _timeouts = new ServiceTimeouts(settings, _units, QueryTextAsync);
-        _upgrade = new PackageUpgradeWait(QueryTextAsync, _time);
+        _commands = new ServiceCommandRunner(
+            hold, services.Children, ProgramEnvironment.Build(service.Environment, hold.MarkerVariable),
+            TimeSpan.FromMilliseconds(settings.CheckTimeoutMs), _forceStop.Token);
+        _family = new ProcessFamily(hold.MarkerVariable, leader: null, _commands.Cgroup, _time);
+        _units = new UnitSet(services.Units, _commands);
+        _unitStopper = new UnitStopper(_units, _commands, _time);
+        _timeouts = new ServiceTimeouts(settings, _units, _commands);
+        _upgrade = new PackageUpgradeWait(_commands, _time);
+        if (service is SystemdService unit) _frozenWatch = new(unit.Unit, _units, StopPartlyFrozenUnits, _time, _forceStop.Token);
     }
 
     public bool IsUnit => _service is SystemdService;
@@ -92,11 +86,9 @@ internal sealed class ServiceResource : IResource
 
     private bool MayHaveBeenRestartedByHand => _maintenance.IsSet || _maintenanceChange.IsCompleted;
 
-    private ServiceOutput Output => _output ?? throw new InvalidOperationException("the output pipe has not been opened yet");
-
     public async Task StartAsync(CancellationToken cancellationToken)
     {
-        _output = _openOutput();
+        _commands.OpenOutput();
         await ThrowIfMaskedAsync(cancellationToken);
         var before = await QueryStatusWithRetryAsync(cancellationToken);
         if (before.State == ServiceState.Unknown) throw new ResourceException($"{_service.Name} {before.Description}");
@@ -111,7 +103,7 @@ internal sealed class ServiceResource : IResource
             return;
         }
 
-        var (process, ended) = SpawnCommand(_service.StartCommand, Output.LogPipe.Path);
+        var (process, ended) = _commands.Spawn(_service.StartCommand);
         _starting = ended;
         try
         {
@@ -128,7 +120,7 @@ internal sealed class ServiceResource : IResource
             KillProcessGroup(process);
             throw new ResourceException(
                 $"{_service.Name} failed to start: the start command timed out after {StartTimeout.TotalSeconds} s; "
-                + $"raise start_timeout if it needs longer{Output.LogPipe.LastOutputSuffix}");
+                + $"raise start_timeout if it needs longer{_commands.Log.LastOutputSuffix}");
         }
     }
 
@@ -149,8 +141,8 @@ internal sealed class ServiceResource : IResource
     {
         if (IsUnit && _units.Members is [{ HasStartTimedOut: true, Timeouts.Start: { } limit }, ..])
             return $"systemd gave up after {limit.TotalSeconds} s; set a start_timeout above that if it needs longer";
-        var suffix = Output.LogPipe.LastOutputSuffix;
-        return unitStatus is not null && SystemdService.RemoveJournalHint(Output.LogPipe.LastLine) is { } message
+        var suffix = _commands.Log.LastOutputSuffix;
+        return unitStatus is not null && SystemdService.RemoveJournalHint(_commands.Log.LastLine) is { } message
             ? message.Length > 0 ? message : $"it {unitStatus.Description}"
             : $"the start command {exitStatus}{suffix}";
     }
@@ -160,7 +152,7 @@ internal sealed class ServiceResource : IResource
         _isStarted = true;
         try
         {
-            _output = _openOutput();
+            _commands.OpenOutput();
             // The next health check awaits the result.
             FindUnitOnceAsync(CancellationToken.None).LogOnFailure("finding an adopted service's unit");
         }
@@ -218,7 +210,7 @@ internal sealed class ServiceResource : IResource
         if (_maintenance.IsSet) return false;
         var step = await _upgrade.DecideAsync(status, cancellationToken);
         if (step == PackageUpgradeWait.Step.StartUnit && !_forceStop.IsCancellationRequested)
-            (_, _starting) = SpawnCommand(_service.StartCommand, Output.LogPipe.Path);
+            (_, _starting) = _commands.Spawn(_service.StartCommand);
         return step != PackageUpgradeWait.Step.None;
     }
 
@@ -240,7 +232,7 @@ internal sealed class ServiceResource : IResource
     {
         get
         {
-            var hasProcesses = HaveUnitsProcesses || _cgroup?.HasProcesses == true;
+            var hasProcesses = HaveUnitsProcesses || _commands.Cgroup?.HasProcesses == true;
             _hadProcesses |= hasProcesses;
             return hasProcesses;
         }
@@ -260,7 +252,7 @@ internal sealed class ServiceResource : IResource
     {
         if (_isStarted)
         {
-            _output ??= _openOutput();
+            _commands.OpenOutput();
             var requestedAt = _time.GetTimestamp();
             TimeSpan GetRemaining() =>
                 (_timeouts.GetStop(timeout) is var own && own < limit ? own : limit) - _time.GetElapsedTime(requestedAt);
@@ -275,7 +267,7 @@ internal sealed class ServiceResource : IResource
             _mustForceStop = MustForce;
             await WaitForExitAsync(_starting, GetRemaining());   // Concurrent start and stop commands would interfere with each other.
             if (MustForce()) KillAll();             // Kill before querying systemd, which may not respond.
-            await _frozenWatch.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            if (_frozenWatch is not null) await _frozenWatch.Completion.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             await FindUnitOnceAsync(CancellationToken.None);
             // Retry: the query in progress was killed along with everything else.
             if (_unitLookup is null) await FindUnitOnceAsync(CancellationToken.None);
@@ -292,15 +284,14 @@ internal sealed class ServiceResource : IResource
             }
         }
 
-        _output?.Dispose();
+        _commands.CloseOutput();
     }
 
     public Task AbandonAsync()
     {
         // Processes that keep running would block on a pipe that nobody reads.
         if (_family.ListRunning().Count > 0) return Task.CompletedTask;
-        _output?.Dispose();
-        _output = null;
+        _commands.CloseOutput();
         return Task.CompletedTask;
     }
 
@@ -324,31 +315,14 @@ internal sealed class ServiceResource : IResource
 
     public bool HasEscapedProcesses() => _units.HasEscapedMainProcess();
 
-    public void OnFrozen()
+    public void OnFrozen() => _frozenWatch?.Begin();
+
+    public void OnLeaseRestored(long expiryCount) => _frozenWatch?.End();
+
+    private void StopPartlyFrozenUnits()
     {
-        var ended = Volatile.Read(ref _suspensionsEnded);
-        bool IsFrozen() => Volatile.Read(ref _suspensionsEnded) == ended && !_forceStop.IsCancellationRequested;
-        _frozenWatch = Task.Run(() => WatchFrozenUnitsAsync(IsFrozen));
-        _frozenWatch.LogOnFailure("watching the units of a frozen service");
-    }
-
-    public void OnLeaseRestored(long expiryCount) => Interlocked.Increment(ref _suspensionsEnded);
-
-    /// <summary>Ends the service if one of its units runs although the others are frozen, having started since the last check.</summary>
-    private async Task WatchFrozenUnitsAsync(Func<bool> isFrozen)
-    {
-        while (isFrozen() && _output is not null)
-        {
-            var isKnown = await DiscoverUnitsAsync(CancellationToken.None);
-            if (isKnown && _units.Members.Count == 1) return;
-            if (isKnown && !_units.IsFrozenWhole && isFrozen())
-            {
-                ForceStop();
-                _ended.TrySetResult("was stopped because this node's lease expired, and not all of its units were frozen");
-            }
-
-            await Task.WhenAny(Task.Delay(MemberPollInterval, _time, _forceStop.Token));
-        }
+        ForceStop();
+        _ended.TrySetResult("was stopped because this node's lease expired, and not all of its units were frozen");
     }
 
     private void KillAll()
@@ -359,7 +333,7 @@ internal sealed class ServiceResource : IResource
 
     private void KillCgroups()
     {
-        if (_cgroup is not null) ProcessFamily.Signal(_cgroup.ListProcessKeys(), ProcessCalls.SignalKill);
+        if (_commands.Cgroup is { } group) ProcessFamily.Signal(group.ListProcessKeys(), ProcessCalls.SignalKill);
         _unitStopper.KillOrPause();
     }
 
@@ -421,8 +395,7 @@ internal sealed class ServiceResource : IResource
 
     private async Task<bool> QueryIsMaskedAsync(CancellationToken cancellationToken) =>
         _service.Unit is { } unit
-        && await QueryAsync(SystemdService.BuildLoadStateQuery(unit), cancellationToken) is ({ IsSuccess: true }, var reported)
-        && reported.Trim() == "masked";
+        && (await _commands.QueryTextAsync(SystemdService.BuildLoadStateQuery(unit), cancellationToken))?.Trim() == "masked";
 
     private string MaskedMessage =>
         $"its unit {_service.Unit} is masked on this node, so its init.d script does nothing. Run: systemctl unmask {_service.Unit}";
@@ -437,7 +410,7 @@ internal sealed class ServiceResource : IResource
             await _unitStopper.ForceStopAsync();
         }
 
-        var (process, stopping) = SpawnCommand(_unitStopper.BuildStopCommand() ?? _service.StopCommand, Output.LogPipe.Path);
+        var (process, stopping) = _commands.Spawn(_unitStopper.BuildStopCommand() ?? _service.StopCommand);
         if (mustForce) await KillUntilStoppedAsync(stopping);
         else await ExpediteStopUntilAsync(WaitForExitAsync(stopping, remaining));
         var hasEnded = stopping.IsCompleted;
@@ -467,7 +440,7 @@ internal sealed class ServiceResource : IResource
         if (isMasked && (HasProcesses || _hadProcesses)) return true;
         if (!mustForce) return false;
         if (isMasked) throw new ResourceException($"{_service.Name} cannot stop what it started: {MaskedMessage}");
-        var failure = $"the stop failed: {_service.Name} {status.Description}{Output.LogPipe.LastOutputSuffix}";
+        var failure = $"the stop failed: {_service.Name} {status.Description}{_commands.Log.LastOutputSuffix}";
 
         // A power cut would not repair a status action that gives no answer after a successful stop.
         throw status.State == ServiceState.Unknown && _service is ScriptService && (await stopping).IsSuccess
@@ -540,40 +513,11 @@ internal sealed class ServiceResource : IResource
 
     private async Task<ServiceStatus> QueryStatusAsync(CancellationToken cancellationToken)
     {
-        var (exitStatus, text) = await QueryAsync(_service.StatusCommand, cancellationToken);
+        var (exitStatus, text) = await _commands.QueryAsync(_service.StatusCommand, cancellationToken);
         return exitStatus is { } ended
             ? _service.ParseStatus(ended, text)
             : new ServiceStatus(ServiceState.Unknown, $"did not respond to a status query within {_settings.CheckTimeoutMs} ms");
     }
-
-    /// <summary>
-    /// Runs a query command. It is killed when the lease expires, because a hung query would delay the stop. Queries made after that are
-    /// part of the stop and run normally.
-    /// </summary>
-    private async Task<(ExitStatus? How, string Text)> QueryAsync(IReadOnlyList<string> command, CancellationToken cancellationToken)
-    {
-        using var end = CancellationTokenSource.CreateLinkedTokenSource(
-            cancellationToken, _forceStop.IsCancellationRequested ? default : _forceStop.Token);
-        await _queryTurn.WaitAsync(cancellationToken);
-        try
-        {
-            var status = await Output.QueryPipe.RunAsync(
-                _children, new SpawnRequest(command, "/", _environment, Group: _cgroup),
-                TimeSpan.FromMilliseconds(_settings.CheckTimeoutMs), cancellationToken: end.Token);
-            cancellationToken.ThrowIfCancellationRequested();
-            return status;
-        }
-        finally
-        {
-            _queryTurn.Release();
-        }
-    }
-
-    private async Task<string?> QueryTextAsync(IReadOnlyList<string> command, CancellationToken cancellationToken) =>
-        await QueryAsync(command, cancellationToken) is ({ IsSuccess: true }, var text) ? text : null;
-
-    private (ProcessKey Process, Task<ExitStatus> Ended) SpawnCommand(IReadOnlyList<string> command, string output) =>
-        _children.Start(new SpawnRequest(command, "/", _environment, output, _cgroup));
 
     /// <summary>Kills a command together with its process group.</summary>
     private static void KillProcessGroup(ProcessKey process) => _ = ProcessCalls.Kill(-process.Id, ProcessCalls.SignalKill);

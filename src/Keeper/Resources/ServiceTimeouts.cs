@@ -1,9 +1,7 @@
 namespace Membership.Keeper.Resources;
 
 /// <summary>A service's timeouts: the configured ones, or else the longer of the cluster's default and its units' own.</summary>
-/// <param name="runCommand">Runs a command and returns its output, or null if it fails or times out.</param>
-internal sealed class ServiceTimeouts(
-    IServiceTimeouts settings, UnitSet units, Func<IReadOnlyList<string>, CancellationToken, Task<string?>> runCommand)
+internal sealed class ServiceTimeouts(IServiceTimeouts settings, UnitSet units, ServiceCommandRunner commands)
 {
     private static readonly TimeSpan StopDefault = TimeSpan.FromMilliseconds(ResourceDefaults.StopTimeoutMs);
 
@@ -23,7 +21,7 @@ internal sealed class ServiceTimeouts(
     public async Task LearnDefaultsAsync(CancellationToken cancellationToken)
     {
         if (_ofSystemd is null && (Start.TotalMilliseconds > settings.StartTimeoutMs || GetStop(StopDefault) > StopDefault)
-            && await runCommand(UnitTimeouts.DefaultsQuery, cancellationToken) is { } text)
+            && await commands.QueryTextAsync(UnitTimeouts.DefaultsQuery, cancellationToken) is { } text)
             _ofSystemd = UnitTimeouts.ParseDefaults(text);
     }
 }

@@ -6,8 +6,7 @@ namespace Membership.Keeper.Resources;
 /// A resource's systemd unit and all units that systemd stops with it. They are frozen, killed and confirmed stopped together.
 /// </summary>
 /// <remarks>Thread-safe. Of two overlapping queries, the one that ends last counts.</remarks>
-/// <param name="runCommand">Runs a command and returns its output, or null if it fails or times out.</param>
-internal sealed class UnitSet(ManagedUnits managed, Func<IReadOnlyList<string>, CancellationToken, Task<string?>> runCommand)
+internal sealed class UnitSet(ManagedUnits managed, ServiceCommandRunner commands)
 {
     private volatile SystemdUnitSnapshot[] _members = [];
 
@@ -70,7 +69,7 @@ internal sealed class UnitSet(ManagedUnits managed, Func<IReadOnlyList<string>, 
             && unit.FindCgroup()?.ListProcessIds().Contains(main) != true && ProcessEntry.Read(main) is { IsZombie: false });
 
     private async Task<SystemdUnitSnapshot?> QueryAsync(string name, CancellationToken cancellationToken) =>
-        await runCommand(SystemdUnitSnapshot.BuildQuery(name), cancellationToken) is { } text
+        await commands.QueryTextAsync(SystemdUnitSnapshot.BuildQuery(name), cancellationToken) is { } text
         && new SystemdUnitSnapshot(name, text) is { ActiveState.Length: > 0 } unit
             ? unit
             : null;

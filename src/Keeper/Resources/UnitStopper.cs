@@ -12,9 +12,7 @@ namespace Membership.Keeper.Resources;
 /// <c>ExecStop=</c>. So a unit with stop commands is first paused with SIGSTOP, and killed once its stop has begun. Not thread-safe, except
 /// for <see cref="KillOrPause"/>.
 /// </remarks>
-/// <param name="runCommand">Runs a command and returns its output, or null if it fails or times out.</param>
-internal sealed class UnitStopper(
-    UnitSet units, Func<IReadOnlyList<string>, CancellationToken, Task<string?>> runCommand, TimeProvider time)
+internal sealed class UnitStopper(UnitSet units, ServiceCommandRunner commands, TimeProvider time)
 {
     private const long NanosecondsPerMicrosecond = 1000;
 
@@ -57,7 +55,7 @@ internal sealed class UnitStopper(
         foreach (var unit in units.Members) _ = await units.RefreshAsync(unit);
         var candidates = units.Members.Any(static unit => unit.IsStopping) ? units.Members.Take(1) : units.Members;
         if (candidates.FirstOrDefault(static unit => unit.HasJob && !unit.IsStopping) is not { } next) return;
-        _ = await runCommand(
+        _ = await commands.QueryTextAsync(
             [SystemdService.SystemctlPath, "stop", "--no-block", "--job-mode=ignore-dependencies", "--", next.Name],
             CancellationToken.None);
     }
@@ -188,6 +186,6 @@ internal sealed class UnitStopper(
     /// signal.
     /// </summary>
     private Task<string?> SignalViaSystemctlAsync(string unit, string target, string signal) =>
-        runCommand(
+        commands.QueryTextAsync(
             [SystemdService.SystemctlPath, "kill", $"--kill-who={target}", $"--signal={signal}", "--", unit], CancellationToken.None);
 }
