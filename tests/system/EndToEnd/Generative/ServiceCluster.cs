@@ -106,9 +106,9 @@ internal static class ServiceCluster
             servers: [10.0.0.1, 10.0.0.2, 10.0.0.3]
             health: { http: /, every: 1s, fall: 2 }
           - { name: site-ip, type: ip, address: {{Site.Address}}/24 }
-          - { name: site, type: systemd, unit: nginx, with: site-ip }
+          - { name: site, type: systemd, unit: nginx, check: 3s, with: site-ip }
           - { name: mariadb-disk, type: mount, device: /dev/shared-db, at: /var/lib/mysql, fstype: ext4 }
-          - { name: mariadb, type: systemd, unit: mariadb, with: mariadb-disk, exclusive: true }
+          - { name: mariadb, type: systemd, unit: mariadb, check: 3s, with: mariadb-disk, exclusive: true }
           - { name: mariadb-ip, type: ip, address: {{MariaDb.Address}}/24, with: mariadb, exclusive: true }
         """;
 }
