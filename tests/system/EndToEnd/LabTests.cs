@@ -33,8 +33,8 @@ public sealed class LabTests(ITestOutputHelper output)
     [LabFact]
     public void Only_the_disk_survives_a_reboot_or_a_fencing()
     {
-        const string Change = "touch /root/kept /run/lost; ip address add 10.0.0.99/24 dev eth0; cat /proc/sys/kernel/random/boot_id";
-        const string Check = "rm /root/kept; test ! -e /run/lost; cat /proc/sys/kernel/random/boot_id";
+        const string Change = "touch /srv/kept /run/lost; ip address add 10.0.0.99/24 dev eth0; cat /proc/sys/kernel/random/boot_id";
+        const string Check = "rm /srv/kept; test ! -e /run/lost; cat /proc/sys/kernel/random/boot_id";
         using var lab = new DebianLab(output.WriteLine, hosts: 2);
 
         var bootId = lab.Run("n1", Change);

@@ -37,7 +37,7 @@ public sealed class PatchDayTests(ITestOutputHelper output)
     [LabFact]
     public async Task Daemon_and_keeper_restart_in_any_order_and_beside_a_slow_service()
     {
-        using var lab = new DebianLab(output.WriteLine, hosts: 2);
+        using var lab = new DebianLab(output.WriteLine);
         var before = await StartAsync(lab);
         lab.SlowDownMariaDb(BeyondRestartLease, TimeSpan.Zero);
         // The keeper is then certainly gone when the daemon gets its signal, and its start is queued behind the daemon's stop.
@@ -66,7 +66,7 @@ public sealed class PatchDayTests(ITestOutputHelper output)
     [LabFact]
     public async Task Package_that_stops_its_unit_is_left_to_finish_and_the_unit_is_started_once()
     {
-        using var lab = new DebianLab(output.WriteLine, hosts: 2);
+        using var lab = new DebianLab(output.WriteLine);
         var before = await StartAsync(lab);
         lab.WriteFile(
             "n1", "/run/systemd/system/mariadb.service.d/record.conf",
@@ -91,7 +91,7 @@ public sealed class PatchDayTests(ITestOutputHelper output)
                 + $"ExecStop=/bin/sh -c 'sleep {BeyondDefaultTimeouts.TotalSeconds}; touch /lab/stopped'\n");
         }
 
-        await StartAsync(lab, "  - { name: app, type: systemd, unit: app, with: data, stop_timeout: 5m }");
+        await StartAsync(lab, "  - { name: app, type: systemd, unit: app, with: data, exclusive: true, stop_timeout: 5m }");
         await lab.WaitUntilAsync("n1", "systemctl show --property=TimeoutStopUSec app | grep =5min");
         lab.SlowDownMariaDb(TimeSpan.FromSeconds(70), BeyondDefaultTimeouts);
 
