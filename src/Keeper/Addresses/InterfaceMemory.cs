@@ -42,6 +42,8 @@ internal sealed class InterfaceMemory
         }
     }
 
+    public string FilePath => _path;
+
     public InterfaceChoice? Find(IPAddress address)
     {
         lock (_gate) return _choices.GetValueOrDefault(address);

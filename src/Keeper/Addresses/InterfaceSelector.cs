@@ -35,7 +35,8 @@ internal sealed class InterfaceSelector(InterfaceMonitor interfaces, InterfaceMe
         return interfaces.FindByName(earlier.Interface) is { } former && !interfaces.HasCarrier(former)
             ? former
             : throw new ResourceException(
-                $"this node has no route to {address} on {earlier.Interface} any more; restore that network, or set the interface");
+                $"this node has no route to {address} on {earlier.Interface} any more; restore that network, set the interface, "
+                + $"or delete {memory.FilePath} and restart the keeper");
     }
 
     /// <summary>An interface that is down keeps its IPv4 addresses, but not their routes.</summary>

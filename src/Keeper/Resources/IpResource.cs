@@ -249,7 +249,7 @@ internal sealed class IpResource : IResource
     private async Task WatchInterfaceAsync(AddressAssignment assignment)
     {
         var watcher = new AddressWatcher(_address, assignment, _interfaces, _guard, _router, _hold, AnnounceAddress);
-        var (nic, changed) = (assignment.Interface, Task.CompletedTask);
+        var (nic, changed, wasRemoved) = (assignment.Interface, Task.CompletedTask, false);
         while (!_stopping.IsCancellationRequested)
         {
             if (changed.IsCompleted)
@@ -261,6 +261,11 @@ internal sealed class IpResource : IResource
             var isInMaintenance = _maintenance.IsSet;
             var fault = isInMaintenance ? FindFault(nic) : null;
             _wasLeftToOperator |= fault is not null;
+
+            // During maintenance, the address only steps behind the host's own, and only if the operator has not added it again.
+            wasRemoved = isInMaintenance && (wasRemoved || fault is { IsStopped: true });
+            if (isInMaintenance && !wasRemoved && !assignment.AwaitsHostAddress() && assignment.Arrange() is not 0 and var errno)
+                fault ??= new HealthCheckResult(Health.Unhealthy, $"cannot reorder the addresses of {nic.Name}: {Libc.Describe(errno)}");
 
             // An address that was removed during maintenance is not restored, because the operator may have moved it to another host.
             if (!isInMaintenance && _health.IsStopped && !_interfaces.HasAddress(nic, _address))

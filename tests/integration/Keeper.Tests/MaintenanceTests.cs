@@ -198,6 +198,23 @@ public class MaintenanceTests
         Assert.DoesNotContain(host, network.RunProgramOnKeeperHost("ip", "address"), StringComparison.Ordinal);
     }
 
+    [NetworkFact]
+    public async Task Held_address_steps_behind_the_hosts_own()
+    {
+        using var network = new TwoHostNetwork();
+        await using var keeper = await KeeperHarness.StartAsync(network.KeeperNamespace);
+        await using var daemon = await keeper.ConnectDaemonAsync();
+        await daemon.StartVirtualIpAsync(1, TwoHostNetwork.VirtualIPv4);
+        await daemon.WaitForRunningAsync(1);
+        await SetMaintenanceAsync(daemon, true);
+
+        network.RunIpCommand(1, "address", "delete", "10.98.0.1/24", "dev", "l0");
+        network.RunIpCommand(1, "address", "add", "10.98.0.1/24", "dev", "l0");
+
+        await Eventually.HoldsAsync("the host's own source address", TimeSpan.FromSeconds(20), () =>
+            network.RunIpCommand(1, "route").Contains("src 10.98.0.1 ", StringComparison.Ordinal));
+    }
+
     private static async Task RemoveAddressInMaintenanceAsync(TwoHostNetwork network, FakeDaemonConnection daemon, string address)
     {
         await daemon.StartVirtualIpAsync(1, address);
