@@ -46,9 +46,9 @@ public sealed class FailoverNode : IInlineReplicatedTable
         _keeper = new KeeperTracker(_context, resources.Count > 0 ? KeeperState.Starting : KeeperState.None);
         _fencingReporter = new FencingReporter(_context, _keeper);
         _fencing = new FencingCoordinator(_context, _keeper, _fencingReporter);
-        _reconciler = new KeeperReconciler(_context, _keeper, _fencingReporter);
         _prober = new ActivityProber(_context, _keeper);
         _troubles = new TroubleReporter(_context);
+        _reconciler = new KeeperReconciler(_context, _keeper, _fencingReporter, new StartCheck(_context, _keeper, _prober, _troubles));
         _readiness = new(_context, static notReady => new Operation.ReadinessReport(notReady));
         _attributes = new(_context, static attributes => new Operation.AttributeReport(attributes));
         _fencingRequests = new(_context, static requests => new Operation.FencingRequests(requests));
@@ -299,7 +299,8 @@ public sealed class FailoverNode : IInlineReplicatedTable
     {
         if (now < NextTableDeadline) return;
         foreach (var operation in _reminders.Take(now)) effects.Submit(operation);
-        foreach (var retry in now >= _nextRetry ? _retries.Take(now) : []) effects.Submit(retry);
+        foreach (var retry in now >= _nextRetry ? _retries.Take(now) : [])
+            effects.Submit(_context.ProtocolVersion >= ProtocolFeatures.RetriesOnAllNodes ? retry : retry with { MayMoveGroup = false });
         _context.HasChanged = true;
     }
 

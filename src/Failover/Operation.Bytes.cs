@@ -43,7 +43,7 @@ public abstract partial record Operation
                 writer.WriteNodeId(command.Node);
                 break;
             case ResetFailures reset:
-                WriteHeader(writer, 9, reset.Name);
+                WriteHeader(writer, reset.MayMoveGroup ? (byte)77 : (byte)9, reset.Name);
                 writer.WriteUInt64(reset.StartNumber);
                 break;
             case StartNumberUsed used:
@@ -144,6 +144,7 @@ public abstract partial record Operation
             41 => new RestartLeaseEnded(reader.ReadNodeId(), reader.ReadUInt64()),
             43 => new Troubled(reader.ReadString(), reader.ReadUInt64(), (Trouble)reader.ReadByte(), reader.ReadString()),
             44 => new KeeperLeaving(),
+            77 => new ResetFailures(reader.ReadString(), reader.ReadUInt64()) { MayMoveGroup = true },
             var kind when kind >= ReplicaOperationCodec.FirstKind => ReplicaOperationCodec.Read(kind, ref reader),
             var kind when kind >= ActivityOperationCodec.FirstKind => ActivityOperationCodec.Read(kind, ref reader),
             var kind => FencingOperationCodec.Read(kind, ref reader),

@@ -33,7 +33,11 @@ public abstract partial record Operation
     public sealed record FailbackDue(string Name, ulong StartNumber) : Operation;
 
     /// <summary>Clears a resource's failures, because it has run steadily or because a retry is due.</summary>
-    public sealed record ResetFailures(string Name, ulong StartNumber) : Operation;
+    public sealed record ResetFailures(string Name, ulong StartNumber) : Operation
+    {
+        /// <summary>A follower's failures are cleared on all nodes, not only on that of its group.</summary>
+        public bool MayMoveGroup { get; init; }
+    }
 
     /// <summary>An operator command for one resource, or for all copies of a clone.</summary>
     public sealed record ResourceCommand(string Name, ResourceAction Action, NodeId Node) : Operation;
@@ -171,7 +175,7 @@ public abstract partial record Operation
     /// <summary>The sender's keeper has resolved what an instance occupies beyond its configured claims.</summary>
     public sealed record ClaimsResolved(string Name, ulong StartNumber, IReadOnlyList<ResourceClaim> Claims) : Operation;
 
-    /// <summary>A run is about to end without proof that the resource is inactive on the sender's host.</summary>
+    /// <summary>The resource may be active on the sender's host: its run ends without proof, or its probe has begun to fail.</summary>
     public sealed record ProbeRequired(string Name) : Operation;
 
     /// <summary>An operator confirms that an instance is not running on a member, although its stop has failed.</summary>

@@ -91,6 +91,7 @@ public static class ReasonCodes
     public const string RecordMayBeStale = "record-may-be-stale";
     public const string NoScore = "no-score";
     public const string LowerScore = "lower-score";
+    public const string FailedLately = "failed-lately";
 
     // Why a node is not ready for an instance.
     public const string UnitMissing = "unit-missing";

@@ -33,6 +33,9 @@ public enum StopReason : byte
 
     /// <summary>The configuration places the instance with another one.</summary>
     NewLeader = 14,
+
+    /// <summary>The instance was running when a mount that it needs had to start.</summary>
+    StartedBeforeMount = 15,
 }
 
 /// <summary>The last revocation of an instance's grant.</summary>
@@ -65,6 +68,7 @@ public sealed record RecordedStop(ulong StartNumber, NodeId Node, StopReason Rea
         StopReason.Forgotten => (StopCodes.Configuration, "it was removed during a hold, and keeps running without the cluster"),
         StopReason.NodeNotAllowed => (StopCodes.Configuration, $"the configuration changed: node {Node} may no longer run it"),
         StopReason.NewLeader => (StopCodes.Configuration, "the configuration changed: it now runs with another resource"),
+        StopReason.StartedBeforeMount => (StopCodes.Leader, $"it was running on node {Node} before a resource that it needs had started"),
         _ => throw new UnreachableException($"stop reason {Reason}"),
     };
 }

@@ -37,6 +37,9 @@ public enum PromotionObstacle
 
     /// <summary>The copy is behind another in-sync copy or the recorded position, so it was probably restored from a backup.</summary>
     Behind,
+
+    /// <summary>The copy of an OCF agent has failed lately, while another kept running.</summary>
+    FailedLately,
 }
 
 /// <summary>How a copy relates to the acknowledged writes.</summary>
@@ -72,6 +75,13 @@ public sealed record ReplicaCopy(NodeId Node, bool IsReachable, bool IsStopping,
 
     /// <summary>The copy is stopping, on command or after a failure, so its report is out of date. A hung disk may keep it there.</summary>
     public bool IsGoingDown { get; init; }
+
+    /// <summary>The copy of an OCF agent has failed lately, and may have come back without its latest data.</summary>
+    internal bool MayHaveLostData { get; init; }
+
+    /// <summary>Returns true if this copy has kept running through a recent failure of the other.</summary>
+    internal bool HasOutlasted(ReplicaCopy other) =>
+        other.MayHaveLostData && !IsGoingDown && (other.IsGoingDown || Report?.StartNumber < other.Report?.StartNumber);
 }
 
 /// <summary>The grant of the primary role.</summary>

@@ -119,6 +119,9 @@ public sealed record ResourceSpec(string Name, string Type, string Settings)
     /// <summary>The time after which a new follower has passed its first recurring check.</summary>
     internal TimeSpan ProvenAfter => Capabilities.GetCheckInterval(Settings) + TimeSpan.FromSeconds(1);
 
+    /// <summary>The resource is a mount, or an OCF resource that may be one. Its start can hide the files of a running service.</summary>
+    public bool MayBeMount => CanProbe && Capabilities.AwaitsStopAfterFailure;
+
     /// <summary>The resources that this one runs with.</summary>
     internal IEnumerable<string> Supports => With is null ? WithCopy : WithCopy.Prepend(With);
 

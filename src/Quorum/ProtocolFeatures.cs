@@ -27,4 +27,11 @@ public static class ProtocolVersions
 /// to a message therefore needs a new version and an entry here, and the old behavior must stay until that version is the oldest.
 /// All changes of release 0.2.0 share <see cref="ProtocolVersions.V6"/>.
 /// </remarks>
-public static class ProtocolFeatures;
+public static class ProtocolFeatures
+{
+    /// <summary>Starts and stops depend on what the keepers have observed, in addition to the grants.</summary>
+    public const uint Observations = ProtocolVersions.V6;
+
+    /// <summary>A copy that kept running is promoted before one that failed, and a failed follower may move its group again.</summary>
+    public const uint RetriesOnAllNodes = ProtocolVersions.V6;
+}

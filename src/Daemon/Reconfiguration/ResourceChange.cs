@@ -59,7 +59,7 @@ internal sealed class ResourceChange
         bool IsNew(ResourceSpec spec) => types.GetValueOrDefault(spec.Name) != spec.Type && !NewNames.ContainsValue(spec.Name);
     }
 
-    /// <summary>Describes the resources that keep running, with nodes as <c>node 3</c>.</summary>
+    /// <summary>Describes the resources that keep running or may be restarted, with nodes as <c>node 3</c>.</summary>
     public IEnumerable<string> ListNotes() =>
     [
         .. _active.Where(each => each.Owner is not null && NewNames.ContainsKey(each.Spec.Name))
@@ -67,7 +67,29 @@ internal sealed class ResourceChange
         .. Forgotten.Select(each => each.Spec is { Exclusive: true, CanProbe: false }
             ? $"{each.Spec.Name} keeps running on node {each.Owner} and stays listed until its release, because no probe could find it."
             : $"{each.Spec.Name} keeps running on node {each.Owner} without the cluster, because of a hold.{DescribeSupports(each)}"),
+        .. DescribeStopsForMounts(),
     ];
+
+    /// <summary>A new resource has not been probed yet, so the forecast cannot tell whether it is running.</summary>
+    private IEnumerable<string> DescribeStopsForMounts()
+    {
+        var byName = _next.ToLookup(static spec => spec.ConfiguredName);
+        var running = _active.Where(static each => each.Owner is not null).Select(static each => each.Spec.Name)
+            .Concat(NewNames.Values).ToHashSet();
+        return
+            from added in _next.ExceptBy(_active.Select(static each => each.Spec.Name).Concat(NewNames.Values), static spec => spec.Name)
+            where added.Capabilities.CanAdopt && added.Replication is null
+            let mount = FindMount(added)
+            where mount is not null
+            group added.ConfiguredName by mount into users
+            select $"If {NameListFormatter.Join([.. users.Distinct()], "or")} is already running where {users.Key} has yet to start, "
+                + "it is stopped first and then started again.";
+
+        string? FindMount(ResourceSpec user) =>
+            user.WithCopy.Prepend(user.With).OfType<string>().SelectMany(name => byName[name])
+                .FirstOrDefault(support => support.MayBeMount && !running.Contains(support.Name))?.ConfiguredName
+            ?? (user.With is { } leader ? byName[leader].Select(FindMount).FirstOrDefault() : null);
+    }
 
     private bool IsDueToStop(ResourceStatus resource) => _state.IsStopRefusedForHold(resource)
         || (resource is { PinnedBy: not null, Owner: { } node, MovedTo: { } target } && target != node);

@@ -78,7 +78,8 @@ internal sealed class InstanceStatusBuilder(
         }
 
         // An operator may have moved a held instance by hand. Its grant stays until the hold is released.
-        if (entry.Record.Trouble is { Trouble: Trouble.StoppedOnHold } && FindUnmanagedCopy(entry.Activity, "it is on hold") is { } copy)
+        if (entry.Observe(node) == Observation.Inactive && !entry.IsBackup
+            && FindUnmanagedCopy(entry.Activity, "it is on hold") is { } copy)
             return copy;
         if (entry.Record.Trouble is { } trouble) return DescribeTroubled(entry, grant, trouble);
         if (IsLeftRunning(entry)) return new Finding(ResourceState.Running, node, StopSentences.Forgotten);
@@ -191,12 +192,22 @@ internal sealed class InstanceStatusBuilder(
                 ResourceState.Blocked, null, transition is null ? placed : ReplicaSentences.DescribeTransitionWait(transition));
 
         var awaited = wait.Kind == WaitKind.Refused ? FindAwaitedNode(activity, wait.Refusal) : null;
-        var needsOperator = wait.Kind == WaitKind.Refused && NeedsOperator(activity, wait.Refusal);
+        var needsOperator = wait.Kind == WaitKind.Refused ? NeedsOperator(activity, wait.Refusal) : IsBlockedByUser(wait);
         return new Finding(ResourceState.Blocked, null, waits.Describe(activity, wait), needsOperator)
         {
             AwaitedNode = awaited,
             AwaitedInstance = FindAwaitedInstance(entry, wait),
         };
+    }
+
+    /// <summary>Returns true if a mount waits for a service that the cluster may not stop.</summary>
+    private bool IsBlockedByUser(in StartWait wait)
+    {
+        if (wait.Kind != WaitKind.Dependent || catalog.Find(wait.Other) is not { } user) return false;
+        if (user.Activity.IsHeld) return true;
+        return user.Holder is { } holder
+            ? holder != wait.Node && !_stops.IsStopping(user, holder)
+            : SafetyRule.Check(catalog.Activity, user.Activity, wait.Node) is { } refusal && NeedsOperator(user.Activity, refusal);
     }
 
     /// <summary>Returns true if no timer and no operation in progress ends the refusal.</summary>

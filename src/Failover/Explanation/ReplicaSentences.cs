@@ -17,6 +17,7 @@ internal static class ReplicaSentences
         PromotionObstacle.RecordMayBeStale => ReasonCodes.RecordMayBeStale,
         PromotionObstacle.NoScore => ReasonCodes.NoScore,
         PromotionObstacle.LowerScore => ReasonCodes.LowerScore,
+        PromotionObstacle.FailedLately => ReasonCodes.FailedLately,
         PromotionObstacle.Recovering => ReasonCodes.CopyRecovering,
         PromotionObstacle.Behind => ReasonCodes.DataBehind,
         _ => throw new UnreachableException($"promotion obstacle {cause}"),
@@ -37,6 +38,7 @@ internal static class ReplicaSentences
             $"the copy on node {node} may lack writes that {WaitSentences.ListNodes(refusal.Unheard)} acknowledged alone",
         PromotionObstacle.NoScore => $"the agent on node {node} has set no positive promotion score",
         PromotionObstacle.LowerScore => $"the agent on node {node} has set a lower promotion score",
+        PromotionObstacle.FailedLately => $"the copy on node {node} has failed lately, while another kept running",
         _ => throw new UnreachableException($"promotion obstacle {refusal.Cause}"),
     };
 

@@ -35,7 +35,7 @@ internal sealed class WaitSentences(NodeEvidence nodes, FencingPolicy fencing, I
         WaitKind.EarlierForm =>
             new(ReasonCodes.PredecessorActive, $"it replaces {wait.Other}, which has not stopped on node {wait.Node} yet"),
         WaitKind.Dependent =>
-            new(ReasonCodes.AwaitsDependency, $"{wait.Other} now depends on it, and has to stop on node {wait.Node} first"),
+            new(ReasonCodes.AwaitsDependency, $"{wait.Other} depends on it, and has to stop on node {wait.Node} first"),
         _ => throw new UnreachableException($"wait kind {wait.Kind}"),
     };
 

@@ -2,6 +2,7 @@ using Membership.Failover.Activity;
 using Membership.Failover.Placement;
 using Membership.Failover.Replicas;
 using Membership.Links;
+using Membership.Quorum;
 
 namespace Membership.Failover.Lifecycle;
 
@@ -37,6 +38,20 @@ internal sealed class InstanceEntry(Instance instance, InstanceActivity activity
     /// <summary>The instance should run, and no member has it.</summary>
     public bool IsWaiting => activity.ActiveGrant is null && !activity.IsHeld && Wish.Target is not null;
 
+    /// <summary>Returns the latest observation on a node: the keeper's report under a grant, and otherwise the probe's result.</summary>
+    public Observation Observe(NodeId node)
+    {
+        if (activity.FindGrant(node) is { Phase: not GrantPhase.Reserved } grant)
+        {
+            if (record.Trouble is { } report && report.StartNumber == grant.Number)
+                return report.Trouble is Trouble.StoppedOnHold or Trouble.Backup ? Observation.Inactive : Observation.Unknown;
+            return grant.Phase == GrantPhase.Running ? Observation.Active : Observation.Unknown;
+        }
+
+        if (activity.HasDoubt(node, DoubtCause.Unmanaged)) return Observation.Active;
+        return activity.Doubts.Any(doubt => doubt.Node == node) ? Observation.Unknown : Observation.Inactive;
+    }
+
     /// <summary>Returns true if the grant must be replaced by a new one, for new settings or because an operator has asked.</summary>
     public bool IsRestartDue(in Grant grant) => activity.IsOutdated(grant) || record.Restart == (grant.Node, grant.Number);
 
@@ -58,6 +73,9 @@ internal sealed class InstanceCatalog(ActivityTable activity)
     public IReadOnlyList<InstanceEntry> Entries => _entries;
 
     public ReplicaTable Replicas { get; init; } = new();
+
+    /// <inheritdoc cref="ProtocolFeatures.Observations"/>
+    public bool UsesObservations => activity.ProtocolVersion >= ProtocolFeatures.Observations;
 
     public InstanceEntry this[Instance instance] => _entries[instance.Index];
 

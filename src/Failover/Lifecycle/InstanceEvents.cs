@@ -77,6 +77,9 @@ internal static class InstanceEvents
         var count = record.Failures.TryGetValue(node, out var before) ? before.Count : 0;
         record.Failures[node] = new ResourceFailure(catalog.Activity.Nodes.Keepers[node].Incarnation, count + 1, ended.Reason);
         record.Restart = entry.HasFailedOn(node) || record.IsStopped ? null : (node, ended.StartNumber);
+
+        // An earlier move does not ask for the promotion of a copy that has failed since.
+        if (ReplicaSets.MayHaveLostData(catalog, entry) && catalog.Find(entry.Spec.ConfiguredName) is { } role) ForgetMove(role, node);
         if (!entry.HasFailedOn(node)) return;
 
         // The whole group leaves that node.
@@ -90,6 +93,13 @@ internal static class InstanceEvents
         if (entry is { Holder: null, Instance.Leader: not null } && catalog[entry.Instance.FindHead()].Holder is { } node)
             entry.Record.Failures.Remove(node);
         else entry.Record.Failures.Clear();
+    }
+
+    /// <summary>Applies a retry. Only a critical follower that has worked before is worth another move of its group.</summary>
+    public static void OnRetry(InstanceCatalog catalog, InstanceEntry entry, Operation.ResetFailures retry)
+    {
+        if (retry.MayMoveGroup && !entry.Instance.FailsAlone && !entry.Record.IsUnproven) entry.Record.Failures.Clear();
+        else OnResetFailures(catalog, entry);
     }
 
     /// <summary>Forgets troubles, moves to nodes that are gone, and failures under daemons that have since restarted.</summary>

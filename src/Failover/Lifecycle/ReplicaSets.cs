@@ -39,6 +39,12 @@ internal static class ReplicaSets
             .Select(copy => catalog[copy])
             .Where(copy => copy.Activity.IsRemoved == role.Activity.IsRemoved);
 
+    /// <summary>Returns true for a copy that has failed lately, and for whose data no in-sync set vouches.</summary>
+    public static bool MayHaveLostData(InstanceCatalog catalog, InstanceEntry copy) =>
+        (copy.Record.Failures.Count > 0 || copy.AwaitsStopAfterFailure)
+        && copy.Spec is { Replication: not null, Capabilities.KeepsInSyncSet: false }
+        && catalog.Activity.ProtocolVersion >= ProtocolFeatures.RetriesOnAllNodes;
+
     /// <summary>Applies an operation on a resource with roles. Returns false if it is of another kind or the resource is unknown.</summary>
     public static bool Apply(InstanceCatalog catalog, NodeId sender, Operation operation)
     {
@@ -101,6 +107,7 @@ internal static class ReplicaSets
         return new ReplicaCopy(node, nodes.IsMember(node) || nodes.IsRestarting(node), grant is { IsStopping: true }, report)
         {
             IsStarted = grant is not null,
+            MayHaveLostData = MayHaveLostData(catalog, copy),
             IsGoingDown = grant is { IsStopping: true } || copy.Record.Trouble is { Trouble: Trouble.Stopping or Trouble.Stuck },
         };
     }

@@ -31,7 +31,7 @@ internal enum WaitKind : byte
     /// <summary>The same resource is still active under the name that it had before it gained or lost <c>copies</c>.</summary>
     EarlierForm,
 
-    /// <summary>It is new, and a dependent that is already running has to stop first.</summary>
+    /// <summary>A dependent that is already running has to stop first.</summary>
     Dependent,
 }
 
@@ -53,11 +53,12 @@ internal static class StartConditions
             }
         }
 
-        if (entry.Instance.Leader is { } leader && (!catalog[leader].IsRunning || catalog[leader].Holder != target))
+        if (entry.Instance.Leader is { } leader && (!IsUp(catalog, leader) || catalog[leader].Holder != target))
             return new StartWait(WaitKind.Leader, Node: target, Other: leader.Name);
-        if (entry.Instance.Dependencies.Find(other => !catalog[other].IsRunning) is { } dependency)
+        if (entry.Instance.Dependencies.Find(other => !IsUp(catalog, other)) is { } dependency)
             return new StartWait(WaitKind.Dependency, Other: dependency.Name);
         if (FindCloneWait(catalog, entry.Instance, target) is { } wait) return wait;
+        if (FindInactiveMount(catalog, entry, target) is { } mount) return new StartWait(WaitKind.Leader, Node: target, Other: mount.Name);
         if (FindDependentWait(catalog, entry, target) is { } stopFirst) return stopFirst;
         var apart = entry.Instance.ApartFrom.Find(other => IsActiveOn(catalog[other], target));
         return apart is not null
@@ -65,12 +66,22 @@ internal static class StartConditions
             : FindCapacityWait(catalog, entry, target);
     }
 
+    /// <summary>Returns a mount that the instance needs on the node and that was not last seen active there, or null.</summary>
+    public static InstanceEntry? FindInactiveMount(InstanceCatalog catalog, InstanceEntry entry, NodeId node) => catalog.UsesObservations
+        ? new MountOrder(catalog).ListMounts(entry, node).FirstOrDefault(mount => mount.Observe(node) != Observation.Active)
+        : null;
+
+    private static bool IsUp(InstanceCatalog catalog, Instance support) =>
+        catalog[support] is { IsRunning: true, Holder: { } node } entry
+        && (!catalog.UsesObservations || entry.Observe(node) == Observation.Active);
+
     /// <summary>
-    /// A running service must stop before a new mount or OCF resource starts beneath it, or it would keep writing to files that the mount
-    /// hides. This does not apply if the probe finds the resource already active, or if a dependent is on hold.
+    /// A running service must stop before storage starts beneath it, or it would keep writing to files that are then hidden. Without an
+    /// observation of the storage, only a new one waits, and only for unheld dependents with a grant.
     /// </summary>
     private static StartWait? FindDependentWait(InstanceCatalog catalog, InstanceEntry entry, NodeId target)
     {
+        if (catalog.UsesObservations && entry.Spec.MayBeMount) return new MountOrder(catalog).FindWait(entry, target);
         if (entry is not { Activity.IsNew: true, Spec.Capabilities.AwaitsStopAfterFailure: true }
             || entry.Activity.HasDoubt(target, DoubtCause.Unmanaged))
             return null;
@@ -85,9 +96,9 @@ internal static class StartConditions
 
     private static StartWait? FindCloneWait(InstanceCatalog catalog, Instance instance, NodeId target)
     {
-        if (instance.RequiredClones.Find(clone => clone.FindCopyOn(target) is not { } copy || !catalog[copy].IsRunning) is { } required)
+        if (instance.RequiredClones.Find(clone => clone.FindCopyOn(target) is not { } copy || !IsUp(catalog, copy)) is { } required)
             return new StartWait(WaitKind.Copy, Node: target, Other: required.Name);
-        if (instance.CloneDependencies.Find(clone => !clone.Copies.Exists(copy => catalog[copy].IsRunning)) is { } dependency)
+        if (instance.CloneDependencies.Find(clone => !clone.Copies.Exists(copy => IsUp(catalog, copy))) is { } dependency)
             return new StartWait(WaitKind.Dependency, Other: dependency.Name);
         foreach (var earlier in instance.EarlierForms)
         {

@@ -44,6 +44,9 @@ internal sealed class StopRule(InstanceCatalog catalog)
     /// <summary>The unheld instances that must stay, each with the instance on hold that stands on it.</summary>
     public IReadOnlyDictionary<InstanceEntry, InstanceEntry> Pins { get; } = new DependencyGraph(catalog).FindPins();
 
+    /// <inheritdoc cref="MountOrder.FindUsersToStop"/>
+    public IReadOnlySet<(InstanceEntry User, NodeId Node)> UsersToStop => field ??= new MountOrder(catalog).FindUsersToStop();
+
     /// <summary>Returns the verdict if the instance's grant may be revoked now, or else null.</summary>
     public StopVerdict? Check(InstanceEntry entry) =>
         Judge(entry) is { IsAllowed: true } verdict && FindAwaitedDependent(entry) is null && !IsNeededByLeavingPrimary(entry)
@@ -57,6 +60,7 @@ internal sealed class StopRule(InstanceCatalog catalog)
         if (entry.Wish.Target == grant.Node && entry.Instance.StandsOnNothing && !entry.AwaitsStopAfterFailure
             && !entry.IsRestartDue(grant))
             return null;
+        if (IsBeingTakenOverToStop(entry, grant)) return null;
         if (!_verdicts.TryAdd(entry, null)) return _verdicts[entry];   // null ends a cycle, which only damaged bytes can form
         StopVerdict? refused = null;
         foreach (var demand in ListReasons(entry, grant))
@@ -93,9 +97,17 @@ internal sealed class StopRule(InstanceCatalog catalog)
     /// <summary>Discards the verdicts after a grant that may have taken away a reason.</summary>
     public void Reconsider() => _verdicts.Clear();
 
+    /// <summary>A stop would leave an unmanaged copy running if it reached the keeper before the adoption.</summary>
+    private bool IsBeingTakenOverToStop(InstanceEntry entry, in Grant grant) =>
+        grant.Phase == GrantPhase.Starting && entry.Activity.HasDoubt(grant.Node, DoubtCause.Unmanaged)
+        && !entry.Activity.IsOutdated(grant) && UsersToStop.Contains((entry, grant.Node));
+
     private IEnumerable<StopVerdict> ListReasons(InstanceEntry entry, Grant grant)
     {
         if (entry.AwaitsStopAfterFailure) yield return new StopVerdict(StopReason.Failed, entry);
+        var blocksMount = UsersToStop.Contains((entry, grant.Node));
+        if (blocksMount && entry.Record.PlacedBy == PlacementCause.Adopted)
+            yield return new StopVerdict(StopReason.StartedBeforeMount, entry);
         if (FindDisplacement(entry, grant.Node) is { } displacement)
         {
             yield return new StopVerdict(displacement, entry);
@@ -109,6 +121,7 @@ internal sealed class StopRule(InstanceCatalog catalog)
         if (entry.IsRestartDue(grant))
             yield return new StopVerdict(entry.Activity.IsOutdated(grant) ? StopReason.NewSettings : StopReason.OperatorRestart, entry);
         if (FindLostSupport(entry, grant.Node) is { } lost) yield return lost;
+        if (blocksMount) yield return new StopVerdict(StopReason.StartedBeforeMount, entry);
     }
 
     private StopVerdict ApplyClauses(InstanceEntry entry, Grant grant, StopVerdict demand)
@@ -118,7 +131,7 @@ internal sealed class StopRule(InstanceCatalog catalog)
         // The stop of a support has been judged together with all that stand on it.
         if (demand.Origin != entry) return demand;
         var isRestart = demand.Reason is StopReason.NewSettings or StopReason.OperatorRestart;
-        var preparesStart = isRestart
+        var preparesStart = isRestart || demand.Reason == StopReason.StartedBeforeMount
             || demand.Reason is StopReason.OperatorMove or StopReason.Failback or StopReason.NewLeader or StopReason.Removed;
         var target = isRestart ? grant.Node : entry.Wish.Target ?? grant.Node;
         if (preparesStart && grant.Phase != GrantPhase.Starting

@@ -63,6 +63,7 @@ internal sealed class Transitions
             else if (entry.Spec.IsPrimaryRole) transitions.StepWithNotifications(entry);
         }
 
+        transitions.TakeOverUsersToStop();
         return steps;
     }
 
@@ -123,6 +124,17 @@ internal sealed class Transitions
             ActivityTable.Revoke(entry.Activity, node);
     }
 
+    /// <summary>A keeper stops only what it holds, so an unmanaged copy that blocks a mount is adopted first, from the top down.</summary>
+    private void TakeOverUsersToStop()
+    {
+        foreach (var (user, node) in _stops.UsersToStop.OrderBy(static each => (each.User.Instance.Index, each.Node)))
+        {
+            if (user.Holder is not null || user.HasFailedOn(node) || new MountOrder(_catalog).ListRunningUsers(user, node).Any()) continue;
+            if (_catalog.Activity.TryGrant(user.Activity, node, GrantPhase.Starting))
+                (user.Record.PlacedBy, user.Record.PlacedNumber) = (PlacementCause.Adopted, user.StartNumber);
+        }
+    }
+
     private void Step(InstanceEntry entry)
     {
         if (entry.Activity is { IsBeingAbandoned: true, ActiveGrant: { IsStopping: false } grant })
@@ -175,9 +187,12 @@ internal sealed class Transitions
                 due.TryAdd(new(entry == role ? RoleAction.Promote : RoleAction.Start, target), entry);
         }
 
+        // A failed primary may come back empty, so it starts only after its secondaries have a new primary to follow.
         RoleTransitions.Advance(
-            _catalog, role, [.. due.Keys.OrderBy(static step => (step.Action, step.Node))],
+            _catalog, role, [.. due.Keys.OrderBy(step => (IsRecovery(step), step.Action, step.Node))],
             step => (step.Action >= RoleAction.Start) == (due[step].Holder is null) && CanStep(due[step]), step => TakeStep(due[step]));
+
+        bool IsRecovery(RoleStep step) => step.Action == RoleAction.Start && ReplicaSets.MayHaveLostData(_catalog, due[step]);
     }
 
     private void Start(InstanceEntry entry, NodeId target)

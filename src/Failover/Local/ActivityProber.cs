@@ -14,14 +14,17 @@ internal sealed class ActivityProber(ReplicaContext context, KeeperTracker keepe
 
     private readonly Dictionary<string, ProbeCandidate> _candidates = new(StringComparer.Ordinal);
     private PendingProbe? _pending;
-    private ulong _lastNumber;
     private bool _isConnected;
     private bool _awaitsInventory;   // the current connection has not delivered its inventory yet
     private bool _needsScheduling;
+    private bool _isResultAwaited;   // by a start
 
     private readonly record struct PendingProbe(ulong Number, LogPosition BeganAt, Instant GiveUpAt, bool IsFinal);
 
     public Instant NextDeadline { get; private set; } = Instant.Never;
+
+    /// <summary>The number of the last probe that has begun.</summary>
+    public ulong LastNumber { get; private set; }
 
     /// <summary>The result of a departure's final probe; null until it has finished or has turned out to be unnecessary.</summary>
     public Operation.ProbeReport? FinalReport { get; private set; }
@@ -34,6 +37,21 @@ internal sealed class ActivityProber(ReplicaContext context, KeeperTracker keepe
     public IEnumerable<string> ListInconclusive() =>
         _candidates.Where(static pair => pair.Value.WouldRefuseStart).OrderBy(static pair => pair.Value.Index)
             .Select(static pair => pair.Key);
+
+    public bool IsProbedHere(in InstanceView instance) =>
+        !instance.IsRemoved && (instance.Spec.MayRunOn(context.Self) || instance.ProbeWantedFrom is not null);
+
+    /// <summary>Returns what a probe later than the given one has found. Without such a result, asks for one and returns null.</summary>
+    public Observation? ObserveAfter(ResourceSpec spec, ulong staleProbe)
+    {
+        _isResultAwaited = true;
+
+        // A candidate that is new or has new settings is probed at once anyway.
+        if (!_candidates.TryGetValue(spec.Name, out var candidate) || !candidate.HasDefinition(spec)) return null;
+        if (candidate.ResultNumber > staleProbe) return candidate.Result;
+        if (!candidate.AwaitsResult || LastNumber == staleProbe) candidate.MakeDue();
+        return null;
+    }
 
     /// <summary>Probes again what the resource that has ended may have made look active or unknown.</summary>
     public void OnOtherEnded()
@@ -76,6 +94,7 @@ internal sealed class ActivityProber(ReplicaContext context, KeeperTracker keepe
     {
         if (_pending is not { } probe || probe.Number != result.Number) return;
         (_pending, _needsScheduling) = (null, true);
+        if (_isResultAwaited) (_isResultAwaited, context.HasChanged) = (false, true);
         var (foundInactive, foundActive) = (result.Inactive.ToHashSet(), result.Active.ToHashSet());
 
         List<string> inactive = [], active = [];
@@ -84,10 +103,12 @@ internal sealed class ActivityProber(ReplicaContext context, KeeperTracker keepe
         {
             var isCovered = foundActive.Contains(name) || foundInactive.Contains(name);
             var wasInconclusive = candidate.IsInconclusive;
-            candidate.EndProbe(now, isCovered);
+            candidate.EndProbe(now, probe.Number, isCovered);
             context.HasChanged |= candidate.IsInconclusive != wasInconclusive;
+            if (candidate is { IsInconclusive: true, IsTakenForInactive: true }) ReportUnknown(candidate, effects);
             if (!isCovered) continue;
             SetActive(candidate, foundActive.Contains(name));
+            candidate.IsTakenForInactive = !candidate.IsActive;
             if (context.FindInstance(name) is not { } instance) continue;
 
             // Outside a primary view nothing is submitted: the next view's report lists the active copies, and doubts are probed again.
@@ -111,8 +132,7 @@ internal sealed class ActivityProber(ReplicaContext context, KeeperTracker keepe
         {
             if (instance.IsRemoved) continue;
             inTable.Add(instance.Name);
-            if (instance.Spec.MayRunOn(context.Self) || instance.ProbeWantedFrom is not null)
-                Update(instance.Name, instance.Spec, instance, current);
+            if (IsProbedHere(instance)) Update(instance.Name, instance.Spec, instance, current);
         }
 
         foreach (var spec in context.OwnResources)
@@ -139,6 +159,19 @@ internal sealed class ActivityProber(ReplicaContext context, KeeperTracker keepe
     {
         (_pending, NextDeadline) = (null, Instant.Never);
         return FinalReport ??= new Operation.ProbeReport(default, [], []);
+    }
+
+    /// <summary>
+    /// Withdraws the last "inactive" of an exclusive resource. This happens once, so that an operator can overrule the doubt. A script or
+    /// an agent is expected to fail on a node that lacks its mounts, which are probed themselves.
+    /// </summary>
+    private void ReportUnknown(ProbeCandidate candidate, IFailoverEffects effects)
+    {
+        var spec = candidate.Spec;
+        if (!context.UsesObservations || !context.IsLive || keeper.IsFrozen || !spec.Exclusive) return;
+        if (spec.Capabilities.StopsByProgram && context.Table.ListMounts(spec.Name, context.Self).Any()) return;
+        candidate.IsTakenForInactive = false;
+        effects.Submit(new Operation.ProbeRequired(spec.Name));
     }
 
     private void AdvancePeriodicProbe(Instant now, IFailoverEffects effects)
@@ -171,8 +204,8 @@ internal sealed class ActivityProber(ReplicaContext context, KeeperTracker keepe
         LogPosition? position = context.IsLive ? context.Position : null;
         foreach (var candidate in included) candidate.BeginProbe(position);
         NextDeadline = now + ProbeTimeout;
-        _pending = new PendingProbe(++_lastNumber, position ?? default, NextDeadline, context.IsDeparting);
-        effects.RunActivityProbe(new ActivityProbe(_lastNumber, included.ConvertAll(static candidate => candidate.Spec)));
+        _pending = new PendingProbe(++LastNumber, position ?? default, NextDeadline, context.IsDeparting);
+        effects.RunActivityProbe(new ActivityProbe(LastNumber, included.ConvertAll(static candidate => candidate.Spec)));
     }
 
     private void Update(string name, ResourceSpec spec, InstanceView? instance, HashSet<string> current)

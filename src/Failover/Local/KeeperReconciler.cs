@@ -1,7 +1,7 @@
 namespace Membership.Failover.Local;
 
 /// <summary>Compares this node's grants with what its keeper holds, and sends the keeper the commands that close the gap.</summary>
-internal sealed class KeeperReconciler(ReplicaContext context, KeeperTracker keeper, FencingReporter fencing)
+internal sealed class KeeperReconciler(ReplicaContext context, KeeperTracker keeper, FencingReporter fencing, StartCheck startCheck)
 {
     private readonly HashSet<ulong> _refusedStartNumbers = [];
     private bool _isLeaseExpired;
@@ -20,6 +20,7 @@ internal sealed class KeeperReconciler(ReplicaContext context, KeeperTracker kee
     /// <summary>Starts, updates and stops resources. The view must be live, and the keeper must be known and connected.</summary>
     public void Reconcile(IReadOnlyList<InstanceView> instances, IFailoverEffects effects)
     {
+        startCheck.ForgetEndedGrants();
         HashSet<string> wanted = new(StringComparer.Ordinal);
         foreach (var instance in instances)
         {
@@ -77,6 +78,10 @@ internal sealed class KeeperReconciler(ReplicaContext context, KeeperTracker kee
             _awaitsLease = true;
             return;
         }
+
+        var verdict = startCheck.Judge(instance, grant);
+        if (verdict == StartVerdict.Wait) return;
+        if (verdict == StartVerdict.GiveBack) grant = grant with { Phase = GrantPhase.Stopping };
 
         var spec = instance.Spec;
         bool? isExclusive = spec.Capabilities.RunsInClient ? null : spec.Exclusive;

@@ -35,6 +35,20 @@ internal sealed class ProbeCandidate(ResourceSpec spec)
     /// <summary>The last probe found the resource running.</summary>
     public bool IsActive { get; set; }
 
+    /// <summary>The table relies on a probe that found the resource inactive, and has raised no doubt since.</summary>
+    public bool IsTakenForInactive { get; set; }
+
+    /// <summary>The number of the probe that <see cref="Result"/> comes from; 0 if that is out of date.</summary>
+    public ulong ResultNumber { get; private set; }
+
+    /// <summary>What the last probe found; null if it gave no answer and is about to be repeated.</summary>
+    public Observation? Result => _unansweredCount switch
+    {
+        0 => IsActive ? Observation.Active : Observation.Inactive,
+        1 => null,
+        _ => Observation.Unknown,
+    };
+
     /// <summary>The last two probes gave no definite answer. One alone may have met a slow host or a unit that was stopping.</summary>
     public bool IsInconclusive => _unansweredCount >= 2;
 
@@ -48,12 +62,14 @@ internal sealed class ProbeCandidate(ResourceSpec spec)
 
     public bool HasShortInterval => Spec.Capabilities.IsProbeCheap || _isOnHold || WantedFrom is not null || IsActive || IsInconclusive;
 
+    public bool HasDefinition(ResourceSpec other) => other.Type == Spec.Type && other.Settings == Spec.Settings;
+
     public void Update(ResourceSpec current, InstanceView? instance, bool isInKeeper)
     {
-        if (current.Type != Spec.Type || current.Settings != Spec.Settings || isInKeeper != IsInKeeper)
+        if (!HasDefinition(current) || isInKeeper != IsInKeeper)
         {
             Invalidate();
-            _unansweredCount = 0;
+            (_unansweredCount, IsTakenForInactive) = (0, false);
         }
 
         // A copy that was found before the table had the resource has not been reported.
@@ -65,7 +81,7 @@ internal sealed class ProbeCandidate(ResourceSpec spec)
     public void MakeDue() => _isDueNow = true;
 
     /// <summary>Discards the result of the probe in flight and asks for a new one.</summary>
-    public void Invalidate() => (AwaitsResult, _isDueNow) = (false, true);
+    public void Invalidate() => (AwaitsResult, _isDueNow, ResultNumber) = (false, true, 0);
 
     public Instant GetDueTime(Instant now, bool isLive)
     {
@@ -83,11 +99,13 @@ internal sealed class ProbeCandidate(ResourceSpec spec)
     public void BeginProbe(LogPosition? position)
     {
         (AwaitsResult, _isDueNow, _wasJustReportedActive, _retryAt) = (true, false, false, Instant.Never);
+        IsTakenForInactive &= WantedFrom is null;
         _lastProbePosition = position is { } current && WantedFrom is { } wanted && wanted.IsAfter(current) ? wanted : position ?? default;
     }
 
-    public void EndProbe(Instant now, bool isCovered)
+    public void EndProbe(Instant now, ulong number, bool isCovered)
     {
+        ResultNumber = number;
         (AwaitsResult, _lastProbeAt, _unansweredCount) = (false, now, isCovered ? 0 : Math.Min(_unansweredCount + 1, 2));
         if (isCovered || (WantedFrom is null && IsInconclusive))
         {

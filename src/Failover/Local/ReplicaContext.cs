@@ -1,5 +1,6 @@
 using Membership.Failover.Table;
 using Membership.Links;
+using Membership.Quorum;
 using Membership.Replication;
 
 namespace Membership.Failover.Local;
@@ -35,6 +36,9 @@ internal sealed class ReplicaContext(NodeId self)
 
     /// <summary>The value of <c>timing.grace</c>.</summary>
     public TimeSpan Grace { get; set; }
+
+    /// <inheritdoc cref="ProtocolFeatures.Observations"/>
+    public bool UsesObservations => ProtocolVersion >= ProtocolFeatures.Observations;
 
     public bool CanDecide => IsLive && !IsSuspended;
 

@@ -9,14 +9,24 @@ namespace Membership.Failover.Local;
 /// </remarks>
 internal sealed class RetrySchedule
 {
+    /// <summary>A move interrupts the rest of a group, so few retries may cause one: after about a minute, and at last hourly.</summary>
+    private const int RetriesPerMoveMin = 5, RetriesPerMoveMax = 60;
+
     private static readonly TimeSpan FirstPause = TimeSpan.FromSeconds(2);
 
     private readonly SortedDictionary<string, Backoff> _backoffs = new(StringComparer.Ordinal);
 
-    /// <summary>The back-off of one resource. It keeps the pause itself, not a count, so that nothing can overflow.</summary>
+    /// <summary>The back-off of one resource. All its values are bounded, so that nothing can overflow.</summary>
     private sealed class Backoff
     {
         public TimeSpan Pause { get; set; } = FirstPause;
+
+        public int RetriesPerMove { get; set; } = RetriesPerMoveMin;
+
+        /// <summary>The retries since the last one that could move the group.</summary>
+        public int RetryCount { get; set; }
+
+        public bool IsMoveDue => RetryCount + 1 >= RetriesPerMove;
 
         /// <summary>The resource's start number when it was last observed.</summary>
         public ulong StartNumber { get; set; }
@@ -65,7 +75,7 @@ internal sealed class RetrySchedule
         List<Operation.ResetFailures> retries = [];
         foreach (var (name, backoff) in _backoffs.Where(pair => pair.Value.Due <= now))
         {
-            retries.Add(new Operation.ResetFailures(name, backoff.StartNumber));
+            retries.Add(new Operation.ResetFailures(name, backoff.StartNumber) { MayMoveGroup = backoff.IsMoveDue });
             backoff.Due = now + backoff.Pause;
         }
 
@@ -89,6 +99,8 @@ internal sealed class RetrySchedule
             return;
         }
 
+        if (reset.MayMoveGroup) (backoff.RetryCount, backoff.RetriesPerMove) = (0, Math.Min(2 * backoff.RetriesPerMove, RetriesPerMoveMax));
+        else if (!backoff.IsMoveDue) backoff.RetryCount++;
         var doubled = backoff.Pause * 2;
         (backoff.Pause, backoff.Due) = (doubled < ResourceSpec.RetryAfterMax ? doubled : ResourceSpec.RetryAfterMax, null);
     }

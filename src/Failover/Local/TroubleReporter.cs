@@ -13,6 +13,8 @@ internal sealed class TroubleReporter(ReplicaContext context)
         context.HasChanged |= _unreported.Add(troubled.Name);
     }
 
+    public Trouble? Find(string name) => _troubles.GetValueOrDefault(name)?.Trouble;
+
     public void OnPrerequisitesRestored(string name) => context.HasChanged |= _restored.Add(name);
 
     /// <summary>Forgets a resource's trouble. Returns true if it had one.</summary>

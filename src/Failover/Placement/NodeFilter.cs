@@ -142,6 +142,20 @@ internal sealed class NodeFilter(
         return taken;
     }
 
+    /// <summary>Drops the members whose copies have failed while another kept running. This never displaces a working primary.</summary>
+    public void DropFailedCopies(Instance role, List<int> eligible, List<Obstacle> obstacles)
+    {
+        if (facts[role.Index] is not { Replicas: { } replicas } own) return;
+        var copies = eligible.Select(member => replicas.FindCopy(members[member].Node)).OfType<ReplicaCopy>().ToList();
+        foreach (var failed in copies.Where(copy => copies.Exists(other => other.HasOutlasted(copy))))
+        {
+            if (!failed.IsGoingDown && (failed.Node == own.Holder || failed.Node == own.MovedTo)) continue;
+            eligible.RemoveAll(member => members[member].Node == failed.Node);
+            var refusal = new PromotionRefusal(PromotionObstacle.FailedLately, []);
+            obstacles.Add(new Obstacle(failed.Node, ObstacleKind.NotPromotable, role.Name, refusal));
+        }
+    }
+
     /// <summary>Keeps only the members whose copies have the highest promotion score. A score never displaces a primary.</summary>
     public void DropLowerScores(Instance role, List<int> eligible, List<Obstacle> obstacles)
     {

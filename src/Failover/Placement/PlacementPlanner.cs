@@ -107,6 +107,7 @@ internal sealed class PlacementPlanner(IReadOnlyList<PlacementFacts> facts, Cand
 
         var couldStay = own.Holder is { } holder && eligible.Contains(IndexOf(holder));
         if (couldStay) Filter.DropWithoutRunningCopies(group, own.Holder, eligible, obstacles);
+        if (eligible.Count > 1) Filter.DropFailedCopies(head, eligible, obstacles);
         if (eligible.Count > 1) Filter.DropWorseConnected(group, eligible, obstacles);
         if (eligible.Count > 1) Filter.DropLowerScores(head, eligible, obstacles);
         if (eligible.Count > 1) Filter.DropWithoutReadableCopy(head, eligible, obstacles);

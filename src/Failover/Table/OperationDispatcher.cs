@@ -54,7 +54,7 @@ internal readonly struct OperationDispatcher(TableState state)
                 entry.Record.IsFailbackDue = true;
                 break;
             case Operation.ResetFailures reset when Catalog.Find(reset.Name) is { } entry && entry.StartNumber == reset.StartNumber:
-                InstanceEvents.OnResetFailures(Catalog, entry);
+                InstanceEvents.OnRetry(Catalog, entry, reset);
                 break;
             case Operation.ResourceCommand command:
                 foreach (var entry in Catalog.FindAll(command.Name)) ApplyCommand(entry, command);

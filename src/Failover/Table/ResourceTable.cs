@@ -189,6 +189,14 @@ internal sealed class ResourceTable(TableState state, Dictionary<ulong, IReadOnl
             ? new DependencyGraph(Catalog).ListDependents(entry, node).Select(static edge => edge.Other.Name)
             : [];
 
+    /// <inheritdoc cref="MountOrder.ListMounts"/>
+    public IEnumerable<ResourceSpec> ListMounts(string name, NodeId node) =>
+        Catalog.Find(name) is { } entry ? new MountOrder(Catalog).ListMounts(entry, node).Select(static mount => mount.Spec) : [];
+
+    /// <inheritdoc cref="MountOrder.ListUsers"/>
+    public IEnumerable<ResourceSpec> ListUsers(string name, NodeId node) =>
+        Catalog.Find(name) is { } entry ? new MountOrder(Catalog).ListUsers(entry, node).Select(static user => user.Spec) : [];
+
     /// <summary>Returns true if every quorum that can form without this node includes a disk that has the given position.</summary>
     public bool IsDurable(NodeId node, LogPosition position) => Activity.Disks.GetAwaitedDisks(Nodes, Quorum, node, position).Count == 0;
 

@@ -26,7 +26,13 @@ internal sealed class TableSimulation(ResourceTable table, QuorumState quorum)
         NodeId[] lost = [.. State.Members.Keys.Except(members)];
         ReportingMember[] reports = [.. members.Order().Select(CreateReport)];
         var version = State.Activity.ProtocolVersion;
+        var stopped = State.Catalog.Entries.Where(IsStoppedByHand).Select(static entry => (entry.Holder, entry.Record.Trouble)).ToList();
         table.BeginView(new LogPosition(table.Position.Era + 1, 0), reports, earlierLeasesExpired: false, version);
+        foreach (var (holder, trouble) in stopped)
+        {
+            if (holder is { } node && trouble is not null) table.Apply(node, trouble);
+        }
+
         // The members have the witness's votes now, so they have missed no grant since any record.
         foreach (var grant in State.Catalog.Replicas.Records.Values.Select(static entry => entry.Record.WitnessGrant).Distinct().ToList())
         {
@@ -180,9 +186,10 @@ internal sealed class TableSimulation(ResourceTable table, QuorumState quorum)
         var hasChanged = false;
         foreach (var entry in State.Catalog.Entries)
         {
+            if (!entry.Activity.IsHeld && IsStoppedByHand(entry)) hasChanged |= NoticeStop(entry);
             foreach (var grant in entry.Activity.Grants.Where(grant => WillComplete(entry.Activity, grant)).ToList())
             {
-                if (grant.IsStopping) End(entry, grant.Node, grant.Number);
+                if (grant.IsStopping || LacksMount(entry, grant)) End(entry, grant.Node, grant.Number);
                 else InstanceEvents.OnRunning(entry, grant.Node, grant.Number);
                 if (grant.ContinuedNumber > 0 && Succession.FindFormerName(State.Catalog, entry) is { } former)
                     End(former, grant.Node, grant.ContinuedNumber);
@@ -192,6 +199,23 @@ internal sealed class TableSimulation(ResourceTable table, QuorumState quorum)
 
         return hasChanged;
     }
+
+    private bool IsStoppedByHand(InstanceEntry entry) =>
+        State.Catalog.UsesObservations && entry.Record.Trouble is { Trouble: Trouble.StoppedOnHold };
+
+    /// <summary>After a release, the keeper treats an instance that was stopped by hand as one that has just ended.</summary>
+    private bool NoticeStop(InstanceEntry entry)
+    {
+        if (entry is not { Holder: { } node, Record.Trouble: { } trouble } || !Nodes.IsAnswering(node)) return false;
+        if (entry.Spec.Capabilities.AwaitsStopAfterFailure) entry.Record.Trouble = trouble with { Trouble = Trouble.Stopping };
+        else End(entry, node, trouble.StartNumber);
+        return true;
+    }
+
+    /// <summary>Returns true for a grant that its node would give back.</summary>
+    private bool LacksMount(InstanceEntry entry, in Grant grant) =>
+        grant is { ContinuedNumber: 0, GrantedAt: not null } && !entry.Activity.HasDoubt(grant.Node, DoubtCause.Unmanaged)
+        && StartConditions.FindInactiveMount(State.Catalog, entry, grant.Node) is not null;
 
     private bool WillComplete(InstanceActivity instance, in Grant grant) =>
         (Nodes.IsAnswering(grant.Node) || State.Members[grant.Node].IsKeeperLeaving)

@@ -20,6 +20,7 @@ namespace Membership.Simulation;
 /// <param name="Hiccups">Whether the run is one of <see cref="RideThrough.HiccupSimulator"/>, which ignores the rest.</param>
 /// <param name="Edits">If not null, the run is one of <see cref="Edits.EditSimulator"/>; if true, one with faults.</param>
 /// <param name="ChosenLeases">Whether the run has <see cref="ChosenLeaseFaults"/> as well as lock restarts.</param>
+/// <param name="Mounts">Whether the run is one of <see cref="Mounts.MountSimulator"/>, which ignores the rest.</param>
 public sealed record SimulationRunOptions(
     int Nodes = 5,
     bool? LockContention = null,
@@ -35,7 +36,8 @@ public sealed record SimulationRunOptions(
     bool? Grace = null,
     bool Hiccups = false,
     bool? Edits = null,
-    bool ChosenLeases = false)
+    bool ChosenLeases = false,
+    bool Mounts = false)
 {
     /// <summary>These settings as command-line arguments.</summary>
     public string CommandLineArguments =>
@@ -43,7 +45,7 @@ public sealed record SimulationRunOptions(
         + FormatToggle(Fencing, "fencing") + FormatToggle(Services, "services") + FormatToggle(Readiness, "readiness")
         + (Placement ? " --placement" : "") + (Copies ? " --copies" : "") + (Applies ? " --applies" : "")
         + (LockRestarts ? " --lock-restarts" : "") + (RideThrough ? " --ride-through" : "") + FormatToggle(Grace, "grace")
-        + (Hiccups ? " --hiccups" : "") + (ChosenLeases ? " --chosen-leases" : "")
+        + (Hiccups ? " --hiccups" : "") + (ChosenLeases ? " --chosen-leases" : "") + (Mounts ? " --mounts" : "")
         + Edits switch { true => " --edits --faults", false => " --edits", null => "" };
 
     private static string FormatToggle(bool? isEnabled, string name) =>

@@ -27,6 +27,33 @@ public sealed class RetryTests
     }
 
     [Fact]
+    public void Failed_follower_takes_its_group_back_to_a_node_that_works_again()
+    {
+        var cluster = FailoverTestCluster.CreateFormed(2, "ip type=ip prefer=1; web with=ip");
+        FailEverywhere(cluster, "web");
+        cluster.Settle();
+        cluster[1].FailingResources.Clear();
+
+        cluster.RunForSeconds(65);
+
+        Assert.Equal("ip@1 running; web@1 running", cluster.ResourceStatesText);
+    }
+
+    [Theory]
+    [InlineData("web with=db", 3)]   // at once, after one minute and after eleven
+    [InlineData("web with=db alone", 0)]
+    public void Follower_that_fails_everywhere_moves_its_group_ever_more_rarely(string follower, int moves)
+    {
+        var cluster = FailoverTestCluster.CreateFormed(2, $"db prefer=1; {follower}");
+        cluster.RunForSeconds(30);
+        FailEverywhere(cluster, "web");
+
+        cluster.RunForSeconds(30 * 60);
+
+        Assert.Equal(moves, cluster.KeeperActionLog.Count(static line => line.EndsWith("stops db", StringComparison.Ordinal)));
+    }
+
+    [Fact]
     public void Retry_delay_stays_at_one_minute_for_a_year_of_retries()
     {
         var failed = new InstanceView("app", ResourceSpecParser.Parse("app")[0], 1) { HasFailures = true, HasFailedEverywhere = true };

@@ -17,6 +17,7 @@ public sealed class SerializationTests
         new Operation.Leaving(),
         new Operation.FailbackDue("web", 7),
         new Operation.ResetFailures("web", 7),
+        new Operation.ResetFailures("web", 7) { MayMoveGroup = true },
         .. Enum.GetValues<ResourceAction>().Select(action => new Operation.ResourceCommand("web", action, new NodeId(3))),
         new Operation.Standby(new NodeId(3), true),
         new Operation.ConfirmDown(new NodeId(3)),

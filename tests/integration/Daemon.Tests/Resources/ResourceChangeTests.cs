@@ -29,4 +29,15 @@ public sealed class ResourceChangeTests
         if (refusal is null) Assert.Null(found);
         else Assert.Contains(refusal, found, StringComparison.Ordinal);
     }
+
+    [Theory]
+    [InlineData("other", "If db or web is already running where data has yet to start, it is stopped first and then started again.")]
+    [InlineData("data device=/dev/a:/a", null)]
+    public void Preview_announces_the_stop_of_a_service_that_runs_before_its_mount(string active, string? note)
+    {
+        var cluster = FailoverTestCluster.CreateFormed(3, active);
+        var next = ResourceSpecParser.Parse("data device=/dev/a:/a; db unit=db with=data; web unit=web with=db; ip type=ip with=db");
+
+        Assert.Equal(note, new ResourceChange(cluster[1].Failover.State, next).ListNotes().SingleOrDefault());
+    }
 }

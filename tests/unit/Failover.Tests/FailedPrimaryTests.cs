@@ -1,0 +1,50 @@
+using Membership.Failover.Table;
+using Membership.Links;
+using Membership.Quorum;
+
+namespace Membership.Failover.Tests;
+
+/// <summary>Tests which copy of an OCF agent is promoted after the primary has crashed. Node 1 always has the highest score.</summary>
+public sealed class FailedPrimaryTests
+{
+    private static readonly NodeId First = new(1);
+
+    [Theory]
+    [InlineData(ProtocolVersions.V6, "", 1, "2 starts db, 1 starts db@n1")]
+    [InlineData(ProtocolVersions.V6, " prefer=1 failback=always", 1, "2 starts db, 1 starts db@n1")]
+    [InlineData(ProtocolVersions.V6, "", 0, "1 starts db@n1, 1 starts db")]
+    [InlineData(ProtocolVersions.V5, "", 1, "1 starts db@n1, 1 starts db")]
+    public void Promotable_copy_that_kept_running_takes_over_first(uint version, string options, int secondaryScore, string starts)
+    {
+        var specs = ResourceSpecParser.Parse($"db type=ocf copies=1,2 restarts=1; db type=ocf with_copy=db{options}");
+        var table = TestTable.Create(2, [.. specs.Select(static spec => spec with { Replication = new() })]);
+        table.SetProtocolVersion(version);
+        RunKeepers(table, secondaryScore);
+        table.Apply(First, new Operation.ResourceCommand("db", ResourceAction.Move, First));
+
+        table.Apply(First, new Operation.Troubled("db@n1", table.State.Catalog.Entries[0].StartNumber, Trouble.Stopping, "it crashed"));
+
+        Assert.Equal(starts, string.Join(", ", RunKeepers(table, secondaryScore)));
+    }
+
+    /// <summary>Completes all notifications, starts and stops, and returns the starts.</summary>
+    private static List<string> RunKeepers(ResourceTable table, int secondaryScore)
+    {
+        const int Rounds = 30;
+        List<string> starts = [];
+        foreach (var entry in Enumerable.Repeat(table.State.Catalog.Entries, Rounds).SelectMany(static entries => entries))
+        {
+            if (table.FindReplicaSet("db")?.Transition is { Awaited: [var awaited, ..] } transition)
+                table.Apply(awaited, new Operation.Notified("db", transition.Number, transition.Phase));
+            if (entry.Activity.ActiveGrant is not { Node: var node, Number: var number } grant) continue;
+            if (grant.IsStopping) table.Apply(node, new Operation.Ended(entry.Name, number, entry.AwaitsStopAfterFailure, false, ""));
+            if (grant.Phase != GrantPhase.Starting) continue;
+            starts.Add($"{node} starts {entry.Name}");
+            var report = new CopyReport("db", number, CopyState.Idle) { Score = node == First ? 1000 : secondaryScore };
+            if (!entry.Spec.IsPrimaryRole) table.Apply(node, new Operation.CopiesReported([report]));
+            table.Apply(node, new Operation.Runs(entry.Name, number));
+        }
+
+        return starts;
+    }
+}
