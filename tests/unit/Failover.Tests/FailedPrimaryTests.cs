@@ -16,13 +16,13 @@ public sealed class FailedPrimaryTests
     [InlineData(ProtocolVersions.V5, "", 1, "1 starts db@n1, 1 starts db")]
     public void Promotable_copy_that_kept_running_takes_over_first(uint version, string options, int secondaryScore, string starts)
     {
-        var specs = ResourceSpecParser.Parse($"db type=ocf copies=1,2 restarts=1; db type=ocf with_copy=db{options}");
+        var specs = ResourceSpecParser.Parse($"db type=ocf with_copy=db{options}; db type=ocf copies=1,2");
         var table = TestTable.Create(2, [.. specs.Select(static spec => spec with { Replication = new() })]);
         table.SetProtocolVersion(version);
         RunKeepers(table, secondaryScore);
         table.Apply(First, new Operation.ResourceCommand("db", ResourceAction.Move, First));
 
-        table.Apply(First, new Operation.Troubled("db@n1", table.State.Catalog.Entries[0].StartNumber, Trouble.Stopping, "it crashed"));
+        table.Apply(First, new Operation.Troubled("db@n1", table.State.Catalog.Entries[1].StartNumber, Trouble.Stopping, "it crashed"));
 
         Assert.Equal(starts, string.Join(", ", RunKeepers(table, secondaryScore)));
     }
