@@ -104,34 +104,6 @@ internal static class ResourceCommands
             }
         });
 
-    /// <summary>Builds <c>resource hold</c>.</summary>
-    public static Command CreateHoldCommand(CliHost host)
-    {
-        var name = CreateNameArgument();
-        return new Command(
-            "hold",
-            "Stop managing a resource until it is released (maintenance mode). The cluster leaves it running or stopped as it is.") { name }
-            .WithDaemon(host, async (context, parse, cancellationToken) =>
-            {
-                await using var daemon = await context.ConnectAsync(cancellationToken);
-                var table = await ResourceTableReader.ReadAsync(context, daemon, cancellationToken);
-                var resourceName = ResourceTableReader.RequireResource(table, parse.GetRequiredValue(name));
-                var change = await context.WithinTimeoutAsync(
-                    "holding the resource", token => daemon.Resources.HoldAsync(resourceName, token), cancellationToken);
-                var text = new ResourceFormatter(table);
-                context.WriteResult(
-                    () => ResourceJson.From(change.Resource, text),
-                    $"{resourceName} stays {(change.Companions.Count > 0 ? "as it is" : text.FormatActivity(change.Resource))} "
-                    + $"until mbr resource release {resourceName}");
-                return ExitCode.Ok;
-            });
-    }
-
-    /// <summary>Builds <c>resource release</c>.</summary>
-    public static Command CreateReleaseCommand(CliHost host) => CreateChangeCommand(
-        host, "release", "Resume managing a resource after a hold.", [],
-        async (resources, _, name, _, token) => (await resources.ReleaseAsync(name, token), ResourceWaitCondition.AsPlacedByCluster));
-
     /// <summary>Builds <c>resource confirm-stopped</c>.</summary>
     public static Command CreateConfirmStoppedCommand(CliHost host)
     {

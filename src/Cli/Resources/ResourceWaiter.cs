@@ -72,12 +72,18 @@ internal sealed class ResourceWaiter(CommandContext context, MembershipClient da
         if (timeout == TimeSpan.Zero || moved.Count == 0) return moved;
 
         var names = moved.ConvertAll(static resource => resource.Name);
-        var table = await WaitUntilSettledAsync(after, names, ResourceConvergence.IsSettled, cancellationToken);
-        var resources = FindResources(table, names);
-        RequireGoal(table, resources, ResourceWaitCondition.AsPlacedByCluster);
-        return resources;
+        return FindResources(await WaitUntilPlacedAsync(after, names, cancellationToken), names);
 
         static (ResourceState, uint, uint) GetPlacement(ResourceStatus resource) => (resource.State, resource.Owner, resource.Wanted);
+    }
+
+    /// <summary>Waits until the named resources are as the cluster has placed them, and returns the table that shows it.</summary>
+    public async Task<ResourceTable> WaitUntilPlacedAsync(ResourceTable changed, List<string> names, CancellationToken cancellationToken)
+    {
+        if (timeout == TimeSpan.Zero || names.Count == 0) return changed;
+        var table = await WaitUntilSettledAsync(changed, names, ResourceConvergence.IsSettled, cancellationToken);
+        RequireGoal(table, FindResources(table, names), ResourceWaitCondition.AsPlacedByCluster);
+        return table;
     }
 
     /// <summary>Waits until a promotion has succeeded or has been given up, and returns the primary role.</summary>
