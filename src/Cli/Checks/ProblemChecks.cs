@@ -20,22 +20,25 @@ internal static class ProblemChecks
     {
         var problems = ProblemList.FromStatus(status);
         var counted = problems.Visible.Where(static problem => problem.Level != ProblemLevel.Note).ToList();
-        var criticalCount = counted.Count(static problem => problem.Level != ProblemLevel.Warning);
-        var isCritical = critical is { } limit ? counted.Count >= limit && counted.Count > 0 : criticalCount > 0;
-        var state = isCritical ? CheckState.Critical : counted.Count >= warning && counted.Count > 0 ? CheckState.Warning : CheckState.Ok;
+        var (count, criticalCount) = (Count(counted), Count(counted.Where(static problem => problem.Level != ProblemLevel.Warning)));
+        var isCritical = critical is { } limit ? count >= limit && count > 0 : criticalCount > 0;
+        var state = isCritical ? CheckState.Critical : count >= warning && count > 0 ? CheckState.Warning : CheckState.Ok;
         var message = counted.Count == 0
             ? "no problems"
             : string.Join(" ", counted.Take(ListedProblemsMax).Select(static problem => problem.Text))
                 + (counted.Count > ListedProblemsMax ? $" And {counted.Count - ListedProblemsMax} more." : "");
         var hiddenCount = problems.Hidden.Count();
         return new CheckResult("problems", state, hiddenCount > 0 ? $"{message} ({hiddenCount} hidden)" : message,
-            [("problems", counted.Count), ("critical", criticalCount), ("hidden", hiddenCount)],
+            [("problems", count), ("critical", criticalCount), ("hidden", hiddenCount)],
             [
-                new CheckMetric("problems", "Number of cluster problems, excluding notes and hidden problems.", counted.Count),
+                new CheckMetric("problems", "Number of cluster problems, excluding notes and hidden problems.", count),
                 .. problems.All.SelectMany(static problem => problem.MergedIds.DefaultIfEmpty(problem.Id).Select(id =>
                     new CheckMetric(
                         "problem", "1 for each current problem, 0 while it is hidden.", problem.HiddenMs > 0 ? 0 : 1, ("id", id),
                         ("level", Run.KebabCaseEnumNames.Format(problem.Level))))),
             ]);
     }
+
+    /// <summary>Each resource that is down counts towards a threshold, also if it is shown together with others.</summary>
+    private static int Count(IEnumerable<Problem> problems) => problems.Sum(static problem => Math.Max(problem.MergedIds.Count, 1));
 }

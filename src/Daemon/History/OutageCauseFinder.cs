@@ -108,7 +108,7 @@ internal sealed class OutageCauseFinder(
     }
 
     private OutageCause DescribeFailure(NodeId node, string reason) =>
-        new(OutageCause.Failed, $"it failed on {NameOf(node)}: {WithNames(reason).TrimEnd('.')}");
+        new(OutageCause.Failed, $"it failed on {NameOf(node)}: {reason.TrimEnd('.')}");
 
     private string NameOf(NodeId node) => current.GetDisplayName(node);
 

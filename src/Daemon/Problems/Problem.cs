@@ -37,6 +37,9 @@ internal sealed record Problem(ProblemKind Kind, string Subject, ProblemLevel Le
     /// <summary>The ids of other members' problems that give another cause for the same symptom. They are not listed.</summary>
     public IReadOnlyList<string> Supersedes { get; init; } = [];
 
+    /// <summary>For a resource that is down, the resource at the end of its chain of waits, which may be itself.</summary>
+    public string? RootCause { get; init; }
+
     /// <summary>The id of a more precise diagnosis that replaces this problem if another member reports it, or null.</summary>
     public string? SupersededBy { get; init; }
 

@@ -51,7 +51,7 @@ internal sealed class ProblemMonitor(
         var facts = await collectFacts(cancellationToken);
         var problems = registry.RebuildProblemList(ProblemDetectors.DetectAll(facts));
         return new StatusInputs(
-            facts.Ring, facts.IsFresh, NoteMerger.Merge(problems),
+            facts.Ring, facts.IsFresh, registry.ListMerged(),
             await _forecaster.GetForecastAsync(facts, GetDiskFullNodes(problems), isRequested: true, cancellationToken));
     }
 

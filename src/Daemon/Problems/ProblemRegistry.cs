@@ -34,6 +34,7 @@ internal sealed class ProblemRegistry(NodeId self, TimeProvider time)
     private readonly long _startTimestamp = time.GetTimestamp();
     private IReadOnlyCollection<NodeId> _members = [];
     private IReadOnlyList<V1.Problem> _problems = [];   // copy-on-write: a published list is never modified
+    private Dictionary<string, string> _rootCauses = [];   // by problem id; replaced together with the list
     private long _viewInstalledAt;
     private LoginSessions? _logins;
     private bool _mustReport = true;
@@ -131,14 +132,14 @@ internal sealed class ProblemRegistry(NodeId self, TimeProvider time)
     }
 
     /// <summary>
-    /// Hides a problem for the given duration; a duration of zero shows it again. The id of a merged note stands for all of its
-    /// notes. Returns null if there is no such problem.
+    /// Hides a problem for the given duration; a duration of zero shows it again. The id of a merged problem stands for all of its
+    /// parts. Returns null if there is no such problem.
     /// </summary>
     public V1.Problem? Hide(string id, TimeSpan duration)
     {
         lock (_gate)
         {
-            var listed = NoteMerger.Merge(_problems).Concat(_problems).FirstOrDefault(each => each.Id == id);
+            var listed = ListMerged().Concat(_problems).FirstOrDefault(each => each.Id == id);
             if (listed?.Clone() is not { } found) return null;
             HashSet<string> ids = [id, .. found.MergedIds];
             foreach (var each in ids) _hidden.Hide(each, duration, time.GetUtcNow());
@@ -150,6 +151,12 @@ internal sealed class ProblemRegistry(NodeId self, TimeProvider time)
                 [.. _problems.Select(each => ids.Contains(each.Id) ? new V1.Problem(each) { HiddenMs = found.HiddenMs } : each)]);
             return found;
         }
+    }
+
+    /// <summary>Returns the current problems for display, with equal notes and the outages of one cause merged.</summary>
+    public IReadOnlyList<V1.Problem> ListMerged()
+    {
+        lock (_gate) return NoteMerger.Merge(OutageMerger.Merge(_problems, _rootCauses));
     }
 
     /// <summary>Rebuilds the list from the locally detected problems and the members' latest reports.</summary>
@@ -171,6 +178,8 @@ internal sealed class ProblemRegistry(NodeId self, TimeProvider time)
             foreach (var resolved in _firstSeenAtById.Keys.Where(id => !all.ContainsKey(id)).ToList()) _firstSeenAtById.Remove(resolved);
             RemoveBriefProblems(all, detected);
             RemoveSupersededProblems(all, detected);
+            _rootCauses = detected.Where(static problem => problem.RootCause is not null)
+                .ToDictionary(static problem => problem.Id, static problem => problem.RootCause ?? "");
             _hidden.RemoveExpired(now);
             foreach (var (id, candidate) in all) candidate.Problem.HiddenMs = (long)_hidden.GetRemainingTime(id, now).TotalMilliseconds;
             Volatile.Write(ref _problems, [.. all.Values.Select(static candidate => candidate.Problem)

@@ -1,8 +1,11 @@
 using Membership.Daemon.Resources;
+using Membership.Daemon.Views;
+using Membership.Links;
 using Membership.ResourceTypes;
 using Membership.V1;
 using ClaimConflict = Membership.Failover.ClaimConflict;
 using ReasonCodes = Membership.Failover.ReasonCodes;
+using ResourceFailure = Membership.Failover.ResourceFailure;
 using ResourceState = Membership.Failover.ResourceState;
 using ResourceStatus = Membership.Failover.ResourceStatus;
 
@@ -50,7 +53,7 @@ internal static class ResourceProblems
                 "Start it again when it is needed.")
             { SuggestedCommand = $"mbr resource start {name}" };
         else if ((DetectHeldProblem(facts, resource) ?? DetectStateProblem(facts, resource)) is { } down)
-            yield return down;
+            yield return down.Kind == ProblemKind.ResourceDown ? down with { RootCause = resource.RootCause ?? name } : down;
         if (resource.Failures.Count > 0 && resource.State != ResourceState.Failed) yield return CreatePastFailuresProblem(facts, resource);
         if (DetectUnmanagedInstance(facts, resource) is { } unmanaged) yield return unmanaged;
         if (BlockedResourceProblems.DetectBlockedFailover(facts, resource) is { } noFailover) yield return noFailover;
@@ -159,9 +162,9 @@ internal static class ResourceProblems
     /// </summary>
     private static string DescribeFailures(ProblemFacts facts, ResourceStatus resource)
     {
-        var failures = resource.Failures.OrderBy(static failure => failure.Value.Count).ToList();
+        var failures = SortFailures(resource);
         if (failures.Count == 0) return $"failed: {facts.Formatter.ReplaceNodeIdsWithNames(resource.Reason)}";
-        var last = facts.Formatter.ReplaceNodeIdsWithNames(failures[^1].Value.Reason).TrimEnd('.');
+        var last = QuorumProtoMapper.QuoteOutput(failures[^1].Value.Reason).TrimEnd('.');
         return $"failed on {NameListFormatter.Join([.. failures.Select(failure => facts.NameOf(failure.Key))])}{(failures.Count > 1 ? $". Last error on {facts.NameOf(failures[^1].Key)}" : "")}: {last}";
     }
 
@@ -207,7 +210,7 @@ internal static class ResourceProblems
     private static Problem WithRetryCommand(ProblemFacts facts, ResourceStatus resource, Problem problem)
     {
         var isMasked = resource.Failures.Count > 0
-            && resource.Failures.MaxBy(static failure => failure.Value.Count).Value.Reason.Contains("masked", StringComparison.Ordinal);
+            && SortFailures(resource)[^1].Value.Reason.Contains("masked", StringComparison.Ordinal);
         return isMasked && FindSystemdUnit(resource) is { } unit
             ? problem with
             {
@@ -219,7 +222,11 @@ internal static class ResourceProblems
     }
 
     private static string FindNodeWithMostFailures(ProblemFacts facts, ResourceStatus resource) =>
-        facts.NameOf(resource.Failures.MaxBy(static failure => failure.Value.Count).Key);
+        facts.NameOf(SortFailures(resource)[^1].Key);
+
+    /// <summary>The quoted error and the advice both concern the last node of this order.</summary>
+    private static List<KeyValuePair<NodeId, ResourceFailure>> SortFailures(ResourceStatus resource) =>
+        [.. resource.Failures.OrderBy(static failure => failure.Value.Count)];
 
     /// <summary>Returns the systemd unit of a resource, or null if the resource is not of type systemd.</summary>
     private static string? FindSystemdUnit(ResourceStatus resource) => resource.Spec.FindSettings<SystemdSettings>()?.Unit;

@@ -136,7 +136,7 @@ internal sealed class ResourceStateMapper(CurrentConfiguration configuration, Qu
                 {
                     Node = failure.Key.Value,
                     Count = (uint)failure.Value.Count,
-                    Reason = names.ReplaceNodeIdsWithNames(failure.Value.Reason),
+                    Reason = QuorumProtoMapper.QuoteOutput(failure.Value.Reason),
                 }),
         },
         NeedsOperator = resource.NeedsOperator,

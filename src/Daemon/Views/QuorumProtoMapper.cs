@@ -81,6 +81,9 @@ internal sealed class QuorumProtoMapper(
     public string ReplaceNodeIdsWithNames(string text) =>
         SingleLineText.Sanitize(ReplicatedText.ReplaceNodeIdsWithNames(text, configuration.NameOf), TextLengthMax);
 
+    /// <summary>Reduces a keeper's report to one bounded line. A "node 1" in a program's output is not a node of the cluster.</summary>
+    public static string QuoteOutput(string text) => SingleLineText.Sanitize(text, TextLengthMax);
+
     /// <summary>
     /// The maximum length of a message in characters. It is large because a reason can list every node with that node's own error text.
     /// </summary>

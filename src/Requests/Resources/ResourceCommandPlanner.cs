@@ -25,6 +25,11 @@ public sealed class ResourceCommandPlanner(IReadOnlyList<ResourceStatus> resourc
             throw Refuse(
                 "RESOURCE_HELD", held,
                 $"{name} cannot move while {(held == name ? "it" : held)} is on hold. Run `mbr resource release {held}` first.");
+        if (target != head.Owner && resources.FirstOrDefault(
+            each => each.IsHeld && each.Spec.CopyOf == head.Spec.Name && each.Spec.MayRunOn(target))?.Spec.Name is { } copy)
+            throw Refuse(
+                "RESOURCE_HELD", copy,
+                $"{name} cannot move, because that would promote {copy}, which is on hold. Run `mbr resource release {copy}` first.");
         if (target != default && target != head.Owner) StopCommandChecks.RequireUnpinned(_groups.ListFollowers(head).Prepend(head));
 
         List<Operation.ResourceCommand> commands = [];

@@ -1,6 +1,7 @@
 using Membership.Daemon.Problems;
 using Membership.Failover;
 using Membership.Links;
+using Microsoft.Extensions.Time.Testing;
 using static Membership.Daemon.Tests.Problems.ProblemFactsBuilder;
 using ProblemLevel = Membership.V1.ProblemLevel;
 
@@ -143,6 +144,34 @@ public sealed class ResourceProblemsTests
         var advice = Assert.Single(ResourceProblems.Detect(new ProblemFactsBuilder(3) { Resources = state }.Facts)).NextStep;
 
         Assert.Equal(isAnnounced, advice.Contains("n2 may be fenced. A hold on web prevents that.", StringComparison.Ordinal));
+    }
+
+    [Fact]
+    public void Group_that_is_down_is_shown_and_hidden_as_one_problem()
+    {
+        var web = CreateResourceStatus(ResourceState.Failed, null, "", (1, 4, "it exited"));
+        var other = CreateResourceStatus(ResourceState.Blocked, null) with { Spec = web.Spec with { Name = "other" } };
+        var follower = other with { Spec = web.Spec with { Name = "ip", With = "web" }, RootCause = "web" };
+        var registry = new ProblemRegistry(N2, new FakeTimeProvider());
+        registry.RebuildProblemList(Detect(follower, other, web));
+
+        var group = Assert.Single(registry.ListMerged(), static problem => problem.About != "other");
+        registry.Hide(group.Id, TimeSpan.FromHours(1));
+
+        Assert.Equal(["resource-down:web", "resource-down:ip"], group.MergedIds);
+        Assert.EndsWith("it exited. This also blocks ip.", group.Text, StringComparison.Ordinal);
+        Assert.Equal("other", Assert.Single(registry.Problems, static problem => problem.HiddenMs == 0).About);
+    }
+
+    [Fact]
+    public void Last_error_is_quoted_as_written_and_the_advice_names_its_node()
+    {
+        var web = CreateResourceStatus(ResourceState.Failed, null, "", (1, 4, "it exited"), (2, 4, "no memory on NUMA node 1"));
+
+        var problem = Assert.Single(Detect(web with { Spec = new("web", "systemd", """{"unit":"web.service"}""") }));
+
+        Assert.EndsWith("Last error on n2: no memory on NUMA node 1.", problem.Text, StringComparison.Ordinal);
+        Assert.Contains("the journal on n2", problem.NextStep, StringComparison.Ordinal);
     }
 
     private static List<Problem> Detect(params ResourceStatus[] resources) =>

@@ -89,6 +89,18 @@ public sealed class ResourceCommandPlannerTests
         Assert.Contains(advice, refused.Status.Detail, StringComparison.Ordinal);
     }
 
+    [Fact]
+    public void Move_that_would_promote_a_held_copy_is_refused()
+    {
+        var role = CreateRunning("db", with: null, 9);
+        _resources["db@n3"] = role with { Spec = role.Spec with { Name = "db@n3", CopyOf = "db", Only = [Target] }, IsHeld = true };
+
+        var refused = Assert.Throws<RpcException>(() => Planner.PlanMove(role, Target));
+
+        Assert.Contains("mbr resource release db@n3", refused.Status.Detail, StringComparison.Ordinal);
+        Assert.Single(Planner.PlanMove(role, new NodeId(2)).Commands);
+    }
+
     private static ResourceStatus CreateRunning(string name, string? with, ulong startNumber) => new(
         new ResourceSpec(name, "process", "{}") { With = with }, ResourceState.Running, Owner, Owner, "", startNumber, false, false, null,
         [], [], null, false);
