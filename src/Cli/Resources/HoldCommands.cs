@@ -71,13 +71,13 @@ internal static class HoldCommands
         });
     }
 
-    /// <summary>Writes a line such as <c>released data and db; still on hold: web</c>, or the whole table as JSON.</summary>
+    /// <summary>Writes a line such as <c>released data, db; still on hold: web</c>, or the whole table as JSON.</summary>
     private static void WriteSummary(CommandContext context, ResourceTable table, List<string> names, string verb, string adverb)
     {
         var others = table.Resources.Where(static each => each.Held).Select(static each => each.Name).Except(names).ToList();
         context.WriteResult(
             () => ResourceListJson.From(table, new ResourceFormatter(table)),
-            $"{verb} {(names.Count > 0 ? NameList.Format(names) : "no resource")}"
-            + (others.Count > 0 ? $"; {adverb} on hold: {NameList.Format(others)}" : ""));
+            $"{verb} {(names.Count > 0 ? string.Join(", ", names) : "no resource")}"
+            + (others.Count > 0 ? $"; {adverb} on hold: {string.Join(", ", others)}" : ""));
     }
 }

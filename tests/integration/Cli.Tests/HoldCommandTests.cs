@@ -46,7 +46,7 @@ public sealed class HoldCommandTests
 
         var run = await Run("resource release --node n1 --wait 0");
 
-        Assert.Equal((0, "released data, db and ip; still on hold: mail\n"), (run.ExitCode, run.Output));
+        Assert.Equal((0, "released data, db, ip; still on hold: mail\n"), (run.ExitCode, run.Output));
         Assert.Equal(["data", "db", "ip"], _changed);
     }
 
