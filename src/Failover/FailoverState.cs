@@ -77,6 +77,9 @@ public sealed record ResourceStatus(
     /// <summary>The resource's network interface has no carrier on the owner.</summary>
     public bool LacksCarrier { get; init; }
 
+    /// <summary>The keeper's directory on the owner is full or read-only.</summary>
+    public bool IsKeeperStateUnwritable { get; init; }
+
     /// <summary>For a primary role and for each of its copies, the state of all those copies; otherwise null.</summary>
     public ReplicaSet? Replicas { get; init; }
 

@@ -136,6 +136,8 @@ public sealed record ResourceSpec(string Name, string Type, string Settings)
     public TSettings? FindSettings<TSettings>()
         where TSettings : class => Capabilities is ResourceDescriptor<TSettings> ? SettingsJson.TryRead<TSettings>(Settings) : null;
 
+    internal ResourceSpec WithoutHealthCheck() => this with { Settings = ResourceCommonSettings.RemoveHealthCheck(Settings) };
+
     /// <summary>Returns what the resource occupies, as far as its settings tell.</summary>
     public IReadOnlyList<ResourceClaim> ListClaims() =>
         RecordedClaims ?? DerivedClaims.GetValue(this, static spec => spec.Capabilities.ListClaims(spec.ConfiguredName, spec.Settings));

@@ -11,6 +11,7 @@ namespace Membership.Daemon.Problems;
 internal static class ReadinessProblems
 {
     private const string InstallAdvice = "Install the service";
+    private const string FreeSpaceAdvice = "Free space in the keeper's directory (below /run with systemd)";
 
     public static IEnumerable<Problem> Detect(ProblemFacts facts)
     {
@@ -20,6 +21,12 @@ internal static class ReadinessProblems
         {
             if (resource is { LacksCarrier: true, State: Failover.ResourceState.Running, IsHeld: false, Owner: { } unplugged })
                 yield return CreateCarrierProblem(resource.Spec.Name, facts.NameOf(unplugged));
+            if (resource is { IsKeeperStateUnwritable: true, Owner: { } full })
+            {
+                yield return CreateUnwritableProblem(resource.Spec.Name, facts.NameOf(full));
+                continue;
+            }
+
             if (resource is not { NotReady.Count: > 0, Owner: { } owner, IsStopped: false, IsRemoved: false }) continue;
             groups ??= new ColocationGroups(state.Resources);
             var head = groups.FindHead(resource);
@@ -37,6 +44,10 @@ internal static class ReadinessProblems
         }
     }
 
+    private static Problem CreateUnwritableProblem(string name, string owner) => new(
+        ProblemKind.ResourceNotReady, name, ProblemLevel.Warning,
+        $"{name} could not be restarted on {owner}: the keeper's directory is full or read-only.", $"{FreeSpaceAdvice} on {owner}.");
+
     private static Problem CreateCarrierProblem(string name, string owner) => new(
         ProblemKind.ResourceDown, name, ProblemLevel.Critical, $"{name} is unreachable: its network interface on {owner} has no carrier.",
         $"Check the cable, the switch and the interface on {owner}.")
@@ -52,7 +63,7 @@ internal static class ReadinessProblems
             NotReadyCause.DeviceMissing => "Attach the device",
             NotReadyCause.ForwardingOff => "Turn on IP forwarding for all interfaces",
             NotReadyCause.ProbeFails => "Repair its probe",
-            NotReadyCause.StateUnwritable => "Free space in the keeper's directory (below /run with systemd)",
+            NotReadyCause.StateUnwritable => FreeSpaceAdvice,
             _ => InstallAdvice,
         }).Distinct().ToList() is [var common] ? common : InstallAdvice;
         return new Problem(

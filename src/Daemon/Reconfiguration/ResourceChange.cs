@@ -1,4 +1,5 @@
 using Membership.Failover;
+using Membership.Quorum;
 
 namespace Membership.Daemon.Reconfiguration;
 
@@ -60,18 +61,19 @@ internal sealed class ResourceChange
     }
 
     /// <summary>Describes the resources that keep running or may be restarted, with nodes as <c>node 3</c>.</summary>
-    public IEnumerable<string> ListNotes() =>
+    public IEnumerable<string> ListNotes(uint protocolVersion) =>
     [
         .. _active.Where(each => each.Owner is not null && NewNames.ContainsKey(each.Spec.Name))
             .Select(each => $"{each.Spec.Name} keeps running on node {each.Owner} under the name {NewNames[each.Spec.Name]}."),
         .. Forgotten.Select(each => each.Spec is { Exclusive: true, CanProbe: false }
             ? $"{each.Spec.Name} keeps running on node {each.Owner} and stays listed until its release, because no probe could find it."
             : $"{each.Spec.Name} keeps running on node {each.Owner} without the cluster, because of a hold.{DescribeSupports(each)}"),
-        .. DescribeStopsForMounts(),
+        .. DescribeStopsForMounts(
+            protocolVersion >= ProtocolFeatures.Observations ? "it is stopped first and then started again" : "stop it by hand first"),
     ];
 
     /// <summary>A new resource has not been probed yet, so the forecast cannot tell whether it is running.</summary>
-    private IEnumerable<string> DescribeStopsForMounts()
+    private IEnumerable<string> DescribeStopsForMounts(string consequence)
     {
         var byName = _next.ToLookup(static spec => spec.ConfiguredName);
         var running = _active.Where(static each => each.Owner is not null).Select(static each => each.Spec.Name)
@@ -83,7 +85,7 @@ internal sealed class ResourceChange
             where mount is not null
             group added.ConfiguredName by mount into users
             select $"If {NameListFormatter.Join([.. users.Distinct()], "or")} is already running where {users.Key} has yet to start, "
-                + "it is stopped first and then started again.";
+                + $"{consequence}.";
 
         string? FindMount(ResourceSpec user) =>
             user.WithCopy.Prepend(user.With).OfType<string>().SelectMany(name => byName[name])

@@ -163,7 +163,7 @@ internal sealed class WhatIfApi(DaemonContext node, ResourceOutputRouter feed) :
                     fencing, node.CurrentConfiguration.Value, hasPower: !scenario.NodesWithoutPower.Contains(fencing.Node))).ToList();
         response.Notes.Add(fenced.Select(static wait => wait.Note));
         response.Notes.Add(DescribeRefusedMoves(after, scenario).Select(node.QuorumFormatter.ReplaceNodeIdsWithNames));
-        var kept = DescribeRefusedStops(known.State, after).Concat(change?.ListNotes() ?? []);
+        var kept = DescribeRefusedStops(known.State, after).Concat(change?.ListNotes(now.ProtocolVersion) ?? []);
         response.ResourceNotes.Add(kept.Select(node.QuorumFormatter.ReplaceNodeIdsWithNames));
         response.Notes.Add(response.ResourceNotes);
         response.Changes.Add(ListPlacementChanges(known.State, after, scenario, fenced, pauses.Paused, change));

@@ -53,6 +53,7 @@ internal sealed class StatusBuilder(InstanceCatalog catalog, FencingPolicy fenci
             if (member.NotReady is not { } causes || !causes.TryGetValue(resource.Spec.Name, out var cause)) continue;
             if (member.Node != resource.Owner) (notReady ??= []).Add(new NotReadyNode(member.Node, cause));
             else if (cause == NotReadyCause.NoCarrier) resource = resource with { LacksCarrier = true };
+            else if (cause == NotReadyCause.StateUnwritable) resource = resource with { IsKeeperStateUnwritable = true };
         }
 
         return notReady is null ? resource : resource with { NotReady = notReady };

@@ -7,24 +7,27 @@ namespace Membership.Failover.Lifecycle;
 internal readonly struct MountOrder(InstanceCatalog catalog)
 {
     /// <summary>Returns the mounts on which an instance stands on the node, directly or through others.</summary>
-    public IEnumerable<InstanceEntry> ListMounts(InstanceEntry entry, NodeId node) => entry.Instance.StandsOnNothing
-        ? []
-        : new DependencyGraph(catalog).CollectSupports(entry, node, EdgeKind.Uses).Skip(1).Where(static each => each.Spec.MayBeMount);
+    public IEnumerable<InstanceEntry> ListMounts(InstanceEntry entry, NodeId node)
+    {
+        if (entry.Instance.StandsOnNothing) return [];
+        var graph = new DependencyGraph(catalog);
+        return Walk(entry, user => graph.ListSupports(user, node).Where(edge => IsNeeded(user, edge)))
+            .Where(static each => each.Spec.MayBeMount);
+
+        // A support of an earlier configuration counts only while it is still there.
+        bool IsNeeded(InstanceEntry user, Edge edge) => edge.Kind == EdgeKind.Requires
+            || user.Instance.Dependencies.Contains(edge.Other.Instance) || edge.Other.Activity.FindGrant(node) is not null;
+    }
 
     /// <summary>Returns the instances that would stand on this one on the node, except addresses, which use no files.</summary>
+    /// <remarks>The followers of a primary role do not use a secondary.</remarks>
     public IEnumerable<InstanceEntry> ListUsers(InstanceEntry entry, NodeId node)
     {
-        Queue<InstanceEntry> pending = new([entry]);
-        HashSet<InstanceEntry> seen = [entry];
-        while (pending.TryDequeue(out var next))
-        {
-            foreach (var (user, kind) in new DependencyGraph(catalog).ListDependents(next, node))
-            {
-                if (kind == EdgeKind.Follows || !seen.Add(user)) continue;
-                pending.Enqueue(user);
-                if (!user.Spec.Capabilities.IsAddress) yield return user;
-            }
-        }
+        var graph = new DependencyGraph(catalog);
+        return Walk(entry, each => graph.ListDependents(each, node).Where(edge => !IsPrimaryElsewhere(edge.Other)))
+            .Where(static user => !user.Spec.Capabilities.IsAddress);
+
+        bool IsPrimaryElsewhere(InstanceEntry user) => user.Spec.IsPrimaryRole && user.Holder != node;
     }
 
     /// <summary>Returns the users that a probe has found on the node, or that have a grant there and were not seen stopped.</summary>
@@ -56,5 +59,20 @@ internal readonly struct MountOrder(InstanceCatalog catalog)
         }
 
         return found;
+    }
+
+    private static IEnumerable<InstanceEntry> Walk(InstanceEntry first, Func<InstanceEntry, IEnumerable<Edge>> listEdges)
+    {
+        Queue<InstanceEntry> pending = new([first]);
+        HashSet<InstanceEntry> seen = [first];
+        while (pending.TryDequeue(out var next))
+        {
+            foreach (var (other, kind) in listEdges(next))
+            {
+                if (kind == EdgeKind.Follows || !seen.Add(other)) continue;
+                pending.Enqueue(other);
+                yield return other;
+            }
+        }
     }
 }

@@ -49,7 +49,7 @@ internal sealed class ActivityProber(ReplicaContext context, KeeperTracker keepe
         // A candidate that is new or has new settings is probed at once anyway.
         if (!_candidates.TryGetValue(spec.Name, out var candidate) || !candidate.HasDefinition(spec)) return null;
         if (candidate.ResultNumber > staleProbe) return candidate.Result;
-        if (!candidate.AwaitsResult || LastNumber == staleProbe) candidate.MakeDue();
+        if (!candidate.AwaitsResult || LastNumber == staleProbe) candidate.IsUrgent = true;
         return null;
     }
 
@@ -182,7 +182,9 @@ internal sealed class ActivityProber(ReplicaContext context, KeeperTracker keepe
             if (due < NextDeadline) NextDeadline = due;
         }
 
-        if (NextDeadline <= now) BeginProbe(now, candidate => candidate.GetDueTime(now, context.IsLive) <= now + BatchWindow, effects);
+        // A probe takes as long as its slowest resource, so one that a start waits for leaves the others for later.
+        if (_candidates.Values.Any(IsUrgent)) BeginProbe(now, IsUrgent, effects);
+        else if (NextDeadline <= now) BeginProbe(now, candidate => candidate.GetDueTime(now, context.IsLive) <= now + BatchWindow, effects);
     }
 
     private void AdvanceFinalProbe(Instant now, IFailoverEffects effects)
@@ -191,6 +193,8 @@ internal sealed class ActivityProber(ReplicaContext context, KeeperTracker keepe
         if (!_isConnected || !_candidates.Values.Any(IsInDoubt)) Stop();
         else if (_pending is null) BeginProbe(now, IsInDoubt, effects);
     }
+
+    private static bool IsUrgent(ProbeCandidate candidate) => candidate is { IsUrgent: true, IsInKeeper: false };
 
     private static bool IsInDoubt(ProbeCandidate candidate) => candidate is { WantedFrom: not null, IsInKeeper: false };
 

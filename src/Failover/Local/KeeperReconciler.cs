@@ -65,7 +65,7 @@ internal sealed class KeeperReconciler(ReplicaContext context, KeeperTracker kee
     /// Passes a new grant to the keeper. A grant that was withdrawn before it could start still gets a stop command, because the other
     /// members wait for the report that nothing is left.
     /// </summary>
-    private void CarryOut(in InstanceView instance, LocalGrant grant, IFailoverEffects effects)
+    private void CarryOut(InstanceView instance, LocalGrant grant, IFailoverEffects effects)
     {
         if (grant.Phase == GrantPhase.Starting && MustWait(instance.Spec, grant)) return;
         if (context.IsDeparting && !IsStopping(grant)) return;
@@ -82,6 +82,10 @@ internal sealed class KeeperReconciler(ReplicaContext context, KeeperTracker kee
         var verdict = startCheck.Judge(instance, grant);
         if (verdict == StartVerdict.Wait) return;
         if (verdict == StartVerdict.GiveBack) grant = grant with { Phase = GrantPhase.Stopping };
+
+        // A service that is adopted only to be stopped may never pass its health check without its mount.
+        if (instance.IsUnmanagedHere && context.Table.BlocksMount(instance.Name, context.Self))
+            instance = instance with { Spec = instance.Spec.WithoutHealthCheck() };
 
         var spec = instance.Spec;
         bool? isExclusive = spec.Capabilities.RunsInClient ? null : spec.Exclusive;

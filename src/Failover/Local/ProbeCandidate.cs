@@ -35,6 +35,9 @@ internal sealed class ProbeCandidate(ResourceSpec spec)
     /// <summary>The last probe found the resource running.</summary>
     public bool IsActive { get; set; }
 
+    /// <summary>A start waits for the next probe.</summary>
+    public bool IsUrgent { get; set; }
+
     /// <summary>The table relies on a probe that found the resource inactive, and has raised no doubt since.</summary>
     public bool IsTakenForInactive { get; set; }
 
@@ -99,6 +102,7 @@ internal sealed class ProbeCandidate(ResourceSpec spec)
     public void BeginProbe(LogPosition? position)
     {
         (AwaitsResult, _isDueNow, _wasJustReportedActive, _retryAt) = (true, false, false, Instant.Never);
+        IsUrgent = false;
         IsTakenForInactive &= WantedFrom is null;
         _lastProbePosition = position is { } current && WantedFrom is { } wanted && wanted.IsAfter(current) ? wanted : position ?? default;
     }

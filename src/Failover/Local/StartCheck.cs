@@ -49,7 +49,7 @@ internal sealed class StartCheck(ReplicaContext context, KeeperTracker keeper, A
     private StartVerdict CheckUsers(ResourceSpec mount, ulong staleProbe)
     {
         var users = context.Table.ListUsers(mount.Name, context.Self).Select(user => ObserveUser(user, staleProbe)).ToList();
-        if (users.Contains(Observation.Active)) return AllowOnlyAdoption(Probe(mount, staleProbe));
+        if (users.Contains(Observation.Active)) return AllowOnlyAdoption(ProbeMount(mount, staleProbe));
         return users.Contains(null) ? StartVerdict.Wait : StartVerdict.Start;
     }
 
@@ -63,7 +63,7 @@ internal sealed class StartCheck(ReplicaContext context, KeeperTracker keeper, A
     /// <summary>A mount with any trouble is of no use to a service. Null means that an answer is on its way.</summary>
     private Observation? ObserveMount(ResourceSpec mount, ulong staleProbe)
     {
-        if (!keeper.Entries.TryGetValue(mount.Name, out var entry)) return Probe(mount, staleProbe);
+        if (!keeper.Entries.TryGetValue(mount.Name, out var entry)) return ProbeMount(mount, staleProbe);
         if (troubles.Find(mount.Name) is not null) return Observation.Inactive;
         return entry is { Runs: true, IsStopping: false } ? Observation.Active : null;
     }
@@ -74,6 +74,13 @@ internal sealed class StartCheck(ReplicaContext context, KeeperTracker keeper, A
         if (troubles.Find(user.Name) == Trouble.StoppedOnHold) return Observation.Inactive;
         return entry.IsStopping ? null : Observation.Active;
     }
+
+    /// <summary>If the probe keeps failing, the table decides: it waits for an exclusive mount, and stops the users of another.</summary>
+    private Observation? ProbeMount(ResourceSpec mount, ulong staleProbe) => Probe(mount, staleProbe) switch
+    {
+        Observation.Unknown when context.FindInstance(mount.Name) is { IsUnmanagedHere: false } => Observation.Inactive,
+        var result => result,
+    };
 
     /// <summary>For an instance that is never probed here, the keeper's list of what it holds is the only evidence.</summary>
     private Observation? Probe(ResourceSpec spec, ulong staleProbe) =>

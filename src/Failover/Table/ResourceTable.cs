@@ -193,6 +193,10 @@ internal sealed class ResourceTable(TableState state, Dictionary<ulong, IReadOnl
     public IEnumerable<ResourceSpec> ListMounts(string name, NodeId node) =>
         Catalog.Find(name) is { } entry ? new MountOrder(Catalog).ListMounts(entry, node).Select(static mount => mount.Spec) : [];
 
+    /// <summary>Returns true if the instance has to stop on the node so that a mount can start.</summary>
+    public bool BlocksMount(string name, NodeId node) =>
+        Catalog.Find(name) is { } entry && new MountOrder(Catalog).FindUsersToStop().Contains((entry, node));
+
     /// <inheritdoc cref="MountOrder.ListUsers"/>
     public IEnumerable<ResourceSpec> ListUsers(string name, NodeId node) =>
         Catalog.Find(name) is { } entry ? new MountOrder(Catalog).ListUsers(entry, node).Select(static user => user.Spec) : [];

@@ -27,6 +27,19 @@ public sealed class FailedPrimaryTests
         Assert.Equal(starts, string.Join(", ", RunKeepers(table, secondaryScore)));
     }
 
+    [Fact]
+    public void Secondary_starts_beside_an_unmanaged_follower_of_the_primary()
+    {
+        var specs = ResourceSpecParser.Parse("db type=ocf with_copy=db; db type=ocf copies=1,2; web unit=web with=db");
+        var table = TestTable.Create(2, [.. specs[..^1].Select(static spec => spec with { Replication = new() }), specs[^1]]);
+        RunKeepers(table, secondaryScore: 1);
+        table.Apply(new NodeId(2), new Operation.ProbeReport(table.Position, [], ["web"]));
+
+        table.Apply(First, new Operation.ResourceCommand("db@n2", ResourceAction.Restart, default));
+
+        Assert.Equal(["2 starts db@n2"], RunKeepers(table, secondaryScore: 1));
+    }
+
     /// <summary>Completes all notifications, starts and stops, and returns the starts.</summary>
     private static List<string> RunKeepers(ResourceTable table, int secondaryScore)
     {
@@ -41,7 +54,7 @@ public sealed class FailedPrimaryTests
             if (grant.Phase != GrantPhase.Starting) continue;
             starts.Add($"{node} starts {entry.Name}");
             var report = new CopyReport("db", number, CopyState.Idle) { Score = node == First ? 1000 : secondaryScore };
-            if (!entry.Spec.IsPrimaryRole) table.Apply(node, new Operation.CopiesReported([report]));
+            if (entry.Spec.CopyOf is not null) table.Apply(node, new Operation.CopiesReported([report]));
             table.Apply(node, new Operation.Runs(entry.Name, number));
         }
 

@@ -147,6 +147,39 @@ public sealed class ObservationTests
         Assert.Equal("data@2 running; db@2 running", cluster.ResourceStatesText);
     }
 
+    [Fact]
+    public void Ended_copy_is_not_started_without_a_mount_that_it_only_starts_after()
+    {
+        var cluster = FailoverTestCluster.CreateFormed(3, "ip prefer=1; data device=/dev/a:/a with=ip; db unit=db with=ip after=data");
+        cluster.ActOnResource("ip", ResourceAction.Stop);
+        cluster[1].StartByHand("db");
+        cluster.RunForSeconds(12);
+        cluster[1].StopByHand("db");
+        cluster.KeeperActionLog.Clear();
+
+        cluster.ActOnResource("ip", ResourceAction.Start);
+
+        Assert.Equal(["1 starts ip", "1 stops db", "1 starts data", "1 starts db"], cluster.KeeperActionLog);
+    }
+
+    [Fact]
+    public void Failing_probe_of_a_mount_that_is_not_exclusive_does_not_block_it()
+    {
+        var cluster = FailoverTestCluster.CreateFormed(3, "other");
+        cluster[1].StartByHand("db");
+        cluster[1].ResourcesWithHangingProbe.Add("data");
+
+        cluster.ReloadResources("other; data type=ocf only=1; db unit=db with=data");
+        cluster.RunForSeconds(5);
+
+        Assert.Equal(LateRestart, string.Join(", ", cluster.KeeperActionLog));
+    }
+
+    [Fact]
+    public void Adoption_for_a_stop_leaves_out_only_the_health_check() => Assert.Equal(
+        """{"unit":"db"}""",
+        new ResourceSpec("db", "systemd", """{"unit":"db","health":{"tcp":"10.0.0.1:5"}}""").WithoutHealthCheck().Settings);
+
     private static FailoverTestCluster CreateStopped(uint version = ProtocolVersions.Newest)
     {
         var cluster = new FailoverTestCluster(3, Group) { QuorumStateOverride = state => state with { ProtocolVersion = version } };

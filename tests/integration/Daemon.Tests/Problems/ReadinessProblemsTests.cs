@@ -40,6 +40,10 @@ public sealed class ReadinessProblemsTests
         Assert.Equal((ProblemKind.ResourceDown, ProblemLevel.Critical), (problem.Kind, problem.Level));
     }
 
+    [Fact]
+    public void Owner_whose_keeper_cannot_write_its_state_is_a_warning() =>
+        Assert.Equal(ProblemLevel.Warning, Assert.Single(Detect(NotInstalledOnN2 with { IsKeeperStateUnwritable = true })).Level);
+
     private static List<Problem> Detect(ResourceStatus resource, int presentNodes = 3)
     {
         var facts = new ProblemFactsBuilder(3) { Resources = CreateFailoverState(resource) }.Facts;

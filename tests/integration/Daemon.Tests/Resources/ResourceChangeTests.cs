@@ -1,6 +1,7 @@
 using Membership.Daemon.Reconfiguration;
 using Membership.Failover;
 using Membership.Failover.Tests;
+using Membership.Quorum;
 
 namespace Membership.Daemon.Tests.Resources;
 
@@ -38,6 +39,6 @@ public sealed class ResourceChangeTests
         var cluster = FailoverTestCluster.CreateFormed(3, active);
         var next = ResourceSpecParser.Parse("data device=/dev/a:/a; db unit=db with=data; web unit=web with=db; ip type=ip with=db");
 
-        Assert.Equal(note, new ResourceChange(cluster[1].Failover.State, next).ListNotes().SingleOrDefault());
+        Assert.Equal(note, new ResourceChange(cluster[1].Failover.State, next).ListNotes(ProtocolVersions.Newest).SingleOrDefault());
     }
 }
