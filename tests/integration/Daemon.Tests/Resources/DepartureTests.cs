@@ -21,7 +21,7 @@ public sealed class DepartureTests
         using var feed = new ResourceOutputRouter(null);
 
         await (usesHandover
-            ? new ShutdownHandover("n2", leaving, feed, TimeSpan.Zero, cluster[1].Reload.LastValidFile, NullLogger.Instance)
+            ? new ShutdownHandover("n2", leaving, feed, new ReleaseDeadline([]), cluster[1].Reload.LastValidFile, NullLogger.Instance)
                 .HandOverAsync(isSignal: false)
             : ShutdownHandover.DepartWithoutResourcesAsync("n2", leaving, isSignal: false, NullLogger.Instance));
         await cluster[1].LeaveAsync();
