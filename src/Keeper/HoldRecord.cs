@@ -5,12 +5,11 @@ using Membership.Linux;
 
 namespace Membership.Keeper;
 
-/// <summary>The persisted state of one hold (one run of a resource, from start to stop), which lets a restarted keeper adopt it.</summary>
+/// <summary>One run in the state file: the record of the core, and what a restarted keeper needs to find the processes.</summary>
 /// <param name="Trace">The resource's main process. Null before the start, and for resource types that track no process.</param>
 /// <param name="Group">
 /// The directory of the <see cref="ControlGroup"/> that contains its processes, or null if cgroups are unavailable.
 /// </param>
-/// <param name="Exclusive">Whether the resource must never run on two nodes at once. Null means unspecified and is treated as true.</param>
 internal sealed record HoldRecord(
     string Name,
     ulong Hold,
@@ -20,7 +19,7 @@ internal sealed record HoldRecord(
     HeldState State,
     ProcessKey? Trace,
     string? Group = null,
-    bool? Exclusive = null)
+    bool? Exclusive = null) : RunRecord(Name, Hold, Type, Settings, StopTimeoutMs, State, Exclusive)
 {
     /// <summary>
     /// Whether the service already reported running before the keeper started it. See <see cref="Resources.StopAttempt.RanBeforeStart"/>.
@@ -28,32 +27,22 @@ internal sealed record HoldRecord(
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public bool RanBeforeStart { get; init; }
 
-    /// <summary>The persisted value of the <see cref="MaintenanceFlag"/>.</summary>
-    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
-    public bool InMaintenance { get; init; }
-
-    /// <summary>The action when the lease expires; null if the hold is stopped then.</summary>
-    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
-    public LeaseExpiryPolicy? ExpiryPolicy { get; init; }
-
     /// <summary>The directories of the cgroups that a suspension freezes; null if the resource cannot be frozen.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public IReadOnlyList<string>? CgroupsToFreeze { get; init; }
 
-    /// <summary>The claims have not been accepted yet, so nothing has been started or adopted.</summary>
-    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
-    public bool AwaitsClaims { get; init; }
-
-    /// <summary>The name and ID that the resource's processes and files carry, if it has been renamed since its start.</summary>
-    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
-    public HoldIdentity? StartedAs { get; init; }
+    public static HoldRecord Create(RunRecord run, string? group) =>
+        new(run.Name, run.Hold, run.Type, run.Settings, run.StopTimeoutMs, run.State, Trace: null, group, run.Exclusive)
+        {
+            InMaintenance = run.InMaintenance,
+            ExpiryPolicy = run.ExpiryPolicy,
+            AwaitsClaims = run.AwaitsClaims,
+            StartedAs = run.StartedAs,
+        };
 
     /// <summary>Returns the record with the name and ID of its start.</summary>
     public HoldRecord AsStarted() => StartedAs is var (name, hold) ? this with { Name = name, Hold = hold } : this;
 }
-
-/// <summary>A resource's name and hold ID.</summary>
-internal sealed record HoldIdentity(string Name, ulong Hold);
 
 /// <summary>The contents of the keeper's state file, which lists the held resources so that they can outlive this keeper process.</summary>
 /// <param name="Boot">
@@ -66,22 +55,6 @@ internal sealed record HoldFile(string Boot, long Breaks, IReadOnlyList<HoldReco
 {
     /// <summary>The kernel's ID of the current boot.</summary>
     public static string CurrentBootId { get; } = File.ReadAllText("/proc/sys/kernel/random/boot_id").Trim();
-
-    /// <summary>Creates the file contents for the currently held resources.</summary>
-    /// <remarks>
-    /// The keeper may exit after a lease expires but before it has stopped that lease's resources. The file stores the oldest expiry count,
-    /// so that the next keeper does not treat those resources as covered by the current lease.
-    /// </remarks>
-    /// <param name="held">Each hold, with the number of lease expiries that had been handled when it started or resumed.</param>
-    /// <param name="handledExpiries">The number of lease expiries that the keeper has handled so far.</param>
-    public static HoldFile Create(IReadOnlyList<(HoldRecord Record, long Breaks)> held, long handledExpiries) =>
-        new(
-            CurrentBootId,
-            held.Where(static each => each.Record.State is HeldState.Starting or HeldState.Running)
-                .Select(static each => each.Breaks)
-                .Append(handledExpiries)
-                .Min(),
-            [.. held.Select(static each => each.Record)]);
 
     /// <summary>Reads the state that a previous keeper wrote during this boot. Returns an empty state if there is none.</summary>
     /// <exception cref="KeeperStartException">The file cannot be read or parsed (exit code 74).</exception>

@@ -39,7 +39,7 @@ internal static class KeeperProcess
 
     /// <summary>Runs the keeper until it shuts down, and returns the process exit code.</summary>
     /// <param name="watchdogs">Opens the watchdog devices that can reset this host.</param>
-    /// <param name="time">The clock for all delays, timers and timeouts. The lease is on the kernel's clock instead.</param>
+    /// <param name="time">The clock for delays and timeouts. The lease and the core are on the kernel's clock instead.</param>
     /// <exception cref="KeeperStartException">The keeper cannot use its directory.</exception>
     public static async Task<int> RunAsync(KeeperCommandLine options, IWatchdogProvider watchdogs, TimeProvider time)
     {
@@ -118,18 +118,17 @@ internal static class KeeperProcess
         var types = RegisteredTypes.Create(services);
         var balancers = types.OfType<BalancerType>().Single();
         var resources = new HeldResources(stateFile, services, types, watchdog);
-        var holds = resources.Table;
+        var core = resources.Core;
 
         // With an unlimited lease an operator has pinned the resources here. No other node takes them over, so no reset is needed.
         watchdog.Start(
-            SystemdDescriptorStore.GetInheritedDescriptor(), () => !lease.IsExpired || holds.AreExclusiveResourcesWithinGrace,
-            () => !holds.HasExclusiveResource || lease.IsUnlimited);
+            SystemdDescriptorStore.GetInheritedDescriptor(), () => core.MayFeedWatchdog(lease.Read()),
+            () => !core.HasExclusiveResource || lease.IsUnlimited);
         var fencing = new FenceExecutor(options.RuntimeDirectory, lease, children, log, time);
         await fencing.KillOrphanedAgentsAsync();
         await resources.AdoptAsync(previousState.Holds);
-        lease.Start(
-            () => !holds.IsEmpty || fencing.DependsOnLease, resources.ExpiryHandler.OnExpired,
-            resources.ExpiryHandler.StopOverdueHolds);
+        lease.Start(() => !core.Runs.IsEmpty || fencing.DependsOnLease, resources.Tick);
+        await resources.WaitForKillsAsync();
 
         using var listener = Listen(KeeperDirectory.GetSocketPath(options.RuntimeDirectory), OwnerOnlyFileMode);
         // Not disposed: the server's thread uses the socket until the process exits.
@@ -141,7 +140,7 @@ internal static class KeeperProcess
             new PrerequisiteChecker(types, new StateFileCheck(options.RuntimeDirectory, resources.CanSaveState)), log, time);
         var serving = server.RunAsync(shutdown.Token);
         var idle = options.ExitWhenIdle
-            ? WaitUntilIdleAsync(() => holds.IsEmpty && !fencing.DependsOnLease && !server.IsConnected, time, shutdown.Token)
+            ? WaitUntilIdleAsync(() => core.Runs.IsEmpty && !fencing.DependsOnLease && !server.IsConnected, time, shutdown.Token)
             : Task.Delay(Timeout.InfiniteTimeSpan, time, shutdown.Token);
         idle.StopProcessOnFailure("waiting for the keeper to become idle");
         if (await Task.WhenAny(serving, idle, stopRequested.Task) == serving) await serving;
@@ -161,7 +160,7 @@ internal static class KeeperProcess
         await Task.WhenAny(serving, Task.Delay(FinalFlushTimeout, time));
         await feeding;
         log.WriteLine(
-            holds.IsEmpty ? "exiting; no resources are held" : "exiting; resources keep running and the next keeper adopts them");
+            core.Runs.IsEmpty ? "exiting; no resources are held" : "exiting; resources keep running and the next keeper adopts them");
         return ExitCode.Ok;
     }
 

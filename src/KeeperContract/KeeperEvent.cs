@@ -253,6 +253,9 @@ public sealed record HeldResourceStatus(
     /// <inheritdoc cref="KeeperEvent.Stopped.InDoubt"/>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public bool InDoubt { get; init; }
+
+    /// <summary>Returns the event that reports the end of the run.</summary>
+    public KeeperEvent.Stopped ToStopped() => new(Name, Hold, Reason, State is HeldState.Failed, LeaseEnded) { InDoubt = InDoubt };
 }
 
 /// <summary>The lifecycle state of a hold (one run of a resource).</summary>

@@ -9,7 +9,7 @@ internal sealed class ActiveDaemon
 {
     private ChannelWriter<KeeperEvent>? _events;
 
-    /// <summary>The one lock for the state of all holds, so that the daemon gets the events in the order of the changes.</summary>
+    /// <summary>Orders the commands, the events and the writes of the state file. The lease thread never takes it.</summary>
     public Lock Gate { get; } = new();
 
     public bool IsConnected => _events is not null;

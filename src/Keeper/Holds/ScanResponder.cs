@@ -8,8 +8,7 @@ namespace Membership.Keeper.Holds;
 /// <remarks>The methods for the daemon's commands need <see cref="ActiveDaemon.Gate"/>.</remarks>
 internal sealed class ScanResponder(
     ActiveDaemon daemon,
-    HoldTable holds,
-    HoldOutcomes outcomes,
+    SupervisorDriver driver,
     UnmanagedResourceScanner scanner,
     Func<IEnumerable<ScanWarning>> listOtherWarnings)
 {
@@ -80,11 +79,11 @@ internal sealed class ScanResponder(
         lock (daemon.Gate)
         {
             targets =
-                [.. requested.Where(each => !holds.Contains(each.Name)).Select(each => (each, outcomes.GetLatestHold(each.Name)))];
+                [.. requested.Where(each => !IsHeld(each.Name)).Select(each => (each, GetLatestRun(each.Name)))];
             held =
             [
-                .. holds.All.Select(static supervisor =>
-                    new KeeperCommand.AddScanTarget(supervisor.Record.Name, supervisor.Record.Type, supervisor.Record.Settings)),
+                .. driver.Executors.Select(static each => each.Run.Record)
+                    .Select(static record => new KeeperCommand.AddScanTarget(record.Name, record.Type, record.Settings)),
             ];
         }
 
@@ -120,7 +119,7 @@ internal sealed class ScanResponder(
     {
         // Skip resources that were started during the scan: it may have seen the keeper's own instance.
         var names = targets
-            .Where(each => !holds.Contains(each.Resource.Name) && outcomes.GetLatestHold(each.Resource.Name) == each.LatestHold)
+            .Where(each => !IsHeld(each.Resource.Name) && GetLatestRun(each.Resource.Name) == each.LatestHold)
             .Select(static each => each.Resource.Name)
             .ToLookup(name => findings?.States.GetValueOrDefault(name) ?? ScannedState.Unknown);
         return new KeeperEvent.ScanResult(
@@ -135,10 +134,14 @@ internal sealed class ScanResponder(
         lock (daemon.Gate)
         {
             if (_lastScanResult is { } last)
-                SendScanResult(last with { Names = [.. last.Names.Where(name => !holds.Contains(name))], Inactive = null });
+                SendScanResult(last with { Names = [.. last.Names.Where(name => !IsHeld(name))], Inactive = null });
             else SendScanResult(new KeeperEvent.ScanResult(0, []));
         }
     }
+
+    private bool IsHeld(string name) => driver.Executors.Any(each => each.Run.Record.Name == name);
+
+    private ulong GetLatestRun(string name) => driver.Query(core => core.GetLatestRun(name));
 
     private void SendScanResult(KeeperEvent.ScanResult result) =>
         daemon.Send(result with
@@ -146,7 +149,7 @@ internal sealed class ScanResponder(
             Remarks =
             [
                 .. result.Remarks ?? [],
-                .. holds.All.SelectMany(static each => each.ListWarnings()),
+                .. driver.Executors.SelectMany(static each => each.ListWarnings()),
                 .. listOtherWarnings(),
             ],
         });

@@ -21,18 +21,11 @@ internal enum WaiverVerdict
 /// <param name="family">The processes of the hold.</param>
 internal sealed class StopWaiver(Func<KeeperCommand.AddScanTarget, Task<ScannedState>> probe, ProcessFamily family, TimeProvider time)
 {
-    private volatile Release? _release;
-
+    /// <summary>Runs the probes. If the service has stopped, ends the processes that it has left.</summary>
     /// <param name="active">The resource as it is configured now, or null if it no longer is.</param>
-    public void OnReleased(KeeperCommand.AddScanTarget? active) => _release = new Release(active);
-
-    /// <summary>Reports that the service works under the recorded settings outside maintenance.</summary>
-    public void OnHealthy() => _release = null;
-
-    /// <summary>Runs the probes, once for each release. If the service has stopped, ends the processes that it has left.</summary>
-    public async Task<WaiverVerdict> DecideAsync(HoldRecord record, TimeSpan timeout, CancellationToken leaseEnded)
+    public async Task<WaiverVerdict> DecideAsync(
+        HoldRecord record, KeeperCommand.AddScanTarget? active, TimeSpan timeout, CancellationToken leaseEnded)
     {
-        if (Interlocked.Exchange(ref _release, null) is not { Active: var active }) return WaiverVerdict.MustStop;
         try
         {
             var recorded = new KeeperCommand.AddScanTarget(record.AsStarted().Name, record.Type, record.Settings);
@@ -54,6 +47,4 @@ internal sealed class StopWaiver(Func<KeeperCommand.AddScanTarget, Task<ScannedS
             sendSigterm: true, () => leaseEnded.IsCancellationRequested || time.GetElapsedTime(since) >= timeout, static () => { });
         return WaiverVerdict.AlreadyStopped;
     }
-
-    private sealed record Release(KeeperCommand.AddScanTarget? Active);
 }

@@ -3,7 +3,7 @@ using Membership.Linux;
 namespace Membership.Keeper.Resources;
 
 /// <summary>
-/// The operations that one resource type performs on the node. <see cref="ResourceSupervisor"/> decides when to call them.
+/// The operations that one resource type performs on the node. <see cref="Supervisor"/> decides when to call them.
 /// </summary>
 /// <remarks>Calls are sequential, except for <see cref="ForceStop"/>, <see cref="OnLeaseRestored"/> and where noted.</remarks>
 internal interface IResource

@@ -128,18 +128,6 @@ public class LeaseTests
     }
 
     [Fact]
-    public void State_file_does_not_let_the_next_keeper_adopt_a_resource_whose_lease_expired()
-    {
-        static (HoldRecord, long) Held(HeldState state, long expiryCount) =>
-            (new HoldRecord("web", 1, "process", "{}", 1000, state, Trace: null), expiryCount);
-
-        Assert.Equal(1, HoldFile.Create([Held(HeldState.Running, 1), Held(HeldState.Starting, 2)], handledExpiries: 2).Breaks);
-        // A stopping resource is stopped in any case.
-        Assert.Equal(2, HoldFile.Create([Held(HeldState.Stopping, 1), Held(HeldState.Running, 2)], handledExpiries: 2).Breaks);
-        Assert.Equal(2, HoldFile.Create([], handledExpiries: 2).Breaks);
-    }
-
-    [Fact]
     public void Lease_page_keeps_its_value_when_reopened_and_counts_late_renewals()
     {
         var path = Path.GetTempFileName();

@@ -23,7 +23,8 @@ public class ProjectReferenceTests
         ["Linux"] = [],
         ["Text"] = [],
         ["Settings"] = ["Linux", "Text"],
-        ["Keeper"] = ["KeeperContract", "Linux", "ResourceTypes", "Settings", "Text"],
+        ["Supervision"] = ["KeeperContract", "ResourceTypes"],
+        ["Keeper"] = ["Supervision", "Linux", "Settings", "Text"],
         ["Import"] = ["Linux", "Settings", "Text"],
         ["Grpc"] = [],
         ["Grpc.Server"] = ["Grpc"],
@@ -40,7 +41,7 @@ public class ProjectReferenceTests
     };
 
     private static readonly string[] ProtocolCores =
-        ["Links", "Totem", "Quorum", "Cpg", "Replication", "Dlm", "Failover", "Node", "Witness", "ResourceTypes"];
+        ["Links", "Totem", "Quorum", "Cpg", "Replication", "Dlm", "Failover", "Node", "Witness", "ResourceTypes", "Supervision"];
 
     public static TheoryData<string> Projects =>
         [.. Repository.Files("src", ".csproj").Concat(Repository.Files("proto", ".csproj"))];

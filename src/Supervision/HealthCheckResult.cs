@@ -1,7 +1,7 @@
-namespace Membership.Keeper.Resources;
+namespace Membership.Supervision;
 
 /// <summary>The outcome of a resource health check.</summary>
-internal enum Health
+public enum Health
 {
     Healthy,
 
@@ -24,7 +24,7 @@ internal enum Health
 /// <summary>The result of one resource health check.</summary>
 /// <param name="Message">The explanation for the operator if the resource is not healthy.</param>
 /// <param name="IsAlive">True if the service still has processes and it is the service manager that does not respond.</param>
-internal sealed record HealthCheckResult(Health Health, string Message, bool IsAlive = false)
+public sealed record HealthCheckResult(Health Health, string Message, bool IsAlive = false)
 {
     public static HealthCheckResult Healthy { get; } = new(Health.Healthy, "");
 
@@ -36,7 +36,7 @@ internal sealed record HealthCheckResult(Health Health, string Message, bool IsA
 /// Decides when unanswered status queries count as a failure. A single one never does, because systemd does not respond while it
 /// re-executes itself during an upgrade.
 /// </summary>
-internal static class NoResponsePolicy
+public static class NoResponsePolicy
 {
     public static readonly TimeSpan RetryInterval = TimeSpan.FromMilliseconds(500);
     private static readonly TimeSpan FailureTimeout = TimeSpan.FromSeconds(5);

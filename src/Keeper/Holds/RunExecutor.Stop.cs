@@ -1,0 +1,98 @@
+using Membership.Keeper.Resources;
+using Membership.KeeperContract;
+using Membership.Linux;
+
+namespace Membership.Keeper.Holds;
+
+/// <content>The actions at the end of a run.</content>
+internal sealed partial class RunExecutor
+{
+    private static readonly TimeSpan PrerequisiteCheckTimeout = TimeSpan.FromMilliseconds(200);
+    private static readonly TimeSpan PrerequisitePollInterval = TimeSpan.FromMilliseconds(250);
+
+    private Task _lastStop = Task.CompletedTask;
+    private Task<string>? _failureDetails;
+
+    public bool IsStoppingGracefully => resource.IsStoppingGracefully;
+
+    public void BeginStop(StopCause cause, KeeperCommand.SetMaintenance? maintenanceEnd) => driver.Enqueue(() =>
+    {
+        if (cause.IsResourceFailure) _failureDetails ??= Task.Run(resource.ReadFailureDetailsAsync);
+        _lastStop = Launch(async () => Report(await AttemptStopAsync(cause, maintenanceEnd)));
+    });
+
+    public void BeginRelease() => driver.Enqueue(() => Launch(async () =>
+    {
+        await Task.WhenAll(_cancellation, _lastStop);
+        var release = Task.Run(resource.AbandonAsync);
+        release.LogOnFailure($"abandoning {run.Record.Name}");
+        await Task.WhenAny(release);
+        Report(new RunEvent.Released());
+    }));
+
+    public void BeginDiagnose() => Launch(async () =>
+    {
+        var check = Task.Run(() => resource.HasPrerequisites);
+        check.LogOnFailure($"checking the prerequisites of {run.Record.Name}");
+        await Task.WhenAny(check, Task.Delay(PrerequisiteCheckTimeout, services.Time));
+        var lacksPrerequisites = !check.IsCompletedSuccessfully || !await check;   // A disk that hangs counts as missing.
+        Report(new RunEvent.Diagnosed(HideSecrets(await (_failureDetails ?? resource.ReadFailureDetailsAsync())), lacksPrerequisites));
+    });
+
+    public void OnEnded() => driver.Enqueue(() =>
+    {
+        driver.Remove(this);
+        Launch(() => ControlGroup.Find(_facts.Group)?.RemoveAsync(services.Time) ?? Task.CompletedTask);
+        WatchPrerequisitesAsync().LogOnFailure($"waiting for the prerequisites of {run.Record.Name}");
+    });
+
+    private async Task<RunEvent> AttemptStopAsync(StopCause cause, KeeperCommand.SetMaintenance? maintenanceEnd)
+    {
+        await _cancellation;
+        try
+        {
+            return await StopAsync(cause, maintenanceEnd);
+        }
+        catch (Exception e)
+        {
+            return new RunEvent.StopFailed(HideSecrets(e.Message), SurvivesFencing: e is StopException);
+        }
+    }
+
+    private async Task<RunEvent.Stopped> StopAsync(StopCause cause, KeeperCommand.SetMaintenance? maintenanceEnd)
+    {
+        var verdict = Waiver is null || maintenanceEnd is null
+            ? WaiverVerdict.MustStop
+            : await Waiver.DecideAsync(_facts, maintenanceEnd.Active, cause.Timeout, _killed.Token);
+        if (verdict is WaiverVerdict.AlreadyStopped)
+            return await LeaveAsync("it had been stopped during maintenance, so its stop action was not run", isInDoubt: false);
+        if (verdict is WaiverVerdict.Replaced)
+            return await LeaveAsync("it was left running, because it has its new settings already", isInDoubt: true);
+        try
+        {
+            await resource.StopAsync(cause.Timeout);
+            return new RunEvent.Stopped();
+        }
+        catch (StopException e) when (e.Obstacle == StopObstacle.Foreign)
+        {
+            return await LeaveAsync(cause.Failure is null ? HideSecrets(e.Message) : null, isInDoubt: true);
+        }
+    }
+
+    private async Task<RunEvent.Stopped> LeaveAsync(string? remark, bool isInDoubt)
+    {
+        await resource.AbandonAsync();
+        return new RunEvent.Stopped(remark, isInDoubt);
+    }
+
+    private async Task WatchPrerequisitesAsync()
+    {
+        do
+        {
+            await Task.Delay(PrerequisitePollInterval, services.Time);
+            if (!driver.Query(core => core.AwaitsPrerequisites(run))) return;
+        }
+        while (!await Task.Run(() => run.Failure is RunFailureKind.StateUnwritable ? driver.CanSaveState() : resource.HasPrerequisites));
+        Report(new RunEvent.PrerequisitesRestored());
+    }
+}

@@ -1,0 +1,237 @@
+using System.Diagnostics.CodeAnalysis;
+using Membership.Keeper.Fencing;
+using Membership.Keeper.Resources;
+using Membership.KeeperContract;
+using Membership.Linux;
+
+namespace Membership.Keeper.Holds;
+
+/// <summary>Performs the core's effects for one run on its <see cref="IResource"/>, and reports the results to the core.</summary>
+/// <remarks>Actions run on the thread pool. Tokens are cancelled asynchronously, so that no adapter runs on the lease thread.</remarks>
+/// <param name="record">The record with which the run was started or adopted.</param>
+[SuppressMessage("Design", "CA1001", Justification = "The cancellation token sources have no timer, so they hold nothing to free.")]
+internal sealed partial class RunExecutor(
+    Run run, HoldRecord record, IResource resource, MaintenanceFlag maintenance, SupervisorDriver driver, KeeperServices services)
+    : IRunEffects
+{
+    private readonly CancellationTokenSource _cancelled = new();
+    private readonly CancellationTokenSource _killed = new();
+    private volatile HoldRecord _facts = record;   // only the action in progress replaces it
+    private TaskCompletionSource? _waitEnd;
+    private Task _cancellation = Task.CompletedTask;
+    private bool _areClaimsResolved;
+
+    // A previous keeper may have left them frozen.
+    private List<ControlGroup> _frozen = [.. FindCgroups(record).OfType<ControlGroup>().Where(static group => group.IsFrozen)];
+
+    public Run Run => run;
+
+    /// <summary>Null for a type whose stop needs no program of the operator's.</summary>
+    public required StopWaiver? Waiver { get; init; }
+
+    /// <summary>Returns a task that completes when the host is ready for the start.</summary>
+    public required Func<Task> WaitForHost { get; init; }
+
+    public bool ResolvesClaims { get; } = resource.ResolvesClaims;
+
+    public TimeSpan StartTimeout => resource.StartTimeout;
+
+    public bool IsFrozen => _frozen.Count > 0;
+
+    /// <summary>Returns the record for the state file, with what the next keeper needs to find the processes.</summary>
+    public HoldRecord AddHostFacts(RunRecord current)
+    {
+        var facts = _facts;
+        return HoldRecord.Create(current, facts.Group) with
+        {
+            Trace = facts.Trace,
+            RanBeforeStart = facts.RanBeforeStart,
+            CgroupsToFreeze = facts.CgroupsToFreeze,
+        };
+    }
+
+    public IEnumerable<ScanWarning> ListWarnings()
+    {
+        if (resource.AddressConflict is { } conflict) yield return new ScanWarning(run.Record.Name, "claimed", conflict, "");
+        if (run.Record.State is HeldState.Running && resource.FrequentFailures is { } failures)
+            yield return new ScanWarning(run.Record.Name, "checks-fail", HideSecrets(failures), "");
+    }
+
+    public void AnnounceAddress()
+    {
+        if (!run.IsStopRequested) resource.AnnounceAddress();
+    }
+
+    public void BeginResolveClaims() => Launch(() => PerformAsync(RunFailureKind.ClaimsUnresolved, async () =>
+    {
+        _areClaimsResolved = true;
+        return new RunEvent.ClaimsResolved(await resource.ResolveClaimsAsync(_killed.Token));
+    }));
+
+    public void BeginStart() => driver.Enqueue(() => Launch(async () =>
+    {
+        await WaitForHost().WaitAsync(_cancelled.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await StartAndWatchAsync(isAdopted: false);
+    }));
+
+    public void BeginAdopt() => Launch(() => StartAndWatchAsync(isAdopted: true));
+
+    public void BeginWaitForCheck(TimeSpan? limit)
+    {
+        var end = _waitEnd = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        Launch(() => PerformAsync(RunFailureKind.CannotCheck, () => WaitForCheckAsync(limit, end.Task)));
+    }
+
+    public void BeginCheck() => Launch(() => PerformAsync(RunFailureKind.CannotCheck, CheckAsync));
+
+    public void BeginVerifyFreeze() =>
+        Task.Run(() => Report(new RunEvent.FreezeVerified(resource.HasEscapedProcesses()))).StopProcessOnFailure("suspending resources");
+
+    public void EndWait() => _waitEnd?.TrySetResult();
+
+    public void Cancel() => _cancellation = _cancelled.CancelAsync();
+
+    public void SetMaintenance(bool inMaintenance) => maintenance.Set(inMaintenance);
+
+    public void Kill()
+    {
+        _killed.CancelAsync().LogOnFailure("cancelling the queries of a resource");
+        resource.ForceStop();
+    }
+
+    public bool TryFreeze()
+    {
+        var groups = FindCgroups(_facts).ToList();
+        _frozen = [.. groups.OfType<ControlGroup>().Where(services.Children.TryFreeze)];
+        return groups.Count > 0 && _frozen.Count == groups.Count;
+    }
+
+    /// <summary>Thawing fails only for a cgroup that no longer exists.</summary>
+    public void Thaw()
+    {
+        foreach (var group in _frozen) _ = group.TrySetFrozen(false);
+        _frozen = [];
+    }
+
+    public bool TryResume(long expiryCount)
+    {
+        if (IsFrozen && resource.Ended.IsCompleted) return false;
+        Thaw();
+        resource.OnLeaseRestored(expiryCount);
+        return true;
+    }
+
+    public void OnRenamed() => driver.Enqueue(driver.PublishNames);
+
+    private async Task StartAndWatchAsync(bool isAdopted)
+    {
+        var start = PerformAsync(RunFailureKind.StartFailed, () => StartAsync(isAdopted));
+        _ = Launch(async () =>
+        {
+            await Task.WhenAny(resource.Ended.WaitAsync(_cancelled.Token));
+            await ReportExitAsync();
+        });
+        await start;
+    }
+
+    private async Task<RunEvent> StartAsync(bool isAdopted)
+    {
+        resource.OnBackup(reason => Report(new RunEvent.WaitsAsBackup(HideSecrets(reason))));
+        if (isAdopted) resource.Adopt(_facts.Trace);
+        else
+        {
+            _cancelled.Token.ThrowIfCancellationRequested();
+            await resource.StartAsync(_cancelled.Token);
+        }
+
+        _facts = _facts with { Trace = resource.MainProcess, RanBeforeStart = resource.RanBeforeStart };
+        if (ResolvesClaims && !_areClaimsResolved) ReportClaimsAsync().LogOnFailure($"resolving the claims of {run.Record.Name}");
+        var hasHealthCheck = resource.HealthCheckInterval is not null;
+        if (!hasHealthCheck || _facts.State is not HeldState.Starting) RecordCgroupsToFreeze();
+        return new RunEvent.Started(hasHealthCheck);
+    }
+
+    private async Task ReportClaimsAsync() => Report(new RunEvent.ClaimsResolved(await resource.ResolveClaimsAsync(_cancelled.Token)));
+
+    private async Task<RunEvent> WaitForCheckAsync(TimeSpan? limit, Task end)
+    {
+        var interval = resource.HealthCheckInterval ?? Timeout.InfiniteTimeSpan;
+        using var wait = CancellationTokenSource.CreateLinkedTokenSource(_cancelled.Token);
+        var due = resource.WaitForNextCheckAsync(limit < interval ? limit.Value : interval, services.Time, wait.Token);
+        if (await Task.WhenAny(due, end) != due) await wait.CancelAsync();
+        await Task.WhenAny(due);
+        if (!due.IsCanceled) await due;
+        return new RunEvent.CheckDue();
+    }
+
+    private async Task<RunEvent> CheckAsync()
+    {
+        HealthCheckResult result;
+        try
+        {
+            result = await resource.CheckHealthAsync(_cancelled.Token);
+        }
+        catch (ResourceException e)
+        {
+            // The check cannot be run, for example while a package upgrade replaces the script.
+            result = new HealthCheckResult(Health.CannotCheck, e.Message);
+        }
+
+        if (result.Health is not Health.Healthy) return new RunEvent.Checked(result with { Message = HideSecrets(result.Message) });
+        RecordCgroupsToFreeze();   // An adopted unit is known only after the first check.
+        return new RunEvent.Checked(result);
+    }
+
+    /// <summary>Runs an action and reports its result. An unexpected exception fails only this resource.</summary>
+    private async Task PerformAsync(RunFailureKind failure, Func<Task<RunEvent>> action)
+    {
+        RunEvent result;
+        try
+        {
+            result = await action();
+        }
+        catch (OperationCanceledException)
+        {
+            result = new RunEvent.ActionFailed(failure, "was cancelled");
+        }
+        catch (ResourceException e)
+        {
+            result = new RunEvent.ActionFailed(failure, HideSecrets(e.Message));
+        }
+        catch (Exception e)
+        {
+            result = new RunEvent.ActionFailed(
+                RunFailureKind.InternalError, HideSecrets($"failed because of an internal error in the keeper; please report it: {e}"));
+        }
+
+        // An exit explains more than the failure that follows from it.
+        if (result is RunEvent.ActionFailed or RunEvent.Checked) await ReportExitAsync();
+        Report(result);
+    }
+
+    private async Task ReportExitAsync()
+    {
+        if (resource.Ended.IsCompleted && !_cancelled.IsCancellationRequested)
+            Report(new RunEvent.Exited(HideSecrets(await resource.Ended), resource.HasYielded));
+    }
+
+    private void RecordCgroupsToFreeze()
+    {
+        if (_facts.CgroupsToFreeze is null && resource.FindCgroupsToFreeze() is [_, ..] groups)
+            _facts = _facts with { CgroupsToFreeze = [.. groups.Select(static group => group.Path)] };
+    }
+
+    private static IEnumerable<ControlGroup?> FindCgroups(HoldRecord facts) => facts.CgroupsToFreeze?.Select(ControlGroup.Find) ?? [];
+
+    /// <summary>A failure is fatal, because nothing else would stop the resource or report its stop.</summary>
+    private Task Launch(Func<Task> work)
+    {
+        var task = Task.Run(work);
+        task.StopProcessOnFailure($"supervising {run.Record.Name}");
+        return task;
+    }
+
+    private void Report(RunEvent runEvent) => driver.Feed((core, now) => core.OnRunEvent(now, run, runEvent));
+
+    private string HideSecrets(string text) => SecretFile.Hide(text, _facts.Settings);
+}

@@ -1,0 +1,164 @@
+using Membership.KeeperContract;
+
+namespace Membership.Supervision;
+
+/// <content>Health checks and maintenance.</content>
+public sealed partial class Run
+{
+    /// <summary>The longest interval between checks until the first one succeeds.</summary>
+    private static readonly TimeSpan FirstCheckInterval = TimeSpan.FromMilliseconds(200);
+
+    /// <summary>Inconclusive checks are reported only if they last at least this long.</summary>
+    private static readonly TimeSpan ProblemReportDelay = TimeSpan.FromSeconds(1);
+
+    private CheckStep _checkStep;
+    private CheckSeries _series;
+    private long _expiryCountAtCheck;
+    private KeeperCommand.SetMaintenance? _maintenanceEnd;   // kept until the resource is found healthy under its recorded settings
+
+    private enum CheckStep
+    {
+        AwaitingInterval,
+        AwaitingLease,
+        Checking,
+        AwaitingRetry,
+    }
+
+    /// <summary>The checks that lead to one verdict.</summary>
+    private record struct CheckSeries(long BeganAt, long ExpiryCount, int Count = 0, bool HasMaintenanceChanged = false);
+
+    internal void SetMaintenance(KeeperCommand.SetMaintenance change)
+    {
+        if (Record.InMaintenance == change.InMaintenance) return;
+        Record = Record with { InMaintenance = change.InMaintenance };
+        if (!change.InMaintenance) _maintenanceEnd = change;
+        _series.HasMaintenanceChanged = true;
+        Resource.SetMaintenance(change.InMaintenance);
+        Log(change.InMaintenance ? "is in maintenance; failures are reported but not acted on" : "is no longer in maintenance");
+        Effects.Save();
+        if (Phase is RunPhase.Monitoring && _checkStep is CheckStep.AwaitingInterval) Resource.EndWait();
+    }
+
+    private void AwaitHealth()
+    {
+        Enter(RunPhase.AwaitingHealth);
+        SetState(HeldState.Starting, "was started; waiting for its first successful health check");
+        BeginSeries();
+    }
+
+    private void BeginMonitoring()
+    {
+        Enter(RunPhase.Monitoring);
+
+        // The state of a resource that was adopted in maintenance is not known until it has been checked.
+        if (_isAdopted && Record.InMaintenance) BeginSeries();
+        else WaitForCheck(limit: null);
+    }
+
+    private void WaitForCheck(TimeSpan? limit)
+    {
+        _checkStep = CheckStep.AwaitingInterval;
+        Resource.BeginWaitForCheck(limit);
+    }
+
+    private void OnCheckDue()
+    {
+        if (Phase is RunPhase.Monitoring) BeginSeries();
+        else Check();
+    }
+
+    private void BeginSeries()
+    {
+        _series = new CheckSeries(Now.Ns, ExpiryCount);
+        Check();
+    }
+
+    private void Check()
+    {
+        (_checkStep, _expiryCountAtCheck) = (IsCovered ? CheckStep.Checking : CheckStep.AwaitingLease, ExpiryCount);
+        if (IsCovered) Resource.BeginCheck();
+    }
+
+    private void OnChecked(HealthCheckResult result)
+    {
+        var overlapsSuspension = !IsCovered || ExpiryCount != _expiryCountAtCheck;
+        if (result.Health is not Health.Healthy && overlapsSuspension) Check();
+        else if (Phase is RunPhase.AwaitingHealth) OnStartChecked(result);
+        else OnMonitorChecked(result);
+    }
+
+    private void OnStartChecked(HealthCheckResult result)
+    {
+        // The start timeout begins again after a suspension.
+        if (_series.ExpiryCount != ExpiryCount) _series = new CheckSeries(Now.Ns, ExpiryCount);
+        if (result.Health is Health.Healthy)
+        {
+            ReportRunning();
+            BeginMonitoring();
+        }
+        else if (result.Health is Health.Exited or Health.CannotCheck) FailStart(Classify(result), result);
+        else if (Now.Since(_series.BeganAt) > Resource.StartTimeout)
+            FailStart(
+                RunFailureKind.StartTimedOut,
+                result with { Message = $"did not become healthy within {Resource.StartTimeout.TotalSeconds} s: {result.Message}" });
+        else WaitForCheck(FirstCheckInterval);
+    }
+
+    private void FailStart(RunFailureKind kind, HealthCheckResult result)
+    {
+        if (Record.InMaintenance)
+        {
+            ReportFailureInMaintenance(result);
+            BeginMonitoring();
+        }
+        else Fail(kind, result);
+    }
+
+    private void OnMonitorChecked(HealthCheckResult result)
+    {
+        _series.Count++;
+
+        // A check that overlapped maintenance is repeated, because the operator may have changed the resource since it began.
+        var isBinding = !Record.InMaintenance && !_series.HasMaintenanceChanged;
+        if (!IsConclusive(result)) RetryCheck(result);
+        else if (result.Health is not Health.Healthy && isBinding) Fail(Classify(result), result);
+        else
+        {
+            if (isBinding) _maintenanceEnd = null;
+            if (result.Health is Health.Healthy && _problem is not null) ReportRunning();
+            if (result.Health is not Health.Healthy && Record.InMaintenance) ReportFailureInMaintenance(result);
+            if (_series.HasMaintenanceChanged) BeginSeries();
+            else WaitForCheck(limit: null);
+        }
+    }
+
+    private bool IsConclusive(HealthCheckResult result) => result.Health switch
+    {
+        Health.NoResponse => NoResponsePolicy.IsFailure(_series.Count, Now.Since(_series.BeganAt), result.IsAlive),
+        Health.Transitioning => Now.Since(_series.BeganAt) - StopTimeout >= Resource.StartTimeout,   // a restart by hand takes both
+        _ => true,
+    };
+
+    private void RetryCheck(HealthCheckResult result)
+    {
+        var isAlreadyReported = Record.InMaintenance && _problem is { Kind: HeldResourceProblem.CheckFailsInMaintenance };
+        if (Now.Since(_series.BeganAt) >= ProblemReportDelay && !isAlreadyReported)
+            ReportProblem(result.Health is Health.NoResponse ? HeldResourceProblem.Unknown : HeldResourceProblem.Starting, result.Message);
+        _checkStep = CheckStep.AwaitingRetry;
+        Arm(RunTimer.CheckRetry, NoResponsePolicy.RetryInterval);
+    }
+
+    private void Fail(RunFailureKind kind, HealthCheckResult result) =>
+        Interrupt(new StopCause(kind, result.Message, StopTimeout), awaitsResult: false);
+
+    private void ReportFailureInMaintenance(HealthCheckResult result) => ReportProblem(
+        result.IsStopped ? HeldResourceProblem.StoppedInMaintenance : HeldResourceProblem.CheckFailsInMaintenance, result.Message);
+
+    private static RunFailureKind Classify(HealthCheckResult result) => result switch
+    {
+        { Health: Health.Exited } or { IsStopped: true } => RunFailureKind.Exited,
+        { Health: Health.NoResponse } => RunFailureKind.CheckUnanswered,
+        { Health: Health.CannotCheck } => RunFailureKind.CannotCheck,
+        _ => RunFailureKind.CheckFailed,
+    };
+}

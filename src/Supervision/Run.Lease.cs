@@ -1,0 +1,117 @@
+using Membership.KeeperContract;
+
+namespace Membership.Supervision;
+
+/// <summary>One expiry of the lease.</summary>
+/// <param name="LastValidAt">The last time at which this keeper saw the lease valid; 0 if it never did.</param>
+/// <param name="ExpiredAt">The deadline, or the time of the discovery if the lease had been renewed by then.</param>
+internal readonly record struct LeaseExpiry(long LastValidAt, long ExpiredAt);
+
+/// <content>Carries a run through an expiry of the lease, in any phase (docs/internals/protocol/grace.md).</content>
+public sealed partial class Run
+{
+    private LeaseExpiry? _suspension;
+    private LeaseExpiryPolicy? _nextPolicy;   // arrived during the suspension
+    private bool _isPolicyUnconfirmed;
+
+    public bool IsSuspended => _suspension is not null;
+
+    /// <summary>Whether the run has lost its lease for good.</summary>
+    public bool IsKilled { get; private set; }
+
+    /// <summary>The expiry count of the lease under which the run was started or last resumed.</summary>
+    internal long ExpiryCount { get; private set; }
+
+    /// <summary>Whether the run is suspended, and its grace has passed.</summary>
+    internal bool IsOverdue => Now.Ns >= GraceEnd;
+
+    private bool IsCovered => !IsSuspended && !IsKilled;
+
+    private long GraceEnd => (_suspension?.ExpiredAt + (Record.ExpiryPolicy?.GraceMs * Moment.NanosecondsPerMillisecond)) ?? Moment.Never;
+
+    private bool CanResume => IsSuspended && !IsStopRequested
+        && (Phase < RunPhase.Cancelling || (Phase < RunPhase.Stopping && AwaitsStopAfterFailure));
+
+    /// <summary>Sets the policy. A suspension ends under the policy with which it began.</summary>
+    internal void SetPolicy(LeaseExpiryPolicy policy)
+    {
+        if (IsSuspended) _nextPolicy = policy;
+        else
+        {
+            (Record, _nextPolicy, _isPolicyUnconfirmed) = (Record with { ExpiryPolicy = policy }, null, true);
+            Effects.Save();
+        }
+    }
+
+    /// <summary>Suspends the run, unless it is suspended already. Returns false if it must be killed instead.</summary>
+    internal bool TrySuspend(LeaseExpiry expiry)
+    {
+        if (IsKilled || Record.ExpiryPolicy is not { } policy) return false;
+        if (IsSuspended) return true;
+        var isRunning = Record.State is HeldState.Running && Phase < RunPhase.Stopping;
+        var state = policy.Action switch
+        {
+            LeaseExpiryAction.Run => "it keeps running",
+            LeaseExpiryAction.Silence when isRunning => "its traffic is blocked",
+            LeaseExpiryAction.Freeze when isRunning && Resource.TryFreeze() => "it is frozen",
+            _ => null,
+        };
+        if (state is null) return false;
+
+        _suspension = expiry;
+        Log(IsStopRequested ? "the lease expired during its stop"
+            : policy.GraceMs is { } grace ? $"the lease expired; {state}, and it is stopped unless its grant is confirmed within {grace} ms"
+            : $"the lease expired; {state} because of a hold");
+        if (policy.Action is LeaseExpiryAction.Freeze) Resource.BeginVerifyFreeze();
+        else if (!IsStopRequested) SendSuspension();
+        return true;
+    }
+
+    /// <param name="expiryCount">The count when the daemon confirmed the grant. That says nothing about a later lease.</param>
+    internal void Resume(long expiryCount)
+    {
+        if (!Now.HasLeaseSince(expiryCount)) SendSuspension();
+        else if (CanResume && _suspension is { } suspension)
+        {
+            if (Resource.TryResume(Now.ExpiryCount)) OnResumed(suspension);
+            else Kill();
+        }
+    }
+
+    /// <summary>Stops a suspended run. One that has kept running gets its stop timeout.</summary>
+    internal void StopAfterGrace() => RequestStop(new StopCause(
+        RunFailureKind.GraceExpired, "was stopped because this node's lease expired, and did not return within the grace", StopTimeout,
+        LeaseEnded: true));
+
+    internal void Kill()
+    {
+        IsKilled = true;
+        Resource.Kill();
+        RequestStop(
+            new StopCause(RunFailureKind.LeaseExpired, "was stopped because this node's lease expired", TimeSpan.Zero, LeaseEnded: true));
+    }
+
+    private void OnFreezeVerified(bool hasEscapedProcesses)
+    {
+        if (IsSuspended && hasEscapedProcesses) Kill();
+        else if (!IsStopRequested) SendSuspension();
+    }
+
+    private void OnResumed(LeaseExpiry suspension)
+    {
+        (_suspension, ExpiryCount) = (null, Now.ExpiryCount);
+        Log($"continues after {(long)Now.Since(suspension.ExpiredAt).TotalMilliseconds} ms without a confirmed lease");
+        Effects.Send(new KeeperEvent.Resumed(Record.Name, Record.Hold));
+        if (_nextPolicy is { } next) SetPolicy(next);
+        else Effects.Save();
+        if (IsActive && _checkStep is CheckStep.AwaitingLease) Check();
+    }
+
+    /// <summary>The daemon weakens the grant's terms on this confirmation, so the next keeper must not find the earlier policy.</summary>
+    private void ConfirmPolicy(bool isSaved)
+    {
+        if (_isPolicyUnconfirmed && isSaved && Record.ExpiryPolicy is { } policy)
+            Effects.Send(new KeeperEvent.ExpiryPolicySet(Record.Name, Record.Hold, policy));
+        _isPolicyUnconfirmed = false;
+    }
+}
