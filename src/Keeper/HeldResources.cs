@@ -26,6 +26,7 @@ internal sealed class HeldResources
     private readonly SupervisorDriver _driver;
     private readonly TypeMessageRelay _relay;
     private readonly ScanResponder _scans;
+    private volatile bool _hasAdopted;   // Until then, anything may be running.
     private TaskCompletionSource? _mayLeave;   // Non-null once a permanent shutdown has begun.
 
     public HeldResources(string stateFile, KeeperServices services, IReadOnlyList<IResourceType> types, WatchdogController watchdog)
@@ -37,8 +38,14 @@ internal sealed class HeldResources
         _scans = new ScanResponder(_daemon, _driver, new UnmanagedResourceScanner(types, services.ProbeWarnings), _relay.ListWarnings);
     }
 
-    /// <inheritdoc cref="SupervisorDriver.Core"/>
-    public Supervisor Core => _driver.Core;
+    /// <summary>Whether every resource has stopped completely. This and the next two properties take no lock.</summary>
+    public bool IsEmpty => _driver.Core.Runs.IsEmpty;
+
+    /// <inheritdoc cref="Supervisor.HasExclusiveResource"/>
+    public bool HasExclusiveResource => !_hasAdopted || _driver.Core.HasExclusiveResource;
+
+    /// <inheritdoc cref="Supervisor.MayFeedWatchdog"/>
+    public bool MayFeedWatchdog => _hasAdopted ? _driver.Core.MayFeedWatchdog(_services.Lease.Read()) : _services.Lease.Read().HasLease;
 
     /// <summary>Adopts the resources of the previous keeper, and suspends or kills those that the lease no longer covers.</summary>
     /// <exception cref="KeeperStartException">The previous keeper held a resource that this version does not support.</exception>
@@ -52,6 +59,7 @@ internal sealed class HeldResources
         {
             foreach (var executor in adopted) _driver.Add(executor);
             _driver.Feed((core, now) => core.Adopt(now, adopted.Select(static each => (each.Run, (IRunEffects)each))));
+            _hasAdopted = true;
             _driver.Flush();
         }
     }
@@ -115,6 +123,9 @@ internal sealed class HeldResources
             return Task.WhenAny(_mayLeave.Task, _driver.WaitUntilAsync(static core => core.HasOnlyUnlimitedSuspensions));
         }
     }
+
+    /// <inheritdoc cref="Supervisor.HasStopInProgress"/>
+    public bool HasStopInProgress() => _driver.Query(static core => core.HasStopInProgress);
 
     /// <inheritdoc cref="ScanResponder.RestoreHostAsync"/>
     public Task RestoreHostAsync() => _scans.RestoreHostAsync();
@@ -205,7 +216,7 @@ internal sealed class HeldResources
     {
         try
         {
-            return CreateExecutor(Core.Restore(record), record);
+            return CreateExecutor(_driver.Core.Restore(record), record);
         }
         catch (ResourceException e)
         {

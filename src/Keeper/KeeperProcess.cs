@@ -118,16 +118,15 @@ internal static class KeeperProcess
         var types = RegisteredTypes.Create(services);
         var balancers = types.OfType<BalancerType>().Single();
         var resources = new HeldResources(stateFile, services, types, watchdog);
-        var core = resources.Core;
 
         // With an unlimited lease an operator has pinned the resources here. No other node takes them over, so no reset is needed.
         watchdog.Start(
-            SystemdDescriptorStore.GetInheritedDescriptor(), () => core.MayFeedWatchdog(lease.Read()),
-            () => !core.HasExclusiveResource || lease.IsUnlimited);
+            SystemdDescriptorStore.GetInheritedDescriptor(), () => resources.MayFeedWatchdog,
+            () => !resources.HasExclusiveResource || lease.IsUnlimited);
         var fencing = new FenceExecutor(options.RuntimeDirectory, lease, children, log, time);
         await fencing.KillOrphanedAgentsAsync();
         await resources.AdoptAsync(previousState.Holds);
-        lease.Start(() => !core.Runs.IsEmpty || fencing.DependsOnLease, resources.Tick);
+        lease.Start(() => !resources.IsEmpty || fencing.DependsOnLease, resources.Tick);
         await resources.WaitForKillsAsync();
 
         using var listener = Listen(KeeperDirectory.GetSocketPath(options.RuntimeDirectory), OwnerOnlyFileMode);
@@ -140,7 +139,7 @@ internal static class KeeperProcess
             new PrerequisiteChecker(types, new StateFileCheck(options.RuntimeDirectory, resources.CanSaveState)), log, time);
         var serving = server.RunAsync(shutdown.Token);
         var idle = options.ExitWhenIdle
-            ? WaitUntilIdleAsync(() => core.Runs.IsEmpty && !fencing.DependsOnLease && !server.IsConnected, time, shutdown.Token)
+            ? WaitUntilIdleAsync(() => resources.IsEmpty && !fencing.DependsOnLease && !server.IsConnected, time, shutdown.Token)
             : Task.Delay(Timeout.InfiniteTimeSpan, time, shutdown.Token);
         idle.StopProcessOnFailure("waiting for the keeper to become idle");
         if (await Task.WhenAny(serving, idle, stopRequested.Task) == serving) await serving;
@@ -149,7 +148,7 @@ internal static class KeeperProcess
         if (isPermanent)
         {
             log.WriteLine("stopping: resources are being handed over to other nodes");
-            await resources.HandOverForShutdownAsync();
+            await manager.ExtendStopTimeoutDuringAsync(resources.HandOverForShutdownAsync(), resources.HasStopInProgress, time);
             await resources.RestoreHostAsync();
         }
 
@@ -160,7 +159,7 @@ internal static class KeeperProcess
         await Task.WhenAny(serving, Task.Delay(FinalFlushTimeout, time));
         await feeding;
         log.WriteLine(
-            core.Runs.IsEmpty ? "exiting; no resources are held" : "exiting; resources keep running and the next keeper adopts them");
+            resources.IsEmpty ? "exiting; no resources are held" : "exiting; resources keep running and the next keeper adopts them");
         return ExitCode.Ok;
     }
 

@@ -21,6 +21,9 @@ public interface IRunEffects
     /// <summary>Whether this keeper or an earlier one has frozen any process of the run.</summary>
     bool IsFrozen { get; }
 
+    /// <summary>Whether another program has thawed them, as systemd does before it reloads, starts or stops a unit.</summary>
+    bool WasThawed { get; }
+
     /// <summary>Results in <see cref="RunEvent.ClaimsResolved"/>. Only <see cref="Kill"/> cancels it.</summary>
     void BeginResolveClaims();
 
@@ -65,8 +68,8 @@ public interface IRunEffects
 
     void Thaw();
 
-    /// <summary>Thaws the resource or unblocks its traffic, under the lease with this count. Returns false if it must be killed.</summary>
-    bool TryResume(long expiryCount);
+    /// <summary>Thaws the resource or unblocks its traffic, under the lease with this count.</summary>
+    void Resume(long expiryCount);
 
     /// <summary>Reports that the run has another name and number.</summary>
     void OnRenamed();

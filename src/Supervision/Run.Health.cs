@@ -98,9 +98,10 @@ public sealed partial class Run
         }
         else if (result.Health is Health.Exited or Health.CannotCheck) FailStart(Classify(result), result);
         else if (Now.Since(_series.BeganAt) > Resource.StartTimeout)
-            FailStart(
-                RunFailureKind.StartTimedOut,
-                result with { Message = $"did not become healthy within {Resource.StartTimeout.TotalSeconds} s: {result.Message}" });
+        {
+            var reason = $"did not become healthy within its start_timeout of {Resource.StartTimeout.TotalSeconds} s: {result.Message}";
+            FailStart(RunFailureKind.StartTimedOut, result with { Message = reason });
+        }
         else WaitForCheck(FirstCheckInterval);
     }
 
@@ -135,6 +136,7 @@ public sealed partial class Run
     private bool IsConclusive(HealthCheckResult result) => result.Health switch
     {
         Health.NoResponse => NoResponsePolicy.IsFailure(_series.Count, Now.Since(_series.BeganAt), result.IsAlive),
+        Health.Transitioning when result.TransitionTimeout is { } limit => Now.Since(_series.BeganAt) >= limit,
         Health.Transitioning => Now.Since(_series.BeganAt) - StopTimeout >= Resource.StartTimeout,   // a restart by hand takes both
         _ => true,
     };

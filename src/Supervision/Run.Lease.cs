@@ -73,8 +73,8 @@ public sealed partial class Run
         if (!Now.HasLeaseSince(expiryCount)) SendSuspension();
         else if (CanResume && _suspension is { } suspension)
         {
-            if (Resource.TryResume(Now.ExpiryCount)) OnResumed(suspension);
-            else Kill();
+            if (Resource.WasThawed) Kill();
+            else EndSuspension(suspension);
         }
     }
 
@@ -97,8 +97,9 @@ public sealed partial class Run
         else if (!IsStopRequested) SendSuspension();
     }
 
-    private void OnResumed(LeaseExpiry suspension)
+    private void EndSuspension(LeaseExpiry suspension)
     {
+        Resource.Resume(Now.ExpiryCount);
         (_suspension, ExpiryCount) = (null, Now.ExpiryCount);
         Log($"continues after {(long)Now.Since(suspension.ExpiredAt).TotalMilliseconds} ms without a confirmed lease");
         Effects.Send(new KeeperEvent.Resumed(Record.Name, Record.Hold));

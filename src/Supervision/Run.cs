@@ -92,6 +92,7 @@ public sealed partial class Run
             case (_, RunEvent.Released): OnReleased(); break;
             case (RunPhase.Ended, _): break;
             case (_, RunEvent.ClaimsResolved resolved): OnClaimsResolved(resolved.Claims); break;
+            case (_, RunEvent.HostFactsChanged): Effects.Save(); break;
             case (_, RunEvent.Exited exited): OnExited(exited); break;
             case (_, RunEvent.FreezeVerified freeze): OnFreezeVerified(freeze.HasEscapedProcesses); break;
             case (RunPhase.ResolvingClaims, RunEvent.ActionFailed failed): EndUntouched(ToCause(failed)); break;
@@ -112,6 +113,7 @@ public sealed partial class Run
 
     internal void OnTick()
     {
+        if (Resource.WasThawed) Kill();
         if (_timer is not var (kind, dueAt) || Now.Ns < dueAt) return;
         _timer = null;
         switch (kind)

@@ -20,6 +20,9 @@ public abstract record RunEvent
 
     public sealed record Checked(HealthCheckResult Result) : RunEvent;
 
+    /// <summary>Something has changed that the host adds to the run's record in the state file.</summary>
+    public sealed record HostFactsChanged : RunEvent;
+
     /// <summary>An action before the stop has failed, or has been cancelled.</summary>
     public sealed record ActionFailed(RunFailureKind Kind, string Reason) : RunEvent;
 

@@ -7,7 +7,7 @@ public sealed partial class Supervisor
     private long _lastValidAt;
 
     /// <summary>Whether a resource may be active whose end the other nodes need proof of. Any thread may read this.</summary>
-    public bool HasExclusiveResource => !_hasAdopted || Runs.Any(static run => NeedsProofOfEnd(run.Record));
+    public bool HasExclusiveResource => Runs.Any(static run => NeedsProofOfEnd(run.Record));
 
     /// <summary>Whether all remaining runs are ones that an operator keeps running without a lease.</summary>
     public bool HasOnlyUnlimitedSuspensions => Runs.All(static run => run is { IsSuspended: true, Record.ExpiryPolicy.GraceMs: null });
@@ -17,7 +17,7 @@ public sealed partial class Supervisor
 
     /// <summary>Returns whether the other nodes still allow for all that runs here. Any thread may call this.</summary>
     public bool MayFeedWatchdog(Moment now) =>
-        now.HasLease || (_hasAdopted && Runs.All(run => run.Record is var record && (!NeedsProofOfEnd(record) || IsInGrace(now, record))));
+        now.HasLease || Runs.All(run => run.Record is var record && (!NeedsProofOfEnd(record) || IsInGrace(now, record)));
 
     private static bool NeedsProofOfEnd(RunRecord record) => record.Exclusive is not false || record.ExpiryPolicy is { Guarded: true };
 

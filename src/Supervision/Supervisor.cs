@@ -10,7 +10,6 @@ public sealed partial class Supervisor
     private readonly SupervisionContext _context;
     private readonly RunOutcomes _outcomes;
     private readonly List<Run> _overruled = [];   // abandoned runs whose last stop action has outlasted them
-    private volatile bool _hasAdopted;
 
     /// <param name="expiryCount">The <see cref="SavedState.ExpiryCount"/> of the previous keeper, or 0.</param>
     public Supervisor(long expiryCount, ISupervisorEffects effects)
@@ -24,6 +23,9 @@ public sealed partial class Supervisor
 
     /// <summary>When <see cref="OnTick"/> is next due. It is also due when the lease expires.</summary>
     public long NextDeadline { get; private set; } = Moment.Never;
+
+    /// <summary>Whether a run is stopping, and is not stuck.</summary>
+    public bool HasStopInProgress => Runs.Any(static run => run is { Record.State: HeldState.Stopping, IsStuck: false });
 
     private ISupervisorEffects Effects => _context.Effects;
 
@@ -40,7 +42,6 @@ public sealed partial class Supervisor
             Runs = Runs.Add(run);
         }
 
-        _hasAdopted = true;
         OnTick(now);
     }
 

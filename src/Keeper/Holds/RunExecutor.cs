@@ -1,5 +1,6 @@
 using System.Diagnostics.CodeAnalysis;
 using Membership.Keeper.Fencing;
+using Membership.Keeper.Processes;
 using Membership.Keeper.Resources;
 using Membership.KeeperContract;
 using Membership.Linux;
@@ -37,6 +38,8 @@ internal sealed partial class RunExecutor(
     public TimeSpan StartTimeout => resource.StartTimeout;
 
     public bool IsFrozen => _frozen.Count > 0;
+
+    public bool WasThawed => _frozen.Exists(static group => !group.IsFrozen);
 
     /// <summary>Returns the record for the state file, with what the next keeper needs to find the processes.</summary>
     public HoldRecord AddHostFacts(RunRecord current)
@@ -84,8 +87,11 @@ internal sealed partial class RunExecutor(
 
     public void BeginCheck() => Launch(() => PerformAsync(RunFailureKind.CannotCheck, CheckAsync));
 
-    public void BeginVerifyFreeze() =>
-        Task.Run(() => Report(new RunEvent.FreezeVerified(resource.HasEscapedProcesses()))).StopProcessOnFailure("suspending resources");
+    public void BeginVerifyFreeze() => Task.Run(() =>
+    {
+        lock (services.Lease.Gate) SecureFreeze();
+        Report(new RunEvent.FreezeVerified(resource.HasEscapedProcesses()));
+    }).StopProcessOnFailure("suspending resources");
 
     public void EndWait() => _waitEnd?.TrySetResult();
 
@@ -113,12 +119,11 @@ internal sealed partial class RunExecutor(
         _frozen = [];
     }
 
-    public bool TryResume(long expiryCount)
+    public void Resume(long expiryCount)
     {
-        if (IsFrozen && resource.Ended.IsCompleted) return false;
+        resource.OnLeaseRestored(expiryCount);   // first, because an adapter may watch until then that its cgroups stay frozen
+        SignalFrozen(ProcessCalls.SignalContinue);
         Thaw();
-        resource.OnLeaseRestored(expiryCount);
-        return true;
     }
 
     public void OnRenamed() => driver.Enqueue(driver.PublishNames);
@@ -146,9 +151,8 @@ internal sealed partial class RunExecutor(
 
         _facts = _facts with { Trace = resource.MainProcess, RanBeforeStart = resource.RanBeforeStart };
         if (ResolvesClaims && !_areClaimsResolved) ReportClaimsAsync().LogOnFailure($"resolving the claims of {run.Record.Name}");
-        var hasHealthCheck = resource.HealthCheckInterval is not null;
-        if (!hasHealthCheck || _facts.State is not HeldState.Starting) RecordCgroupsToFreeze();
-        return new RunEvent.Started(hasHealthCheck);
+        if (_facts.CgroupsToFreeze is null) _ = RecordCgroupsToFreeze();   // An adopted unit is known only after its first check.
+        return new RunEvent.Started(HasHealthCheck: resource.HealthCheckInterval is not null);
     }
 
     private async Task ReportClaimsAsync() => Report(new RunEvent.ClaimsResolved(await resource.ResolveClaimsAsync(_cancelled.Token)));
@@ -178,7 +182,7 @@ internal sealed partial class RunExecutor(
         }
 
         if (result.Health is not Health.Healthy) return new RunEvent.Checked(result with { Message = HideSecrets(result.Message) });
-        RecordCgroupsToFreeze();   // An adopted unit is known only after the first check.
+        if (RecordCgroupsToFreeze()) Report(new RunEvent.HostFactsChanged());
         return new RunEvent.Checked(result);
     }
 
@@ -215,11 +219,24 @@ internal sealed partial class RunExecutor(
             Report(new RunEvent.Exited(HideSecrets(await resource.Ended), resource.HasYielded));
     }
 
-    private void RecordCgroupsToFreeze()
+    /// <summary>Returns true if the cgroups have changed.</summary>
+    private bool RecordCgroupsToFreeze()
     {
-        if (_facts.CgroupsToFreeze is null && resource.FindCgroupsToFreeze() is [_, ..] groups)
-            _facts = _facts with { CgroupsToFreeze = [.. groups.Select(static group => group.Path)] };
+        List<string> paths = [.. resource.FindCgroupsToFreeze().Select(static group => group.Path)];
+        if (paths.SequenceEqual(_facts.CgroupsToFreeze ?? []) || driver.Query(_ => run.IsSuspended)) return false;
+        _facts = _facts with { CgroupsToFreeze = paths };
+        return true;
     }
+
+    /// <summary>Leaves a SIGSTOP pending in the frozen processes, so that they stay halted if another program thaws them.</summary>
+    private void SecureFreeze()
+    {
+        if (!IsFrozen) return;
+        SignalFrozen(ProcessCalls.SignalStop);
+        resource.OnFrozen();
+    }
+
+    private void SignalFrozen(int signal) => ProcessFamily.Signal(_frozen.SelectMany(static group => group.ListProcessKeys()), signal);
 
     private static IEnumerable<ControlGroup?> FindCgroups(HoldRecord facts) => facts.CgroupsToFreeze?.Select(ControlGroup.Find) ?? [];
 

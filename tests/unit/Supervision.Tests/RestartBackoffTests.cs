@@ -1,23 +1,23 @@
-using Microsoft.Extensions.Time.Testing;
+using Xunit;
 
-namespace Membership.Keeper.Tests;
+namespace Membership.Supervision.Tests;
 
 /// <summary>Tests the keeper's backoff delay before it restarts a resource that keeps failing.</summary>
 public sealed class RestartBackoffTests
 {
-    private readonly FakeTimeProvider _time = new();
+    private Moment _now;
 
     [Fact]
     public void Backoff_doubles_up_to_two_seconds_and_stays_there_after_any_number_of_failures()
     {
-        var backoff = new RestartBackoff(_time);
+        var backoff = new RestartBackoff();
         List<double> delays = [];
 
         for (var failure = 0; failure < 100_000; failure++)
         {
-            backoff.RecordFailure("app");
-            delays.Add(backoff.GetDelay("app").TotalMilliseconds);
-            _time.Advance(backoff.GetDelay("app"));
+            backoff.RecordFailure(_now, "app");
+            delays.Add(backoff.GetDelay(_now, "app").TotalMilliseconds);
+            _now = _now with { Ns = _now.After(backoff.GetDelay(_now, "app")) };
         }
 
         Assert.Equal([0, 250, 500, 1000, 2000], delays.Take(5));
@@ -27,14 +27,14 @@ public sealed class RestartBackoffTests
     [Fact]
     public void Backoff_resets_after_ten_seconds_without_a_failure()
     {
-        var backoff = new RestartBackoff(_time);
-        backoff.RecordFailure("app");
-        backoff.RecordFailure("app");
+        var backoff = new RestartBackoff();
+        backoff.RecordFailure(_now, "app");
+        backoff.RecordFailure(_now, "app");
 
-        _time.Advance(TimeSpan.FromSeconds(10));
-        var afterQuietPeriod = backoff.GetDelay("app");
-        backoff.RecordFailure("app");
+        _now = _now with { Ns = _now.After(TimeSpan.FromSeconds(10)) };
+        var afterQuietPeriod = backoff.GetDelay(_now, "app");
+        backoff.RecordFailure(_now, "app");
 
-        Assert.Equal((TimeSpan.Zero, TimeSpan.Zero), (afterQuietPeriod, backoff.GetDelay("app")));
+        Assert.Equal((TimeSpan.Zero, TimeSpan.Zero), (afterQuietPeriod, backoff.GetDelay(_now, "app")));
     }
 }
