@@ -8,6 +8,7 @@ using Membership.Daemon.Ring;
 using Membership.Daemon.Witness.Client;
 using Membership.Dlm;
 using Membership.Failover;
+using Membership.KeeperContract;
 using Membership.Links;
 using Membership.Node;
 using Membership.Node.Distribution;
@@ -140,24 +141,10 @@ internal sealed class RingObserver(
         Metrics.Resources.OnStateChanged(state, _now);
     }
 
-    public void StartResource(ResourceSpec spec, ulong hold, StartOptions options) => resources?.EnqueueResourceStart(spec, hold, options);
-
-    public void AbandonResource(string name, ulong startNumber) => resources?.EnqueueAbandon(name, startNumber);
-
-    public void StopResource(string name, ulong hold, TimeSpan? within) => resources?.EnqueueResourceStop(name, hold, within);
-
-    public void SetResourceHold(string name, ulong startNumber, bool isOnHold, ResourceSpec? active) =>
-        resources?.EnqueueResourceHold(name, startNumber, isOnHold, active);
-
-    public void SetLapsePolicy(string name, ulong startNumber, LapsePolicy policy) =>
-        resources?.EnqueueLapsePolicy(name, startNumber, policy);
-
-    public void ResumeResource(string name, ulong startNumber) => resources?.EnqueueResume(name, startNumber);
+    public void SendToKeeper(KeeperCommand command) => resources?.SendToKeeper(command);
 
     public void OrderCopy(string name, ulong startNumber, ulong number, CopyOrder order) =>
         resources?.EnqueueCopyOrder(name, startNumber, number, order);
-
-    public void AnswerAttributeRequest(ulong number, string? value) => resources?.EnqueueAttributeAnswer(number, value);
 
     public void RunActivityProbe(ActivityProbe probe) => resources?.ScanClient?.Request(probe);
 

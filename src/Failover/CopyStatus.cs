@@ -43,10 +43,3 @@ public sealed record CopyStatus(CopyReport Report, ulong LastOrder, bool IsBusy)
     /// <summary>The data that a full copy replaced is still on the disk.</summary>
     public bool HasReplacedData { get; init; }
 }
-
-/// <summary>An OCF agent reads or writes an attribute that must survive a restart of all nodes.</summary>
-/// <param name="Name">The name of the agent's resource, without the node.</param>
-/// <param name="Number">Identifies the request in <see cref="IFailoverEffects.AnswerAttributeRequest"/>.</param>
-/// <param name="Key">The attribute's name, with its scope.</param>
-/// <param name="Value">For a write, the new value, or null to delete the attribute.</param>
-public sealed record DurableAttributeRequest(string Name, ulong Number, string Key, bool IsWrite, string? Value);

@@ -4,6 +4,7 @@ using Membership.Failover.Table;
 using Membership.Links;
 using Membership.Quorum;
 using Membership.Replication;
+using Membership.ResourceTypes;
 
 namespace Membership.Failover;
 
@@ -88,6 +89,8 @@ public sealed class FailoverNode : IInlineReplicatedTable
     public string? ResourceThatEndsWithDaemon => _keeper.Entries.Keys.FirstOrDefault(
         name => _context.FindInstance(name) is { Spec: var spec } && spec.Capabilities.EndsWithDaemon(spec.Settings));
 
+    public NodeId Self => _context.Self;
+
     /// <summary>True if no resource is left on this node.</summary>
     public bool HoldsNothing => _keeper.Entries.Count == 0;
 
@@ -166,21 +169,40 @@ public sealed class FailoverNode : IInlineReplicatedTable
     /// <summary>Reports that the connected keeper has stopped answering, or answers again.</summary>
     public void OnKeeperFrozen(bool isFrozen, IFailoverEffects effects) => _keeper.OnFrozen(isFrozen, effects);
 
-    /// <summary>Reports what a resource in the keeper occupies beyond the claims of its settings.</summary>
-    public void OnClaimsResolved(Operation.ClaimsResolved resolved, IFailoverEffects effects) =>
-        _keeper.OnClaimsResolved(resolved, effects);
+    /// <summary>Handles a report of the local keeper. A time in it must be on this node's clock.</summary>
+    public void OnKeeperEvent(KeeperEvent keeperEvent, IFailoverEffects effects)
+    {
+        switch (keeperEvent)
+        {
+            case KeeperEvent.Running running: OnStarted(running.Name, running.Hold, effects); break;
+            case KeeperEvent.Stopped stopped:
+                if (stopped.InDoubt) effects.Submit(new Operation.ProbeRequired(stopped.Name));
+                OnEnded(new Operation.Ended(stopped.Name, stopped.Hold, stopped.Failed, stopped.LeaseEnded, stopped.Reason), effects);
+                break;
+            case KeeperEvent.Troubled(var name, var number, var trouble, var reason) troubled:
+                OnTroubled(new Operation.Troubled(name, number, trouble, reason) { SurvivesFencing = troubled.SurvivesFencing });
+                break;
+            case KeeperEvent.ClaimsResolved(var name, var number, var claims):
+                _keeper.OnClaimsResolved(new(name, number, [.. claims.Select(ResourceClaim.Parse).OfType<ResourceClaim>()]), effects);
+                break;
+            case KeeperEvent.ExpiryPolicySet set: _rideThrough.OnPolicySet(set); break;
+            case KeeperEvent.Suspended suspended: _rideThrough.OnSuspended(suspended); break;
+            case KeeperEvent.Resumed: break;   // assumed since the command; otherwise the keeper repeats the suspension
+            case KeeperEvent.PrerequisitesRestored restored: _troubles.OnPrerequisitesRestored(restored.Name); break;
+            case KeeperEvent.AttributeRequest request: _copies.OnAttributeRequest(request); break;
+            case KeeperEvent.Leaving: _keeper.OnLeaving(effects); break;
+            default: throw new ArgumentException($"{keeperEvent.GetType().Name} is not an event for the node", nameof(keeperEvent));
+        }
+    }
 
-    /// <summary>Reports, before <see cref="OnEnded"/>, that the resource may be active on this host although its run ends.</summary>
-    public static void OnEndedInDoubt(string name, IFailoverEffects effects) => effects.Submit(new Operation.ProbeRequired(name));
+    /// <summary>Returns an instance's definition, or null. Unlike <see cref="State"/>, it is valid in an effect.</summary>
+    public ResourceSpec? FindResource(string name) => _context.FindInstance(name)?.Spec;
 
     /// <summary>Reports whether the disk of the state directory is full. The node's resources then move while it can still act.</summary>
     public void OnStateDisk(bool isFull) => (_isStateDiskFull, _context.HasChanged) = (isFull, true);
 
-    /// <summary>Reports that the keeper is shutting down for good. It still stops its resources, which then move elsewhere.</summary>
-    public void OnKeeperLeaving(IFailoverEffects effects) => _keeper.OnLeaving(effects);
-
     /// <summary>Reports that the keeper is running a resource.</summary>
-    public void OnStarted(string name, ulong startNumber, IFailoverEffects effects)
+    private void OnStarted(string name, ulong startNumber, IFailoverEffects effects)
     {
         if (!_keeper.OnStarted(name, startNumber, effects)) return;
         _troubles.OnStartedOrEnded(name);
@@ -188,7 +210,7 @@ public sealed class FailoverNode : IInlineReplicatedTable
     }
 
     /// <summary>Reports that nothing of a resource is left on this node.</summary>
-    public void OnEnded(Operation.Ended ended, IFailoverEffects effects)
+    internal void OnEnded(Operation.Ended ended, IFailoverEffects effects)
     {
         _keeper.OnEnded(ended, effects);
         _copies.OnEnded(ended);
@@ -198,13 +220,10 @@ public sealed class FailoverNode : IInlineReplicatedTable
     }
 
     /// <summary>Reports that a resource in the keeper is not running normally. <see cref="OnStarted"/> ends the trouble.</summary>
-    public void OnTroubled(Operation.Troubled troubled)
+    internal void OnTroubled(Operation.Troubled troubled)
     {
         if (_keeper.Entries.GetValueOrDefault(troubled.Name)?.StartNumber == troubled.StartNumber) _troubles.OnTroubled(troubled);
     }
-
-    /// <summary>Reports that a resource's missing prerequisite is back. Its failures on this node are then cleared.</summary>
-    public void OnPrerequisitesRestored(string name) => _troubles.OnPrerequisitesRestored(name);
 
     /// <summary>Reports all resources that the keeper could not start now.</summary>
     public void OnReadiness(IReadOnlyList<NotReadyResource> notReady) => (_keeperReadiness, _context.HasChanged) = (notReady, true);
@@ -220,9 +239,6 @@ public sealed class FailoverNode : IInlineReplicatedTable
 
     /// <summary>Reports the keeper's latest observation of a local copy of a resource with roles.</summary>
     public void OnCopyStatus(CopyStatus status) => _copies.OnStatus(status);
-
-    /// <summary>Reports that an agent waits for <see cref="IFailoverEffects.AnswerAttributeRequest"/>.</summary>
-    public void OnAttributeRequest(DurableAttributeRequest request) => _copies.OnAttributeRequest(request);
 
     /// <summary>Reports the result of <see cref="IFailoverEffects.RunActivityProbe"/>.</summary>
     public void OnActivityProbeResult(Instant now, ActivityProbeResult result, IFailoverEffects effects) =>

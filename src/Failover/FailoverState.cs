@@ -176,7 +176,8 @@ public sealed record FailoverState(
     public IReadOnlyList<string> LocalResources { get; init; } = [];
 
     /// <summary>Those of <see cref="LocalResources"/> that the keeper has suspended, with the policy that it applied.</summary>
-    public IReadOnlyDictionary<string, LapsePolicy> SuspendedResources { get; init; } = ReadOnlyDictionary<string, LapsePolicy>.Empty;
+    public IReadOnlyDictionary<string, LeaseExpiryPolicy> SuspendedResources { get; init; } =
+        ReadOnlyDictionary<string, LeaseExpiryPolicy>.Empty;
 
     /// <summary>The digest of the active configuration; 0 if there is none yet.</summary>
     public ulong ConfigurationDigest { get; init; }

@@ -20,7 +20,7 @@ public sealed record HeldResource(NodeId Node, string Name, ulong StartNumber, b
     public LapseTerms Terms { get; init; }
 
     /// <summary>The keeper's policy for the resource. Not sent to other nodes.</summary>
-    public LapsePolicy Policy { get; init; } = LapsePolicy.Stop;
+    public LeaseExpiryPolicy Policy { get; init; } = LeaseExpiryPolicy.Stop;
 
     internal void Write(StateWriter writer)
     {

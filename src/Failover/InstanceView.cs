@@ -57,7 +57,7 @@ internal readonly record struct LocalGrant(ulong StartNumber, GrantPhase Phase, 
     /// <summary>The table's record of how long the instance may outlast the lease.</summary>
     public LapseTerms Terms { get; init; }
 
-    /// <inheritdoc cref="StartOptions.ContinuedNumber"/>
+    /// <inheritdoc cref="KeeperCommand.Start.Continues"/>
     public ulong ContinuedNumber { get; init; }
 
     /// <summary>The grant ends without a stop: the instance is forgotten, or an operator has confirmed that it has stopped.</summary>

@@ -32,7 +32,7 @@ public sealed class RideThrough
 
     internal Instant LeaseEnd => _suspensions.LeaseEnd;
 
-    internal Dictionary<string, LapsePolicy> SuspendedResources => _suspensions.ListSuspended();
+    internal Dictionary<string, LeaseExpiryPolicy> SuspendedResources => _suspensions.ListSuspended();
 
     /// <summary>Supplies <c>timing.grace</c>. It is zero until then.</summary>
     public void SetGrace(TimeSpan grace) => (_context.Grace, _context.HasChanged) = (grace, true);
@@ -40,21 +40,17 @@ public sealed class RideThrough
     /// <summary>Reports whether a keeper can suspend resources. Call it before the keeper's inventory is passed on.</summary>
     public void OnKeeperConnected(bool canSuspend) => _policies.IsSupportedByKeeper = canSuspend;
 
-    /// <summary>Reports that the keeper has stored the policy of <see cref="IFailoverEffects.SetLapsePolicy"/>.</summary>
-    public void OnPolicySet(string name, ulong startNumber, LapsePolicy policy) => _policies.OnPolicyConfirmed(name, startNumber, policy);
-
-    /// <summary>Reports that the keeper has suspended a resource. The keeper repeats this after its inventory.</summary>
-    /// <param name="name">The resource name.</param>
-    /// <param name="startNumber">The number with which the resource was started.</param>
-    /// <param name="coveredAt">A time up to which the lease covered the resource without a break.</param>
-    public void OnSuspended(string name, ulong startNumber, Instant coveredAt) => _suspensions.OnSuspended(name, startNumber, coveredAt);
-
     /// <summary>Reports a renewal of this node's lease.</summary>
     public void OnLeaseRenewed(Instant now, Instant until)
     {
         _suspensions.OnLeaseRenewed(until);
         _reliability.OnLeaseRenewed(now, until);
     }
+
+    internal void OnPolicySet(KeeperEvent.ExpiryPolicySet set) => _policies.OnPolicyConfirmed(set.Name, set.Hold, set.Policy);
+
+    internal void OnSuspended(KeeperEvent.Suspended suspended) =>
+        _suspensions.OnSuspended(suspended.Name, suspended.Hold, new Instant(suspended.CoveredAtNs));
 
     internal void BeforeView(IReadOnlyList<ReportingMember> members)
     {

@@ -38,6 +38,16 @@ public abstract record KeeperCommand
     {
     }
 
+    /// <summary>Returns the command, tied to the present lease if it lets a resource run.</summary>
+    /// <param name="expiryCount">The count in the lease page.</param>
+    /// <param name="isExpired">A start then belongs to the next lease, because the page counts an expiry only at the renewal.</param>
+    public KeeperCommand BindToLease(long expiryCount, bool isExpired) => this switch
+    {
+        Start start => start with { Breaks = expiryCount + (isExpired ? 1 : 0) },
+        Resume resume => resume with { Breaks = expiryCount },
+        _ => this,
+    };
+
     /// <summary>
     /// The first command on a connection, answered by <see cref="KeeperEvent.Inventory"/>. The keeper then accepts commands only from this
     /// connection and closes the previous one.
@@ -147,7 +157,11 @@ public abstract record KeeperCommand
     /// expired again. A hold that is stopping stays so.
     /// </summary>
     /// <param name="Breaks">The lease expiry count when the command was issued, as in <see cref="Start"/>.</param>
-    public sealed record Resume(string Name, ulong Hold, long Breaks) : KeeperCommand;
+    public sealed record Resume(string Name, ulong Hold, long Breaks) : KeeperCommand
+    {
+        /// <summary>The count before <see cref="BindToLease"/>. It matches no lease.</summary>
+        public const long Unbound = -1;
+    }
 
     /// <summary>
     /// The response to <see cref="KeeperEvent.Leaving"/>: no more stop commands will follow. Resources still held keep running, because an

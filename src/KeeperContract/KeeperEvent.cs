@@ -169,7 +169,7 @@ public abstract record KeeperEvent
     /// clears this.
     /// </summary>
     /// <param name="Reason">The explanation shown to the operator.</param>
-    public sealed record Troubled(string Name, ulong Hold, HeldResourceProblem Trouble, string Reason) : KeeperEvent
+    public sealed record Troubled(string Name, ulong Hold, Trouble Trouble, string Reason) : KeeperEvent
     {
         /// <summary>The stop has failed in a way that a power cut would not end.</summary>
         [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
@@ -254,6 +254,9 @@ public sealed record HeldResourceStatus(
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public bool InDoubt { get; init; }
 
+    [JsonIgnore]
+    public bool HasEnded => State is HeldState.Stopped or HeldState.Failed;
+
     /// <summary>Returns the event that reports the end of the run.</summary>
     public KeeperEvent.Stopped ToStopped() => new(Name, Hold, Reason, State is HeldState.Failed, LeaseEnded) { InDoubt = InDoubt };
 }
@@ -293,36 +296,3 @@ public enum HeldState
 /// <param name="Text">The explanation shown to the operator.</param>
 /// <param name="Command">A shell command that fixes the problem when run on this node, or empty if there is none.</param>
 public sealed record ScanWarning(string Name, string Kind, string Text, string Command);
-
-/// <summary>The kind of problem that a held resource has.</summary>
-[JsonConverter(typeof(JsonStringEnumConverter<HeldResourceProblem>))]
-public enum HeldResourceProblem
-{
-    /// <summary>Status queries get no response, so it is unknown whether the resource is running.</summary>
-    [JsonStringEnumMemberName("unknown")]
-    Unknown,
-
-    /// <summary>Something other than the keeper is restarting the resource.</summary>
-    [JsonStringEnumMemberName("starting")]
-    Starting,
-
-    /// <summary>The resource has failed and has not stopped completely yet.</summary>
-    [JsonStringEnumMemberName("stopping")]
-    Stopping,
-
-    /// <summary>The resource cannot be stopped. The keeper keeps retrying.</summary>
-    [JsonStringEnumMemberName("stuck")]
-    Stuck,
-
-    /// <summary>The resource is in maintenance and fails its health check.</summary>
-    [JsonStringEnumMemberName("check-fails-in-maintenance")]
-    CheckFailsInMaintenance,
-
-    /// <summary>The resource is in maintenance and is not running.</summary>
-    [JsonStringEnumMemberName("stopped-in-maintenance")]
-    StoppedInMaintenance,
-
-    /// <summary>The start of a virtual IP waits, because a router outside the cluster is the master.</summary>
-    [JsonStringEnumMemberName("backup")]
-    Backup,
-}

@@ -15,8 +15,20 @@ public sealed record LeaseExpiryPolicy(LeaseExpiryAction Action, long? GraceMs, 
     /// <summary>The longest limited grace, in milliseconds.</summary>
     public const long GraceMsMax = 24 * 60 * 60 * 1000;
 
+    /// <summary>The policy of a hold until the keeper is given another.</summary>
+    public static LeaseExpiryPolicy Stop { get; } = new(LeaseExpiryAction.Stop, 0, false, []);
+
     /// <summary>For an address, the milliseconds for which a lost carrier is no failure although the lease is being renewed.</summary>
     public long CarrierGraceMs { get; init; }
+
+    [JsonIgnore]
+    public TimeSpan? Grace => GraceMs is { } grace ? TimeSpan.FromMilliseconds(grace) : null;
+
+    public bool Equals(LeaseExpiryPolicy? other) =>
+        other is not null && StandsOn.SequenceEqual(other.StandsOn)
+        && (Action, GraceMs, Guarded, CarrierGraceMs) == (other.Action, other.GraceMs, other.Guarded, other.CarrierGraceMs);
+
+    public override int GetHashCode() => HashCode.Combine(Action, GraceMs, Guarded);
 }
 
 /// <summary>What the keeper does with a hold when the lease expires.</summary>

@@ -1,6 +1,7 @@
 using Membership.Cpg;
 using Membership.Dlm;
 using Membership.Failover;
+using Membership.KeeperContract;
 using Membership.Links;
 using Membership.Node.Distribution;
 using Membership.Quorum;
@@ -105,39 +106,8 @@ public interface INodeObserver
     {
     }
 
-    /// <summary>
-    /// Asks the local keeper to start a resource. The host passes the result to <see cref="MembershipNode.OnResourceStarted"/> or
-    /// <see cref="MembershipNode.OnResourceEnded"/>.
-    /// </summary>
-    void StartResource(ResourceSpec spec, ulong startNumber, StartOptions options)
-    {
-    }
-
-    /// <summary>Asks the local keeper to end a run without a stop. See <see cref="IFailoverEffects.AbandonResource"/>.</summary>
-    void AbandonResource(string name, ulong startNumber)
-    {
-    }
-
-    /// <summary>
-    /// Asks the local keeper to stop the resource instance with this start number, and to kill it after the timeout. See
-    /// <see cref="IFailoverEffects.StopResource"/>.
-    /// </summary>
-    void StopResource(string name, ulong startNumber, TimeSpan? within)
-    {
-    }
-
-    /// <summary>Tells the local keeper whether a resource is on hold. See <see cref="IFailoverEffects.SetResourceHold"/>.</summary>
-    void SetResourceHold(string name, ulong startNumber, bool isOnHold, ResourceSpec? active)
-    {
-    }
-
-    /// <summary>Sets what the keeper does when the lease expires. The answer is <see cref="MembershipNode.OnLapsePolicySet"/>.</summary>
-    void SetLapsePolicy(string name, ulong startNumber, LapsePolicy policy)
-    {
-    }
-
-    /// <inheritdoc cref="IFailoverEffects.ResumeResource"/>
-    void ResumeResource(string name, ulong startNumber)
+    /// <inheritdoc cref="IFailoverEffects.SendToKeeper"/>
+    void SendToKeeper(KeeperCommand command)
     {
     }
 
@@ -147,11 +117,6 @@ public interface INodeObserver
     /// <param name="number">The number of the order, which increases within one start.</param>
     /// <param name="order">The order.</param>
     void OrderCopy(string name, ulong startNumber, ulong number, CopyOrder order)
-    {
-    }
-
-    /// <summary>Answers a <see cref="DurableAttributeRequest"/> with the attribute's durable value, or null if it has none.</summary>
-    void AnswerAttributeRequest(ulong number, string? value)
     {
     }
 

@@ -1,4 +1,5 @@
 using Membership.Failover;
+using Membership.KeeperContract;
 using Membership.Links;
 using Membership.Replication;
 
@@ -139,64 +140,48 @@ public sealed partial class MembershipNode
         && View is { Members.Count: > 1 }
         && (!((IReplicatedTable)_resources.Failover).IsUnused || quorum.NodesQuorateAlone.Count > 0);
 
-    /// <summary>
-    /// Reports that the keeper is shutting down permanently. It still stops its resources, which then move to other nodes.
-    /// </summary>
-    public void OnKeeperLeaves(Instant now, INodeEffects effects)
-    {
-        BeginInput(now, effects);
-        _resources.Failover.OnKeeperLeaving(_resources);
-        EndInput();
-    }
-
     /// <summary>True if no resource is left on this node.</summary>
     public bool HoldsNoResources => _resources.Failover.HoldsNothing;
 
-    /// <summary>Reports that the keeper has started a resource.</summary>
-    public void OnResourceStarted(Instant now, string name, ulong startNumber, INodeEffects effects)
+    /// <inheritdoc cref="FailoverNode.OnKeeperEvent"/>
+    public void OnKeeperEvent(Instant now, KeeperEvent keeperEvent, INodeEffects effects)
     {
         BeginInput(now, effects);
-        _resources.Failover.OnStarted(name, startNumber, _resources);
+        _resources.Failover.OnKeeperEvent(keeperEvent, _resources);
         EndInput();
     }
+
+    /// <summary>
+    /// Reports the inventory of a keeper that has connected: first the runs that have ended, perhaps unnoticed, and then the active ones.
+    /// All others count as lost. The times in it must be on this node's clock.
+    /// </summary>
+    /// <param name="heldByClients">The resources that local clients serve.</param>
+    public void OnKeeperInventory(
+        Instant now, IReadOnlyList<HeldResourceStatus> inventory, IEnumerable<HeldResource> heldByClients, INodeEffects effects)
+    {
+        foreach (var ended in inventory.Where(static run => run.HasEnded)) OnKeeperEvent(now, ended.ToStopped(), effects);
+        var held = inventory.Where(static run => !run.HasEnded).Select(run =>
+            new HeldResource(_resources.Failover.Self, run.Name, run.Hold, run.State is HeldState.Running)
+            {
+                IsExclusive = run.Exclusive,
+                IsOnHold = run.InMaintenance,
+                Policy = run.Policy ?? LeaseExpiryPolicy.Stop,
+            });
+        OnKeeper(now, [.. held, .. heldByClients], effects);
+        foreach (var run in inventory)
+        {
+            if (run.CoveredAtNs is { } coveredAt) OnKeeperEvent(now, new KeeperEvent.Suspended(run.Name, run.Hold, coveredAt), effects);
+        }
+    }
+
+    /// <inheritdoc cref="FailoverNode.FindResource"/>
+    public ResourceSpec? FindResource(string name) => _resources.Failover.FindResource(name);
 
     /// <inheritdoc cref="RideThrough.SetGrace"/>
     public void SetGrace(TimeSpan grace) => _resources.Failover.RideThrough.SetGrace(grace);
 
     /// <inheritdoc cref="RideThrough.OnKeeperConnected"/>
     public void SetKeeperCanSuspend(bool canSuspend) => _resources.Failover.RideThrough.OnKeeperConnected(canSuspend);
-
-    /// <inheritdoc cref="RideThrough.OnPolicySet"/>
-    public void OnLapsePolicySet(Instant now, string name, ulong startNumber, LapsePolicy policy, INodeEffects effects)
-    {
-        BeginInput(now, effects);
-        _resources.Failover.RideThrough.OnPolicySet(name, startNumber, policy);
-        EndInput();
-    }
-
-    /// <summary>Reports that the keeper has suspended a resource. See <see cref="RideThrough.OnSuspended"/>.</summary>
-    public void OnResourceSuspended(Instant now, string name, ulong startNumber, Instant coveredAt, INodeEffects effects)
-    {
-        BeginInput(now, effects);
-        _resources.Failover.RideThrough.OnSuspended(name, startNumber, coveredAt);
-        EndInput();
-    }
-
-    /// <inheritdoc cref="FailoverNode.OnClaimsResolved"/>
-    public void OnClaimsResolved(Instant now, Operation.ClaimsResolved resolved, INodeEffects effects)
-    {
-        BeginInput(now, effects);
-        _resources.Failover.OnClaimsResolved(resolved, _resources);
-        EndInput();
-    }
-
-    /// <inheritdoc cref="FailoverNode.OnEndedInDoubt"/>
-    public void OnResourceEndedInDoubt(Instant now, string name, INodeEffects effects)
-    {
-        BeginInput(now, effects);
-        FailoverNode.OnEndedInDoubt(name, _resources);
-        EndInput();
-    }
 
     /// <inheritdoc cref="FailoverNode.OnKeeperFrozen"/>
     public void OnKeeperFrozen(Instant now, bool isFrozen, INodeEffects effects)
@@ -211,24 +196,6 @@ public sealed partial class MembershipNode
     {
         BeginInput(now, effects);
         _resources.Failover.OnStateDisk(isFull);
-        EndInput();
-    }
-
-    /// <summary>Reports that a resource held by the keeper is not running normally.</summary>
-    public void OnResourceTroubled(Instant now, Operation.Troubled troubled, INodeEffects effects)
-    {
-        BeginInput(now, effects);
-        _resources.Failover.OnTroubled(troubled);
-        EndInput();
-    }
-
-    /// <summary>
-    /// Reports that a missing prerequisite of a resource, such as a network link or a disk, is available again on this node.
-    /// </summary>
-    public void OnResourcePossible(Instant now, string name, INodeEffects effects)
-    {
-        BeginInput(now, effects);
-        _resources.Failover.OnPrerequisitesRestored(name);
         EndInput();
     }
 
@@ -261,22 +228,6 @@ public sealed partial class MembershipNode
     {
         BeginInput(now, effects);
         _resources.Failover.OnCopyStatus(status);
-        EndInput();
-    }
-
-    /// <summary>Reports that an agent waits for <see cref="INodeObserver.AnswerAttributeRequest"/>.</summary>
-    public void OnAttributeRequest(Instant now, DurableAttributeRequest request, INodeEffects effects)
-    {
-        BeginInput(now, effects);
-        _resources.Failover.OnAttributeRequest(request);
-        EndInput();
-    }
-
-    /// <summary>Reports that a resource has stopped completely on this node.</summary>
-    public void OnResourceEnded(Instant now, Operation.Ended ended, INodeEffects effects)
-    {
-        BeginInput(now, effects);
-        _resources.Failover.OnEnded(ended, _resources);
         EndInput();
     }
 

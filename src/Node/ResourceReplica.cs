@@ -1,4 +1,5 @@
 using Membership.Failover;
+using Membership.KeeperContract;
 using Membership.Links;
 using Membership.Replication;
 
@@ -95,21 +96,7 @@ internal sealed class ResourceReplica : TableReplica, IFailoverEffects
         if (_disturbances.OnLeaseRenewed(_now, until, Failover.RideThrough.Grace) is { } ended) Router.Observer.LogEvent(ended);
     }
 
-    void IFailoverEffects.StartResource(ResourceSpec spec, ulong startNumber, StartOptions options) =>
-        Router.Observer.StartResource(spec, startNumber, options);
-
-    void IFailoverEffects.AbandonResource(string name, ulong startNumber) => Router.Observer.AbandonResource(name, startNumber);
-
-    void IFailoverEffects.StopResource(string name, ulong startNumber, TimeSpan? within) =>
-        Router.Observer.StopResource(name, startNumber, within);
-
-    void IFailoverEffects.SetResourceHold(string name, ulong startNumber, bool isOnHold, ResourceSpec? active) =>
-        Router.Observer.SetResourceHold(name, startNumber, isOnHold, active);
-
-    void IFailoverEffects.SetLapsePolicy(string name, ulong startNumber, LapsePolicy policy) =>
-        Router.Observer.SetLapsePolicy(name, startNumber, policy);
-
-    void IFailoverEffects.ResumeResource(string name, ulong startNumber) => Router.Observer.ResumeResource(name, startNumber);
+    void IFailoverEffects.SendToKeeper(KeeperCommand command) => Router.Observer.SendToKeeper(command);
 
     void IFailoverEffects.EndHoldDown(NodeId node) => Router.EndHoldDown(node);
 
@@ -117,8 +104,6 @@ internal sealed class ResourceReplica : TableReplica, IFailoverEffects
 
     void IFailoverEffects.OrderCopy(string name, ulong startNumber, ulong number, CopyOrder order) =>
         Router.Observer.OrderCopy(name, startNumber, number, order);
-
-    void IFailoverEffects.AnswerAttributeRequest(ulong number, string? value) => Router.Observer.AnswerAttributeRequest(number, value);
 
     void IFailoverEffects.StopRenewingLeases() => Router.StopRenewingLeases();
 

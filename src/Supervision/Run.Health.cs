@@ -143,9 +143,9 @@ public sealed partial class Run
 
     private void RetryCheck(HealthCheckResult result)
     {
-        var isAlreadyReported = Record.InMaintenance && _problem is { Kind: HeldResourceProblem.CheckFailsInMaintenance };
+        var isAlreadyReported = Record.InMaintenance && _problem is { Kind: Trouble.CheckFailsOnHold };
         if (Now.Since(_series.BeganAt) >= ProblemReportDelay && !isAlreadyReported)
-            ReportProblem(result.Health is Health.NoResponse ? HeldResourceProblem.Unknown : HeldResourceProblem.Starting, result.Message);
+            ReportProblem(result.Health is Health.NoResponse ? Trouble.Unknown : Trouble.Starting, result.Message);
         _checkStep = CheckStep.AwaitingRetry;
         Arm(RunTimer.CheckRetry, NoResponsePolicy.RetryInterval);
     }
@@ -154,7 +154,7 @@ public sealed partial class Run
         Interrupt(new StopCause(kind, result.Message, StopTimeout), awaitsResult: false);
 
     private void ReportFailureInMaintenance(HealthCheckResult result) => ReportProblem(
-        result.IsStopped ? HeldResourceProblem.StoppedInMaintenance : HeldResourceProblem.CheckFailsInMaintenance, result.Message);
+        result.IsStopped ? Trouble.StoppedOnHold : Trouble.CheckFailsOnHold, result.Message);
 
     private static RunFailureKind Classify(HealthCheckResult result) => result switch
     {

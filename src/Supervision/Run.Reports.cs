@@ -10,10 +10,10 @@ public sealed partial class Run
     private static readonly TimeSpan ProblemReportIntervalMin = TimeSpan.FromSeconds(10);
 
     private string _description = "is starting";
-    private (HeldResourceProblem Kind, string Reason, long ReportedAt)? _problem;
+    private (Trouble Kind, string Reason, long ReportedAt)? _problem;
     private bool _survivesFencing;
 
-    internal bool IsStuck => _problem is { Kind: HeldResourceProblem.Stuck };
+    internal bool IsStuck => _problem is { Kind: Trouble.Stuck };
 
     internal HeldResourceStatus Describe()
     {
@@ -56,10 +56,10 @@ public sealed partial class Run
     private void ReportStuck(string reason)
     {
         _description = $"the stop failed and is being retried: {reason}";
-        ReportProblem(HeldResourceProblem.Stuck, reason);
+        ReportProblem(Trouble.Stuck, reason);
     }
 
-    private void ReportProblem(HeldResourceProblem kind, string reason)
+    private void ReportProblem(Trouble kind, string reason)
     {
         if (_problem is { } known && known.Kind == kind
             && (known.Reason == reason || Now.Since(known.ReportedAt) < ProblemReportIntervalMin))

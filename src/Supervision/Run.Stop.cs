@@ -90,7 +90,7 @@ public sealed partial class Run
         if (!IsStopRequested && AwaitsStopAfterFailure)
         {
             Enter(RunPhase.AwaitingStopCommand);
-            ReportProblem(HeldResourceProblem.Stopping, Cause.Reason);
+            ReportProblem(Trouble.Stopping, Cause.Reason);
         }
         else Stop(_stopRequest ?? Cause);
     }
@@ -135,7 +135,7 @@ public sealed partial class Run
 
     private void OnSlowStop()
     {
-        if (_problem is null) ReportProblem(HeldResourceProblem.Stopping, Cause.Reason);
+        if (_problem is null) ReportProblem(Trouble.Stopping, Cause.Reason);
         Arm(RunTimer.StopTimeout, Cause.Timeout);
     }
 

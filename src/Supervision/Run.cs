@@ -96,7 +96,7 @@ public sealed partial class Run
             case (_, RunEvent.Exited exited): OnExited(exited); break;
             case (_, RunEvent.FreezeVerified freeze): OnFreezeVerified(freeze.HasEscapedProcesses); break;
             case (RunPhase.ResolvingClaims, RunEvent.ActionFailed failed): EndUntouched(ToCause(failed)); break;
-            case (RunPhase.Starting, RunEvent.WaitsAsBackup backup): ReportProblem(HeldResourceProblem.Backup, backup.Reason); break;
+            case (RunPhase.Starting, RunEvent.WaitsAsBackup backup): ReportProblem(Trouble.Backup, backup.Reason); break;
             case (_, RunEvent.WaitsAsBackup): break;
             case (RunPhase.Cancelling, _): OnCancelled(); break;
             case (RunPhase.Starting, RunEvent.Started started): OnStarted(started.HasHealthCheck); break;

@@ -1,6 +1,7 @@
 using Membership.Cpg;
 using Membership.Dlm;
 using Membership.Failover;
+using Membership.KeeperContract;
 using Membership.Links;
 using Membership.Node;
 using Membership.Quorum;
@@ -265,10 +266,7 @@ internal sealed class TestNode(TestClusterEnvironment world, NodeTable table, in
 
     void INodeObserver.ResourcesChanged(FailoverState state) => ResourceChanges.Raise();
 
-    void INodeObserver.StartResource(ResourceSpec spec, ulong startNumber, StartOptions options) =>
-        Consumers?.Start(spec, startNumber);
-
-    void INodeObserver.StopResource(string name, ulong startNumber, TimeSpan? within) => Consumers?.Stop(name, startNumber, within);
+    void INodeObserver.SendToKeeper(KeeperCommand command) => Consumers?.HandleCommand(command);
 
     void INodeObserver.LeaseRenewed(Instant until) => Consumers?.LeaseExpiry = until;
 

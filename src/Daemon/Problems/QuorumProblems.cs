@@ -1,4 +1,5 @@
 using Membership.Failover;
+using Membership.KeeperContract;
 using Membership.Totem;
 using Membership.V1;
 using ProtocolVersions = Membership.Quorum.ProtocolVersions;
@@ -66,7 +67,8 @@ internal static class QuorumProblems
                 $"First start: the cluster waits for all nodes, and has no quorum until then "
                 + $"({present} of {quorum.Members.Count} present).",
                 "Start the missing nodes. Only if you are certain that they are down, run `mbr quorum cancel-wait-for-all`.");
-        var kept = facts.Resources?.State.SuspendedResources.Where(static each => each.Value.Action == LapseAction.Run).ToList() ?? [];
+        var kept = facts.Resources?.State.SuspendedResources.Where(static each => each.Value.Action == LeaseExpiryAction.Run).ToList()
+            ?? [];
         var consequence = kept.Count > 0 ? $"starts no services, but still runs {NameListFormatter.Join([.. kept.Select(static each => each.Key)])}"
             : facts.Configuration.Resources.Count > 0 ? "runs no services" : "is inactive";
         return new Problem(

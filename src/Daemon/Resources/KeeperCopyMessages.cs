@@ -69,9 +69,6 @@ internal static class KeeperCopyMessages
         };
     }
 
-    public static DurableAttributeRequest Convert(KeeperEvent.AttributeRequest request) =>
-        new(request.Name, request.Number, request.Key, request.IsWrite, request.Value);
-
     private static CopyReference Convert(CopyId copy) => new(copy.Node.Value, copy.Identity);
 
     private static CopyId Convert(CopyReference copy) => new(ToNode(copy.Node), copy.Identity);

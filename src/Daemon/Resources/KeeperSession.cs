@@ -303,7 +303,7 @@ internal sealed class KeeperSession(
         try
         {
             KeeperSessionLog.ShuttingDown(logger, node);
-            await host.InvokeAsync(loop => loop.Node.OnKeeperLeaves(loop.Now, loop), cancellationToken);
+            await host.InvokeAsync(loop => loop.Node.OnKeeperEvent(loop.Now, new KeeperEvent.Leaving(), loop), cancellationToken);
             await feed.WaitUntilResourcesStoppedAsync(host, cancellationToken);
             await link.SendAsync(new KeeperCommand.Leave(), cancellationToken);
         }
@@ -324,7 +324,8 @@ internal sealed class KeeperSession(
     {
         try
         {
-            if (!holding.Resources.Any(IsActive)) await Task.WhenAny(first, Task.Delay(FirstScanTimeout, time, cancellationToken));
+            if (holding.Resources.All(static run => run.HasEnded))
+                await Task.WhenAny(first, Task.Delay(FirstScanTimeout, time, cancellationToken));
             await ReportInventoryAsync(holding, watchdogController, cancellationToken);
         }
         catch (Exception exception) when (exception is OperationCanceledException or RingStoppedException)
@@ -335,7 +336,7 @@ internal sealed class KeeperSession(
 
     private Task ReportInventoryAsync(KeeperEvent.Inventory holding, KeeperWatchdogClient watchdog, CancellationToken cancellationToken)
     {
-        KeeperSessionLog.Connected(logger, node, directory, holding.Resources.Count(IsActive));
+        KeeperSessionLog.Connected(logger, node, directory, holding.Resources.Count(static run => !run.HasEnded));
         feed.SetKeeperStatus(true, holding.Version);
         return host.InvokeAsync(loop => ReportKeeperState(loop, holding, watchdog), cancellationToken);
     }
@@ -344,34 +345,17 @@ internal sealed class KeeperSession(
     {
         switch (keeperEvent)
         {
-            case KeeperEvent.Running running:
-                return host.InvokeAsync(loop => loop.Node.OnResourceStarted(loop.Now, running.Name, running.Hold, loop), cancellationToken);
-            case KeeperEvent.Stopped stopped:
-                if (stopped.Failed) KeeperSessionLog.ResourceFailed(logger, node, stopped.Name, stopped.Reason);
-                return host.InvokeAsync(loop => ReportEnd(loop, stopped), cancellationToken);
-            case KeeperEvent.ClaimsResolved resolved:
-                var claims = new Operation.ClaimsResolved(
-                    resolved.Name, resolved.Hold, [.. resolved.Claims.Select(ResourceClaim.Parse).OfType<ResourceClaim>()]);
-                return host.InvokeAsync(loop => loop.Node.OnClaimsResolved(loop.Now, claims, loop), cancellationToken);
-            case KeeperEvent.Troubled troubled:
-                if (troubled.Trouble != HeldResourceProblem.Backup)
-                    KeeperSessionLog.ResourceUnhealthy(logger, node, troubled.Name, troubled.Reason);
-                var trouble = new Operation.Troubled(troubled.Name, troubled.Hold, ToTrouble(troubled.Trouble), troubled.Reason)
-                {
-                    SurvivesFencing = troubled.SurvivesFencing,
-                };
-                return host.InvokeAsync(loop => loop.Node.OnResourceTroubled(loop.Now, trouble, loop), cancellationToken);
-            case KeeperEvent.ExpiryPolicySet set:
-                return host.InvokeAsync(
-                    loop => loop.Node.OnLapsePolicySet(loop.Now, set.Name, set.Hold, KeeperLapseMessages.Convert(set.Policy), loop),
-                    cancellationToken);
+            case KeeperEvent.Stopped { Failed: true } stopped:
+                KeeperSessionLog.ResourceFailed(logger, node, stopped.Name, stopped.Reason);
+                break;
+            case KeeperEvent.Troubled { Trouble: not Trouble.Backup } troubled:
+                KeeperSessionLog.ResourceUnhealthy(logger, node, troubled.Name, troubled.Reason);
+                break;
             case KeeperEvent.Suspended suspended:
                 return host.InvokeAsync(
-                    loop => ReportSuspension(loop, suspended.Name, suspended.Hold, suspended.CoveredAtNs), cancellationToken);
-            case KeeperEvent.Resumed:
-                return Task.CompletedTask;
-            case KeeperEvent.PrerequisitesRestored possible:
-                return host.InvokeAsync(loop => loop.Node.OnResourcePossible(loop.Now, possible.Name, loop), cancellationToken);
+                    loop => loop.Node.OnKeeperEvent(
+                        loop.Now, suspended with { CoveredAtNs = ToNodeTime(loop, suspended.CoveredAtNs) }, loop),
+                    cancellationToken);
             case KeeperEvent.Readiness readiness:
                 return host.InvokeAsync(
                     loop => loop.Node.OnReadiness(loop.Now, KeeperReadiness.Convert(readiness), loop), cancellationToken);
@@ -381,74 +365,29 @@ internal sealed class KeeperSession(
             case KeeperEvent.CopyObserved copy:
                 return host.InvokeAsync(
                     loop => loop.Node.OnCopyStatus(loop.Now, KeeperCopyMessages.Convert(copy), loop), cancellationToken);
-            case KeeperEvent.AttributeRequest request:
-                return host.InvokeAsync(
-                    loop => loop.Node.OnAttributeRequest(loop.Now, KeeperCopyMessages.Convert(request), loop), cancellationToken);
             case KeeperEvent.Pong:
                 return Task.CompletedTask;
             case KeeperEvent.Rejected rejected:
                 KeeperSessionLog.CommandRejected(logger, node, rejected.Reason);
                 return Task.CompletedTask;
-            default: throw new System.Diagnostics.UnreachableException($"unexpected keeper event: {keeperEvent}");
         }
+
+        return host.InvokeAsync(loop => loop.Node.OnKeeperEvent(loop.Now, keeperEvent, loop), cancellationToken);
     }
 
-    /// <summary>
-    /// Reports the keeper's state to the node: first the resources that ended without the node's knowledge, then those still active. The
-    /// node treats all others as lost.
-    /// </summary>
     private void ReportKeeperState(RingLoop loop, KeeperEvent.Inventory holding, KeeperWatchdogClient watchdog)
     {
         watchdog.ReportTimeout(loop);
-        foreach (var ended in holding.Resources.Where(resource => !IsActive(resource)))
-        {
-            var stopped = new KeeperEvent.Stopped(ended.Name, ended.Hold, ended.Reason, ended.State == HeldState.Failed, ended.LeaseEnded);
-            ReportEnd(loop, stopped with { InDoubt = ended.InDoubt });
-        }
-        var held = holding.Resources.Where(IsActive)
-            .Select(resource =>
-                new Failover.HeldResource(
-                    self, resource.Name, resource.Hold, resource.State == HeldState.Running)
-                {
-                    IsExclusive = resource.Exclusive,
-                    IsOnHold = resource.InMaintenance,
-                    Policy = KeeperLapseMessages.Convert(resource.Policy),
-                });
-        loop.Node.OnKeeper(loop.Now, [.. held, .. feed.Consumers?.HeldResources ?? []], loop);
-        foreach (var resource in holding.Resources)
-        {
-            if (resource.CoveredAtNs is { } coveredAt) ReportSuspension(loop, resource.Name, resource.Hold, coveredAt);
-        }
-
+        var runs = holding.Resources.Select(run => run.CoveredAtNs is { } at ? run with { CoveredAtNs = ToNodeTime(loop, at) } : run);
+        loop.Node.OnKeeperInventory(loop.Now, [.. runs], feed.Consumers?.HeldResources ?? [], loop);
         foreach (var confirmation in feed.TakeRecoveredConfirmations())
             loop.Node.Operate(loop.Now, ToOperation(confirmation), loop);
         _firstReport.TrySetResult();
     }
 
-    private static void ReportSuspension(RingLoop loop, string name, ulong hold, long coveredAtNs) =>
-        loop.Node.OnResourceSuspended(loop.Now, name, hold, loop.Clock.ToInstant(coveredAtNs), loop);
+    private static long ToNodeTime(RingLoop loop, long monotonicNs) => loop.Clock.ToInstant(monotonicNs).Nanoseconds;
 
     private static Operation ToOperation(Absence recovered) => recovered.IsDeparture
         ? new Operation.DepartureRecalled(recovered.Node, recovered.Id)
         : new Operation.ConfirmAbsence(recovered.Node, recovered.Id, false);
-
-    private static bool IsActive(HeldResourceStatus resource) =>
-        resource.State is HeldState.Starting or HeldState.Running or HeldState.Stopping;
-
-    private static Trouble ToTrouble(HeldResourceProblem trouble) => trouble switch
-    {
-        HeldResourceProblem.Starting => Trouble.Starting,
-        HeldResourceProblem.Stopping => Trouble.Stopping,
-        HeldResourceProblem.Stuck => Trouble.Stuck,
-        HeldResourceProblem.Backup => Trouble.Backup,
-        HeldResourceProblem.CheckFailsInMaintenance => Trouble.CheckFailsOnHold,
-        HeldResourceProblem.StoppedInMaintenance => Trouble.StoppedOnHold,
-        _ => Trouble.Unknown,
-    };
-
-    private static void ReportEnd(RingLoop loop, KeeperEvent.Stopped stopped)
-    {
-        if (stopped.InDoubt) loop.Node.OnResourceEndedInDoubt(loop.Now, stopped.Name, loop);
-        loop.Node.OnResourceEnded(loop.Now, new(stopped.Name, stopped.Hold, stopped.Failed, stopped.LeaseEnded, stopped.Reason), loop);
-    }
 }

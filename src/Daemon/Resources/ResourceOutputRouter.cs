@@ -197,17 +197,9 @@ internal sealed class ResourceOutputRouter : IDisposable
         _lease?.WriteDeadline(until);
     }
 
-    /// <summary>Queues a command to start a resource. Called on the ring thread.</summary>
-    public void EnqueueResourceStart(ResourceSpec spec, ulong hold, StartOptions options = default) =>
-        EnqueueCommand(new KeeperCommand.Start(
-            spec.Name, hold, spec.Type, spec.Settings, (long)spec.StopTimeout.TotalMilliseconds, LeaseLapseCount, spec.Exclusive)
-        {
-            Claims = options.AcceptedClaims?.Select(static claim => claim.ToString()).ToList(),
-            Continues = options.ContinuedNumber,
-        });
-
-    /// <summary>Queues the end of a hold without a stop. Called on the ring thread.</summary>
-    public void EnqueueAbandon(string name, ulong hold) => EnqueueCommand(new KeeperCommand.Abandon(name, hold));
+    /// <summary>Queues a command of the node, under the present lease. Called on the ring thread.</summary>
+    public void SendToKeeper(KeeperCommand command) => EnqueueCommand(
+        _lease is { } page ? command.BindToLease(page.ExpiryCount, LeasePage.MonotonicNowNs >= page.ReadDeadline()) : command);
 
     /// <summary>
     /// The lapse count of the lease under which a command is issued. An expired lease adds one, because the page counts that lapse only at
@@ -216,36 +208,12 @@ internal sealed class ResourceOutputRouter : IDisposable
     private long? LeaseLapseCount =>
         _lease is { } page ? page.ExpiryCount + (LeasePage.MonotonicNowNs >= page.ReadDeadline() ? 1 : 0) : null;
 
-    /// <summary>Queues a command to stop a resource. Called on the ring thread.</summary>
-    public void EnqueueResourceStop(string name, ulong hold, TimeSpan? within) =>
-        EnqueueCommand(new KeeperCommand.Stop(name, hold, (long?)within?.TotalMilliseconds));
-
-    /// <summary>Tells the keeper whether an operator has put a resource on hold. Called on the ring thread.</summary>
-    public void EnqueueResourceHold(string name, ulong startNumber, bool isOnHold, ResourceSpec? active = null)
-    {
-        var target = active is null || isOnHold ? null : new KeeperCommand.AddScanTarget(name, active.Type, active.Settings);
-        EnqueueCommand(new KeeperCommand.SetMaintenance(name, startNumber, isOnHold, target));
-    }
-
-    /// <summary>Queues what the keeper does with a resource when the lease expires. Called on the ring thread.</summary>
-    public void EnqueueLapsePolicy(string name, ulong hold, LapsePolicy policy) =>
-        EnqueueCommand(new KeeperCommand.SetExpiryPolicy(name, hold, KeeperLapseMessages.Convert(policy)));
-
-    /// <summary>Queues the end of a suspension, which is valid only under the present lease. Called on the ring thread.</summary>
-    public void EnqueueResume(string name, ulong hold)
-    {
-        if (_lease is { } page) EnqueueCommand(new KeeperCommand.Resume(name, hold, page.ExpiryCount));
-    }
-
     /// <summary>Returns the name of a node in the active configuration.</summary>
     public Func<NodeId, string> GetNodeName { get; set; } = static node => $"{node}";
 
     /// <summary>Queues an order for a local copy of a resource with roles. Called on the ring thread.</summary>
     public void EnqueueCopyOrder(string name, ulong hold, ulong number, CopyOrder order) =>
         EnqueueCommand(KeeperCopyMessages.CreateCommand(name, hold, number, order, GetNodeName));
-
-    /// <summary>Queues the value of a durable attribute for the agent that waits for it. Called on the ring thread.</summary>
-    public void EnqueueAttributeAnswer(ulong number, string? value) => EnqueueCommand(new KeeperCommand.AttributeAnswer(number, value));
 
     /// <summary>
     /// Queues a fencing task. A status query needs no lease, so even a node that may not fence can send one. Called on the ring thread.

@@ -5,6 +5,7 @@ using Membership.Daemon.Balancing;
 using Membership.Daemon.Configuration;
 using Membership.Daemon.Views;
 using Membership.Failover;
+using Membership.KeeperContract;
 using Membership.Links;
 using Membership.Requests;
 using Proto = Membership.V1;
@@ -84,16 +85,21 @@ internal sealed class ResourceStateMapper(CurrentConfiguration configuration, Qu
                 ? resource with { Reason = $"{resource.Reason} (fencing begins in {turn}s)" }
                 : resource;
 
-    private static ResourceStatus DescribeSuspension(ResourceSnapshot known, ResourceStatus resource, LapsePolicy policy)
+    private static ResourceStatus DescribeSuspension(ResourceSnapshot known, ResourceStatus resource, LeaseExpiryPolicy policy)
     {
-        var treatment = policy.Action switch { LapseAction.Silence => "silenced", LapseAction.Freeze => "frozen", _ => "still running" };
+        var treatment = policy.Action switch
+        {
+            LeaseExpiryAction.Silence => "silenced",
+            LeaseExpiryAction.Freeze => "frozen",
+            _ => "still running",
+        };
         var end = policy.Grace is not { } grace ? "it is kept because of a hold"
             : known.GetSecondsUntil(known.State.LeaseEnd + grace) is { } left
                 ? $"it is stopped unless quorum returns within the grace ({left}s left)"
             : "it is being stopped, because the grace has passed";
         return resource with
         {
-            State = policy.Action == LapseAction.Run ? resource.State : ResourceState.Blocked,
+            State = policy.Action == LeaseExpiryAction.Run ? resource.State : ResourceState.Blocked,
             Reason = $"{treatment} on this node, which has no quorum; {end}",
             Code = ReasonCodes.Suspended,
         };

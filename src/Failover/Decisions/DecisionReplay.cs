@@ -6,7 +6,7 @@ namespace Membership.Failover;
 
 /// <summary>Replays a <see cref="DecisionLog"/> and finds the first decision that differs from the recorded one.</summary>
 /// <remarks>Views that began below <see cref="ProtocolVersions.Oldest"/> are skipped, because other rules decided in them.</remarks>
-public sealed class DecisionReplay : IFailoverEffects
+public sealed class DecisionReplay
 {
     private readonly NodeId _self;
     private readonly Dictionary<string, string> _recorded = new(StringComparer.Ordinal);
@@ -47,31 +47,6 @@ public sealed class DecisionReplay : IFailoverEffects
         }
 
         return count;
-    }
-
-    void IFailoverEffects.StartResource(ResourceSpec spec, ulong startNumber, StartOptions options)
-    {
-        // A replay starts nothing.
-    }
-
-    void IFailoverEffects.StopResource(string name, ulong startNumber, TimeSpan? within)
-    {
-        // A replay stops nothing.
-    }
-
-    void IFailoverEffects.SubmitOperation(ReadOnlySpan<byte> operation)
-    {
-        // The log already contains the operations that were ordered.
-    }
-
-    void IFailoverEffects.OperationDone(ulong number)
-    {
-        // No client is waiting.
-    }
-
-    void IFailoverEffects.ResourcesChanged(FailoverState state)
-    {
-        // The replay reads the state from the node.
     }
 
     private DecisionDifference? Replay(int index, DecisionStep step)
@@ -129,7 +104,7 @@ public sealed class DecisionReplay : IFailoverEffects
 
     private DecisionDifference? Settle(int index, DecisionStep step)
     {
-        _node!.Settle(step.At, this);   // set by the first view
+        _node!.Settle(step.At, DiscardedEffects.Instance);   // set by the first view
         DecisionText.Apply(_recorded, step.Decided);
         Dictionary<string, string> current = new(StringComparer.Ordinal);
         DecisionText.TakeChanges(current, _node.State);

@@ -4,7 +4,7 @@ using Membership.Links;
 namespace Membership.Failover.Lifecycle;
 
 /// <summary>The policy that an instance should have in the keeper, and the terms that its grant should have in the table.</summary>
-internal readonly record struct LapsePlan(LapsePolicy Policy, LapseTerms Terms);
+internal readonly record struct LapsePlan(LeaseExpiryPolicy Policy, LapseTerms Terms);
 
 /// <summary>Decides how each instance on one node rides through an expiry of that node's lease. It changes nothing.</summary>
 internal sealed class LapsePlanner
@@ -17,7 +17,7 @@ internal sealed class LapsePlanner
     private readonly HashSet<Instance> _sharingLocks = [];
     private readonly HashSet<Instance> _exclusiveGroups = [];   // by their heads
     private readonly HashSet<Instance> _awaitedGroups = [];     // by their heads
-    private readonly Dictionary<Instance, LapseAction> _actions = [];
+    private readonly Dictionary<Instance, LeaseExpiryAction> _actions = [];
 
     /// <param name="neverFrozen">The instances that opt out of freezing.</param>
     public LapsePlanner(InstanceCatalog catalog, NodeId node, TimeSpan grace, IReadOnlySet<string> neverFrozen)
@@ -37,40 +37,40 @@ internal sealed class LapsePlanner
     public LapsePlan Plan(Instance instance)
     {
         var (spec, head, action) = (instance.Spec, instance.FindHead(), ChooseAction(instance));
-        if (action == LapseAction.Stop) return new LapsePlan(LapsePolicy.Stop, default);
+        if (action == LeaseExpiryAction.Stop) return new LapsePlan(LeaseExpiryPolicy.Stop, default);
 
         // A silenced address serves nobody, but must not leave the held service behind it. No other node can run this node's copy.
         var isKept = _keptForHold.Contains(instance);
         var isGuarded = spec.Exclusive || (isKept && spec.CopyOf is null && !_catalog[instance].Activity.IsHeld)
-            || (action == LapseAction.Run && spec.CopyOf is null && (isKept || _exclusiveGroups.Contains(head)));
+            || (action == LeaseExpiryAction.Run && spec.CopyOf is null && (isKept || _exclusiveGroups.Contains(head)));
 
         // An address that fails takes its group along, so it waits as long as that group would for an absent node.
         var isCostlyToMove = isKept || _exclusiveGroups.Contains(head) || _awaitedGroups.Contains(head);
-        var policy = new LapsePolicy(
-            action, isKept ? null : _grace, isGuarded, [.. ListSupports(instance).Select(static each => each.Name)])
+        var policy = new LeaseExpiryPolicy(
+            action, isKept ? null : (long)_grace.TotalMilliseconds, isGuarded, [.. ListSupports(instance).Select(static each => each.Name)])
         {
-            CarrierGrace = spec.Capabilities.IsAddress && isCostlyToMove ? _grace : TimeSpan.Zero,
+            CarrierGraceMs = (long)(spec.Capabilities.IsAddress && isCostlyToMove ? _grace : TimeSpan.Zero).TotalMilliseconds,
         };
         var isAwaited = !isGuarded && _grace > TimeSpan.Zero && _awaitedGroups.Contains(head);
         return new LapsePlan(policy, isAwaited ? LapseTerms.Create(LapseKind.Awaited, _grace) : policy.RequiredTerms);
     }
 
-    private LapseAction ChooseAction(Instance instance)
+    private LeaseExpiryAction ChooseAction(Instance instance)
     {
         if (_actions.TryGetValue(instance, out var known)) return known;
-        _actions[instance] = LapseAction.Stop;   // ends a cycle of with_copy, which only damaged bytes can form
+        _actions[instance] = LeaseExpiryAction.Stop;   // ends a cycle of with_copy, which only damaged bytes can form
         var (spec, type) = (instance.Spec, instance.Spec.Capabilities);
         var isKept = _keptForHold.Contains(instance);
         var mustStop = !isKept && (_grace == TimeSpan.Zero || _sharingLocks.Contains(instance)
-            || ListSupports(instance).Any(support => ChooseAction(support) == LapseAction.Stop));
+            || ListSupports(instance).Any(support => ChooseAction(support) == LeaseExpiryAction.Stop));
         var keepsRunning = isKept || spec.CopyOf is not null || spec.Exclusive || _exclusiveGroups.Contains(instance.FindHead())
             || (spec.IsPrimaryRole && type.KeepsInSyncSet);
         return _actions[instance] =
-            mustStop || type.RunsInClient ? LapseAction.Stop
-            : type.IsSilencedByKernel ? LapseAction.Silence
-            : keepsRunning ? LapseAction.Run
-            : type.CanFreeze && !_neverFrozen.Contains(instance.Name) ? LapseAction.Freeze
-            : LapseAction.Stop;
+            mustStop || type.RunsInClient ? LeaseExpiryAction.Stop
+            : type.IsSilencedByKernel ? LeaseExpiryAction.Silence
+            : keepsRunning ? LeaseExpiryAction.Run
+            : type.CanFreeze && !_neverFrozen.Contains(instance.Name) ? LeaseExpiryAction.Freeze
+            : LeaseExpiryAction.Stop;
     }
 
     private void AddWithSupports(HashSet<Instance> set, Instance instance)

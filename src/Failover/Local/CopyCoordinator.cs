@@ -25,7 +25,7 @@ internal sealed class CopyCoordinator(ReplicaContext context, KeeperTracker keep
         UpdateReports();
     }
 
-    public void OnAttributeRequest(DurableAttributeRequest request)
+    public void OnAttributeRequest(KeeperEvent.AttributeRequest request)
     {
         GetRecord(request.Name).Attributes.Add(request);
         context.HasChanged = true;

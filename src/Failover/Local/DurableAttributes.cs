@@ -12,9 +12,9 @@ internal sealed class DurableAttributes(ReplicaContext context, RecordWriter wri
     /// <summary>The most requests that wait. Agents time out and call again, so the oldest one is dropped.</summary>
     private const int WaitingMax = 64;
 
-    private readonly Queue<DurableAttributeRequest> _waiting = new();
+    private readonly Queue<KeeperEvent.AttributeRequest> _waiting = new();
 
-    public void Add(DurableAttributeRequest request)
+    public void Add(KeeperEvent.AttributeRequest request)
     {
         if (_waiting.Count == WaitingMax) _waiting.Dequeue();
         _waiting.Enqueue(request);
@@ -57,7 +57,7 @@ internal sealed class DurableAttributes(ReplicaContext context, RecordWriter wri
                 return;
             }
 
-            effects.AnswerAttributeRequest(_waiting.Dequeue().Number, value);
+            effects.SendToKeeper(new KeeperCommand.AttributeAnswer(_waiting.Dequeue().Number, value));
         }
     }
 }

@@ -7,9 +7,9 @@ namespace Membership.Failover.Local;
 internal sealed class EntryLapse
 {
     /// <summary>The policy that the keeper was last sent. The next is sent only when the keeper has confirmed this one.</summary>
-    public LapsePolicy Sent { get; set; } = LapsePolicy.Stop;
+    public LeaseExpiryPolicy Sent { get; set; } = LeaseExpiryPolicy.Stop;
 
-    public LapsePolicy Confirmed { get; set; } = LapsePolicy.Stop;
+    public LeaseExpiryPolicy Confirmed { get; set; } = LeaseExpiryPolicy.Stop;
 
     /// <summary>The terms that cover whichever policy the keeper has.</summary>
     public LapseTerms TermsInKeeper => Sent.RequiredTerms.Union(Confirmed.RequiredTerms);

@@ -90,8 +90,8 @@ internal sealed class KeeperReconciler(ReplicaContext context, KeeperTracker kee
         }
 
         keeper.Add(instance.Name, new KeeperEntry(grant.StartNumber, isExclusive) { IsStopping = IsStopping(grant), Lapse = lapse });
-        if (IsStopping(grant)) effects.StopResource(instance.Name, grant.StartNumber, spec.StopTimeout);
-        else effects.StartResource(spec, grant.StartNumber, new StartOptions(instance.ResolvedClaims, grant.ContinuedNumber));
+        if (IsStopping(grant)) effects.SendToKeeper(CreateStop(instance.Name, grant.StartNumber, spec));
+        else effects.SendToKeeper(CreateStart(instance, grant));
     }
 
     /// <summary>
@@ -120,7 +120,7 @@ internal sealed class KeeperReconciler(ReplicaContext context, KeeperTracker kee
         if (!keeper.Entries.TryGetValue(instance.Name, out var entry) || entry.StartNumber != grant.StartNumber) return;
         if (entry.RequestedExclusivity is not { } requested || requested == spec.Exclusive) return;
         entry.RequestedExclusivity = spec.Exclusive;
-        effects.StartResource(spec, grant.StartNumber, new StartOptions(instance.ResolvedClaims, grant.ContinuedNumber));
+        effects.SendToKeeper(CreateStart(instance, grant));
     }
 
     private static void ReportExclusivity(in InstanceView instance, LocalGrant grant, KeeperEntry entry, IFailoverEffects effects)
@@ -141,20 +141,38 @@ internal sealed class KeeperReconciler(ReplicaContext context, KeeperTracker kee
     {
         if (entry.IsOnHold == isOnHold) return;
         entry.IsOnHold = isOnHold;
-        effects.SetResourceHold(name, entry.StartNumber, isOnHold, context.FindInstance(name)?.Spec);
+        var active = !isOnHold && context.FindInstance(name)?.Spec is { } spec
+            ? new KeeperCommand.AddScanTarget(name, spec.Type, spec.Settings)
+            : null;
+        effects.SendToKeeper(new KeeperCommand.SetMaintenance(name, entry.StartNumber, isOnHold, active));
     }
 
     private static void Abandon(string name, KeeperEntry entry, IFailoverEffects effects)
     {
         if (entry.IsAbandoned) return;
         (entry.IsAbandoned, entry.IsStopping) = (true, true);
-        effects.AbandonResource(name, entry.StartNumber);
+        effects.SendToKeeper(new KeeperCommand.Abandon(name, entry.StartNumber));
     }
 
     private void Stop(string name, KeeperEntry entry, IFailoverEffects effects)
     {
         if (entry.IsStopping) return;
         entry.IsStopping = true;
-        effects.StopResource(name, entry.StartNumber, context.FindInstance(name)?.Spec.StopTimeout);
+        effects.SendToKeeper(CreateStop(name, entry.StartNumber, context.FindInstance(name)?.Spec));
     }
+
+    private static KeeperCommand.Start CreateStart(in InstanceView instance, LocalGrant grant)
+    {
+        var spec = instance.Spec;
+        return new KeeperCommand.Start(spec.Name, grant.StartNumber, spec.Type, spec.Settings, (long)spec.StopTimeout.TotalMilliseconds)
+        {
+            Exclusive = spec.Exclusive,
+            Claims = instance.ResolvedClaims?.Select(static claim => claim.ToString()).ToList(),
+            Continues = grant.ContinuedNumber,
+        };
+    }
+
+    /// <param name="spec">The resource as it is configured now, or null if it no longer is.</param>
+    private static KeeperCommand.Stop CreateStop(string name, ulong startNumber, ResourceSpec? spec) =>
+        new(name, startNumber, (long?)spec?.StopTimeout.TotalMilliseconds);
 }

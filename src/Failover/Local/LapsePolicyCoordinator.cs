@@ -28,7 +28,7 @@ internal sealed class LapsePolicyCoordinator(ReplicaContext context, KeeperTrack
         foreach (var (name, startNumber, _) in changed.Changes) keeper.Find(name, startNumber)?.Lapse.TermsSetAt = context.Position;
     }
 
-    public void OnPolicyConfirmed(string name, ulong startNumber, LapsePolicy policy)
+    public void OnPolicyConfirmed(string name, ulong startNumber, LeaseExpiryPolicy policy)
     {
         keeper.Find(name, startNumber)?.Lapse.Confirmed = policy;
         context.HasChanged = true;
@@ -50,7 +50,7 @@ internal sealed class LapsePolicyCoordinator(ReplicaContext context, KeeperTrack
             if (plan.Policy != lapse.Sent && lapse.Sent == lapse.Confirmed && MaySend(instance, grant, lapse, plan.Policy))
             {
                 lapse.Sent = plan.Policy;
-                effects.SetLapsePolicy(instance.Name, grant.StartNumber, plan.Policy);
+                effects.SendToKeeper(new KeeperCommand.SetExpiryPolicy(instance.Name, grant.StartNumber, plan.Policy));
             }
 
             var terms = plan.Terms.Union(lapse.TermsInKeeper);
@@ -64,7 +64,7 @@ internal sealed class LapsePolicyCoordinator(ReplicaContext context, KeeperTrack
     }
 
     /// <summary>A change in flight may weaken the terms that the table has now.</summary>
-    private bool MaySend(in InstanceView instance, LocalGrant grant, EntryLapse lapse, LapsePolicy policy) =>
+    private bool MaySend(in InstanceView instance, LocalGrant grant, EntryLapse lapse, LeaseExpiryPolicy policy) =>
         lapse.TermsInKeeper.Covers(policy.RequiredTerms)
         || (!_isChangeInFlight && grant.Terms.Covers(policy.RequiredTerms) && lapse.TermsSetAt is { } position
             && context.Table.AreTermsDurable(context.Self, instance.Spec, position));

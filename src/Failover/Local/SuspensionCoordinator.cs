@@ -13,7 +13,7 @@ internal sealed class SuspensionCoordinator(ReplicaContext context, KeeperTracke
     /// <summary>The end of this node's latest lease.</summary>
     public Instant LeaseEnd { get; private set; }
 
-    public Dictionary<string, LapsePolicy> ListSuspended() => keeper.Entries
+    public Dictionary<string, LeaseExpiryPolicy> ListSuspended() => keeper.Entries
         .Where(static entry => entry.Value is { IsStopping: false, Lapse.SuspendedAfter: not null })
         .ToDictionary(static entry => entry.Key, static entry => entry.Value.Lapse.Confirmed);
 
@@ -70,15 +70,15 @@ internal sealed class SuspensionCoordinator(ReplicaContext context, KeeperTracke
 
         // No other node can have had a grant meanwhile in these cases.
         var policy = entry.Lapse.Confirmed;
-        var isUncontested = policy.IsGuarded || spec.CopyOf is not null || _viewBeganAt < coveredAt;
+        var isUncontested = policy.Guarded || spec.CopyOf is not null || _viewBeganAt < coveredAt;
 
         // A process must not continue with what it knew before another node ran it. An address knows nothing.
         var mayHaveSuccessor = activity.LastGrantNumber != grant.Number
             || (spec.Only.Count != 1 && entry.Lapse.UnprovenAt >= coveredAt && !IsLastRecordedPrimary(spec, grant.Number));
-        if (!isUncontested && mayHaveSuccessor && policy.Action != LapseAction.Silence)
+        if (!isUncontested && mayHaveSuccessor && policy.Action != LeaseExpiryAction.Silence)
         {
             entry.IsStopping = true;
-            effects.StopResource(name, grant.Number, spec.StopTimeout);
+            effects.SendToKeeper(new KeeperCommand.Stop(name, grant.Number, (long)spec.StopTimeout.TotalMilliseconds));
             return false;
         }
 
@@ -87,7 +87,7 @@ internal sealed class SuspensionCoordinator(ReplicaContext context, KeeperTracke
         // The health checks that resume with the instance may need its address.
         if (policy.StandsOn.Any(support => Decide(support, effects))) return true;
         entry.Lapse.SuspendedAfter = null;
-        effects.ResumeResource(name, grant.Number);
+        effects.SendToKeeper(new KeeperCommand.Resume(name, grant.Number, KeeperCommand.Resume.Unbound));
         return false;
     }
 

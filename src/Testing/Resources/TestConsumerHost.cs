@@ -48,16 +48,10 @@ internal sealed class TestConsumerHost : IConsumerEffects
     }
 
     // Commands are deferred as in the daemon, so that they see a lease that the node renews in the same input.
-    public void Start(ResourceSpec spec, ulong startNumber)
+    public void HandleCommand(KeeperCommand command)
     {
-        var start = new KeeperCommand.Start(spec.Name, startNumber, spec.Type, spec.Settings, (long)spec.StopTimeout.TotalMilliseconds);
-        _node.Schedule(TimeSpan.Zero, _ => Apply(time => _table.Start(start, time)));
-    }
-
-    public void Stop(string name, ulong startNumber, TimeSpan? within)
-    {
-        var stop = new KeeperCommand.Stop(name, startNumber, (long?)within?.TotalMilliseconds);
-        _node.Schedule(TimeSpan.Zero, _ => Apply(time => _table.Stop(stop, time)));
+        if (command is KeeperCommand.Start start) _node.Schedule(TimeSpan.Zero, _ => Apply(time => _table.Start(start, time)));
+        if (command is KeeperCommand.Stop stop) _node.Schedule(TimeSpan.Zero, _ => Apply(time => _table.Stop(stop, time)));
     }
 
     /// <summary>Ends all leases, because the node is going down.</summary>
@@ -66,12 +60,8 @@ internal sealed class TestConsumerHost : IConsumerEffects
     // No consumer outlives a test node, so the next incarnation needs no record.
     string? IConsumerEffects.Persist(IReadOnlyList<ConsumerRecord> holds) => null;
 
-    void IConsumerEffects.NotifyNode(KeeperEvent keeperEvent) => _node.Schedule(TimeSpan.Zero, core =>
-    {
-        if (keeperEvent is KeeperEvent.Running running) core.OnResourceStarted(Now, running.Name, running.Hold, _node);
-        if (keeperEvent is KeeperEvent.Stopped ended)
-            core.OnResourceEnded(Now, new Operation.Ended(ended.Name, ended.Hold, ended.Failed, ended.LeaseEnded, ended.Reason), _node);
-    });
+    void IConsumerEffects.NotifyNode(KeeperEvent keeperEvent) =>
+        _node.Schedule(TimeSpan.Zero, core => core.OnKeeperEvent(Now, keeperEvent, _node));
 
     void IConsumerEffects.OnOffered(string name) => _node.Schedule(
         TimeSpan.Zero, core => core.Operate(Now, new Operation.ResourceCommand(name, ResourceAction.Clear, _node.Id), _node));

@@ -180,7 +180,7 @@ public class HealthCheckTests
                 "maintenance", WaitTimeout, () => keeper.Log[logged..].Contains("is in maintenance", StringComparison.Ordinal));
             server.Response = FakeHttpServer.Status(status);
             await daemon.WaitForEventAsync<KeeperEvent.Troubled>(each =>
-                each.Trouble == HeldResourceProblem.CheckFailsInMaintenance
+                each.Trouble == Trouble.CheckFailsOnHold
                 && each.Reason.Contains($"status {status}", StringComparison.Ordinal));
         }
 
@@ -233,7 +233,7 @@ public class HealthCheckTests
         systemd.Systemctl("restart", "--no-block", "web.service");
         await Eventually.HoldsAsync("the restart", WaitTimeout, () => systemd.Systemctl("is-active", "web.service").Code != 0);
         server.Response = FakeHttpServer.Status(503);
-        await daemon.WaitForEventAsync<KeeperEvent.Troubled>(static each => each.Trouble == HeldResourceProblem.Starting);
+        await daemon.WaitForEventAsync<KeeperEvent.Troubled>(static each => each.Trouble == Trouble.Starting);
         server.Response = FakeHttpServer.Status(200);
         ExternalCommand.Run(systemd.WrapperCommand[0], [.. systemd.WrapperCommand[1..], "rm", "/run/slow"]);
         await Eventually.HoldsAsync("the recovery", WaitTimeout, () => daemon.Events[^1] is KeeperEvent.Running);

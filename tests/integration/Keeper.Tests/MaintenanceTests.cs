@@ -32,7 +32,7 @@ public class MaintenanceTests
         var script = await StartScriptInMaintenanceAsync(keeper, daemon);
 
         File.Delete($"{script}.up");
-        await WaitForProblemAsync(daemon, HeldResourceProblem.StoppedInMaintenance);
+        await WaitForProblemAsync(daemon, Trouble.StoppedOnHold);
         ExternalCommand.Run(script, "start");
         await WaitForRecoveryAsync(daemon);
         Assert.Equal(["start", "start"], await File.ReadAllLinesAsync($"{script}.calls"));
@@ -79,7 +79,7 @@ public class MaintenanceTests
         var script = await StartScriptInMaintenanceAsync(keeper, daemon);
 
         File.Move(script, $"{script}.old");
-        await WaitForProblemAsync(daemon, HeldResourceProblem.CheckFailsInMaintenance);
+        await WaitForProblemAsync(daemon, Trouble.CheckFailsOnHold);
         File.Move($"{script}.old", script);
         await daemon.StopResourceAsync("web", 1);
 
@@ -101,7 +101,7 @@ public class MaintenanceTests
 
         var inventory = await next.WaitForEventAsync<KeeperEvent.Inventory>();
         Assert.True(inventory is { SupportsMaintenance: true, ReportsInactive: true, Resources: [{ InMaintenance: true }] });
-        await WaitForProblemAsync(next, HeldResourceProblem.StoppedInMaintenance);
+        await WaitForProblemAsync(next, Trouble.StoppedOnHold);
     }
 
     [Fact]
@@ -117,7 +117,7 @@ public class MaintenanceTests
         await SetMaintenanceAsync(daemon, true);
 
         await File.WriteAllTextAsync(sick, "");
-        await WaitForProblemAsync(daemon, HeldResourceProblem.CheckFailsInMaintenance);
+        await WaitForProblemAsync(daemon, Trouble.CheckFailsOnHold);
         _ = ProcessCalls.Kill(int.Parse(await File.ReadAllTextAsync(pid), CultureInfo.InvariantCulture), ProcessCalls.SignalKill);
 
         Assert.Contains("killed by signal 9", (await daemon.WaitForStoppedAsync(1)).Reason, StringComparison.Ordinal);
@@ -135,7 +135,7 @@ public class MaintenanceTests
             "web", 1, $$"""{"script":"{{script}}","check_interval_ms":50,"start_timeout_ms":2000}""", type: "script");
         await SetMaintenanceAsync(daemon, true);
 
-        await WaitForProblemAsync(daemon, HeldResourceProblem.StoppedInMaintenance);
+        await WaitForProblemAsync(daemon, Trouble.StoppedOnHold);
         await File.WriteAllTextAsync($"{script}.up", "");
         await WaitForRecoveryAsync(daemon);
     }
@@ -150,11 +150,11 @@ public class MaintenanceTests
         await first.WaitForRunningAsync(1);
         await SetMaintenanceAsync(first, true);
         Assert.Equal(0, systemd.Systemctl("stop", Unit).Code);
-        await WaitForProblemAsync(first, HeldResourceProblem.StoppedInMaintenance);
+        await WaitForProblemAsync(first, Trouble.StoppedOnHold);
         await keeper.KillKeeperAsync();
         await keeper.StartKeeperAsync();
         await using var daemon = await keeper.ConnectDaemonAsync();
-        await WaitForProblemAsync(daemon, HeldResourceProblem.StoppedInMaintenance);
+        await WaitForProblemAsync(daemon, Trouble.StoppedOnHold);
 
         Assert.Equal(0, systemd.Systemctl("start", Unit).Code);
         await WaitForRecoveryAsync(daemon);
@@ -204,7 +204,7 @@ public class MaintenanceTests
         await daemon.WaitForRunningAsync(1);
         await SetMaintenanceAsync(daemon, true);
         network.RunIpCommand(1, "address", "delete", address, "dev", "l0");
-        await WaitForProblemAsync(daemon, HeldResourceProblem.StoppedInMaintenance);
+        await WaitForProblemAsync(daemon, Trouble.StoppedOnHold);
     }
 
     private static async Task<string> StartScriptInMaintenanceAsync(KeeperHarness keeper, FakeDaemonConnection daemon, int intervalMs = 50)
@@ -223,7 +223,7 @@ public class MaintenanceTests
         await daemon.ScanAsync((ulong)daemon.Events.Count);
     }
 
-    private static Task<KeeperEvent.Troubled> WaitForProblemAsync(FakeDaemonConnection daemon, HeldResourceProblem problem) =>
+    private static Task<KeeperEvent.Troubled> WaitForProblemAsync(FakeDaemonConnection daemon, Trouble problem) =>
         daemon.WaitForEventAsync<KeeperEvent.Troubled>(troubled => troubled.Trouble == problem);
 
     private static Task WaitForRecoveryAsync(FakeDaemonConnection daemon) =>

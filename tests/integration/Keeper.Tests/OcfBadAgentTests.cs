@@ -32,7 +32,7 @@ public class OcfBadAgentTests
 
         ocf.Override("monitor", "sleep 1000");
 
-        Assert.Equal("agent test:Fake: monitor timed out after 1.5 s", (await ocf.WaitForTroubleAsync(HeldResourceProblem.Unknown)).Reason);
+        Assert.Equal("agent test:Fake: monitor timed out after 1.5 s", (await ocf.WaitForTroubleAsync(Trouble.Unknown)).Reason);
     }
 
     [Theory]
@@ -47,7 +47,7 @@ public class OcfBadAgentTests
 
         await ocf.Daemon.StopResourceAsync("db", 1);
 
-        Assert.Contains(reason, (await ocf.WaitForTroubleAsync(HeldResourceProblem.Stuck)).Reason, StringComparison.Ordinal);
+        Assert.Contains(reason, (await ocf.WaitForTroubleAsync(Trouble.Stuck)).Reason, StringComparison.Ordinal);
         Assert.Empty(ocf.Daemon.Events.OfType<KeeperEvent.Stopped>());
         ocf.Override(action, "");
         Assert.False((await ocf.Daemon.WaitForStoppedAsync(1)).Failed);

@@ -105,7 +105,7 @@ internal sealed class OcfHarness : IAsyncDisposable
         return await Daemon.WaitForStoppedAsync(hold);
     }
 
-    public Task<KeeperEvent.Troubled> WaitForTroubleAsync(HeldResourceProblem trouble) =>
+    public Task<KeeperEvent.Troubled> WaitForTroubleAsync(Trouble trouble) =>
         Daemon.WaitForEventAsync<KeeperEvent.Troubled>(each => each.Trouble == trouble);
 
     /// <param name="meanwhile">Runs while there is no keeper.</param>

@@ -124,9 +124,9 @@ public class OcfResourceTests
         await ocf.RunResourceAsync();
 
         File.Delete(ocf.PathOf("running"));
-        await ocf.WaitForTroubleAsync(HeldResourceProblem.Stopping);
+        await ocf.WaitForTroubleAsync(Trouble.Stopping);
         await ocf.RestartKeeperAsync();
-        await ocf.WaitForTroubleAsync(HeldResourceProblem.Stopping);
+        await ocf.WaitForTroubleAsync(Trouble.Stopping);
 
         Assert.DoesNotContain("stop", ocf.Calls);
         var stopped = await ocf.StopResourceAsync();
@@ -145,7 +145,7 @@ public class OcfResourceTests
 
         File.Delete(ocf.PathOf("running"));
 
-        await ocf.WaitForTroubleAsync(HeldResourceProblem.StoppedInMaintenance);
+        await ocf.WaitForTroubleAsync(Trouble.StoppedOnHold);
         Assert.DoesNotContain("stop", ocf.Calls);
     }
 

@@ -141,7 +141,7 @@ public class OcfShimTests
 
         ocf.Override("monitor", "crm_resource -B -r db -N n1");
 
-        await ocf.WaitForTroubleAsync(HeldResourceProblem.Stopping);
+        await ocf.WaitForTroubleAsync(Trouble.Stopping);
         Assert.Equal("agent test:Fake reported a failure with crm_resource --ban", (await ocf.StopResourceAsync()).Reason);
     }
 }

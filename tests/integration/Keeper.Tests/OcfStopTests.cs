@@ -70,7 +70,7 @@ public class OcfStopTests
         ocf.Override("stop", stop);
 
         await ocf.Daemon.StopResourceAsync("db", 1);
-        var stuck = await ocf.WaitForTroubleAsync(HeldResourceProblem.Stuck);
+        var stuck = await ocf.WaitForTroubleAsync(Trouble.Stuck);
         await ocf.SendAsync(new KeeperCommand.Abandon("db", 1));
 
         Assert.Equal(survivesFencing, stuck.SurvivesFencing);

@@ -140,7 +140,7 @@ public class ScriptResourceTests
             () => daemon.Events.OfType<KeeperEvent.Stopped>().Any()
                 || (File.Exists($"{script}.stops") && File.ReadAllLines($"{script}.stops").Length == 2));
         Assert.Empty(daemon.Events.OfType<KeeperEvent.Stopped>());
-        var stuck = await daemon.WaitForEventAsync<KeeperEvent.Troubled>(static each => each.Trouble == HeldResourceProblem.Stuck);
+        var stuck = await daemon.WaitForEventAsync<KeeperEvent.Troubled>(static each => each.Trouble == Trouble.Stuck);
         Assert.Equal(stuckStatusCommand != "exit 0", stuck.SurvivesFencing);
 
         File.Delete($"{script}.stuck");

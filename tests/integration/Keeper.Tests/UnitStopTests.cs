@@ -198,7 +198,7 @@ public class UnitStopTests
 
         await node.Daemon.WaitForStoppedAsync(1);
         Assert.DoesNotContain(
-            node.Daemon.Events, static keeperEvent => keeperEvent is KeeperEvent.Troubled { Trouble: HeldResourceProblem.Stuck });
+            node.Daemon.Events, static keeperEvent => keeperEvent is KeeperEvent.Troubled { Trouble: Trouble.Stuck });
         Assert.Equal("0", node.GetUnitProperty("MainPID"));
     }
 
@@ -303,7 +303,7 @@ public class UnitStopTests
         public async Task AssertStopIsStuckAsync(string reason)
         {
             await Daemon.WaitForEventAsync<KeeperEvent.Troubled>(keeperEvent =>
-                keeperEvent.Trouble is HeldResourceProblem.Stuck && keeperEvent.Reason.Contains(reason, StringComparison.Ordinal));
+                keeperEvent.Trouble is Trouble.Stuck && keeperEvent.Reason.Contains(reason, StringComparison.Ordinal));
             Assert.Empty(Daemon.Events.OfType<KeeperEvent.Stopped>());
         }
 

@@ -30,7 +30,7 @@ public class UnreliableStatusTests
         await File.WriteAllTextAsync($"{script}.hangs", "");
         var problem = await daemon.WaitForEventAsync<KeeperEvent.Troubled>();
         Assert.Equal(
-            (HeldResourceProblem.Unknown, $"script {script} did not respond to a status query within 1000 ms"),
+            (Trouble.Unknown, $"script {script} did not respond to a status query within 1000 ms"),
             (problem.Trouble, problem.Reason));
         File.Delete($"{script}.hangs");
         await Eventually.HoldsAsync(
@@ -38,7 +38,7 @@ public class UnreliableStatusTests
 
         // The stop cannot complete either while it is unknown whether any part of the service still runs.
         await File.WriteAllTextAsync($"{script}.hangs", "");
-        await daemon.WaitForEventAsync<KeeperEvent.Troubled>(static keeperEvent => keeperEvent.Trouble == HeldResourceProblem.Stopping);
+        await daemon.WaitForEventAsync<KeeperEvent.Troubled>(static keeperEvent => keeperEvent.Trouble == Trouble.Stopping);
         Assert.Empty(daemon.Events.OfType<KeeperEvent.Stopped>());
         File.Delete($"{script}.hangs");
         Assert.True((await daemon.WaitForStoppedAsync(1)).Failed);
@@ -58,7 +58,7 @@ public class UnreliableStatusTests
         Assert.Equal(mainPid, systemd.Systemctl("show", "--property=MainPID", Unit).Output);
 
         Assert.Equal(0, systemd.Systemctl("restart", Unit).Code);
-        await daemon.WaitForEventAsync<KeeperEvent.Troubled>(static keeperEvent => keeperEvent.Trouble == HeldResourceProblem.Starting);
+        await daemon.WaitForEventAsync<KeeperEvent.Troubled>(static keeperEvent => keeperEvent.Trouble == Trouble.Starting);
         await Eventually.HoldsAsync(
             "the resource be reported as running again", WaitTimeout, () => daemon.Events[^1] is KeeperEvent.Running);
         Assert.Empty(daemon.Events.OfType<KeeperEvent.Stopped>());

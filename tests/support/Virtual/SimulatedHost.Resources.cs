@@ -1,4 +1,5 @@
 using Membership.Failover;
+using Membership.KeeperContract;
 using Membership.Links;
 using Membership.Node;
 using Membership.Quorum;
@@ -23,6 +24,7 @@ public sealed partial class SimulatedHost
     /// <summary>How long the daemon holds back a keeper's report, in nanoseconds, to wait for the result of the first probe.</summary>
     private const long FirstProbeTimeout = 1_000_000_000;
 
+    private readonly Queue<KeeperEvent> _keeperEvents = new();   // sent on the present connection, and not yet read
     private int _keeperSession;
     private int _connectedKeeperSession;       // the last session in which the keeper accepted the connection
     private bool _isProbeInFlight;
@@ -70,9 +72,6 @@ public sealed partial class SimulatedHost
     /// <summary>Returns true if the resource has finished starting on this host and the lease covers it.</summary>
     public bool ServesResource(string resource) =>
         HoldsResource(resource) && Keeper.HeldResources.Any(held => held.Name == resource && held.Runs);
-
-    /// <inheritdoc cref="VirtualKeeper.FindPolicy"/>
-    public LapsePolicy? FindLapsePolicy(string resource) => Keeper.FindPolicy(resource);
 
     /// <summary>Returns how many times this host's keepers have been told to start the resource.</summary>
     public int CountStarts(string resource) => Keeper.CountStartCommands(resource);
@@ -342,15 +341,13 @@ public sealed partial class SimulatedHost
     private void PassOnKeeperReport(MembershipNode node, int session)
     {
         if (session != _keeperSession || _respondedKeeperSession == session) return;
-        if (_world.KeeperTiming is not null) foreach (var ended in Keeper.LastEndReports) node.OnResourceEnded(LocalTime, ended, this);
+        var inventory = Keeper.TakeInventory();
+        _keeperEvents.Clear();
         _respondedKeeperSession = session;
         ArmAndReportWatchdog(node);
         node.SetKeeperCanSuspend(_world.Grace is not null);
-        node.OnKeeper(LocalTime, Keeper.HeldResources, this);
-        Keeper.RepeatSuspensions();
-        Keeper.ReportHungStops();
-        Keeper.RepeatTroubles();
-        Keeper.RepeatClaims();
+        node.OnKeeperInventory(LocalTime, inventory, [], this);
+        Keeper.RepeatReports();
         RecallConfirmations(node);
     }
 
@@ -396,13 +393,14 @@ public sealed partial class SimulatedHost
         AfterInput();
     }
 
-    /// <summary>Delivers an event of the keeper, unless its connection has ended by then.</summary>
-    internal void DeliverFromKeeper(Action<MembershipNode> input)
+    /// <summary>Delivers the keeper's events in order, from its inventory until the connection ends.</summary>
+    internal void DeliverFromKeeper(KeeperEvent keeperEvent)
     {
-        var session = _keeperSession;
+        if (AnsweredKeeperSession is not { } session) return;
+        _keeperEvents.Enqueue(keeperEvent);
         DeliverToNode(DaemonGeneration, node =>
         {
-            if (session == _keeperSession) input(node);
+            if (session == _keeperSession) node.OnKeeperEvent(LocalTime, _keeperEvents.Dequeue(), this);
         });
     }
 
@@ -412,35 +410,12 @@ public sealed partial class SimulatedHost
     /// </summary>
     private bool IsKeeperConnected => _world.KeeperTiming is null || _respondedKeeperSession == _keeperSession;
 
-    void INodeObserver.StartResource(ResourceSpec spec, ulong hold, StartOptions options)
+    void INodeObserver.SendToKeeper(KeeperCommand command)
     {
-        if (IsKeeperConnected) Keeper.HandleStartCommand(spec, hold, _leaseExpiry, options);
-    }
-
-    void INodeObserver.AbandonResource(string name, ulong startNumber)
-    {
-        if (IsKeeperConnected) Keeper.HandleAbandonCommand(name, startNumber);
-    }
-
-    void INodeObserver.StopResource(string name, ulong hold, TimeSpan? within)
-    {
-        if (IsKeeperConnected) Keeper.HandleStopCommand(name, hold);
-    }
-
-    void INodeObserver.SetResourceHold(string name, ulong startNumber, bool isOnHold, ResourceSpec? active)
-    {
-        if (IsKeeperConnected) Keeper.HandleHoldCommand(name, startNumber, isOnHold);
-    }
-
-    void INodeObserver.SetLapsePolicy(string name, ulong startNumber, LapsePolicy policy)
-    {
-        var session = _keeperSession;
-        if (IsKeeperConnected) Keeper.HandlePolicyCommand(name, startNumber, policy, () => session == _keeperSession);
-    }
-
-    void INodeObserver.ResumeResource(string name, ulong startNumber)
-    {
-        if (IsKeeperConnected) Keeper.HandleResumeCommand(name, startNumber, Keeper.ExpiryCount);
+        // The keeper accepts commands only from the connection that it has answered last.
+        var session = _respondedKeeperSession;
+        var spec = command is KeeperCommand.Start start ? Node?.FindResource(start.Name) : null;
+        if (IsKeeperConnected) Keeper.Receive(command, spec, isAccepted: () => session == _respondedKeeperSession);
     }
 
     void INodeObserver.RunActivityProbe(ActivityProbe probe)

@@ -109,7 +109,9 @@ public sealed partial class SimulatedHost : INodeEffects, INodeObserver
     public bool IsLeaving => IsRunning && (_isLeaving || _orderlyStop is not null);
 
     /// <summary>The current time on this host's clock.</summary>
-    public Instant LocalTime => new(ClockOffset + _world.Now + DriftAt(_world.Now));
+    public Instant LocalTime => ToLocalTime(_world.Now);
+
+    internal Instant ToLocalTime(long global) => new(ClockOffset + global + DriftAt(global));
 
     /// <summary>
     /// Updates the incarnation index after the history has started a new segment, which numbers incarnations differently.
@@ -409,7 +411,7 @@ public sealed partial class SimulatedHost : INodeEffects, INodeObserver
         _world.Schedule(BusyUntil, ScheduledEventKind.Wake, NodeIndex, DaemonGeneration, 0, null);
     }
 
-    private long ToGlobalTime(Instant local)
+    internal long ToGlobalTime(Instant local)
     {
         var elapsed = local.Nanoseconds - ClockOffset;
         if (ClockDriftPpm == 0) return elapsed;

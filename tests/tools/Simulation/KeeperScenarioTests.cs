@@ -1,4 +1,5 @@
 using Membership.Failover;
+using Membership.KeeperContract;
 using Membership.KeeperScenarios;
 using Membership.Virtual;
 using Xunit;
@@ -10,6 +11,8 @@ public class KeeperScenarioTests
 {
     private const long Second = 1_000_000_000;
 
+    private readonly List<KeeperEvent> _events = [];
+
     public static TheoryData<string> Names => [.. KeeperScenario.All.Select(static scenario => scenario.Name)];
 
     [Theory]
@@ -20,10 +23,11 @@ public class KeeperScenarioTests
         var world =
             new SimulatedCluster(new SimulatedClusterOptions { NodeCount = 1, KeeperTiming = timing }, 1, new KeyedHashCipherSuite());
         world.Hosts[0].Keeper.RenewLease(60 * Second);
+        world.Hosts[0].Keeper.Sent += _events.Add;
         foreach (var step in KeeperScenario.Find(name).Steps) RunStep(step, world, world.Hosts[0].Keeper);
     }
 
-    private static void RunStep(string step, SimulatedCluster world, VirtualKeeper keeper)
+    private void RunStep(string step, SimulatedCluster world, VirtualKeeper keeper)
     {
         var words = step.Split(' ');
         var startNumber = ulong.TryParse(words[^1], out var hold) ? hold : 0;
@@ -40,18 +44,23 @@ public class KeeperScenarioTests
                 Assert.True(world.RunTo(world.Now + (5 * Second), () => !keeper.Processes.All.Any()) || !keeper.Processes.All.Any());
                 break;
             case var _ when words[0] == "start":
-                keeper.HandleStartCommand(new ResourceSpec(words[1], "process", "{}"), startNumber);
+                var spec = new ResourceSpec(words[1], "process", "{}");
+                keeper.Receive(new KeeperCommand.Start(spec.Name, startNumber, spec.Type, spec.Settings, 1000), spec, static () => true);
                 break;
-            case var _ when words[0] == "stop": keeper.HandleStopCommand(words[1], startNumber); break;
+            case var _ when words[0] == "stop":
+                keeper.Receive(new KeeperCommand.Stop(words[1], startNumber), spec: null, static () => true);
+                break;
             case var _ when words[0] == "runs":
                 Await(world, () => keeper.HeldResources.Any(held => held.StartNumber == startNumber && held.Runs));
                 break;
             case var _ when words[0] == "holds": Assert.Equal(startNumber, Assert.Single(keeper.HeldResources).StartNumber); break;
-            case var _ when words[0] == "stopped": Await(world, () => keeper.GetEndReport(startNumber) is { LeaseEnded: false }); break;
-            case var _ when words[0] == "let": Await(world, () => keeper.GetEndReport(startNumber) is { LeaseEnded: true }); break;
+            case var _ when words[0] == "stopped": Await(world, () => FindEnd(startNumber) is { LeaseEnded: false }); break;
+            case var _ when words[0] == "let": Await(world, () => FindEnd(startNumber) is { LeaseEnded: true }); break;
             default: throw new InvalidOperationException($"unknown scenario step: {step}");
         }
     }
+
+    private KeeperEvent.Stopped? FindEnd(ulong number) => _events.OfType<KeeperEvent.Stopped>().LastOrDefault(end => end.Hold == number);
 
     private static void Await(SimulatedCluster world, Func<bool> condition) =>
         Assert.True(world.RunTo(world.Now + (5 * Second), condition) || condition());

@@ -5,7 +5,7 @@ using Membership.Replication;
 namespace Membership.Failover.Tests;
 
 /// <summary>Tests the decision log and its replay. The simulator replays all of a node's decisions in the same way (I59).</summary>
-public sealed class DecisionLogTests : IFailoverEffects
+public sealed class DecisionLogTests
 {
     private static readonly NodeId Self = new(1);
     private readonly DecisionLog _log = new();
@@ -137,32 +137,7 @@ public sealed class DecisionLogTests : IFailoverEffects
 
     private void Settle()
     {
-        _node.Settle(default, this);
+        _node.Settle(default, DiscardedEffects.Instance);
         _log.RecordOutcome(_node.State);
-    }
-
-    void IFailoverEffects.StartResource(ResourceSpec spec, ulong hold, StartOptions options)
-    {
-        // These tests have no keeper.
-    }
-
-    void IFailoverEffects.StopResource(string name, ulong hold, TimeSpan? within)
-    {
-        // These tests have no keeper.
-    }
-
-    void IFailoverEffects.SubmitOperation(ReadOnlySpan<byte> operation)
-    {
-        // Each test applies the ordered operations itself.
-    }
-
-    void IFailoverEffects.OperationDone(ulong number)
-    {
-        // No caller waits for completion.
-    }
-
-    void IFailoverEffects.ResourcesChanged(FailoverState state)
-    {
-        // The tests read the state directly.
     }
 }

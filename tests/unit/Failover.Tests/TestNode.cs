@@ -238,14 +238,14 @@ internal sealed class TestNode : IReplicationEffects, IFailoverEffects
     public void RepairResource(string name)
     {
         FailingResources.Remove(name);
-        Failover.OnPrerequisitesRestored(name);
+        Failover.OnKeeperEvent(new KeeperEvent.PrerequisitesRestored(name, Hold: 0), this);
         Settle();
     }
 
     /// <summary>Announces that the keeper is shutting down permanently.</summary>
     public void StopKeeper()
     {
-        Failover.OnKeeperLeaving(this);
+        Failover.OnKeeperEvent(new KeeperEvent.Leaving(), this);
         Settle();
     }
 
@@ -379,27 +379,43 @@ internal sealed class TestNode : IReplicationEffects, IFailoverEffects
         Settle();
     });
 
-    public void StartResource(ResourceSpec spec, ulong hold, StartOptions options) => _keeperCommands.Enqueue(() =>
+    public void EndHoldDown(NodeId node) { }   // there is no ring
+
+    public void OrderCopy(string name, ulong startNumber, ulong number, CopyOrder order) { }   // the tests report the copies' states
+
+    public void SendToKeeper(KeeperCommand command)
     {
-        _exclusiveFlags[spec.Name] = spec.Exclusive;
+        switch (command)
+        {
+            case KeeperCommand.Start start: StartResource(Failover.FindResource(start.Name)!, start.Hold, start); break;
+            case KeeperCommand.Stop stop: StopResource(stop.Name, stop.Hold); break;
+            case KeeperCommand.Abandon abandon: AbandonResource(abandon.Name, abandon.Hold); break;
+            case KeeperCommand.SetMaintenance change: SetResourceHold(change.Name, change.Hold, change.InMaintenance); break;
+            default: throw new NotSupportedException($"these tests do not expect {command}");
+        }
+    }
+
+    private void StartResource(ResourceSpec spec, ulong hold, KeeperCommand.Start start) => _keeperCommands.Enqueue(() =>
+    {
+        _exclusiveFlags[spec.Name] = start.Exclusive is true;
         if (_heldResources.TryGetValue(spec.Name, out var same) && same.Hold == hold)
         {
             _cluster.KeeperActionLog.Add($"{Id} marks {spec.Name} as {(spec.Exclusive ? "exclusive" : "non-exclusive")}");
             return;
         }
 
-        if (options.ContinuedNumber != 0)
+        if (start.Continues != 0)
         {
-            var former = _heldResources.Single(held => held.Value.Hold == options.ContinuedNumber).Key;
+            var former = _heldResources.Single(held => held.Value.Hold == start.Continues).Key;
             _cluster.KeeperActionLog.Add($"{Id} renames {former} to {spec.Name}");
             ReportStarted(spec.Name, hold);
-            ReportEnded(former, options.ContinuedNumber, hasFailed: false, leaseEnded: false, "it has a new name");
+            ReportEnded(former, start.Continues, hasFailed: false, leaseEnded: false, "it has a new name");
             return;
         }
 
-        if (ResolvedClaims.GetValueOrDefault(spec.Name) is { Key: not 0 } claim && options.AcceptedClaims?.Contains(claim) == false)
+        if (ResolvedClaims.GetValueOrDefault(spec.Name) is { Key: not 0 } claim && start.Claims?.Contains($"{claim}") == false)
         {
-            Failover.OnClaimsResolved(new Operation.ClaimsResolved(spec.Name, hold, [claim]), this);
+            Failover.OnKeeperEvent(new KeeperEvent.ClaimsResolved(spec.Name, hold, [$"{claim}"]), this);
             ReportEnded(spec.Name, hold, hasFailed: false, leaseEnded: false, "the cluster first checks its claims");
             return;
         }
@@ -417,20 +433,20 @@ internal sealed class TestNode : IReplicationEffects, IFailoverEffects
         else if (!ResourcesThatHangOnStart.Contains(spec.Name)) ReportStarted(spec.Name, hold);
     });
 
-    public void StopResource(string name, ulong hold, TimeSpan? within) => _keeperCommands.Enqueue(() =>
+    private void StopResource(string name, ulong hold) => _keeperCommands.Enqueue(() =>
     {
         _cluster.KeeperActionLog.Add($"{Id} stops {name}");
         if (ResourcesThatIgnoreStop.Contains(name)) return;
         ReportEnded(name, hold, hasFailed: false, leaseEnded: false, "it was stopped");
     });
 
-    public void AbandonResource(string name, ulong startNumber) => _keeperCommands.Enqueue(() =>
+    private void AbandonResource(string name, ulong startNumber) => _keeperCommands.Enqueue(() =>
     {
         _cluster.KeeperActionLog.Add($"{Id} abandons {name}");
         ReportEnded(name, startNumber, hasFailed: false, leaseEnded: false, "it was given up");
     });
 
-    public void SetResourceHold(string name, ulong startNumber, bool isOnHold, ResourceSpec? active) => _keeperCommands.Enqueue(() =>
+    private void SetResourceHold(string name, ulong startNumber, bool isOnHold) => _keeperCommands.Enqueue(() =>
     {
         if (!_heldResources.TryGetValue(name, out var held) || held.Hold != startNumber) return;
         if (isOnHold)
@@ -504,7 +520,7 @@ internal sealed class TestNode : IReplicationEffects, IFailoverEffects
     private void ReportStarted(string name, ulong hold)
     {
         _heldResources[name] = (hold, true);
-        Failover.OnStarted(name, hold, this);
+        Failover.OnKeeperEvent(new KeeperEvent.Running(name, hold), this);
         Settle();
     }
 

@@ -17,7 +17,7 @@ public class ProjectReferenceTests
         ["Replication"] = ["Totem", "Quorum"],
         ["Dlm"] = ["Replication"],
         ["ResourceTypes"] = [],
-        ["Failover"] = ["Replication", "ResourceTypes"],
+        ["Failover"] = ["Replication", "ResourceTypes", "KeeperContract"],
         ["Node"] = ["Links", "Totem", "Quorum", "Cpg", "Replication", "Dlm", "Failover"],
         ["KeeperContract"] = [],
         ["Linux"] = [],

@@ -134,7 +134,7 @@ internal sealed class ConsumerResourceRunner : IConsumerEffects
                 _pendingNotifications.Add(loop =>
                 {
                     _heldResources[running.Hold] = new HeldResource(_self.Id, running.Name, running.Hold, true);
-                    loop.Node.OnResourceStarted(loop.Now, running.Name, running.Hold, loop);
+                    loop.Node.OnKeeperEvent(loop.Now, running, loop);
                 });
                 break;
             case KeeperEvent.Stopped stopped:
@@ -142,9 +142,7 @@ internal sealed class ConsumerResourceRunner : IConsumerEffects
                 _pendingNotifications.Add(loop =>
                 {
                     _heldResources.Remove(stopped.Hold);
-                    loop.Node.OnResourceEnded(
-                        loop.Now, new Operation.Ended(stopped.Name, stopped.Hold, stopped.Failed, stopped.LeaseEnded, stopped.Reason),
-                        loop);
+                    loop.Node.OnKeeperEvent(loop.Now, stopped, loop);
                 });
                 break;
             default: throw new UnreachableException($"unexpected event from the consumer table: {keeperEvent}");

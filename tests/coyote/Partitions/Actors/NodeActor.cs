@@ -11,7 +11,7 @@ internal sealed class NodeActor : HostActor
 
     public Disk Disk { get; } = new();
 
-    public ModelKeeper Keeper { get => field ??= new ModelKeeper(this); private set; }
+    public KeeperDriver Keeper { get => field ??= new KeeperDriver(this); private set; }
 
     /// <summary>The running daemon, if any.</summary>
     public NodeDriver? Daemon { get; private set; }
@@ -32,7 +32,7 @@ internal sealed class NodeActor : HostActor
         Daemon = null;
         if (losesPower)
         {
-            Keeper = new ModelKeeper(this);
+            Keeper = new KeeperDriver(this);
             Notify<LockHolderMonitor>(new ExclusionMonitor.PoweredOff(Name));
             Notify<ResourceOwnerMonitor>(new ExclusionMonitor.PoweredOff(Name));
         }

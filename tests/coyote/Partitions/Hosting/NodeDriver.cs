@@ -1,6 +1,7 @@
 using Membership.Cpg;
 using Membership.Dlm;
 using Membership.Failover;
+using Membership.KeeperContract;
 using Membership.Node;
 using Membership.Partitions.Actors;
 using Membership.Partitions.Monitors;
@@ -156,9 +157,7 @@ internal sealed class NodeDriver : INodeEffects, INodeObserver, IDisposable
 
     public void RequestWitnessPromise(Instant stamp) => _witness?.RequestPromise(stamp);
 
-    public void StartResource(ResourceSpec spec, ulong startNumber, StartOptions options) => _host.Keeper.Start(spec, startNumber);
-
-    public void StopResource(string name, ulong startNumber, TimeSpan? within) => _host.Keeper.Stop(name, startNumber);
+    public void SendToKeeper(KeeperCommand command) => _host.Keeper.Execute(command);
 
     public void RunActivityProbe(ActivityProbe probe) => _host.Keeper.Probe(probe);
 

@@ -2,6 +2,7 @@ using Membership.Daemon.Configuration;
 using Membership.Daemon.History;
 using Membership.Daemon.Tests.Problems;
 using Membership.Failover;
+using Membership.KeeperContract;
 using Membership.Links;
 using Membership.Tests;
 using Membership.V1;

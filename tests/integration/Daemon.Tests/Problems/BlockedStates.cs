@@ -1,5 +1,6 @@
 using Membership.Failover;
 using Membership.Failover.Tests;
+using Membership.KeeperContract;
 using Membership.ResourceTypes;
 
 namespace Membership.Daemon.Tests.Problems;

@@ -46,7 +46,7 @@ public sealed class KeeperSessionTests : IDisposable
             _limit.Token);
 
         Assert.Equal(new KeeperCommand.SetMaintenance("db", start.Hold, true), await keeper.ReceiveAsync<KeeperCommand.SetMaintenance>());
-        await keeper.SendAsync(new KeeperEvent.Troubled("db", start.Hold, HeldResourceProblem.StoppedInMaintenance, "is not running"));
+        await keeper.SendAsync(new KeeperEvent.Troubled("db", start.Hold, Trouble.StoppedOnHold, "is not running"));
         await keeper.WaitForStateAsync(static state => state.Resources is [{ Owner: null }]);
     });
 

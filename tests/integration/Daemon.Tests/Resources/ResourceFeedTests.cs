@@ -43,7 +43,7 @@ public sealed class ResourceFeedTests
         using var feed = new ResourceOutputRouter(null);
         var commands = feed.ResetCommandQueue();
 
-        feed.EnqueueResourceStart(new ResourceSpec("db", "process", "{}") { Exclusive = isExclusive }, 7);
+        feed.SendToKeeper(new KeeperCommand.Start("db", 7, "process", "{}", 1000, Exclusive: isExclusive));
 
         Assert.True(commands.TryRead(out var command));
         Assert.Equal(isExclusive, Assert.IsType<KeeperCommand.Start>(command).Exclusive);

@@ -4,6 +4,7 @@ using Membership.Daemon.Configuration;
 using Membership.Daemon.Resources;
 using Membership.Daemon.Views;
 using Membership.Failover;
+using Membership.KeeperContract;
 using Membership.Links;
 
 namespace Membership.Daemon.Tests.Resources;
@@ -110,9 +111,9 @@ public sealed class ResourceStateMapperTests
         {
             Self = self,
             Resources = [CreateStatus(ResourceState.Running) with { Owner = self }],
-            SuspendedResources = new Dictionary<string, LapsePolicy>
+            SuspendedResources = new Dictionary<string, LeaseExpiryPolicy>
             {
-                ["db"] = new(LapseAction.Run, TimeSpan.FromSeconds(graceSeconds), true, []),
+                ["db"] = new(LeaseExpiryAction.Run, graceSeconds * 1000L, true, []),
             },
         };
 

@@ -1,5 +1,6 @@
 using Membership.Daemon.Metrics;
 using Membership.Failover;
+using Membership.KeeperContract;
 using Membership.Links;
 using Membership.Namespaces;
 
@@ -21,7 +22,7 @@ public sealed class ResourceMetricTests
         await node.Host.InvokeAsync(loop => loop.Node.OnKeeper(loop.Now, [], loop), CancellationToken.None);
         var starting = await WaitForStateAsync(node, ResourceState.Starting);
         await node.Host.InvokeAsync(
-            loop => loop.Node.OnResourceStarted(loop.Now, "web", starting.StartNumber, loop), CancellationToken.None);
+            loop => loop.Node.OnKeeperEvent(loop.Now, new KeeperEvent.Running("web", starting.StartNumber), loop), CancellationToken.None);
         await WaitForStateAsync(node, ResourceState.Running);
     }
 
@@ -36,7 +37,8 @@ public sealed class ResourceMetricTests
 
         var page = await GetMetricsPageAsync(node);
         await node.Host.InvokeAsync(
-            loop => loop.Node.OnResourceEnded(loop.Now, new Operation.Ended("web", running.StartNumber, true, false, "it fell over"), loop),
+            loop => loop.Node.OnKeeperEvent(
+                loop.Now, new KeeperEvent.Stopped("web", running.StartNumber, "it fell over", true, false), loop),
             CancellationToken.None);
         await WaitForStateAsync(node, ResourceState.Starting);
         var after = await GetMetricsPageAsync(node);

@@ -83,7 +83,7 @@ public class DockerContainerTests
 
         docker.Keeper.Lease.WriteDeadline(0);
 
-        var stuck = await daemon.WaitForEventAsync<KeeperEvent.Troubled>(each => each.Trouble == HeldResourceProblem.Stuck);
+        var stuck = await daemon.WaitForEventAsync<KeeperEvent.Troubled>(each => each.Trouble == Trouble.Stuck);
         Assert.Contains("cannot confirm that container web has stopped", stuck.Reason, StringComparison.Ordinal);
         Assert.Empty(daemon.Events.OfType<KeeperEvent.Stopped>());
         File.Delete(docker["hang-start"]);
@@ -165,7 +165,7 @@ public class DockerContainerTests
 
         docker.Keeper.Lease.WriteDeadline(0);
 
-        await daemon.WaitForEventAsync<KeeperEvent.Troubled>(each => each.Trouble == HeldResourceProblem.Stuck);
+        await daemon.WaitForEventAsync<KeeperEvent.Troubled>(each => each.Trouble == Trouble.Stuck);
         Assert.Empty(docker.Processes);
         Assert.Empty(daemon.Events.OfType<KeeperEvent.Stopped>());
     }
@@ -181,7 +181,7 @@ public class DockerContainerTests
         await docker.Keeper.WaitForLogAsync("is in maintenance");
 
         docker.Run("rm", "--force", "web");
-        await daemon.WaitForEventAsync<KeeperEvent.Troubled>(each => each.Trouble == HeldResourceProblem.StoppedInMaintenance);
+        await daemon.WaitForEventAsync<KeeperEvent.Troubled>(each => each.Trouble == Trouble.StoppedOnHold);
         docker.Run("run", "--detach", "--name=web", DockerStandIn.Image, "/bin/sh", "-c", "while :; do echo by hand; sleep 0.1; done");
         await Eventually.HoldsAsync("the recovery be reported", WaitTimeout, () => daemon.Events[^1] is KeeperEvent.Running);
         await docker.WaitForLogAsync("web", "by hand");

@@ -52,7 +52,7 @@ public class MountMonitoringTests
         await SetMaintenanceAsync(bed, true);
 
         bed.Run("""until umount "$AT"; do :; done""");   // A check keeps the mount busy for a moment.
-        await bed.WaitForProblemAsync(HeldResourceProblem.StoppedInMaintenance);
+        await bed.WaitForProblemAsync(Trouble.StoppedOnHold);
         var first = bed.Daemon.Events.OfType<KeeperEvent.Running>().Single();
         bed.Run($"""mount -t tmpfs {MountTestBed.Share}/ "$AT" """);
         await bed.Daemon.WaitForEventAsync<KeeperEvent.Running>(each => !ReferenceEquals(each, first));

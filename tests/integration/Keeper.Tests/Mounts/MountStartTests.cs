@@ -96,7 +96,7 @@ public class MountStartTests
 
         Assert.Equal("unknown", await bed.ScanAsync(settings));
         await bed.RequestStartAsync(settings);
-        Assert.Contains("matches 2 devices", await bed.WaitForProblemAsync(HeldResourceProblem.Stuck), StringComparison.Ordinal);
+        Assert.Contains("matches 2 devices", await bed.WaitForProblemAsync(Trouble.Stuck), StringComparison.Ordinal);
         second.Dispose();
         await bed.WaitForFailureAsync();
     }

@@ -34,7 +34,7 @@ public class MountStopTests
         {
             await bed.RequestStopAsync();
 
-            Assert.Contains($"losetup -d {loop}", await bed.WaitForProblemAsync(HeldResourceProblem.Stuck), StringComparison.Ordinal);
+            Assert.Contains($"losetup -d {loop}", await bed.WaitForProblemAsync(Trouble.Stuck), StringComparison.Ordinal);
         }
         finally
         {
@@ -124,7 +124,7 @@ public class MountStopTests
 
         await bed.RequestStopAsync();
 
-        Assert.Contains($"{bed.Device.Path} is in use", await bed.WaitForProblemAsync(HeldResourceProblem.Stuck), StringComparison.Ordinal);
+        Assert.Contains($"{bed.Device.Path} is in use", await bed.WaitForProblemAsync(Trouble.Stuck), StringComparison.Ordinal);
         Assert.False(bed.IsMounted);
         holder.StandardInput.Close();
         await bed.Daemon.WaitForStoppedAsync(1);
@@ -141,7 +141,7 @@ public class MountStopTests
         await bed.RequestStopAsync();
 
         Assert.Contains(
-            $"used by membershipd ({daemon.Id}), which the keeper never kills", await bed.WaitForProblemAsync(HeldResourceProblem.Stuck),
+            $"used by membershipd ({daemon.Id}), which the keeper never kills", await bed.WaitForProblemAsync(Trouble.Stuck),
             StringComparison.Ordinal);
         Assert.True(bed.IsMounted);
         daemon.StandardInput.Close();
@@ -161,7 +161,7 @@ public class MountStopTests
         bed.ReplaceProgram("umount", $"[ -e $0.works ] && exec $REAL \"$@\"; {script}");
 
         await bed.RequestStopAsync();
-        Assert.Contains(reason, await bed.WaitForProblemAsync(HeldResourceProblem.Stuck), StringComparison.Ordinal);
+        Assert.Contains(reason, await bed.WaitForProblemAsync(Trouble.Stuck), StringComparison.Ordinal);
         await bed.RestartKeeperAsync();
         await File.WriteAllTextAsync($"{bed.Folder}/bin/umount.works", "");
 

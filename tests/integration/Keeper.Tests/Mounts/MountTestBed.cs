@@ -100,7 +100,7 @@ internal sealed class MountTestBed : IAsyncDisposable
     /// <summary>Waits until a running resource fails, stops it as the daemon would, and returns the reason.</summary>
     public async Task<string> StopAfterFailureAsync()
     {
-        await WaitForProblemAsync(HeldResourceProblem.Stopping);
+        await WaitForProblemAsync(Trouble.Stopping);
         await RequestStopAsync();
         return await WaitForFailureAsync();
     }
@@ -124,7 +124,7 @@ internal sealed class MountTestBed : IAsyncDisposable
     }
 
     /// <summary>Waits for a problem, asserts that the resource has not been reported as stopped, and returns the reason.</summary>
-    public async Task<string> WaitForProblemAsync(HeldResourceProblem kind)
+    public async Task<string> WaitForProblemAsync(Trouble kind)
     {
         var problem = await Daemon.WaitForEventAsync<KeeperEvent.Troubled>(each => each.Trouble == kind);
         Assert.Empty(Daemon.Events.OfType<KeeperEvent.Stopped>());

@@ -1,4 +1,5 @@
 using Membership.Failover;
+using Membership.KeeperContract;
 
 namespace Membership.Virtual;
 
@@ -55,12 +56,12 @@ public sealed partial class SimulatedCluster
     /// Checks I80: a suspended resource continues only if no lease covers it on another node, and a process only if no other node has
     /// started the resource since.
     /// </summary>
-    internal void CheckResourceResumes(SimulatedHost host, ResourceSpec spec, LapseAction action)
+    internal void CheckResourceResumes(SimulatedHost host, ResourceSpec spec, LeaseExpiryAction action)
     {
         if (MayForceQuorum || spec.ServesBothPartitions) return;
         if (Hosts.FirstOrDefault(other => other != host && other.HoldsResource(spec.Name)) is { } holder)
             throw new InvariantViolationException("I80", $"node {host.Id} resumes {spec.Name} while node {holder.Id} holds it");
-        if (action != LapseAction.Silence && _lastStarters[spec.Name] is var starter && starter != host)
+        if (action != LeaseExpiryAction.Silence && _lastStarters[spec.Name] is var starter && starter != host)
             throw new InvariantViolationException("I80", $"node {host.Id} resumes {spec.Name}, which node {starter.Id} has started since");
     }
 

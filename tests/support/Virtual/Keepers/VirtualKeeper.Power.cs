@@ -3,18 +3,12 @@ using Membership.Failover;
 namespace Membership.Virtual;
 
 /// <content>
-/// Fences other hosts and feeds this host's watchdog, both subject to the lease. Also simulates resources that cannot be stopped.
+/// Fences other hosts and feeds this host's watchdog, both subject to the lease.
 /// </content>
 internal sealed partial class VirtualKeeper
 {
-    private const long MinHangDuration = 3_000_000_000;
-    private const long MaxHangDuration = 60_000_000_000;
-
     private readonly List<FenceAgentRun> _fenceAgents = [];
     private int _watchdogLoopGeneration;   // generation of the loop that feeds the watchdog
-
-    /// <summary>The number of resource stops that have hung since the run began.</summary>
-    public int HungStopCount { get; private set; }
 
     /// <summary>A running fence agent that executes one fencing action.</summary>
     private sealed class FenceAgentRun(FenceOrder order, long deadline)
@@ -68,18 +62,6 @@ internal sealed partial class VirtualKeeper
         ScheduleWatchdogFeed(watchdog, ++_watchdogLoopGeneration, isAllowed: true);
     }
 
-    /// <summary>Ends all resource processes whose stop has hung.</summary>
-    public void EndHungProcesses()
-    {
-        foreach (var start in _resourceRuns.Values.ToArray()) EndHungProcesses(start);
-    }
-
-    /// <summary>Reports all hung stops again, because a new daemon does not know of them.</summary>
-    public void ReportHungStops()
-    {
-        foreach (var start in _resourceRuns.Values.Where(static start => start.IsStopHung)) ReportHungStops(start);
-    }
-
     /// <summary>Returns the nanoseconds since the fence agent was killed, or a negative value if it is still running.</summary>
     private long TimeSinceKilled(FenceAgentRun agent) => world.Now - Math.Min(agent.Deadline, _leaseEnd);
 
@@ -117,54 +99,9 @@ internal sealed partial class VirtualKeeper
 
             void Feed()
             {
-                var mayFeed = MayFeedWatchdog();
+                var mayFeed = Core.MayFeedWatchdog(Now);
                 if (mayFeed) watchdog.Feed();
                 ScheduleWatchdogFeed(watchdog, generation, mayFeed);
             }
         });
-
-    /// <summary>Decides at random whether a stop hangs, as for a process that cannot be killed because its disk does not respond.</summary>
-    private bool TryHangAtRandom(ResourceRun start)
-    {
-        if (start.IsStopHung || world.AreFencingFaultsOver || !start.Spec.FencesOnStopFailure || world.FencingOptions is not { } power
-            || !random.Chance(power.HungStopRate))
-            return start.IsStopHung;
-        MarkHung(start);
-        world.ScheduleAt(world.Now + RandomDelay(MinHangDuration, MaxHangDuration), () => EndHungProcesses(start));
-        return true;
-    }
-
-    private void MarkHung(ResourceRun start)
-    {
-        start.IsStopHung = true;
-        HungStopCount++;
-        world.WriteTraceLine(host, $"cannot stop {start.Spec.Name} ({start.StartNumber:x})");
-        // Not null: without configured delays, every stop completes immediately.
-        RunWhenAwake(Delays!.MaxStopTime, () => ReportHungStops(start));
-    }
-
-    private void ReportHungStops(ResourceRun start)
-    {
-        if (IsRunTracked(start) && start.IsStopHung)
-            host.DeliverToNode(
-                host.DaemonGeneration,
-                node => node.OnResourceTroubled(
-                    host.LocalTime, new Operation.Troubled(start.Spec.Name, start.StartNumber, Trouble.Stuck, "the process does not exit"),
-                    host));
-    }
-
-    private void EndHungProcesses(ResourceRun start)
-    {
-        if (!IsRunTracked(start) || !start.IsStopHung) return;
-        start.IsStopHung = false;
-        Processes.Remove(start.StartNumber);
-        RunWhenAwake(
-            0,
-            () =>
-            {
-                if (IsRunTracked(start))
-                    FinishResourceRun(
-                        start, hasFailed: start.HasLeaseExpired, leaseEnded: start.HasLeaseExpired, "the process finally exited");
-            });
-    }
 }

@@ -99,7 +99,7 @@ internal sealed class KeeperEventTarget : KeeperLineTarget
         new KeeperEvent.Running("db", 1),
         new KeeperEvent.Stopped("db", 1, "exit 1", true, false), new KeeperEvent.Leaving(), new KeeperEvent.Rejected("no"),
         new KeeperEvent.ScanResult(1, ["db"], [new ScanWarning("db", "a", "b", "c")]),
-        new KeeperEvent.Troubled("db", 1, HeldResourceProblem.Stuck, "busy"),
+        new KeeperEvent.Troubled("db", 1, Trouble.Stuck, "busy"),
         new KeeperEvent.PrerequisitesRestored("db", 1), new KeeperEvent.ProbeResult(1, true),
         new KeeperEvent.FenceResult(1, PowerState.Off, ""),
         new KeeperEvent.WatchdogStatus(5000, ""),

@@ -7,7 +7,7 @@ using Membership.Replication;
 namespace Membership.Fuzz.Targets;
 
 /// <summary>A test harness around the resource table of node 1 in a view of nodes 1 and 2. Node 3 is absent.</summary>
-internal sealed class ResourceTableHarness : IFailoverEffects
+internal sealed class ResourceTableHarness : DiscardedEffects
 {
     private static readonly NodeId One = new(1), Two = new(2), Three = new(3);
 
@@ -101,20 +101,8 @@ internal sealed class ResourceTableHarness : IFailoverEffects
     /// <summary>Serializes the resource table as it is written to disk.</summary>
     public byte[] SerializeDurableState() => Write(Table.WriteDurable);
 
-    void IFailoverEffects.StartResource(ResourceSpec spec, ulong startNumber, StartOptions options) =>
-        ArgumentNullException.ThrowIfNull(spec);
-
-    void IFailoverEffects.StopResource(string name, ulong startNumber, TimeSpan? within) => ArgumentNullException.ThrowIfNull(name);
-
-    void IFailoverEffects.SubmitOperation(ReadOnlySpan<byte> operation) =>
+    public override void SubmitOperation(ReadOnlySpan<byte> operation) =>
         _ = Operation.Read(operation) ?? throw new PropertyViolationException("the node submitted an operation that cannot be parsed");
-
-    void IFailoverEffects.OperationDone(ulong number)
-    {
-        // No caller waits for an operation here.
-    }
-
-    void IFailoverEffects.ResourcesChanged(FailoverState state) => ArgumentNullException.ThrowIfNull(state);
 
     private void Settle()
     {
