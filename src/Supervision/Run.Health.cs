@@ -27,6 +27,9 @@ public sealed partial class Run
     /// <summary>The checks that lead to one verdict.</summary>
     private record struct CheckSeries(long BeganAt, long ExpiryCount, int Count = 0, bool HasMaintenanceChanged = false);
 
+    /// <summary>An operator may unmount a file system in maintenance, while the start of a service relies on its last report.</summary>
+    private TimeSpan? CheckIntervalMax => Record.InMaintenance && Descriptor.ServesNothingAlone ? TimeSpan.FromSeconds(1) : null;
+
     internal void SetMaintenance(KeeperCommand.SetMaintenance change)
     {
         if (Record.InMaintenance == change.InMaintenance) return;
@@ -52,7 +55,7 @@ public sealed partial class Run
 
         // The state of a resource that was adopted in maintenance is not known until it has been checked.
         if (_isAdopted && Record.InMaintenance) BeginSeries();
-        else WaitForCheck(limit: null);
+        else WaitForCheck(CheckIntervalMax);
     }
 
     private void WaitForCheck(TimeSpan? limit)
@@ -129,7 +132,7 @@ public sealed partial class Run
             if (result.Health is Health.Healthy && _problem is not null) ReportRunning();
             if (result.Health is not Health.Healthy && Record.InMaintenance) ReportFailureInMaintenance(result);
             if (_series.HasMaintenanceChanged) BeginSeries();
-            else WaitForCheck(limit: null);
+            else WaitForCheck(CheckIntervalMax);
         }
     }
 
