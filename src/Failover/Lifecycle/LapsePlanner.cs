@@ -10,6 +10,7 @@ internal readonly record struct LapsePlan(LeaseExpiryPolicy Policy, LapseTerms T
 internal sealed class LapsePlanner
 {
     private readonly InstanceCatalog _catalog;
+    private readonly CarrierRule _carrier;
     private readonly NodeId _node;
     private readonly TimeSpan _grace;
     private readonly IReadOnlySet<string> _neverFrozen;
@@ -20,9 +21,10 @@ internal sealed class LapsePlanner
     private readonly Dictionary<Instance, LeaseExpiryAction> _actions = [];
 
     /// <param name="neverFrozen">The instances that opt out of freezing.</param>
-    public LapsePlanner(InstanceCatalog catalog, NodeId node, TimeSpan grace, IReadOnlySet<string> neverFrozen)
+    public LapsePlanner(InstanceCatalog catalog, Candidate[] members, NodeId node, TimeSpan grace, IReadOnlySet<string> neverFrozen)
     {
         (_catalog, _node, _grace, _neverFrozen) = (catalog, node, grace, neverFrozen);
+        _carrier = new CarrierRule(catalog, members, node, grace);
         foreach (var entry in catalog.Entries.Where(entry => entry.Activity.FindGrant(node) is not null))
         {
             var (instance, spec) = (entry.Instance, entry.Spec);
@@ -37,19 +39,19 @@ internal sealed class LapsePlanner
     public LapsePlan Plan(Instance instance)
     {
         var (spec, head, action) = (instance.Spec, instance.FindHead(), ChooseAction(instance));
-        if (action == LeaseExpiryAction.Stop) return new LapsePlan(LeaseExpiryPolicy.Stop, default);
+        var isKept = _keptForHold.Contains(instance);
+        var isCostlyToMove = isKept || _exclusiveGroups.Contains(head) || _awaitedGroups.Contains(head);
+        var carrierGraceMs = spec.Capabilities.IsAddress ? (long)_carrier.GetGrace(instance, isCostlyToMove).TotalMilliseconds : 0;
+        if (action == LeaseExpiryAction.Stop)
+            return new LapsePlan(LeaseExpiryPolicy.Stop with { CarrierGraceMs = carrierGraceMs }, default);
 
         // A silenced address serves nobody, but must not leave the held service behind it. No other node can run this node's copy.
-        var isKept = _keptForHold.Contains(instance);
         var isGuarded = spec.Exclusive || (isKept && spec.CopyOf is null && !_catalog[instance].Activity.IsHeld)
             || (action == LeaseExpiryAction.Run && spec.CopyOf is null && (isKept || _exclusiveGroups.Contains(head)));
-
-        // An address that fails takes its group along, so it waits as long as that group would for an absent node.
-        var isCostlyToMove = isKept || _exclusiveGroups.Contains(head) || _awaitedGroups.Contains(head);
         var policy = new LeaseExpiryPolicy(
             action, isKept ? null : (long)_grace.TotalMilliseconds, isGuarded, [.. ListSupports(instance).Select(static each => each.Name)])
         {
-            CarrierGraceMs = (long)(spec.Capabilities.IsAddress && isCostlyToMove ? _grace : TimeSpan.Zero).TotalMilliseconds,
+            CarrierGraceMs = carrierGraceMs,
         };
         var isAwaited = !isGuarded && _grace > TimeSpan.Zero && _awaitedGroups.Contains(head);
         return new LapsePlan(policy, isAwaited ? LapseTerms.Create(LapseKind.Awaited, _grace) : policy.RequiredTerms);

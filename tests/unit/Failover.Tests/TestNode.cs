@@ -86,6 +86,9 @@ internal sealed class TestNode : IReplicationEffects, IFailoverEffects
     /// <summary>The nodes that receive this node's messages, including itself. Empty while the node is powered off.</summary>
     public TestNode[] PartitionMembers { get; set; } = [];
 
+    /// <summary>The last policy that the keeper got for each resource. It confirms them, but does not follow them.</summary>
+    public Dictionary<string, LeaseExpiryPolicy> LapsePolicies { get; } = [];
+
     public View? View { get; private set; }
 
     /// <summary>The numbers of this node's operations that have been applied to the tables and written to its disk.</summary>
@@ -105,6 +108,9 @@ internal sealed class TestNode : IReplicationEffects, IFailoverEffects
         RestartDaemon();
         if (hasKeeper && Resources.Length > 0) Failover.OnKeeper([], this);
     }
+
+    private void SetLapsePolicy(string name, ulong startNumber, LeaseExpiryPolicy policy) =>
+        _keeperCommands.Enqueue(() => Failover.OnKeeperEvent(new KeeperEvent.ExpiryPolicySet(name, startNumber, LapsePolicies[name] = policy)), this);
 
     /// <summary>Kills and restarts the daemon. The keeper keeps running and has not yet reported to the new daemon.</summary>
     public void RestartDaemon()
@@ -391,6 +397,7 @@ internal sealed class TestNode : IReplicationEffects, IFailoverEffects
             case KeeperCommand.Stop stop: StopResource(stop.Name, stop.Hold); break;
             case KeeperCommand.Abandon abandon: AbandonResource(abandon.Name, abandon.Hold); break;
             case KeeperCommand.SetMaintenance change: SetResourceHold(change.Name, change.Hold, change.InMaintenance); break;
+            case KeeperCommand.SetExpiryPolicy change: SetLapsePolicy(change.Name, change.Hold, change.Policy); break;
             default: throw new NotSupportedException($"these tests do not expect {command}");
         }
     }
