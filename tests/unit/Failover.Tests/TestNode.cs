@@ -110,7 +110,8 @@ internal sealed class TestNode : IReplicationEffects, IFailoverEffects
     }
 
     private void SetLapsePolicy(string name, ulong startNumber, LeaseExpiryPolicy policy) =>
-        _keeperCommands.Enqueue(() => Failover.OnKeeperEvent(new KeeperEvent.ExpiryPolicySet(name, startNumber, LapsePolicies[name] = policy)), this);
+        _keeperCommands.Enqueue(
+            () => Failover.OnKeeperEvent(new KeeperEvent.ExpiryPolicySet(name, startNumber, LapsePolicies[name] = policy), this));
 
     /// <summary>Kills and restarts the daemon. The keeper keeps running and has not yet reported to the new daemon.</summary>
     public void RestartDaemon()
