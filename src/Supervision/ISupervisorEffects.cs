@@ -7,7 +7,7 @@ public interface ISupervisorEffects
 {
     /// <summary>
     /// Queues a write of <see cref="Supervisor.GetState"/>, whose result goes to <see cref="Supervisor.OnSaved"/>. Later events, starts
-    /// and stops wait for that write. Requests may share one write.
+    /// and stops wait for that write, except the stops that an expiry calls for. Requests may share one write.
     /// </summary>
     void Save();
 

@@ -30,6 +30,8 @@ public sealed partial class Run
     /// <summary>An operator may unmount a file system in maintenance, while the start of a service relies on its last report.</summary>
     private TimeSpan? CheckIntervalMax => Record.InMaintenance && Descriptor.ServesNothingAlone ? TimeSpan.FromSeconds(1) : null;
 
+    private bool AwaitsFirstCheck => _isAdopted && _problem is { Kind: Trouble.Unknown };
+
     internal void SetMaintenance(KeeperCommand.SetMaintenance change)
     {
         if (Record.InMaintenance == change.InMaintenance) return;
@@ -54,7 +56,7 @@ public sealed partial class Run
         Enter(RunPhase.Monitoring);
 
         // The state of a resource that was adopted in maintenance is not known until it has been checked.
-        if (_isAdopted && Record.InMaintenance) BeginSeries();
+        if (AwaitsFirstCheck || (_isAdopted && Record.InMaintenance)) BeginSeries();
         else WaitForCheck(CheckIntervalMax);
     }
 

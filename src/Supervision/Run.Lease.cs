@@ -13,6 +13,7 @@ public sealed partial class Run
     private LeaseExpiry? _suspension;
     private LeaseExpiryPolicy? _nextPolicy;   // arrived during the suspension
     private bool _isPolicyUnconfirmed;
+    private bool _isSuspensionUnreported;
 
     public bool IsSuspended => _suspension is not null;
 
@@ -24,6 +25,8 @@ public sealed partial class Run
 
     /// <summary>Whether the run is suspended, and its grace has passed.</summary>
     internal bool IsOverdue => Now.Ns >= GraceEnd;
+
+    internal int PendingFreezeVerifications { get; private set; }
 
     private bool IsCovered => !IsSuspended && !IsKilled;
 
@@ -58,13 +61,18 @@ public sealed partial class Run
         };
         if (state is null) return false;
 
-        _suspension = expiry;
+        (_suspension, _isSuspensionUnreported) = (expiry, true);
         Log(IsStopRequested ? "the lease expired during its stop"
             : policy.GraceMs is { } grace ? $"the lease expired; {state}, and it is stopped unless its grant is confirmed within {grace} ms"
             : $"the lease expired; {state} because of a hold");
-        if (policy.Action is LeaseExpiryAction.Freeze) Resource.BeginVerifyFreeze();
-        else if (!IsStopRequested) SendSuspension();
+        VerifyFreeze();
         return true;
+    }
+
+    internal void ReportNewSuspension()
+    {
+        if (_isSuspensionUnreported && !IsStopRequested) SendSuspension();
+        _isSuspensionUnreported = false;
     }
 
     /// <param name="expiryCount">The count when the daemon confirmed the grant. That says nothing about a later lease.</param>
@@ -91,10 +99,17 @@ public sealed partial class Run
             new StopCause(RunFailureKind.LeaseExpired, "was stopped because this node's lease expired", TimeSpan.Zero, LeaseEnded: true));
     }
 
+    private void VerifyFreeze()
+    {
+        if (!Resource.IsFrozen) return;
+        PendingFreezeVerifications++;
+        Resource.BeginVerifyFreeze();
+    }
+
     private void OnFreezeVerified(bool hasEscapedProcesses)
     {
+        PendingFreezeVerifications--;
         if (IsSuspended && hasEscapedProcesses) Kill();
-        else if (!IsStopRequested) SendSuspension();
     }
 
     private void EndSuspension(LeaseExpiry suspension)

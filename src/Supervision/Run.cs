@@ -54,6 +54,10 @@ public sealed partial class Run
     {
         (_resource, _isAdopted, Phase) = (resource, true, RunPhase.Waiting);
         if (Record.State is HeldState.Stopping) RequestStop("stopped on request");
+
+        // The operator may have stopped the resource, and other starts rely on its report.
+        if (Record is { State: HeldState.Running, InMaintenance: true })
+            _problem = (Trouble.Unknown, "has not been checked since the keeper restarted", Now.Ns);
     }
 
     /// <param name="failure">Why the state file could not be written, or null if it has been.</param>
@@ -181,10 +185,11 @@ public sealed partial class Run
 
     private void OnStarted(bool hasHealthCheck)
     {
+        VerifyFreeze();   // A run that was frozen before its adoption knows its processes only now.
         if (Record.State is HeldState.Starting && hasHealthCheck) AwaitHealth();
         else
         {
-            ReportRunning();
+            if (!AwaitsFirstCheck) ReportRunning();
             BeginMonitoring();
         }
     }

@@ -41,6 +41,13 @@ public sealed partial class Supervisor
         }
     }
 
+    /// <summary>Reports the oldest first, or the daemon would resume a run before it knows that its support is frozen.</summary>
+    private void ReportSuspensions()
+    {
+        if (Runs.Any(static run => run.PendingFreezeVerifications > 0)) return;
+        foreach (var run in Runs) run.ReportNewSuspension();
+    }
+
     /// <summary>Stops the runs whose grace has passed, each after those that stand on it.</summary>
     private void StopOverdueRuns()
     {

@@ -140,6 +140,7 @@ public sealed partial class Supervisor
             if (run.Phase is RunPhase.Ended) Remove(run);
         }
 
+        ReportSuspensions();
         StopOverdueRuns();
         NextDeadline = Moment.Never;
         foreach (var run in Runs)

@@ -15,11 +15,18 @@ internal sealed partial class RunExecutor
 
     public bool IsStoppingGracefully => resource.IsStoppingGracefully;
 
-    public void BeginStop(StopCause cause, KeeperCommand.SetMaintenance? maintenanceEnd) => driver.Enqueue(() =>
+    public void BeginStop(StopCause cause, KeeperCommand.SetMaintenance? maintenanceEnd)
     {
-        if (cause.IsResourceFailure) _failureDetails ??= Task.Run(resource.ReadFailureDetailsAsync);
-        _lastStop = Launch(async () => Report(await AttemptStopAsync(cause, maintenanceEnd)));
-    });
+        var saved = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        driver.Enqueue(saved.SetResult);
+        _lastStop = Launch(async () =>
+        {
+            // A kill does not undo a route or a hook, so without a lease the stop action must not wait for the disk either.
+            if (!cause.LeaseEnded) await saved.Task.WaitAsync(_killed.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            if (cause.IsResourceFailure) _failureDetails ??= Task.Run(resource.ReadFailureDetailsAsync);
+            Report(await AttemptStopAsync(cause, maintenanceEnd));
+        });
+    }
 
     public void BeginRelease() => driver.Enqueue(() => Launch(async () =>
     {

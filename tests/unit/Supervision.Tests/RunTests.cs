@@ -131,6 +131,59 @@ public sealed class RunTests
         Assert.Equal(RunPhase.Starting, Start("db").Run.Phase);
     }
 
+    [Fact]
+    public void Suspensions_are_reported_in_the_order_of_the_starts()
+    {
+        var (db, app) = (StartHealthy("db"), StartHealthy("app"));
+        SetPolicy(db, LeaseExpiryAction.Freeze);
+        SetPolicy(app, LeaseExpiryAction.Freeze, "db");
+        BreakLease();
+
+        app.Complete(TestAction.VerifyFreeze);
+        db.Complete(TestAction.VerifyFreeze);
+        _host.Flush();
+
+        Assert.Equal(["db", "app"], _host.Events.OfType<KeeperEvent.Suspended>().Select(static each => each.Name));
+    }
+
+    [Fact]
+    public void Freeze_is_verified_again_after_the_adoption()
+    {
+        SetPolicy(StartHealthy("db"), LeaseExpiryAction.Freeze);
+        BreakLease();
+        var db = RestartKeeper();
+        db.Complete(TestAction.VerifyFreeze);
+
+        db.Complete(TestAction.Adopt);
+        db.Complete(TestAction.VerifyFreeze, new RunEvent.FreezeVerified(HasEscapedProcesses: true));
+
+        Assert.False(db.Service.IsAlive);
+    }
+
+    [Fact]
+    public void Run_that_is_adopted_in_maintenance_is_unknown_until_its_first_check()
+    {
+        StartHealthy("disk", "mount");
+        _host.Command(new KeeperCommand.SetMaintenance("disk", 1, InMaintenance: true));
+        var disk = RestartKeeper();
+
+        disk.Complete(TestAction.Adopt);
+        _host.Core.RepeatReports();
+        disk.Complete(TestAction.Check);
+        _host.Flush();
+
+        Assert.True(_host.Events is [KeeperEvent.Troubled { Trouble: Trouble.Unknown }, KeeperEvent.Running]);
+    }
+
+    private TestResource RestartKeeper()
+    {
+        _host.Flush();
+        _host.Events.Clear();
+        _host.RestartKeeper();
+        _host.Flush();
+        return Assert.Single(_host.Resources);
+    }
+
     private TestResource Start(string name, string type = "process")
     {
         _host.Command(new KeeperCommand.Start(name, (ulong)_host.Resources.Count + 1, type, "{}", 1000, _host.Now.ExpiryCount));
