@@ -2,7 +2,6 @@ using System.Diagnostics;
 using System.Net;
 using Membership.Bench.Addresses;
 using Membership.Client;
-using Membership.KeeperContract;
 using Membership.Namespaces;
 
 namespace Membership.Bench.Locks;
