@@ -57,6 +57,6 @@ public sealed class CarrierRuleTests
     private TimeSpan SettleGrace()
     {
         _cluster.RunForSeconds(2);
-        return _cluster[1].LapsePolicies["ip"].CarrierGrace;
+        return TimeSpan.FromMilliseconds(_cluster[1].LapsePolicies["ip"].CarrierGraceMs);
     }
 }
