@@ -13,6 +13,7 @@ public sealed partial class Run
 
     private CheckStep _checkStep;
     private CheckSeries _series;
+    private (int Count, long Since) _unanswered;   // the latest consecutive checks of the series that got no response
     private long _expiryCountAtCheck;
     private KeeperCommand.SetMaintenance? _maintenanceEnd;   // kept until the resource is found healthy under its recorded settings
 
@@ -25,7 +26,7 @@ public sealed partial class Run
     }
 
     /// <summary>The checks that lead to one verdict.</summary>
-    private record struct CheckSeries(long BeganAt, long ExpiryCount, int Count = 0, bool HasMaintenanceChanged = false);
+    private record struct CheckSeries(long BeganAt, long ExpiryCount, bool HasMaintenanceChanged = false);
 
     /// <summary>An operator may unmount a file system in maintenance, while the start of a service relies on its last report.</summary>
     private TimeSpan? CheckIntervalMax => Record.InMaintenance && Descriptor.ServesNothingAlone ? TimeSpan.FromSeconds(1) : null;
@@ -74,12 +75,13 @@ public sealed partial class Run
 
     private void BeginSeries()
     {
-        _series = new CheckSeries(Now.Ns, ExpiryCount);
+        (_series, _unanswered) = (new CheckSeries(Now.Ns, ExpiryCount), default);
         Check();
     }
 
     private void Check()
     {
+        if (_unanswered.Count == 0 || _expiryCountAtCheck != ExpiryCount) _unanswered = (0, Now.Ns);
         (_checkStep, _expiryCountAtCheck) = (IsCovered ? CheckStep.Checking : CheckStep.AwaitingLease, ExpiryCount);
         if (IsCovered) Resource.BeginCheck();
     }
@@ -122,7 +124,7 @@ public sealed partial class Run
 
     private void OnMonitorChecked(HealthCheckResult result)
     {
-        _series.Count++;
+        _unanswered.Count = result.Health is Health.NoResponse ? _unanswered.Count + 1 : 0;
 
         // A check that overlapped maintenance is repeated, because the operator may have changed the resource since it began.
         var isBinding = !Record.InMaintenance && !_series.HasMaintenanceChanged;
@@ -140,7 +142,7 @@ public sealed partial class Run
 
     private bool IsConclusive(HealthCheckResult result) => result.Health switch
     {
-        Health.NoResponse => NoResponsePolicy.IsFailure(_series.Count, Now.Since(_series.BeganAt), result.IsAlive),
+        Health.NoResponse => NoResponsePolicy.IsFailure(_unanswered.Count, Now.Since(_unanswered.Since), result.IsAlive),
         Health.Transitioning when result.TransitionTimeout is { } limit => Now.Since(_series.BeganAt) >= limit,
         Health.Transitioning => Now.Since(_series.BeganAt) - StopTimeout >= Resource.StartTimeout,   // a restart by hand takes both
         _ => true,

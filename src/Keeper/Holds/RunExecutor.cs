@@ -109,12 +109,14 @@ internal sealed partial class RunExecutor(
     {
         var groups = FindCgroups(_facts).ToList();
         _frozen = [.. groups.OfType<ControlGroup>().Where(services.Children.TryFreeze)];
+        driver.Freezes.UnionWith(_frozen.Select(group => (run, group.Path)));
         return groups.Count > 0 && _frozen.Count == groups.Count;
     }
 
     /// <summary>Thawing fails only for a cgroup that no longer exists.</summary>
     public void Thaw()
     {
+        LeaveSharedCgroupsFrozen();
         foreach (var group in _frozen) _ = group.TrySetFrozen(false);
         _frozen = [];
     }
@@ -122,6 +124,7 @@ internal sealed partial class RunExecutor(
     public void Resume(long expiryCount)
     {
         resource.OnLeaseRestored(expiryCount);   // first, because an adapter may watch until then that its cgroups stay frozen
+        LeaveSharedCgroupsFrozen();
         SignalFrozen(ProcessCalls.SignalContinue);
         Thaw();
     }
@@ -234,6 +237,13 @@ internal sealed partial class RunExecutor(
         if (!IsFrozen) return;
         SignalFrozen(ProcessCalls.SignalStop);
         resource.OnFrozen();
+    }
+
+    /// <summary>Only the last run that has frozen a cgroup thaws it. The others would take an earlier thaw for a foreign one.</summary>
+    private void LeaveSharedCgroupsFrozen()
+    {
+        driver.Freezes.RemoveWhere(freeze => freeze.Run == run);
+        _frozen.RemoveAll(group => driver.Freezes.Any(freeze => freeze.Cgroup == group.Path));
     }
 
     private void SignalFrozen(int signal) => ProcessFamily.Signal(_frozen.SelectMany(static group => group.ListProcessKeys()), signal);

@@ -33,6 +33,9 @@ internal sealed class SupervisorDriver : ISupervisorEffects
     /// <summary>The core, for those of its members that any thread may use.</summary>
     public Supervisor Core { get; }
 
+    /// <summary>Which run keeps which cgroup frozen. Two services can share a unit. Needs the core's lock.</summary>
+    public HashSet<(Run Run, string Cgroup)> Freezes { get; } = [];
+
     /// <summary>The runs whose end has not been reported. This and the three methods that follow need the daemon's gate.</summary>
     public IEnumerable<RunExecutor> Executors => _executors.Values;
 

@@ -3,6 +3,7 @@ using Membership.Failover.Explanation;
 using Membership.Failover.Lifecycle;
 using Membership.Failover.Placement;
 using Membership.Failover.Table;
+using Membership.KeeperContract;
 using Membership.Links;
 
 namespace Membership.Failover.Tests;

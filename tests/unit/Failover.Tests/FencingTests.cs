@@ -1,3 +1,4 @@
+using Membership.KeeperContract;
 using Membership.Links;
 
 namespace Membership.Failover.Tests;

@@ -1,3 +1,5 @@
+using Membership.KeeperContract;
+
 namespace Membership.Failover.Tests;
 
 /// <summary>Tests resources for which a keeper reports a problem, and resources that have failed on every node.</summary>

@@ -175,6 +175,23 @@ public sealed class RunTests
         Assert.True(_host.Events is [KeeperEvent.Troubled { Trouble: Trouble.Unknown }, KeeperEvent.Running]);
     }
 
+    [Fact]
+    public void Only_consecutive_unanswered_checks_fail_a_run()
+    {
+        var unanswered = new RunEvent.Checked(new HealthCheckResult(Health.NoResponse, "no answer"));
+        var web = StartHealthy("web");
+        web.Complete(TestAction.Wait);
+        web.Complete(TestAction.Check, new RunEvent.Checked(new HealthCheckResult(Health.Transitioning, "is being upgraded")));
+
+        _host.Tick(30_000);
+        web.Complete(TestAction.Check, unanswered);
+        Assert.Null(web.Run.Failure);
+        _host.Tick(5000);
+        web.Complete(TestAction.Check, unanswered);
+
+        Assert.Equal(RunFailureKind.CheckUnanswered, web.Run.Failure);
+    }
+
     private TestResource RestartKeeper()
     {
         _host.Flush();
