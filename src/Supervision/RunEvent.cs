@@ -9,15 +9,19 @@ public abstract record RunEvent
     {
     }
 
+    /// <summary>The host has identified what the resource occupies.</summary>
     public sealed record ClaimsResolved(IReadOnlyList<ResourceClaim> Claims) : RunEvent;
 
     /// <summary>The start action waits, because a router outside the cluster is the master.</summary>
     public sealed record WaitsAsBackup(string Reason) : RunEvent;
 
+    /// <summary>The start action or the adoption has succeeded.</summary>
     public sealed record Started(bool HasHealthCheck) : RunEvent;
 
+    /// <summary>The wait for the next health check has ended.</summary>
     public sealed record CheckDue : RunEvent;
 
+    /// <summary>A health check has ended.</summary>
     public sealed record Checked(HealthCheckResult Result) : RunEvent;
 
     /// <summary>Something has changed that the host adds to the run's record in the state file.</summary>
@@ -30,20 +34,26 @@ public abstract record RunEvent
     /// <param name="HasYielded">A router outside the cluster has taken over, which is no failure.</param>
     public sealed record Exited(string Reason, bool HasYielded = false) : RunEvent;
 
+    /// <summary>The host has looked for processes that the freeze has missed.</summary>
     /// <param name="HasEscapedProcesses">A process of the resource runs outside the frozen cgroups.</param>
     public sealed record FreezeVerified(bool HasEscapedProcesses) : RunEvent;
 
+    /// <summary>Nothing that the run has started is left.</summary>
     /// <param name="Remark">What the operator should know beyond the cause of the stop.</param>
     /// <param name="IsInDoubt">A copy that the run did not start may be active.</param>
     public sealed record Stopped(string? Remark = null, bool IsInDoubt = false) : RunEvent;
 
+    /// <summary>One attempt to stop the resource has failed.</summary>
     /// <param name="SurvivesFencing">A power cut would not end the failure.</param>
     public sealed record StopFailed(string Reason, bool SurvivesFencing = false) : RunEvent;
 
+    /// <summary>The keeper's own work for the resource has ended.</summary>
     public sealed record Released : RunEvent;
 
+    /// <summary>The host has collected the details of a failure.</summary>
     /// <param name="Details">A suffix for the reason of the failure.</param>
     public sealed record Diagnosed(string Details, bool LacksPrerequisites) : RunEvent;
 
+    /// <summary>The prerequisite whose absence ended the run is back.</summary>
     public sealed record PrerequisitesRestored : RunEvent;
 }
