@@ -1,4 +1,3 @@
-using Membership.Keeper.Resources;
 using Membership.Linux;
 
 namespace Membership.Keeper.Mounts;

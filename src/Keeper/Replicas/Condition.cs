@@ -1,5 +1,3 @@
-using Membership.Keeper.Resources;
-
 namespace Membership.Keeper.Replicas;
 
 /// <summary>The health of a hold whose owner observes it continuously, for the supervisor's checks. Thread-safe.</summary>
