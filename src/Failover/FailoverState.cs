@@ -77,6 +77,9 @@ public sealed record ResourceStatus(
     /// <summary>The resource's network interface has no carrier on the owner.</summary>
     public bool LacksCarrier { get; init; }
 
+    /// <summary>The keeper's directory on the owner is full or read-only.</summary>
+    public bool IsKeeperStateUnwritable { get; init; }
+
     /// <summary>For a primary role and for each of its copies, the state of all those copies; otherwise null.</summary>
     public ReplicaSet? Replicas { get; init; }
 
@@ -179,7 +182,8 @@ public sealed record FailoverState(
     public IReadOnlyList<string> LocalResources { get; init; } = [];
 
     /// <summary>Those of <see cref="LocalResources"/> that the keeper has suspended, with the policy that it applied.</summary>
-    public IReadOnlyDictionary<string, LapsePolicy> SuspendedResources { get; init; } = ReadOnlyDictionary<string, LapsePolicy>.Empty;
+    public IReadOnlyDictionary<string, LeaseExpiryPolicy> SuspendedResources { get; init; } =
+        ReadOnlyDictionary<string, LeaseExpiryPolicy>.Empty;
 
     /// <summary>The digest of the active configuration; 0 if there is none yet.</summary>
     public ulong ConfigurationDigest { get; init; }

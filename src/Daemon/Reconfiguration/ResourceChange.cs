@@ -1,4 +1,5 @@
 using Membership.Failover;
+using Membership.Quorum;
 
 namespace Membership.Daemon.Reconfiguration;
 
@@ -59,15 +60,38 @@ internal sealed class ResourceChange
         bool IsNew(ResourceSpec spec) => types.GetValueOrDefault(spec.Name) != spec.Type && !NewNames.ContainsValue(spec.Name);
     }
 
-    /// <summary>Describes the resources that keep running, with nodes as <c>node 3</c>.</summary>
-    public IEnumerable<string> ListNotes() =>
+    /// <summary>Describes the resources that keep running or may be restarted, with nodes as <c>node 3</c>.</summary>
+    public IEnumerable<string> ListNotes(uint protocolVersion) =>
     [
         .. _active.Where(each => each.Owner is not null && NewNames.ContainsKey(each.Spec.Name))
             .Select(each => $"{each.Spec.Name} keeps running on node {each.Owner} under the name {NewNames[each.Spec.Name]}."),
         .. Forgotten.Select(each => each.Spec is { Exclusive: true, CanProbe: false }
             ? $"{each.Spec.Name} keeps running on node {each.Owner} and stays listed until its release, because no probe could find it."
             : $"{each.Spec.Name} keeps running on node {each.Owner} without the cluster, because of a hold.{DescribeSupports(each)}"),
+        .. DescribeStopsForMounts(
+            protocolVersion >= ProtocolFeatures.Observations ? "it is stopped first and then started again" : "stop it by hand first"),
     ];
+
+    /// <summary>A new resource has not been probed yet, so the forecast cannot tell whether it is running.</summary>
+    private IEnumerable<string> DescribeStopsForMounts(string consequence)
+    {
+        var byName = _next.ToLookup(static spec => spec.ConfiguredName);
+        var running = _active.Where(static each => each.Owner is not null).Select(static each => each.Spec.Name)
+            .Concat(NewNames.Values).ToHashSet();
+        return
+            from added in _next.ExceptBy(_active.Select(static each => each.Spec.Name).Concat(NewNames.Values), static spec => spec.Name)
+            where added.Capabilities.CanAdopt && added.Replication is null
+            let mount = FindMount(added)
+            where mount is not null
+            group added.ConfiguredName by mount into users
+            select $"If {NameListFormatter.Join([.. users.Distinct()], "or")} is already running where {users.Key} has yet to start, "
+                + $"{consequence}.";
+
+        string? FindMount(ResourceSpec user) =>
+            user.WithCopy.Prepend(user.With).OfType<string>().SelectMany(name => byName[name])
+                .FirstOrDefault(support => support.MayBeMount && !running.Contains(support.Name))?.ConfiguredName
+            ?? (user.With is { } leader ? byName[leader].Select(FindMount).FirstOrDefault() : null);
+    }
 
     private bool IsDueToStop(ResourceStatus resource) => _state.IsStopRefusedForHold(resource)
         || (resource is { PinnedBy: not null, Owner: { } node, MovedTo: { } target } && target != node);

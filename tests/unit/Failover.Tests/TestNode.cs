@@ -1,3 +1,4 @@
+using Membership.KeeperContract;
 using Membership.Links;
 using Membership.Quorum;
 using Membership.Replication;
@@ -87,7 +88,7 @@ internal sealed class TestNode : IReplicationEffects, IFailoverEffects
     public TestNode[] PartitionMembers { get; set; } = [];
 
     /// <summary>The last policy that the keeper got for each resource. It confirms them, but does not follow them.</summary>
-    public Dictionary<string, LapsePolicy> LapsePolicies { get; } = [];
+    public Dictionary<string, LeaseExpiryPolicy> LapsePolicies { get; } = [];
 
     public View? View { get; private set; }
 
@@ -109,8 +110,9 @@ internal sealed class TestNode : IReplicationEffects, IFailoverEffects
         if (hasKeeper && Resources.Length > 0) Failover.OnKeeper([], this);
     }
 
-    public void SetLapsePolicy(string name, ulong startNumber, LapsePolicy policy) =>
-        _keeperCommands.Enqueue(() => Failover.RideThrough.OnPolicySet(name, startNumber, LapsePolicies[name] = policy));
+    private void SetLapsePolicy(string name, ulong startNumber, LeaseExpiryPolicy policy) =>
+        _keeperCommands.Enqueue(
+            () => Failover.OnKeeperEvent(new KeeperEvent.ExpiryPolicySet(name, startNumber, LapsePolicies[name] = policy), this));
 
     /// <summary>Kills and restarts the daemon. The keeper keeps running and has not yet reported to the new daemon.</summary>
     public void RestartDaemon()
@@ -244,14 +246,14 @@ internal sealed class TestNode : IReplicationEffects, IFailoverEffects
     public void RepairResource(string name)
     {
         FailingResources.Remove(name);
-        Failover.OnPrerequisitesRestored(name);
+        Failover.OnKeeperEvent(new KeeperEvent.PrerequisitesRestored(name, Hold: 0), this);
         Settle();
     }
 
     /// <summary>Announces that the keeper is shutting down permanently.</summary>
     public void StopKeeper()
     {
-        Failover.OnKeeperLeaving(this);
+        Failover.OnKeeperEvent(new KeeperEvent.Leaving(), this);
         Settle();
     }
 
@@ -385,27 +387,44 @@ internal sealed class TestNode : IReplicationEffects, IFailoverEffects
         Settle();
     });
 
-    public void StartResource(ResourceSpec spec, ulong hold, StartOptions options) => _keeperCommands.Enqueue(() =>
+    public void EndHoldDown(NodeId node) { }   // there is no ring
+
+    public void OrderCopy(string name, ulong startNumber, ulong number, CopyOrder order) { }   // the tests report the copies' states
+
+    public void SendToKeeper(KeeperCommand command)
     {
-        _exclusiveFlags[spec.Name] = spec.Exclusive;
+        switch (command)
+        {
+            case KeeperCommand.Start start: StartResource(Failover.FindResource(start.Name)!, start.Hold, start); break;
+            case KeeperCommand.Stop stop: StopResource(stop.Name, stop.Hold); break;
+            case KeeperCommand.Abandon abandon: AbandonResource(abandon.Name, abandon.Hold); break;
+            case KeeperCommand.SetMaintenance change: SetResourceHold(change.Name, change.Hold, change.InMaintenance); break;
+            case KeeperCommand.SetExpiryPolicy change: SetLapsePolicy(change.Name, change.Hold, change.Policy); break;
+            default: throw new NotSupportedException($"these tests do not expect {command}");
+        }
+    }
+
+    private void StartResource(ResourceSpec spec, ulong hold, KeeperCommand.Start start) => _keeperCommands.Enqueue(() =>
+    {
+        _exclusiveFlags[spec.Name] = start.Exclusive is true;
         if (_heldResources.TryGetValue(spec.Name, out var same) && same.Hold == hold)
         {
             _cluster.KeeperActionLog.Add($"{Id} marks {spec.Name} as {(spec.Exclusive ? "exclusive" : "non-exclusive")}");
             return;
         }
 
-        if (options.ContinuedNumber != 0)
+        if (start.Continues != 0)
         {
-            var former = _heldResources.Single(held => held.Value.Hold == options.ContinuedNumber).Key;
+            var former = _heldResources.Single(held => held.Value.Hold == start.Continues).Key;
             _cluster.KeeperActionLog.Add($"{Id} renames {former} to {spec.Name}");
             ReportStarted(spec.Name, hold);
-            ReportEnded(former, options.ContinuedNumber, hasFailed: false, leaseEnded: false, "it has a new name");
+            ReportEnded(former, start.Continues, hasFailed: false, leaseEnded: false, "it has a new name");
             return;
         }
 
-        if (ResolvedClaims.GetValueOrDefault(spec.Name) is { Key: not 0 } claim && options.AcceptedClaims?.Contains(claim) == false)
+        if (ResolvedClaims.GetValueOrDefault(spec.Name) is { Key: not 0 } claim && start.Claims?.Contains($"{claim}") == false)
         {
-            Failover.OnClaimsResolved(new Operation.ClaimsResolved(spec.Name, hold, [claim]), this);
+            Failover.OnKeeperEvent(new KeeperEvent.ClaimsResolved(spec.Name, hold, [$"{claim}"]), this);
             ReportEnded(spec.Name, hold, hasFailed: false, leaseEnded: false, "the cluster first checks its claims");
             return;
         }
@@ -423,20 +442,20 @@ internal sealed class TestNode : IReplicationEffects, IFailoverEffects
         else if (!ResourcesThatHangOnStart.Contains(spec.Name)) ReportStarted(spec.Name, hold);
     });
 
-    public void StopResource(string name, ulong hold, TimeSpan? within) => _keeperCommands.Enqueue(() =>
+    private void StopResource(string name, ulong hold) => _keeperCommands.Enqueue(() =>
     {
         _cluster.KeeperActionLog.Add($"{Id} stops {name}");
         if (ResourcesThatIgnoreStop.Contains(name)) return;
         ReportEnded(name, hold, hasFailed: false, leaseEnded: false, "it was stopped");
     });
 
-    public void AbandonResource(string name, ulong startNumber) => _keeperCommands.Enqueue(() =>
+    private void AbandonResource(string name, ulong startNumber) => _keeperCommands.Enqueue(() =>
     {
         _cluster.KeeperActionLog.Add($"{Id} abandons {name}");
         ReportEnded(name, startNumber, hasFailed: false, leaseEnded: false, "it was given up");
     });
 
-    public void SetResourceHold(string name, ulong startNumber, bool isOnHold, ResourceSpec? active) => _keeperCommands.Enqueue(() =>
+    private void SetResourceHold(string name, ulong startNumber, bool isOnHold) => _keeperCommands.Enqueue(() =>
     {
         if (!_heldResources.TryGetValue(name, out var held) || held.Hold != startNumber) return;
         if (isOnHold)
@@ -510,7 +529,7 @@ internal sealed class TestNode : IReplicationEffects, IFailoverEffects
     private void ReportStarted(string name, ulong hold)
     {
         _heldResources[name] = (hold, true);
-        Failover.OnStarted(name, hold, this);
+        Failover.OnKeeperEvent(new KeeperEvent.Running(name, hold), this);
         Settle();
     }
 
