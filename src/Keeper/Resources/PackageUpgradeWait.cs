@@ -7,7 +7,8 @@ namespace Membership.Keeper.Resources;
 /// Some Debian packages stop their unit before they are unpacked, and do not start it again, because it is disabled. A start in between
 /// would run half of the new version, beside the package's own conversion of the data. rpm packages restart their units in one step.
 /// </remarks>
-internal sealed class PackageUpgradeWait(ServiceCommandRunner commands, TimeProvider time)
+/// <param name="markerPath">A file that exists during the wait, because the same upgrade may restart the keeper.</param>
+internal sealed class PackageUpgradeWait(UnitSet units, ServiceCommandRunner commands, string markerPath, HoldContext hold)
 {
     /// <summary>The longest wait, for an upgrade that hangs or has asked a question.</summary>
     public static readonly TimeSpan Limit = TimeSpan.FromMinutes(15);
@@ -15,9 +16,12 @@ internal sealed class PackageUpgradeWait(ServiceCommandRunner commands, TimeProv
     /// <summary>apt holds this lock across its calls of dpkg, and dpkg takes it when it runs alone.</summary>
     private const string LockPath = "/var/lib/dpkg/lock-frontend";
 
-    private static readonly string[] StatesQuery = ["/usr/bin/dpkg-query", "--show", "--showformat=${db:Status-Status}\\n"];
+    private const string QueryPath = "/usr/bin/dpkg-query";
 
-    private long? _beganAt;
+    private static readonly string[] StatesQuery = [QueryPath, "--show", @"--showformat=${db:Status-Status} ${Package} ${Depends}\n"];
+
+    private long? _beganAt = File.Exists(markerPath) ? hold.Time.GetTimestamp() : null;
+    private string[]? _packages;
     private bool _hasStartedUnit;
 
     public enum Step
@@ -33,20 +37,59 @@ internal sealed class PackageUpgradeWait(ServiceCommandRunner commands, TimeProv
 
     public async Task<Step> DecideAsync(ServiceStatus status, CancellationToken cancellationToken)
     {
-        if (status.State == ServiceState.Running) (_beganAt, _hasStartedUnit) = (null, false);
-        if (!status.WasStoppedInOrder || _hasStartedUnit) return Step.None;
+        // A grouping unit is active without its parts, so an inherited wait ends only with a start.
+        if (status.State == ServiceState.Running && (_hasStartedUnit || units.Cgroups.Any(static group => group.HasProcesses))) End();
+        if (_hasStartedUnit || !(status.WasStoppedInOrder || (IsActive && status.State == ServiceState.Running))) return Step.None;
         var isInstalling = FileCalls.HasRecordLock(LockPath);
-        if (!isInstalling && !IsActive) return Step.None;
-        _beganAt ??= time.GetTimestamp();
+        if (isInstalling) _packages ??= await FindPackagesAsync(cancellationToken);
+        if (!IsActive && (!isInstalling || _packages is [])) return Step.None;
+        var beganAt = _beganAt ?? Begin();
 
-        // The lock alone is no reason to wait: apt also holds it while needrestart asks its questions.
-        if (isInstalling && time.GetElapsedTime(_beganAt.Value) < Limit && await HasUnfinishedPackageAsync(cancellationToken))
+        // The lock alone is no reason to wait: apt also holds it for other packages, and while needrestart asks its questions.
+        if (isInstalling && hold.Time.GetElapsedTime(beganAt) < Limit && await HasUnfinishedPackageAsync(cancellationToken))
             return Step.Wait;
         _hasStartedUnit = true;
         return Step.StartUnit;
     }
 
+    public void End()
+    {
+        if (IsActive) File.Delete(markerPath);
+        (_beganAt, _packages, _hasStartedUnit) = (null, null, false);
+    }
+
+    /// <summary>Returns the paths at which a package may have installed a unit, as patterns for dpkg.</summary>
+    private static string[] GetFilePatterns(string unit) => unit.Split('@') is [var template, _]
+        ? [$"*/systemd/system/{template}@{Path.GetExtension(unit)}"]
+        : [$"*/systemd/system/{unit}", $"/etc/init.d/{Path.GetFileNameWithoutExtension(unit)}"];
+
+    private long Begin()
+    {
+        try
+        {
+            File.WriteAllBytes(markerPath, []);
+        }
+        catch (IOException e)
+        {
+            hold.Log($"a restarted keeper will not know of the package upgrade: {e.Message}");
+        }
+
+        return (_beganAt = hold.Time.GetTimestamp()).Value;
+    }
+
+    /// <summary>Returns the packages that contain the units, or null if dpkg did not respond.</summary>
+    private async Task<string[]?> FindPackagesAsync(CancellationToken cancellationToken)
+    {
+        var (exit, text) = await commands.QueryAsync(
+            [QueryPath, "--search", .. units.Own.SelectMany(static unit => unit.Aliases).SelectMany(GetFilePatterns)], cancellationToken);
+        if (exit?.ExitCode is not (0 or 1)) return null;   // 1 means that some pattern has no match
+        return [.. from line in text.Split('\n') where line.Contains(": /", StringComparison.Ordinal) select line.Split(':', ',')[0]];
+    }
+
+    /// <summary>A package that depends on the unit's counts too, as postgresql-15 does for the units of postgresql-common.</summary>
     private async Task<bool> HasUnfinishedPackageAsync(CancellationToken cancellationToken) =>
-        await commands.QueryTextAsync(StatesQuery, cancellationToken) is not { } states
-        || states.Split('\n').Any(static state => state is "half-installed" or "unpacked" or "half-configured");
+        _packages is not { } packages || await commands.QueryTextAsync(StatesQuery, cancellationToken) is not { } states
+        || states.Split('\n').Any(line =>
+            line.Split(' ', ',', ':') is ["half-installed" or "unpacked" or "half-configured", .. var names]
+            && names.Intersect(packages).Any());
 }

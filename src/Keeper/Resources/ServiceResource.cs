@@ -63,7 +63,7 @@ internal sealed class ServiceResource : IResource
         _units = new UnitSet(services.Units, _commands);
         _unitStopper = new UnitStopper(_units, _commands, _time);
         _timeouts = new ServiceTimeouts(settings, _units, _commands);
-        _upgrade = new PackageUpgradeWait(_commands, _time);
+        _upgrade = new PackageUpgradeWait(_units, _commands, Path.Combine(services.Directory, $"{hold.Record.Hold}.upgrade"), hold);
         if (service is SystemdService unit) _frozenWatch = new(unit.Unit, _units, StopPartlyFrozenUnits, _time, _forceStop.Token);
     }
 
@@ -169,8 +169,9 @@ internal sealed class ServiceResource : IResource
         await FindUnitOnceAsync(cancellationToken);
         if (_upgrade.IsActive && !_starting.IsCompleted) return DescribeTransition("is starting after a package upgrade");
         var status = await QueryStatusAsync(cancellationToken);
+        var mayHaveOtherUnits = _upgrade.IsActive || MayHaveBeenRestartedByHand;
         if (await FollowPackageUpgradeAsync(status, cancellationToken)) return DescribeTransition("is waiting for a package upgrade");
-        if (status.State == ServiceState.Running && MayHaveBeenRestartedByHand) await FindUnitAgainAsync(cancellationToken);
+        if (status.State == ServiceState.Running && mayHaveOtherUnits) await FindUnitAgainAsync(cancellationToken);
         else if (status.State == ServiceState.Running && IsUnit && (status.Report != _lastReport || _units.Members.Count > 1))
             _lastReport = await DiscoverUnitsAsync(cancellationToken) ? status.Report : null;
         if (status.State == ServiceState.Running && await IsMaskedAsync(cancellationToken))
@@ -218,8 +219,9 @@ internal sealed class ServiceResource : IResource
     public Task WaitForNextCheckAsync(TimeSpan interval, TimeProvider time, CancellationToken cancellationToken)
     {
         var populated = _units.Cgroups.Where(static group => group.HasProcesses).ToList();
+        var isUnchecked = _lastRestartCount is null;   // adopted, and possibly stopped while no keeper watched
         var isSettling = IsUnit && interval > MemberPollInterval
-            && _units.Members.Any(static unit => unit.IsInactiveOrFailed && unit.HasJob);
+            && (isUnchecked || _units.Members.Any(static unit => unit.IsInactiveOrFailed && unit.HasJob));
         return LastProcessWatcher.WaitAsync(
             () => HasProcesses && populated.TrueForAll(static group => group.HasProcesses), isSettling ? MemberPollInterval : interval,
             time, cancellationToken);
@@ -265,6 +267,7 @@ internal sealed class ServiceResource : IResource
             }
 
             _mustForceStop = MustForce;
+            _upgrade.End();
             await WaitForExitAsync(_starting, GetRemaining());   // Concurrent start and stop commands would interfere with each other.
             if (MustForce()) KillAll();             // Kill before querying systemd, which may not respond.
             if (_frozenWatch is not null) await _frozenWatch.Completion.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
@@ -362,8 +365,7 @@ internal sealed class ServiceResource : IResource
         if (_units.Members is not [var own, ..] || own.FindCgroup() is { HasProcesses: true }) return true;
 
         // A unit without processes, such as postgresql.service, has the state of its running parts.
-        string[] parts =
-            [.. _units.Parts.Where(static part => SystemdService.IsRunningOrStarting(part.ActiveState)).Select(static part => part.Name)];
+        string[] parts = [.. _units.Parts.Where(static part => !part.IsAtRest).Select(static part => part.Name)];
         if (parts.Length > 0 && _service is SystemdService unit) _service = unit.WithParts(parts);
         if (parts.Length == 0 && !IsUnit) _units.Clear();   // The script stops the service, not systemd.
         return true;

@@ -72,11 +72,29 @@ public sealed class PatchDayTests(ITestOutputHelper output)
             "n1", "/run/systemd/system/mariadb.service.d/record.conf",
             "[Service]\nExecStartPre=+/bin/sh -c 'dpkg-query --status mariadb-server | grep ^Status: >>/run/starts'\n");
 
-        lab.Run("n1", "systemctl daemon-reload && apt-get install --reinstall mariadb-server");
+        lab.Run("n1", "systemctl daemon-reload && apt-get install --reinstall mariadb-server membership");
         lab.Run("n2", "apt-get install --reinstall nginx mariadb-server");
 
         await AssertUndisturbedAsync(lab, before);
         Assert.Equal("Status: install ok installed", lab.Run("n1", "cat /run/starts").Trim());
+    }
+
+    [LabFact]
+    public async Task Grouping_unit_follows_the_upgrade_of_its_parts_but_does_not_wait_for_an_unrelated_package()
+    {
+        using var lab = new DebianLab(output.WriteLine);
+        lab.Run("n1", "echo auto >/etc/postgresql/15/main/start.conf && systemctl daemon-reload");
+        var before = await StartAsync(lab, "  - { name: pg, type: systemd, unit: postgresql, with: data }");
+
+        lab.Run("n1", "apt-get install --reinstall postgresql-15 membership");
+        await lab.WaitUntilAsync("n1", "pg_isready");
+        await AssertUndisturbedAsync(lab, before);
+
+        // This package cannot finish unless the cluster starts PostgreSQL meanwhile.
+        lab.WriteFile("n1", "/srv/other/DEBIAN/control", "Package: other\nVersion: 1\nArchitecture: all\n");
+        lab.WriteFile(
+            "n1", "/srv/other/DEBIAN/postinst", "#!/bin/sh -e\nsystemctl stop postgresql@15-main\nuntil pg_isready; do sleep 1; done\n");
+        lab.Run("n1", "dpkg-deb --build /srv/other && timeout 60 dpkg --install /srv/other.deb");
     }
 
     [LabFact]
