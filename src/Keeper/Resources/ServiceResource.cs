@@ -269,7 +269,12 @@ internal sealed class ServiceResource : IResource
             _mustForceStop = MustForce;
             _upgrade.End();
             await WaitForExitAsync(_starting, GetRemaining());   // Concurrent start and stop commands would interfere with each other.
-            if (MustForce()) KillAll();             // Kill before querying systemd, which may not respond.
+            if (MustForce())
+            {
+                KillAll();   // Kill before querying systemd, which may not respond.
+                await _unitStopper.PreventRestartsAsync();
+            }
+
             if (_frozenWatch is not null) await _frozenWatch.Completion.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             await FindUnitOnceAsync(CancellationToken.None);
             // Retry: the query in progress was killed along with everything else.

@@ -16,7 +16,7 @@ internal sealed class SystemdUnitSnapshot
     private const string WorkloadVariable = "MEMBERSHIP_WORKLOAD";
 
     private const string QueriedProperties = "ActiveState,Result,Job,Type,RemainAfterExit,Environment,ControlGroup,MainPID,ControlPID,"
-        + $"WatchdogUSec,Names,Triggers,Accept,{UnitTimeouts.Properties},{StopPropagationProperties},"
+        + $"WatchdogUSec,Restart,Names,Triggers,Accept,{UnitTimeouts.Properties},{StopPropagationProperties},"
         + "ExecStart,ExecStop,ExecStopPost,ExecMainPID,ExecMainCode,ExecMainStatus,ExecMainExitTimestampMonotonic,"
         + "InactiveExitTimestampMonotonic,ActiveEnterTimestampMonotonic,ActiveExitTimestampMonotonic,InactiveEnterTimestampMonotonic";
 
@@ -51,6 +51,8 @@ internal sealed class SystemdUnitSnapshot
     public UnitTimeouts Timeouts => UnitTimeouts.Parse(_values);
 
     public bool IsService => Path.GetExtension(Name) == ".service";
+
+    public bool IsRestartedBySystemd => GetText("Restart") is not ("" or "no");
 
     /// <summary>Whether the unit is neither running nor about to start.</summary>
     public bool IsAtRest => IsInactiveOrFailed && !HasJob;

@@ -54,10 +54,7 @@ internal sealed class UnitStopper(UnitSet units, ServiceCommandRunner commands, 
     {
         foreach (var unit in units.Members) _ = await units.RefreshAsync(unit);
         var candidates = units.Members.Any(static unit => unit.IsStopping) ? units.Members.Take(1) : units.Members;
-        if (candidates.FirstOrDefault(static unit => unit.HasJob && !unit.IsStopping) is not { } next) return;
-        _ = await commands.QueryTextAsync(
-            [SystemdService.SystemctlPath, "stop", "--no-block", "--job-mode=ignore-dependencies", "--", next.Name],
-            CancellationToken.None);
+        if (candidates.FirstOrDefault(static unit => unit.HasJob && !unit.IsStopping) is { } next) await QueueStopFirstAsync([next.Name]);
     }
 
     /// <summary>Immediately kills or pauses the units' processes, without querying systemd.</summary>
@@ -71,6 +68,13 @@ internal sealed class UnitStopper(UnitSet units, ServiceCommandRunner commands, 
                 ProcessFamily.Signal(group.ListProcessKeys(), report.NeedsStopCommands ? ProcessCalls.SignalStop : ProcessCalls.SignalKill);
             }
         }
+    }
+
+    /// <summary>Stops the units that <see cref="KillOrPause"/> has killed and that systemd would start again.</summary>
+    public async Task PreventRestartsAsync()
+    {
+        string[] names = [.. from unit in units.Members where unit.IsRestartedBySystemd && !unit.NeedsStopCommands select unit.Name];
+        if (names.Length > 0) await QueueStopFirstAsync(names);
     }
 
     /// <summary>Continues the units' stopped processes, unless the token shows that they may have been paused for a forced stop.</summary>
@@ -146,6 +150,10 @@ internal sealed class UnitStopper(UnitSet units, ServiceCommandRunner commands, 
 
         return null;
     }
+
+    /// <summary>Queues stops that wait for no other job. If this fails, the ordinary stop command still applies.</summary>
+    private Task<string?> QueueStopFirstAsync(string[] names) => commands.QueryTextAsync(
+        [SystemdService.SystemctlPath, "stop", "--no-block", "--job-mode=ignore-dependencies", "--", .. names], CancellationToken.None);
 
     /// <summary>Returns the PIDs of a command and its descendants. systemd starts each command in its own session.</summary>
     private static HashSet<int> FindDescendants(int leader, List<ProcessEntry> processes)
