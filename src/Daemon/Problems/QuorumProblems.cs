@@ -1,4 +1,3 @@
-using Membership.Failover;
 using Membership.KeeperContract;
 using Membership.Totem;
 using Membership.V1;

@@ -1,4 +1,5 @@
 using Membership.Failover.Table;
+using Membership.KeeperContract;
 using Membership.Links;
 using Membership.Quorum;
 

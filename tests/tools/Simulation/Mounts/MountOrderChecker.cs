@@ -1,5 +1,4 @@
 using Membership.Failover;
-using Membership.Links;
 using Membership.ResourceTypes;
 using Membership.Virtual;
 
