@@ -136,7 +136,7 @@ public sealed record ResourceSpec(string Name, string Type, string Settings)
     public TSettings? FindSettings<TSettings>()
         where TSettings : class => Capabilities is ResourceDescriptor<TSettings> ? SettingsJson.TryRead<TSettings>(Settings) : null;
 
-    internal ResourceSpec WithoutHealthCheck() => this with { Settings = ResourceCommonSettings.RemoveHealthCheck(Settings) };
+    internal ResourceSpec WithoutHealthCheck() => this with { Settings = Capabilities.RemoveHealthCheck(Settings) };
 
     /// <summary>Returns what the resource occupies, as far as its settings tell.</summary>
     public IReadOnlyList<ResourceClaim> ListClaims() =>

@@ -1,4 +1,3 @@
-using System.Text.Json.Nodes;
 using System.Text.Json.Serialization;
 
 namespace Membership.ResourceTypes;
@@ -31,11 +30,4 @@ public sealed record ResourceCommonSettings(
         settings.Health?.Validate();
         return settings;
     }
-
-    /// <summary>Returns the settings of any type without their health check. Malformed ones are returned as they are.</summary>
-    public static string RemoveHealthCheck(string settings) =>
-        SettingsJson.TryRead<ResourceCommonSettings>(settings) is { Health: not null } && JsonNode.Parse(settings) is JsonObject fields
-        && fields.Remove("health")
-            ? fields.ToJsonString()
-            : settings;
 }

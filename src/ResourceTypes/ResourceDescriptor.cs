@@ -88,6 +88,9 @@ public abstract class ResourceDescriptor(string name)
     /// <summary>Returns the settings for one node's keeper, or the same string if the type needs no facts about the node.</summary>
     public virtual string AddLocalFacts(string settings, LocalFacts facts) => settings;
 
+    /// <summary>Returns the settings for adopting a copy only to stop it. Each type that <see cref="CanAdopt"/> overrides this.</summary>
+    public virtual string RemoveHealthCheck(string settings) => settings;
+
     /// <summary>
     /// Returns what a resource occupies, as far as its settings tell. The first claim is its definition. Malformed settings claim nothing.
     /// </summary>

@@ -12,6 +12,8 @@ internal sealed class ContainerDescriptor() : ResourceDescriptor<ContainerSettin
     public override string AddLocalFacts(string settings, LocalFacts facts) =>
         Change(settings, each => each with { Environment = facts.AddNamesTo(each.Environment) });
 
+    public override string RemoveHealthCheck(string settings) => Change(settings, static parsed => parsed with { Health = null });
+
     protected override IEnumerable<ResourceClaim> ListOwnClaims(string resource, ContainerSettings settings) =>
         [ResourceClaim.Of(ClaimKind.InstanceName, Name, resource)];
 }

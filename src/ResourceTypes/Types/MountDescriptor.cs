@@ -17,5 +17,7 @@ internal sealed class MountDescriptor() : ResourceDescriptor<MountSettings>("mou
 
     public override bool ServesNothingAlone => true;
 
+    public override string RemoveHealthCheck(string settings) => Change(settings, static parsed => parsed with { Health = null });
+
     protected override IEnumerable<ResourceClaim> ListOwnClaims(string resource, MountSettings settings) => settings.ListClaims();
 }

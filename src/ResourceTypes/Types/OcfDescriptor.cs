@@ -22,6 +22,8 @@ internal sealed class OcfDescriptor() : ResourceDescriptor<OcfSettings>("ocf")
 
     public override bool StopsByProgram => true;
 
+    public override string RemoveHealthCheck(string settings) => Change(settings, static parsed => parsed with { Health = null });
+
     protected override IEnumerable<ResourceClaim> ListOwnClaims(string resource, OcfSettings settings) =>
     [
         ResourceClaim.Of(ClaimKind.InstanceName, settings.Agent, resource),

@@ -12,6 +12,8 @@ internal sealed class ScriptDescriptor() : ResourceDescriptor<ScriptSettings>("s
 
     public override bool StopsByProgram => true;
 
+    public override string RemoveHealthCheck(string settings) => Change(settings, static parsed => parsed with { Health = null });
+
     protected override IEnumerable<ResourceClaim> ListOwnClaims(string resource, ScriptSettings settings) =>
     [
         ResourceClaim.Of(ClaimKind.Command, [settings.Script, .. settings.Arguments ?? []]),

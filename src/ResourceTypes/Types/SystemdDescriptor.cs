@@ -11,6 +11,8 @@ internal sealed class SystemdDescriptor() : ResourceDescriptor<SystemdSettings>(
 
     public override bool CanFreeze => true;
 
+    public override string RemoveHealthCheck(string settings) => Change(settings, static parsed => parsed with { Health = null });
+
     protected override IEnumerable<ResourceClaim> ListOwnClaims(string resource, SystemdSettings settings) =>
         [ResourceClaim.Of(ClaimKind.Unit, settings.Unit)];
 }
