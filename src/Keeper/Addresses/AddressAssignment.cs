@@ -16,12 +16,15 @@ internal sealed class AddressAssignment(
     private const int FullLength = 32;
 
     /// <summary>How long the host's address may be absent despite a carrier. After that, the virtual IP serves the subnet alone.</summary>
-    private static readonly TimeSpan HostAddressTimeout = TimeSpan.FromSeconds(10);
+    public static readonly TimeSpan HostAddressTimeout = TimeSpan.FromSeconds(10);
 
     private bool _expectsHostAddress;
     private long? _absentSince;
 
     public HostInterface Interface => nic;
+
+    /// <summary>The host has an address of this family on the interface, in whichever subnet.</summary>
+    public bool HasHostAddress => FindHostAddress() is not null;
 
     private bool IsIpv4 => address.AddressFamily is AddressFamily.InterNetwork;
 

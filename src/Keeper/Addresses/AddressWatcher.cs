@@ -17,8 +17,9 @@ internal sealed class AddressWatcher(
 
     private CarrierLoss? _loss;
     private LeaseExpiryPolicy? _policyAtLoss;
-    private long _carrierCheckedAt;
+    private long? _lastWithoutCarrier;
     private long? _restoredAt;
+    private bool _hadHostAddress;
     private bool _owesAnnouncement;
 
     private HostInterface Interface => assignment.Interface;
@@ -30,7 +31,12 @@ internal sealed class AddressWatcher(
         var wasWaiting = assignment.AwaitsHostAddress();
         var hasCarrier = CheckCarrier();
         var isPresent = interfaces.HasAddress(Interface, address);
-        var errno = isPresent ? assignment.Arrange() : Restore();
+        _hadHostAddress |= assignment.HasHostAddress;
+
+        // If NetworkManager finds an address on an interface that it has cleared for a lost carrier, it never configures that again.
+        var awaitsNetworkService = !hasCarrier
+            || (_hadHostAddress && !assignment.HasHostAddress && IsRecent(_lastWithoutCarrier, AddressAssignment.HostAddressTimeout));
+        var errno = isPresent ? assignment.Arrange() : awaitsNetworkService ? 0 : Restore();
 
         // NetworkManager turns IPv6 off on an interface between two activations.
         if (errno != 0 && interfaces.HasCarrier(Interface) && !assignment.AwaitsHostAddress())
@@ -55,13 +61,13 @@ internal sealed class AddressWatcher(
             hold.Log($"interface {Interface.Name} has lost its carrier");
             (_loss, _policyAtLoss) = (new CarrierLoss(hold.Time), hold.GetExpiryPolicy());
         }
-        else if (hold.Time.GetElapsedTime(_carrierCheckedAt) < CarrierLoss.CheckInterval / 2)
+        else if (IsRecent(_lastWithoutCarrier, CarrierLoss.CheckInterval / 2))
         {
             return false;   // A lease that has not shrunk yet would look renewed.
         }
 
         // The daemon does not know whether a router outside the cluster is better off.
-        _carrierCheckedAt = hold.Time.GetTimestamp();
+        _lastWithoutCarrier = hold.Time.GetTimestamp();
         if (_loss.HasFailed(router.HasRouter ? _policyAtLoss : hold.GetExpiryPolicy(), guard.RemainingLeaseMs))
             throw new ResourceException($"interface {Interface.Name} lost its carrier (link down)");
         return false;
@@ -70,10 +76,12 @@ internal sealed class AddressWatcher(
     /// <summary>Network services remove addresses that are not theirs. That is no failure, because the guard has stayed in place.</summary>
     private int Restore()
     {
-        if (guard.RemainingLeaseMs == 0 || (_restoredAt is { } last && hold.Time.GetElapsedTime(last) < RestorationPause)) return 0;
+        if (guard.RemainingLeaseMs == 0 || IsRecent(_restoredAt, RestorationPause)) return 0;
         _restoredAt = hold.Time.GetTimestamp();
         var errno = assignment.Add();
         if (errno == 0) hold.Log($"restored {address} after another program removed it from {Interface.Name}");
         return errno == Libc.Eexist ? 0 : errno;
     }
+
+    private bool IsRecent(long? timestamp, TimeSpan limit) => timestamp is { } then && hold.Time.GetElapsedTime(then) < limit;
 }
