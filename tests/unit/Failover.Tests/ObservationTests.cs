@@ -177,8 +177,9 @@ public sealed class ObservationTests
 
     [Fact]
     public void Adoption_for_a_stop_leaves_out_only_the_health_check() => Assert.Equal(
-        """{"unit":"db"}""",
-        new ResourceSpec("db", "systemd", """{"unit":"db","health":{"tcp":"10.0.0.1:5"}}""").WithoutHealthCheck().Settings);
+        new ResourceTypes.SystemdSettings("db"),
+        new ResourceSpec("db", "systemd", """{"unit":"db","health":{"tcp":"10.0.0.1:5"}}""")
+            .WithoutHealthCheck().FindSettings<ResourceTypes.SystemdSettings>());
 
     private static FailoverTestCluster CreateStopped(uint version = ProtocolVersions.Newest)
     {
