@@ -75,7 +75,7 @@ public interface IRunEffects
     void OnRenamed();
 
     /// <summary>
-    /// Reports the end of the run. While <see cref="Supervisor.AwaitsPrerequisites"/>, the host goes on to watch for
+    /// Reports the end of the run. While <see cref="Supervisor.AwaitsPrerequisites"/>, the host keeps watching for
     /// <see cref="RunEvent.PrerequisitesRestored"/>.
     /// </summary>
     void OnEnded();

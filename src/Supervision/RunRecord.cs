@@ -3,7 +3,7 @@ using Membership.KeeperContract;
 
 namespace Membership.Supervision;
 
-/// <summary>What the next keeper must know of a run. The names of the properties are part of the state file's format.</summary>
+/// <summary>The persisted state of a run. The names of the properties are part of the state file's format.</summary>
 /// <param name="Hold">The number of the run.</param>
 /// <param name="Exclusive">Whether the resource must never run on two nodes at once. Null counts as true.</param>
 public record RunRecord(string Name, ulong Hold, string Type, string Settings, long StopTimeoutMs, HeldState State, bool? Exclusive)

@@ -44,7 +44,7 @@ internal sealed class ProbeCandidate(ResourceSpec spec)
     /// <summary>The number of the probe that <see cref="Result"/> comes from; 0 if that is out of date.</summary>
     public ulong ResultNumber { get; private set; }
 
-    /// <summary>What the last probe found; null if it gave no answer and is about to be repeated.</summary>
+    /// <summary>The last probe's result; null if it was inconclusive and is about to be repeated.</summary>
     public Observation? Result => _unansweredCount switch
     {
         0 => IsActive ? Observation.Active : Observation.Inactive,

@@ -212,7 +212,7 @@ internal sealed class TableSimulation(ResourceTable table, QuorumState quorum)
         return true;
     }
 
-    /// <summary>Returns true for a grant that its node would give back.</summary>
+    /// <summary>Returns true for a grant that its node would decline.</summary>
     private bool LacksMount(InstanceEntry entry, in Grant grant) =>
         grant is { ContinuedNumber: 0, GrantedAt: not null } && !entry.Activity.HasDoubt(grant.Node, DoubtCause.Unmanaged)
         && StartConditions.FindInactiveMount(State.Catalog, entry, grant.Node) is not null;

@@ -27,7 +27,7 @@ internal sealed record ServiceStatus(ServiceState State, string Description, int
     /// <summary>Whether the unit, or a part of it, has stopped without an error and is not about to start.</summary>
     public bool WasStoppedInOrder { get; init; }
 
-    /// <summary>What systemd reported. It changes when the unit is restarted or gains a dependent unit.</summary>
+    /// <summary>The raw output of systemctl. It changes when the unit is restarted or gains a dependent unit.</summary>
     public string? Report { get; init; }
 }
 

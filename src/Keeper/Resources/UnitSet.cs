@@ -26,7 +26,7 @@ internal sealed class UnitSet(ManagedUnits managed, ServiceCommandRunner command
 
     public void Clear() => _members = [];
 
-    /// <summary>Finds the members anew. Returns false, and keeps the earlier ones, if systemd did not respond.</summary>
+    /// <summary>Queries systemd for the members. Returns false, and keeps the earlier ones, if systemd did not respond.</summary>
     public async Task<bool> DiscoverAsync(string ownUnit, CancellationToken cancellationToken)
     {
         List<SystemdUnitSnapshot> found = [];

@@ -2,7 +2,7 @@ using Membership.Failover;
 
 namespace Membership.Virtual;
 
-/// <summary>What the kernel of a simulated host knows about one run. It outlasts a keeper process.</summary>
+/// <summary>The simulated operating system state of one run. It survives a keeper restart.</summary>
 internal sealed class VirtualService(ResourceSpec spec, ulong number)
 {
     public ResourceSpec Spec { get; set; } = spec;
