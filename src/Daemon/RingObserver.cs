@@ -50,6 +50,8 @@ internal sealed class RingObserver(
     private bool _configurationChanged;
     private FailoverState? _unpublishedResources;   // the latest resource state, if it has not been published yet
 
+    public IKeeperLink Keeper => (IKeeperLink?)resources ?? NoKeeper.Instance;
+
     public void SetTime(Instant now, long time) => (_now, _nowMonotonicNanoseconds) = (now, time);
 
     public void Deliver(in Delivery delivery, ReadOnlySpan<byte> payload)
@@ -140,17 +142,6 @@ internal sealed class RingObserver(
         resources?.AnnounceAddressesIfNewEra(state);
         Metrics.Resources.OnStateChanged(state, _now);
     }
-
-    public void SendToKeeper(KeeperCommand command) => resources?.SendToKeeper(command);
-
-    public void OrderCopy(string name, ulong startNumber, ulong number, CopyOrder order) =>
-        resources?.EnqueueCopyOrder(name, startNumber, number, order);
-
-    public void RunActivityProbe(ActivityProbe probe) => resources?.ScanClient?.Request(probe);
-
-    public void RunFencingAction(FenceOrder order) => resources?.EnqueueFenceTask(order);
-
-    public void KeeperKnown() => resources?.StartExtendingLease();
 
     public void LeaseRenewed(Instant until) =>
         resources?.RecordLeaseRenewal(until.Nanoseconds + _nowMonotonicNanoseconds - _now.Nanoseconds);

@@ -50,7 +50,7 @@ internal static class ActivityOperationCodec
                 return true;
             case Operation.ReadinessReport readiness:
                 writer.WriteByte(66);
-                NotReadyResource.WriteAll(writer, readiness.NotReady);
+                ReadinessCodec.WriteAll(writer, readiness.NotReady);
                 return true;
             case Operation.AttributeReport attributes:
                 writer.WriteByte(67);
@@ -95,7 +95,7 @@ internal static class ActivityOperationCodec
         63 => new Operation.Departure(reader.ReadStrings(), ReadProbe(ref reader)),
         64 => new Operation.DepartureRecalled(reader.ReadNodeId(), reader.ReadUInt64()),
         65 => new Operation.SkipProbe(reader.ReadString(), reader.ReadNodeId()),
-        66 => new Operation.ReadinessReport(NotReadyResource.ReadAll(ref reader)),
+        66 => new Operation.ReadinessReport(ReadinessCodec.ReadAll(ref reader)),
         67 => new Operation.AttributeReport(NodeAttribute.ReadAll(ref reader)),
         68 => new Operation.FencingRequests(FencingRequest.ReadAll(ref reader)),
         69 => new Operation.ServerCommand(reader.ReadString(), ServerIntent.Read(ref reader), reader.ReadBoolean()),

@@ -3,30 +3,6 @@ using Membership.Quorum;
 
 namespace Membership.Failover;
 
-/// <summary>The activity of a copy of replicated data. The values are replicated, so they are never renumbered.</summary>
-public enum CopyState : byte
-{
-    /// <summary>The copy has no data yet.</summary>
-    Empty = 0,
-
-    /// <summary>The copy has data, accepts no writes, and follows no primary.</summary>
-    Idle = 1,
-
-    /// <summary>The copy is being rewound, cloned or resynchronized.</summary>
-    Copying = 2,
-
-    /// <summary>The copy receives the primary's writes.</summary>
-    Following = 3,
-
-    Primary = 4,
-
-    /// <summary>The copy has writes that the primary lacks (split brain), or belongs to another database.</summary>
-    Diverged = 5,
-
-    /// <summary>The copy's disk has failed, or its data cannot be opened.</summary>
-    Failed = 6,
-}
-
 /// <summary>Further facts about a copy. They are replicated in the upper bits of its <see cref="CopyState"/>.</summary>
 [Flags]
 public enum CopyConditions : byte

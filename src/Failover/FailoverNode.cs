@@ -174,10 +174,11 @@ public sealed class FailoverNode : IInlineReplicatedTable
     {
         switch (keeperEvent)
         {
-            case KeeperEvent.Running running: OnStarted(running.Name, running.Hold, effects); break;
+            case KeeperEvent.Running running: OnStarted(running.Name, running.StartNumber, effects); break;
             case KeeperEvent.Stopped stopped:
                 if (stopped.InDoubt) effects.Submit(new Operation.ProbeRequired(stopped.Name));
-                OnEnded(new Operation.Ended(stopped.Name, stopped.Hold, stopped.Failed, stopped.LeaseEnded, stopped.Reason), effects);
+                OnEnded(
+                    new Operation.Ended(stopped.Name, stopped.StartNumber, stopped.Failed, stopped.LeaseEnded, stopped.Reason), effects);
                 break;
             case KeeperEvent.Troubled(var name, var number, var trouble, var reason) troubled:
                 OnTroubled(new Operation.Troubled(name, number, trouble, reason) { SurvivesFencing = troubled.SurvivesFencing });
@@ -190,6 +191,12 @@ public sealed class FailoverNode : IInlineReplicatedTable
             case KeeperEvent.Resumed: break;   // assumed since the command; otherwise the keeper repeats the suspension
             case KeeperEvent.PrerequisitesRestored restored: _troubles.OnPrerequisitesRestored(restored.Name); break;
             case KeeperEvent.AttributeRequest request: _copies.OnAttributeRequest(request); break;
+            case KeeperEvent.Readiness readiness: (_keeperReadiness, _context.HasChanged) = (readiness.NotReady, true); break;
+            case KeeperEvent.TransientAttributes attributes:
+                var ordered = attributes.Values.OrderBy(static each => each.Key, StringComparer.Ordinal);
+                _keeperAttributes = [.. ordered.Select(static each => NodeAttribute.Create(each.Key, each.Value))];
+                _context.HasChanged = true;
+                break;
             case KeeperEvent.Leaving: _keeper.OnLeaving(effects); break;
             default: throw new ArgumentException($"{keeperEvent.GetType().Name} is not an event for the node", nameof(keeperEvent));
         }
@@ -225,12 +232,6 @@ public sealed class FailoverNode : IInlineReplicatedTable
         if (_keeper.Entries.GetValueOrDefault(troubled.Name)?.StartNumber == troubled.StartNumber) _troubles.OnTroubled(troubled);
     }
 
-    /// <summary>Reports all resources that the keeper could not start now.</summary>
-    public void OnReadiness(IReadOnlyList<NotReadyResource> notReady) => (_keeperReadiness, _context.HasChanged) = (notReady, true);
-
-    /// <summary>Reports all transient attributes of this node, in the order of their names.</summary>
-    public void OnAttributes(IReadOnlyList<NodeAttribute> attributes) => (_keeperAttributes, _context.HasChanged) = (attributes, true);
-
     /// <summary>Reports the servers of a local balancer. Outside a primary view the report is dropped; the keeper repeats it.</summary>
     public void OnServersObserved(Operation.ServerReport report, IFailoverEffects effects)
     {
@@ -240,7 +241,7 @@ public sealed class FailoverNode : IInlineReplicatedTable
     /// <summary>Reports the keeper's latest observation of a local copy of a resource with roles.</summary>
     public void OnCopyStatus(CopyStatus status) => _copies.OnStatus(status);
 
-    /// <summary>Reports the result of <see cref="IFailoverEffects.RunActivityProbe"/>.</summary>
+    /// <summary>Reports the result of <see cref="IKeeperLink.RunActivityProbe"/>.</summary>
     public void OnActivityProbeResult(Instant now, ActivityProbeResult result, IFailoverEffects effects) =>
         _prober.OnResult(now, result, effects);
 

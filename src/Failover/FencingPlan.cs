@@ -41,32 +41,6 @@ public sealed record FenceOrder(ulong Number, NodeId Node, FenceAction Action, T
     public bool IsUrgent { get; init; }
 }
 
-/// <summary>An action of a fence device.</summary>
-public enum FenceAction : byte
-{
-    /// <summary>Queries the power status.</summary>
-    QueryStatus = 1,
-
-    /// <summary>Powers the node off, then queries the status.</summary>
-    PowerOff = 2,
-
-    /// <summary>Powers the node on.</summary>
-    PowerOn = 3,
-}
-
-/// <summary>The power status that a node's fence devices report.</summary>
-public enum PowerStatus : byte
-{
-    /// <summary>The devices do not respond or cannot determine the status.</summary>
-    Unknown,
-
-    /// <summary>The node has power.</summary>
-    On,
-
-    /// <summary>The node is powered off.</summary>
-    Off,
-}
-
 /// <summary>A member's ability to fence another node.</summary>
 /// <param name="Node">The target.</param>
 /// <param name="MayFence">

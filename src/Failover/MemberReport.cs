@@ -118,7 +118,7 @@ internal sealed record MemberReport(KeeperState Keeper, bool IsLeaving, ulong Di
         }
 
         writer.WriteNodeIds(Memory.HaveHadGrants);
-        NotReadyResource.WriteAll(writer, NotReady);
+        ReadinessCodec.WriteAll(writer, NotReady);
         NodeAttribute.WriteAll(writer, Attributes);
         CopyReport.WriteAll(writer, Copies);
         RememberedRecord.WriteAll(writer, Records);
@@ -140,7 +140,7 @@ internal sealed record MemberReport(KeeperState Keeper, bool IsLeaving, ulong Di
             Held = HeldResource.ReadExclusivity(ref reader, report.Held),
             KeeperSession = reader.ReadUInt32(),
             Memory = ReadMemory(ref reader),
-            NotReady = NotReadyResource.ReadAll(ref reader),
+            NotReady = ReadinessCodec.ReadAll(ref reader),
             Attributes = NodeAttribute.ReadAll(ref reader),
             Copies = CopyReport.ReadAll(ref reader),
             Records = RememberedRecord.ReadAll(ref reader),

@@ -4,32 +4,8 @@ using Membership.Quorum;
 
 namespace Membership.Failover;
 
-/// <summary>Why a node could not start a resource now. The values are replicated, so they are never renumbered.</summary>
-public enum NotReadyCause : byte
-{
-    UnitMissing = 0,
-    UnitMasked = 1,
-    ScriptMissing = 2,
-    ProgramMissing = 3,
-    InterfaceMissing = 4,
-    NoCarrier = 5,
-    AgentMissing = 6,
-    DeviceMissing = 7,
-    ImageMissing = 8,
-
-    /// <summary>The probe gives no definite answer, so the keeper would refuse the start.</summary>
-    ProbeFails = 9,
-    ForwardingOff = 10,
-
-    /// <summary>The node must first listen for a master among the VRRP or CARP routers. This ends by itself.</summary>
-    RouterListening = 11,
-
-    /// <summary>The keeper cannot write its state file, so it would refuse every start.</summary>
-    StateUnwritable = 12,
-}
-
-/// <summary>A resource that one node's keeper could not start now.</summary>
-public readonly record struct NotReadyResource(string Name, NotReadyCause Cause)
+/// <summary>Encodes lists of <see cref="NotReadyResource"/>.</summary>
+internal static class ReadinessCodec
 {
     internal static void WriteAll(StateWriter writer, IReadOnlyList<NotReadyResource> resources)
     {

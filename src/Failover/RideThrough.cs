@@ -47,10 +47,10 @@ public sealed class RideThrough
         _reliability.OnLeaseRenewed(now, until);
     }
 
-    internal void OnPolicySet(KeeperEvent.ExpiryPolicySet set) => _policies.OnPolicyConfirmed(set.Name, set.Hold, set.Policy);
+    internal void OnPolicySet(KeeperEvent.ExpiryPolicySet set) => _policies.OnPolicyConfirmed(set.Name, set.StartNumber, set.Policy);
 
     internal void OnSuspended(KeeperEvent.Suspended suspended) =>
-        _suspensions.OnSuspended(suspended.Name, suspended.Hold, new Instant(suspended.CoveredAtNs));
+        _suspensions.OnSuspended(suspended.Name, suspended.StartNumber, new Instant(suspended.CoveredAtNs));
 
     internal void BeforeView(IReadOnlyList<ReportingMember> members)
     {

@@ -1,8 +1,8 @@
 using System.Threading.Channels;
 using Membership.Keeper.Balancing;
-using Membership.Keeper.Holds;
 using Membership.Keeper.Replicas;
 using Membership.Keeper.Resources;
+using Membership.Keeper.Runs;
 using Membership.Keeper.Watchdog;
 using Membership.KeeperContract;
 using Membership.Linux;
@@ -10,7 +10,7 @@ using Membership.Linux;
 namespace Membership.Keeper;
 
 /// <summary>
-/// Passes the active daemon's commands to the <see cref="Supervisor"/> and to the classes in <c>Holds/</c>, and creates the resource
+/// Passes the active daemon's commands to the <see cref="Supervisor"/> and to the classes in <c>Runs/</c>, and creates the resource
 /// object of each run. Thread-safe.
 /// </summary>
 internal sealed class HeldResources
@@ -49,7 +49,7 @@ internal sealed class HeldResources
 
     /// <summary>Adopts the resources of the previous keeper, and suspends or kills those that the lease no longer covers.</summary>
     /// <exception cref="KeeperStartException">The previous keeper held a resource that this version does not support.</exception>
-    public async Task AdoptAsync(IReadOnlyList<HoldRecord> records)
+    public async Task AdoptAsync(IReadOnlyList<StoredRun> records)
     {
         _relay.Start(_scans.ReportWarnings);
         ControlGroup.RemoveAbandoned(CgroupPrefix, [.. records.Select(static record => record.Group)]);
@@ -138,7 +138,7 @@ internal sealed class HeldResources
         switch (command)
         {
             case KeeperCommand.Start start: HandleStartCommand(start); break;
-            case KeeperCommand.Stop or KeeperCommand.Abandon or KeeperCommand.SetMaintenance or KeeperCommand.SetExpiryPolicy
+            case KeeperCommand.Stop or KeeperCommand.Abandon or KeeperCommand.SetHold or KeeperCommand.SetExpiryPolicy
                 or KeeperCommand.Resume:
                 _driver.Feed((core, now) => core.OnCommand(now, command));
                 break;
@@ -166,7 +166,7 @@ internal sealed class HeldResources
         if (_mayLeave is not null) _daemon.Send(new KeeperEvent.Leaving());
     }
 
-    private void Connect(KeeperCommand.Hello hello, ChannelWriter<KeeperEvent> connection, IReadOnlyList<HeldResourceStatus> inventory)
+    private void Connect(KeeperCommand.Hello hello, ChannelWriter<KeeperEvent> connection, IReadOnlyList<RunStatus> inventory)
     {
         _daemon.Replace(connection);
         _services.Node.SetNodeName(hello.Node);
@@ -184,10 +184,10 @@ internal sealed class HeldResources
         Run? admitted = null;
         _driver.Feed((core, now) => admitted = core.Admit(now, start));
         if (admitted is not { } run) return;
-        var group = ControlGroup.TryCreate(CgroupPrefix, start.Hold);
+        var group = ControlGroup.TryCreate(CgroupPrefix, start.StartNumber);
         try
         {
-            var executor = CreateExecutor(run, HoldRecord.Create(run.Record, group?.Path));
+            var executor = CreateExecutor(run, StoredRun.Create(run.Record, group?.Path));
             _driver.Add(executor);
             _driver.Feed((core, now) => core.Begin(now, run, executor));
         }
@@ -212,7 +212,7 @@ internal sealed class HeldResources
         }
     }
 
-    private RunExecutor CreateAdoptedExecutor(HoldRecord record)
+    private RunExecutor CreateAdoptedExecutor(StoredRun record)
     {
         try
         {
@@ -227,14 +227,14 @@ internal sealed class HeldResources
         }
     }
 
-    private RunExecutor CreateExecutor(Run run, HoldRecord record)
+    private RunExecutor CreateExecutor(Run run, StoredRun record)
     {
-        var (maintenance, started) = (new MaintenanceFlag(record.InMaintenance), record.AsStarted());
-        var resource = _factory.Create(started, maintenance, () => run.Record.Exclusive is not false, () => run.Record.ExpiryPolicy);
+        var (hold, started) = (new HoldFlag(record.IsOnHold), record.AsStarted());
+        var resource = _factory.Create(started, hold, () => run.Record.Exclusive is not false, () => run.Record.ExpiryPolicy);
         resource.OnAddressConflict(_scans.ReportWarnings);
-        return new RunExecutor(run, record, resource, maintenance, _driver, _services)
+        return new RunExecutor(run, record, resource, hold, _driver, _services)
         {
-            Waiver = run.Descriptor.StopsByProgram && resource is not (IRoleCopy or RoleHold)
+            Waiver = run.Descriptor.StopsByProgram && resource is not (IRoleCopy or RoleRun)
                 ? new StopWaiver(_scans.ProbeAsync, _factory.GetFamily(started), _services.Time)
                 : null,
 

@@ -101,7 +101,7 @@ internal static class KeeperProcess
         var feeding = FeedSystemdWatchdogAsync(manager, time, shutdown.Token);
         feeding.StopProcessOnFailure("feeding the service manager's watchdog");
         var stateFile = Path.Combine(options.RuntimeDirectory, StateFileName);
-        var previousState = HoldFile.Read(stateFile);
+        var previousState = RunFile.Read(stateFile);
         var lease = new LeaseMonitor(page, previousState.Breaks);
         var children = new ChildProcesses(time);
         var interfaces = new InterfaceMonitor(new InterfaceMemory(options.RuntimeDirectory, log.WriteLine));
@@ -125,7 +125,7 @@ internal static class KeeperProcess
             () => !resources.HasExclusiveResource || lease.IsUnlimited);
         var fencing = new FenceExecutor(options.RuntimeDirectory, lease, children, log, time);
         await fencing.KillOrphanedAgentsAsync();
-        await resources.AdoptAsync(previousState.Holds);
+        await resources.AdoptAsync(previousState.Runs);
         lease.Start(() => !resources.IsEmpty || fencing.DependsOnLease, resources.Tick);
         await resources.WaitForKillsAsync();
 

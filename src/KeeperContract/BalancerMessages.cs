@@ -3,14 +3,14 @@ using System.Text.Json.Serialization;
 namespace Membership.KeeperContract;
 
 /// <summary>One balancer in <see cref="KeeperCommand.SetBalancers"/>.</summary>
-/// <param name="Hold">The latest hold of the balancer that the daemon knew when it read <paramref name="Servers"/>.</param>
+/// <param name="StartNumber">The latest run of the balancer that the daemon knew when it read <paramref name="Servers"/>.</param>
 /// <param name="Addresses">The <c>ip</c> resources of its group. While the keeper holds one, it reserves the balancer's ports.</param>
 /// <param name="Servers">The servers about which the cluster has recorded anything.</param>
 /// <param name="IsStopped">The balancer is not meant to run on any node.</param>
 /// <param name="RunsElsewhere">It is running on another node, which has therefore announced the address.</param>
 public sealed record BalancerDefinition(
     string Name,
-    ulong Hold,
+    [property: JsonPropertyName("hold")] ulong StartNumber,
     [property: JsonConverter(typeof(JsonTextConverter))] string Settings,
     IReadOnlyList<string> Addresses,
     IReadOnlyList<ServerCondition> Servers,

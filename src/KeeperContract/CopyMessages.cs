@@ -43,32 +43,6 @@ public enum CopyAction
     Notify,
 }
 
-/// <summary>The current activity of a copy of replicated data.</summary>
-[JsonConverter(typeof(JsonStringEnumConverter<CopyActivity>))]
-public enum CopyActivity
-{
-    [JsonStringEnumMemberName("empty")]
-    Empty,
-
-    [JsonStringEnumMemberName("idle")]
-    Idle,
-
-    [JsonStringEnumMemberName("copying")]
-    Copying,
-
-    [JsonStringEnumMemberName("following")]
-    Following,
-
-    [JsonStringEnumMemberName("primary")]
-    Primary,
-
-    [JsonStringEnumMemberName("diverged")]
-    Diverged,
-
-    [JsonStringEnumMemberName("failed")]
-    Failed,
-}
-
 /// <summary>The copy on a node, with the identity of its content.</summary>
 public sealed record CopyReference(uint Node, ulong Identity);
 
@@ -99,7 +73,7 @@ public sealed record CopyReplay(uint Node, uint Timeline, ulong Offset, ulong La
 /// <param name="Connected">On the primary, the secondaries that replicate.</param>
 /// <param name="HasReplacedData">The data that a full copy replaced is still on the disk.</param>
 public sealed record CopyObservation(
-    CopyActivity Activity,
+    CopyState Activity,
     ulong Identity = 0,
     ulong Branch = 0,
     bool IsUsable = false,

@@ -11,7 +11,7 @@ namespace Membership.KeeperContract;
 [JsonDerivedType(typeof(Start), "start")]
 [JsonDerivedType(typeof(Stop), "stop")]
 [JsonDerivedType(typeof(Abandon), "abandon")]
-[JsonDerivedType(typeof(SetMaintenance), "maintenance")]
+[JsonDerivedType(typeof(SetHold), "maintenance")]
 [JsonDerivedType(typeof(SetExpiryPolicy), "expiry-policy")]
 [JsonDerivedType(typeof(Resume), "resume")]
 [JsonDerivedType(typeof(Leave), "leave")]
@@ -74,15 +74,15 @@ public abstract record KeeperCommand
             new(node, boot, version, SupportsMaintenance: true, SupportsAttributes: true, SupportsSuspension: true, SupportsClaims: true);
     }
 
-    /// <summary>Starts a resource, after stopping any earlier hold (run) of the same resource.</summary>
+    /// <summary>Starts a resource, after stopping any earlier run of the same resource.</summary>
     /// <remarks>
     /// The response is <see cref="KeeperEvent.Running"/> or <see cref="KeeperEvent.Stopped"/>. The command is idempotent: repeating it
-    /// repeats the response, and never restarts a hold that has ended.
+    /// repeats the response, and never restarts a run that has ended.
     /// </remarks>
     /// <param name="Name">
     /// The resource name: 1 to 129 characters from a-z, A-Z, 0-9, '-', '_', '.' and '@'. A copy of a clone is named <c>NAME@NODE</c>.
     /// </param>
-    /// <param name="Hold">The hold ID, which identifies this run of the resource and is never reused.</param>
+    /// <param name="StartNumber">The start number, which identifies this run of the resource and is never reused.</param>
     /// <param name="Type">The resource type, such as <c>process</c>.</param>
     /// <param name="Settings">The type-specific settings, as the text of a JSON object.</param>
     /// <param name="StopTimeoutMs">The time in milliseconds that a stop may take before the resource is killed.</param>
@@ -96,7 +96,7 @@ public abstract record KeeperCommand
     /// </param>
     public sealed record Start(
         string Name,
-        ulong Hold,
+        [property: JsonPropertyName("hold")] ulong StartNumber,
         string Type,
         [property: JsonConverter(typeof(JsonTextConverter))] string Settings,
         long StopTimeoutMs,
@@ -104,60 +104,62 @@ public abstract record KeeperCommand
         bool? Exclusive = null) : KeeperCommand
     {
         /// <summary>
-        /// The resolved claims that the cluster has accepted. If the keeper finds another, it ends the hold without having changed
+        /// The resolved claims that the cluster has accepted. If the keeper finds another, it ends the run without having changed
         /// anything. Null to start without that check.
         /// </summary>
         [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
         public IReadOnlyList<string>? Claims { get; init; }
 
-        /// <summary>If not 0, nothing is started: the running hold with this ID continues under the new name and hold ID.</summary>
+        /// <summary>If not 0, nothing is started: the running run with this ID continues under the new name and start number.</summary>
         [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
         public ulong Continues { get; init; }
     }
 
     /// <summary>
-    /// Stops a hold (one run of a resource). The keeper responds with <see cref="KeeperEvent.Stopped"/> when it has stopped completely,
+    /// Stops a run. The keeper responds with <see cref="KeeperEvent.Stopped"/> when it has stopped completely,
     /// even if it was not running.
     /// </summary>
     /// <param name="Name">The resource name, as in <see cref="Start"/>.</param>
-    /// <param name="Hold">The hold ID from the start command.</param>
+    /// <param name="StartNumber">The start number from the start command.</param>
     /// <param name="StopTimeoutMs">
     /// The stop timeout in milliseconds, because the configuration may have changed since the start. Null to use the start command's value.
     /// </param>
-    public sealed record Stop(string Name, ulong Hold, long? StopTimeoutMs = null) : KeeperCommand;
+    public sealed record Stop(
+        string Name, [property: JsonPropertyName("hold")] ulong StartNumber, long? StopTimeoutMs = null) : KeeperCommand;
 
     /// <summary>
-    /// Ends a hold without stopping anything, or gives up a stop that fails. The response is <see cref="KeeperEvent.Stopped"/>. Sent only
+    /// Ends a run without stopping anything, or gives up a stop that fails. The response is <see cref="KeeperEvent.Stopped"/>. Sent only
     /// to a keeper that reports <see cref="KeeperEvent.Inventory.SupportsClaims"/>.
     /// </summary>
-    public sealed record Abandon(string Name, ulong Hold) : KeeperCommand;
+    public sealed record Abandon(string Name, [property: JsonPropertyName("hold")] ulong StartNumber) : KeeperCommand;
 
     /// <summary>
-    /// Begins or ends maintenance, during which the keeper reports a failed check or a stopped service as
+    /// Begins or ends a hold, during which the keeper reports a failed check or a stopped service as
     /// <see cref="KeeperEvent.Troubled"/> and does not act on it. There is no response.
     /// </summary>
     /// <param name="Name">The resource name, as in <see cref="Start"/>.</param>
-    /// <param name="Hold">The hold ID from the start command. An unknown ID is ignored.</param>
-    /// <param name="InMaintenance">True while an operator has put the resource on hold.</param>
-    /// <param name="Active">At the end of maintenance, the resource as it is configured now; null if it no longer is.</param>
-    public sealed record SetMaintenance(
+    /// <param name="StartNumber">The start number from the start command. An unknown ID is ignored.</param>
+    /// <param name="IsOnHold">True while an operator has put the resource on hold.</param>
+    /// <param name="Active">At the end of a hold, the resource as it is configured now; null if it no longer is.</param>
+    public sealed record SetHold(
         string Name,
-        ulong Hold,
-        bool InMaintenance,
+        [property: JsonPropertyName("hold")] ulong StartNumber,
+        [property: JsonPropertyName("in_maintenance")] bool IsOnHold,
         [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] AddScanTarget? Active = null) : KeeperCommand;
 
     /// <summary>
-    /// Sets what happens to a hold when the lease expires; without a policy it is stopped. The response is
-    /// <see cref="KeeperEvent.ExpiryPolicySet"/>. A suspended hold keeps its policy until it is resumed. An unknown hold is ignored.
+    /// Sets what happens to a run when the lease expires; without a policy it is stopped. The response is
+    /// <see cref="KeeperEvent.ExpiryPolicySet"/>. A suspended run keeps its policy until it is resumed. An unknown run is ignored.
     /// </summary>
-    public sealed record SetExpiryPolicy(string Name, ulong Hold, LeaseExpiryPolicy Policy) : KeeperCommand;
+    public sealed record SetExpiryPolicy(
+        string Name, [property: JsonPropertyName("hold")] ulong StartNumber, LeaseExpiryPolicy Policy) : KeeperCommand;
 
     /// <summary>
-    /// Ends a hold's suspension. The response is <see cref="KeeperEvent.Resumed"/>, or <see cref="KeeperEvent.Suspended"/> if the lease has
-    /// expired again. A hold that is stopping stays so.
+    /// Ends a run's suspension. The response is <see cref="KeeperEvent.Resumed"/>, or <see cref="KeeperEvent.Suspended"/> if the lease has
+    /// expired again. A run that is stopping stays so.
     /// </summary>
     /// <param name="Breaks">The lease expiry count when the command was issued, as in <see cref="Start"/>.</param>
-    public sealed record Resume(string Name, ulong Hold, long Breaks) : KeeperCommand
+    public sealed record Resume(string Name, [property: JsonPropertyName("hold")] ulong StartNumber, long Breaks) : KeeperCommand
     {
         /// <summary>The count before <see cref="BindToLease"/>. It matches no lease.</summary>
         public const long Unbound = -1;
@@ -246,7 +248,7 @@ public abstract record KeeperCommand
     public sealed record Fence(
         ulong Number,
         string Node,
-        PowerAction Action,
+        FenceAction Action,
         IReadOnlyList<IReadOnlyList<FenceDeviceSpec>> Levels,
         long Until,
         long? Breaks = null,
@@ -282,18 +284,18 @@ public abstract record KeeperCommand
     /// <see cref="KeeperEvent.CopyObserved"/>. Sent only for a copy that the keeper has reported.
     /// </summary>
     /// <param name="Name">The name of the resource, without the node.</param>
-    /// <param name="Hold">The hold ID of the copy.</param>
-    /// <param name="Number">The number of the order, which increases within one hold.</param>
-    /// <param name="RoleHold">The hold ID of the primary role: the local one, or the one to follow.</param>
+    /// <param name="StartNumber">The start number of the copy.</param>
+    /// <param name="Number">The number of the order, which increases within one run.</param>
+    /// <param name="RoleStart">The start number of the primary role: the local one, or the one to follow.</param>
     /// <param name="Copy">The copy to promote or to verify, or the primary to follow, whose identity is not given.</param>
     /// <param name="Branch">The branch to claim or to follow.</param>
     /// <param name="Notification">The values of <c>OCF_RESKEY_CRM_meta_notify_*</c>, by the rest of the name.</param>
     public sealed record OrderCopy(
         string Name,
-        ulong Hold,
+        [property: JsonPropertyName("hold")] ulong StartNumber,
         ulong Number,
         CopyAction Action,
-        ulong RoleHold = 0,
+        [property: JsonPropertyName("role_hold")] ulong RoleStart = 0,
         CopyReference? Copy = null,
         ulong Branch = 0,
         CopyWaitSet? WaitSet = null,
@@ -341,23 +343,6 @@ public abstract record KeeperCommand
     /// <param name="Content">The new content.</param>
     /// <param name="Until">As for <see cref="Install"/>.</param>
     public sealed record InstallKeys(string ConfigurationFile, string Name, byte[] Content, long Until) : KeeperCommand;
-}
-
-/// <summary>The action that a fencing operation performs on a node's power.</summary>
-[JsonConverter(typeof(JsonStringEnumConverter<PowerAction>))]
-public enum PowerAction
-{
-    /// <summary>Queries the power state without changing it.</summary>
-    [JsonStringEnumMemberName("status")]
-    Status,
-
-    /// <summary>Switches the power off, then verifies that with a status query.</summary>
-    [JsonStringEnumMemberName("off")]
-    Off,
-
-    /// <summary>Switches the power on.</summary>
-    [JsonStringEnumMemberName("on")]
-    On,
 }
 
 /// <summary>A fence device, such as a BMC or a PDU outlet, that can cut a node's power.</summary>

@@ -35,7 +35,7 @@ public abstract record KeeperEvent
     }
 
     /// <summary>
-    /// The response to hello, sent before any other event. It lists the held resources, and how the last hold of each other resource ended.
+    /// The response to hello, sent before any other event. It lists the held resources, and how the last run of each other resource ended.
     /// </summary>
     /// <param name="Version">The keeper's version, or null for a keeper that predates this field.</param>
     /// <param name="WatchdogMs">
@@ -45,7 +45,7 @@ public abstract record KeeperEvent
     /// <param name="HasRouters">Whether the keeper has routers from an earlier <see cref="KeeperCommand.SetRouters"/>.</param>
     /// <remarks>Every supported keeper sets all capability flags. A daemon of release 0.1.0 still reads each of them.</remarks>
     public sealed record Inventory(
-        IReadOnlyList<HeldResourceStatus> Resources,
+        IReadOnlyList<RunStatus> Resources,
         string? Version = null,
         long WatchdogMs = 0,
         bool Fences = false,
@@ -63,27 +63,29 @@ public abstract record KeeperEvent
         public bool IsSupported => SupportsSuspension && SupportsClaims;
 
         /// <summary>Creates the inventory of this release.</summary>
-        public static Inventory Create(IReadOnlyList<HeldResourceStatus> resources, string version, long watchdogMs, bool hasRouters) =>
+        public static Inventory Create(IReadOnlyList<RunStatus> resources, string version, long watchdogMs, bool hasRouters) =>
             new(
                 resources, version, watchdogMs, Fences: true, SupportsMaintenance: true, ReportsInactive: true, ReportsReadiness: true,
                 SupportsAttributes: true, hasRouters, SupportsBalancers: true, SupportsSuspension: true, SupportsClaims: true);
     }
 
-    /// <summary>Reports what a hold occupies beyond the claims of its settings. Repeated after <see cref="Inventory"/>.</summary>
+    /// <summary>Reports what a run occupies beyond the claims of its settings. Repeated after <see cref="Inventory"/>.</summary>
     /// <param name="Claims">Each claim as <c>KIND:HASH</c>.</param>
-    public sealed record ClaimsResolved(string Name, ulong Hold, IReadOnlyList<string> Claims) : KeeperEvent;
+    public sealed record ClaimsResolved(
+        string Name, [property: JsonPropertyName("hold")] ulong StartNumber, IReadOnlyList<string> Claims) : KeeperEvent;
 
     /// <summary>Reports that a policy applies, and that the next keeper would find it.</summary>
-    public sealed record ExpiryPolicySet(string Name, ulong Hold, LeaseExpiryPolicy Policy) : KeeperEvent;
+    public sealed record ExpiryPolicySet(
+        string Name, [property: JsonPropertyName("hold")] ulong StartNumber, LeaseExpiryPolicy Policy) : KeeperEvent;
 
-    /// <summary>Reports that a hold has outlasted the lease, and waits for <see cref="KeeperCommand.Resume"/> or a stop.</summary>
+    /// <summary>Reports that a run has outlasted the lease, and waits for <see cref="KeeperCommand.Resume"/> or a stop.</summary>
     /// <param name="CoveredAtNs">
-    /// A time on the <see cref="LeasePage.MonotonicNowNs"/> clock up to which the lease covered the hold without a break; 0 if unknown.
+    /// A time on the <see cref="LeasePage.MonotonicNowNs"/> clock up to which the lease covered the run without a break; 0 if unknown.
     /// </param>
-    public sealed record Suspended(string Name, ulong Hold, long CoveredAtNs) : KeeperEvent;
+    public sealed record Suspended(string Name, [property: JsonPropertyName("hold")] ulong StartNumber, long CoveredAtNs) : KeeperEvent;
 
     /// <summary>Reports that a suspension has ended.</summary>
-    public sealed record Resumed(string Name, ulong Hold) : KeeperEvent;
+    public sealed record Resumed(string Name, [property: JsonPropertyName("hold")] ulong StartNumber) : KeeperEvent;
 
     /// <summary>
     /// The complete set of this node's transient attributes, sent after <see cref="Inventory"/> and after each change.
@@ -93,25 +95,25 @@ public abstract record KeeperEvent
 
     /// <summary>The state of a copy of a resource with roles, sent after <see cref="Inventory"/> and after each change.</summary>
     /// <param name="Name">The name of the resource, without the node.</param>
-    /// <param name="Hold">The hold ID of the copy.</param>
-    /// <param name="LastOrder">The number of the last order that the keeper has accepted for this hold; 0 if none.</param>
+    /// <param name="StartNumber">The start number of the copy.</param>
+    /// <param name="LastOrder">The number of the last order that the keeper has accepted for this run; 0 if none.</param>
     /// <param name="IsBusy">That order is in progress. Otherwise the observation was made after it had ended.</param>
-    /// <param name="RoleHold">The hold ID of the primary role that the keeper holds and is not stopping; 0 if there is none.</param>
-    /// <param name="IsPromoted">The copy has been promoted under that hold.</param>
+    /// <param name="RoleStart">The start number of the primary role that the keeper holds and is not stopping; 0 if there is none.</param>
+    /// <param name="IsPromoted">The copy has been promoted under that run.</param>
     /// <param name="WaitSet">The wait set that this keeper applied last; null if the primary is closed or was adopted.</param>
     /// <param name="Verified">The copy that the last order has verified.</param>
-    /// <param name="FollowedHold">The hold ID of the primary role that the copy was last ordered to follow.</param>
+    /// <param name="FollowedStart">The start number of the primary role that the copy was last ordered to follow.</param>
     public sealed record CopyObserved(
         string Name,
-        ulong Hold,
+        [property: JsonPropertyName("hold")] ulong StartNumber,
         CopyObservation Data,
         ulong LastOrder = 0,
         bool IsBusy = false,
-        ulong RoleHold = 0,
+        [property: JsonPropertyName("role_hold")] ulong RoleStart = 0,
         bool IsPromoted = false,
         CopyWaitSet? WaitSet = null,
         CopyReference? Verified = null,
-        ulong FollowedHold = 0) : KeeperEvent;
+        [property: JsonPropertyName("followed_hold")] ulong FollowedStart = 0) : KeeperEvent;
 
     /// <summary>
     /// An OCF agent with roles reads or writes a durable attribute, and waits for <see cref="KeeperCommand.AttributeAnswer"/>. Unanswered
@@ -123,24 +125,26 @@ public abstract record KeeperEvent
     public sealed record AttributeRequest(string Name, ulong Number, string Key, bool IsWrite = false, string? Value = null) : KeeperEvent;
 
     /// <summary>All servers of a running balancer. Sent after each change, and every few seconds.</summary>
-    public sealed record ServersObserved(string Name, ulong Hold, IReadOnlyList<ServerCondition> Servers) : KeeperEvent;
+    public sealed record ServersObserved(
+        string Name, [property: JsonPropertyName("hold")] ulong StartNumber, IReadOnlyList<ServerCondition> Servers) : KeeperEvent;
 
     /// <summary>The complete list of the watched resources that could not start on this node now.</summary>
-    public sealed record Readiness(IReadOnlyList<MissingPrerequisite> NotReady) : KeeperEvent;
+    public sealed record Readiness(IReadOnlyList<NotReadyResource> NotReady) : KeeperEvent;
 
     /// <summary>The response to <see cref="KeeperCommand.Ping"/>.</summary>
     public sealed record Pong : KeeperEvent;
 
     /// <summary>Reports that the resource is running and that its health check, if it has one, has succeeded.</summary>
-    public sealed record Running(string Name, ulong Hold) : KeeperEvent;
+    public sealed record Running(string Name, [property: JsonPropertyName("hold")] ulong StartNumber) : KeeperEvent;
 
-    /// <summary>Reports that a hold (one run of a resource) has stopped completely on this node.</summary>
+    /// <summary>Reports that a run has stopped completely on this node.</summary>
     /// <param name="Reason">The explanation shown to the operator.</param>
     /// <param name="Failed">True if the stop was not requested.</param>
     /// <param name="LeaseEnded">True if the resource was stopped, or never started, because the lease had expired.</param>
-    public sealed record Stopped(string Name, ulong Hold, string Reason, bool Failed, bool LeaseEnded) : KeeperEvent
+    public sealed record Stopped(
+        string Name, [property: JsonPropertyName("hold")] ulong StartNumber, string Reason, bool Failed, bool LeaseEnded) : KeeperEvent
     {
-        /// <summary>Nothing that the hold started is left, but a copy that it did not start may be active.</summary>
+        /// <summary>Nothing that the run started is left, but a copy that it did not start may be active.</summary>
         [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
         public bool InDoubt { get; init; }
     }
@@ -169,7 +173,8 @@ public abstract record KeeperEvent
     /// clears this.
     /// </summary>
     /// <param name="Reason">The explanation shown to the operator.</param>
-    public sealed record Troubled(string Name, ulong Hold, Trouble Trouble, string Reason) : KeeperEvent
+    public sealed record Troubled(
+        string Name, [property: JsonPropertyName("hold")] ulong StartNumber, Trouble Trouble, string Reason) : KeeperEvent
     {
         /// <summary>The stop has failed in a way that a power cut would not end.</summary>
         [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
@@ -179,7 +184,7 @@ public abstract record KeeperEvent
     /// <summary>
     /// Reports that the missing prerequisite (a link, interface or disk) that made a resource fail is available again.
     /// </summary>
-    public sealed record PrerequisitesRestored(string Name, ulong Hold) : KeeperEvent;
+    public sealed record PrerequisitesRestored(string Name, [property: JsonPropertyName("hold")] ulong StartNumber) : KeeperEvent;
 
     /// <summary>The result of a <see cref="KeeperCommand.Probe"/> command.</summary>
     /// <param name="Succeeded">
@@ -194,7 +199,7 @@ public abstract record KeeperEvent
     /// A description of the faulty devices: those that gave no status, or report "off" although the node is not off. Null if there are
     /// none.
     /// </param>
-    public sealed record FenceResult(ulong Number, PowerState State, string Reason, string? Silent = null) : KeeperEvent;
+    public sealed record FenceResult(ulong Number, PowerStatus State, string Reason, string? Silent = null) : KeeperEvent;
 
     /// <summary>The watchdog's status, sent in response to <see cref="KeeperCommand.ConfigureWatchdog"/>.</summary>
     /// <param name="WatchdogMs">
@@ -214,39 +219,22 @@ public abstract record KeeperEvent
     public sealed record InstallResult(string? Error) : KeeperEvent;
 }
 
-/// <summary>A node's power state, as reported by its fence devices.</summary>
-[JsonConverter(typeof(JsonStringEnumConverter<PowerState>))]
-public enum PowerState
-{
-    /// <summary>The power state could not be determined.</summary>
-    [JsonStringEnumMemberName("unknown")]
-    Unknown,
-
-    /// <summary>At least one of the node's power supplies is on.</summary>
-    [JsonStringEnumMemberName("on")]
-    On,
-
-    /// <summary>All devices of one fencing level report that the power is off.</summary>
-    [JsonStringEnumMemberName("off")]
-    Off,
-}
-
 /// <summary>The state of one resource in the keeper's response to hello (<see cref="KeeperEvent.Inventory"/>).</summary>
-/// <param name="Hold">The ID of the hold (run of the resource) that this entry describes.</param>
+/// <param name="StartNumber">The ID of the run that this entry describes.</param>
 /// <param name="Reason">The explanation shown to the operator.</param>
 /// <param name="LeaseEnded">True if the resource is no longer held because the lease expired.</param>
 /// <param name="Exclusive">The latest exclusive flag that the keeper received. Null if the keeper is older or never received one.</param>
-/// <param name="InMaintenance">Whether the hold is in maintenance (<see cref="KeeperCommand.SetMaintenance"/>).</param>
-/// <param name="Policy">The hold's policy, or null if it has none.</param>
-/// <param name="CoveredAtNs">As in <see cref="KeeperEvent.Suspended"/>; null unless the hold is suspended.</param>
-public sealed record HeldResourceStatus(
+/// <param name="IsOnHold">Whether the run is on hold (<see cref="KeeperCommand.SetHold"/>).</param>
+/// <param name="Policy">The run's policy, or null if it has none.</param>
+/// <param name="CoveredAtNs">As in <see cref="KeeperEvent.Suspended"/>; null unless the run is suspended.</param>
+public sealed record RunStatus(
     string Name,
-    ulong Hold,
-    HeldState State,
+    [property: JsonPropertyName("hold")] ulong StartNumber,
+    RunState State,
     string Reason,
     bool LeaseEnded,
     bool? Exclusive = null,
-    bool InMaintenance = false,
+    [property: JsonPropertyName("in_maintenance")] bool IsOnHold = false,
     [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] LeaseExpiryPolicy? Policy = null,
     [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] long? CoveredAtNs = null)
 {
@@ -255,17 +243,17 @@ public sealed record HeldResourceStatus(
     public bool InDoubt { get; init; }
 
     [JsonIgnore]
-    public bool HasEnded => State is HeldState.Stopped or HeldState.Failed;
+    public bool HasEnded => State is RunState.Stopped or RunState.Failed;
 
     /// <summary>Returns the event that reports the end of the run.</summary>
-    public KeeperEvent.Stopped ToStopped() => new(Name, Hold, Reason, State is HeldState.Failed, LeaseEnded) { InDoubt = InDoubt };
+    public KeeperEvent.Stopped ToStopped() => new(Name, StartNumber, Reason, State is RunState.Failed, LeaseEnded) { InDoubt = InDoubt };
 }
 
-/// <summary>The lifecycle state of a hold (one run of a resource).</summary>
-[JsonConverter(typeof(JsonStringEnumConverter<HeldState>))]
-public enum HeldState
+/// <summary>The lifecycle state of a run.</summary>
+[JsonConverter(typeof(JsonStringEnumConverter<RunState>))]
+public enum RunState
 {
-    /// <summary>The resource is waiting for its previous hold to stop, is starting, or has not passed its first health check.</summary>
+    /// <summary>The resource is waiting for its previous run to stop, is starting, or has not passed its first health check.</summary>
     [JsonStringEnumMemberName("starting")]
     Starting,
 

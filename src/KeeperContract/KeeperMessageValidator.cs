@@ -23,7 +23,7 @@ internal static class KeeperMessageValidator
         KeeperEvent.Inventory holding => holding.Resources.All(static each => Enum.IsDefined(each.State) && IsValid(each.Policy)),
         KeeperCommand.SetExpiryPolicy set => IsValid(set.Policy),
         KeeperEvent.ExpiryPolicySet set => IsValid(set.Policy),
-        KeeperEvent.Readiness readiness => readiness.NotReady.All(static each => Enum.IsDefined(each.Fault)),
+        KeeperEvent.Readiness readiness => readiness.NotReady.All(static each => Enum.IsDefined(each.Cause)),
         KeeperEvent.Troubled troubled => Enum.IsDefined(troubled.Trouble),
         KeeperEvent.FenceResult powered => Enum.IsDefined(powered.State),
         _ => true,

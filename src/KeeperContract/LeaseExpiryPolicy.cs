@@ -2,12 +2,12 @@ using System.Text.Json.Serialization;
 
 namespace Membership.KeeperContract;
 
-/// <summary>How the keeper treats a hold from the expiry of the lease until <see cref="KeeperCommand.Resume"/>.</summary>
-/// <param name="Action">What happens at the expiry. A hold that cannot be silenced or frozen then is stopped instead.</param>
-/// <param name="GraceMs">The time in milliseconds from the expiry until the hold is stopped. Null for no limit.</param>
+/// <summary>How the keeper treats a run from the expiry of the lease until <see cref="KeeperCommand.Resume"/>.</summary>
+/// <param name="Action">What happens at the expiry. A run that cannot be silenced or frozen then is stopped instead.</param>
+/// <param name="GraceMs">The time in milliseconds from the expiry until the run is stopped. Null for no limit.</param>
 /// <param name="Guarded">
-/// The other nodes wait for proof that the hold has stopped, and allow for the grace. So the watchdog is fed during the grace, and not
-/// after it while the hold remains.
+/// The other nodes wait for proof that the run has stopped, and allow for the grace. So the watchdog is fed during the grace, and not
+/// after it while the run remains.
 /// </param>
 /// <param name="StandsOn">The resources that are stopped only after this one.</param>
 public sealed record LeaseExpiryPolicy(LeaseExpiryAction Action, long? GraceMs, bool Guarded, IReadOnlyList<string> StandsOn)
@@ -15,7 +15,7 @@ public sealed record LeaseExpiryPolicy(LeaseExpiryAction Action, long? GraceMs, 
     /// <summary>The longest limited grace, in milliseconds.</summary>
     public const long GraceMsMax = 24 * 60 * 60 * 1000;
 
-    /// <summary>The policy of a hold until the keeper is given another.</summary>
+    /// <summary>The policy of a run until the keeper is given another.</summary>
     public static LeaseExpiryPolicy Stop { get; } = new(LeaseExpiryAction.Stop, 0, false, []);
 
     /// <summary>For an address, the milliseconds for which a lost carrier is no failure although the lease is being renewed.</summary>
@@ -31,7 +31,7 @@ public sealed record LeaseExpiryPolicy(LeaseExpiryAction Action, long? GraceMs, 
     public override int GetHashCode() => HashCode.Combine(Action, GraceMs, Guarded);
 }
 
-/// <summary>What the keeper does with a hold when the lease expires.</summary>
+/// <summary>What the keeper does with a run when the lease expires.</summary>
 [JsonConverter(typeof(JsonStringEnumConverter<LeaseExpiryAction>))]
 public enum LeaseExpiryAction
 {

@@ -1,7 +1,6 @@
 using Membership.Cpg;
 using Membership.Dlm;
 using Membership.Failover;
-using Membership.KeeperContract;
 using Membership.Links;
 using Membership.Node.Distribution;
 using Membership.Quorum;
@@ -16,6 +15,9 @@ namespace Membership.Node;
 /// </summary>
 public interface INodeObserver
 {
+    /// <summary>Receives the commands for the local keeper, in order with the events.</summary>
+    IKeeperLink Keeper => NoKeeper.Instance;
+
     /// <summary>Delivers a raw ring message in total order.</summary>
     void Deliver(in Delivery delivery, ReadOnlySpan<byte> payload)
     {
@@ -103,44 +105,6 @@ public interface INodeObserver
 
     /// <summary>Reports a change of the resources or of their status.</summary>
     void ResourcesChanged(FailoverState state)
-    {
-    }
-
-    /// <inheritdoc cref="IFailoverEffects.SendToKeeper"/>
-    void SendToKeeper(KeeperCommand command)
-    {
-    }
-
-    /// <summary>Gives the keeper an order for a local copy. The result goes to <see cref="MembershipNode.OnCopyStatus"/>.</summary>
-    /// <param name="name">The name of the resource, without the node.</param>
-    /// <param name="startNumber">The start of the copy.</param>
-    /// <param name="number">The number of the order, which increases within one start.</param>
-    /// <param name="order">The order.</param>
-    void OrderCopy(string name, ulong startNumber, ulong number, CopyOrder order)
-    {
-    }
-
-    /// <summary>
-    /// Asks the local keeper which of some resources are running outside its control. The host must answer each probe through
-    /// <see cref="MembershipNode.OnActivityProbeResult"/>, unless it reports the loss of the keeper first.
-    /// </summary>
-    void RunActivityProbe(ActivityProbe probe)
-    {
-    }
-
-    /// <summary>
-    /// Asks the local keeper to perform a fencing action on another node. The host passes the result to
-    /// <see cref="MembershipNode.OnPower"/>.
-    /// </summary>
-    void RunFencingAction(FenceOrder order)
-    {
-    }
-
-    /// <summary>
-    /// Reports that all members know which resources the local keeper holds, so the host may start renewing its lease. Until then, the
-    /// lease from the previous daemon runs down. Called before the first command to the keeper, and may be repeated.
-    /// </summary>
-    void KeeperKnown()
     {
     }
 

@@ -64,7 +64,7 @@ public sealed partial class MembershipNode
         EndInput();
     }
 
-    /// <summary>Reports the result of <see cref="INodeObserver.RunActivityProbe"/>.</summary>
+    /// <summary>Reports the result of <see cref="IKeeperLink.RunActivityProbe"/>.</summary>
     public void OnActivityProbeResult(Instant now, ActivityProbeResult result, INodeEffects effects)
     {
         BeginInput(now, effects);
@@ -157,20 +157,21 @@ public sealed partial class MembershipNode
     /// </summary>
     /// <param name="heldByClients">The resources that local clients serve.</param>
     public void OnKeeperInventory(
-        Instant now, IReadOnlyList<HeldResourceStatus> inventory, IEnumerable<HeldResource> heldByClients, INodeEffects effects)
+        Instant now, IReadOnlyList<RunStatus> inventory, IEnumerable<HeldResource> heldByClients, INodeEffects effects)
     {
         foreach (var ended in inventory.Where(static run => run.HasEnded)) OnKeeperEvent(now, ended.ToStopped(), effects);
         var held = inventory.Where(static run => !run.HasEnded).Select(run =>
-            new HeldResource(_resources.Failover.Self, run.Name, run.Hold, run.State is HeldState.Running)
+            new HeldResource(_resources.Failover.Self, run.Name, run.StartNumber, run.State is RunState.Running)
             {
                 IsExclusive = run.Exclusive,
-                IsOnHold = run.InMaintenance,
+                IsOnHold = run.IsOnHold,
                 Policy = run.Policy ?? LeaseExpiryPolicy.Stop,
             });
         OnKeeper(now, [.. held, .. heldByClients], effects);
         foreach (var run in inventory)
         {
-            if (run.CoveredAtNs is { } coveredAt) OnKeeperEvent(now, new KeeperEvent.Suspended(run.Name, run.Hold, coveredAt), effects);
+            if (run.CoveredAtNs is { } coveredAt)
+                OnKeeperEvent(now, new KeeperEvent.Suspended(run.Name, run.StartNumber, coveredAt), effects);
         }
     }
 
@@ -199,22 +200,6 @@ public sealed partial class MembershipNode
         EndInput();
     }
 
-    /// <summary>Reports all resources that this node's keeper could not start now.</summary>
-    public void OnReadiness(Instant now, IReadOnlyList<NotReadyResource> notReady, INodeEffects effects)
-    {
-        BeginInput(now, effects);
-        _resources.Failover.OnReadiness(notReady);
-        EndInput();
-    }
-
-    /// <summary>Reports all transient attributes of this node, in the order of their names.</summary>
-    public void OnAttributes(Instant now, IReadOnlyList<NodeAttribute> attributes, INodeEffects effects)
-    {
-        BeginInput(now, effects);
-        _resources.Failover.OnAttributes(attributes);
-        EndInput();
-    }
-
     /// <inheritdoc cref="FailoverNode.OnServersObserved"/>
     public void OnServersObserved(Instant now, Operation.ServerReport report, INodeEffects effects)
     {
@@ -240,7 +225,7 @@ public sealed partial class MembershipNode
     }
 
     /// <summary>
-    /// Reports the result of <see cref="INodeObserver.RunFencingAction"/>. It comes from the keeper, or from the host if the keeper does
+    /// Reports the result of <see cref="IKeeperLink.RunFenceOrder"/>. It comes from the keeper, or from the host if the keeper does
     /// not respond.
     /// </summary>
     public void OnPower(Instant now, ulong number, PowerStatus answer, string reason, INodeEffects effects)

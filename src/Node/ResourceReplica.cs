@@ -1,5 +1,4 @@
 using Membership.Failover;
-using Membership.KeeperContract;
 using Membership.Links;
 using Membership.Replication;
 
@@ -96,20 +95,11 @@ internal sealed class ResourceReplica : TableReplica, IFailoverEffects
         if (_disturbances.OnLeaseRenewed(_now, until, Failover.RideThrough.Grace) is { } ended) Router.Observer.LogEvent(ended);
     }
 
-    void IFailoverEffects.SendToKeeper(KeeperCommand command) => Router.Observer.SendToKeeper(command);
+    IKeeperLink IFailoverEffects.Keeper => Router.Observer.Keeper;
 
     void IFailoverEffects.EndHoldDown(NodeId node) => Router.EndHoldDown(node);
 
-    void IFailoverEffects.RunActivityProbe(ActivityProbe probe) => Router.Observer.RunActivityProbe(probe);
-
-    void IFailoverEffects.OrderCopy(string name, ulong startNumber, ulong number, CopyOrder order) =>
-        Router.Observer.OrderCopy(name, startNumber, number, order);
-
     void IFailoverEffects.StopRenewingLeases() => Router.StopRenewingLeases();
-
-    void IFailoverEffects.RunFenceOrder(FenceOrder order) => Router.Observer.RunFencingAction(order);
-
-    void IFailoverEffects.KeeperKnown() => Router.Observer.KeeperKnown();
 
     void IFailoverEffects.SubmitOperation(ReadOnlySpan<byte> operation) => Replication.Submit(0, operation, this, reportsDone: false);
 

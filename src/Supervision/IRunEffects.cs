@@ -40,8 +40,8 @@ public interface IRunEffects
     void BeginCheck();
 
     /// <summary>Results in <see cref="RunEvent.Stopped"/> or <see cref="RunEvent.StopFailed"/>.</summary>
-    /// <param name="maintenanceEnd">Not null if the operator may have stopped or replaced the service during this maintenance.</param>
-    void BeginStop(StopCause cause, KeeperCommand.SetMaintenance? maintenanceEnd);
+    /// <param name="release">Not null if the operator may have stopped or replaced the service during this hold.</param>
+    void BeginStop(StopCause cause, KeeperCommand.SetHold? release);
 
     /// <summary>Waits for a stop in progress, and then lets the resource alone. Results in <see cref="RunEvent.Released"/>.</summary>
     void BeginRelease();
@@ -58,7 +58,7 @@ public interface IRunEffects
     /// <summary>Cancels the start, wait or check in progress, if any. None of them follows.</summary>
     void Cancel();
 
-    void SetMaintenance(bool inMaintenance);
+    void SetHold(bool isOnHold);
 
     /// <summary>Ends what the resource does without a graceful stop, and makes a later start fail.</summary>
     void Kill();

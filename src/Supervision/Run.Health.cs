@@ -2,7 +2,7 @@ using Membership.KeeperContract;
 
 namespace Membership.Supervision;
 
-/// <content>Health checks and maintenance.</content>
+/// <content>Health checks and holds.</content>
 public sealed partial class Run
 {
     /// <summary>The longest interval between checks until the first one succeeds.</summary>
@@ -15,7 +15,7 @@ public sealed partial class Run
     private CheckSeries _series;
     private (int Count, long Since) _unanswered;   // the latest consecutive checks of the series that got no response
     private long _expiryCountAtCheck;
-    private KeeperCommand.SetMaintenance? _maintenanceEnd;   // kept until the resource is found healthy under its recorded settings
+    private KeeperCommand.SetHold? _release;   // kept until the resource is found healthy under its recorded settings
 
     private enum CheckStep
     {
@@ -26,21 +26,21 @@ public sealed partial class Run
     }
 
     /// <summary>The checks that lead to one verdict.</summary>
-    private record struct CheckSeries(long BeganAt, long ExpiryCount, bool HasMaintenanceChanged = false);
+    private record struct CheckSeries(long BeganAt, long ExpiryCount, bool HasHoldChanged = false);
 
-    /// <summary>An operator may unmount a file system in maintenance, while the start of a service relies on its last report.</summary>
-    private TimeSpan? CheckIntervalMax => Record.InMaintenance && Descriptor.ServesNothingAlone ? TimeSpan.FromSeconds(1) : null;
+    /// <summary>An operator may unmount a file system on hold, while the start of a service relies on its last report.</summary>
+    private TimeSpan? CheckIntervalMax => Record.IsOnHold && Descriptor.ServesNothingAlone ? TimeSpan.FromSeconds(1) : null;
 
     private bool AwaitsFirstCheck => _isAdopted && _problem is { Kind: Trouble.Unknown };
 
-    internal void SetMaintenance(KeeperCommand.SetMaintenance change)
+    internal void SetHold(KeeperCommand.SetHold change)
     {
-        if (Record.InMaintenance == change.InMaintenance) return;
-        Record = Record with { InMaintenance = change.InMaintenance };
-        if (!change.InMaintenance) _maintenanceEnd = change;
-        _series.HasMaintenanceChanged = true;
-        Resource.SetMaintenance(change.InMaintenance);
-        Log(change.InMaintenance ? "is in maintenance; failures are reported but not acted on" : "is no longer in maintenance");
+        if (Record.IsOnHold == change.IsOnHold) return;
+        Record = Record with { IsOnHold = change.IsOnHold };
+        if (!change.IsOnHold) _release = change;
+        _series.HasHoldChanged = true;
+        Resource.SetHold(change.IsOnHold);
+        Log(change.IsOnHold ? "is on hold; failures are reported but not acted on" : "is no longer on hold");
         Effects.Save();
         if (Phase is RunPhase.Monitoring && _checkStep is CheckStep.AwaitingInterval) Resource.EndWait();
     }
@@ -48,7 +48,7 @@ public sealed partial class Run
     private void AwaitHealth()
     {
         Enter(RunPhase.AwaitingHealth);
-        SetState(HeldState.Starting, "was started; waiting for its first successful health check");
+        SetState(RunState.Starting, "was started; waiting for its first successful health check");
         BeginSeries();
     }
 
@@ -56,8 +56,8 @@ public sealed partial class Run
     {
         Enter(RunPhase.Monitoring);
 
-        // The state of a resource that was adopted in maintenance is not known until it has been checked.
-        if (AwaitsFirstCheck || (_isAdopted && Record.InMaintenance)) BeginSeries();
+        // The state of a resource that was adopted on hold is not known until it has been checked.
+        if (AwaitsFirstCheck || (_isAdopted && Record.IsOnHold)) BeginSeries();
         else WaitForCheck(CheckIntervalMax);
     }
 
@@ -114,9 +114,9 @@ public sealed partial class Run
 
     private void FailStart(RunFailureKind kind, HealthCheckResult result)
     {
-        if (Record.InMaintenance)
+        if (Record.IsOnHold)
         {
-            ReportFailureInMaintenance(result);
+            ReportFailureOnHold(result);
             BeginMonitoring();
         }
         else Fail(kind, result);
@@ -126,16 +126,16 @@ public sealed partial class Run
     {
         _unanswered.Count = result.Health is Health.NoResponse ? _unanswered.Count + 1 : 0;
 
-        // A check that overlapped maintenance is repeated, because the operator may have changed the resource since it began.
-        var isBinding = !Record.InMaintenance && !_series.HasMaintenanceChanged;
+        // A check that overlapped a hold is repeated, because the operator may have changed the resource since it began.
+        var isBinding = !Record.IsOnHold && !_series.HasHoldChanged;
         if (!IsConclusive(result)) RetryCheck(result);
         else if (result.Health is not Health.Healthy && isBinding) Fail(Classify(result), result);
         else
         {
-            if (isBinding) _maintenanceEnd = null;
+            if (isBinding) _release = null;
             if (result.Health is Health.Healthy && _problem is not null) ReportRunning();
-            if (result.Health is not Health.Healthy && Record.InMaintenance) ReportFailureInMaintenance(result);
-            if (_series.HasMaintenanceChanged) BeginSeries();
+            if (result.Health is not Health.Healthy && Record.IsOnHold) ReportFailureOnHold(result);
+            if (_series.HasHoldChanged) BeginSeries();
             else WaitForCheck(CheckIntervalMax);
         }
     }
@@ -150,7 +150,7 @@ public sealed partial class Run
 
     private void RetryCheck(HealthCheckResult result)
     {
-        var isAlreadyReported = Record.InMaintenance && _problem is { Kind: Trouble.CheckFailsOnHold };
+        var isAlreadyReported = Record.IsOnHold && _problem is { Kind: Trouble.CheckFailsOnHold };
         if (Now.Since(_series.BeganAt) >= ProblemReportDelay && !isAlreadyReported)
             ReportProblem(result.Health is Health.NoResponse ? Trouble.Unknown : Trouble.Starting, result.Message);
         _checkStep = CheckStep.AwaitingRetry;
@@ -160,7 +160,7 @@ public sealed partial class Run
     private void Fail(RunFailureKind kind, HealthCheckResult result) =>
         Interrupt(new StopCause(kind, result.Message, StopTimeout), awaitsResult: false);
 
-    private void ReportFailureInMaintenance(HealthCheckResult result) => ReportProblem(
+    private void ReportFailureOnHold(HealthCheckResult result) => ReportProblem(
         result.IsStopped ? Trouble.StoppedOnHold : Trouble.CheckFailsOnHold, result.Message);
 
     private static RunFailureKind Classify(HealthCheckResult result) => result switch

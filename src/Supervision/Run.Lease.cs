@@ -51,7 +51,7 @@ public sealed partial class Run
     {
         if (IsKilled || Record.ExpiryPolicy is not { } policy) return false;
         if (IsSuspended) return true;
-        var isRunning = Record.State is HeldState.Running && Phase < RunPhase.Stopping;
+        var isRunning = Record.State is RunState.Running && Phase < RunPhase.Stopping;
         var state = policy.Action switch
         {
             LeaseExpiryAction.Run => "it keeps running",
@@ -64,7 +64,7 @@ public sealed partial class Run
         (_suspension, _isSuspensionUnreported) = (expiry, true);
         Log(IsStopRequested ? "the lease expired during its stop"
             : policy.GraceMs is { } grace ? $"the lease expired; {state}, and it is stopped unless its grant is confirmed within {grace} ms"
-            : $"the lease expired; {state} because of a hold");
+            : $"the lease expired; {state} because of a run");
         VerifyFreeze();
         return true;
     }
@@ -117,7 +117,7 @@ public sealed partial class Run
         Resource.Resume(Now.ExpiryCount);
         (_suspension, ExpiryCount) = (null, Now.ExpiryCount);
         Log($"continues after {(long)Now.Since(suspension.ExpiredAt).TotalMilliseconds} ms without a confirmed lease");
-        Effects.Send(new KeeperEvent.Resumed(Record.Name, Record.Hold));
+        Effects.Send(new KeeperEvent.Resumed(Record.Name, Record.StartNumber));
         if (_nextPolicy is { } next) SetPolicy(next);
         else Effects.Save();
         if (IsActive && _checkStep is CheckStep.AwaitingLease) Check();
@@ -127,7 +127,7 @@ public sealed partial class Run
     private void ConfirmPolicy(bool isSaved)
     {
         if (_isPolicyUnconfirmed && isSaved && Record.ExpiryPolicy is { } policy)
-            Effects.Send(new KeeperEvent.ExpiryPolicySet(Record.Name, Record.Hold, policy));
+            Effects.Send(new KeeperEvent.ExpiryPolicySet(Record.Name, Record.StartNumber, policy));
         _isPolicyUnconfirmed = false;
     }
 }

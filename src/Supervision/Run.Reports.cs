@@ -15,13 +15,13 @@ public sealed partial class Run
 
     internal bool IsStuck => _problem is { Kind: Trouble.Stuck };
 
-    internal HeldResourceStatus Describe()
+    internal RunStatus Describe()
     {
-        var status = new HeldResourceStatus(Record.Name, Record.Hold, Record.State, _description, _hasEndedWithoutLease);
+        var status = new RunStatus(Record.Name, Record.StartNumber, Record.State, _description, _hasEndedWithoutLease);
         return Phase is RunPhase.Ended ? status with { InDoubt = _outcome.IsInDoubt } : status with
         {
             Exclusive = Record.Exclusive,
-            InMaintenance = Record.InMaintenance,
+            IsOnHold = Record.IsOnHold,
             Policy = Record.ExpiryPolicy,
             CoveredAtNs = _suspension?.LastValidAt,
         };
@@ -37,10 +37,10 @@ public sealed partial class Run
     internal void AnswerRepeatedStart()
     {
         if (_problem is not null) SendProblem();
-        else if (Record.State is HeldState.Running) SendRunning();
+        else if (Record.State is RunState.Running) SendRunning();
     }
 
-    private void SetState(HeldState state, string description)
+    private void SetState(RunState state, string description)
     {
         (Record, _description, _problem) = (Record with { State = state }, description, null);
         Effects.Save();
@@ -48,7 +48,7 @@ public sealed partial class Run
 
     private void ReportRunning()
     {
-        SetState(HeldState.Running, "is running");
+        SetState(RunState.Running, "is running");
         Log(_description);
         SendRunning();
     }
@@ -69,18 +69,18 @@ public sealed partial class Run
         SendProblem();
     }
 
-    private void SendRunning() => Effects.Send(new KeeperEvent.Running(Record.Name, Record.Hold));
+    private void SendRunning() => Effects.Send(new KeeperEvent.Running(Record.Name, Record.StartNumber));
 
     private void SendProblem()
     {
         if (_problem is not var (kind, reason, _)) return;
         Log(reason);
-        Effects.Send(new KeeperEvent.Troubled(Record.Name, Record.Hold, kind, reason) { SurvivesFencing = _survivesFencing });
+        Effects.Send(new KeeperEvent.Troubled(Record.Name, Record.StartNumber, kind, reason) { SurvivesFencing = _survivesFencing });
     }
 
     private void SendSuspension()
     {
-        if (_suspension is { } expiry) Effects.Send(new KeeperEvent.Suspended(Record.Name, Record.Hold, expiry.LastValidAt));
+        if (_suspension is { } expiry) Effects.Send(new KeeperEvent.Suspended(Record.Name, Record.StartNumber, expiry.LastValidAt));
     }
 
     /// <summary>Sends the claims, if there are any to know. A renamed resource also keeps the instance name of its start.</summary>
@@ -89,7 +89,7 @@ public sealed partial class Run
         if (Resource.ResolvesClaims ? _claims is null : Record.StartedAs is null) return;
         var former = Record.StartedAs is { } first ? Descriptor.ListClaims(first.Name.Split('@')[0], Record.Settings) : [];
         var claims = (_claims ?? []).Concat(former.Where(static claim => claim.Kind == ClaimKind.InstanceName));
-        Effects.Send(new KeeperEvent.ClaimsResolved(Record.Name, Record.Hold, [.. claims.Select(static claim => claim.ToString())]));
+        Effects.Send(new KeeperEvent.ClaimsResolved(Record.Name, Record.StartNumber, [.. claims.Select(static claim => claim.ToString())]));
     }
 
     private void Log(string text) => Effects.Log($"{Record.Name}: {text}");

@@ -44,7 +44,7 @@ public sealed partial class Run
     private bool HasActionInProgress => Phase is RunPhase.Starting || _checkStep is CheckStep.AwaitingInterval or CheckStep.Checking;
 
     // A volume group or a file system cannot be stopped while it is in use, and a failed stop fences the node.
-    private bool AwaitsStopAfterFailure => Record.State is HeldState.Running && Descriptor.AwaitsStopAfterFailure;
+    private bool AwaitsStopAfterFailure => Record.State is RunState.Running && Descriptor.AwaitsStopAfterFailure;
 
     private StopCause Cause => _cause ?? throw new InvalidOperationException($"{Record.Name} is not ending");
 
@@ -122,13 +122,13 @@ public sealed partial class Run
         }
 
         // The next keeper must not find an abandoned run stopping, and complete that stop.
-        if (!_isAbandoned) SetState(HeldState.Stopping, cause.Reason);
+        if (!_isAbandoned) SetState(RunState.Stopping, cause.Reason);
     }
 
     private void AttemptStop()
     {
-        Resource.BeginStop(Cause, _maintenanceEnd);
-        _maintenanceEnd = null;
+        Resource.BeginStop(Cause, _release);
+        _release = null;
         if (Cause.IsResourceFailure) Arm(RunTimer.SlowStop, SlowReportDelay);
         else Arm(RunTimer.StopTimeout, Cause.Timeout);
     }
@@ -193,7 +193,7 @@ public sealed partial class Run
         Enter(RunPhase.Ended);
         LacksPrerequisites = diagnosis.LacksPrerequisites;
         var remark = _outcome.Remark is null ? "" : $"; {_outcome.Remark}";
-        SetState(Failure is null ? HeldState.Stopped : HeldState.Failed, Cause.Reason + remark + diagnosis.Details);
+        SetState(Failure is null ? RunState.Stopped : RunState.Failed, Cause.Reason + remark + diagnosis.Details);
     }
 
     private StopCause ToCause(RunEvent.ActionFailed failed) => new(failed.Kind, failed.Reason, StopTimeout);

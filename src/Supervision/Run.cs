@@ -53,10 +53,10 @@ public sealed partial class Run
     internal void Adopt(IRunEffects resource)
     {
         (_resource, _isAdopted, Phase) = (resource, true, RunPhase.Waiting);
-        if (Record.State is HeldState.Stopping) RequestStop("stopped on request");
+        if (Record.State is RunState.Stopping) RequestStop("stopped on request");
 
         // The operator may have stopped the resource, and other starts rely on its report.
-        if (Record is { State: HeldState.Running, InMaintenance: true })
+        if (Record is { State: RunState.Running, IsOnHold: true })
             _problem = (Trouble.Unknown, "has not been checked since the keeper restarted", Now.Ns);
     }
 
@@ -144,10 +144,14 @@ public sealed partial class Run
 
     /// <summary>Returns whether the resource is simply running, so that it can continue under the name in the command.</summary>
     internal bool CanContinueAs(KeeperCommand.Start start) =>
-        IsActive && IsCovered && Record.State is HeldState.Running && Record.Type == start.Type;
+        IsActive && IsCovered && Record.State is RunState.Running && Record.Type == start.Type;
 
-    internal RunRecord GetRecordAs(KeeperCommand.Start start) =>
-        Record with { Name = start.Name, Hold = start.Hold, StartedAs = Record.StartedAs ?? new RunIdentity(Record.Name, Record.Hold) };
+    internal RunRecord GetRecordAs(KeeperCommand.Start start) => Record with
+    {
+        Name = start.Name,
+        StartNumber = start.StartNumber,
+        StartedAs = Record.StartedAs ?? new RunIdentity(Record.Name, Record.StartNumber),
+    };
 
     internal void ContinueAs(KeeperCommand.Start start)
     {
@@ -186,7 +190,7 @@ public sealed partial class Run
     private void OnStarted(bool hasHealthCheck)
     {
         VerifyFreeze();   // A run that was frozen before its adoption knows its processes only now.
-        if (Record.State is HeldState.Starting && hasHealthCheck) AwaitHealth();
+        if (Record.State is RunState.Starting && hasHealthCheck) AwaitHealth();
         else
         {
             if (!AwaitsFirstCheck) ReportRunning();

@@ -6,10 +6,10 @@ namespace Membership.Supervision;
 internal sealed class RunOutcomes(SupervisionContext context)
 {
     private readonly RestartBackoff _backoff = new();
-    private readonly OrderedDictionary<string, HeldResourceStatus> _lastEnds = [];
+    private readonly OrderedDictionary<string, RunStatus> _lastEnds = [];
     private readonly Dictionary<string, ulong> _latestRuns = [];
 
-    public IEnumerable<HeldResourceStatus> All => _lastEnds.Values;
+    public IEnumerable<RunStatus> All => _lastEnds.Values;
 
     public ulong GetLatestRun(string name) => _latestRuns.GetValueOrDefault(name);
 
@@ -23,18 +23,18 @@ internal sealed class RunOutcomes(SupervisionContext context)
     }
 
     /// <summary>Returns how a run has ended, unless the resource has been started again since.</summary>
-    public HeldResourceStatus? Find(string name, ulong number) =>
-        _lastEnds.TryGetValue(name, out var ended) && ended.Hold == number ? ended : null;
+    public RunStatus? Find(string name, ulong number) =>
+        _lastEnds.TryGetValue(name, out var ended) && ended.StartNumber == number ? ended : null;
 
     /// <summary>Records and reports the end of a run.</summary>
-    public void Complete(HeldResourceStatus ended, bool lacksPrerequisites = false)
+    public void Complete(RunStatus ended, bool lacksPrerequisites = false)
     {
         context.Effects.Log($"{ended.Name}: {ended.Reason}");
         context.Effects.Send(ended.ToStopped());
-        if (GetLatestRun(ended.Name) != ended.Hold) return;
+        if (GetLatestRun(ended.Name) != ended.StartNumber) return;
         if (_lastEnds.Count >= KeeperDirectory.ResourcesMax) Forget(_lastEnds.GetAt(0).Key);
-        (_latestRuns[ended.Name], _lastEnds[ended.Name]) = (ended.Hold, ended);
-        if (ended is not { State: HeldState.Failed, LeaseEnded: false }) return;
+        (_latestRuns[ended.Name], _lastEnds[ended.Name]) = (ended.StartNumber, ended);
+        if (ended is not { State: RunState.Failed, LeaseEnded: false }) return;
 
         // A delay would not bring a prerequisite back. The resource fails over at once, and is retried here when it is back.
         if (lacksPrerequisites) _backoff.Reset(ended.Name);

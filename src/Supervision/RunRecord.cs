@@ -4,13 +4,15 @@ using Membership.KeeperContract;
 namespace Membership.Supervision;
 
 /// <summary>The persisted state of a run. The names of the properties are part of the state file's format.</summary>
-/// <param name="Hold">The number of the run.</param>
+/// <param name="StartNumber">The number of the run.</param>
 /// <param name="Exclusive">Whether the resource must never run on two nodes at once. Null counts as true.</param>
-public record RunRecord(string Name, ulong Hold, string Type, string Settings, long StopTimeoutMs, HeldState State, bool? Exclusive)
+public record RunRecord(string Name, [property: JsonPropertyName("hold")] ulong StartNumber,
+    string Type, string Settings, long StopTimeoutMs, RunState State, bool? Exclusive)
 {
     /// <summary>Failed health checks are only reported, because an operator has put the resource on hold.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
-    public bool InMaintenance { get; init; }
+    [JsonPropertyName("in_maintenance")]
+    public bool IsOnHold { get; init; }
 
     /// <summary>The action when the lease expires; null if the run is killed then.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
@@ -26,7 +28,7 @@ public record RunRecord(string Name, ulong Hold, string Type, string Settings, l
 }
 
 /// <summary>The name of a resource and the number of one of its runs.</summary>
-public sealed record RunIdentity(string Name, ulong Hold);
+public sealed record RunIdentity(string Name, [property: JsonPropertyName("hold")] ulong StartNumber);
 
 /// <summary>The state to save for the next keeper.</summary>
 /// <param name="ExpiryCount">The count of the oldest lease that a run relies on. Under any other count, the runs have lost it.</param>

@@ -18,19 +18,20 @@ public sealed partial class Supervisor
     {
         BeginInput(now);
         Run? admitted = null;
-        if (Find(start.Hold) is { } same)
+        if (Find(start.StartNumber) is { } same)
         {
             same.SetExclusive(start.Exclusive);
             same.AnswerRepeatedStart();
         }
-        else if (_outcomes.Find(start.Name, start.Hold) is { } ended) Effects.Send(ended.ToStopped());
+        else if (_outcomes.Find(start.Name, start.StartNumber) is { } ended) Effects.Send(ended.ToStopped());
         else if (!IsValidName(start.Name))
             Effects.Send(new KeeperEvent.Stopped(
-                start.Name, start.Hold, $"a resource name must be 1 to {NameLengthMax} characters from a-z, A-Z, 0-9, '-', '_', '.', '@'",
+                start.Name, start.StartNumber,
+                $"a resource name must be 1 to {NameLengthMax} characters from a-z, A-Z, 0-9, '-', '_', '.', '@'",
                 Failed: true, LeaseEnded: false));
         else
         {
-            _outcomes.SetLatestRun(start.Name, start.Hold);
+            _outcomes.SetLatestRun(start.Name, start.StartNumber);
             if (start.Continues != 0) BeginRename(start);
             else admitted = AdmitNewRun(now, start);
         }
@@ -70,7 +71,7 @@ public sealed partial class Supervisor
     {
         foreach (var older in Runs.Where(run => run.Record.Name == start.Name)) older.RequestStop("was replaced by a newer start");
         var record = new RunRecord(
-            start.Name, start.Hold, start.Type, start.Settings, start.StopTimeoutMs, HeldState.Starting, start.Exclusive);
+            start.Name, start.StartNumber, start.Type, start.Settings, start.StopTimeoutMs, RunState.Starting, start.Exclusive);
         if (FindObstacle(start) is { } obstacle) Reject(record, obstacle, leaseEnded: false);
         else if (!now.HasLeaseSince(start.Breaks ?? now.ExpiryCount)) Reject(record, NoLease, leaseEnded: true);
         else return new Run(_context, record, now.ExpiryCount, start.Claims);
@@ -111,16 +112,16 @@ public sealed partial class Supervisor
         var former = run.Record;
         _outcomes.BeginStart(start.Name);
         run.ContinueAs(start);
-        _outcomes.SetLatestRun(former.Name, former.Hold);
-        _outcomes.Complete(new HeldResourceStatus(
-            former.Name, former.Hold, HeldState.Stopped, $"keeps running under the name {start.Name}", LeaseEnded: false));
+        _outcomes.SetLatestRun(former.Name, former.StartNumber);
+        _outcomes.Complete(new RunStatus(
+            former.Name, former.StartNumber, RunState.Stopped, $"keeps running under the name {start.Name}", LeaseEnded: false));
     }
 
-    private void RefuseRename(KeeperCommand.Start start) => _outcomes.Complete(new HeldResourceStatus(
-        start.Name, start.Hold, HeldState.Stopped, "cannot take over the running resource of its former name", LeaseEnded: false));
+    private void RefuseRename(KeeperCommand.Start start) => _outcomes.Complete(new RunStatus(
+        start.Name, start.StartNumber, RunState.Stopped, "cannot take over the running resource of its former name", LeaseEnded: false));
 
     private void Reject(RunRecord record, string reason, bool leaseEnded) =>
-        _outcomes.Complete(new HeldResourceStatus(record.Name, record.Hold, HeldState.Failed, reason, leaseEnded));
+        _outcomes.Complete(new RunStatus(record.Name, record.StartNumber, RunState.Failed, reason, leaseEnded));
 
     private static bool IsValidName(string name) =>
         name.Length is > 0 and <= NameLengthMax

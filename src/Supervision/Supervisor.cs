@@ -25,7 +25,7 @@ public sealed partial class Supervisor
     public long NextDeadline { get; private set; } = Moment.Never;
 
     /// <summary>Whether a run is stopping, and is not stuck.</summary>
-    public bool HasStopInProgress => Runs.Any(static run => run is { Record.State: HeldState.Stopping, IsStuck: false });
+    public bool HasStopInProgress => Runs.Any(static run => run is { Record.State: RunState.Stopping, IsStuck: false });
 
     private ISupervisorEffects Effects => _context.Effects;
 
@@ -37,7 +37,7 @@ public sealed partial class Supervisor
     {
         foreach (var (run, resource) in runs)
         {
-            _outcomes.SetLatestRun(run.Record.Name, run.Record.Hold);
+            _outcomes.SetLatestRun(run.Record.Name, run.Record.StartNumber);
             run.Adopt(resource);
             Runs = Runs.Add(run);
         }
@@ -51,13 +51,15 @@ public sealed partial class Supervisor
         BeginInput(now);
         switch (command)
         {
-            case KeeperCommand.Stop stop when Find(stop.Hold) is { } run: run.RequestStop("stopped on request", stop.StopTimeoutMs); break;
-            case KeeperCommand.Stop stop: SendNotRunning(stop.Name, stop.Hold); break;
-            case KeeperCommand.Abandon abandon when Find(abandon.Hold) is { } run: run.Abandon(); break;
-            case KeeperCommand.Abandon abandon: SendNotRunning(abandon.Name, abandon.Hold); break;
-            case KeeperCommand.SetMaintenance change: Find(change.Hold)?.SetMaintenance(change); break;
-            case KeeperCommand.SetExpiryPolicy change: Find(change.Hold)?.SetPolicy(change.Policy); break;
-            case KeeperCommand.Resume resume: Find(resume.Hold)?.Resume(resume.Breaks); break;
+            case KeeperCommand.Stop stop when Find(stop.StartNumber) is { } run:
+                run.RequestStop("stopped on request", stop.StopTimeoutMs);
+                break;
+            case KeeperCommand.Stop stop: SendNotRunning(stop.Name, stop.StartNumber); break;
+            case KeeperCommand.Abandon abandon when Find(abandon.StartNumber) is { } run: run.Abandon(); break;
+            case KeeperCommand.Abandon abandon: SendNotRunning(abandon.Name, abandon.StartNumber); break;
+            case KeeperCommand.SetHold change: Find(change.StartNumber)?.SetHold(change); break;
+            case KeeperCommand.SetExpiryPolicy change: Find(change.StartNumber)?.SetPolicy(change.Policy); break;
+            case KeeperCommand.Resume resume: Find(resume.StartNumber)?.Resume(resume.Breaks); break;
             default: throw new ArgumentException($"{command.GetType().Name} is not a command for a run", nameof(command));
         }
 
@@ -71,7 +73,7 @@ public sealed partial class Supervisor
         else if (AwaitsPrerequisites(run))
         {
             Effects.Log($"{run.Record.Name}: the missing prerequisite is available again on this node");
-            Effects.Send(new KeeperEvent.PrerequisitesRestored(run.Record.Name, run.Record.Hold));
+            Effects.Send(new KeeperEvent.PrerequisitesRestored(run.Record.Name, run.Record.StartNumber));
         }
 
         EndInput();
@@ -102,12 +104,12 @@ public sealed partial class Supervisor
 
     /// <summary>Returns the state to save. A run that is stopping needs no lease, because the next keeper stops it in any case.</summary>
     public SavedState GetState() => new(
-        Runs.Where(static run => run.Record.State is not HeldState.Stopping).Min(static run => (long?)run.ExpiryCount)
+        Runs.Where(static run => run.Record.State is not RunState.Stopping).Min(static run => (long?)run.ExpiryCount)
             ?? _handledExpiryCount,
         [.. Runs.Select(run => (run, _rename is { } rename && rename.Run == run ? run.GetRecordAs(rename.Start) : run.Record))]);
 
     /// <summary>Describes the runs, and how the last run of each other resource ended, for a daemon that has connected.</summary>
-    public IReadOnlyList<HeldResourceStatus> ListInventory() => [.. Runs.Select(static run => run.Describe()), .. _outcomes.All];
+    public IReadOnlyList<RunStatus> ListInventory() => [.. Runs.Select(static run => run.Describe()), .. _outcomes.All];
 
     /// <summary>Sends the claims and problems, which the inventory leaves out.</summary>
     public void RepeatReports()
@@ -120,7 +122,7 @@ public sealed partial class Supervisor
 
     /// <summary>Returns whether the run has failed for lack of a prerequisite, and is still the last run of its resource.</summary>
     public bool AwaitsPrerequisites(Run run) =>
-        run.LacksPrerequisites && _outcomes.Find(run.Record.Name, run.Record.Hold) is { LeaseEnded: false };
+        run.LacksPrerequisites && _outcomes.Find(run.Record.Name, run.Record.StartNumber) is { LeaseEnded: false };
 
     public bool Holds(string name) => FindOldest(name) is not null;
 
@@ -161,7 +163,7 @@ public sealed partial class Supervisor
     private void SendNotRunning(string name, ulong number) =>
         Effects.Send(new KeeperEvent.Stopped(name, number, "is not running on this node", Failed: false, LeaseEnded: false));
 
-    private Run? Find(ulong number) => Runs.FirstOrDefault(run => run.Record.Hold == number);
+    private Run? Find(ulong number) => Runs.FirstOrDefault(run => run.Record.StartNumber == number);
 
     private Run? FindOldest(string name) => Runs.FirstOrDefault(run => run.Record.Name == name);
 }

@@ -14,7 +14,7 @@ namespace Membership.Testing;
 
 /// <summary>One test node: the real protocol stack, its simulated disk and its client sessions. Accessed under the world's lock.</summary>
 internal sealed class TestNode(TestClusterEnvironment world, NodeTable table, int position, int seed)
-    : INodeEffects, INodeObserver, ITimedNode, IDisposable
+    : INodeEffects, INodeObserver, IKeeperLink, ITimedNode, IDisposable
 {
     /// <summary>The number of ring sequence numbers reserved in advance, as in the daemon.</summary>
     private const ulong RingSequenceBlockSize = 1024;
@@ -266,7 +266,18 @@ internal sealed class TestNode(TestClusterEnvironment world, NodeTable table, in
 
     void INodeObserver.ResourcesChanged(FailoverState state) => ResourceChanges.Raise();
 
-    void INodeObserver.SendToKeeper(KeeperCommand command) => Consumers?.HandleCommand(command);
+    IKeeperLink INodeObserver.Keeper => this;
+
+    void IKeeperLink.Send(KeeperCommand command) => Consumers?.HandleCommand(command);
+
+    // Only consumers run here. They have no copies, cannot be probed, and are known from the start.
+    void IKeeperLink.OrderCopy(string name, ulong startNumber, ulong number, CopyOrder order) { }
+
+    void IKeeperLink.RunActivityProbe(ActivityProbe probe) { }
+
+    void IKeeperLink.RunFenceOrder(FenceOrder order) { }
+
+    void IKeeperLink.KeeperKnown() { }
 
     void INodeObserver.LeaseRenewed(Instant until) => Consumers?.LeaseExpiry = until;
 

@@ -17,8 +17,8 @@ internal sealed class FenceDeviceTester(RingHost host, KeeperFencingClient devic
     /// <summary>Queries the power state of a node. Can take as long as the devices' timeout.</summary>
     public async Task<FenceDeviceResult> RunAsync(NodeConfiguration target, CancellationToken cancellationToken)
     {
-        var report = await devices.ExecuteAsync(target, PowerAction.Status, cancellationToken);
-        await host.InvokeAsync(loop => loop.Node.OnPowerSaid(loop.Now, target.Id, report.Answer, report.Reason, loop), cancellationToken)
+        var report = await devices.ExecuteAsync(target, FenceAction.QueryStatus, cancellationToken);
+        await host.InvokeAsync(loop => loop.Node.OnPowerSaid(loop.Now, target.Id, report.State, report.Reason, loop), cancellationToken)
             .WithStoppedAsRpcError();
         return report;
     }

@@ -5,6 +5,7 @@ using Membership.Daemon.Resources;
 using Membership.Daemon.Streams;
 using Membership.Failover;
 using Membership.Grpc.Errors;
+using Membership.KeeperContract;
 using Membership.Links;
 using Proto = Membership.V1;
 
@@ -68,7 +69,7 @@ internal sealed class FencingApi(
         var report = await deviceTester.RunAsync(machine, context.CancellationToken);
         return new Proto.TestMachineResponse
         {
-            Answer = report.Answer switch
+            Answer = report.State switch
             {
                 PowerStatus.On => Proto.PowerAnswer.On,
                 PowerStatus.Off => Proto.PowerAnswer.Off,
@@ -94,7 +95,8 @@ internal sealed class FencingApi(
                         $"no member has a keeper that can operate the fence devices of {machine.Name}.")
                     .ToException();
         var after = await operations.SubmitAsync(
-            new Operation.PowerCommand(machine.Id, request.On), "the situation may change before quorum returns", context.CancellationToken);
+            new Operation.PowerCommand(machine.Id, request.On), "the situation may change before quorum returns",
+            context.CancellationToken);
         return new Proto.SwitchMachineResponse { Table = machines.ToProto(after) };
     }
 

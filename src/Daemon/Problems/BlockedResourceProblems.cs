@@ -1,4 +1,5 @@
 using Membership.Failover;
+using Membership.KeeperContract;
 using Membership.Links;
 using ProblemLevel = Membership.V1.ProblemLevel;
 
@@ -85,7 +86,8 @@ internal static class BlockedResourceProblems
             same => same.Key ? $"Repair its probe on {NameListFormatter.Join([.. same])}." : $"Bring {NameListFormatter.Join([.. same])} back.");
         var skip = $"mbr resource start {name}{string.Concat(nodes.Select(node => $" --without {facts.NameOf(node)}"))}";
         return With(
-            problem, $"{string.Join(' ', steps)} Or, if you are certain that {name} is not running there, run `{skip}`.", $"mbr why {name}");
+            problem, $"{string.Join(' ', steps)} Or, if you are certain that {name} is not running there, run `{skip}`.",
+            $"mbr why {name}");
     }
 
     private static Problem AdviseOnLostNode(ProblemFacts facts, string name, NodeId lost, Problem problem)

@@ -1,5 +1,6 @@
 using Membership.Configuration;
 using Membership.Failover;
+using Membership.KeeperContract;
 
 namespace Membership.Daemon.Problems;
 

@@ -64,19 +64,11 @@ internal sealed class FenceTaskQueue
         var report = current.Value.FindNode(order.Node) is { } machine
             ? await fencingClient.ExecuteAsync(
                 KeeperFencingClient.CreateCommand(
-                    machine, ToKeeperAction(order.Action), deadline, leaseLapseCount) with
+                    machine, order.Action, deadline, leaseLapseCount) with
                 { Hurries = order.IsUrgent }, cancellationToken)
-            : new FenceDeviceResult(PowerState.Unknown, "the target node is no longer in this node's configuration", null);
-        await host.InvokeAsync(loop => loop.Node.OnPower(loop.Now, order.Number, report.Answer, report.Reason, loop), cancellationToken);
+            : new FenceDeviceResult(PowerStatus.Unknown, "the target node is no longer in this node's configuration", null);
+        await host.InvokeAsync(loop => loop.Node.OnPower(loop.Now, order.Number, report.State, report.Reason, loop), cancellationToken);
     }
-
-    private static PowerAction ToKeeperAction(FenceAction action) => action switch
-    {
-        FenceAction.QueryStatus => PowerAction.Status,
-        FenceAction.PowerOff => PowerAction.Off,
-        FenceAction.PowerOn => PowerAction.On,
-        _ => throw new System.Diagnostics.UnreachableException($"unknown fence action: {action}"),
-    };
 
     private sealed record FenceTask(FenceOrder Order, long Deadline, long? LeaseLapseCount);
 }

@@ -65,10 +65,10 @@ internal sealed class KeeperBalancerClient(
         var servers = observed.Servers.Select(ToObservation).ToList();
         if (states.Current?.State is not { IsPrimary: true } state
             || state.Resources.FirstOrDefault(each => each.Spec.Name == observed.Name)?.Servers is not { } known
-            || (known.ObservedBy == observed.Hold && known.Observations.SequenceEqual(servers)))
+            || (known.ObservedBy == observed.StartNumber && known.Observations.SequenceEqual(servers)))
             return Task.CompletedTask;
         return host.InvokeAsync(
-            loop => loop.Node.OnServersObserved(loop.Now, new Operation.ServerReport(observed.Name, observed.Hold, servers), loop),
+            loop => loop.Node.OnServersObserved(loop.Now, new Operation.ServerReport(observed.Name, observed.StartNumber, servers), loop),
             cancellationToken);
     }
 

@@ -9,7 +9,7 @@ using Membership.ResourceTypes;
 
 namespace Membership.Daemon.Resources;
 
-/// <summary>Converts the cluster's state and the transient attributes between the node's types and the keeper's messages.</summary>
+/// <summary>Describes the cluster's state for the keeper.</summary>
 internal static class KeeperClusterState
 {
     public static KeeperCommand.SetClusterState CreateCommand(
@@ -37,12 +37,6 @@ internal static class KeeperClusterState
                 .TakeLast(TransientAttributeLimits.CountMax)   // the daemon's own mark may exceed the limit
                 .ToDictionary(static each => each.Name, static each => each.Value)
             : [];
-
-    public static NodeAttribute[] Convert(KeeperEvent.TransientAttributes attributes) =>
-    [
-        .. attributes.Values.OrderBy(static each => each.Key, StringComparer.Ordinal)
-            .Select(static each => NodeAttribute.Create(each.Key, each.Value)),
-    ];
 
     private static IReadOnlyDictionary<string, string> ReadParameters(ResourceSpec spec) =>
         (JsonNode.Parse(spec.Parameters ?? "{}") as JsonObject ?? []).ToDictionary(static each => each.Key, static each => $"{each.Value}");

@@ -33,7 +33,7 @@ internal static class KeeperCopyMessages
     public static CopyStatus Convert(KeeperEvent.CopyObserved observed)
     {
         var (data, connected) = (observed.Data, observed.Data.Connected ?? []);
-        var report = new CopyReport(observed.Name, observed.Hold, ToState(data.Activity))
+        var report = new CopyReport(observed.Name, observed.StartNumber, data.Activity)
         {
             Identity = data.Identity,
             Branch = data.Branch,
@@ -51,10 +51,10 @@ internal static class KeeperCopyMessages
         };
         return new CopyStatus(report, observed.LastOrder, observed.IsBusy)
         {
-            RoleStart = observed.RoleHold,
+            RoleStart = observed.RoleStart,
             IsPromoted = observed.IsPromoted,
             WaitSet = observed.WaitSet is { } wait
-                ? new(observed.RoleHold, [.. wait.Copies.Select(Convert)], wait.MayAcknowledgeAlone)
+                ? new(observed.RoleStart, [.. wait.Copies.Select(Convert)], wait.MayAcknowledgeAlone)
                 : null,
             Verified = observed.Verified is { } verified ? Convert(verified) : null,
             Connected = [.. connected.Select(static each => new ConnectedCopy(ToNode(each.Node), each.Identity, each.IsCaughtUp))],
@@ -64,7 +64,7 @@ internal static class KeeperCopyMessages
                 .. from each in data.Replay ?? []
                    select new ReplayPosition(observed.Name, ToNode(each.Node), each.Timeline, each.Offset, each.LagBytes),
             ],
-            FollowedStart = observed.FollowedHold,
+            FollowedStart = observed.FollowedStart,
             HasReplacedData = data.HasReplacedData,
         };
     }
@@ -81,17 +81,5 @@ internal static class KeeperCopyMessages
         FollowPermission.Rewrite => CopyAction.Follow,
         FollowPermission.Rebuild => CopyAction.Rebuild,
         _ => throw new UnreachableException($"permission {permission}"),
-    };
-
-    private static CopyState ToState(CopyActivity activity) => activity switch
-    {
-        CopyActivity.Empty => CopyState.Empty,
-        CopyActivity.Idle => CopyState.Idle,
-        CopyActivity.Copying => CopyState.Copying,
-        CopyActivity.Following => CopyState.Following,
-        CopyActivity.Primary => CopyState.Primary,
-        CopyActivity.Diverged => CopyState.Diverged,
-        CopyActivity.Failed => CopyState.Failed,
-        _ => throw new UnreachableException($"activity {activity}"),
     };
 }

@@ -1,6 +1,5 @@
 using System.Collections.Concurrent;
 using Membership.Configuration;
-using Membership.Failover;
 using Membership.KeeperContract;
 using Membership.Settings;
 
@@ -12,16 +11,7 @@ namespace Membership.Daemon.Resources;
 /// <param name="UnresponsiveDevices">
 /// A message that lists the devices that reported no power state, and why. Null if all devices responded or none was queried.
 /// </param>
-internal sealed record FenceDeviceResult(PowerState State, string Reason, string? UnresponsiveDevices)
-{
-    /// <summary>The power state, converted to the type that the node's failover logic uses.</summary>
-    public PowerStatus Answer => State switch
-    {
-        PowerState.On => PowerStatus.On,
-        PowerState.Off => PowerStatus.Off,
-        _ => PowerStatus.Unknown,
-    };
-}
+internal sealed record FenceDeviceResult(PowerStatus State, string Reason, string? UnresponsiveDevices);
 
 /// <summary>Queries and operates other nodes' fence devices through the local keeper, and caches the results.</summary>
 /// <param name="time">The clock for timeouts.</param>
@@ -75,7 +65,7 @@ internal sealed class KeeperFencingClient(TimeProvider time)
     public TimeSpan? GetTimeSinceResponse(string node) => _lastResponseAt.TryGetValue(node, out var at) ? time.GetElapsedTime(at) : null;
 
     /// <summary>Executes a fence device action on behalf of an operator. Such an action needs no lease.</summary>
-    public Task<FenceDeviceResult> ExecuteAsync(NodeConfiguration target, PowerAction action, CancellationToken cancellationToken) =>
+    public Task<FenceDeviceResult> ExecuteAsync(NodeConfiguration target, FenceAction action, CancellationToken cancellationToken) =>
         ExecuteAsync(
             CreateCommand(target, action, LeasePage.MonotonicNowNs + (target.MaxFencingTime.Ticks * TimeSpan.NanosecondsPerTick), null),
             cancellationToken);
@@ -85,7 +75,7 @@ internal sealed class KeeperFencingClient(TimeProvider time)
     /// <param name="leaseLapseCount">
     /// The lapse count of the lease under which the cluster issues the command, or null if the command needs no lease.
     /// </param>
-    public static KeeperCommand.Fence CreateCommand(NodeConfiguration target, PowerAction action, long deadline, long? leaseLapseCount) =>
+    public static KeeperCommand.Fence CreateCommand(NodeConfiguration target, FenceAction action, long deadline, long? leaseLapseCount) =>
         new(
             0, target.Name, action, [.. target.FencingLevels.Select(static level => level.Select(ToKeeperDevice).ToList())], deadline,
             leaseLapseCount);
@@ -139,9 +129,9 @@ internal sealed class KeeperFencingClient(TimeProvider time)
         var node = command.Node;
         LatePowerOffs.RecordFenceResult(command, startedAt, report);
         _lastResults[node] = report;
-        if (report.State != PowerState.Unknown) _lastResponseAt[node] = time.GetTimestamp();
+        if (report.State != PowerStatus.Unknown) _lastResponseAt[node] = time.GetTimestamp();
         return report;
     }
 
-    private static FenceDeviceResult CreateUnknownResult(string reason) => new(PowerState.Unknown, reason, null);
+    private static FenceDeviceResult CreateUnknownResult(string reason) => new(PowerStatus.Unknown, reason, null);
 }

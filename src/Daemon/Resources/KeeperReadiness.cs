@@ -1,11 +1,10 @@
-using System.Diagnostics;
 using Membership.Failover;
 using Membership.KeeperContract;
 using Membership.Links;
 
 namespace Membership.Daemon.Resources;
 
-/// <summary>Translates between the node and the keeper's readiness checks.</summary>
+/// <summary>Tells the keeper the resources whose prerequisites it must watch.</summary>
 internal static class KeeperReadiness
 {
     /// <summary>Returns the commands that make the keeper watch the resources that it may have to run.</summary>
@@ -23,9 +22,6 @@ internal static class KeeperReadiness
         yield return new KeeperCommand.WatchReadiness();
     }
 
-    public static NotReadyResource[] Convert(KeeperEvent.Readiness readiness) =>
-        [.. readiness.NotReady.Select(static each => new NotReadyResource(each.Name, ToCause(each.Fault)))];
-
     /// <summary>Returns true if something other than an address starts before the resource. Constraints have no cycles.</summary>
     private static bool StartsAfterOthers(ResourceSpec spec, Dictionary<string, ResourceSpec> byName)
     {
@@ -38,21 +34,4 @@ internal static class KeeperReadiness
 
         return false;
     }
-
-    private static NotReadyCause ToCause(PrerequisiteFault fault) => fault switch
-    {
-        PrerequisiteFault.UnitMissing => NotReadyCause.UnitMissing,
-        PrerequisiteFault.UnitMasked => NotReadyCause.UnitMasked,
-        PrerequisiteFault.ScriptMissing => NotReadyCause.ScriptMissing,
-        PrerequisiteFault.ProgramMissing => NotReadyCause.ProgramMissing,
-        PrerequisiteFault.InterfaceMissing => NotReadyCause.InterfaceMissing,
-        PrerequisiteFault.NoCarrier => NotReadyCause.NoCarrier,
-        PrerequisiteFault.AgentMissing => NotReadyCause.AgentMissing,
-        PrerequisiteFault.DeviceMissing => NotReadyCause.DeviceMissing,
-        PrerequisiteFault.ImageMissing => NotReadyCause.ImageMissing,
-        PrerequisiteFault.ForwardingOff => NotReadyCause.ForwardingOff,
-        PrerequisiteFault.RouterListening => NotReadyCause.RouterListening,
-        PrerequisiteFault.StateUnwritable => NotReadyCause.StateUnwritable,
-        _ => throw new UnreachableException($"fault {fault}"),
-    };
 }

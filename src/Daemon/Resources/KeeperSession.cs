@@ -356,12 +356,6 @@ internal sealed class KeeperSession(
                     loop => loop.Node.OnKeeperEvent(
                         loop.Now, suspended with { CoveredAtNs = ToNodeTime(loop, suspended.CoveredAtNs) }, loop),
                     cancellationToken);
-            case KeeperEvent.Readiness readiness:
-                return host.InvokeAsync(
-                    loop => loop.Node.OnReadiness(loop.Now, KeeperReadiness.Convert(readiness), loop), cancellationToken);
-            case KeeperEvent.TransientAttributes attributes:
-                return host.InvokeAsync(
-                    loop => loop.Node.OnAttributes(loop.Now, KeeperClusterState.Convert(attributes), loop), cancellationToken);
             case KeeperEvent.CopyObserved copy:
                 return host.InvokeAsync(
                     loop => loop.Node.OnCopyStatus(loop.Now, KeeperCopyMessages.Convert(copy), loop), cancellationToken);

@@ -34,9 +34,9 @@ internal sealed class LatePowerOffTracker(TimeProvider time)
             if (_unconfirmedAttempts.TryGetValue(node, out var old)
                 && time.GetElapsedTime(old.Sent) > ConfigurationLimits.PowerOffTimeoutMax)
                 _unconfirmedAttempts.Remove(node);
-            if (command.Action == PowerAction.On) _unconfirmedAttempts.Remove(node);
-            else if (report.State == PowerState.Off) RecordPowerOff(command);
-            else if (command.Action == PowerAction.Off && report is { State: PowerState.On, UnresponsiveDevices: null })
+            if (command.Action == FenceAction.PowerOn) _unconfirmedAttempts.Remove(node);
+            else if (report.State == PowerStatus.Off) RecordPowerOff(command);
+            else if (command.Action == FenceAction.PowerOff && report is { State: PowerStatus.On, UnresponsiveDevices: null })
             {
                 var limitMs = command.Levels.SelectMany(static level => level)
                     .Select(static device => device.TimeoutMs).DefaultIfEmpty().Min();
@@ -48,9 +48,9 @@ internal sealed class LatePowerOffTracker(TimeProvider time)
     private void RecordPowerOff(KeeperCommand.Fence command)
     {
         // If the agent returned immediately and a second "off" command worked, the device ignored the first command and is not slow.
-        if (_unconfirmedAttempts.Remove(command.Node, out var attempt) && (attempt.HasWaited || command.Action == PowerAction.Status))
+        if (_unconfirmedAttempts.Remove(command.Node, out var attempt) && (attempt.HasWaited || command.Action == FenceAction.QueryStatus))
             _delaysByNode[command.Node] = time.GetElapsedTime(attempt.Sent);
-        else if (command.Action == PowerAction.Off) _delaysByNode.Remove(command.Node);
+        else if (command.Action == FenceAction.PowerOff) _delaysByNode.Remove(command.Node);
     }
 
     /// <summary>A fencing attempt that reached all devices but left the node powered on.</summary>

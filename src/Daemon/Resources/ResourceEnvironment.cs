@@ -20,7 +20,7 @@ internal static class ResourceEnvironment
         {
             KeeperCommand.Start start => start with { Settings = Complete(start.Name, start.Type, start.Settings) },
             KeeperCommand.AddScanTarget target => target with { Settings = Complete(target.Name, target.Type, target.Settings) },
-            KeeperCommand.SetMaintenance { Active: { } active } release =>
+            KeeperCommand.SetHold { Active: { } active } release =>
                 release with { Active = active with { Settings = Complete(active.Name, active.Type, active.Settings) } },
             _ => command,
         };

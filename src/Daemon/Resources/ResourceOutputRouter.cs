@@ -12,7 +12,7 @@ namespace Membership.Daemon.Resources;
 /// Distributes the ring thread's resource output: states to the API services, and commands and the lease to the keeper. Never blocks the
 /// ring thread.
 /// </summary>
-internal sealed class ResourceOutputRouter : IDisposable
+internal sealed class ResourceOutputRouter : IKeeperLink, IDisposable
 {
     /// <summary>
     /// The capacity of the keeper's command queue, far above the number of resources. On overflow the daemon reconnects to the keeper and
@@ -128,6 +128,8 @@ internal sealed class ResourceOutputRouter : IDisposable
     /// <summary>Enables probes through a newly connected keeper. Called on the ring thread.</summary>
     public KeeperScanClient OnKeeperConnected() => ScanClient = new KeeperScanClient(EnqueueCommand);
 
+    public void RunActivityProbe(ActivityProbe probe) => ScanClient?.Request(probe);
+
     /// <summary>Forgets the connection's probe in flight. Called on the ring thread, before the command queue is replaced.</summary>
     public void OnKeeperLost() => ScanClient = null;
 
@@ -148,7 +150,7 @@ internal sealed class ResourceOutputRouter : IDisposable
     /// Until then, the previous daemon's lease is left to run out. A resource that the other members do not know of may be assigned to
     /// another node, so it must stop here.
     /// </remarks>
-    public void StartExtendingLease()
+    public void KeeperKnown()
     {
         if (_isExtendingLease || _isLeaseFinal) return;
         if (_leaseExpiry > 0) _lease?.WriteDeadline(_leaseExpiry);
@@ -198,7 +200,7 @@ internal sealed class ResourceOutputRouter : IDisposable
     }
 
     /// <summary>Queues a command of the node, under the present lease. Called on the ring thread.</summary>
-    public void SendToKeeper(KeeperCommand command) => EnqueueCommand(
+    public void Send(KeeperCommand command) => EnqueueCommand(
         _lease is { } page ? command.BindToLease(page.ExpiryCount, LeasePage.MonotonicNowNs >= page.ReadDeadline()) : command);
 
     /// <summary>
@@ -212,13 +214,13 @@ internal sealed class ResourceOutputRouter : IDisposable
     public Func<NodeId, string> GetNodeName { get; set; } = static node => $"{node}";
 
     /// <summary>Queues an order for a local copy of a resource with roles. Called on the ring thread.</summary>
-    public void EnqueueCopyOrder(string name, ulong hold, ulong number, CopyOrder order) =>
+    public void OrderCopy(string name, ulong hold, ulong number, CopyOrder order) =>
         EnqueueCommand(KeeperCopyMessages.CreateCommand(name, hold, number, order, GetNodeName));
 
     /// <summary>
     /// Queues a fencing task. A status query needs no lease, so even a node that may not fence can send one. Called on the ring thread.
     /// </summary>
-    public void EnqueueFenceTask(FenceOrder order) =>
+    public void RunFenceOrder(FenceOrder order) =>
         FenceTasks.Enqueue(order, order.Action == FenceAction.QueryStatus ? null : LeaseLapseCount);
 
     /// <summary>

@@ -209,7 +209,7 @@ internal sealed class ActivityProber(ReplicaContext context, KeeperTracker keepe
         foreach (var candidate in included) candidate.BeginProbe(position);
         NextDeadline = now + ProbeTimeout;
         _pending = new PendingProbe(++LastNumber, position ?? default, NextDeadline, context.IsDeparting);
-        effects.RunActivityProbe(new ActivityProbe(LastNumber, included.ConvertAll(static candidate => candidate.Spec)));
+        effects.Keeper.RunActivityProbe(new ActivityProbe(LastNumber, included.ConvertAll(static candidate => candidate.Spec)));
     }
 
     private void Update(string name, ResourceSpec spec, InstanceView? instance, HashSet<string> current)

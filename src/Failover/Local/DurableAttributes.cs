@@ -57,7 +57,7 @@ internal sealed class DurableAttributes(ReplicaContext context, RecordWriter wri
                 return;
             }
 
-            effects.SendToKeeper(new KeeperCommand.AttributeAnswer(_waiting.Dequeue().Number, value));
+            effects.Keeper.Send(new KeeperCommand.AttributeAnswer(_waiting.Dequeue().Number, value));
         }
     }
 }

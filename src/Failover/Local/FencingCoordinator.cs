@@ -226,7 +226,7 @@ internal sealed class FencingCoordinator(ReplicaContext context, KeeperTracker k
         var isUrgent = tracker.Need is FencingNeed.Off or FencingNeed.Status && !context.Table.IsMember(node);
         var order = new FenceOrder(++_lastOrderNumber, node, action, within) { IsUrgent = isUrgent };
         tracker.OnOrderSent(order, GetAbsenceId(node), now);
-        effects.RunFenceOrder(order);
+        effects.Keeper.RunFenceOrder(order);
     }
 
     private void CompleteOrder(Instant now, FenceTargetTracker tracker, PowerStatus answer, string reason, IFailoverEffects effects)

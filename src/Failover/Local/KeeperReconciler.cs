@@ -99,8 +99,8 @@ internal sealed class KeeperReconciler(ReplicaContext context, KeeperTracker kee
         }
 
         keeper.Add(instance.Name, new KeeperEntry(grant.StartNumber, isExclusive) { IsStopping = IsStopping(grant), Lapse = lapse });
-        if (IsStopping(grant)) effects.SendToKeeper(CreateStop(instance.Name, grant.StartNumber, spec));
-        else effects.SendToKeeper(CreateStart(instance, grant));
+        if (IsStopping(grant)) effects.Keeper.Send(CreateStop(instance.Name, grant.StartNumber, spec));
+        else effects.Keeper.Send(CreateStart(instance, grant));
     }
 
     /// <summary>
@@ -129,7 +129,7 @@ internal sealed class KeeperReconciler(ReplicaContext context, KeeperTracker kee
         if (!keeper.Entries.TryGetValue(instance.Name, out var entry) || entry.StartNumber != grant.StartNumber) return;
         if (entry.RequestedExclusivity is not { } requested || requested == spec.Exclusive) return;
         entry.RequestedExclusivity = spec.Exclusive;
-        effects.SendToKeeper(CreateStart(instance, grant));
+        effects.Keeper.Send(CreateStart(instance, grant));
     }
 
     private static void ReportExclusivity(in InstanceView instance, LocalGrant grant, KeeperEntry entry, IFailoverEffects effects)
@@ -153,21 +153,21 @@ internal sealed class KeeperReconciler(ReplicaContext context, KeeperTracker kee
         var active = !isOnHold && context.FindInstance(name)?.Spec is { } spec
             ? new KeeperCommand.AddScanTarget(name, spec.Type, spec.Settings)
             : null;
-        effects.SendToKeeper(new KeeperCommand.SetMaintenance(name, entry.StartNumber, isOnHold, active));
+        effects.Keeper.Send(new KeeperCommand.SetHold(name, entry.StartNumber, isOnHold, active));
     }
 
     private static void Abandon(string name, KeeperEntry entry, IFailoverEffects effects)
     {
         if (entry.IsAbandoned) return;
         (entry.IsAbandoned, entry.IsStopping) = (true, true);
-        effects.SendToKeeper(new KeeperCommand.Abandon(name, entry.StartNumber));
+        effects.Keeper.Send(new KeeperCommand.Abandon(name, entry.StartNumber));
     }
 
     private void Stop(string name, KeeperEntry entry, IFailoverEffects effects)
     {
         if (entry.IsStopping) return;
         entry.IsStopping = true;
-        effects.SendToKeeper(CreateStop(name, entry.StartNumber, context.FindInstance(name)?.Spec));
+        effects.Keeper.Send(CreateStop(name, entry.StartNumber, context.FindInstance(name)?.Spec));
     }
 
     private static KeeperCommand.Start CreateStart(in InstanceView instance, LocalGrant grant)

@@ -50,7 +50,7 @@ internal sealed class LapsePolicyCoordinator(ReplicaContext context, KeeperTrack
             if (plan.Policy != lapse.Sent && lapse.Sent == lapse.Confirmed && MaySend(instance, grant, lapse, plan.Policy))
             {
                 lapse.Sent = plan.Policy;
-                effects.SendToKeeper(new KeeperCommand.SetExpiryPolicy(instance.Name, grant.StartNumber, plan.Policy));
+                effects.Keeper.Send(new KeeperCommand.SetExpiryPolicy(instance.Name, grant.StartNumber, plan.Policy));
             }
 
             var terms = plan.Terms.Union(lapse.TermsInKeeper);

@@ -46,7 +46,7 @@ internal sealed class ShutdownCoordinator(ReplicaContext context, KeeperTracker 
     /// <remarks>The operation is sent with a token, and each token renews the keeper's lease before anything is sent.</remarks>
     public void TakeOverKeeper(IFailoverEffects effects)
     {
-        effects.KeeperKnown();
+        effects.Keeper.KeeperKnown();
         if (context.Table.FindRestartLeaseToEnd(context.Self) is not { } incarnation || incarnation == _endedIncarnation) return;
         _endedIncarnation = incarnation;
         effects.Submit(new Operation.RestartLeaseEnded(context.Self, incarnation));

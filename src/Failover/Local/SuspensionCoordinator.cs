@@ -78,7 +78,7 @@ internal sealed class SuspensionCoordinator(ReplicaContext context, KeeperTracke
         if (!isUncontested && mayHaveSuccessor && policy.Action != LeaseExpiryAction.Silence)
         {
             entry.IsStopping = true;
-            effects.SendToKeeper(new KeeperCommand.Stop(name, grant.Number, (long)spec.StopTimeout.TotalMilliseconds));
+            effects.Keeper.Send(new KeeperCommand.Stop(name, grant.Number, (long)spec.StopTimeout.TotalMilliseconds));
             return false;
         }
 
@@ -87,7 +87,7 @@ internal sealed class SuspensionCoordinator(ReplicaContext context, KeeperTracke
         // The health checks that resume with the instance may need its address.
         if (policy.StandsOn.Any(support => Decide(support, effects))) return true;
         entry.Lapse.SuspendedAfter = null;
-        effects.SendToKeeper(new KeeperCommand.Resume(name, grant.Number, KeeperCommand.Resume.Unbound));
+        effects.Keeper.Send(new KeeperCommand.Resume(name, grant.Number, KeeperCommand.Resume.Unbound));
         return false;
     }
 

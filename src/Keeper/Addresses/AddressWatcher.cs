@@ -10,7 +10,7 @@ namespace Membership.Keeper.Addresses;
 /// <param name="announce">Announces the address to the network.</param>
 internal sealed class AddressWatcher(
     IPAddress address, AddressAssignment assignment, InterfaceMonitor interfaces, AddressGuardHandle guard, RouterSeat router,
-    HoldContext hold, Action announce)
+    RunContext run, Action announce)
 {
     /// <summary>Avoids a busy loop if something keeps removing the address.</summary>
     private static readonly TimeSpan RestorationPause = TimeSpan.FromMilliseconds(50);
@@ -51,15 +51,15 @@ internal sealed class AddressWatcher(
     {
         if (interfaces.HasCarrier(Interface))
         {
-            if (_loss is not null) hold.Log($"interface {Interface.Name} has a carrier again");
+            if (_loss is not null) run.Log($"interface {Interface.Name} has a carrier again");
             _loss = null;
             return true;
         }
 
         if (_loss is null)
         {
-            hold.Log($"interface {Interface.Name} has lost its carrier");
-            (_loss, _policyAtLoss) = (new CarrierLoss(hold.Time), hold.GetExpiryPolicy());
+            run.Log($"interface {Interface.Name} has lost its carrier");
+            (_loss, _policyAtLoss) = (new CarrierLoss(run.Time), run.GetExpiryPolicy());
         }
         else if (IsRecent(_lastWithoutCarrier, CarrierLoss.CheckInterval / 2))
         {
@@ -67,8 +67,8 @@ internal sealed class AddressWatcher(
         }
 
         // The daemon does not know whether a router outside the cluster is better off.
-        _lastWithoutCarrier = hold.Time.GetTimestamp();
-        if (_loss.HasFailed(router.HasRouter ? _policyAtLoss : hold.GetExpiryPolicy(), guard.RemainingLeaseMs))
+        _lastWithoutCarrier = run.Time.GetTimestamp();
+        if (_loss.HasFailed(router.HasRouter ? _policyAtLoss : run.GetExpiryPolicy(), guard.RemainingLeaseMs))
             throw new ResourceException($"interface {Interface.Name} lost its carrier (link down)");
         return false;
     }
@@ -77,11 +77,11 @@ internal sealed class AddressWatcher(
     private int Restore()
     {
         if (guard.RemainingLeaseMs == 0 || IsRecent(_restoredAt, RestorationPause)) return 0;
-        _restoredAt = hold.Time.GetTimestamp();
+        _restoredAt = run.Time.GetTimestamp();
         var errno = assignment.Add();
-        if (errno == 0) hold.Log($"restored {address} after another program removed it from {Interface.Name}");
+        if (errno == 0) run.Log($"restored {address} after another program removed it from {Interface.Name}");
         return errno == Libc.Eexist ? 0 : errno;
     }
 
-    private bool IsRecent(long? timestamp, TimeSpan limit) => timestamp is { } then && hold.Time.GetElapsedTime(then) < limit;
+    private bool IsRecent(long? timestamp, TimeSpan limit) => timestamp is { } then && run.Time.GetElapsedTime(then) < limit;
 }

@@ -5,11 +5,11 @@ using Membership.Linux;
 
 namespace Membership.Keeper.Balancing;
 
-/// <summary>One hold of a balancer. It keeps the rules in step with the servers' health and the operator's settings.</summary>
+/// <summary>One run of a balancer. It keeps the rules in step with the servers' health and the operator's settings.</summary>
 [SuppressMessage("Design", "CA1001", Justification = "The token source has no timer or wait handle, and StopAsync may be repeated.")]
 internal sealed class BalancerResource(
     BalancerSettings settings, IReadOnlyList<ServerMonitor> monitors, ServerNotifier notifier, BalancerTable table, BalancerType type,
-    HoldContext hold) : IResource
+    RunContext run) : IResource
 {
     private static readonly TimeSpan RefreshInterval = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan ForwardingCheckInterval = TimeSpan.FromSeconds(1);
@@ -17,11 +17,11 @@ internal sealed class BalancerResource(
     private readonly TaskCompletionSource<string> _ended = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly TaskCompletionSource _forwarding = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly CancellationTokenSource _stopping = new();
-    private readonly AsyncSignal _changed = new(hold.Time);
+    private readonly AsyncSignal _changed = new(run.Time);
     private readonly List<Task> _workers = [];   // Added to only by _steering.
     private readonly ConnectionCounter _counter = new(
-        settings, RuleLoader.GetTableName(hold.Record.Name), table,
-        servers => type.Report(new(hold.Record.Name, hold.Record.Hold, servers)), hold.Time);
+        settings, RuleLoader.GetTableName(run.Record.Name), table,
+        servers => type.Report(new(run.Record.Name, run.Record.StartNumber, servers)), run.Time);
     private TurnJournal? _journal;
     private Task? _steering;
 
@@ -41,7 +41,7 @@ internal sealed class BalancerResource(
         _steering = RunAsync(SteerAsync);
         try
         {
-            await _forwarding.Task.WaitAsync(StartTimeout, hold.Time, cancellationToken);
+            await _forwarding.Task.WaitAsync(StartTimeout, run.Time, cancellationToken);
         }
         catch (TimeoutException)
         {
@@ -65,7 +65,7 @@ internal sealed class BalancerResource(
     }
 
     /// <summary>The guard of the address has already stopped the traffic.</summary>
-    public void ForceStop() => _stopping.CancelAsync().LogOnFailure($"stopping {hold.Record.Name}");
+    public void ForceStop() => _stopping.CancelAsync().LogOnFailure($"stopping {run.Record.Name}");
 
     private string? FindObstacle() => FindForwardingObstacle()
         ?? (monitors.FirstOrDefault(static each => !each.HasPrerequisites) is { } monitor
@@ -124,7 +124,7 @@ internal sealed class BalancerResource(
 
     private void StartWorkers(ConfiguredBalancer configured)
     {
-        _journal = TurnJournal.Open(hold.Record.Name, settings, table.Memory, hold.Log);
+        _journal = TurnJournal.Open(run.Record.Name, settings, table.Memory, run.Log);
         if (_journal is not null) _workers.Add(RunAsync(_journal.RunAsync));
         if (settings.IsNat) _workers.Add(RunAsync(WatchForwardingAsync));
         notifier.Inherit(monitors.Select(monitor => configured.GetCondition(monitor.Name)));
@@ -139,7 +139,7 @@ internal sealed class BalancerResource(
         string? previous = null;
         while (true)
         {
-            await Task.Delay(ForwardingCheckInterval, hold.Time, cancellationToken);
+            await Task.Delay(ForwardingCheckInterval, run.Time, cancellationToken);
             var obstacle = FindForwardingObstacle();
             if (obstacle is not null && previous is not null) throw new ResourceException(obstacle);
             previous = obstacle;
@@ -155,7 +155,7 @@ internal sealed class BalancerResource(
         }
     }
 
-    /// <summary>A definition from before this hold was granted may lack a drain (I70).</summary>
+    /// <summary>A definition from before this run was granted may lack a drain (I70).</summary>
     private ConfiguredBalancer? FindDefinition() =>
-        type.Find(hold.Record.Name) is { } configured && configured.Definition.Hold >= hold.Record.Hold ? configured : null;
+        type.Find(run.Record.Name) is { } configured && configured.Definition.StartNumber >= run.Record.StartNumber ? configured : null;
 }

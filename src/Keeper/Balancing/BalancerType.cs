@@ -38,22 +38,22 @@ internal sealed class BalancerType(KeeperServices services) : IResourceType
     /// <summary>Completes when the kernel has the reservations for the resources that are held now.</summary>
     public Task Settled => Task.WhenAll(_tables.Values.Select(static table => table.Settled));
 
-    public IResource Create(HoldContext hold)
+    public IResource Create(RunContext run)
     {
-        var settings = BalancerSettingsValidator.Parse(hold.Record.Name, hold.Record.Settings);
+        var settings = BalancerSettingsValidator.Parse(run.Record.Name, run.Record.Settings);
         var monitors = settings.Servers
-            .Select((server, index) => new ServerMonitor(settings, server, index, hold, services.Children)).ToList();
-        var table = GetTable(hold.Record.Name);
-        if (hold.Record.State is HeldState.Running) table.Adopt();
-        return new BalancerResource(settings, monitors, new ServerNotifier(settings, hold, services.Children), table, this, hold);
+            .Select((server, index) => new ServerMonitor(settings, server, index, run, services.Children)).ToList();
+        var table = GetTable(run.Record.Name);
+        if (run.Record.State is RunState.Running) table.Adopt();
+        return new BalancerResource(settings, monitors, new ServerNotifier(settings, run, services.Children), table, this, run);
     }
 
     public PrerequisiteCheck? CreateReadinessCheck(KeeperCommand.AddReadinessTarget target)
     {
         var settings = BalancerSettingsValidator.Parse(target.Name, target.Settings);
         return new(target.Name, ReadsFiles: true, () =>
-            RuleLoader.NftPath is null ? PrerequisiteFault.ProgramMissing
-            : Host.FindDisabledForwarding(settings) is not null ? PrerequisiteFault.ForwardingOff
+            RuleLoader.NftPath is null ? NotReadyCause.ProgramMissing
+            : Host.FindDisabledForwarding(settings) is not null ? NotReadyCause.ForwardingOff
             : null);
     }
 

@@ -18,9 +18,9 @@ internal sealed class ServerMonitor
     private volatile string? _failure;
 
     /// <exception cref="ResourceException">The settings of the check are invalid.</exception>
-    public ServerMonitor(BalancerSettings balancer, ServerSettings server, int index, HoldContext hold, ChildProcesses children)
+    public ServerMonitor(BalancerSettings balancer, ServerSettings server, int index, RunContext run, ChildProcesses children)
     {
-        (Name, _log, _time) = (server.Name, hold.Log, hold.Time);
+        (Name, _log, _time) = (server.Name, run.Log, run.Time);
         if ((server.Check ?? balancer.ServerCheck) is not { Health: { } health } check) return;
         var target = new IPEndPoint(IPAddress.Parse(check.Address ?? server.Address), check.Port ?? server.Port ?? balancer.FirstPort);
         health = health with
@@ -34,8 +34,8 @@ internal sealed class ServerMonitor
         _health = (
             health.Command is { } command
                 ? new CommandCheck(
-                    command, new ResourceCommonSettings(health, Environment: environment), hold.MarkerVariable, children,
-                    () => hold.OpenCommandOutput($"check{index}"), _time)
+                    command, new ResourceCommonSettings(health, Environment: environment), run.MarkerVariable, children,
+                    () => run.OpenCommandOutput($"check{index}"), _time)
                 : check.Dns is { } question ? new DnsCheck(target, question, _time)
                 : check.SmtpName is { } name ? new SmtpCheck(health.GetUrl(), name)
                 : ResourceFactory.CreateNetworkCheck(health, _time),

@@ -9,7 +9,7 @@ namespace Membership.Keeper.Balancing;
 /// <summary>
 /// Runs the <c>notify</c> commands of a balancer, one at a time and in the order of the events. A failure is only logged.
 /// </summary>
-internal sealed class ServerNotifier(BalancerSettings settings, HoldContext hold, ChildProcesses children)
+internal sealed class ServerNotifier(BalancerSettings settings, RunContext run, ChildProcesses children)
 {
     /// <summary>Further events are logged and dropped.</summary>
     private const int QueuedMax = 4096;
@@ -48,14 +48,14 @@ internal sealed class ServerNotifier(BalancerSettings settings, HoldContext hold
         {
             var notification = await _queue.Reader.ReadAsync(cancellationToken);
             if (await RunCommandAsync(notification, cancellationToken) is { } failure)
-                hold.Log($"the {notification.Event} command {notification.Command[0]} failed: {failure}");
+                run.Log($"the {notification.Event} command {notification.Command[0]} failed: {failure}");
         }
     }
 
     private void Enqueue(string name, IReadOnlyList<string>? command, ServerSettings? server)
     {
         if (command is not null && !_queue.Writer.TryWrite(new(name, command, server)))
-            hold.Log($"the {name} command is skipped, because {QueuedMax} commands are waiting");
+            run.Log($"the {name} command is skipped, because {QueuedMax} commands are waiting");
     }
 
     private async Task<string?> RunCommandAsync(Notification notification, CancellationToken cancellationToken)
@@ -65,9 +65,9 @@ internal sealed class ServerNotifier(BalancerSettings settings, HoldContext hold
         if (notification.Server is { } server)
             (environment["MEMBERSHIP_SERVER"], environment["MEMBERSHIP_PORT"]) = (server.Address, $"{server.Port ?? settings.FirstPort}");
         var program = new CommandCheck(
-            notification.Command, new ResourceCommonSettings(null, Environment: environment), hold.MarkerVariable, children,
-            () => hold.OpenCommandOutput("notify"), hold.Time);
-        using var timeout = new CancellationTokenSource(CommandTimeout, hold.Time);
+            notification.Command, new ResourceCommonSettings(null, Environment: environment), run.MarkerVariable, children,
+            () => run.OpenCommandOutput("notify"), run.Time);
+        using var timeout = new CancellationTokenSource(CommandTimeout, run.Time);
         using var either = CancellationTokenSource.CreateLinkedTokenSource(timeout.Token, cancellationToken);
         try
         {

@@ -13,13 +13,13 @@ internal sealed class ContainerType(KeeperServices services) : IResourceType
 
     public ResourceDescriptor Descriptor => ResourceDescriptor.For<ContainerSettings>();
 
-    public IResource Create(HoldContext hold)
+    public IResource Create(RunContext run)
     {
-        var settings = ContainerSettings.Parse(hold.Record.Settings);
-        if (settings.IsNspawn) return new NspawnContainer(settings, hold, services.Children);
-        // The directory may survive a reboot, after which hold IDs may repeat.
-        var recordPath = Path.Combine(services.Directory, $"container.{hold.Record.Hold}.{HoldFile.CurrentBootId}.json");
-        return new EngineContainer(settings, hold, recordPath, services.Children, GetImage(settings));
+        var settings = ContainerSettings.Parse(run.Record.Settings);
+        if (settings.IsNspawn) return new NspawnContainer(settings, run, services.Children);
+        // The directory may survive a reboot, after which start numbers may repeat.
+        var recordPath = Path.Combine(services.Directory, $"container.{run.Record.StartNumber}.{RunFile.CurrentBootId}.json");
+        return new EngineContainer(settings, run, recordPath, services.Children, GetImage(settings));
     }
 
     public async Task<IReadOnlyDictionary<string, ScannedState>> ScanAsync(IReadOnlyList<KeeperCommand.AddScanTarget> targets)
@@ -49,8 +49,8 @@ internal sealed class ContainerType(KeeperServices services) : IResourceType
         bool IsImageMissing() =>
             settings.IsNspawn ? !target.StartsAfterOthers && !Path.Exists(settings.Image) : !mayPull && GetImage(settings).IsMissing;
         return new PrerequisiteCheck(target.Name, ReadsFiles: true, () =>
-            !settings.GetProgram().IsInstalled ? PrerequisiteFault.ProgramMissing
-            : IsImageMissing() ? PrerequisiteFault.ImageMissing
+            !settings.GetProgram().IsInstalled ? NotReadyCause.ProgramMissing
+            : IsImageMissing() ? NotReadyCause.ImageMissing
             : null);
     }
 

@@ -25,7 +25,7 @@ internal sealed class EngineContainer : IResource
     private static readonly TimeSpan CleanupWait = TimeSpan.FromSeconds(2);
 
     private readonly ContainerSettings _settings;
-    private readonly HoldContext _hold;
+    private readonly RunContext _run;
     private readonly string _name;
     private readonly string _recordPath;
     private readonly ChildProcesses _children;
@@ -37,18 +37,18 @@ internal sealed class EngineContainer : IResource
     private volatile ContainerRecord? _record;   // Null until there is a container that may run.
     private ServiceOutput? _output;
     private Task<ExitStatus>? _exit;   // The exit of the client that started the container, if this keeper started it.
-    private Task _maintenanceChange;   // Completes when maintenance has begun or ended since the last lookup by name.
-    private bool _wasInMaintenance;   // Maintenance was on at the last lookup by name.
+    private Task _holdChange;   // Completes when a hold has begun or ended since the last lookup by name.
+    private bool _wasOnHold;   // Maintenance was on at the last lookup by name.
 
-    /// <param name="recordPath">The file for the <see cref="ContainerRecord"/> of this hold.</param>
+    /// <param name="recordPath">The file for the <see cref="ContainerRecord"/> of this run.</param>
     /// <exception cref="ResourceException">The previous keeper's record cannot be read.</exception>
-    public EngineContainer(ContainerSettings settings, HoldContext hold, string recordPath, ChildProcesses children, ImageProbe image)
+    public EngineContainer(ContainerSettings settings, RunContext run, string recordPath, ChildProcesses children, ImageProbe image)
     {
-        (_settings, _hold, _recordPath, _children, _image) = (settings, hold, recordPath, children, image);
-        (_name, _clientGroup) = (ContainerSettings.GetContainerName(hold.Record.Name), ControlGroup.Find(hold.Record.Group));
-        (_maintenanceChange, _wasInMaintenance) = (hold.Maintenance.NextChange, hold.Maintenance.IsSet);
+        (_settings, _run, _recordPath, _children, _image) = (settings, run, recordPath, children, image);
+        (_name, _clientGroup) = (ContainerSettings.GetContainerName(run.Record.Name), ControlGroup.Find(run.Record.Group));
+        (_holdChange, _wasOnHold) = (run.Hold.NextChange, run.Hold.IsSet);
         _record = ContainerRecord.Read(recordPath);
-        _processes = ContainerProcesses.InCgroupOf(() => _record?.Id, _hold.Time);
+        _processes = ContainerProcesses.InCgroupOf(() => _record?.Id, _run.Time);
     }
 
     public TimeSpan? HealthCheckInterval => TimeSpan.FromMilliseconds(_settings.CheckIntervalMs);
@@ -64,21 +64,21 @@ internal sealed class EngineContainer : IResource
 
     private TimeSpan QueryTimeout => TimeSpan.FromMilliseconds(_settings.CheckTimeoutMs);
 
-    private bool MayHaveBeenReplacedByHand => _wasInMaintenance || _maintenanceChange.IsCompleted;
+    private bool MayHaveBeenReplacedByHand => _wasOnHold || _holdChange.IsCompleted;
 
     /// <summary>Whether the end of the known processes does not prove that the container has stopped.</summary>
     private bool NeedsConfirmation => _record?.MayStart == true || MayHaveBeenReplacedByHand;
 
-    private ServiceOutput Output => _output ??= new ServiceOutput(_hold.OpenOutput());
+    private ServiceOutput Output => _output ??= new ServiceOutput(_run.OpenOutput());
 
-    private ContainerEngine Engine => new(_settings.GetProgram(), Output.QueryPipe, _children, _hold.MarkerVariable, _clientGroup);
+    private ContainerEngine Engine => new(_settings.GetProgram(), Output.QueryPipe, _children, _run.MarkerVariable, _clientGroup);
 
     /// <summary>The engine's clients. What they leave behind, such as a DNS server for all containers, belongs to the engine.</summary>
-    private ProcessFamily Clients => new(_hold.MarkerVariable, leader: null, _clientGroup, _hold.Time) { Programs = ["podman", "docker"] };
+    private ProcessFamily Clients => new(_run.MarkerVariable, leader: null, _clientGroup, _run.Time) { Programs = ["podman", "docker"] };
 
     public async Task StartAsync(CancellationToken cancellationToken)
     {
-        using var timeout = new CancellationTokenSource(StartTimeout, _hold.Time);
+        using var timeout = new CancellationTokenSource(StartTimeout, _run.Time);
         using var limit = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, _forceStop.Token, timeout.Token);
         try
         {
@@ -112,7 +112,7 @@ internal sealed class EngineContainer : IResource
         }
         catch (ResourceException e)
         {
-            _hold.Log($"cannot copy the container's output to the log: {e.Message}");
+            _run.Log($"cannot copy the container's output to the log: {e.Message}");
         }
 
         return HealthCheckResult.Healthy;
@@ -121,8 +121,8 @@ internal sealed class EngineContainer : IResource
     public async Task WaitForNextCheckAsync(TimeSpan interval, TimeProvider time, CancellationToken cancellationToken)
     {
         var startedAt = time.GetTimestamp();
-        // In maintenance, a container whose exit has been reported is checked at the usual interval.
-        if (_hold.Maintenance.IsSet && !_processes.Exist) await Task.Delay(interval, time, cancellationToken);
+        // During a hold, a container whose exit has been reported is checked at the usual interval.
+        if (_run.Hold.IsSet && !_processes.Exist) await Task.Delay(interval, time, cancellationToken);
         while (interval - time.GetElapsedTime(startedAt) is { Ticks: > 0 } remaining && _processes.Exist)
             await Task.Delay(remaining < ExitPollInterval ? remaining : ExitPollInterval, time, cancellationToken);
     }
@@ -155,7 +155,7 @@ internal sealed class EngineContainer : IResource
         _processes.KillQuickly();
     }
 
-    /// <summary>Deals with a container that has the name already. Returns true if it runs and now belongs to this hold.</summary>
+    /// <summary>Deals with a container that has the name already. Returns true if it runs and now belongs to this run.</summary>
     private async Task<bool> TakeOverOrRemoveExistingAsync(CancellationToken cancellationToken)
     {
         if (!(await Engine.ListAsync(StartTimeout, cancellationToken)).TryGetValue(_name, out var id)) return false;
@@ -163,12 +163,12 @@ internal sealed class EngineContainer : IResource
         if (!state.IsInactive) Save(new ContainerRecord(id, MayStart: true));
         if (state.IsRunning && _processes.Exist)
         {
-            _hold.Log($"container {_name} is already running; the cluster now manages it and will also stop and remove it");
+            _run.Log($"container {_name} is already running; the cluster now manages it and will also stop and remove it");
             AttachIfDetached();
             return true;
         }
 
-        _hold.Log($"removing the leftover container {_name} ({state.Status})");
+        _run.Log($"removing the leftover container {_name} ({state.Status})");
         await Engine.RemoveAsync(id, StartTimeout, cancellationToken);
         await _processes.WaitUntilGoneAsync(static () => true).WaitAsync(cancellationToken);
         _record = null;
@@ -187,7 +187,7 @@ internal sealed class EngineContainer : IResource
         while (!_processes.Exist || !(await Engine.InspectAsync(record.Id, StartTimeout, cancellationToken)).IsRunning)
         {
             if (_exit.IsCompleted) throw new ResourceException($"container {_name} {await _exit}{Output.LogPipe.LastOutputSuffix}");
-            await Task.Delay(ContainerProcesses.PollInterval, _hold.Time, cancellationToken);
+            await Task.Delay(ContainerProcesses.PollInterval, _run.Time, cancellationToken);
         }
 
         Save(record with { Client = client, MayStart = false });
@@ -217,7 +217,7 @@ internal sealed class EngineContainer : IResource
 
     private async Task<string> DescribeExitAsync(CancellationToken cancellationToken)
     {
-        if (_exit is not null) await Task.WhenAny(_exit, Task.Delay(ClientExitWait, _hold.Time, cancellationToken));
+        if (_exit is not null) await Task.WhenAny(_exit, Task.Delay(ClientExitWait, _run.Time, cancellationToken));
         var lastOutput = Output.LogPipe.LastOutputSuffix;
         try
         {
@@ -235,17 +235,17 @@ internal sealed class EngineContainer : IResource
     /// <summary>Follows the name to another container, if an operator has replaced it. Returns the error if the engine fails.</summary>
     private async Task<string?> TryLookUpByNameAsync(CancellationToken cancellationToken)
     {
-        var (change, inMaintenance) = (_hold.Maintenance.NextChange, _hold.Maintenance.IsSet);
+        var (change, isOnHold) = (_run.Hold.NextChange, _run.Hold.IsSet);
         try
         {
             // A container that was only renamed stays the resource.
             if ((await Engine.ListAsync(QueryTimeout, cancellationToken)).TryGetValue(_name, out var id) && id != _record?.Id)
             {
                 Save(new ContainerRecord(id, MayStart: true));
-                _hold.Log($"container {_name} was replaced by hand; the cluster now manages the new one and will also stop and remove it");
+                _run.Log($"container {_name} was replaced by hand; the cluster now manages the new one and will also stop and remove it");
             }
 
-            (_maintenanceChange, _wasInMaintenance) = (change, inMaintenance);
+            (_holdChange, _wasOnHold) = (change, isOnHold);
             return null;
         }
         catch (ResourceException e)
@@ -257,9 +257,9 @@ internal sealed class EngineContainer : IResource
     /// <exception cref="ResourceException">The engine has not confirmed the removal, and may still run the container.</exception>
     private async Task StopContainerAsync(TimeSpan timeout)
     {
-        var requestedAt = _hold.Time.GetTimestamp();
+        var requestedAt = _run.Time.GetTimestamp();
         TimeSpan GetRemaining() =>
-            !_forceStop.IsCancellationRequested && timeout - _hold.Time.GetElapsedTime(requestedAt) is { Ticks: > 0 } remaining
+            !_forceStop.IsCancellationRequested && timeout - _run.Time.GetElapsedTime(requestedAt) is { Ticks: > 0 } remaining
                 ? remaining
                 : TimeSpan.Zero;
         bool MustKill() => GetRemaining() <= TimeSpan.Zero;
@@ -273,7 +273,7 @@ internal sealed class EngineContainer : IResource
             throw new ResourceException(
                 $"cannot confirm that container {_name} has stopped, because {_settings.Runtime} may still run it: {failure}. "
                 + $"Repair {_settings.Runtime} on this node");
-        _hold.Log($"container {_name} has stopped, but is removed only at its next start: {failure}");
+        _run.Log($"container {_name} has stopped, but is removed only at its next start: {failure}");
     }
 
     /// <summary>Returns null once the engine has removed the container, and otherwise the engine's error.</summary>
@@ -281,7 +281,7 @@ internal sealed class EngineContainer : IResource
     private async Task<string?> AskEngineToStopAndRemoveAsync(Func<TimeSpan> getRemaining)
     {
         // A hung engine must not delay the report of a stop that is certain, or the watchdog would reset the node.
-        using var patience = new CancellationTokenSource(Timeout.InfiniteTimeSpan, _hold.Time);
+        using var patience = new CancellationTokenSource(Timeout.InfiniteTimeSpan, _run.Time);
         void LimitPatience() => patience.CancelAfter(NeedsConfirmation ? Timeout.InfiniteTimeSpan : getRemaining() + CleanupWait);
         LimitPatience();
         await using var atLeaseExpiry = _forceStop.Token.Register(LimitPatience);
@@ -298,7 +298,7 @@ internal sealed class EngineContainer : IResource
             if (getRemaining() > TimeSpan.Zero && _processes.Exist) await AskToStopAsync(id, getRemaining);
             KillStartingClient();
             await _processes.WaitUntilGoneAsync(() => getRemaining() <= TimeSpan.Zero);
-            if (_exit is not null) await Task.WhenAny(_exit, Task.Delay(ClientExitWait, _hold.Time, _forceStop.Token));
+            if (_exit is not null) await Task.WhenAny(_exit, Task.Delay(ClientExitWait, _run.Time, _forceStop.Token));
             await Engine.RemoveAsync(id, QueryTimeout, patience.Token);
             return null;
         }
@@ -323,7 +323,7 @@ internal sealed class EngineContainer : IResource
     private void SignalDirectly(string reason)
     {
         if (!_processes.Exist) return;
-        _hold.Log($"sending SIGTERM to the container directly: {reason}");
+        _run.Log($"sending SIGTERM to the container directly: {reason}");
         _processes.Terminate();
     }
 
@@ -339,7 +339,7 @@ internal sealed class EngineContainer : IResource
         while (!command.IsCompleted)
         {
             if (mustKill()) _processes.Kill();
-            await Task.WhenAny(command, Task.Delay(ExitPollInterval, _hold.Time));
+            await Task.WhenAny(command, Task.Delay(ExitPollInterval, _run.Time));
         }
     }
 

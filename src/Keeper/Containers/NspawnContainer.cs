@@ -5,13 +5,13 @@ using Membership.Linux;
 namespace Membership.Keeper.Containers;
 
 /// <summary>
-/// A container of systemd-nspawn. That program stays in the foreground and keeps the container in the hold's cgroup, so it is supervised as
+/// A container of systemd-nspawn. That program stays in the foreground and keeps the container in the run's cgroup, so it is supervised as
 /// a <see cref="ProcessResource"/>.
 /// </summary>
 internal sealed class NspawnContainer : IResource
 {
     private readonly ContainerSettings _settings;
-    private readonly HoldContext _hold;
+    private readonly RunContext _run;
     private readonly ChildProcesses _children;
     private readonly NspawnMachine _machine;
     private readonly ContainerProcesses _processes;
@@ -19,10 +19,10 @@ internal sealed class NspawnContainer : IResource
     private volatile ProcessResource _supervisor;
     private volatile bool _isForceStopped;
 
-    public NspawnContainer(ContainerSettings settings, HoldContext hold, ChildProcesses children)
+    public NspawnContainer(ContainerSettings settings, RunContext run, ChildProcesses children)
     {
-        (_settings, _hold, _children, _machine) = (settings, hold, children, NspawnMachine.For(hold.Record.Name, settings));
-        (_processes, Ended) = (new ContainerProcesses(_machine.FindProcesses, _hold.Time), _supervised.Task.Unwrap());
+        (_settings, _run, _children, _machine) = (settings, run, children, NspawnMachine.For(run.Record.Name, settings));
+        (_processes, Ended) = (new ContainerProcesses(_machine.FindProcesses, _run.Time), _supervised.Task.Unwrap());
         // Enough to adopt or kill the container. The full command needs the file system, which may hang.
         _supervisor = CreateSupervisor([settings.GetProgram().Name]);
     }
@@ -42,21 +42,21 @@ internal sealed class NspawnContainer : IResource
     {
         if (_processes.Exist)
         {
-            _hold.Log($"machine {_machine.Name} is already running; stopping it, so that it can be started under the keeper's control");
-            await ShutDownAsync(TimeSpan.FromMilliseconds(_hold.Record.StopTimeoutMs), cancellationToken);
+            _run.Log($"machine {_machine.Name} is already running; stopping it, so that it can be started under the keeper's control");
+            await ShutDownAsync(TimeSpan.FromMilliseconds(_run.Record.StopTimeoutMs), cancellationToken);
         }
 
         _supervisor = CreateSupervisor(await Task.Run(BuildCommand, cancellationToken).WaitAsync(cancellationToken));
         if (_isForceStopped) throw new ResourceException("the lease expired before the container could be started");
         await _supervisor.StartAsync(cancellationToken);
-        var startedAt = _hold.Time.GetTimestamp();
+        var startedAt = _run.Time.GetTimestamp();
         while (!_processes.List().Any(HasExecutedItsProgram))
         {
             if (_supervisor.Ended.IsCompleted) throw new ResourceException(await _supervisor.Ended);
-            if (_hold.Time.GetElapsedTime(startedAt) > StartTimeout)
+            if (_run.Time.GetElapsedTime(startedAt) > StartTimeout)
                 throw new ResourceException(
                     $"systemd-nspawn did not start machine {_machine.Name} within its start_timeout of {StartTimeout.TotalSeconds} s");
-            await Task.Delay(ContainerProcesses.PollInterval, _hold.Time, cancellationToken);
+            await Task.Delay(ContainerProcesses.PollInterval, _run.Time, cancellationToken);
         }
 
         _supervised.SetResult(_supervisor.Ended);
@@ -93,8 +93,8 @@ internal sealed class NspawnContainer : IResource
     /// <summary>Signals only systemd-nspawn, which passes the request on, so that a booted container stops its services in order.</summary>
     private async Task ShutDownAsync(TimeSpan timeout, CancellationToken cancellationToken)
     {
-        var requestedAt = _hold.Time.GetTimestamp();
-        bool MustKill() => _isForceStopped || _hold.Time.GetElapsedTime(requestedAt) >= timeout;
+        var requestedAt = _run.Time.GetTimestamp();
+        bool MustKill() => _isForceStopped || _run.Time.GetElapsedTime(requestedAt) >= timeout;
         if (!MustKill()) _processes.Terminate();
         await _processes.WaitUntilGoneAsync(MustKill).WaitAsync(cancellationToken);
     }
@@ -105,7 +105,7 @@ internal sealed class NspawnContainer : IResource
         && (name == "(sd-stubinit)" || (name != _settings.GetProgram().Name && name[0] != '('));
 
     private ProcessResource CreateSupervisor(string[] command) => new(
-        new ProcessSettings(command), _hold.MarkerVariable, ControlGroup.Find(_hold.Record.Group), _children, _hold.OpenOutput, _hold.Time);
+        new ProcessSettings(command), _run.MarkerVariable, ControlGroup.Find(_run.Record.Group), _children, _run.OpenOutput, _run.Time);
 
     private string[] BuildCommand()
     {

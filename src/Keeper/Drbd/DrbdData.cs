@@ -19,7 +19,7 @@ internal sealed class DrbdData : IReplicatedData
     private static readonly TimeSpan AttachRetryDelay = TimeSpan.FromSeconds(10);
     private static readonly TimeSpan RetryInterval = TimeSpan.FromMilliseconds(250);
 
-    private readonly HoldContext _hold;
+    private readonly RunContext _run;
     private readonly Func<KeeperCommand.SetClusterState> _getCluster;
     private readonly DrbdCommands _drbd;
     private readonly FencePeerPermit _permit;
@@ -36,18 +36,18 @@ internal sealed class DrbdData : IReplicatedData
     private volatile bool _hasLeaseEnded;
 
     /// <exception cref="ResourceException">The settings are invalid.</exception>
-    public DrbdData(HoldContext hold, string keeperDirectory, ChildProcesses children, Func<KeeperCommand.SetClusterState> getCluster)
+    public DrbdData(RunContext run, string keeperDirectory, ChildProcesses children, Func<KeeperCommand.SetClusterState> getCluster)
     {
-        var resource = DrbdSettings.Parse(hold.Record.Settings).Resource;
-        (_hold, _getCluster) = (hold, getCluster);
+        var resource = DrbdSettings.Parse(run.Record.Settings).Resource;
+        (_run, _getCluster) = (run, getCluster);
         var runner = new MountCommandRunner(
-            children, () => hold.OpenCommandOutput("drbd"), hold.MarkerVariable, ControlGroup.Find(hold.Record.Group), _hold.Time);
+            children, () => run.OpenCommandOutput("drbd"), run.MarkerVariable, ControlGroup.Find(run.Record.Group), _run.Time);
         _drbd = new DrbdCommands(resource, runner);
-        _changes = new DrbdChangeMonitor(_hold.Time);
+        _changes = new DrbdChangeMonitor(_run.Time);
         _permit = new FencePeerPermit(keeperDirectory, resource);
-        _settings = new DrbdSettingsGuard(_drbd, keeperDirectory, hold.Log, _hold.Time);
-        _connection = new DrbdConnectionKeeper(_drbd, _settings, hold.Log, _hold.Time);
-        _wasBroughtUp = hold.Record.State is not HeldState.Starting;
+        _settings = new DrbdSettingsGuard(_drbd, keeperDirectory, run.Log, _run.Time);
+        _connection = new DrbdConnectionKeeper(_drbd, _settings, run.Log, _run.Time);
+        _wasBroughtUp = run.Record.State is not RunState.Starting;
     }
 
     public async Task StartAsync(CancellationToken cancellationToken)
@@ -57,7 +57,7 @@ internal sealed class DrbdData : IReplicatedData
         _permit.Remove();
         _wasBroughtUp = true;
 
-        // Without metadata the hold continues, so that an operator can rebuild the copy.
+        // Without metadata the run continues, so that an operator can rebuild the copy.
         await AttachAsync();
 
         // A device that is in use stays primary, and the operator can promote this copy to take it over.
@@ -69,7 +69,7 @@ internal sealed class DrbdData : IReplicatedData
     public async Task<CopyObservation> ObserveAsync(CancellationToken cancellationToken)
     {
         // drbdadm gives each step five seconds, so a failure to attach proves nothing about the disk.
-        if (_attachError is not null && _hold.Time.GetElapsedTime(_attachTriedAt) >= AttachRetryDelay && !_hold.Maintenance.IsSet)
+        if (_attachError is not null && _run.Time.GetElapsedTime(_attachTriedAt) >= AttachRetryDelay && !_run.Hold.IsSet)
             await AttachAsync();
         _changes.Mark();
         var state = await _drbd.ReadStateAsync(cancellationToken);
@@ -80,7 +80,7 @@ internal sealed class DrbdData : IReplicatedData
         {
             _identity = 0;
             return new CopyObservation(
-                CopyActivity.Failed, Detail: _attachError ?? "DRBD has detached the disk, probably after an I/O error");
+                CopyState.Failed, Detail: _attachError ?? "DRBD has detached the disk, probably after an I/O error");
         }
 
         if (_identity == 0) (_identity, _attachError) = (await _drbd.ReadIdentityAsync(cancellationToken), null);
@@ -90,7 +90,7 @@ internal sealed class DrbdData : IReplicatedData
 
         // A closed primary must not connect, because the peer could be the old primary.
         var isClosed = _permit.HasRole && !state.IsPrimary;
-        if (!isClosed && !_hold.Maintenance.IsSet) await _connection.KeepUpAsync(state, cancellationToken);
+        if (!isClosed && !_run.Hold.IsSet) await _connection.KeepUpAsync(state, cancellationToken);
         var observation = DrbdObservations.Describe(
             state, isClosed && state.IsStandAlone, _connection.Refusal, _settings.IsSynchronous ? FindPeer() : null);
         if (_settings.Problem is [_, ..] problem)
@@ -109,7 +109,7 @@ internal sealed class DrbdData : IReplicatedData
             var error = await _drbd.TryAsync("primary", "--force");
             _permit.Remove();
             if (error is not null) throw new ResourceException(error);
-            await DemoteAsync(TimeSpan.FromMilliseconds(_hold.Record.StopTimeoutMs));
+            await DemoteAsync(TimeSpan.FromMilliseconds(_run.Record.StopTimeoutMs));
         }
 
         _claimedBranch = branch;
@@ -139,7 +139,7 @@ internal sealed class DrbdData : IReplicatedData
     public async Task VerifyAsync(CopyWaitSet waitSet, CopyReference copy, CancellationToken cancellationToken)
     {
         var state = await _drbd.ReadStateAsync(cancellationToken);
-        await _settings.CheckAsync(state, mayRepair: !_hold.Maintenance.IsSet, cancellationToken);
+        await _settings.CheckAsync(state, mayRepair: !_run.Hold.IsSet, cancellationToken);
         if (!_settings.IsSynchronous) throw new ResourceException("DRBD does not wait for the peer with its live settings");
         if (state is not { IsPrimary: true, IsUpToDate: true, IsPeerInSync: true })
             throw new ResourceException("the peer fell behind while it was joining the in-sync set");
@@ -151,12 +151,12 @@ internal sealed class DrbdData : IReplicatedData
         var state = await _drbd.ReadStateAsync(cancellationToken);
         if (action == CopyAction.Rebuild)
         {
-            report(new CopyObservation(CopyActivity.Copying, Detail: "discarding the data"));
+            report(new CopyObservation(CopyState.Copying, Detail: "discarding the data"));
             await RebuildAsync(state);
         }
 
         // The connection is kept up anyway. The pause keeps the daemon from repeating the order at once.
-        await Task.Delay(FollowPause, _hold.Time, cancellationToken);
+        await Task.Delay(FollowPause, _run.Time, cancellationToken);
     }
 
     public Task DiscardReplacedAsync(CancellationToken cancellationToken) => Task.CompletedTask;
@@ -164,14 +164,14 @@ internal sealed class DrbdData : IReplicatedData
     /// <summary>Repeats the demotion until the timeout, because the device's users may still be stopping.</summary>
     public async Task DemoteAsync(TimeSpan timeout)
     {
-        for (var began = _hold.Time.GetTimestamp(); (await _drbd.ReadStateAsync(CancellationToken.None)).IsPrimary;)
+        for (var began = _run.Time.GetTimestamp(); (await _drbd.ReadStateAsync(CancellationToken.None)).IsPrimary;)
         {
             if (await _drbd.TryAsync("secondary") is not { } error) break;
 
             // The supervisor passes no time after the lease has expired, but unmounting takes some.
-            var limit = timeout > TimeSpan.Zero ? timeout : TimeSpan.FromMilliseconds(_hold.Record.StopTimeoutMs);
-            if (_hold.Time.GetElapsedTime(began) >= limit) throw new ResourceException(error);
-            await Task.Delay(RetryInterval, _hold.Time);
+            var limit = timeout > TimeSpan.Zero ? timeout : TimeSpan.FromMilliseconds(_run.Record.StopTimeoutMs);
+            if (_run.Time.GetElapsedTime(began) >= limit) throw new ResourceException(error);
+            await Task.Delay(RetryInterval, _run.Time);
         }
 
         _permit.Remove();
@@ -192,15 +192,15 @@ internal sealed class DrbdData : IReplicatedData
     private async Task<DrbdState> GuardSettingsAsync(DrbdState state, CancellationToken cancellationToken)
     {
         if (state.IsFrozen) return state;
-        await _settings.CheckAsync(state, mayRepair: !_hold.Maintenance.IsSet, cancellationToken);
+        await _settings.CheckAsync(state, mayRepair: !_run.Hold.IsSet, cancellationToken);
         _isSteady &= _settings.IsSynchronous;
 
         // Once the peer has left the wait set, losing it freezes no write.
-        var mayDisconnect = !_hold.Maintenance.IsSet && (!state.IsPrimary || _permit.MayWriteAlone);
+        var mayDisconnect = !_run.Hold.IsSet && (!state.IsPrimary || _permit.MayWriteAlone);
         return mayDisconnect && await _settings.EndUnsafeConnectionAsync(state) ? await _drbd.ReadStateAsync(cancellationToken) : state;
     }
 
-    private async Task AttachAsync() => (_attachError, _attachTriedAt) = (await _drbd.TryAsync("adjust"), _hold.Time.GetTimestamp());
+    private async Task AttachAsync() => (_attachError, _attachTriedAt) = (await _drbd.TryAsync("adjust"), _run.Time.GetTimestamp());
 
     private async Task RebuildAsync(DrbdState state)
     {
@@ -236,10 +236,10 @@ internal sealed class DrbdData : IReplicatedData
     private async Task ResumeAbandonedWritesAsync(DrbdState state)
     {
         var isDue = state is { IsPrimary: true, IsFrozen: true, IsConnected: false } && _permit.MayWriteAlone;
-        _frozenSince = isDue ? _frozenSince ?? _hold.Time.GetTimestamp() : null;
-        if (_frozenSince is not { } since || _hold.Time.GetElapsedTime(since) < HandlerAllowance) return;
-        _hold.Log(await _drbd.TryAsync("resume-io") ?? "resumed the writes, which the fence-peer handler had left frozen");
+        _frozenSince = isDue ? _frozenSince ?? _run.Time.GetTimestamp() : null;
+        if (_frozenSince is not { } since || _run.Time.GetElapsedTime(since) < HandlerAllowance) return;
+        _run.Log(await _drbd.TryAsync("resume-io") ?? "resumed the writes, which the fence-peer handler had left frozen");
     }
 
-    private uint? FindPeer() => CopyRegistry.ListPeers(_getCluster(), _hold.Record.Name) is [var peer] ? peer.Id : null;
+    private uint? FindPeer() => CopyRegistry.ListPeers(_getCluster(), _run.Record.Name) is [var peer] ? peer.Id : null;
 }

@@ -14,13 +14,13 @@ internal static class DrbdObservations
     {
         var (activity, detail) = state switch
         {
-            _ when state.IsPrimary || isClosedPrimary => (CopyActivity.Primary, refusal?.Text ?? ""),
-            { IsSyncTarget: true } => (CopyActivity.Copying, "resynchronizing"),
-            { IsStandAlone: true } when refusal is { IsAboutData: true } => (CopyActivity.Diverged, refusal.Text),
-            _ when state.Disks.Contains("Inconsistent") => (CopyActivity.Empty, "the disk is Inconsistent"),
-            { IsUpToDate: true, IsConnected: true, PeerRole: "Primary" } => (CopyActivity.Following, ""),
-            { IsConnected: true } => (CopyActivity.Idle, ""),
-            _ => (CopyActivity.Idle, refusal?.Text ?? $"DRBD is not connected to its peer, and the disk is {state.Disks[0]}"),
+            _ when state.IsPrimary || isClosedPrimary => (CopyState.Primary, refusal?.Text ?? ""),
+            { IsSyncTarget: true } => (CopyState.Copying, "resynchronizing"),
+            { IsStandAlone: true } when refusal is { IsAboutData: true } => (CopyState.Diverged, refusal.Text),
+            _ when state.Disks.Contains("Inconsistent") => (CopyState.Empty, "the disk is Inconsistent"),
+            { IsUpToDate: true, IsConnected: true, PeerRole: "Primary" } => (CopyState.Following, ""),
+            { IsConnected: true } => (CopyState.Idle, ""),
+            _ => (CopyState.Idle, refusal?.Text ?? $"DRBD is not connected to its peer, and the disk is {state.Disks[0]}"),
         };
 
         // Only UpToDate counts. A disk that is merely Consistent may have missed writes without any call of the fence-peer handler.

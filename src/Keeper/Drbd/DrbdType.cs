@@ -3,14 +3,14 @@ using Membership.Keeper.Resources;
 
 namespace Membership.Keeper.Drbd;
 
-/// <summary>The resource type <c>drbd</c>. A hold named <c>NAME@NODE</c> is a copy, and <c>NAME</c> is its primary role.</summary>
+/// <summary>The resource type <c>drbd</c>. A run named <c>NAME@NODE</c> is a copy, and <c>NAME</c> is its primary role.</summary>
 /// <remarks>There is no readiness check: every copy runs all the time, so a missing program shows as its failure.</remarks>
 internal sealed class DrbdType(KeeperServices services) : IResourceType
 {
     public ResourceDescriptor Descriptor => ResourceDescriptor.For<DrbdSettings>();
 
-    public IResource Create(HoldContext hold) => CopyRegistry.IsCopy(hold.Record.Name)
+    public IResource Create(RunContext run) => CopyRegistry.IsCopy(run.Record.Name)
         ? new ReplicatedCopy(
-            hold, new DrbdData(hold, services.Directory, services.Children, () => services.Node.Cluster), services.Copies)
-        : new RoleHold(hold, services.Copies);
+            run, new DrbdData(run, services.Directory, services.Children, () => services.Node.Cluster), services.Copies)
+        : new RoleRun(run, services.Copies);
 }

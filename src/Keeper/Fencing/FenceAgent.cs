@@ -34,7 +34,7 @@ internal sealed class FenceAgent(FenceDeviceSpec device, long deadline, FenceAge
     public string DeviceAddress => device.Parameters.GetValueOrDefault("ip") ?? device.Parameters.GetValueOrDefault("ipaddr") ?? "";
 
     /// <summary>The power state from the latest status query.</summary>
-    public PowerState LastPowerState { get; private set; }
+    public PowerStatus LastPowerState { get; private set; }
 
     /// <summary>A description of the latest result for the operator. Empty until the first query has finished.</summary>
     public string ResultDescription { get; private set; } = "";
@@ -60,7 +60,7 @@ internal sealed class FenceAgent(FenceDeviceSpec device, long deadline, FenceAge
         if (await Task.WhenAny(switching, Task.Delay(TimeBeforeConfirmation(TimeUntilDeadline), time)) != switching)
         {
             _ = await QueryOnceNeedsRetryAsync();
-            if (LastPowerState == (on ? PowerState.On : PowerState.Off)) await confirmed.CancelAsync();
+            if (LastPowerState == (on ? PowerStatus.On : PowerStatus.Off)) await confirmed.CancelAsync();
         }
 
         await switching;
@@ -83,7 +83,7 @@ internal sealed class FenceAgent(FenceDeviceSpec device, long deadline, FenceAge
     /// <summary>Runs one status query. Returns true if the query was inconclusive and a retry might succeed.</summary>
     private async Task<bool> QueryOnceNeedsRetryAsync()
     {
-        LastPowerState = PowerState.Unknown;
+        LastPowerState = PowerStatus.Unknown;
         try
         {
             var started = time.GetTimestamp();
@@ -91,10 +91,10 @@ internal sealed class FenceAgent(FenceDeviceSpec device, long deadline, FenceAge
             _lastQueryDuration = time.GetElapsedTime(started);
             if (processes.IsAborted) return false;   // The agent was killed because the operation was aborted.
             // Exit code 2 alone does not prove "off": a broken script, or one whose interpreter files are missing, also exits with 2.
-            LastPowerState = exitStatus?.ExitCode == OffExitCode && output.ReportsPowerOff ? PowerState.Off
-                : exitStatus is { IsSuccess: true } ? PowerState.On : PowerState.Unknown;
+            LastPowerState = exitStatus?.ExitCode == OffExitCode && output.ReportsPowerOff ? PowerStatus.Off
+                : exitStatus is { IsSuccess: true } ? PowerStatus.On : PowerStatus.Unknown;
             SetResultDescription(DescribeStatus(exitStatus, output));
-            return LastPowerState == PowerState.Unknown && exitStatus is not null;
+            return LastPowerState == PowerStatus.Unknown && exitStatus is not null;
         }
         catch (ResourceException e)
         {
@@ -112,11 +112,11 @@ internal sealed class FenceAgent(FenceDeviceSpec device, long deadline, FenceAge
     /// </summary>
     private string DescribeStatus(ExitStatus? exitStatus, FenceAgentOutput output) => LastPowerState switch
     {
-        PowerState.Off => "reports power off",
-        PowerState.On when output.ReportsPowerOn => "reports power on",
-        PowerState.On when output.ReportsPowerOff =>
+        PowerStatus.Off => "reports power off",
+        PowerStatus.On when output.ReportsPowerOn => "reports power on",
+        PowerStatus.On when output.ReportsPowerOff =>
             $"reports power on (exit code 0) but printed \"Status: OFF\": power off must be reported with exit code {OffExitCode}",
-        PowerState.On =>
+        PowerStatus.On =>
             $"reports power on but did not print \"Status: ON\": fencing will fail unless it prints \"Status: "
             + $"OFF\" with exit code {OffExitCode}",
         _ when exitStatus?.ExitCode == OffExitCode =>

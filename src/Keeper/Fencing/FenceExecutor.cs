@@ -55,9 +55,9 @@ internal sealed class FenceExecutor
         var job = new FenceJob(command, from, _time);
         if (!TryAddJob(job, out var earlier, out var operationId)) return;
         // An on or off request supersedes pending status queries for the same node.
-        if (command.Action != PowerAction.Status)
+        if (command.Action != FenceAction.QueryStatus)
             AbortJobsWhere(
-                each => each.Command.Node == command.Node && each.Command.Action == PowerAction.Status,
+                each => each.Command.Node == command.Node && each.Command.Action == FenceAction.QueryStatus,
                 new FenceAbortReason("the status query was superseded by a request to switch the node's power"));
         _lease.Wake();
         // Check the lease after waking the lease monitor, so that an expiry in between is caught by one of the two.
@@ -66,7 +66,7 @@ internal sealed class FenceExecutor
         await ((Task)running).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         RemoveJob(job);   // Also after an exception, or the job would count against OperationsMax forever.
         var result = await running;
-        if (command.Action != PowerAction.Status || result.Silent is not null)
+        if (command.Action != FenceAction.QueryStatus || result.Silent is not null)
             _log.WriteLine($"fencing {command.Node}: action {command.Action}, power state {result.State}: {result.Reason}");
         from.TryWrite(result);
     }
@@ -96,7 +96,7 @@ internal sealed class FenceExecutor
             if (_runningJobs.Count >= OperationsMax)
             {
                 job.Requester.TryWrite(new KeeperEvent.FenceResult(
-                    number, PowerState.Unknown, $"no action was taken: {OperationsMax} other fencing operations are in progress"));
+                    number, PowerStatus.Unknown, $"no action was taken: {OperationsMax} other fencing operations are in progress"));
                 return false;
             }
 

@@ -72,12 +72,12 @@ internal sealed class FenceJob(KeeperCommand.Fence command, ChannelWriter<Keeper
         }
     }
 
-    private KeeperEvent.FenceResult UnknownResult(string reason) => new(command.Number, PowerState.Unknown, reason);
+    private KeeperEvent.FenceResult UnknownResult(string reason) => new(command.Number, PowerStatus.Unknown, reason);
 
     private async Task<KeeperEvent.FenceResult> ExecuteAsync(FenceAgentProcesses processes)
     {
         List<FenceAgent> agents = [];
-        Task<PowerState> RunLevel(IReadOnlyList<FenceDeviceSpec> level)
+        Task<PowerStatus> RunLevel(IReadOnlyList<FenceDeviceSpec> level)
         {
             var now = LeasePage.MonotonicNowNs;
             List<FenceAgent> devices =
@@ -91,8 +91,8 @@ internal sealed class FenceJob(KeeperCommand.Fence command, ChannelWriter<Keeper
 
         var state = command.Action switch
         {
-            PowerAction.Status => await CombineStatusAsync([.. command.Levels.Select(RunLevel)]),
-            PowerAction.On => await PowerOnAsync(RunLevel),
+            FenceAction.QueryStatus => await CombineStatusAsync([.. command.Levels.Select(RunLevel)]),
+            FenceAction.PowerOn => await PowerOnAsync(RunLevel),
             _ => await PowerOffAsync(RunLevel),
         };
         List<FenceAgent> reported = [.. agents.Where(static device => device.ResultDescription.Length > 0)];
@@ -100,7 +100,8 @@ internal sealed class FenceJob(KeeperCommand.Fence command, ChannelWriter<Keeper
         if (_aborted.Task.IsCompleted) return UnknownResult((await _aborted.Task).MessageAfterStart);
         // A device that reports "off" while the node is on is also a fault: the node is running on a single power supply.
         var faulty = reported.Where(
-            device => device.LastPowerState == PowerState.Unknown || (device.LastPowerState == PowerState.Off && state != PowerState.Off));
+            device =>
+                device.LastPowerState == PowerStatus.Unknown || (device.LastPowerState == PowerStatus.Off && state != PowerStatus.Off));
         var faultReport = string.Join("; ", faulty.Select(static device => device.ResultDescription));
         return new KeeperEvent.FenceResult(
             command.Number, state,
@@ -114,14 +115,15 @@ internal sealed class FenceJob(KeeperCommand.Fence command, ChannelWriter<Keeper
     /// Combines the status of all fencing levels, which are alternatives. The node is off if any level reports off, even if another level
     /// reports on.
     /// </summary>
-    private async Task<PowerState> CombineStatusAsync(List<Task<PowerState>> levels)
+    private async Task<PowerStatus> CombineStatusAsync(List<Task<PowerStatus>> levels)
     {
-        var state = PowerState.Unknown;
+        var state = PowerStatus.Unknown;
         var otherLevelsTimeout = Task.Delay(Timeout.InfiniteTimeSpan, time, CancellationToken.None);
-        while (levels.Count > 0 && state != PowerState.Off && await Task.WhenAny([.. levels, otherLevelsTimeout]) is Task<PowerState> level)
+        while (levels.Count > 0
+            && state != PowerStatus.Off && await Task.WhenAny([.. levels, otherLevelsTimeout]) is Task<PowerStatus> level)
         {
             levels.Remove(level);
-            if (await level == PowerState.Unknown) continue;
+            if (await level == PowerStatus.Unknown) continue;
             state = await level;
             if (command.Hurries) otherLevelsTimeout = Task.Delay(OtherLevelsWaitMax, time);
         }
@@ -130,14 +132,14 @@ internal sealed class FenceJob(KeeperCommand.Fence command, ChannelWriter<Keeper
     }
 
     /// <summary>Tries each fencing level in order until one confirms that the node is off.</summary>
-    private async Task<PowerState> PowerOffAsync(Func<IReadOnlyList<FenceDeviceSpec>, Task<PowerState>> runLevel)
+    private async Task<PowerStatus> PowerOffAsync(Func<IReadOnlyList<FenceDeviceSpec>, Task<PowerStatus>> runLevel)
     {
-        var state = PowerState.Unknown;
+        var state = PowerStatus.Unknown;
         foreach (var level in command.Levels)
         {
             var found = await runLevel(level);
-            if (found != PowerState.Unknown) state = found;
-            if (found == PowerState.Off) break;
+            if (found != PowerStatus.Unknown) state = found;
+            if (found == PowerStatus.Off) break;
         }
 
         return state;
@@ -146,44 +148,44 @@ internal sealed class FenceJob(KeeperCommand.Fence command, ChannelWriter<Keeper
     /// <summary>
     /// Switches all fencing levels on, because any of them may have cut the power. The result is "on" only if all levels confirm it.
     /// </summary>
-    private async Task<PowerState> PowerOnAsync(Func<IReadOnlyList<FenceDeviceSpec>, Task<PowerState>> runLevel)
+    private async Task<PowerStatus> PowerOnAsync(Func<IReadOnlyList<FenceDeviceSpec>, Task<PowerStatus>> runLevel)
     {
-        List<PowerState> levels = [];
+        List<PowerStatus> levels = [];
         foreach (var level in command.Levels) levels.Add(await runLevel(level));
-        return levels.Contains(PowerState.Off) ? PowerState.Off
-            : levels.Count > 0 && !levels.Contains(PowerState.Unknown) ? PowerState.On
-            : PowerState.Unknown;
+        return levels.Contains(PowerStatus.Off) ? PowerStatus.Off
+            : levels.Count > 0 && !levels.Contains(PowerStatus.Unknown) ? PowerStatus.On
+            : PowerStatus.Unknown;
     }
 
-    private async Task<PowerState> ExecuteLevelAsync(List<FenceAgent> devices)
+    private async Task<PowerStatus> ExecuteLevelAsync(List<FenceAgent> devices)
     {
         await ForEachDeviceAsync(devices, static device => device.QueryStatusAsync());
         List<FenceAgent> toSwitch = command.Action switch
         {
             // Switch off only if every device responds. Cutting one supply while another is unreachable does not fence the node, and only
             // costs it redundancy.
-            PowerAction.Off when devices.All(static device => device.LastPowerState != PowerState.Unknown) =>
-                [.. devices.Where(static device => device.LastPowerState == PowerState.On)],
-            PowerAction.On => [.. devices.Where(static device => device.LastPowerState == PowerState.Off)],
+            FenceAction.PowerOff when devices.All(static device => device.LastPowerState != PowerStatus.Unknown) =>
+                [.. devices.Where(static device => device.LastPowerState == PowerStatus.On)],
+            FenceAction.PowerOn => [.. devices.Where(static device => device.LastPowerState == PowerStatus.Off)],
             _ => [],
         };
         if (toSwitch.Count > 0)
         {
-            await ForEachDeviceAsync(toSwitch, device => device.SwitchPowerAsync(on: command.Action == PowerAction.On));
+            await ForEachDeviceAsync(toSwitch, device => device.SwitchPowerAsync(on: command.Action == FenceAction.PowerOn));
             // With several devices, query all of them again after the last switch: they must be off at the same time.
             var isConfirmed = devices is [var only]
-                && only.LastPowerState == (command.Action == PowerAction.On ? PowerState.On : PowerState.Off);
+                && only.LastPowerState == (command.Action == FenceAction.PowerOn ? PowerStatus.On : PowerStatus.Off);
             if (!isConfirmed) await ForEachDeviceAsync(devices, static device => device.QueryStatusAsync());
         }
 
         // A status query must show whether this level can fence the node, which requires all of its devices.
-        if (command.Action == PowerAction.Status && devices.Any(static device => device.LastPowerState == PowerState.Unknown))
-            return PowerState.Unknown;
-        if (command.Action == PowerAction.On && devices.Any(device => device.LastPowerState != devices[0].LastPowerState))
-            return PowerState.Unknown;
-        return devices.Any(static device => device.LastPowerState == PowerState.On) ? PowerState.On
-            : devices.Count > 0 && devices.All(static device => device.LastPowerState == PowerState.Off) ? PowerState.Off
-            : PowerState.Unknown;
+        if (command.Action == FenceAction.QueryStatus && devices.Any(static device => device.LastPowerState == PowerStatus.Unknown))
+            return PowerStatus.Unknown;
+        if (command.Action == FenceAction.PowerOn && devices.Any(device => device.LastPowerState != devices[0].LastPowerState))
+            return PowerStatus.Unknown;
+        return devices.Any(static device => device.LastPowerState == PowerStatus.On) ? PowerStatus.On
+            : devices.Count > 0 && devices.All(static device => device.LastPowerState == PowerStatus.Off) ? PowerStatus.Off
+            : PowerStatus.Unknown;
     }
 
     /// <summary>

@@ -15,7 +15,7 @@ internal sealed class HealthCheckedResource(
     HealthSettings settings,
     TimeSpan startTimeout,
     bool isStarting,
-    MaintenanceFlag maintenance,
+    HoldFlag hold,
     Action<string> log,
     TimeProvider time) : IResource
 {
@@ -24,7 +24,7 @@ internal sealed class HealthCheckedResource(
 
     private readonly HealthMonitor _monitor = new(check, settings, time, log);
     private Task _verdictChange = Task.CompletedTask;   // Completes when the verdict differs from the one last reported.
-    private Task _maintenanceChange = maintenance.NextChange;
+    private Task _holdChange = hold.NextChange;
     private bool _isStarting = isStarting;
     private bool _hasFailed;   // A failure was reported, and the resource is about to be stopped for it.
     private bool _isHung;
@@ -47,7 +47,7 @@ internal sealed class HealthCheckedResource(
 
     public bool HasPrerequisites => resource.HasPrerequisites && check.HasPrerequisites;
 
-    public string? FrequentFailures => _isStarting || maintenance.IsSet ? null : _monitor.Verdict.DescribeFrequentFailures(check.Target);
+    public string? FrequentFailures => _isStarting || hold.IsSet ? null : _monitor.Verdict.DescribeFrequentFailures(check.Target);
 
     public bool ResolvesClaims => resource.ResolvesClaims;
 
@@ -93,7 +93,7 @@ internal sealed class HealthCheckedResource(
         var verdict = await GetVerdictAsync(cancellationToken);
         if (verdict.IsPassing) _isStarting &= status.Health != Health.Healthy;
         if (verdict.IsPassing || status.Health is not (Health.Healthy or Health.NoResponse)) return status;
-        _hasFailed = !maintenance.IsSet;
+        _hasFailed = !hold.IsSet;
         _isHung = _hasFailed && !_isStarting && verdict.LastFailure is { IsTimeout: true };
         return new HealthCheckResult(
             verdict is { Failures: > 0, LastFailure.CannotRun: true } ? Health.CannotCheck : Health.Unhealthy,
@@ -177,7 +177,7 @@ internal sealed class HealthCheckedResource(
         using var timeout = new CancellationTokenSource(Timeout.InfiniteTimeSpan, time);
         using var cancellation = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, timeout.Token);
         var status = resource.CheckHealthAsync(cancellation.Token);
-        if (_isStarting || _isTransitioning || IsUnit || maintenance.IsSet) return await status;
+        if (_isStarting || _isTransitioning || IsUnit || hold.IsSet) return await status;
         if (_monitor.Verdict.IsPassing) await Task.WhenAny(status, change);
         timeout.CancelAfter(StatusWait);
         try
@@ -190,13 +190,13 @@ internal sealed class HealthCheckedResource(
         }
     }
 
-    /// <summary>Returns the current verdict. A failure from before the end of maintenance counts only if a new check confirms it.</summary>
+    /// <summary>Returns the current verdict. A failure from before the end of a hold counts only if a new check confirms it.</summary>
     private async Task<HealthVerdict> GetVerdictAsync(CancellationToken cancellationToken)
     {
-        var hasMaintenanceChanged = _maintenanceChange.IsCompleted;
-        (_maintenanceChange, _verdictChange) = (maintenance.NextChange, _monitor.NextChange);
+        var hasHoldChanged = _holdChange.IsCompleted;
+        (_holdChange, _verdictChange) = (hold.NextChange, _monitor.NextChange);
         var verdict = _monitor.Verdict;
-        if (verdict.IsPassing || !hasMaintenanceChanged || maintenance.IsSet) return verdict;
+        if (verdict.IsPassing || !hasHoldChanged || hold.IsSet) return verdict;
         await _monitor.StopAsync();
         var failure = await _monitor.CheckOnceAsync(cancellationToken);
         StartMonitor(isPassing: failure is null);

@@ -9,12 +9,12 @@ internal sealed class FileSystemIdentifier(ChildProcesses children, BlockingCall
     /// <summary>Returns the claim on the file system, or nothing if the device is missing or its file system has no UUID.</summary>
     /// <exception cref="ResourceException">The device did not respond.</exception>
     public async Task<IReadOnlyList<ResourceClaim>> ResolveAsync(
-        MountSettings settings, HoldContext hold, CancellationToken cancellationToken)
+        MountSettings settings, RunContext run, CancellationToken cancellationToken)
     {
         if (settings is not { Kind: MountKind.BlockDevice, IsClusterFileSystem: false } || MountCommandRunner.FindProgram("blkid") is null)
             return [];
         var commands = new MountCommandRunner(
-            children, () => hold.OpenCommandOutput("claims"), SystemdService.QueryMarker, group: null, hold.Time);
+            children, () => run.OpenCommandOutput("claims"), SystemdService.QueryMarker, group: null, run.Time);
         var source = await new MountSourceResolver(settings, commands, calls).SearchAsync(settings.StartTimeout, cancellationToken);
         if (source?.Disk is not { } disk) return [];
 

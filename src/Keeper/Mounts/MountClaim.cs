@@ -4,7 +4,7 @@ using Membership.Linux;
 
 namespace Membership.Keeper.Mounts;
 
-/// <summary>The file system that a hold has mounted, has adopted or is about to mount. A stop unmounts and kills nothing else.</summary>
+/// <summary>The file system that a run has mounted, has adopted or is about to mount. A stop unmounts and kills nothing else.</summary>
 /// <param name="Mount">The mount as it was first seen, or null if it has not been seen yet.</param>
 internal sealed record MountClaim(MountSource Source, MountEntry? Mount = null)
 {
@@ -16,10 +16,10 @@ internal sealed record MountClaim(MountSource Source, MountEntry? Mount = null)
         Source.Matches(mount) || (Mount is { } own && (own.Id, own.FileSystem, own.Source) == (mount.Id, mount.FileSystem, mount.Source));
 }
 
-/// <summary>Keeps the claim of one hold in the keeper's directory, so that a restarted keeper knows what it may unmount.</summary>
+/// <summary>Keeps the claim of one run in the keeper's directory, so that a restarted keeper knows what it may unmount.</summary>
 internal sealed class MountClaimFile(string path)
 {
-    /// <summary>The claim, or null if the hold has not touched any file system.</summary>
+    /// <summary>The claim, or null if the run has not touched any file system.</summary>
     public MountClaim? Claim { get; private set; }
 
     /// <summary>Reads the claim that a previous keeper saved, if any.</summary>

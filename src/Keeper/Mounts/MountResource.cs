@@ -6,12 +6,12 @@ using Membership.Linux;
 
 namespace Membership.Keeper.Mounts;
 
-/// <summary>One hold of a <c>mount</c> resource.</summary>
+/// <summary>One run of a <c>mount</c> resource.</summary>
 [SuppressMessage("Design", "CA1001", Justification = "The cancellation token source has no timer, so it holds nothing to free.")]
 internal sealed class MountResource : IResource
 {
     private readonly MountSettings _settings;
-    private readonly HoldContext _hold;
+    private readonly RunContext _run;
     private readonly string _directory;
     private readonly BlockingCalls _calls;
     private readonly MountCommandRunner _commands;
@@ -27,17 +27,17 @@ internal sealed class MountResource : IResource
     private volatile bool _wasSourceMissing;
 
     /// <param name="directory">The keeper's runtime directory.</param>
-    public MountResource(MountSettings settings, HoldContext hold, string directory, ChildProcesses children, BlockingCalls calls)
+    public MountResource(MountSettings settings, RunContext run, string directory, ChildProcesses children, BlockingCalls calls)
     {
-        (_settings, _hold, _directory, _calls) = (settings, hold, directory, calls);
-        var group = ControlGroup.Find(hold.Record.Group);
-        _commands = new MountCommandRunner(children, () => hold.OpenCommandOutput("mount"), hold.MarkerVariable, group, hold.Time);
+        (_settings, _run, _directory, _calls) = (settings, run, directory, calls);
+        var group = ControlGroup.Find(run.Record.Group);
+        _commands = new MountCommandRunner(children, () => run.OpenCommandOutput("mount"), run.MarkerVariable, group, run.Time);
         // Queries have their own runner, so that one that hangs does not keep the stop from running umount.
-        var queries = new MountCommandRunner(children, () => hold.OpenCommandOutput("status"), hold.MarkerVariable, group: null, hold.Time);
+        var queries = new MountCommandRunner(children, () => run.OpenCommandOutput("status"), run.MarkerVariable, group: null, run.Time);
         (_resolver, _check) = (new MountSourceResolver(settings, queries, calls), new MountCheck(settings, queries));
         _identifier = new FileSystemIdentifier(children, calls);
-        _claims = new MountClaimFile(Path.Combine(directory, $"mount.{hold.Record.Hold}.json"));
-        _family = new ProcessFamily(hold.MarkerVariable, leader: null, group, hold.Time);
+        _claims = new MountClaimFile(Path.Combine(directory, $"mount.{run.Record.StartNumber}.json"));
+        _family = new ProcessFamily(run.MarkerVariable, leader: null, group, run.Time);
     }
 
     public TimeSpan? HealthCheckInterval => TimeSpan.FromMilliseconds(_settings.CheckIntervalMs);
@@ -56,13 +56,13 @@ internal sealed class MountResource : IResource
     public bool ResolvesClaims => _settings.Kind == MountKind.BlockDevice;
 
     public Task<IReadOnlyList<ResourceClaim>> ResolveClaimsAsync(CancellationToken cancellationToken) =>
-        _identifier.ResolveAsync(_settings, _hold, cancellationToken);
+        _identifier.ResolveAsync(_settings, _run, cancellationToken);
 
     public async Task StartAsync(CancellationToken cancellationToken)
     {
         using var cancellation = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, _forceStop.Token);
-        var mounter = new Mounter(_settings, _hold, _claims, _commands, _calls, _directory);
-        _claims.Delete();   // A hold of an earlier boot may have had the same ID.
+        var mounter = new Mounter(_settings, _run, _claims, _commands, _calls, _directory);
+        _claims.Delete();   // A run of an earlier boot may have had the same ID.
         var source = await _resolver.SearchAsync(StartTimeout, cancellation.Token);
         _wasSourceMissing = source is null;
         if (source is null)
@@ -89,7 +89,7 @@ internal sealed class MountResource : IResource
     public async Task<HealthCheckResult> CheckHealthAsync(CancellationToken cancellationToken)
     {
         // Asked first, because the command could mount and exit just after the table has been read.
-        var isCommandRunning = _isAdopted && _hold.Record.State is HeldState.Starting && _family.ListRunning().Count > 0;
+        var isCommandRunning = _isAdopted && _run.Record.State is RunState.Starting && _family.ListRunning().Count > 0;
         if (MountTable.Read().FindAt(_settings.At) is not { } mount)
         {
             return isCommandRunning
@@ -107,7 +107,7 @@ internal sealed class MountResource : IResource
         _unmounter ??= await CreateUnmounterAsync();
         // A forced stop has no grace period, but the kernel still needs time to end processes and write its cache.
         await _unmounter.StopAsync(
-            timeout > TimeSpan.Zero ? timeout : TimeSpan.FromMilliseconds(_hold.Record.StopTimeoutMs),
+            timeout > TimeSpan.Zero ? timeout : TimeSpan.FromMilliseconds(_run.Record.StopTimeoutMs),
             () => timeout == TimeSpan.Zero || _forceStop.IsCancellationRequested);
         _claims.Delete();
     }
@@ -123,7 +123,7 @@ internal sealed class MountResource : IResource
 
     /// <summary>
     /// Returns the claim that covers the mount at the mount point, or null if something else is mounted there. An operator may have
-    /// mounted the source again during maintenance, after which its device number can differ.
+    /// mounted the source again during a hold, after which its device number can differ.
     /// </summary>
     private async Task<MountClaim?> ClaimAsync(MountEntry mount, CancellationToken cancellationToken)
     {
@@ -142,9 +142,9 @@ internal sealed class MountResource : IResource
         if (table.FindAt(_settings.At) is { } mount) await ClaimAsync(mount, CancellationToken.None);
         var (claim, disk) = (_claims.Claim, _claims.Claim?.Source.Disk);
         var hasLostDisk = disk is not null && (disk.IsReplaced() || (disk.IsRemoved() && !table.Entries.Any(disk.Backs)));
-        // The device is verified even if this hold never mounted it, or if it has come back under another number.
+        // The device is verified even if this run never mounted it, or if it has come back under another number.
         if (_settings.Kind == MountKind.BlockDevice && (disk is null || hasLostDisk))
             (claim, disk) = (null, (await _resolver.ResolveAsync(_settings.CheckTimeout, CancellationToken.None))?.Disk);
-        return new Unmounter(_settings, claim, disk, _commands, _family, _calls, _hold.Log, _hold.Time);
+        return new Unmounter(_settings, claim, disk, _commands, _family, _calls, _run.Log, _run.Time);
     }
 }

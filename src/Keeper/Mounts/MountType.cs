@@ -24,12 +24,12 @@ internal sealed class MountType : IResourceType
 
     public ResourceDescriptor Descriptor => ResourceDescriptor.For<MountSettings>();
 
-    public IResource Create(HoldContext hold)
+    public IResource Create(RunContext run)
     {
-        var settings = MountSettings.Parse(hold.Record.Settings);
+        var settings = MountSettings.Parse(run.Record.Settings);
         return MountTable.IsWithin(_directory, settings.At)
             ? throw new ResourceException($"the mount point {settings.At} contains the keeper's directory; choose another mount point")
-            : new MountResource(settings, hold, _directory, _children, _calls);
+            : new MountResource(settings, run, _directory, _children, _calls);
     }
 
     public async Task<IReadOnlyDictionary<string, ScannedState>> ScanAsync(IReadOnlyList<KeeperCommand.AddScanTarget> targets)
@@ -44,8 +44,8 @@ internal sealed class MountType : IResourceType
     {
         var settings = MountSettings.Parse(target.Settings);
         if (settings.Kind == MountKind.Share)
-            return new(target.Name, true, () => LacksNfsHelper(settings) ? PrerequisiteFault.ProgramMissing : null);
-        return target.StartsAfterOthers ? null : new(target.Name, true, () => IsMissing(settings) ? PrerequisiteFault.DeviceMissing : null);
+            return new(target.Name, true, () => LacksNfsHelper(settings) ? NotReadyCause.ProgramMissing : null);
+        return target.StartsAfterOthers ? null : new(target.Name, true, () => IsMissing(settings) ? NotReadyCause.DeviceMissing : null);
     }
 
     /// <summary>The kernel mounts NFS without the helper program only if it is given the server's address.</summary>

@@ -7,7 +7,7 @@ namespace Membership.Keeper.Mounts;
 /// <summary>Starts a mount resource: adopts the mount if it is already there, and otherwise checks and mounts the file system.</summary>
 /// <param name="keeperDirectory">The keeper's runtime directory, whose file system no resource may unmount.</param>
 internal sealed class Mounter(
-    MountSettings settings, HoldContext hold, MountClaimFile claims, MountCommandRunner commands, BlockingCalls calls,
+    MountSettings settings, RunContext run, MountClaimFile claims, MountCommandRunner commands, BlockingCalls calls,
     string keeperDirectory)
 {
     /// <summary>The exit code of <c>fsck</c> is a set of bits. Those below this one report repairs.</summary>
@@ -16,11 +16,11 @@ internal sealed class Mounter(
     /// <summary>How much of the output of <c>fsck</c> is logged, in characters. It fits into an empty pipe.</summary>
     private const int LoggedOutputLengthMax = 16_000;
 
-    private readonly long _startedAt = hold.Time.GetTimestamp();
+    private readonly long _startedAt = run.Time.GetTimestamp();
 
     /// <summary>The remainder of the start timeout, rounded up so that it reads well in messages.</summary>
     private TimeSpan Remaining => TimeSpan.FromSeconds(
-        Math.Max(0, Math.Ceiling((settings.StartTimeout - hold.Time.GetElapsedTime(_startedAt)).TotalSeconds * 10) / 10));
+        Math.Max(0, Math.Ceiling((settings.StartTimeout - run.Time.GetElapsedTime(_startedAt)).TotalSeconds * 10) / 10));
 
     private string[] TypeArguments => settings.EffectiveType is { } type ? ["-t", type] : [];
 
@@ -40,7 +40,7 @@ internal sealed class Mounter(
                 throw new ResourceException(
                     $"cannot mount {settings.Device}: {MountCheck.Describe(existing)} is already mounted at {settings.At}; unmount it");
             claims.Save(new MountClaim(source, existing));
-            hold.Log($"{settings.Device} is already mounted at {settings.At}; the cluster now manages it and will also unmount it");
+            run.Log($"{settings.Device} is already mounted at {settings.At}; the cluster now manages it and will also unmount it");
             return;
         }
 
@@ -91,15 +91,15 @@ internal sealed class Mounter(
         if (result.Exit is null) throw new ResourceException($"cannot check {settings.Device}: {result.Summary}; raise start_timeout");
         if (result.Exit?.ExitCode is not < FsckErrorsLeft)
             throw new ResourceException($"the file system on {settings.Device} failed its check; run fsck {disk.Path} by hand. {result}");
-        if (!result.IsSuccess) hold.Log($"fsck repaired the file system on {settings.Device}; the resource's log has the details");
+        if (!result.IsSuccess) run.Log($"fsck repaired the file system on {settings.Device}; the resource's log has the details");
     }
 
     private void WriteToResourceLog(string text)
     {
-        using var log = hold.OpenOutput();
+        using var log = run.OpenOutput();
         var pipe = FileCalls.Open(log.Path, FileCalls.WriteOnly | FileCalls.Nonblocking | FileCalls.CloseOnExec, 0);
         if (pipe < 0 || !FileCalls.TryWrite(pipe, Encoding.UTF8.GetBytes(text)))
-            hold.Log($"cannot log the output of fsck: {Libc.Describe(Libc.Errno)}");
+            run.Log($"cannot log the output of fsck: {Libc.Describe(Libc.Errno)}");
         if (pipe >= 0) _ = Libc.Close(pipe);
     }
 

@@ -8,9 +8,9 @@ namespace Membership.Keeper.Mounts;
 /// Stops a mount resource. It works in rounds: each unmounts what it can, and signals the processes that are in the way. The resource has
 /// stopped when its mounts and its commands are gone, and its block device opens with O_EXCL.
 /// </summary>
-/// <param name="claim">The file system that may be unmounted, or null if the hold has not touched one.</param>
-/// <param name="disk">The block device that must be unused in the end, whether or not the hold has mounted it.</param>
-/// <param name="family">The processes that the hold's commands have left.</param>
+/// <param name="claim">The file system that may be unmounted, or null if the run has not touched one.</param>
+/// <param name="disk">The block device that must be unused in the end, whether or not the run has mounted it.</param>
+/// <param name="family">The processes that the run's commands have left.</param>
 internal sealed class Unmounter(
     MountSettings settings, MountClaim? claim, BlockDevice? disk, MountCommandRunner commands, ProcessFamily family, BlockingCalls calls,
     Action<string> log, TimeProvider time)

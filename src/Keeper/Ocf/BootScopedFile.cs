@@ -17,7 +17,7 @@ internal sealed class BootScopedFile<T>(string path, Func<JsonTypeInfo<BootScope
         try
         {
             return File.Exists(path) && JsonSerializer.Deserialize(File.ReadAllBytes(path), getType()) is { } file
-                && file.Boot == HoldFile.CurrentBootId
+                && file.Boot == RunFile.CurrentBootId
                 ? file.Content
                 : null;
         }
@@ -33,7 +33,7 @@ internal sealed class BootScopedFile<T>(string path, Func<JsonTypeInfo<BootScope
     {
         try
         {
-            var bytes = JsonSerializer.SerializeToUtf8Bytes(new BootScoped<T>(HoldFile.CurrentBootId, content), getType());
+            var bytes = JsonSerializer.SerializeToUtf8Bytes(new BootScoped<T>(RunFile.CurrentBootId, content), getType());
             new AtomicFile(path, Durability.ProcessCrash).Write(bytes);
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)

@@ -5,20 +5,20 @@ using Membership.Linux;
 
 namespace Membership.Keeper.Ocf;
 
-/// <summary>Runs the actions of one hold, one at a time, in the hold's cgroup and with their output in the resource's log.</summary>
+/// <summary>Runs the actions of one run, one at a time, in the run's cgroup and with their output in the resource's log.</summary>
 /// <remarks>
 /// A file records that the resource may be active, and which start or stop action was begun last. The next keeper thus neither stops a
 /// resource that was never started, nor runs an action concurrently with one that its predecessor began.
 /// </remarks>
 /// <param name="recordPath">The path of that file.</param>
-internal sealed class OcfActionRunner(OcfAgent agent, HoldContext hold, string recordPath, ChildProcesses children) : IDisposable
+internal sealed class OcfActionRunner(OcfAgent agent, RunContext run, string recordPath, ChildProcesses children) : IDisposable
 {
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(50);
 
-    private readonly ControlGroup? _cgroup = ControlGroup.Find(hold.Record.Group);
+    private readonly ControlGroup? _cgroup = ControlGroup.Find(run.Record.Group);
     private ServiceOutput? _output;
 
-    /// <summary>Whether this or an earlier keeper has called <see cref="RecordActive"/> for the hold.</summary>
+    /// <summary>Whether this or an earlier keeper has called <see cref="RecordActive"/> for the run.</summary>
     public bool IsRecordedActive => File.Exists(recordPath);
 
     /// <exception cref="ResourceException">The file cannot be written.</exception>
@@ -34,12 +34,12 @@ internal sealed class OcfActionRunner(OcfAgent agent, HoldContext hold, string r
         }
     }
 
-    /// <summary>Begins to log the output of the hold's processes, if that has not happened yet.</summary>
+    /// <summary>Begins to log the output of the run's processes, if that has not happened yet.</summary>
     /// <exception cref="ResourceException">The pipe cannot be opened.</exception>
     public ResourceOutputPipe OpenOutput()
     {
         if (_output is not null) return _output.LogPipe;
-        var pipe = hold.OpenOutput();
+        var pipe = run.OpenOutput();
         pipe.FilterLines(agent.Output.ReadLine);
         _output = new ServiceOutput(pipe);
         return pipe;
@@ -58,7 +58,7 @@ internal sealed class OcfActionRunner(OcfAgent agent, HoldContext hold, string r
         ExitStatus? exit = null;
         try
         {
-            exit = await ended.WaitAsync(action.Timeout, hold.Time, cancellationToken);
+            exit = await ended.WaitAsync(action.Timeout, run.Time, cancellationToken);
         }
         catch (Exception e) when (e is TimeoutException or OperationCanceledException)
         {
@@ -77,16 +77,16 @@ internal sealed class OcfActionRunner(OcfAgent agent, HoldContext hold, string r
             || !int.TryParse(id, CultureInfo.InvariantCulture, out var processId)
             || !ulong.TryParse(start, CultureInfo.InvariantCulture, out var startTime))
             return;
-        var since = hold.Time.GetTimestamp();
+        var since = run.Time.GetTimestamp();
         while (ProcessEntry.Read(processId) is { IsZombie: false } entry && entry.Key.Start == startTime)
         {
-            if (cancellationToken.IsCancellationRequested || hold.Time.GetElapsedTime(since) >= timeout)
+            if (cancellationToken.IsCancellationRequested || run.Time.GetElapsedTime(since) >= timeout)
             {
                 _ = ProcessCalls.Kill(-processId, ProcessCalls.SignalKill);
                 return;
             }
 
-            await Task.Delay(PollInterval, hold.Time, CancellationToken.None);
+            await Task.Delay(PollInterval, run.Time, CancellationToken.None);
         }
     }
 
@@ -106,7 +106,7 @@ internal sealed class OcfActionRunner(OcfAgent agent, HoldContext hold, string r
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            hold.Log($"cannot write {recordPath}, so a restarted keeper would not wait for the current action: {e.Message}");
+            run.Log($"cannot write {recordPath}, so a restarted keeper would not wait for the current action: {e.Message}");
         }
     }
 }

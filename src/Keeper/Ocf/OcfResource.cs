@@ -9,11 +9,11 @@ using Membership.Settings.Agents;
 
 namespace Membership.Keeper.Ocf;
 
-/// <summary>One hold of a resource that an OCF agent starts, monitors and stops.</summary>
+/// <summary>One run of a resource that an OCF agent starts, monitors and stops.</summary>
 [SuppressMessage("Design", "CA1001", Justification = "The cancellation token sources have no timer. StopAsync disposes the runner.")]
 internal sealed class OcfResource : IResource
 {
-    private readonly HoldContext _hold;
+    private readonly RunContext _run;
     private readonly OcfSettings _settings;
     private readonly OcfNodeState _node;
     private readonly OcfMetadataCache _metadata;
@@ -39,7 +39,7 @@ internal sealed class OcfResource : IResource
 
     /// <exception cref="ResourceException">The settings are invalid.</exception>
     public OcfResource(
-        HoldContext hold,
+        RunContext run,
         OcfNodeState node,
         OcfMetadataCache metadata,
         ShimServer shims,
@@ -47,17 +47,17 @@ internal sealed class OcfResource : IResource
         FileSystemIdentifier fileSystems)
     {
         _fileSystems = fileSystems;
-        (_hold, _settings, _node, _metadata, _shims) = (hold, OcfSettingsRules.Parse(hold.Record.Settings), node, metadata, shims);
-        (_cgroup, _times) = (ControlGroup.Find(hold.Record.Group), _settings.ResolveTimes(null));
-        _agent = new OcfAgent(hold.Record.Name, _settings, hold.MarkerVariable, node);
-        _actions = new OcfActionRunner(_agent, hold, Path.Combine(node.Directory, $"{hold.Record.Hold}.action"), children);
-        _family = new ProcessFamily(hold.MarkerVariable, leader: null, _cgroup, _hold.Time);
-        _stopper = new OcfStopper(_actions, _family, _settings.TrustStop, _hold.Time, _killRequested.Token);
+        (_run, _settings, _node, _metadata, _shims) = (run, OcfSettingsRules.Parse(run.Record.Settings), node, metadata, shims);
+        (_cgroup, _times) = (ControlGroup.Find(run.Record.Group), _settings.ResolveTimes(null));
+        _agent = new OcfAgent(run.Record.Name, _settings, run.MarkerVariable, node);
+        _actions = new OcfActionRunner(_agent, run, Path.Combine(node.Directory, $"{run.Record.StartNumber}.action"), children);
+        _family = new ProcessFamily(run.MarkerVariable, leader: null, _cgroup, _run.Time);
+        _stopper = new OcfStopper(_actions, _family, _settings.TrustStop, _run.Time, _killRequested.Token);
         // Registered now, because the server also answers the calls that were made while no keeper was running.
         shims.Register(
-            hold.MarkerVariable,
+            run.MarkerVariable,
             new ShimCaller(
-                hold.Record.Name, _agent, () => _leaseEnded.IsCancellationRequested, ReportFailure: command => _failureRequest = command));
+                run.Record.Name, _agent, () => _leaseEnded.IsCancellationRequested, ReportFailure: command => _failureRequest = command));
     }
 
     public TimeSpan? HealthCheckInterval => _times.CheckInterval;
@@ -87,7 +87,7 @@ internal sealed class OcfResource : IResource
     public bool ResolvesClaims => true;
 
     public async Task<IReadOnlyList<ResourceClaim>> ResolveClaimsAsync(CancellationToken cancellationToken) =>
-        _settings.FindEquivalentMount() is { } mount ? await _fileSystems.ResolveAsync(mount, _hold, cancellationToken)
+        _settings.FindEquivalentMount() is { } mount ? await _fileSystems.ResolveAsync(mount, _run, cancellationToken)
         : _agent.MayBeInstalled && await _metadata.GetAsync(_agent, cancellationToken) is ({ } metadata, _)
             ? OcfClaims.List(_settings, metadata)
         : [];
@@ -102,13 +102,13 @@ internal sealed class OcfResource : IResource
         var secretError = _agent.ReadSecrets();
         // Probe before refusing anything: a failed start reports the resource as stopped, which must be true.
         var probe = await ProbeAsync(cancellationToken);
-        if (_node.TrustedStops.Remove(_hold.Record.Name) && _settings.TrustStop && probe.IsRunning) _mayBeActive = false;
+        if (_node.TrustedStops.Remove(_run.Record.Name) && _settings.TrustStop && probe.IsRunning) _mayBeActive = false;
         _isOwn = probe.IsRunning || probe.IsPrimary;
         if (_mayBeActive)
         {
             _actions.RecordActive();
             if (!probe.IsRunning) throw new ResourceException($"{Subject} found the resource in a failed or unknown state: {probe}");
-            _hold.Log($"{Subject} reports that the resource is already running; the cluster now manages it and will also stop it");
+            _run.Log($"{Subject} reports that the resource is already running; the cluster now manages it and will also stop it");
             return;
         }
 
@@ -127,7 +127,7 @@ internal sealed class OcfResource : IResource
 
     public void Adopt(ProcessKey? mainProcess)
     {
-        _isOwn = _mayBeActive = _hold.Record.State is HeldState.Running || _actions.IsRecordedActive;
+        _isOwn = _mayBeActive = _run.Record.State is RunState.Running || _actions.IsRecordedActive;
         _starting = TakeOverAsync();
     }
 
@@ -137,7 +137,7 @@ internal sealed class OcfResource : IResource
         _ = _agent.ReadSecrets();
         var result = LastMonitor = await _actions.RunAsync(
             new OcfAction("monitor", _times.CheckTimeout, _times.CheckInterval, _settings.CheckLevel), cancellationToken);
-        if (result.IsDegraded != _isDegraded && result.IsRunning) _hold.Log($"{Subject}: {result}");
+        if (result.IsDegraded != _isDegraded && result.IsRunning) _run.Log($"{Subject}: {result}");
         _isDegraded = result.IsDegraded;
         if (result.IsRunning) (_mayBeActive, _isOwn) = (true, true);
         if (Interlocked.Exchange(ref _failureRequest, null) is { } command)
@@ -169,14 +169,14 @@ internal sealed class OcfResource : IResource
     }
 
     public Task<string> ReadFailureDetailsAsync() =>
-        Task.FromResult(_node.Warnings.Find(_hold.Record.Name, OcfWarnings.RefusedCommand) is { } warning ? $"; {warning.Text}" : "");
+        Task.FromResult(_node.Warnings.Find(_run.Record.Name, OcfWarnings.RefusedCommand) is { } warning ? $"; {warning.Text}" : "");
 
     public void Resume() => ProcessFamily.Signal(_cgroup?.ListProcessKeys() ?? [], ProcessCalls.SignalContinue);
 
     public async Task StopAsync(TimeSpan timeout)
     {
         _isStopping = true;
-        await Task.WhenAny(_starting, Task.Delay(ChooseStopTimeout(timeout), _hold.Time));
+        await Task.WhenAny(_starting, Task.Delay(ChooseStopTimeout(timeout), _run.Time));
         await _abortStart.CancelAsync();
         await Task.WhenAny(_starting);
         _ = _agent.ReadSecrets();
@@ -184,7 +184,7 @@ internal sealed class OcfResource : IResource
         if (_mayBeActive)
         {
             if (await _stopper.StopAsync(ChooseStopTimeout(timeout), _times.CheckTimeout) is { } doubt) throw DescribeFailedStop(doubt);
-            if (_settings.TrustStop) _node.TrustedStops.Add(_hold.Record.Name);
+            if (_settings.TrustStop) _node.TrustedStops.Add(_run.Record.Name);
         }
         else
         {
@@ -194,13 +194,13 @@ internal sealed class OcfResource : IResource
 
         Unregister();
         // The node may have left the cluster, and must not rejoin with outdated attributes.
-        if (_leaseEnded.IsCancellationRequested) _node.Attributes.RemoveWrittenBy(_hold.Record.Name);
+        if (_leaseEnded.IsCancellationRequested) _node.Attributes.RemoveWrittenBy(_run.Record.Name);
         _actions.Dispose();
     }
 
     public Task AbandonAsync()
     {
-        if (_stopper.WasContradicted) _node.TrustedStops.Add(_hold.Record.Name);
+        if (_stopper.WasContradicted) _node.TrustedStops.Add(_run.Record.Name);
         Unregister();
         if (_family.ListRunning().Count == 0) _actions.Dispose();
         return Task.CompletedTask;
@@ -212,7 +212,7 @@ internal sealed class OcfResource : IResource
         // Cancel asynchronously, so that continuations do not run on the lease monitor's thread.
         Task.WhenAll(_leaseEnded.CancelAsync(), _abortStart.CancelAsync()).LogOnFailure("cancelling the start of an OCF resource");
         // No other node starts an exclusive resource before this one is fenced or reports the stop, so the agent gets its stop timeout.
-        if (_hold.IsExclusive()) return;
+        if (_run.IsExclusive()) return;
         _killRequested.CancelAsync().LogOnFailure("killing an OCF resource");
         ProcessFamily.Signal(_cgroup?.ListProcessKeys() ?? [], ProcessCalls.SignalKill);
     }
@@ -222,21 +222,22 @@ internal sealed class OcfResource : IResource
     /// agent's advice. Any other value comes from a changed configuration or from <c>kill_after</c>.
     /// </summary>
     private TimeSpan ChooseStopTimeout(TimeSpan requested) =>
-        requested == TimeSpan.Zero || requested == TimeSpan.FromMilliseconds(_hold.Record.StopTimeoutMs) ? _times.StopTimeout : requested;
+        requested == TimeSpan.Zero || requested == TimeSpan.FromMilliseconds(_run.Record.StopTimeoutMs) ? _times.StopTimeout : requested;
 
     private Exception DescribeFailedStop(string doubt)
     {
         var reason = $"the stop failed, so the resource may still be active: {Subject}: {doubt}";
         return !_isOwn ? new StopException(StopObstacle.Foreign, reason)
             : _stopper.WasContradicted
-                ? new StopException(StopObstacle.SurvivesFencing, $"{reason}; if this agent always does that, set trust_stop: true, then confirm this stop")
+                ? new StopException(
+                    StopObstacle.SurvivesFencing, $"{reason}; if this agent always does that, set trust_stop: true, then confirm this stop")
             : new ResourceException(reason);
     }
 
     private void Unregister()
     {
-        _shims.Unregister(_hold.MarkerVariable);
-        _node.Warnings.Remove(_hold.Record.Name, OcfWarnings.RefusedCommand);
+        _shims.Unregister(_run.MarkerVariable);
+        _node.Warnings.Remove(_run.Record.Name, OcfWarnings.RefusedCommand);
     }
 
     private void UseMetadata(AgentMetadata? metadata) => (_agentMetadata, _times) = (metadata, _settings.ResolveTimes(metadata));
@@ -248,7 +249,7 @@ internal sealed class OcfResource : IResource
         return probe;
     }
 
-    /// <summary>Finds a running copy that this hold was meant to adopt, when the stop has overtaken the start.</summary>
+    /// <summary>Finds a running copy that this run was meant to adopt, when the stop has overtaken the start.</summary>
     private async Task ProbeBeforeStopAsync()
     {
         if (!_agent.MayBeInstalled) return;
@@ -260,7 +261,7 @@ internal sealed class OcfResource : IResource
         }
         catch (ResourceException e)
         {
-            _hold.Log($"the resource was never started, and {Subject} cannot be run to look for another copy: {e.Message}");
+            _run.Log($"the resource was never started, and {Subject} cannot be run to look for another copy: {e.Message}");
         }
     }
 
@@ -290,10 +291,10 @@ internal sealed class OcfResource : IResource
         }
         catch (ResourceException e)
         {
-            _hold.Log($"{Subject} was adopted with default timeouts: {e.Message}");
+            _run.Log($"{Subject} was adopted with default timeouts: {e.Message}");
         }
 
-        var isStopping = _hold.Record.State is HeldState.Stopping;
+        var isStopping = _run.Record.State is RunState.Stopping;
         await _actions.WaitForInheritedActionAsync(
             isStopping ? _times.StopTimeout : _times.StartTimeout, isStopping ? _killRequested.Token : _abortStart.Token);
     }

@@ -8,12 +8,12 @@ using Membership.Linux;
 namespace Membership.Keeper.Ocf;
 
 /// <summary>
-/// One hold of a copy of an OCF agent with roles. It adds promote, demote and notify, and runs all actions one at a time.
+/// One run of a copy of an OCF agent with roles. It adds promote, demote and notify, and runs all actions one at a time.
 /// </summary>
 [SuppressMessage("Design", "CA1001", Justification = "The semaphore has no wait handle, and the token source has no timer.")]
 internal sealed class OcfRoleCopy : IResource, IRoleCopy
 {
-    private readonly HoldContext _hold;
+    private readonly RunContext _run;
     private readonly OcfResource _copy;
     private readonly OcfNodeState _node;
     private readonly CopyRegistry _registry;
@@ -21,22 +21,22 @@ internal sealed class OcfRoleCopy : IResource, IRoleCopy
     private readonly string _name;
     private readonly SemaphoreSlim _turn = new(1);
     private readonly CancellationTokenSource _leaseEnded = new();
-    private volatile RoleHold? _role;
+    private volatile RoleRun? _role;
     private volatile bool _mayBePrimary;
     private volatile string? _stoppedBecause;
 
-    /// <param name="createCopy">Creates the plain resource for a hold.</param>
-    public OcfRoleCopy(HoldContext hold, Func<HoldContext, OcfResource> createCopy, OcfNodeState node, CopyRegistry registry)
+    /// <param name="createCopy">Creates the plain resource for a run.</param>
+    public OcfRoleCopy(RunContext run, Func<RunContext, OcfResource> createCopy, OcfNodeState node, CopyRegistry registry)
     {
         // An exclusive primary gets its demote and stop actions when the lease expires, instead of being killed.
-        _copy = createCopy(hold with { IsExclusive = () => _role is { IsExclusive: true } });
-        (_hold, _node, _registry, _name) = (hold, node, registry, CopyRegistry.GetResourceName(hold.Record.Name));
-        _status = new CopyStatusPublisher(_name, Hold, () => registry.Publish(this), hold.Time);
-        _mayBePrimary = hold.Record.State is not HeldState.Starting;
+        _copy = createCopy(run with { IsExclusive = () => _role is { IsExclusive: true } });
+        (_run, _node, _registry, _name) = (run, node, registry, CopyRegistry.GetResourceName(run.Record.Name));
+        _status = new CopyStatusPublisher(_name, StartNumber, () => registry.Publish(this), run.Time);
+        _mayBePrimary = run.Record.State is not RunState.Starting;
         if (_mayBePrimary) registry.Add(_name, this);
     }
 
-    public ulong Hold => _hold.Record.Hold;
+    public ulong StartNumber => _run.Record.StartNumber;
 
     public KeeperEvent.CopyObserved? Status => _status.Published;
 
@@ -75,7 +75,7 @@ internal sealed class OcfRoleCopy : IResource, IRoleCopy
         if (_role is { Opened.Task.IsCompleted: true } role && result.Health != Health.NoResponse)
             role.Condition.Set(
                 result.Health != Health.Healthy ? result.Message : isPrimary ? null : "the agent reports that it is no longer the primary");
-        if (_role is null && isPrimary && result.Health == Health.Healthy && !_hold.Maintenance.IsSet && await DemoteAsync() is { } error)
+        if (_role is null && isPrimary && result.Health == Health.Healthy && !_run.Hold.IsSet && await DemoteAsync() is { } error)
             return new HealthCheckResult(Health.Exited, $"the agent runs as primary without the role, and {error}");
         Publish();
         return result;
@@ -118,7 +118,7 @@ internal sealed class OcfRoleCopy : IResource, IRoleCopy
     public void ForceStop()
     {
         _copy.ForceStop();
-        _leaseEnded.CancelAsync().LogOnFailure($"cancelling the actions of {_hold.Record.Name}");
+        _leaseEnded.CancelAsync().LogOnFailure($"cancelling the actions of {_run.Record.Name}");
         _node.Durable.Abandon(_name);
     }
 
@@ -126,10 +126,10 @@ internal sealed class OcfRoleCopy : IResource, IRoleCopy
     {
         _status.OnAccepted(order.Number);
         // Fatal: all copies would wait for ever.
-        Task.Run(() => NotifyAsync(order)).StopProcessOnFailure($"notifying {_hold.Record.Name}");
+        Task.Run(() => NotifyAsync(order)).StopProcessOnFailure($"notifying {_run.Record.Name}");
     }
 
-    public Task BeginRoleAsync(RoleHold role, CancellationToken cancellationToken) => InTurnAsync(async () =>
+    public Task BeginRoleAsync(RoleRun role, CancellationToken cancellationToken) => InTurnAsync(async () =>
     {
         if (_stoppedBecause is { } cause) throw new ResourceException(cause);
         (_role, _mayBePrimary, _copy.IsPrimary) = (role, true, true);
@@ -142,14 +142,14 @@ internal sealed class OcfRoleCopy : IResource, IRoleCopy
         return true;
     }, cancellationToken);
 
-    public void AdoptRole(RoleHold role)
+    public void AdoptRole(RoleRun role)
     {
         (_role, _copy.IsPrimary) = (role, true);
         if (!role.WasRunning) role.Fail("the keeper was restarted during the promotion");
     }
 
     /// <summary>If the demotion fails, the copy is stopped instead, and then restarted by the cluster.</summary>
-    public Task EndRoleAsync(RoleHold role, TimeSpan timeout) => InTurnAsync(async () =>
+    public Task EndRoleAsync(RoleRun role, TimeSpan timeout) => InTurnAsync(async () =>
     {
         var wasKilled = _leaseEnded.IsCancellationRequested && !role.IsExclusive;
         if (_stoppedBecause is null && _mayBePrimary && (wasKilled ? "the lease expired" : await DemoteAsync()) is { } error)
@@ -207,11 +207,11 @@ internal sealed class OcfRoleCopy : IResource, IRoleCopy
                 async () =>
                     _stoppedBecause is null ? await _copy.RunRoleActionAsync("notify", order.Notification, _leaseEnded.Token) : null,
                 _leaseEnded.Token);
-            if (result is { Code: not (OcfExitCode.Success or OcfExitCode.Unimplemented) }) _hold.Log(result.ToString());
+            if (result is { Code: not (OcfExitCode.Success or OcfExitCode.Unimplemented) }) _run.Log(result.ToString());
         }
         catch (Exception e) when (e is ResourceException or OperationCanceledException)
         {
-            _hold.Log($"the agent was not notified: {e.Message}");
+            _run.Log($"the agent was not notified: {e.Message}");
         }
 
         _status.OnEnded(order.Number);
@@ -229,7 +229,7 @@ internal sealed class OcfRoleCopy : IResource, IRoleCopy
             var number => int.TryParse(number, CultureInfo.InvariantCulture, out var value) ? value : null,
         };
         var isPrimary = _role is { Opened.Task.IsCompleted: true };
-        _status.Publish(new CopyObservation(isPrimary ? CopyActivity.Primary : CopyActivity.Idle, IsUsable: true, Score: score));
+        _status.Publish(new CopyObservation(isPrimary ? CopyState.Primary : CopyState.Idle, IsUsable: true, Score: score));
     }
 
     private async Task<T> InTurnAsync<T>(Func<Task<T>> work, CancellationToken cancellationToken)

@@ -4,7 +4,7 @@ using Membership.Linux;
 namespace Membership.Keeper.Ocf;
 
 /// <summary>
-/// Stops an OCF resource: the stop action succeeds, then no process of the hold is left, and then a probe does not report "running". The
+/// Stops an OCF resource: the stop action succeeds, then no process of the run is left, and then a probe does not report "running". The
 /// probe comes last, because a hung child of the start action could otherwise complete its work after it.
 /// </summary>
 /// <param name="trustsStop">Omits the probe.</param>
@@ -49,7 +49,7 @@ internal sealed class OcfStopper(
         return await TryStopAsync(timeout, probeTimeout, static () => true);
     }
 
-    /// <summary>Kills the hold's processes and waits until they have exited.</summary>
+    /// <summary>Kills the run's processes and waits until they have exited.</summary>
     public Task KillAsync() => family.TerminateAsync(sendSigterm: false, static () => true, static () => { });
 
     private async Task<string?> TryStopAsync(TimeSpan timeout, TimeSpan probeTimeout, Func<bool> mustKill)

@@ -31,18 +31,18 @@ internal sealed class OcfType : IResourceType
 
     public ResourceDescriptor Descriptor => ResourceDescriptor.For<OcfSettings>();
 
-    public IResource Create(HoldContext hold) =>
-        !OcfSettingsRules.Parse(hold.Record.Settings).Roles ? CreatePlain(hold)
-        : CopyRegistry.IsCopy(hold.Record.Name) ? new OcfRoleCopy(hold, CreatePlain, _node, _copies)
-        : new RoleHold(hold, _copies);
+    public IResource Create(RunContext run) =>
+        !OcfSettingsRules.Parse(run.Record.Settings).Roles ? CreatePlain(run)
+        : CopyRegistry.IsCopy(run.Record.Name) ? new OcfRoleCopy(run, CreatePlain, _node, _copies)
+        : new RoleRun(run, _copies);
 
     public Task<IReadOnlyDictionary<string, ScannedState>> ScanAsync(IReadOnlyList<KeeperCommand.AddScanTarget> targets) =>
         _scanner.ScanAsync(targets);
 
     public PrerequisiteCheck? CreateReadinessCheck(KeeperCommand.AddReadinessTarget target) =>
         PrerequisiteChecker.CreateFileCheck(
-            target with { StartsAfterOthers = false }, PrerequisiteFault.AgentMissing,
+            target with { StartsAfterOthers = false }, NotReadyCause.AgentMissing,
             [OcfSettingsRules.Parse(target.Settings).GetAgentName().GetPath(OcfAgentName.Root)]);
 
-    private OcfResource CreatePlain(HoldContext hold) => new(hold, _node, _metadata, _shims, _children, _fileSystems);
+    private OcfResource CreatePlain(RunContext run) => new(run, _node, _metadata, _shims, _children, _fileSystems);
 }

@@ -139,7 +139,7 @@ internal sealed class KeptWal(
         }
         catch (OperationCanceledException)
         {
-            // The hold has ended. The next one continues.
+            // The run has ended. The next one continues.
         }
         catch (Exception e) when (e is ResourceException or IOException or UnauthorizedAccessException)
         {

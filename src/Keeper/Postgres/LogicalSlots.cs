@@ -16,12 +16,12 @@ internal sealed class LogicalSlots(DataDirectory data, PostgresServer server, Ma
     /// <summary>Adapts the server after an observation.</summary>
     public async Task MaintainAsync(CopyObservation observation, CancellationToken cancellationToken)
     {
-        if (observation is not { Activity: CopyActivity.Primary or CopyActivity.Following, DoCommitsWait: false }) return;
+        if (observation is not { Activity: CopyState.Primary or CopyState.Following, DoCommitsWait: false }) return;
         if (data.MajorVersion < FirstVersion) return;
         try
         {
             managed.SynchronizesSlots = await server.Connection.QueryAsync(["show wal_level"], cancellationToken) is [["logical"]];
-            if (!managed.SynchronizesSlots || observation.Activity != CopyActivity.Following) return;
+            if (!managed.SynchronizesSlots || observation.Activity != CopyState.Following) return;
             foreach (var row in await server.Connection.QueryAsync([DropOwnSlots], cancellationToken))
                 log($"dropped the logical slot {row[0]} from its time as the primary; the new primary's takes its place");
         }

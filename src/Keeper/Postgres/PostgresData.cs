@@ -7,7 +7,7 @@ namespace Membership.Keeper.Postgres;
 
 /// <summary>One node's copy of a <c>postgresql</c> resource. It starts as a standby that would acknowledge nothing.</summary>
 /// <exception cref="ResourceException">The settings are invalid.</exception>
-internal sealed class PostgresData(HoldContext hold, ChildProcesses children, Func<KeeperCommand.SetClusterState> getCluster)
+internal sealed class PostgresData(RunContext run, ChildProcesses children, Func<KeeperCommand.SetClusterState> getCluster)
     : IReplicatedData
 {
     /// <summary>No shutdown checkpoint is longer, even if it crosses into another segment. Nothing follows it.</summary>
@@ -18,7 +18,7 @@ internal sealed class PostgresData(HoldContext hold, ChildProcesses children, Fu
     private static readonly TimeSpan LimitsInterval = TimeSpan.FromSeconds(3);
     private static readonly TimeSpan StartRetryDelay = TimeSpan.FromSeconds(5);
 
-    private readonly PostgresParts _parts = new(hold, children);
+    private readonly PostgresParts _parts = new(run, children);
     private (string Error, long At)? _failedStart;
     private long _limitsComparedAt;
     private long? _archivingSince;   // a demoted server has shut down, except for its archiver
@@ -33,7 +33,7 @@ internal sealed class PostgresData(HoldContext hold, ChildProcesses children, Fu
 
     private PostgresObserver Observer => _parts.Observer;
 
-    private TimeSpan StopTimeout => TimeSpan.FromMilliseconds(hold.Record.StopTimeoutMs);
+    private TimeSpan StopTimeout => TimeSpan.FromMilliseconds(run.Record.StopTimeoutMs);
 
     private PostgresPrimary? Primary { get; set; }
 
@@ -43,12 +43,12 @@ internal sealed class PostgresData(HoldContext hold, ChildProcesses children, Fu
         _ = ScramVerifier.Create(Fencing.SecretFile.Read(_parts.Settings.SecretFile));
         if (Server.Find())
         {
-            hold.Log("PostgreSQL was started outside the cluster, and is restarted as a standby");
+            run.Log("PostgreSQL was started outside the cluster, and is restarted as a standby");
             await Server.StopAsync(StopTimeout);
         }
 
         if (Data.RenewIdentityIfStateWasLost())
-            hold.Log("the node has lost its state directory, so this data may be a restored backup; it no longer counts as in sync");
+            run.Log("the node has lost its state directory, so this data may be a restored backup; it no longer counts as in sync");
         await FindUnopenedDataAsync(cancellationToken);
     }
 
@@ -63,8 +63,8 @@ internal sealed class PostgresData(HoldContext hold, ChildProcesses children, Fu
     public async Task<CopyObservation> ObserveAsync(CancellationToken cancellationToken)
     {
         if (Server.IsKilled) throw new ResourceException("PostgreSQL has been killed, because it did not answer or the lease expired");
-        if (_archivingSince is { } since && Server.IsRunning && hold.Time.GetElapsedTime(since) < StopTimeout)
-            return Observer.Describe(CopyActivity.Idle, "the former primary is archiving its last WAL") with { IsUsable = true };
+        if (_archivingSince is { } since && Server.IsRunning && run.Time.GetElapsedTime(since) < StopTimeout)
+            return Observer.Describe(CopyState.Idle, "the former primary is archiving its last WAL") with { IsUsable = true };
         await EndArchivingAsync();
         await NoticeExitAsync();
         await _parts.Parameters.UpdateAsync(FindParameters(), cancellationToken);
@@ -74,14 +74,14 @@ internal sealed class PostgresData(HoldContext hold, ChildProcesses children, Fu
             return unusable;
         }
 
-        if (_unopened is { } end) return Observer.Describe(CopyActivity.Idle) with { IsUsable = true, Position = end };
+        if (_unopened is { } end) return Observer.Describe(CopyState.Idle) with { IsUsable = true, Position = end };
         if (Primary is null && await MustRestartForLimitsAsync(cancellationToken)) await _parts.StopServerAsync(StopTimeout);
         if (!Server.IsExpected) await TryStartAsync(cancellationToken);
         if (Server.IsReady) (_isStarting, _failedStart) = (false, null);
 
         // A start that fails again and again stays failed while it is retried.
-        if (_failedStart is var (error, at) && (!Server.IsExpected || hold.Time.GetElapsedTime(at) < 2 * StartRetryDelay))
-            return Observer.Describe(CopyActivity.Failed, error);
+        if (_failedStart is var (error, at) && (!Server.IsExpected || run.Time.GetElapsedTime(at) < 2 * StartRetryDelay))
+            return Observer.Describe(CopyState.Failed, error);
         var observation = await Observer.ObserveServerAsync(() => Primary ??= CreatePrimary(), cancellationToken);
         await _parts.Slots.MaintainAsync(observation, cancellationToken);
         if (Primary is null) _parts.Managed.Repair();
@@ -91,7 +91,7 @@ internal sealed class PostgresData(HoldContext hold, ChildProcesses children, Fu
 
     public async Task WaitForChangeAsync(CancellationToken cancellationToken)
     {
-        var pause = Task.Delay(Observer.IsChanging ? ChangingInterval : SteadyInterval, hold.Time, cancellationToken);
+        var pause = Task.Delay(Observer.IsChanging ? ChangingInterval : SteadyInterval, run.Time, cancellationToken);
         await (Server.Exited.IsCompleted ? pause : await Task.WhenAny(pause, Server.Exited));
     }
 
@@ -101,7 +101,7 @@ internal sealed class PostgresData(HoldContext hold, ChildProcesses children, Fu
         var target = replacement?.Staging ?? Data;
         if (replacement is not null)
         {
-            hold.Log($"creating a database in {Data.Path}");
+            run.Log($"creating a database in {Data.Path}");
             await _parts.Programs.RunAsync(
                 "initdb",
                 ["-D", target.Path, "--data-checksums", "--encoding=UTF8", "--locale=C.UTF-8", "--auth-local=peer",
@@ -112,7 +112,7 @@ internal sealed class PostgresData(HoldContext hold, ChildProcesses children, Fu
         if (target.Database == 0) throw new ResourceException($"{target.Path} is not a PostgreSQL data directory");
         target.WriteMarker(new CopyMarker(
             _parts.Settings.NodeId, target.Database, branch, CopyMarker.CreateIdentity(), target.ReadMarker() is { IsPromoting: true }));
-        replacement?.Commit(keepsForGood: false, hold.Time.GetUtcNow());
+        replacement?.Commit(keepsForGood: false, run.Time.GetUtcNow());
         _parts.Managed.Close();
     }
 
@@ -144,7 +144,7 @@ internal sealed class PostgresData(HoldContext hold, ChildProcesses children, Fu
             throw new ResourceException($"the address of node {primary} is not known");
         if (_archivingSince is not null) throw new ResourceException("the former primary is archiving its last WAL");
         (_unopened, _failedStart, _isStarting) = (null, null, !Server.IsReady);
-        return new PostgresFollower(_parts, new Upstream(_parts.Settings, addresses, _parts.Programs, hold.Time), report)
+        return new PostgresFollower(_parts, new Upstream(_parts.Settings, addresses, _parts.Programs, run.Time), report)
             .FollowAsync(action, branch, cancellationToken);
     }
 
@@ -165,7 +165,7 @@ internal sealed class PostgresData(HoldContext hold, ChildProcesses children, Fu
         }
 
         // The next primary must not wait for a slow archive.
-        var began = hold.Time.GetTimestamp();
+        var began = run.Time.GetTimestamp();
         if (wasPrimary && await Server.ShutDownExceptArchiverAsync(timeout)) _archivingSince = began;
         else if (_archivingSince is null) await _parts.StopServerAsync(wasPrimary ? TimeSpan.Zero : timeout);
         try
@@ -174,7 +174,7 @@ internal sealed class PostgresData(HoldContext hold, ChildProcesses children, Fu
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            hold.Log($"cannot mark the stopped primary as a standby, which its next start does: {e.Message}");
+            run.Log($"cannot mark the stopped primary as a standby, which its next start does: {e.Message}");
         }
     }
 
@@ -197,7 +197,7 @@ internal sealed class PostgresData(HoldContext hold, ChildProcesses children, Fu
     }
 
     private IReadOnlyDictionary<string, string>? FindParameters() =>
-        getCluster().Parameters?.GetValueOrDefault(CopyRegistry.GetResourceName(hold.Record.Name));
+        getCluster().Parameters?.GetValueOrDefault(CopyRegistry.GetResourceName(run.Record.Name));
 
     /// <summary>Adds the findings that do not come from the server.</summary>
     private CopyObservation AddProblems(CopyObservation observation)
@@ -211,7 +211,7 @@ internal sealed class PostgresData(HoldContext hold, ChildProcesses children, Fu
                 : observation;
     }
 
-    /// <summary>A server that does not start leaves the hold running, so that an operator can rebuild the copy.</summary>
+    /// <summary>A server that does not start leaves the run running, so that an operator can rebuild the copy.</summary>
     /// <exception cref="ResourceException">A server that had been working has exited.</exception>
     private async Task NoticeExitAsync()
     {
@@ -225,7 +225,7 @@ internal sealed class PostgresData(HoldContext hold, ChildProcesses children, Fu
 
     private async Task TryStartAsync(CancellationToken cancellationToken)
     {
-        if (_failedStart is var (_, at) && hold.Time.GetElapsedTime(at) < StartRetryDelay) return;
+        if (_failedStart is var (_, at) && run.Time.GetElapsedTime(at) < StartRetryDelay) return;
         try
         {
             _isStarting = true;
@@ -240,21 +240,21 @@ internal sealed class PostgresData(HoldContext hold, ChildProcesses children, Fu
 
     private void OnStartFailed(string error)
     {
-        if (error != _failedStart?.Error) hold.Log(error);
-        (_failedStart, Observer.IsCold) = ((error, hold.Time.GetTimestamp()), true);
+        if (error != _failedStart?.Error) run.Log(error);
+        (_failedStart, Observer.IsCold) = ((error, run.Time.GetTimestamp()), true);
     }
 
     private async Task<bool> MustRestartForLimitsAsync(CancellationToken cancellationToken)
     {
-        if (!Observer.IsPaused && hold.Time.GetElapsedTime(_limitsComparedAt) < LimitsInterval) return false;
+        if (!Observer.IsPaused && run.Time.GetElapsedTime(_limitsComparedAt) < LimitsInterval) return false;
         var limits = _parts.Limits;
-        _limitsComparedAt = hold.Time.GetTimestamp();
+        _limitsComparedAt = run.Time.GetTimestamp();
         try
         {
             var mustRestart = Observer.IsPaused
                 ? await limits.AreExceededAsync(Server.Connection, cancellationToken)
                 : Server is { RaisedLimits: [_, ..] raised, IsReady: true } && await limits.AreLoweredAsync(raised, cancellationToken);
-            if (mustRestart) hold.Log("restarting the standby, because the primary has changed a limit that a standby must match");
+            if (mustRestart) run.Log("restarting the standby, because the primary has changed a limit that a standby must match");
             return mustRestart;
         }
         catch (ResourceException)
@@ -273,6 +273,6 @@ internal sealed class PostgresData(HoldContext hold, ChildProcesses children, Fu
     }
 
     private PostgresPrimary CreatePrimary() => new(
-        _parts.Settings, Server, _parts.Managed, new PeerAccess(_parts.Settings, _parts.Files, Server, hold.Log, hold.Time),
-        () => CopyRegistry.ListPeers(getCluster(), hold.Record.Name), hold.Log, hold.Time);
+        _parts.Settings, Server, _parts.Managed, new PeerAccess(_parts.Settings, _parts.Files, Server, run.Log, run.Time),
+        () => CopyRegistry.ListPeers(getCluster(), run.Record.Name), run.Log, run.Time);
 }

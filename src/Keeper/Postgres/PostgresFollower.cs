@@ -34,7 +34,7 @@ internal sealed partial class PostgresFollower(PostgresParts parts, Upstream ups
 
             // A rewind also fails if the primary has gone, and then the data must stay.
             await upstream.ReadLogAsync(cancellationToken);
-            parts.Hold.Log($"a full copy is needed: {evidence}");
+            parts.Run.Log($"a full copy is needed: {evidence}");
         }
 
         if (action == CopyAction.Resume) throw new ResourceException($"cannot stream from the primary{Server.Log.ErrorSuffix}");
@@ -67,10 +67,10 @@ internal sealed partial class PostgresFollower(PostgresParts parts, Upstream ups
         while (!Server.IsReady)
         {
             var recovery = parts.Observer.ObserveRecovery();
-            if (recovery.Activity == CopyActivity.Failed) return recovery.Detail;
+            if (recovery.Activity == CopyState.Failed) return recovery.Detail;
             if (!Server.IsRunning) throw new ResourceException($"PostgreSQL does not start{Server.Log.ErrorSuffix}");
             report(recovery);
-            await Task.Delay(RecoveryPollInterval, parts.Hold.Time, cancellationToken);
+            await Task.Delay(RecoveryPollInterval, parts.Run.Time, cancellationToken);
         }
 
         var standby = StandbySnapshot.Parse(await Server.Connection.QueryAsync([StandbySnapshot.Query], cancellationToken));
@@ -130,15 +130,15 @@ internal sealed partial class PostgresFollower(PostgresParts parts, Upstream ups
         var marker = new CopyMarker(settings.NodeId, staging.Database, branch, CopyMarker.CreateIdentity());
         staging.WriteMarker(marker);
         staging.RequireStandby();
-        if (replacement.Commit(keepsOldData, parts.Hold.Time.GetUtcNow()) is [_, ..] kept)
-            parts.Hold.Log($"the earlier data is now in {string.Join(" and ", kept)}");
+        if (replacement.Commit(keepsOldData, parts.Run.Time.GetUtcNow()) is [_, ..] kept)
+            parts.Run.Log($"the earlier data is now in {string.Join(" and ", kept)}");
         if (await StreamAsync(marker, cancellationToken) is { } evidence)
             throw new ResourceException($"the new copy does not stream: {evidence}");
     }
 
     private Task<string> RunWithProgressAsync(string activity, string program, string[] arguments, CancellationToken cancellationToken)
     {
-        parts.Hold.Log(activity);
+        parts.Run.Log(activity);
         Report(activity, null);
         return parts.Programs.RunAsync(program, arguments, upstream.Connection, Timeout.InfiniteTimeSpan, cancellationToken, output =>
         {
@@ -148,7 +148,7 @@ internal sealed partial class PostgresFollower(PostgresParts parts, Upstream ups
     }
 
     private void Report(string activity, byte? progress) =>
-        report(parts.Observer.Describe(CopyActivity.Copying, activity) with { Progress = progress });
+        report(parts.Observer.Describe(CopyState.Copying, activity) with { Progress = progress });
 
     [GeneratedRegex(@"kB \((100|[0-9]{1,2})%\)")]
     private static partial Regex Percentage();

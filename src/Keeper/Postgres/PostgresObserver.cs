@@ -36,7 +36,7 @@ internal sealed class PostgresObserver(
     public bool HasGivenUp => _silentSince is { } since && time.GetElapsedTime(since).TotalMilliseconds >= settings.CheckTimeoutMs;
 
     /// <summary>Returns an observation with the marker's facts, of data that cannot be promoted.</summary>
-    public CopyObservation Describe(CopyActivity activity, string detail = "")
+    public CopyObservation Describe(CopyState activity, string detail = "")
     {
         var marker = data.ReadMarker();
         return new CopyObservation(
@@ -49,15 +49,15 @@ internal sealed class PostgresObserver(
     public CopyObservation? ObserveFiles()
     {
         IsChanging = false;
-        if (data.IsEmpty) return Describe(CopyActivity.Empty);
+        if (data.IsEmpty) return Describe(CopyState.Empty);
         if (data.Version is null || data.Database == 0)
-            return Describe(CopyActivity.Diverged, $"{data.Path} is not empty, but is not a complete PostgreSQL data directory");
+            return Describe(CopyState.Diverged, $"{data.Path} is not empty, but is not a complete PostgreSQL data directory");
         return data.ReadMarker() switch
         {
             { IsIncomplete: true } =>
-                Describe(CopyActivity.Failed, "a rewind was interrupted, so the copy needs a full copy of the primary"),
+                Describe(CopyState.Failed, "a rewind was interrupted, so the copy needs a full copy of the primary"),
             { Node: var node } when node != settings.NodeId =>
-                Describe(CopyActivity.Idle, "the data was copied from another node, and is replaced by a full copy of the primary"),
+                Describe(CopyState.Idle, "the data was copied from another node, and is replaced by a full copy of the primary"),
             _ => null,
         };
     }
@@ -68,17 +68,17 @@ internal sealed class PostgresObserver(
         var segment = server.FindReplayedSegment();
         if (_recovery is not var (known, since) || known != segment) _recovery = (segment, since = time.GetTimestamp());
         IsChanging = time.GetElapsedTime(since) < MissingSegmentWait;
-        return segment is null ? Describe(CopyActivity.Idle, "PostgreSQL is starting")
+        return segment is null ? Describe(CopyState.Idle, "PostgreSQL is starting")
             : IsChanging || data.Segments.Contains(segment)
-                ? Describe(CopyActivity.Idle, $"PostgreSQL is replaying the WAL segment {segment}")
-            : Describe(CopyActivity.Failed, $"PostgreSQL waits for the WAL segment {segment}, which this copy lacks");
+                ? Describe(CopyState.Idle, $"PostgreSQL is replaying the WAL segment {segment}")
+            : Describe(CopyState.Failed, $"PostgreSQL waits for the WAL segment {segment}, which this copy lacks");
     }
 
     /// <summary>A failed check is reported. Only a server that stays silent has failed.</summary>
     /// <exception cref="ResourceException">The server has not answered for the check timeout.</exception>
     public async Task<CopyObservation> ObserveServerAsync(Func<PostgresPrimary> getPrimary, CancellationToken cancellationToken)
     {
-        var wasPrimary = _lastAnswer is { Activity: CopyActivity.Primary };
+        var wasPrimary = _lastAnswer is { Activity: CopyState.Primary };
 
         // A cold copy without a position is waited for. Any other that cannot be promoted calls for an operator.
         if (!server.IsReady && !wasPrimary && !server.IsShuttingDown) return ObserveRecovery() with { IsCold = true };
@@ -95,7 +95,7 @@ internal sealed class PostgresObserver(
         var silence = await FindSilenceAsync(mustCheck: error is not null, cancellationToken);
         _silentSince = silence is null ? null : _silentSince ?? time.GetTimestamp();
         if (HasGivenUp) throw new ResourceException($"PostgreSQL does not answer: {silence}");
-        if (_lastAnswer is null || (silence is not null && !wasPrimary)) return Describe(CopyActivity.Idle, silence ?? error ?? "");
+        if (_lastAnswer is null || (silence is not null && !wasPrimary)) return Describe(CopyState.Idle, silence ?? error ?? "");
         if (silence is null && error is null) return _lastAnswer;
 
         // No answer does not mean that the primary is lost, or that its secondaries are.
@@ -108,7 +108,7 @@ internal sealed class PostgresObserver(
     public void OnPromoted()
     {
         (IsCold, _silentSince) = (false, null);
-        _lastAnswer = Describe(CopyActivity.Primary) with { IsUsable = true };
+        _lastAnswer = Describe(CopyState.Primary) with { IsUsable = true };
     }
 
     /// <summary>Forgets the answers of a server that has been stopped.</summary>
@@ -139,7 +139,7 @@ internal sealed class PostgresObserver(
         {
             NeedsAttention = true,
             Detail = observation.Detail.Length > 0 ? $"{observation.Detail}; {error.Text}" : error.Text,
-            IsUsable = observation.IsUsable && (observation.Activity == CopyActivity.Primary || !error.BlocksReload),
+            IsUsable = observation.IsUsable && (observation.Activity == CopyState.Primary || !error.BlocksReload),
         };
     }
 
@@ -147,7 +147,7 @@ internal sealed class PostgresObserver(
     {
         var senders = primary.Examine(rows) ?? throw new ResourceException("PostgreSQL changed its role during the query");
         IsCold = false;
-        var observation = await primary.ObserveAsync(Describe(CopyActivity.Primary), senders, cancellationToken);
+        var observation = await primary.ObserveAsync(Describe(CopyState.Primary), senders, cancellationToken);
         IsChanging = observation.Connected?.Any(static each => !each.IsCaughtUp) == true;
         return observation with
         {
@@ -166,7 +166,7 @@ internal sealed class PostgresObserver(
         var isAtEnd = !standby.IsStreaming && _replayedAllAt == standby.Replayed;
         IsChanging = (standby.IsStreaming ? IsCold : !isAtEnd) && !IsPaused;
         var detail = IsPaused ? "its replay is paused, so it serves old data and takes over slowly; run pg_wal_replay_resume()" : "";
-        return Describe(standby.IsStreaming ? CopyActivity.Following : CopyActivity.Idle, detail) with
+        return Describe(standby.IsStreaming ? CopyState.Following : CopyState.Idle, detail) with
         {
             IsUsable = true,
             NeedsAttention = IsPaused,

@@ -3,27 +3,27 @@ using Membership.Keeper.Resources;
 
 namespace Membership.Keeper.Postgres;
 
-/// <summary>The objects through which the keeper works on one copy. They last as long as its hold.</summary>
+/// <summary>The objects through which the keeper works on one copy. They last as long as its run.</summary>
 internal sealed class PostgresParts
 {
     /// <exception cref="ResourceException">The settings are invalid.</exception>
-    public PostgresParts(HoldContext hold, ChildProcesses children)
+    public PostgresParts(RunContext run, ChildProcesses children)
     {
-        (Hold, Settings) = (hold, PostgresSettings.Parse(hold.Record.Settings));
+        (Run, Settings) = (run, PostgresSettings.Parse(run.Record.Settings));
         Files = new OwnedFiles(Settings.User);
         Data = new DataDirectory(Settings.Data, Files, Settings.StateId);
-        Programs = new PostgresPrograms(Settings, Data, hold, children);
-        Server = new PostgresServer(Settings, Data, Files, Programs, hold, children);
+        Programs = new PostgresPrograms(Settings, Data, run, children);
+        Server = new PostgresServer(Settings, Data, Files, Programs, run, children);
         Limits = new StandbyLimits(Programs);
-        Parameters = new ClusterParameters(Programs, hold.Log, hold.Time);
+        Parameters = new ClusterParameters(Programs, run.Log, run.Time);
         Managed = new ManagedSettings(Settings, Data, Files, Server, Parameters);
-        Slots = new LogicalSlots(Data, Server, Managed, hold.Log);
+        Slots = new LogicalSlots(Data, Server, Managed, run.Log);
         Archive = new WalArchive(Data, Files, Programs);
-        Observer = new PostgresObserver(Settings, Data, Files, Server, hold.Time);
-        KeptWal = new KeptWal(hold.Record.Name, Data, Files, Archive, hold.Log, hold.Time);
+        Observer = new PostgresObserver(Settings, Data, Files, Server, run.Time);
+        KeptWal = new KeptWal(run.Record.Name, Data, Files, Archive, run.Log, run.Time);
     }
 
-    public HoldContext Hold { get; }
+    public RunContext Run { get; }
 
     public PostgresSettings Settings { get; }
 

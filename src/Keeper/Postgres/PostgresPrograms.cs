@@ -6,7 +6,7 @@ using Membership.Linux;
 namespace Membership.Keeper.Postgres;
 
 /// <summary>Finds PostgreSQL's programs, and runs them under the database's account in the copy's cgroup. Thread-safe.</summary>
-internal sealed class PostgresPrograms(PostgresSettings settings, DataDirectory data, HoldContext hold, ChildProcesses children)
+internal sealed class PostgresPrograms(PostgresSettings settings, DataDirectory data, RunContext run, ChildProcesses children)
 {
     private const string DebianRoot = "/usr/lib/postgresql";
 
@@ -16,7 +16,7 @@ internal sealed class PostgresPrograms(PostgresSettings settings, DataDirectory 
     private static readonly TimeSpan ReadTimeout = TimeSpan.FromSeconds(30);
 
     private readonly ProgramAccount _account = new(settings.User, group: null, environment: null);
-    private readonly ControlGroup? _cgroup = ControlGroup.Find(hold.Record.Group);
+    private readonly ControlGroup? _cgroup = ControlGroup.Find(run.Record.Group);
     private int _lastPipe;
 
     /// <summary>The file that includes all others: the keeper's, or the administrator's until that has been written.</summary>
@@ -25,7 +25,7 @@ internal sealed class PostgresPrograms(PostgresSettings settings, DataDirectory 
     /// <summary>Returns the request that runs a program.</summary>
     /// <exception cref="ResourceException">The program is not installed, or the account does not exist.</exception>
     public SpawnRequest CreateRequest(string program, IEnumerable<string> arguments, Dictionary<string, string>? environment = null) => new(
-        _account.Wrap([Find(program), .. arguments]), "/", ProgramEnvironment.Build(environment, hold.MarkerVariable), Group: _cgroup);
+        _account.Wrap([Find(program), .. arguments]), "/", ProgramEnvironment.Build(environment, run.MarkerVariable), Group: _cgroup);
 
     /// <summary>Returns the request that runs the server.</summary>
     /// <param name="log">The file to which the server appends its output, or null. Only the database's account opens it.</param>
@@ -91,7 +91,7 @@ internal sealed class PostgresPrograms(PostgresSettings settings, DataDirectory 
         string program, SpawnRequest request, TimeSpan timeout, Action<string>? onOutput, CancellationToken cancellationToken)
     {
         cancellationToken.ThrowIfCancellationRequested();
-        using var pipe = hold.OpenCommandOutput(
+        using var pipe = run.OpenCommandOutput(
             string.Create(CultureInfo.InvariantCulture, $"{program}-{Interlocked.Increment(ref _lastPipe)}"));
         pipe.OnOutput = onOutput;
         var (exit, output) = await pipe.RunAndEndGroupAsync(children, request, timeout, cancellationToken);

@@ -19,7 +19,7 @@ internal sealed class PostgresPromoter(PostgresParts parts, Action<CopyObservati
 
     private PostgresServer Server => parts.Server;
 
-    private TimeProvider Time => parts.Hold.Time;
+    private TimeProvider Time => parts.Run.Time;
 
     /// <summary>Opens a database that no cluster has opened yet. It keeps its timeline and its unlogged tables.</summary>
     public async Task OpenAsync(CancellationToken cancellationToken)
@@ -46,7 +46,7 @@ internal sealed class PostgresPromoter(PostgresParts parts, Action<CopyObservati
         await EndRecoveryAsync(cancellationToken);
         if (await Server.Connection.QueryAsync(["select pg_last_wal_replay_lsn()"], cancellationToken) is [[var end]])
         {
-            parts.Hold.Log($"promoted at {end}");
+            parts.Run.Log($"promoted at {end}");
             parts.KeptWal.OnPromoted(LogPositions.ParseLsn(end));
         }
 
@@ -62,7 +62,7 @@ internal sealed class PostgresPromoter(PostgresParts parts, Action<CopyObservati
         {
             if (Time.GetElapsedTime(reportedAt) < ReportInterval) continue;
             var recovery = parts.Observer.ObserveRecovery();
-            if (recovery.Activity == CopyActivity.Failed) throw new ResourceException(recovery.Detail);
+            if (recovery.Activity == CopyState.Failed) throw new ResourceException(recovery.Detail);
             report(recovery);
             reportedAt = Time.GetTimestamp();
         }
@@ -88,7 +88,7 @@ internal sealed class PostgresPromoter(PostgresParts parts, Action<CopyObservati
             }
 
             if (Time.GetElapsedTime(requestedAt) < ReportInterval) continue;
-            report(parts.Observer.Describe(CopyActivity.Idle, $"being promoted: {progress}") with { IsUsable = true });
+            report(parts.Observer.Describe(CopyState.Idle, $"being promoted: {progress}") with { IsUsable = true });
             RequestPromotion();
             requestedAt = Time.GetTimestamp();
         }

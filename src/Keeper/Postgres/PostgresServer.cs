@@ -7,21 +7,21 @@ namespace Membership.Keeper.Postgres;
 
 /// <summary>The postmaster of one copy: starts it, signals it and stops it.</summary>
 internal sealed class PostgresServer(
-    PostgresSettings settings, DataDirectory data, OwnedFiles files, PostgresPrograms programs, HoldContext hold, ChildProcesses children)
+    PostgresSettings settings, DataDirectory data, OwnedFiles files, PostgresPrograms programs, RunContext run, ChildProcesses children)
 {
     public static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(15);
 
     private const int SocketDirectoryLine = 4;
     private const int StatusLine = 7;
 
-    private readonly ControlGroup? _cgroup = ControlGroup.Find(hold.Record.Group);
+    private readonly ControlGroup? _cgroup = ControlGroup.Find(run.Record.Group);
     private readonly Lock _gate = new();
     private ProcessKey? _process;
     private volatile bool _isKilled;
 
-    public ServerConnection Connection => field ??= new ServerConnection(settings.Port, GetSocketDirectory, programs, children, hold.Time);
+    public ServerConnection Connection => field ??= new ServerConnection(settings.Port, GetSocketDirectory, programs, children, run.Time);
 
-    public ServerOutput Log { get; } = new(settings, files, hold);
+    public ServerOutput Log { get; } = new(settings, files, run);
 
     /// <summary>The <see cref="StandbyLimits"/> that are higher than the configuration files gave at the start.</summary>
     public IReadOnlyList<RaisedLimit> RaisedLimits { get; private set; } = [];
@@ -66,7 +66,7 @@ internal sealed class PostgresServer(
     public async Task LaunchAsync(bool asPrimary, CancellationToken cancellationToken)
     {
         var raised = asPrimary ? [] : await new StandbyLimits(programs).ListRaisedAsync(cancellationToken);
-        if (raised.Count > 0) hold.Log($"starting with {string.Join(", ", raised)}, as the WAL requires of a standby");
+        if (raised.Count > 0) run.Log($"starting with {string.Join(", ", raised)}, as the WAL requires of a standby");
         await CreateStatisticsDirectoryAsync(cancellationToken);
         data.PrepareForStart(asPrimary);
         var options = ListFixedSettings().Concat(raised.Select(static limit => $"{limit}")).SelectMany(static each => new[] { "-c", each });
@@ -81,7 +81,7 @@ internal sealed class PostgresServer(
         }
 
         // The postmaster enters its directory after it has set up its signals. An earlier reload would kill it.
-        while (IsRunning && !WorksInDataDirectory(Format(_process?.Id))) await Task.Delay(PollInterval, hold.Time, cancellationToken);
+        while (IsRunning && !WorksInDataDirectory(Format(_process?.Id))) await Task.Delay(PollInterval, run.Time, cancellationToken);
     }
 
     /// <summary>Returns the WAL segment that the server replays or waits for. Null if it does not recover, or does not show that.</summary>
@@ -95,7 +95,7 @@ internal sealed class PostgresServer(
     {
         Connection.Close();
         Signal(ProcessCalls.SignalInterrupt);
-        await hold.Time.PollUntilAsync(() => !IsRunning || HasOnlyArchiver(), PollInterval, timeout, CancellationToken.None);
+        await run.Time.PollUntilAsync(() => !IsRunning || HasOnlyArchiver(), PollInterval, timeout, CancellationToken.None);
         return IsRunning && HasOnlyArchiver();
 
         bool HasOnlyArchiver() => data.IsShutDown && ListTitles("archiver").Any() && !ListTitles("walsender").Any();
@@ -106,12 +106,12 @@ internal sealed class PostgresServer(
     {
         if (!IsRunning) Find();
         Connection.Close();
-        var family = new ProcessFamily(hold.MarkerVariable, _process, _cgroup, hold.Time);
+        var family = new ProcessFamily(run.MarkerVariable, _process, _cgroup, run.Time);
         Signal(ProcessCalls.SignalInterrupt);
-        await hold.Time.PollUntilAsync(() => !IsRunning, PollInterval, timeout, CancellationToken.None);
+        await run.Time.PollUntilAsync(() => !IsRunning, PollInterval, timeout, CancellationToken.None);
 
         // Backends that outlive their postmaster could still commit.
-        await new ProcessFamily(hold.MarkerVariable, leader: null, _cgroup, hold.Time)
+        await new ProcessFamily(run.MarkerVariable, leader: null, _cgroup, run.Time)
             .TerminateAsync(sendSigterm: false, static () => true, static () => { });
         if (IsRunning) await family.TerminateAsync(sendSigterm: false, static () => true, static () => { });
         (_process, Exited) = (null, new TaskCompletionSource().Task);

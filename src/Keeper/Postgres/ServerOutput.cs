@@ -6,8 +6,8 @@ using Membership.Keeper.Resources;
 namespace Membership.Keeper.Postgres;
 
 /// <summary>The output of a server: the administrator's log file if there is one, or else the keeper's log of the resource.</summary>
-[SuppressMessage("Design", "CA1001", Justification = "Close disposes of the output when the hold ends.")]
-internal sealed class ServerOutput(PostgresSettings settings, OwnedFiles files, HoldContext hold)
+[SuppressMessage("Design", "CA1001", Justification = "Close disposes of the output when the run ends.")]
+internal sealed class ServerOutput(PostgresSettings settings, OwnedFiles files, RunContext run)
 {
     private const int TailBytes = 32 * 1024;
     private const UnixFileMode DebianMode = UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.GroupRead;
@@ -40,7 +40,7 @@ internal sealed class ServerOutput(PostgresSettings settings, OwnedFiles files, 
         _file = OpenFile();
         if (_output is null)
         {
-            var pipe = hold.OpenOutput();
+            var pipe = run.OpenOutput();
             pipe.FilterLines(line =>
             {
                 if (IsFatal(line)) _lastError = line.Trim();
@@ -76,7 +76,7 @@ internal sealed class ServerOutput(PostgresSettings settings, OwnedFiles files, 
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
             var problem = $"until its next start, the server logs to the keeper's log, because {path} cannot be written: {e.Message}";
-            hold.Log(problem);
+            run.Log(problem);
             Problem = settings.Log is null ? "" : problem;
             return null;
         }

@@ -20,7 +20,7 @@ internal sealed class StreamingStarter(PostgresParts parts, Upstream upstream, A
 
     private PostgresServer Server => parts.Server;
 
-    private TimeProvider Time => parts.Hold.Time;
+    private TimeProvider Time => parts.Run.Time;
 
     /// <summary>Returns null when the copy streams. Otherwise returns the evidence that it needs a full copy.</summary>
     /// <exception cref="ResourceException">The copy does not stream yet, but nothing shows that it cannot.</exception>
@@ -37,7 +37,7 @@ internal sealed class StreamingStarter(PostgresParts parts, Upstream upstream, A
                 if (await DoesStreamSoonAsync(cancellationToken)) return null;
                 if (_standby is { IsPaused: true } && await parts.Limits.AreExceededAsync(Server.Connection, cancellationToken))
                 {
-                    await parts.StopServerAsync(TimeSpan.FromMilliseconds(parts.Hold.Record.StopTimeoutMs));
+                    await parts.StopServerAsync(TimeSpan.FromMilliseconds(parts.Run.Record.StopTimeoutMs));
                     launchesLeft++;
                     continue;
                 }

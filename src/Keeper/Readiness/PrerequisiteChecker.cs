@@ -12,7 +12,7 @@ internal sealed class PrerequisiteChecker(IReadOnlyList<IResourceType> types, St
     private static readonly string[] SystemDirectories = ["/usr/bin/", "/usr/sbin/", "/usr/lib/", "/bin/", "/sbin/", "/lib/", "/etc/"];
 
     /// <summary>Returns what keeps every resource from starting, or null. Blocks for as long as the keeper's file system hangs.</summary>
-    public PrerequisiteFault? FindCommonFault() => stateFile.IsWritable() ? null : PrerequisiteFault.StateUnwritable;
+    public NotReadyCause? FindCommonFault() => stateFile.IsWritable() ? null : NotReadyCause.StateUnwritable;
 
     /// <summary>Returns the check for a resource. Null if it needs nothing, or if its settings are invalid, as its start reports.</summary>
     public PrerequisiteCheck? CreateCheck(KeeperCommand.AddReadinessTarget target)
@@ -25,7 +25,7 @@ internal sealed class PrerequisiteChecker(IReadOnlyList<IResourceType> types, St
             // The link check of an address must not depend on a file system.
             return type is not { Descriptor.IsAddress: true }
                 && ResourceCommonSettings.Parse(target.Settings).Health?.Command is [var command, ..]
-                && CreateFileCheck(target, PrerequisiteFault.ProgramMissing, [command]) is { } health
+                && CreateFileCheck(target, NotReadyCause.ProgramMissing, [command]) is { } health
                 ? health with { FindFault = () => check?.FindFault() ?? health.FindFault() }
                 : check;
         }
@@ -37,7 +37,7 @@ internal sealed class PrerequisiteChecker(IReadOnlyList<IResourceType> types, St
 
     /// <summary>Returns the check that an executable file exists. Null if an earlier resource may provide the file.</summary>
     /// <param name="paths">The places of the file. One of them is enough.</param>
-    public static PrerequisiteCheck? CreateFileCheck(KeeperCommand.AddReadinessTarget target, PrerequisiteFault fault, string[] paths) =>
+    public static PrerequisiteCheck? CreateFileCheck(KeeperCommand.AddReadinessTarget target, NotReadyCause fault, string[] paths) =>
         target.StartsAfterOthers && !paths.All(IsInSystemDirectory)
             ? null
             : new PrerequisiteCheck(target.Name, true, () => paths.Any(MayBeExecutable) ? null : fault);
@@ -60,7 +60,7 @@ internal sealed class PrerequisiteChecker(IReadOnlyList<IResourceType> types, St
 /// <summary>The readiness check of one resource.</summary>
 /// <param name="ReadsFiles">The check blocks for as long as a file system hangs.</param>
 /// <param name="FindFault">Runs the check. Returns null if nothing is known to be missing.</param>
-internal sealed record PrerequisiteCheck(string Name, bool ReadsFiles, Func<PrerequisiteFault?> FindFault)
+internal sealed record PrerequisiteCheck(string Name, bool ReadsFiles, Func<NotReadyCause?> FindFault)
 {
     /// <summary>Returns a task that completes when the result may have changed. Null if only the periodic check can tell.</summary>
     public Func<Task>? GetNextChange { get; init; }

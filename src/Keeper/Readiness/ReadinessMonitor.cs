@@ -44,25 +44,25 @@ internal sealed class ReadinessMonitor(PrerequisiteChecker checker, ChannelWrite
         _stop = null;
     }
 
-    private static MissingPrerequisite[] Run(List<PrerequisiteCheck> checks, bool readingFiles) =>
+    private static NotReadyResource[] Run(List<PrerequisiteCheck> checks, bool readingFiles) =>
     [
         .. from check in checks
            where check.ReadsFiles == readingFiles
            let fault = check.FindFault()
            where fault is not null
-           select new MissingPrerequisite(check.Name, fault.Value),
+           select new NotReadyResource(check.Name, fault.Value),
     ];
 
-    private MissingPrerequisite[] CheckFiles(List<PrerequisiteCheck> checks) =>
+    private NotReadyResource[] CheckFiles(List<PrerequisiteCheck> checks) =>
         checks.Count > 0 && checker.FindCommonFault() is { } fault
-            ? [.. checks.Select(check => new MissingPrerequisite(check.Name, fault))]
+            ? [.. checks.Select(check => new NotReadyResource(check.Name, fault))]
             : Run(checks, readingFiles: true);
 
     private async Task WatchAsync(List<PrerequisiteCheck> checks, CancellationToken stopped)
     {
-        MissingPrerequisite[]? reported = null;
-        MissingPrerequisite[] files = [];
-        Task<MissingPrerequisite[]>? reading = null;
+        NotReadyResource[]? reported = null;
+        NotReadyResource[] files = [];
+        Task<NotReadyResource[]>? reading = null;
         while (!stopped.IsCancellationRequested)
         {
             Task[] changes = [.. checks.Select(static check => check.GetNextChange?.Invoke()).OfType<Task>().Distinct()];
@@ -72,7 +72,7 @@ internal sealed class ReadinessMonitor(PrerequisiteChecker checker, ChannelWrite
             await ((Task)reading.WaitAsync(FileTimeout, time, stopped)).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             if (reading.IsCompleted) (files, reading) = (await reading, null);
 
-            MissingPrerequisite[] current = [.. files.UnionBy(Run(checks, readingFiles: false), static each => each.Name)];
+            NotReadyResource[] current = [.. files.UnionBy(Run(checks, readingFiles: false), static each => each.Name)];
             if (reported?.SequenceEqual(current) != true && events.TryWrite(new KeeperEvent.Readiness(current))) reported = current;
             var interval = Task.Delay(Interval, time, stopped);
             if (await Task.WhenAny([interval, .. changes]) != interval)

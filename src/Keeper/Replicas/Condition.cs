@@ -1,6 +1,6 @@
 namespace Membership.Keeper.Replicas;
 
-/// <summary>The health of a hold whose owner observes it continuously, for the supervisor's checks. Thread-safe.</summary>
+/// <summary>The health of a run whose owner observes it continuously, for the supervisor's checks. Thread-safe.</summary>
 internal sealed class Condition
 {
     private TaskCompletionSource _changed = new(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -9,7 +9,7 @@ internal sealed class Condition
 
     public bool HasFailed => _result.Health != Health.Healthy;
 
-    /// <param name="failure">The reason why the hold no longer works, or null if it does.</param>
+    /// <param name="failure">The reason why the run no longer works, or null if it does.</param>
     public void Set(string? failure)
     {
         var result = failure is null ? HealthCheckResult.Healthy : new HealthCheckResult(Health.Exited, failure) { IsStopped = true };

@@ -4,12 +4,12 @@ using Membership.KeeperContract;
 namespace Membership.Keeper.Replicas;
 
 /// <summary>
-/// The hold of a local copy of a resource with roles, as the daemon and the hold of the primary role use it. Thread-safe.
+/// The run of a local copy of a resource with roles, as the daemon and the run of the primary role use it. Thread-safe.
 /// </summary>
 internal interface IRoleCopy
 {
-    /// <summary>The hold ID of the copy.</summary>
-    ulong Hold { get; }
+    /// <summary>The start number of the copy.</summary>
+    ulong StartNumber { get; }
 
     /// <summary>The latest state for the daemon, or null before the copy has been examined.</summary>
     KeeperEvent.CopyObserved? Status { get; }
@@ -17,16 +17,16 @@ internal interface IRoleCopy
     /// <summary>Accepts an order and returns at once.</summary>
     void Accept(KeeperCommand.OrderCopy order);
 
-    /// <summary>Makes the copy the primary under a hold of the role. Completes when it is open.</summary>
+    /// <summary>Makes the copy the primary under a run of the role. Completes when it is open.</summary>
     /// <exception cref="ResourceException">The promotion has failed.</exception>
-    Task BeginRoleAsync(RoleHold role, CancellationToken cancellationToken);
+    Task BeginRoleAsync(RoleRun role, CancellationToken cancellationToken);
 
-    /// <summary>Continues a hold of the role that the previous keeper began.</summary>
-    void AdoptRole(RoleHold role);
+    /// <summary>Continues a run of the role that the previous keeper began.</summary>
+    void AdoptRole(RoleRun role);
 
     /// <summary>Demotes the copy. Afterwards it certainly acknowledges no write.</summary>
     /// <exception cref="ResourceException">The copy may still be the primary.</exception>
-    Task EndRoleAsync(RoleHold role, TimeSpan timeout);
+    Task EndRoleAsync(RoleRun role, TimeSpan timeout);
 }
 
 /// <summary>The local copies of all resources with roles, by the names of the resources. Thread-safe.</summary>
@@ -39,16 +39,17 @@ internal sealed class CopyRegistry
 
     public IEnumerable<IRoleCopy> All => _copies.Values;
 
-    /// <summary>Returns the name of the resource to which a hold belongs: <c>db</c> for the copy <c>db@n1</c>.</summary>
-    public static string GetResourceName(string holdName) => holdName.Split('@')[0];
+    /// <summary>Returns the name of the resource to which a run belongs: <c>db</c> for the copy <c>db@n1</c>.</summary>
+    public static string GetResourceName(string instanceName) => instanceName.Split('@')[0];
 
-    public static bool IsCopy(string holdName) => holdName.Contains('@', StringComparison.Ordinal);
+    public static bool IsCopy(string instanceName) => instanceName.Contains('@', StringComparison.Ordinal);
 
-    /// <summary>Returns the other nodes that have a copy of the resource to which a hold belongs.</summary>
-    public static List<ClusterNodeState> ListPeers(KeeperCommand.SetClusterState cluster, string holdName) =>
+    /// <summary>Returns the other nodes that have a copy of the resource to which a run belongs.</summary>
+    public static List<ClusterNodeState> ListPeers(KeeperCommand.SetClusterState cluster, string instanceName) =>
     [
         .. cluster.Nodes.Where(
-            node => node.Name != cluster.Node && cluster.Resources.Any(each => each.Name == $"{GetResourceName(holdName)}@{node.Name}")),
+            node =>
+                node.Name != cluster.Node && cluster.Resources.Any(each => each.Name == $"{GetResourceName(instanceName)}@{node.Name}")),
     ];
 
     public IRoleCopy? Find(string resource) => _copies.GetValueOrDefault(resource);
@@ -59,9 +60,9 @@ internal sealed class CopyRegistry
 
     public void Publish(IRoleCopy copy) => StatusChanged?.Invoke(copy);
 
-    /// <summary>An order for a hold that has ended is dropped. The daemon learns of that end from the hold's own event.</summary>
+    /// <summary>An order for a run that has ended is dropped. The daemon learns of that end from the run's own event.</summary>
     public void Dispatch(KeeperCommand.OrderCopy order)
     {
-        if (Find(order.Name) is { } copy && copy.Hold == order.Hold) copy.Accept(order);
+        if (Find(order.Name) is { } copy && copy.StartNumber == order.StartNumber) copy.Accept(order);
     }
 }

@@ -4,13 +4,13 @@ namespace Membership.Keeper.Replicas;
 
 /// <summary>Assembles the status of a copy for the daemon, and publishes it when it has changed. Thread-safe.</summary>
 /// <param name="notify">Called after <see cref="Published"/> has changed.</param>
-internal sealed class CopyStatusPublisher(string name, ulong hold, Action notify, TimeProvider time)
+internal sealed class CopyStatusPublisher(string name, ulong number, Action notify, TimeProvider time)
 {
     /// <summary>Every member processes each report, so lag and progress alone change it at most this often.</summary>
     private static readonly TimeSpan FigureInterval = TimeSpan.FromSeconds(2);
 
     private readonly Lock _gate = new();
-    private KeeperEvent.CopyObserved _current = new(name, hold, new CopyObservation(CopyActivity.Idle));
+    private KeeperEvent.CopyObserved _current = new(name, number, new CopyObservation(CopyState.Idle));
     private KeeperEvent.CopyObserved? _published;
     private long _publishedAt;
 
@@ -51,7 +51,7 @@ internal sealed class CopyStatusPublisher(string name, ulong hold, Action notify
     {
         lock (_gate)
         {
-            var isWorking = observation.Activity is CopyActivity.Following or CopyActivity.Copying;
+            var isWorking = observation.Activity is CopyState.Following or CopyState.Copying;
             var next =
                 _current with { Data = observation.Detail.Length > 0 || isWorking ? observation : observation with { Detail = LastError } };
             var isFigureDue = time.GetElapsedTime(_publishedAt) >= FigureInterval;

@@ -18,7 +18,7 @@ internal interface IReplicatedData
     Task AdoptAsync(CancellationToken cancellationToken);
 
     /// <summary>Examines the copy, and repairs what needs no decision of the cluster, such as a dropped connection.</summary>
-    /// <exception cref="ResourceException">The copy has failed, and its hold must end.</exception>
+    /// <exception cref="ResourceException">The copy has failed, and its run must end.</exception>
     Task<CopyObservation> ObserveAsync(CancellationToken cancellationToken);
 
     /// <summary>Completes when the next observation is due.</summary>

@@ -6,7 +6,7 @@ using Membership.Linux;
 namespace Membership.Keeper.Replicas;
 
 /// <summary>
-/// One hold of a copy of synchronously replicated data. One loop carries out the daemon's orders and observes the data between them, so
+/// One run of a copy of synchronously replicated data. One loop carries out the daemon's orders and observes the data between them, so
 /// that an observation never overlaps a change.
 /// </summary>
 [SuppressMessage("Design", "CA1001", Justification = "The semaphores and cancellation token sources have no timer or wait handle.")]
@@ -16,7 +16,7 @@ internal sealed class ReplicatedCopy : IResource, IRoleCopy
     private static readonly TimeSpan RetryDelayMax = TimeSpan.FromSeconds(30);
     private static readonly TimeSpan RetryObservationInterval = TimeSpan.FromSeconds(1);
 
-    private readonly HoldContext _hold;
+    private readonly RunContext _run;
     private readonly IReplicatedData _data;
     private readonly CopyRegistry _registry;
     private readonly string _name;
@@ -28,23 +28,23 @@ internal sealed class ReplicatedCopy : IResource, IRoleCopy
     private readonly CopyStatusPublisher _status;
     private CancellationTokenSource _interrupt = new();   // cancels the current order or pause
     private KeeperCommand.OrderCopy? _nextOrder;
-    private RoleHold? _role;
+    private RoleRun? _role;
     private Task _loop = Task.CompletedTask;
     private TimeSpan _retryDelay = FirstRetryDelay;
     private (CopyAction, ulong) _failingOrder;
     private bool _isDemoted;   // and has not led since
     private bool _isStopped;
 
-    public ReplicatedCopy(HoldContext hold, IReplicatedData data, CopyRegistry registry)
+    public ReplicatedCopy(RunContext run, IReplicatedData data, CopyRegistry registry)
     {
-        (_hold, _data, _registry, _name) = (hold, data, registry, CopyRegistry.GetResourceName(hold.Record.Name));
-        _status = new CopyStatusPublisher(_name, hold.Record.Hold, () => registry.Publish(this), _hold.Time);
+        (_run, _data, _registry, _name) = (run, data, registry, CopyRegistry.GetResourceName(run.Record.Name));
+        _status = new CopyStatusPublisher(_name, run.Record.StartNumber, () => registry.Publish(this), _run.Time);
 
-        // The hold of the role may be adopted first.
-        if (hold.Record.State is not HeldState.Starting) registry.Add(_name, this);
+        // The run of the role may be adopted first.
+        if (run.Record.State is not RunState.Starting) registry.Add(_name, this);
     }
 
-    public ulong Hold => _hold.Record.Hold;
+    public ulong StartNumber => _run.Record.StartNumber;
 
     public KeeperEvent.CopyObserved? Status => _status.Published;
 
@@ -83,7 +83,7 @@ internal sealed class ReplicatedCopy : IResource, IRoleCopy
         await _loop;
         await InTurnAsync(async () =>
         {
-            if (_status.Current.RoleHold != 0) await DemoteAsync(timeout);
+            if (_status.Current.RoleStart != 0) await DemoteAsync(timeout);
             if (_isDemoted) _demotedForGood.TrySetResult();
             await _data.StopAsync(timeout);
             _isStopped = true;
@@ -102,7 +102,7 @@ internal sealed class ReplicatedCopy : IResource, IRoleCopy
     public void ForceStop()
     {
         _data.ForceStop();
-        _stopping.CancelAsync().LogOnFailure($"stopping {_hold.Record.Name}");
+        _stopping.CancelAsync().LogOnFailure($"stopping {_run.Record.Name}");
     }
 
     public void Accept(KeeperCommand.OrderCopy order)
@@ -116,26 +116,26 @@ internal sealed class ReplicatedCopy : IResource, IRoleCopy
         Interrupt();
     }
 
-    public Task BeginRoleAsync(RoleHold role, CancellationToken cancellationToken)
+    public Task BeginRoleAsync(RoleRun role, CancellationToken cancellationToken)
     {
         AdoptRole(role);
         return role.Opened.Task.WaitAsync(cancellationToken);
     }
 
-    public void AdoptRole(RoleHold role)
+    public void AdoptRole(RoleRun role)
     {
         lock (_gate) _role = role;
         if (_stopping.IsCancellationRequested) role.Fail("its copy is stopping");
         Interrupt();
     }
 
-    public async Task EndRoleAsync(RoleHold role, TimeSpan timeout)
+    public async Task EndRoleAsync(RoleRun role, TimeSpan timeout)
     {
         lock (_gate) _role = null;
         Interrupt();
         var demoting = InTurnAsync(async () =>
         {
-            _status.Update(static status => status with { RoleHold = 0, IsPromoted = false, WaitSet = null, Verified = null });
+            _status.Update(static status => status with { RoleStart = 0, IsPromoted = false, WaitSet = null, Verified = null });
             if (!_isStopped && !_demotedForGood.Task.IsCompleted) await DemoteAsync(timeout);
         });
 
@@ -153,7 +153,7 @@ internal sealed class ReplicatedCopy : IResource, IRoleCopy
     private void BeginLoop(bool mustAdopt)
     {
         _loop = Task.Run(() => RunAsync(mustAdopt));
-        _loop.StopProcessOnFailure($"driving {_hold.Record.Name}");   // Fatal: commits could wait for ever. The next keeper adopts it.
+        _loop.StopProcessOnFailure($"driving {_run.Record.Name}");   // Fatal: commits could wait for ever. The next keeper adopts it.
     }
 
     private async Task RunAsync(bool mustAdopt)
@@ -182,13 +182,13 @@ internal sealed class ReplicatedCopy : IResource, IRoleCopy
                 _condition.Set(e.Message);
                 role?.Fail(e.Message);
                 if (order is not null) _status.OnEnded(order.Number);
-                await Task.Delay(FirstRetryDelay * 4, _hold.Time, cancellation.Token)
+                await Task.Delay(FirstRetryDelay * 4, _run.Time, cancellation.Token)
                     .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             }
         }
     }
 
-    private (KeeperCommand.OrderCopy? Order, RoleHold? Role, CancellationToken Interrupt) TakeWork()
+    private (KeeperCommand.OrderCopy? Order, RoleRun? Role, CancellationToken Interrupt) TakeWork()
     {
         lock (_gate)
         {
@@ -201,27 +201,27 @@ internal sealed class ReplicatedCopy : IResource, IRoleCopy
     private async Task ObserveAsync(KeeperCommand.OrderCopy? finished, CancellationToken cancellationToken)
     {
         var observation = await _data.ObserveAsync(cancellationToken);
-        RoleHold? role;
+        RoleRun? role;
         lock (_gate) role = _role;
-        var isPrimary = observation.Activity == CopyActivity.Primary;
+        var isPrimary = observation.Activity == CopyState.Primary;
         var isPromoted = role is not null && isPrimary
-            && (role.WasRunning || _status.Current is { IsPromoted: true } known && known.RoleHold == role.Id);
+            && (role.WasRunning || _status.Current is { IsPromoted: true } known && known.RoleStart == role.Id);
         _condition.Set(null);
         if (role is { Opened.Task.IsCompleted: true } && (isPromoted || !role.Condition.HasFailed))
             role.Condition.Set(isPromoted && observation.IsUsable ? null : $"is no longer a working primary. {observation.Detail}".Trim());
         if (finished is not null) _status.OnEnded(finished.Number);
-        _status.Update(status => status with { RoleHold = role?.Id ?? 0, IsPromoted = isPromoted });
+        _status.Update(status => status with { RoleStart = role?.Id ?? 0, IsPromoted = isPromoted });
         _status.Publish(observation);
     }
 
-    private async Task CarryOutAsync(KeeperCommand.OrderCopy order, RoleHold? role, CancellationToken cancellationToken)
+    private async Task CarryOutAsync(KeeperCommand.OrderCopy order, RoleRun? role, CancellationToken cancellationToken)
     {
         _status.Update(static status => status with { Verified = null });
         try
         {
             if (order.Action is CopyAction.Promote or CopyAction.WaitFor or CopyAction.Verify)
             {
-                if (role?.Id == order.RoleHold) await LeadAsync(order, role, cancellationToken);
+                if (role?.Id == order.RoleStart) await LeadAsync(order, role, cancellationToken);
             }
             else if (role is null)
             {
@@ -232,13 +232,13 @@ internal sealed class ReplicatedCopy : IResource, IRoleCopy
         }
         catch (Exception e) when (e is ResourceException or IOException or UnauthorizedAccessException)
         {
-            if (e.Message != _status.LastError) _hold.Log(e.Message);
+            if (e.Message != _status.LastError) _run.Log(e.Message);
             _status.LastError = e.Message;
             if (role is { Opened.Task.IsCompleted: false }) role.Fail($"cannot be promoted: {e.Message}");
 
             // The daemon repeats an order as soon as it has ended. A primary must not pause for long, because commits may be waiting.
-            if (role is not null || _failingOrder != (order.Action, order.RoleHold)) _retryDelay = FirstRetryDelay;
-            _failingOrder = (order.Action, order.RoleHold);
+            if (role is not null || _failingOrder != (order.Action, order.RoleStart)) _retryDelay = FirstRetryDelay;
+            _failingOrder = (order.Action, order.RoleStart);
             await ObserveUntilRetryAsync(cancellationToken);
             _retryDelay = _retryDelay * 2 < RetryDelayMax ? _retryDelay * 2 : RetryDelayMax;
         }
@@ -251,26 +251,26 @@ internal sealed class ReplicatedCopy : IResource, IRoleCopy
         {
             var observation = await _data.ObserveAsync(cancellationToken);
             _status.Publish(observation);
-            if (observation.Activity == CopyActivity.Following && left < _retryDelay) return;
-            await Task.Delay(left < RetryObservationInterval ? left : RetryObservationInterval, _hold.Time, cancellationToken);
+            if (observation.Activity == CopyState.Following && left < _retryDelay) return;
+            await Task.Delay(left < RetryObservationInterval ? left : RetryObservationInterval, _run.Time, cancellationToken);
         }
     }
 
-    private async Task LeadAsync(KeeperCommand.OrderCopy order, RoleHold role, CancellationToken cancellationToken)
+    private async Task LeadAsync(KeeperCommand.OrderCopy order, RoleRun role, CancellationToken cancellationToken)
     {
         _isDemoted = false;
         switch (order)
         {
             case { Action: CopyAction.Promote, Copy: { } own } when !role.Opened.Task.IsCompleted:
                 await _data.PromoteAsync(own.Identity, _status.Publish, cancellationToken);
-                _status.Update(status => status with { RoleHold = role.Id, IsPromoted = true, FollowedHold = 0 });
+                _status.Update(status => status with { RoleStart = role.Id, IsPromoted = true, FollowedStart = 0 });
                 break;
             case { Action: CopyAction.WaitFor, WaitSet: { } waitSet }:
                 _status.Update(static status => status with { WaitSet = null });
                 await _data.WaitForAsync(waitSet, cancellationToken);
                 _status.Update(status => status with { WaitSet = waitSet });
                 role.Opened.TrySetResult();
-                _hold.Log(waitSet.Copies.Count > 0
+                _run.Log(waitSet.Copies.Count > 0
                     ? $"commits wait for node {string.Join(" and node ", waitSet.Copies.Select(static each => each.Node))}"
                     : waitSet.MayAcknowledgeAlone ? "commits wait for no other copy"
                     : "commits wait until another copy is in sync");
@@ -290,7 +290,7 @@ internal sealed class ReplicatedCopy : IResource, IRoleCopy
         if (order.Action == CopyAction.DiscardReplaced) return _data.DiscardReplacedAsync(cancellationToken);
         if (order is not { Action: CopyAction.Resume or CopyAction.Follow or CopyAction.Rebuild, Copy: { } primary })
             throw new ResourceException($"cannot carry out the order {order.Action} on a secondary");
-        _status.Update(status => status with { FollowedHold = order.RoleHold });
+        _status.Update(status => status with { FollowedStart = order.RoleStart });
         return _data.FollowAsync(order.Action, primary.Node, order.Branch, _status.Publish, cancellationToken);
     }
 
@@ -311,6 +311,6 @@ internal sealed class ReplicatedCopy : IResource, IRoleCopy
     {
         CancellationTokenSource current;
         lock (_gate) current = _interrupt;
-        current.CancelAsync().LogOnFailure($"interrupting {_hold.Record.Name}");
+        current.CancelAsync().LogOnFailure($"interrupting {_run.Record.Name}");
     }
 }

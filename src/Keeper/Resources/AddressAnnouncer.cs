@@ -7,7 +7,7 @@ using Membership.Keeper.Routers;
 namespace Membership.Keeper.Resources;
 
 /// <summary>Announces a virtual IP to its neighbours, and detects and handles other hosts that claim it.</summary>
-/// <param name="isRemoved">Whether an operator has removed the address during maintenance.</param>
+/// <param name="isRemoved">Whether an operator has removed the address during a hold.</param>
 [SuppressMessage("Design", "CA1001", Justification = "The semaphore has no wait handle to free. Close disposes _neighbours.")]
 internal sealed class AddressAnnouncer(
     IPAddress address, AddressGuardHandle guard, RouterSeat router, ContestedAddresses contested, Func<bool> isRemoved, TimeProvider time,

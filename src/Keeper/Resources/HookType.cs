@@ -8,12 +8,12 @@ internal sealed class HookType(KeeperServices services) : IResourceType
 {
     public ResourceDescriptor Descriptor => ResourceDescriptor.For<HookSettings>();
 
-    public IResource Create(HoldContext hold) => new HookResource(
-        HookSettings.Parse(hold.Record.Settings), hold.MarkerVariable, hold.Record.State is not HeldState.Starting, services.Children,
-        hold.OpenOutput, hold.Log, hold.Time);
+    public IResource Create(RunContext run) => new HookResource(
+        HookSettings.Parse(run.Record.Settings), run.MarkerVariable, run.Record.State is not RunState.Starting, services.Children,
+        run.OpenOutput, run.Log, run.Time);
 
     public PrerequisiteCheck? CreateReadinessCheck(KeeperCommand.AddReadinessTarget target) =>
         HookSettings.Parse(target.Settings).Started is [var program, ..]
-            ? PrerequisiteChecker.CreateFileCheck(target, PrerequisiteFault.ProgramMissing, [program])
+            ? PrerequisiteChecker.CreateFileCheck(target, NotReadyCause.ProgramMissing, [program])
             : null;
 }

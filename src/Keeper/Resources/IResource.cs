@@ -17,7 +17,7 @@ internal interface IResource
     /// <summary>Completes with a reason when the resource stops unexpectedly.</summary>
     Task<string> Ended { get; }
 
-    /// <summary>The main process, which a restarted keeper needs to adopt the resource. Null if the hold record is sufficient.</summary>
+    /// <summary>The main process, which a restarted keeper needs to adopt the resource. Null if the run record is sufficient.</summary>
     ProcessKey? MainProcess { get; }
 
     /// <summary>

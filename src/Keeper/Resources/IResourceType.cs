@@ -15,9 +15,9 @@ internal interface IResourceType
     /// <summary>The warnings as of the last scan.</summary>
     IReadOnlyList<ScanWarning> ScanWarnings => [];
 
-    /// <summary>Creates the resource object for a hold, without changing anything on the node.</summary>
+    /// <summary>Creates the resource object for a run, without changing anything on the node.</summary>
     /// <exception cref="ResourceException">The settings are invalid.</exception>
-    IResource Create(HoldContext hold);
+    IResource Create(RunContext run);
 
     /// <summary>
     /// Finds out which of these resources run on this node. The keeper runs one scan at a time. A resource without a definite answer may
@@ -34,8 +34,8 @@ internal interface IResourceType
     /// <exception cref="ResourceException">The settings are invalid.</exception>
     PrerequisiteCheck? CreateReadinessCheck(KeeperCommand.AddReadinessTarget target) => null;
 
-    /// <summary>Prepares the node for the previous keeper's holds, after they have been created and before they are supervised.</summary>
-    Task PrepareAdoptionAsync(IReadOnlyList<HoldRecord> records) => Task.CompletedTask;
+    /// <summary>Prepares the node for the previous keeper's runs, after they have been created and before they are supervised.</summary>
+    Task PrepareAdoptionAsync(IReadOnlyList<StoredRun> records) => Task.CompletedTask;
 
     /// <summary>Adapts the host to the resources that are configured for this node or run on it. Called after each scan.</summary>
     Task UpdateHostAsync(IReadOnlyList<KeeperCommand.AddScanTarget> resources) => Task.CompletedTask;

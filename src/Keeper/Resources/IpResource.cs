@@ -16,8 +16,8 @@ internal sealed class IpResource : IResource
 {
     private static readonly TimeSpan RemovalRetryInterval = TimeSpan.FromMilliseconds(50);
 
-    /// <summary>How often to check whether maintenance has ended.</summary>
-    private static readonly TimeSpan MaintenancePollInterval = TimeSpan.FromMilliseconds(250);
+    /// <summary>How often to check whether a hold has ended.</summary>
+    private static readonly TimeSpan HoldPollInterval = TimeSpan.FromMilliseconds(250);
 
     private static readonly TimeSpan KernelSettingsInterval = TimeSpan.FromSeconds(1);
 
@@ -31,8 +31,8 @@ internal sealed class IpResource : IResource
     private readonly VirtualMacDevices _macDevices;
     private readonly RouterSeat _router;
     private readonly AddressAnnouncer _announcer;
-    private readonly MaintenanceFlag _maintenance;
-    private readonly HoldContext _hold;
+    private readonly HoldFlag _hold;
+    private readonly RunContext _run;
     private readonly Action<string> _log;
     private readonly TimeProvider _time;
     private readonly SemaphoreSlim _healthChanged = new(0);
@@ -41,19 +41,19 @@ internal sealed class IpResource : IResource
     private AddressAssignment? _assignment;   // Set once the address may be configured.
     private bool _isGuarded;
     private bool _usesMacDevice;
-    private bool _wasLeftToOperator;   // The address or its link was lost during maintenance.
-    private volatile HealthCheckResult _health = HealthCheckResult.Healthy;   // Outside maintenance, a failure ends the resource instead.
+    private bool _wasLeftToOperator;   // The address or its link was lost during a hold.
+    private volatile HealthCheckResult _health = HealthCheckResult.Healthy;   // Outside a hold, a failure ends the resource instead.
     private Action<string> _onBackup = static _ => { };
     private Task _monitoringTask = Task.CompletedTask;
 
     /// <param name="guard">Creates the handle to the nftables guard for an address.</param>
-    public IpResource(HoldContext hold, AddressServices services, Func<IPAddress, AddressGuardHandle> guard)
+    public IpResource(RunContext run, AddressServices services, Func<IPAddress, AddressGuardHandle> guard)
     {
-        (var record, _time, _hold) = (hold.Record, hold.Time, hold);
+        (var record, _time, _run) = (run.Record, run.Time, run);
         var settings = IpSettings.Parse(record.Settings);
         ((_address, _prefixLength), _interfaceName) = (settings.GetAddress(), settings.Interface);
         (_interfaces, _listenerPool, _macDevices, var routers, var contested) = services;
-        (_mac, _guard, _maintenance, _log) = (IpType.FindMac(settings), guard(_address), hold.Maintenance, hold.Log);
+        (_mac, _guard, _hold, _log) = (IpType.FindMac(settings), guard(_address), run.Hold, run.Log);
 
         // The device of a virtual MAC has no link-local address of its own, so this one must provide the route for the replies.
         if (_mac is not null && _address.IsIPv6LinkLocal && _prefixLength > 64) _prefixLength = 64;
@@ -120,7 +120,7 @@ internal sealed class IpResource : IResource
             _assignment = new AddressAssignment(_interfaces, nic, _address, _prefixLength, _time);
             // Do not restore a missing address. It may have been stopped and moved to another node before the state file was updated.
             var isIntact = _assignment.TryAdopt();
-            _wasLeftToOperator = _maintenance.IsSet;
+            _wasLeftToOperator = _hold.IsSet;
             if (_wasLeftToOperator && FindFault(nic) is { } fault) SetHealth(fault);
             if (isIntact || _wasLeftToOperator) StartMonitoring(_assignment, takenAt: null);
             else if (_router.HasRouter) _router.Yield();   // The previous keeper was waiting as a backup.
@@ -135,8 +135,8 @@ internal sealed class IpResource : IResource
 
     public async Task<HealthCheckResult> CheckHealthAsync(CancellationToken cancellationToken)
     {
-        // After maintenance, WatchInterfaceAsync either finds the address intact or ends the resource.
-        while (_health.Health != Health.Healthy && !_maintenance.IsSet) await _healthChanged.WaitAsync(cancellationToken);
+        // After a hold, WatchInterfaceAsync either finds the address intact or ends the resource.
+        while (_health.Health != Health.Healthy && !_hold.IsSet) await _healthChanged.WaitAsync(cancellationToken);
         return _health;
     }
 
@@ -248,7 +248,7 @@ internal sealed class IpResource : IResource
 
     private async Task WatchInterfaceAsync(AddressAssignment assignment)
     {
-        var watcher = new AddressWatcher(_address, assignment, _interfaces, _guard, _router, _hold, AnnounceAddress);
+        var watcher = new AddressWatcher(_address, assignment, _interfaces, _guard, _router, _run, AnnounceAddress);
         var (nic, changed, wasRemoved) = (assignment.Interface, Task.CompletedTask, false);
         while (!_stopping.IsCancellationRequested)
         {
@@ -258,19 +258,19 @@ internal sealed class IpResource : IResource
                 changed = _interfaces.WatchAsync(nic, _address, _stopping.Token);
             }
 
-            var isInMaintenance = _maintenance.IsSet;
-            var fault = isInMaintenance ? FindFault(nic) : null;
+            var isOnHold = _hold.IsSet;
+            var fault = isOnHold ? FindFault(nic) : null;
             _wasLeftToOperator |= fault is not null;
 
-            // During maintenance, the address only steps behind the host's own, and only if the operator has not added it again.
-            wasRemoved = isInMaintenance && (wasRemoved || fault is { IsStopped: true });
-            if (isInMaintenance && !wasRemoved && !assignment.AwaitsHostAddress() && assignment.Arrange() is not 0 and var errno)
+            // During a hold, the address only steps behind the host's own, and only if the operator has not added it again.
+            wasRemoved = isOnHold && (wasRemoved || fault is { IsStopped: true });
+            if (isOnHold && !wasRemoved && !assignment.AwaitsHostAddress() && assignment.Arrange() is not 0 and var errno)
                 fault ??= new HealthCheckResult(Health.Unhealthy, $"cannot reorder the addresses of {nic.Name}: {Libc.Describe(errno)}");
 
-            // An address that was removed during maintenance is not restored, because the operator may have moved it to another host.
-            if (!isInMaintenance && _health.IsStopped && !_interfaces.HasAddress(nic, _address))
-                throw new ResourceException($"it was removed from {nic.Name} during maintenance");
-            var wait = isInMaintenance ? MaintenancePollInterval : watcher.Settle() ? Timeout.InfiniteTimeSpan : CarrierLoss.CheckInterval;
+            // An address that was removed during a hold is not restored, because the operator may have moved it to another host.
+            if (!isOnHold && _health.IsStopped && !_interfaces.HasAddress(nic, _address))
+                throw new ResourceException($"it was removed from {nic.Name} during hold");
+            var wait = isOnHold ? HoldPollInterval : watcher.Settle() ? Timeout.InfiniteTimeSpan : CarrierLoss.CheckInterval;
             SetHealth(fault ?? HealthCheckResult.Healthy);
             await changed.WaitAsync(wait, _time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);   // a timeout is expected
         }
@@ -281,7 +281,7 @@ internal sealed class IpResource : IResource
         while (_mac is not null && _guard.Mac is { Interface: var parent })
         {
             await Task.Delay(KernelSettingsInterval, _time, _stopping.Token);
-            if (!_maintenance.IsSet && _macDevices.RestoreSettings(_mac, parent) is [_, ..] restored)
+            if (!_hold.IsSet && _macDevices.RestoreSettings(_mac, parent) is [_, ..] restored)
                 _log($"restored {string.Join(", ", restored)} after another program changed that");
         }
     }

@@ -34,8 +34,8 @@ internal sealed class IpType(KeeperServices services) : IResourceType
             : throw new ResourceException($"{settings.Mac} on {settings.MacDevice} is not a valid virtual MAC address");
     }
 
-    public IResource Create(HoldContext hold) => new IpResource(
-        hold, _addresses,
+    public IResource Create(RunContext run) => new IpResource(
+        run, _addresses,
         address => new AddressGuardHandle(address, _guardWorker.GetGuard(services.Lease.HandledExpiryCount), _guardWorker));
 
     public Task<IReadOnlyDictionary<string, ScannedState>> ScanAsync(IReadOnlyList<KeeperCommand.AddScanTarget> targets)
@@ -64,7 +64,7 @@ internal sealed class IpType(KeeperServices services) : IResourceType
     }
 
     /// <summary>Installs the nftables guard for all addresses in one step, because the previous keeper may use another format.</summary>
-    public async Task PrepareAdoptionAsync(IReadOnlyList<HoldRecord> records)
+    public async Task PrepareAdoptionAsync(IReadOnlyList<StoredRun> records)
     {
         List<GuardedAddress> addresses = [.. records.Select(AdoptAddress)];
         if (addresses.Count == 0) return;
@@ -91,27 +91,27 @@ internal sealed class IpType(KeeperServices services) : IResourceType
         ];
     }
 
-    private GuardedAddress AdoptAddress(HoldRecord record)
+    private GuardedAddress AdoptAddress(StoredRun record)
     {
         var settings = IpSettings.Parse(record.Settings);
         return new GuardedAddress(settings.GetAddress().Address, FindMac(settings) is { } mac ? _addresses.MacDevices.Adopt(mac) : null);
     }
 
-    private PrerequisiteFault? CheckInterface(KeeperCommand.AddReadinessTarget target, IpSettings settings)
+    private NotReadyCause? CheckInterface(KeeperCommand.AddReadinessTarget target, IpSettings settings)
     {
         try
         {
             var (address, prefixLength) = settings.GetAddress();
             var nic = Interfaces.GetServingInterface(settings.Interface, address);
-            if (!Interfaces.HasCarrier(nic)) return PrerequisiteFault.NoCarrier;
+            if (!Interfaces.HasCarrier(nic)) return NotReadyCause.NoCarrier;
             if (prefixLength == 0) _ = Interfaces.GetPrefixLength(nic, address);
             return services.Routers.Find(target.Name) is not null && services.Routers.MustListen(target.Name, nic)
-                ? PrerequisiteFault.RouterListening
+                ? NotReadyCause.RouterListening
                 : null;
         }
         catch (ResourceException)
         {
-            return target.StartsAfterOthers ? null : PrerequisiteFault.InterfaceMissing;
+            return target.StartsAfterOthers ? null : NotReadyCause.InterfaceMissing;
         }
     }
 }

@@ -8,7 +8,7 @@ namespace Membership.Keeper.Resources;
 /// would run half of the new version, beside the package's own conversion of the data. rpm packages restart their units in one step.
 /// </remarks>
 /// <param name="markerPath">A file that exists during the wait, because the same upgrade may restart the keeper.</param>
-internal sealed class PackageUpgradeWait(UnitSet units, ServiceCommandRunner commands, string markerPath, HoldContext hold)
+internal sealed class PackageUpgradeWait(UnitSet units, ServiceCommandRunner commands, string markerPath, RunContext run)
 {
     /// <summary>The longest wait, for an upgrade that hangs or has asked a question.</summary>
     public static readonly TimeSpan Limit = TimeSpan.FromMinutes(15);
@@ -20,7 +20,7 @@ internal sealed class PackageUpgradeWait(UnitSet units, ServiceCommandRunner com
 
     private static readonly string[] StatesQuery = [QueryPath, "--show", @"--showformat=${db:Status-Status} ${Package} ${Depends}\n"];
 
-    private long? _beganAt = File.Exists(markerPath) ? hold.Time.GetTimestamp() : null;
+    private long? _beganAt = File.Exists(markerPath) ? run.Time.GetTimestamp() : null;
     private string[]? _packages;
     private bool _hasStartedUnit;
 
@@ -46,7 +46,7 @@ internal sealed class PackageUpgradeWait(UnitSet units, ServiceCommandRunner com
         var beganAt = _beganAt ?? Begin();
 
         // The lock alone is no reason to wait: apt also holds it for other packages, and while needrestart asks its questions.
-        if (isInstalling && hold.Time.GetElapsedTime(beganAt) < Limit && await HasUnfinishedPackageAsync(cancellationToken))
+        if (isInstalling && run.Time.GetElapsedTime(beganAt) < Limit && await HasUnfinishedPackageAsync(cancellationToken))
             return Step.Wait;
         _hasStartedUnit = true;
         return Step.StartUnit;
@@ -71,10 +71,10 @@ internal sealed class PackageUpgradeWait(UnitSet units, ServiceCommandRunner com
         }
         catch (IOException e)
         {
-            hold.Log($"a restarted keeper will not know of the package upgrade: {e.Message}");
+            run.Log($"a restarted keeper will not know of the package upgrade: {e.Message}");
         }
 
-        return (_beganAt = hold.Time.GetTimestamp()).Value;
+        return (_beganAt = run.Time.GetTimestamp()).Value;
     }
 
     /// <summary>Returns the packages that contain the units, or null if dpkg did not respond.</summary>

@@ -9,10 +9,10 @@ internal sealed class ProcessType(KeeperServices services) : IResourceType
 {
     public ResourceDescriptor Descriptor => ResourceDescriptor.For<ProcessSettings>();
 
-    public IResource Create(HoldContext hold) => new ProcessResource(
-        ProcessSettings.Parse(hold.Record.Settings), hold.MarkerVariable, ControlGroup.Find(hold.Record.Group), services.Children,
-        hold.OpenOutput, hold.Time);
+    public IResource Create(RunContext run) => new ProcessResource(
+        ProcessSettings.Parse(run.Record.Settings), run.MarkerVariable, ControlGroup.Find(run.Record.Group), services.Children,
+        run.OpenOutput, run.Time);
 
     public PrerequisiteCheck? CreateReadinessCheck(KeeperCommand.AddReadinessTarget target) =>
-        PrerequisiteChecker.CreateFileCheck(target, PrerequisiteFault.ProgramMissing, [ProcessSettings.Parse(target.Settings).Command[0]]);
+        PrerequisiteChecker.CreateFileCheck(target, NotReadyCause.ProgramMissing, [ProcessSettings.Parse(target.Settings).Command[0]]);
 }

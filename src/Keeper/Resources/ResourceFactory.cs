@@ -6,60 +6,61 @@ using Membership.Linux;
 
 namespace Membership.Keeper.Resources;
 
-/// <summary>Has the right type create the resource object for a hold, and adds the output pipes and the health check.</summary>
+/// <summary>Has the right type create the resource object for a run, and adds the output pipes and the health check.</summary>
 internal sealed class ResourceFactory(KeeperServices services, IReadOnlyList<IResourceType> types)
 {
     private readonly string _logDirectory = Path.Combine(services.Directory, "log");
     private readonly string _pipeDirectory = Path.Combine(services.Directory, "output");
     private readonly List<ServiceOutput> _abandonedOutput = [];
 
-    /// <summary>Creates the resource object for a hold, without changing anything on the node.</summary>
+    /// <summary>Creates the resource object for a run, without changing anything on the node.</summary>
     /// <exception cref="ResourceException">The resource type is unknown or its settings are invalid.</exception>
     public IResource Create(
-        HoldRecord record, MaintenanceFlag maintenance, Func<bool> isExclusive, Func<LeaseExpiryPolicy?> getExpiryPolicy)
+        StoredRun record, HoldFlag hold, Func<bool> isExclusive, Func<LeaseExpiryPolicy?> getExpiryPolicy)
     {
         var type = types.FirstOrDefault(each => each.Descriptor.Name == record.Type) ?? throw new ResourceException(
             $"unknown resource type {record.Type}; this keeper supports: "
             + string.Join(", ", types.Select(static each => each.Descriptor.Name)));
-        var hold = new HoldContext(
-            record, maintenance, isExclusive, getExpiryPolicy, GetMarkerVariable(record), () => OpenOutput(record),
+        var run = new RunContext(
+            record, hold, isExclusive, getExpiryPolicy, GetMarkerVariable(record), () => OpenOutput(record),
             purpose => OpenCommandOutput(record, purpose), text => services.Log.WriteLine($"{record.Name}: {text}"), services.Time);
-        var resource = type.Create(hold);
+        var resource = type.Create(run);
         return ResourceCommonSettings.Parse(record.Settings) is { Health: { } health } settings
             ? new HealthCheckedResource(
                 resource, CreateCheck(record, settings, health), health, TimeSpan.FromMilliseconds(settings.StartTimeoutMs),
-                record.State is HeldState.Starting, maintenance, hold.Log, hold.Time)
+                record.State is RunState.Starting, hold, run.Log, run.Time)
             : resource;
     }
 
     /// <inheritdoc cref="IResourceType.PrepareAdoptionAsync"/>
-    public async Task PrepareAdoptionAsync(IReadOnlyList<HoldRecord> records)
+    public async Task PrepareAdoptionAsync(IReadOnlyList<StoredRun> records)
     {
         DrainAbandonedOutput(records);
         foreach (var type in types) await type.PrepareAdoptionAsync([.. records.Where(record => record.Type == type.Descriptor.Name)]);
     }
 
-    /// <summary>Returns the processes of a hold.</summary>
-    public ProcessFamily GetFamily(HoldRecord record) =>
+    /// <summary>Returns the processes of a run.</summary>
+    public ProcessFamily GetFamily(StoredRun record) =>
         new(GetMarkerVariable(record), leader: null, ControlGroup.Find(record.Group), services.Time);
 
     /// <summary>Keeps reading the output of resources that an earlier keeper left running, which would otherwise block on it.</summary>
-    private void DrainAbandonedOutput(IReadOnlyList<HoldRecord> held)
+    private void DrainAbandonedOutput(IReadOnlyList<StoredRun> held)
     {
         foreach (var path in Directory.Exists(_pipeDirectory) ? Directory.GetFiles(_pipeDirectory) : [])
         {
-            if (!ulong.TryParse(Path.GetFileName(path), CultureInfo.InvariantCulture, out var hold) || held.Any(each => each.Hold == hold))
+            if (!ulong.TryParse(Path.GetFileName(path), CultureInfo.InvariantCulture, out var number)
+                || held.Any(each => each.StartNumber == number))
                 continue;
-            var record = new HoldRecord("_abandoned", hold, "", "", 0, HeldState.Running, Trace: null);
+            var record = new StoredRun("_abandoned", number, "", "", 0, RunState.Running, Trace: null);
             if (GetFamily(record).ListRunning().Count > 0) _abandonedOutput.Add(new ServiceOutput(OpenOutput(record)));
             else File.Delete(path);
         }
     }
 
-    private IHealthCheck CreateCheck(HoldRecord record, ResourceCommonSettings settings, HealthSettings health) =>
+    private IHealthCheck CreateCheck(StoredRun record, ResourceCommonSettings settings, HealthSettings health) =>
         health.Command is { } command
             ? new CommandCheck(
-                command, settings, $"MEMBERSHIP_CHECK={record.Hold}@{services.Directory}", services.Children,
+                command, settings, $"MEMBERSHIP_CHECK={record.StartNumber}@{services.Directory}", services.Children,
                 () => OpenCommandOutput(record, "check"), services.Time)
             : CreateNetworkCheck(health, services.Time);
 
@@ -73,22 +74,22 @@ internal sealed class ResourceFactory(KeeperServices services, IReadOnlyList<IRe
     }
 
     /// <summary>
-    /// Returns the marker variable for a hold. It includes the directory, because other keepers may use the same hold IDs.
+    /// Returns the marker variable for a run. It includes the directory, because other keepers may use the same start numbers.
     /// </summary>
-    private string GetMarkerVariable(HoldRecord record) => $"MEMBERSHIP_HOLD={record.Hold}@{services.Directory}";
+    private string GetMarkerVariable(StoredRun record) => $"MEMBERSHIP_HOLD={record.StartNumber}@{services.Directory}";
 
-    private ResourceOutputPipe OpenOutput(HoldRecord record)
+    private ResourceOutputPipe OpenOutput(StoredRun record)
     {
         CreateOutputDirectories();
         return new ResourceOutputPipe(
-            Path.Combine(_pipeDirectory, $"{record.Hold}"),
+            Path.Combine(_pipeDirectory, $"{record.StartNumber}"),
             new RotatingResourceLog(Path.Combine(_logDirectory, $"{record.Name}.log"), services.Time));
     }
 
-    private CommandOutputPipe OpenCommandOutput(HoldRecord record, string purpose)
+    private CommandOutputPipe OpenCommandOutput(StoredRun record, string purpose)
     {
         CreateOutputDirectories();
-        return new CommandOutputPipe(Path.Combine(_pipeDirectory, $"{record.Hold}.{purpose}"));
+        return new CommandOutputPipe(Path.Combine(_pipeDirectory, $"{record.StartNumber}.{purpose}"));
     }
 
     private void CreateOutputDirectories()

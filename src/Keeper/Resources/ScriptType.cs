@@ -10,14 +10,14 @@ internal sealed class ScriptType(KeeperServices services) : IResourceType
 
     public ResourceDescriptor Descriptor => ResourceDescriptor.For<ScriptSettings>();
 
-    public IResource Create(HoldContext hold)
+    public IResource Create(RunContext run)
     {
-        var settings = ScriptSettings.Parse(hold.Record.Settings);
+        var settings = ScriptSettings.Parse(run.Record.Settings);
         services.Units.Add(this, ScriptService.GetUnitName(settings.Script));
-        var service = new ServiceResource(new ScriptService(settings), settings, hold, services);
+        var service = new ServiceResource(new ScriptService(settings), settings, run, services);
         return settings.IsMonitored
             ? service
-            : new UnmonitoredResource(service, hold.Record.State is HeldState.Starting && settings.Health is null);
+            : new UnmonitoredResource(service, run.Record.State is RunState.Starting && settings.Health is null);
     }
 
     public Task<IReadOnlyDictionary<string, ScannedState>> ScanAsync(IReadOnlyList<KeeperCommand.AddScanTarget> targets) =>
@@ -39,6 +39,6 @@ internal sealed class ScriptType(KeeperServices services) : IResourceType
     {
         var script = ScriptSettings.Parse(target.Settings).Script;
         string[] paths = script[0] == '/' ? [script] : [.. ScriptService.SearchPaths.Select(directory => Path.Combine(directory, script))];
-        return PrerequisiteChecker.CreateFileCheck(target, PrerequisiteFault.ScriptMissing, paths);
+        return PrerequisiteChecker.CreateFileCheck(target, NotReadyCause.ScriptMissing, paths);
     }
 }

@@ -8,20 +8,20 @@ namespace Membership.Keeper.Resources;
 /// <param name="forceStop">Cancelled when the lease has expired.</param>
 [SuppressMessage("Design", "CA1001", Justification = "The semaphore holds nothing to free, and CloseOutput disposes the pipes.")]
 internal sealed class ServiceCommandRunner(
-    HoldContext hold, ChildProcesses children, IReadOnlyList<string> environment, TimeSpan queryTimeout, CancellationToken forceStop)
+    RunContext run, ChildProcesses children, IReadOnlyList<string> environment, TimeSpan queryTimeout, CancellationToken forceStop)
 {
     private readonly SemaphoreSlim _queryTurn = new(1);
     private ServiceOutput? _output;
 
     /// <summary>The cgroup for the processes that the commands start, or null if cgroups are unavailable.</summary>
-    public ControlGroup? Cgroup { get; } = ControlGroup.Find(hold.Record.Group);
+    public ControlGroup? Cgroup { get; } = ControlGroup.Find(run.Record.Group);
 
     public ResourceOutputPipe Log => Output.LogPipe;
 
     private ServiceOutput Output => _output ?? throw new InvalidOperationException("the output pipe has not been opened yet");
 
     /// <exception cref="ResourceException">The pipes cannot be created.</exception>
-    public void OpenOutput() => _output ??= new ServiceOutput(hold.OpenOutput());
+    public void OpenOutput() => _output ??= new ServiceOutput(run.OpenOutput());
 
     public void CloseOutput() => Interlocked.Exchange(ref _output, null)?.Dispose();
 

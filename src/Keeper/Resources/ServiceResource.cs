@@ -26,7 +26,7 @@ internal sealed class ServiceResource : IResource
     private static readonly TimeSpan MemberPollInterval = TimeSpan.FromMilliseconds(500);
 
     private IServiceCommands _service;
-    private readonly MaintenanceFlag _maintenance;
+    private readonly HoldFlag _hold;
     private readonly IServiceTimeouts _settings;
     private readonly ProcessFamily _family;
     private readonly Action<string> _log;
@@ -43,7 +43,7 @@ internal sealed class ServiceResource : IResource
     private TimeSpan _cleanupTimeout = CleanupTimeout;
     private bool _wasStopKilled;   // The last stop command was killed by a signal.
     private Task _starting = Task.CompletedTask;
-    private Task _maintenanceChange;   // Completes when maintenance has begun or ended since the last unit lookup.
+    private Task _holdChange;   // Completes when a hold has begun or ended since the last unit lookup.
     private Task<bool>? _unitLookup;
     private string? _lastReport;   // The status at which the units were last discovered.
     private volatile Func<bool>? _mustForceStop;   // Set when the stop begins.
@@ -51,19 +51,19 @@ internal sealed class ServiceResource : IResource
     private bool _hadProcesses;   // The service had processes at some point under this keeper.
     private int? _lastRestartCount;   // The service manager's restart count at the last status query.
 
-    public ServiceResource(IServiceCommands service, IServiceTimeouts settings, HoldContext hold, KeeperServices services)
+    public ServiceResource(IServiceCommands service, IServiceTimeouts settings, RunContext run, KeeperServices services)
     {
-        (_service, _settings, _log, _time) = (service, settings, hold.Log, hold.Time);
-        (_maintenance, _maintenanceChange) = (hold.Maintenance, hold.Maintenance.NextChange);
-        (RanBeforeStart, _recordedStopTimeout) = (hold.Record.RanBeforeStart, TimeSpan.FromMilliseconds(hold.Record.StopTimeoutMs));
+        (_service, _settings, _log, _time) = (service, settings, run.Log, run.Time);
+        (_hold, _holdChange) = (run.Hold, run.Hold.NextChange);
+        (RanBeforeStart, _recordedStopTimeout) = (run.Record.RanBeforeStart, TimeSpan.FromMilliseconds(run.Record.StopTimeoutMs));
         _commands = new ServiceCommandRunner(
-            hold, services.Children, ProgramEnvironment.Build(service.Environment, hold.MarkerVariable),
+            run, services.Children, ProgramEnvironment.Build(service.Environment, run.MarkerVariable),
             TimeSpan.FromMilliseconds(settings.CheckTimeoutMs), _forceStop.Token);
-        _family = new ProcessFamily(hold.MarkerVariable, leader: null, _commands.Cgroup, _time);
+        _family = new ProcessFamily(run.MarkerVariable, leader: null, _commands.Cgroup, _time);
         _units = new UnitSet(services.Units, _commands);
         _unitStopper = new UnitStopper(_units, _commands, _time);
         _timeouts = new ServiceTimeouts(settings, _units, _commands);
-        _upgrade = new PackageUpgradeWait(_units, _commands, Path.Combine(services.Directory, $"{hold.Record.Hold}.upgrade"), hold);
+        _upgrade = new PackageUpgradeWait(_units, _commands, Path.Combine(services.Directory, $"{run.Record.StartNumber}.upgrade"), run);
         if (service is SystemdService unit) _frozenWatch = new(unit.Unit, _units, StopPartlyFrozenUnits, _time, _forceStop.Token);
     }
 
@@ -84,7 +84,7 @@ internal sealed class ServiceResource : IResource
     /// <summary>The journal of the service's unit, or null if the service is a script.</summary>
     public UnitJournal? Journal { get; init; }
 
-    private bool MayHaveBeenRestartedByHand => _maintenance.IsSet || _maintenanceChange.IsCompleted;
+    private bool MayHaveBeenRestartedByHand => _hold.IsSet || _holdChange.IsCompleted;
 
     public async Task StartAsync(CancellationToken cancellationToken)
     {
@@ -208,7 +208,7 @@ internal sealed class ServiceResource : IResource
     /// <summary>Returns true if a package upgrade has stopped the unit, and starts the unit again when that is over.</summary>
     private async Task<bool> FollowPackageUpgradeAsync(ServiceStatus status, CancellationToken cancellationToken)
     {
-        if (_maintenance.IsSet) return false;
+        if (_hold.IsSet) return false;
         var step = await _upgrade.DecideAsync(status, cancellationToken);
         if (step == PackageUpgradeWait.Step.StartUnit && !_forceStop.IsCancellationRequested)
             (_, _starting) = _commands.Spawn(_service.StartCommand);
@@ -356,7 +356,7 @@ internal sealed class ServiceResource : IResource
     /// <summary>Finds the service again after an operator may have restarted it, with or without systemd.</summary>
     private Task FindUnitAgainAsync(CancellationToken cancellationToken)
     {
-        (_maintenanceChange, _unitLookup) = (_maintenance.NextChange, null);
+        (_holdChange, _unitLookup) = (_hold.NextChange, null);
         return FindUnitOnceAsync(cancellationToken);
     }
 

@@ -15,15 +15,15 @@ internal sealed class SystemdType(KeeperServices services) : IResourceType
 
     public IReadOnlyList<ScanWarning> ScanWarnings { get; private set; } = [];
 
-    public IResource Create(HoldContext hold)
+    public IResource Create(RunContext run)
     {
-        var settings = SystemdSettings.Parse(hold.Record.Settings);
+        var settings = SystemdSettings.Parse(run.Record.Settings);
         services.Units.Add(this, settings.Unit);
-        return new ServiceResource(new SystemdService(settings), settings, hold, services)
+        return new ServiceResource(new SystemdService(settings), settings, run, services)
         {
             Journal = new UnitJournal(
-                settings.Unit, hold.Record.State is HeldState.Starting ? hold.Time.GetUtcNow() : null, services.Children,
-                () => hold.OpenCommandOutput("journal"), hold.Time),
+                settings.Unit, run.Record.State is RunState.Starting ? run.Time.GetUtcNow() : null, services.Children,
+                () => run.OpenCommandOutput("journal"), run.Time),
         };
     }
 
@@ -41,8 +41,8 @@ internal sealed class SystemdType(KeeperServices services) : IResourceType
         _dropIns.SetTimeouts(settings.Unit, new(ToDuration(settings.ConfiguredStartTimeoutMs), ToDuration(target.StopTimeoutMs)));
         return new PrerequisiteCheck(target.Name, ReadsFiles: false, () => _scanner.GetLoadState(settings.Unit) switch
         {
-            "not-found" => PrerequisiteFault.UnitMissing,
-            "masked" => PrerequisiteFault.UnitMasked,
+            "not-found" => NotReadyCause.UnitMissing,
+            "masked" => NotReadyCause.UnitMasked,
             _ => null,
         });
     }

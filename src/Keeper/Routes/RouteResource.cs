@@ -6,7 +6,7 @@ using Membership.Linux;
 namespace Membership.Keeper.Routes;
 
 /// <summary>A route in the kernel. It has no lease guard: under a frozen keeper it stays until a keeper stops it.</summary>
-internal sealed class RouteResource(RouteSettings settings, InterfaceMonitor interfaces, HoldContext hold) : IResource
+internal sealed class RouteResource(RouteSettings settings, InterfaceMonitor interfaces, RunContext run) : IResource
 {
     private const int NoSuchRoute = 3;
 
@@ -39,9 +39,9 @@ internal sealed class RouteResource(RouteSettings settings, InterfaceMonitor int
     /// <summary>Restores a missing route. The kernel deletes routes silently when their interface or source address goes away.</summary>
     public Task<HealthCheckResult> CheckHealthAsync(CancellationToken cancellationToken)
     {
-        if (hold.Maintenance.IsSet) return Task.FromResult(HealthCheckResult.Healthy);
+        if (run.Hold.IsSet) return Task.FromResult(HealthCheckResult.Healthy);
         var errno = Add(flags: 0);
-        if (errno == 0) hold.Log($"restored the route to {settings.To}, which had been removed");
+        if (errno == 0) run.Log($"restored the route to {settings.To}, which had been removed");
         return Task.FromResult(errno is 0 or Libc.Eexist || AwaitsVirtualIp(errno)
             ? HealthCheckResult.Healthy
             : new HealthCheckResult(Health.Exited, Describe(errno)));

@@ -10,14 +10,14 @@ internal sealed class RouteType(KeeperServices services) : IResourceType
 {
     public ResourceDescriptor Descriptor => ResourceDescriptor.For<RouteSettings>();
 
-    public static PrerequisiteFault? FindFault(RouteSettings settings, InterfaceMonitor interfaces)
+    public static NotReadyCause? FindFault(RouteSettings settings, InterfaceMonitor interfaces)
     {
         if (settings.Interface is not { } name) return null;
-        if (interfaces.FindByName(name) is not { } nic) return PrerequisiteFault.InterfaceMissing;
-        return interfaces.HasCarrier(nic) ? null : PrerequisiteFault.NoCarrier;
+        if (interfaces.FindByName(name) is not { } nic) return NotReadyCause.InterfaceMissing;
+        return interfaces.HasCarrier(nic) ? null : NotReadyCause.NoCarrier;
     }
 
-    public IResource Create(HoldContext hold) => new RouteResource(RouteSettings.Parse(hold.Record.Settings), services.Interfaces, hold);
+    public IResource Create(RunContext run) => new RouteResource(RouteSettings.Parse(run.Record.Settings), services.Interfaces, run);
 
     public PrerequisiteCheck? CreateReadinessCheck(KeeperCommand.AddReadinessTarget target)
     {

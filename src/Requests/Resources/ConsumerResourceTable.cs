@@ -64,7 +64,7 @@ public sealed class ConsumerResourceTable
     /// <summary>Handles the node's command to start a resource.</summary>
     public void Start(KeeperCommand.Start start, LeaseClockReading time)
     {
-        var hold = new ResourceInstance(new ConsumerRecord(start.Name, start.Hold, start.StopTimeoutMs));
+        var hold = new ResourceInstance(new ConsumerRecord(start.Name, start.StartNumber, start.StopTimeoutMs));
         var older = _instances.FindAll(other => other.Name == start.Name);
         _instances.Add(hold);
         if (older.Count == 0) StartInstance(hold, time);
@@ -74,10 +74,11 @@ public sealed class ConsumerResourceTable
     /// <summary>Handles the node's command to stop a resource.</summary>
     public void Stop(KeeperCommand.Stop stop, LeaseClockReading time)
     {
-        if (_instances.Find(hold => hold.Number == stop.Hold) is { } held) Stop(held, StoppedOnRequestReason, time, stop.StopTimeoutMs);
+        if (_instances.Find(hold => hold.Number == stop.StartNumber) is { } held)
+            Stop(held, StoppedOnRequestReason, time, stop.StopTimeoutMs);
         else
             _effects.NotifyNode(
-                new KeeperEvent.Stopped(stop.Name, stop.Hold, "not running on this node", Failed: false, LeaseEnded: false));
+                new KeeperEvent.Stopped(stop.Name, stop.StartNumber, "not running on this node", Failed: false, LeaseEnded: false));
     }
 
     /// <summary>Handles a client's offer to serve a resource. The client may still be running an instance from an earlier call.</summary>

@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using System.Globalization;
 using Membership.Failover;
+using Membership.KeeperContract;
 using Proto = Membership.V1;
 
 namespace Membership.Requests;

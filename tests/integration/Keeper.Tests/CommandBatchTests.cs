@@ -24,8 +24,8 @@ public class CommandBatchTests
 
         var held = (await daemon.WaitForEventAsync<KeeperEvent.Inventory>()).Resources;
         Assert.Equal(["a", "b", "c"], held.Select(static each => each.Name));
-        Assert.All(held, static each => Assert.True(each is { State: HeldState.Running, Policy.Action: LeaseExpiryAction.Run }));
-        foreach (var each in held) await daemon.StopResourceAsync(each.Name, each.Hold);
+        Assert.All(held, static each => Assert.True(each is { State: RunState.Running, Policy.Action: LeaseExpiryAction.Run }));
+        foreach (var each in held) await daemon.StopResourceAsync(each.Name, each.StartNumber);
         await keeper.WaitForNoResourceProcessesAsync();
     }
 
@@ -35,9 +35,9 @@ public class CommandBatchTests
         await using var keeper = await KeeperHarness.StartAsync();
 
         var events = await SendTogetherAsync(
-            keeper, [Start("a", 1), Start("a", 2)], static events => events[^1] is KeeperEvent.Running { Hold: 2 });
+            keeper, [Start("a", 1), Start("a", 2)], static events => events[^1] is KeeperEvent.Running { StartNumber: 2 });
 
-        Assert.Contains(events, static each => each is KeeperEvent.Stopped { Hold: 1, Failed: false });
+        Assert.Contains(events, static each => each is KeeperEvent.Stopped { StartNumber: 1, Failed: false });
     }
 
     [Fact]

@@ -88,14 +88,14 @@ internal sealed class FakeDaemonConnection : IAsyncDisposable
             Assert.True(await Connection.SendAsync(command, CancellationToken.None));
     }
 
-    public Task<KeeperEvent.Readiness> WaitForReadinessAsync(MissingPrerequisite[] expected) =>
+    public Task<KeeperEvent.Readiness> WaitForReadinessAsync(NotReadyResource[] expected) =>
         WaitForEventAsync<KeeperEvent.Readiness>(report => report.NotReady.SequenceEqual(expected));
 
     public Task<KeeperEvent.Running> WaitForRunningAsync(ulong hold) =>
-        WaitForEventAsync<KeeperEvent.Running>(keeperEvent => keeperEvent.Hold == hold);
+        WaitForEventAsync<KeeperEvent.Running>(keeperEvent => keeperEvent.StartNumber == hold);
 
     public Task<KeeperEvent.Stopped> WaitForStoppedAsync(ulong hold) =>
-        WaitForEventAsync<KeeperEvent.Stopped>(keeperEvent => keeperEvent.Hold == hold);
+        WaitForEventAsync<KeeperEvent.Stopped>(keeperEvent => keeperEvent.StartNumber == hold);
 
     /// <summary>Waits for the first event of the given type that satisfies the condition.</summary>
     public async Task<T> WaitForEventAsync<T>(Func<T, bool>? condition = null)

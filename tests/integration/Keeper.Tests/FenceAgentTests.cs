@@ -25,7 +25,7 @@ public class FenceAgentTests
             exit 1
             """);
 
-        var result = await RunAsync(keeper, PowerAction.Status, Device(agent, ("hexadecimal_kg", "s-pri"), ("username", "ha")) with
+        var result = await RunAsync(keeper, FenceAction.QueryStatus, Device(agent, ("hexadecimal_kg", "s-pri"), ("username", "ha")) with
         {
             SecretFiles = new Dictionary<string, string> { ["community"] = file },
             SecretParameters = ["hexadecimal_kg"],
@@ -39,24 +39,25 @@ public class FenceAgentTests
     }
 
     [Theory]
-    [InlineData("echo Status: OFF; exit 2", PowerState.Off, "agent reports power off")]
-    [InlineData("echo Status: ON", PowerState.On, "agent reports power on")]
-    [InlineData("exit 2", PowerState.Unknown,
+    [InlineData("echo Status: OFF; exit 2", PowerStatus.Off, "agent reports power off")]
+    [InlineData("echo Status: ON", PowerStatus.On, "agent reports power on")]
+    [InlineData("exit 2", PowerStatus.Unknown,
         "did not print the required line \"Status: OFF\": the status query exited with code 2")]
     [InlineData(
-        "exit 0", PowerState.On, "did not print \"Status: ON\": fencing will fail unless it prints \"Status: OFF\" with exit code 2")]
-    [InlineData("echo Status: OFF", PowerState.On, "but printed \"Status: OFF\": power off must be reported with exit code 2")]
+        "exit 0", PowerStatus.On, "did not print \"Status: ON\": fencing will fail unless it prints \"Status: OFF\" with exit code 2")]
+    [InlineData("echo Status: OFF", PowerStatus.On, "but printed \"Status: OFF\": power off must be reported with exit code 2")]
     [InlineData(
-        $"echo Connection refused\n{PrintPythonWarning}\nexit 1", PowerState.Unknown, "exited with code 1 and printed: Connection refused")]
+        $"echo Connection refused\n{PrintPythonWarning}\nexit 1", PowerStatus.Unknown,
+        "exited with code 1 and printed: Connection refused")]
     public async Task Fence_result_explains_how_the_agent_exit_code_and_output_were_interpreted(
-        string script, PowerState state, string ending)
+        string script, PowerStatus state, string ending)
     {
         await using var keeper = await KeeperHarness.StartAsync();
         // Masking a secret whose value is "OFF" must not hide the status line from the keeper.
-        string[] secrets = state == PowerState.Off ? ["community"] : [];
+        string[] secrets = state == PowerStatus.Off ? ["community"] : [];
         var device = Device(await WriteAgentAsync(keeper, script), ("community", "OFF")) with { SecretParameters = secrets };
 
-        var result = await RunAsync(keeper, PowerAction.Status, device);
+        var result = await RunAsync(keeper, FenceAction.QueryStatus, device);
 
         Assert.Equal(state, result.State);
         Assert.EndsWith(ending, result.Reason, StringComparison.Ordinal);
@@ -70,7 +71,7 @@ public class FenceAgentTests
         await using var keeper = await KeeperHarness.StartAsync();
         var agent = await WriteAgentAsync(keeper, $"{PrintPythonWarning}\nexec sleep 1000", "fence_ipmilan");
 
-        var result = await RunAsync(keeper, PowerAction.Status, Device(agent, (parameter, "1")) with { TimeoutMs = 1000 });
+        var result = await RunAsync(keeper, FenceAction.QueryStatus, Device(agent, (parameter, "1")) with { TimeoutMs = 1000 });
 
         Assert.EndsWith($"timed out (off_within is 1s; if the device is just slow, {remedy}", result.Reason, StringComparison.Ordinal);
     }
@@ -85,9 +86,9 @@ public class FenceAgentTests
             """);
 
         var result = await RunAsync(
-            keeper, PowerAction.Off, Device(agent, ("network-fencing", "1")) with { NotForStatus = ["network-fencing"] });
+            keeper, FenceAction.PowerOff, Device(agent, ("network-fencing", "1")) with { NotForStatus = ["network-fencing"] });
 
-        Assert.Equal(PowerState.On, result.State);
+        Assert.Equal(PowerStatus.On, result.State);
         Assert.Equal(
             ["action=status", "network-fencing=1", "action=off", "action=status"],
             await File.ReadAllLinesAsync($"{keeper.Directory}/input"));
@@ -99,9 +100,9 @@ public class FenceAgentTests
         await using var keeper = await KeeperHarness.StartAsync();
         var agent = await WriteAgentAsync(keeper, $"touch {keeper.Directory}/ran; echo Status: OFF; exit 2");
 
-        var result = await RunAsync(keeper, PowerAction.Off, Device(agent) with { Refusal = "it is shared" });
+        var result = await RunAsync(keeper, FenceAction.PowerOff, Device(agent) with { Refusal = "it is shared" });
 
-        Assert.Equal((PowerState.Unknown, "agent cannot be queried: it is shared"), (result.State, result.Reason));
+        Assert.Equal((PowerStatus.Unknown, "agent cannot be queried: it is shared"), (result.State, result.Reason));
         Assert.False(File.Exists($"{keeper.Directory}/ran"));
     }
 
@@ -111,7 +112,7 @@ public class FenceAgentTests
     private static FenceDeviceSpec Device(string agent, params (string Name, string Value)[] parameters) =>
         new(agent, parameters.ToDictionary(static each => each.Name, static each => each.Value), null, 20_000);
 
-    private static async Task<KeeperEvent.FenceResult> RunAsync(KeeperHarness keeper, PowerAction action, FenceDeviceSpec device)
+    private static async Task<KeeperEvent.FenceResult> RunAsync(KeeperHarness keeper, FenceAction action, FenceDeviceSpec device)
     {
         await using var daemon = await keeper.ConnectDaemonAsync();
         var command = new KeeperCommand.Fence(1, "n2", action, [[device]], LeasePage.MonotonicNowNs + 60_000_000_000);

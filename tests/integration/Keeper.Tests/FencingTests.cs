@@ -19,9 +19,9 @@ public class FencingTests
         using var device = new FakeFenceDevice("1", "2");
         device.InstallPowerChangeHook("on-off", $"echo it has no power >{device.Folder}/machine");
 
-        var result = await RunFenceActionAsync(PowerAction.Off, [device.CreatePlugSpec("1"), device.CreatePlugSpec("2")]);
+        var result = await RunFenceActionAsync(FenceAction.PowerOff, [device.CreatePlugSpec("1"), device.CreatePlugSpec("2")]);
 
-        Assert.Equal(PowerState.Off, result.State);
+        Assert.Equal(PowerStatus.Off, result.State);
         Assert.Equal(["status 1", "status 2", "off 1", "off 2", "status 1", "status 2"], device.AgentCalls);
         Assert.True(File.Exists(Path.Combine(device.Folder, "machine")));
         Assert.Contains(
@@ -44,7 +44,8 @@ public class FencingTests
         FenceDeviceSpec Device(string ip, string other) =>
             new(agent, new Dictionary<string, string> { ["ip"] = ip, ["other"] = other }, null, 20_000);
 
-        Assert.Equal(PowerState.Off, (await RunFenceActionAsync(keeper, PowerAction.Status, [Device("a", "b"), Device("b", "a")])).State);
+        Assert.Equal(
+            PowerStatus.Off, (await RunFenceActionAsync(keeper, FenceAction.QueryStatus, [Device("a", "b"), Device("b", "a")])).State);
     }
 
     [Fact]
@@ -53,10 +54,11 @@ public class FencingTests
         using var device = new FakeFenceDevice("1", "2");
         device.WriteControlFile("power.1", "off");
 
-        Assert.Equal(PowerState.Off, (await RunFenceActionAsync(PowerAction.Off, [device.CreatePlugSpec("1")])).State);
+        Assert.Equal(PowerStatus.Off, (await RunFenceActionAsync(FenceAction.PowerOff, [device.CreatePlugSpec("1")])).State);
         Assert.Equal(["status 1"], device.AgentCalls);
         Assert.Equal(
-            PowerState.Off, (await RunFenceActionAsync(PowerAction.Off, [device.CreatePlugSpec("1"), device.CreatePlugSpec("2")])).State);
+            PowerStatus.Off,
+            (await RunFenceActionAsync(FenceAction.PowerOff, [device.CreatePlugSpec("1"), device.CreatePlugSpec("2")])).State);
         Assert.DoesNotContain("off 1", device.AgentCalls);
         Assert.False(device.IsOn("2"));
     }
@@ -69,9 +71,9 @@ public class FencingTests
         using var device = new FakeFenceDevice("1", "2");
         device.WriteControlFile(behaviour);
 
-        var result = await RunFenceActionAsync(PowerAction.Off, [device.CreatePlugSpec("1"), device.CreatePlugSpec("2")]);
+        var result = await RunFenceActionAsync(FenceAction.PowerOff, [device.CreatePlugSpec("1"), device.CreatePlugSpec("2")]);
 
-        Assert.Equal(PowerState.On, result.State);
+        Assert.Equal(PowerStatus.On, result.State);
         Assert.Contains(
             "plug 2) reports power on (action off exited with code 0 and printed: Success: Powered OFF)", result.Reason,
             StringComparison.Ordinal);
@@ -83,9 +85,9 @@ public class FencingTests
         using var device = new FakeFenceDevice("1", "2");
         device.WriteControlFile("dead.2");
 
-        var result = await RunFenceActionAsync(PowerAction.Off, [device.CreatePlugSpec("1"), device.CreatePlugSpec("2")]);
+        var result = await RunFenceActionAsync(FenceAction.PowerOff, [device.CreatePlugSpec("1"), device.CreatePlugSpec("2")]);
 
-        Assert.Equal(PowerState.On, result.State);
+        Assert.Equal(PowerStatus.On, result.State);
         Assert.True(device.IsOn("1"));
         Assert.Equal(
             "fence_standin (ip pdu, plug 2) did not report the power state: the status query exited with code 1 and printed: "
@@ -103,12 +105,13 @@ public class FencingTests
         second.WriteControlFile("lies");
 
         var result = await RunFenceActionAsync(
-            PowerAction.Off, [first.CreatePlugSpec("1")], [second.CreatePlugSpec("1")], [third.CreatePlugSpec("1")]);
+            FenceAction.PowerOff, [first.CreatePlugSpec("1")], [second.CreatePlugSpec("1")], [third.CreatePlugSpec("1")]);
 
-        Assert.Equal(PowerState.Off, result.State);
+        Assert.Equal(PowerStatus.Off, result.State);
         Assert.False(third.IsOn("1"));
         Assert.Equal(
-            PowerState.Off, (await RunFenceActionAsync(PowerAction.Off, [third.CreatePlugSpec("1")], [first.CreatePlugSpec("1")])).State);
+            PowerStatus.Off,
+            (await RunFenceActionAsync(FenceAction.PowerOff, [third.CreatePlugSpec("1")], [first.CreatePlugSpec("1")])).State);
         Assert.DoesNotContain("off 1", first.AgentCalls);
     }
 
@@ -120,10 +123,10 @@ public class FencingTests
         second.WriteControlFile("power.1", "off");
         IReadOnlyList<FenceDeviceSpec>[] levels = [[first.CreatePlugSpec("1")], [second.CreatePlugSpec("1")]];
 
-        Assert.Equal(PowerState.Off, (await RunFenceActionAsync(PowerAction.Status, levels)).State);
-        Assert.Equal(PowerState.On, (await RunFenceActionAsync(PowerAction.On, levels)).State);
+        Assert.Equal(PowerStatus.Off, (await RunFenceActionAsync(FenceAction.QueryStatus, levels)).State);
+        Assert.Equal(PowerStatus.On, (await RunFenceActionAsync(FenceAction.PowerOn, levels)).State);
         Assert.True(second.IsOn("1"));
-        Assert.Equal(PowerState.On, (await RunFenceActionAsync(PowerAction.Status, levels)).State);
+        Assert.Equal(PowerStatus.On, (await RunFenceActionAsync(FenceAction.QueryStatus, levels)).State);
     }
 
     [Fact]
@@ -133,15 +136,15 @@ public class FencingTests
         using var pdu = new FakeFenceDevice("1", "2");
         IReadOnlyList<FenceDeviceSpec>[] levels = [[bmc.CreatePlugSpec("1")], [pdu.CreatePlugSpec("1"), pdu.CreatePlugSpec("2")]];
         bmc.WriteControlFile("dead");
-        Assert.Equal(PowerState.Unknown, (await RunFenceActionAsync(PowerAction.On, levels)).State);
+        Assert.Equal(PowerStatus.Unknown, (await RunFenceActionAsync(FenceAction.PowerOn, levels)).State);
 
         bmc.DeleteControlFile("dead");
         pdu.WriteControlFile("power.2", "off");
         pdu.WriteControlFile("lies.2");
-        var oneSupply = await RunFenceActionAsync(PowerAction.On, levels);
-        Assert.Equal(PowerState.Unknown, oneSupply.State);
+        var oneSupply = await RunFenceActionAsync(FenceAction.PowerOn, levels);
+        Assert.Equal(PowerStatus.Unknown, oneSupply.State);
         Assert.Contains("plug 2", oneSupply.Silent, StringComparison.Ordinal);
-        Assert.Contains("plug 2", (await RunFenceActionAsync(PowerAction.Status, levels)).Silent, StringComparison.Ordinal);
+        Assert.Contains("plug 2", (await RunFenceActionAsync(FenceAction.QueryStatus, levels)).Silent, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -154,7 +157,7 @@ public class FencingTests
         pdu.WriteControlFile("power.1", "off");
 
         Assert.Equal(
-            PowerState.Off, (await RunFenceActionAsync(PowerAction.On, [bmc.CreatePlugSpec("1")], [pdu.CreatePlugSpec("1")])).State);
+            PowerStatus.Off, (await RunFenceActionAsync(FenceAction.PowerOn, [bmc.CreatePlugSpec("1")], [pdu.CreatePlugSpec("1")])).State);
         Assert.True(pdu.IsOn("1"));
     }
 
@@ -168,10 +171,10 @@ public class FencingTests
         bmc.WriteControlFile("hangs");
 
         var command = CreateFenceCommand(
-            1, PowerAction.Status, null, [bmc.CreatePlugSpec("1", timeoutMs: 600_000)], [pdu.CreatePlugSpec("1")]);
+            1, FenceAction.QueryStatus, null, [bmc.CreatePlugSpec("1", timeoutMs: 600_000)], [pdu.CreatePlugSpec("1")]);
         Assert.True(await daemon.Connection.SendAsync(command with { Hurries = true }, CancellationToken.None));
 
-        Assert.Equal(PowerState.On, (await WaitForResultAsync(daemon, 1)).State);
+        Assert.Equal(PowerStatus.On, (await WaitForResultAsync(daemon, 1)).State);
         await keeper.WaitForNoResourceProcessesAsync();
     }
 
@@ -187,11 +190,11 @@ public class FencingTests
         var withoutInterpreter = await keeper.WriteExecutableAsync("python9", "#!/usr/bin/python9\n");
         var missing = new FenceDeviceSpec("fence_of_nobody", new Dictionary<string, string>(), null, 5000);
 
-        var result = await RunFenceActionAsync(keeper, PowerAction.Off,
+        var result = await RunFenceActionAsync(keeper, FenceAction.PowerOff,
             [device.CreatePlugSpec("1", secretFile: secret)], [device.CreatePlugSpec("2", timeoutMs: 500)], [missing],
             [missing with { Agent = broken }], [missing with { Agent = withoutInterpreter }], [missing with { Agent = "../fence" }]);
 
-        Assert.Equal(PowerState.Unknown, result.State);
+        Assert.Equal(PowerStatus.Unknown, result.State);
         Assert.All(
             [
                 "plug 1) did not report the power state: the status query exited with code 1 and printed: Unable to connect/login",
@@ -213,7 +216,7 @@ public class FencingTests
         device.WriteControlFile("floods", "off");
         device.WriteControlFile("leaves");
 
-        Assert.Equal(PowerState.Off, (await RunFenceActionAsync(keeper, PowerAction.Off, [device.CreatePlugSpec("1")])).State);
+        Assert.Equal(PowerStatus.Off, (await RunFenceActionAsync(keeper, FenceAction.PowerOff, [device.CreatePlugSpec("1")])).State);
         Assert.Empty(keeper.ListResourceProcesses());
     }
 
@@ -224,9 +227,9 @@ public class FencingTests
         using var device = new FakeFenceDevice("1");
         device.InstallPowerChangeHook("on-off", $"echo off >{device.Folder}/power.1; sleep 1000");
 
-        var result = await RunFenceActionAsync(keeper, PowerAction.Off, [device.CreatePlugSpec("1", timeoutMs: 8000)]);
+        var result = await RunFenceActionAsync(keeper, FenceAction.PowerOff, [device.CreatePlugSpec("1", timeoutMs: 8000)]);
 
-        Assert.Equal(PowerState.Off, result.State);
+        Assert.Equal(PowerStatus.Off, result.State);
         Assert.Contains("action off had not returned yet", result.Reason, StringComparison.Ordinal);
         Assert.Empty(keeper.ListResourceProcesses());
     }
@@ -239,7 +242,7 @@ public class FencingTests
         // The power is cut only after the confirming status query has begun.
         device.InstallPowerChangeHook("on-off", $"until [ $(grep -c status {device.Folder}/log) -ge 2 ]; do sleep 0.01; done");
 
-        await RunFenceActionAsync(keeper, PowerAction.Off, [device.CreatePlugSpec("1", timeoutMs: 12_000)]);
+        await RunFenceActionAsync(keeper, FenceAction.PowerOff, [device.CreatePlugSpec("1", timeoutMs: 12_000)]);
 
         Assert.False(device.IsOn("1"));
     }
@@ -252,16 +255,18 @@ public class FencingTests
         using var device = new FakeFenceDevice("1");
 
         var underEarlierLease = await RunFenceActionAsync(
-            daemon, 1, PowerAction.Off, keeper.Lease.ExpiryCount - 1, [device.CreatePlugSpec("1")]);
+            daemon, 1, FenceAction.PowerOff, keeper.Lease.ExpiryCount - 1, [device.CreatePlugSpec("1")]);
         keeper.Lease.WriteDeadline(0);
-        var afterExpiry = await RunFenceActionAsync(daemon, 2, PowerAction.Off, keeper.Lease.ExpiryCount, [device.CreatePlugSpec("1")]);
+        var afterExpiry =
+            await RunFenceActionAsync(daemon, 2, FenceAction.PowerOff, keeper.Lease.ExpiryCount, [device.CreatePlugSpec("1")]);
 
         Assert.Equal(
-            (PowerState.Unknown, "no action was taken: this node's lease has expired"),
+            (PowerStatus.Unknown, "no action was taken: this node's lease has expired"),
             (underEarlierLease.State, underEarlierLease.Reason));
-        Assert.Equal((PowerState.Unknown, "no action was taken: this node's lease has expired"), (afterExpiry.State, afterExpiry.Reason));
+        Assert.Equal((PowerStatus.Unknown, "no action was taken: this node's lease has expired"), (afterExpiry.State, afterExpiry.Reason));
         Assert.Empty(device.AgentCalls);
-        Assert.Equal(PowerState.On, (await RunFenceActionAsync(daemon, 3, PowerAction.Status, null, [device.CreatePlugSpec("1")])).State);
+        Assert.Equal(
+            PowerStatus.On, (await RunFenceActionAsync(daemon, 3, FenceAction.QueryStatus, null, [device.CreatePlugSpec("1")])).State);
     }
 
     [Fact]
@@ -273,17 +278,18 @@ public class FencingTests
         device.WriteControlFile("hangs", "off");
         device.WriteControlFile("leaves", "off");
 
-        await SendAsync(daemon, 1, PowerAction.Off, keeper.Lease.ExpiryCount, [device.CreatePlugSpec("1", timeoutMs: 600_000)]);
+        await SendAsync(daemon, 1, FenceAction.PowerOff, keeper.Lease.ExpiryCount, [device.CreatePlugSpec("1", timeoutMs: 600_000)]);
         await WaitForAgentCallAsync(device, "off 1");
-        await SendAsync(daemon, 2, PowerAction.Off, keeper.Lease.ExpiryCount, [device.CreatePlugSpec("1", timeoutMs: 600_000)]);
+        await SendAsync(daemon, 2, FenceAction.PowerOff, keeper.Lease.ExpiryCount, [device.CreatePlugSpec("1", timeoutMs: 600_000)]);
         Assert.True(await daemon.Connection.SendAsync(
-            CreateFenceCommand(3, PowerAction.Status, null, [device.CreatePlugSpec("1")]) with { Node = "n3" }, CancellationToken.None));
+            CreateFenceCommand(3, FenceAction.QueryStatus, null, [device.CreatePlugSpec("1")]) with { Node = "n3" },
+            CancellationToken.None));
         await WaitForResultAsync(daemon, 3);   // proves that the keeper has received the second request
         keeper.Lease.WriteDeadline(0);
 
         var (result, waiting) = (await WaitForResultAsync(daemon, 1), await WaitForResultAsync(daemon, 2));
-        Assert.Equal((PowerState.Unknown, "was aborted while in progress: this node's lease has expired"), (result.State, result.Reason));
-        Assert.Equal((PowerState.Unknown, "no action was taken: this node's lease has expired"), (waiting.State, waiting.Reason));
+        Assert.Equal((PowerStatus.Unknown, "was aborted while in progress: this node's lease has expired"), (result.State, result.Reason));
+        Assert.Equal((PowerStatus.Unknown, "no action was taken: this node's lease has expired"), (waiting.State, waiting.Reason));
         Assert.Empty(keeper.ListResourceProcesses());
         Assert.True(device.IsOn("1"));
     }
@@ -296,17 +302,17 @@ public class FencingTests
         using var device = new FakeFenceDevice("1");
         device.WriteControlFile("hangs", "off");
 
-        await SendAsync(daemon, 1, PowerAction.Off, keeper.Lease.ExpiryCount, [device.CreatePlugSpec("1", timeoutMs: 600_000)]);
+        await SendAsync(daemon, 1, FenceAction.PowerOff, keeper.Lease.ExpiryCount, [device.CreatePlugSpec("1", timeoutMs: 600_000)]);
         await WaitForAgentCallAsync(device, "off 1");
         _ = ProcessCalls.Kill(keeper.ProcessId, SignalStop);
         keeper.Lease.WriteDeadline(0);
         keeper.GrantLease(TimeSpan.FromMinutes(1));
         device.DeleteControlFile("hangs");
-        await SendAsync(daemon, 2, PowerAction.Off, keeper.Lease.ExpiryCount, [device.CreatePlugSpec("1")]);
+        await SendAsync(daemon, 2, FenceAction.PowerOff, keeper.Lease.ExpiryCount, [device.CreatePlugSpec("1")]);
         _ = ProcessCalls.Kill(keeper.ProcessId, SignalContinue);
 
-        Assert.Equal(PowerState.Unknown, (await WaitForResultAsync(daemon, 1)).State);
-        Assert.Equal(PowerState.Off, (await WaitForResultAsync(daemon, 2)).State);
+        Assert.Equal(PowerStatus.Unknown, (await WaitForResultAsync(daemon, 1)).State);
+        Assert.Equal(PowerStatus.Off, (await WaitForResultAsync(daemon, 2)).State);
     }
 
     [Fact]
@@ -317,14 +323,14 @@ public class FencingTests
         using var device = new FakeFenceDevice("1", "2");
         device.WriteControlFile("hangs.1");
 
-        await SendAsync(daemon, 1, PowerAction.Off, keeper.Lease.ExpiryCount, [device.CreatePlugSpec("1", timeoutMs: 3000)]);
+        await SendAsync(daemon, 1, FenceAction.PowerOff, keeper.Lease.ExpiryCount, [device.CreatePlugSpec("1", timeoutMs: 3000)]);
         await WaitForAgentCallAsync(device, "status 1");
         _ = ProcessCalls.Kill(keeper.ProcessId, SignalStop);
         await Eventually.HoldsAsync(
             "all threads of the keeper be suspended", WaitTimeout,
             () => Directory.GetDirectories($"/proc/{keeper.ProcessId}/task")
                 .All(static thread => File.ReadAllText($"{thread}/stat").Contains(") T ", StringComparison.Ordinal)));
-        await SendAsync(daemon, 2, PowerAction.Off, keeper.Lease.ExpiryCount, [device.CreatePlugSpec("2", timeoutMs: 1)]);
+        await SendAsync(daemon, 2, FenceAction.PowerOff, keeper.Lease.ExpiryCount, [device.CreatePlugSpec("2", timeoutMs: 1)]);
         await keeper.WaitForNoResourceProcessesAsync();
         _ = ProcessCalls.Kill(keeper.ProcessId, SignalContinue);
 
@@ -341,7 +347,7 @@ public class FencingTests
         using var device = new FakeFenceDevice("1");
         device.WriteControlFile("hangs");
         device.WriteControlFile("leaves");
-        await SendAsync(daemon, 1, PowerAction.Off, keeper.Lease.ExpiryCount, [device.CreatePlugSpec("1", timeoutMs: 600_000)]);
+        await SendAsync(daemon, 1, FenceAction.PowerOff, keeper.Lease.ExpiryCount, [device.CreatePlugSpec("1", timeoutMs: 600_000)]);
         await WaitForAgentCallAsync(device, "status 1");
 
         await keeper.KillKeeperAsync();
@@ -363,20 +369,20 @@ public class FencingTests
         var file = await WriteSecretAsync(keeper, Secret + "\n");
         var echoingAgent = await keeper.WriteExecutableAsync("repeats", "#!/bin/sh\ngrep password=\nexit 1\n");
 
-        await SendAsync(daemon, 1, PowerAction.Status, null, [device.CreatePlugSpec("1", timeoutMs: 600_000, file)]);
+        await SendAsync(daemon, 1, FenceAction.QueryStatus, null, [device.CreatePlugSpec("1", timeoutMs: 600_000, file)]);
         await WaitForAgentCallAsync(device, "status 1");
         var processDetails = keeper.ListResourceProcesses()
             .Append(keeper.ProcessId)
             .Select(process => File.ReadAllText($"/proc/{process}/cmdline") + File.ReadAllText($"/proc/{process}/environ"))
             .ToList();
         device.DeleteControlFile("hangs");
-        var off = await RunFenceActionAsync(daemon, 2, PowerAction.Off, null, [device.CreatePlugSpec("1", secretFile: file)]);
+        var off = await RunFenceActionAsync(daemon, 2, FenceAction.PowerOff, null, [device.CreatePlugSpec("1", secretFile: file)]);
         var echoed = await RunFenceActionAsync(
-            daemon, 3, PowerAction.Off, null, [new FenceDeviceSpec(echoingAgent, new Dictionary<string, string>(), file, 5000)]);
+            daemon, 3, FenceAction.PowerOff, null, [new FenceDeviceSpec(echoingAgent, new Dictionary<string, string>(), file, 5000)]);
 
         Assert.True(processDetails.Count > 2);
         Assert.All(processDetails, text => Assert.DoesNotContain(Secret, text, StringComparison.Ordinal));
-        Assert.Equal(PowerState.Off, off.State);
+        Assert.Equal(PowerStatus.Off, off.State);
         Assert.Contains("printed: password=\"(secret)\"", echoed.Reason, StringComparison.Ordinal);
         Assert.DoesNotContain(Secret, keeper.Log, StringComparison.Ordinal);
         Assert.Equal([file], await FindFilesContainingAsync(keeper, Secret));
@@ -399,7 +405,7 @@ public class FencingTests
         using var device = new FakeFenceDevice("1");
         var file = await WriteSecretAsync(keeper, "password");
         async Task<string> ReasonAsync(string path) =>
-            (await RunFenceActionAsync(keeper, PowerAction.Off, [device.CreatePlugSpec("1", secretFile: path)])).Reason;
+            (await RunFenceActionAsync(keeper, FenceAction.PowerOff, [device.CreatePlugSpec("1", secretFile: path)])).Reason;
 
         File.SetUnixFileMode(file, UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.GroupRead);
         Assert.Contains($"Run: chmod 600 {file}", await ReasonAsync(file), StringComparison.Ordinal);
@@ -418,10 +424,10 @@ public class FencingTests
         var plug = device.CreatePlugSpec("1");
 
         var result = await RunFenceActionAsync(
-            PowerAction.Status,
+            FenceAction.QueryStatus,
             [plug with { Parameters = new Dictionary<string, string>(plug.Parameters) { ["username"] = "ha\naction=off" } }]);
 
-        Assert.Equal(PowerState.Unknown, result.State);
+        Assert.Equal(PowerStatus.Unknown, result.State);
         Assert.Empty(device.AgentCalls);
     }
 
@@ -433,9 +439,9 @@ public class FencingTests
         using var device = new FakeFenceDevice("1");
         device.WriteControlFile("slow", "1 off");
 
-        await SendAsync(daemon, 1, PowerAction.Off, null, [device.CreatePlugSpec("1")]);
-        await SendAsync(daemon, 1, PowerAction.Off, null, [device.CreatePlugSpec("1")]);
-        await SendAsync(daemon, 2, PowerAction.On, null, [device.CreatePlugSpec("1")]);
+        await SendAsync(daemon, 1, FenceAction.PowerOff, null, [device.CreatePlugSpec("1")]);
+        await SendAsync(daemon, 1, FenceAction.PowerOff, null, [device.CreatePlugSpec("1")]);
+        await SendAsync(daemon, 2, FenceAction.PowerOn, null, [device.CreatePlugSpec("1")]);
         await WaitForResultAsync(daemon, 2);
 
         Assert.Equal([1, 2], daemon.Events.OfType<KeeperEvent.FenceResult>().Select(static keeperEvent => keeperEvent.Number));
@@ -449,13 +455,13 @@ public class FencingTests
         await using var daemon = await keeper.ConnectDaemonAsync();
         using var device = new FakeFenceDevice("1");
         device.WriteControlFile("hangs");
-        await SendAsync(daemon, 1, PowerAction.Status, null, [device.CreatePlugSpec("1", timeoutMs: 600_000)]);
+        await SendAsync(daemon, 1, FenceAction.QueryStatus, null, [device.CreatePlugSpec("1", timeoutMs: 600_000)]);
         await WaitForAgentCallAsync(device, "status 1");
         device.DeleteControlFile("hangs");
 
         Assert.Equal(
-            PowerState.Off,
-            (await RunFenceActionAsync(daemon, 2, PowerAction.Off, keeper.Lease.ExpiryCount, [device.CreatePlugSpec("1")])).State);
+            PowerStatus.Off,
+            (await RunFenceActionAsync(daemon, 2, FenceAction.PowerOff, keeper.Lease.ExpiryCount, [device.CreatePlugSpec("1")])).State);
         Assert.Contains("was superseded", (await WaitForResultAsync(daemon, 1)).Reason, StringComparison.Ordinal);
     }
 
@@ -467,13 +473,13 @@ public class FencingTests
             new FakeDaemonConnection(await KeeperConnection.ConnectAsync(keeper.Directory, CancellationToken.None));
         using var device = new FakeFenceDevice("1", "2");
         device.WriteControlFile("slow", "1 off");
-        await SendAsync(clientWithoutHello, 1, PowerAction.Off, null, [device.CreatePlugSpec("1")]);
+        await SendAsync(clientWithoutHello, 1, FenceAction.PowerOff, null, [device.CreatePlugSpec("1")]);
         await clientWithoutHello.WaitForEventAsync<KeeperEvent.Rejected>();
         Assert.Empty(device.AgentCalls);
 
         await using (var daemon = await keeper.ConnectDaemonAsync())
         {
-            await SendAsync(daemon, 1, PowerAction.Off, keeper.Lease.ExpiryCount, [device.CreatePlugSpec("1")]);
+            await SendAsync(daemon, 1, FenceAction.PowerOff, keeper.Lease.ExpiryCount, [device.CreatePlugSpec("1")]);
             await WaitForAgentCallAsync(device, "off 1");
         }
 
@@ -484,32 +490,32 @@ public class FencingTests
     private const int SignalContinue = 18;
 
     private static async Task<KeeperEvent.FenceResult> RunFenceActionAsync(
-        PowerAction action, params IReadOnlyList<FenceDeviceSpec>[] levels)
+        FenceAction action, params IReadOnlyList<FenceDeviceSpec>[] levels)
     {
         await using var keeper = await KeeperHarness.StartAsync();
         return await RunFenceActionAsync(keeper, action, levels);
     }
 
     private static async Task<KeeperEvent.FenceResult> RunFenceActionAsync(
-        KeeperHarness keeper, PowerAction action, params IReadOnlyList<FenceDeviceSpec>[] levels)
+        KeeperHarness keeper, FenceAction action, params IReadOnlyList<FenceDeviceSpec>[] levels)
     {
         await using var daemon = await keeper.ConnectDaemonAsync();
         return await RunFenceActionAsync(daemon, 1, action, keeper.Lease.ExpiryCount, levels);
     }
 
     private static async Task<KeeperEvent.FenceResult> RunFenceActionAsync(
-        FakeDaemonConnection daemon, ulong number, PowerAction action, long? expiryCount, params IReadOnlyList<FenceDeviceSpec>[] levels)
+        FakeDaemonConnection daemon, ulong number, FenceAction action, long? expiryCount, params IReadOnlyList<FenceDeviceSpec>[] levels)
     {
         await SendAsync(daemon, number, action, expiryCount, levels);
         return await WaitForResultAsync(daemon, number);
     }
 
     private static async Task SendAsync(
-        FakeDaemonConnection daemon, ulong number, PowerAction action, long? expiryCount, params IReadOnlyList<FenceDeviceSpec>[] levels) =>
+        FakeDaemonConnection daemon, ulong number, FenceAction action, long? expiryCount, params IReadOnlyList<FenceDeviceSpec>[] levels) =>
         Assert.True(await daemon.Connection.SendAsync(CreateFenceCommand(number, action, expiryCount, levels), CancellationToken.None));
 
     private static KeeperCommand.Fence CreateFenceCommand(
-        ulong number, PowerAction action, long? expiryCount, params IReadOnlyList<FenceDeviceSpec>[] levels) =>
+        ulong number, FenceAction action, long? expiryCount, params IReadOnlyList<FenceDeviceSpec>[] levels) =>
         new(
             number, "n2", action, levels,
             LeasePage.MonotonicNowNs + (levels.Sum(static level => level.Max(static device => device.TimeoutMs)) * 1_000_000), expiryCount);

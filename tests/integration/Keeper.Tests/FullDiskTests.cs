@@ -40,7 +40,7 @@ public class FullDiskTests
         await nextDaemon.WaitForStoppedAsync(1);
 
         Assert.Contains("No space left", refused.Reason, StringComparison.Ordinal);
-        Assert.Contains(held, resource => resource is { Hold: 1, State: HeldState.Running });
+        Assert.Contains(held, resource => resource is { StartNumber: 1, State: RunState.Running });
     }
 
     [NetworkFact]
@@ -54,9 +54,9 @@ public class FullDiskTests
             new("db", "process", """{"command":["/mnt/shared/bin/db"]}""", StartsAfterOthers: true),
             new("ip", "ip", """{"address":"192.0.2.7/24","interface":"no-such-nic"}"""));
 
-        await daemon.WaitForReadinessAsync([new("db", PrerequisiteFault.StateUnwritable), new("ip", PrerequisiteFault.StateUnwritable)]);
+        await daemon.WaitForReadinessAsync([new("db", NotReadyCause.StateUnwritable), new("ip", NotReadyCause.StateUnwritable)]);
         File.Delete(GetFillerPath(keeper));
-        await daemon.WaitForReadinessAsync([new("ip", PrerequisiteFault.InterfaceMissing)]);
+        await daemon.WaitForReadinessAsync([new("ip", NotReadyCause.InterfaceMissing)]);
     }
 
     [NetworkFact]

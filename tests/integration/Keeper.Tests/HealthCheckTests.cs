@@ -43,7 +43,7 @@ public class HealthCheckTests
             await using var server = new FakeHttpServer(FakeHttpServer.Status(503));
             await daemon.StartResourceAsync($"r{++hold}", hold, WithHttpCheck(settings, server), type: type);
             await WaitForRequestsAsync(server, 2);
-            Assert.DoesNotContain(daemon.Events, each => each is KeeperEvent.Running running && running.Hold == hold);
+            Assert.DoesNotContain(daemon.Events, each => each is KeeperEvent.Running running && running.StartNumber == hold);
 
             server.Response = FakeHttpServer.Status(200);
             await daemon.WaitForRunningAsync(hold);
@@ -90,7 +90,8 @@ public class HealthCheckTests
         await daemon.StartResourceAsync("c", 3, WithCheck(Sleeper, """ "http":"ftp://a:secret@h/" """));
 
         var reason = (await daemon.WaitForStoppedAsync(1)).Reason;
-        Assert.StartsWith($"did not become healthy within its start_timeout of 3 s: health check {check} failed", reason, StringComparison.Ordinal);
+        Assert.StartsWith(
+            $"did not become healthy within its start_timeout of 3 s: health check {check} failed", reason, StringComparison.Ordinal);
         Assert.EndsWith(@"exited with code 3; last output: <b>\u{1b}[2J http://(hidden)@h/", reason, StringComparison.Ordinal);
         Assert.Contains(
             "cannot start /missing: No such file or directory", (await daemon.WaitForStoppedAsync(2)).Reason, StringComparison.Ordinal);
@@ -155,7 +156,7 @@ public class HealthCheckTests
         await keeper.StartKeeperAsync();
         await using var daemon = await keeper.ConnectDaemonAsync();
         Assert.Equal(
-            [HeldState.Running, HeldState.Starting],
+            [RunState.Running, RunState.Starting],
             (await daemon.WaitForEventAsync<KeeperEvent.Inventory>()).Resources.Select(static held => held.State));
         (running.Response, starting.Response) = (starting.Response, running.Response);
 
@@ -175,9 +176,9 @@ public class HealthCheckTests
         async Task FailInMaintenanceAsync(int status)
         {
             var logged = keeper.Log.Length;
-            await daemon.Connection.SendAsync(new KeeperCommand.SetMaintenance("web", 1, true), CancellationToken.None);
+            await daemon.Connection.SendAsync(new KeeperCommand.SetHold("web", 1, true), CancellationToken.None);
             await Eventually.HoldsAsync(
-                "maintenance", WaitTimeout, () => keeper.Log[logged..].Contains("is in maintenance", StringComparison.Ordinal));
+                "maintenance", WaitTimeout, () => keeper.Log[logged..].Contains("is on hold", StringComparison.Ordinal));
             server.Response = FakeHttpServer.Status(status);
             await daemon.WaitForEventAsync<KeeperEvent.Troubled>(each =>
                 each.Trouble == Trouble.CheckFailsOnHold
@@ -186,11 +187,11 @@ public class HealthCheckTests
 
         await FailInMaintenanceAsync(500);
         server.Response = FakeHttpServer.Status(200);
-        await daemon.Connection.SendAsync(new KeeperCommand.SetMaintenance("web", 1, false), CancellationToken.None);
+        await daemon.Connection.SendAsync(new KeeperCommand.SetHold("web", 1, false), CancellationToken.None);
         await Eventually.HoldsAsync("the recovery", WaitTimeout, () => daemon.Events[^1] is KeeperEvent.Running);
         await FailInMaintenanceAsync(503);
         Assert.Single(keeper.ListResourceProcesses());
-        await daemon.Connection.SendAsync(new KeeperCommand.SetMaintenance("web", 1, false), CancellationToken.None);
+        await daemon.Connection.SendAsync(new KeeperCommand.SetHold("web", 1, false), CancellationToken.None);
 
         Assert.Contains("status 503", (await daemon.WaitForStoppedAsync(1)).Reason, StringComparison.Ordinal);
     }

@@ -33,7 +33,7 @@ public class KeeperRestartTests
         await using var nextDaemon = await keeper.ConnectDaemonAsync();
         var held = Assert.Single((await nextDaemon.WaitForEventAsync<KeeperEvent.Inventory>()).Resources);
 
-        Assert.Equal(("web", 1UL, HeldState.Running), (held.Name, held.Hold, held.State));
+        Assert.Equal(("web", 1UL, RunState.Running), (held.Name, held.StartNumber, held.State));
         Assert.Contains(leader, keeper.ListResourceProcesses());
         await nextDaemon.StopResourceAsync("web", 1);
         Assert.False((await nextDaemon.WaitForStoppedAsync(1)).Failed);

@@ -35,11 +35,11 @@ public class LeaseTests
         keeper.GrantLease(TimeSpan.FromMinutes(1));
         await daemon.StartShellProcessAsync("one", 1, IgnoresTerm);
         await Eventually.HoldsAsync("the repeated old start be rejected", WaitTimeout, () =>
-            daemon.Events.OfType<KeeperEvent.Stopped>().Count(keeperEvent => keeperEvent.Hold == 1) == 2);
+            daemon.Events.OfType<KeeperEvent.Stopped>().Count(keeperEvent => keeperEvent.StartNumber == 1) == 2);
         await daemon.StartShellProcessAsync("one", 3, IgnoresTerm);
         await daemon.WaitForRunningAsync(3);
 
-        Assert.Single(daemon.Events.OfType<KeeperEvent.Running>(), keeperEvent => keeperEvent.Hold == 1);
+        Assert.Single(daemon.Events.OfType<KeeperEvent.Running>(), keeperEvent => keeperEvent.StartNumber == 1);
     }
 
     [Fact]
@@ -62,7 +62,7 @@ public class LeaseTests
         keeper.GrantLease(TimeSpan.FromMinutes(1));
         await using var nextDaemon = await keeper.ConnectDaemonAsync();
 
-        Assert.Equal(HeldState.Running, Assert.Single((await nextDaemon.WaitForEventAsync<KeeperEvent.Inventory>()).Resources).State);
+        Assert.Equal(RunState.Running, Assert.Single((await nextDaemon.WaitForEventAsync<KeeperEvent.Inventory>()).Resources).State);
         Assert.InRange(processes, 1, 5);
     }
 

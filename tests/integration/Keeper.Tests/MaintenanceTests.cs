@@ -52,7 +52,7 @@ public class MaintenanceTests
         File.Move(script, $"{script}2");
 
         var active = new KeeperCommand.AddScanTarget("web", "script", $$"""{"script":"{{script}}2"}""");
-        Assert.True(await daemon.Connection.SendAsync(new KeeperCommand.SetMaintenance("web", 1, false, active), CancellationToken.None));
+        Assert.True(await daemon.Connection.SendAsync(new KeeperCommand.SetHold("web", 1, false, active), CancellationToken.None));
         await daemon.StopResourceAsync("web", 1);
 
         Assert.Contains("its stop action was not run", (await daemon.WaitForStoppedAsync(1)).Reason, StringComparison.Ordinal);
@@ -100,7 +100,7 @@ public class MaintenanceTests
         await using var next = await keeper.ConnectDaemonAsync();
 
         var inventory = await next.WaitForEventAsync<KeeperEvent.Inventory>();
-        Assert.True(inventory is { SupportsMaintenance: true, ReportsInactive: true, Resources: [{ InMaintenance: true }] });
+        Assert.True(inventory is { SupportsMaintenance: true, ReportsInactive: true, Resources: [{ IsOnHold: true }] });
         await WaitForProblemAsync(next, Trouble.StoppedOnHold);
     }
 
@@ -236,7 +236,7 @@ public class MaintenanceTests
     /// <summary>Sends the command, which has no response, and a scan whose response shows that it has been executed.</summary>
     private static async Task SetMaintenanceAsync(FakeDaemonConnection daemon, bool inMaintenance)
     {
-        Assert.True(await daemon.Connection.SendAsync(new KeeperCommand.SetMaintenance("web", 1, inMaintenance), CancellationToken.None));
+        Assert.True(await daemon.Connection.SendAsync(new KeeperCommand.SetHold("web", 1, inMaintenance), CancellationToken.None));
         await daemon.ScanAsync((ulong)daemon.Events.Count);
     }
 

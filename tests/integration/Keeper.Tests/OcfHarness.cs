@@ -127,8 +127,8 @@ internal sealed class OcfHarness : IAsyncDisposable
         {
             foreach (var held in daemon.Events.OfType<KeeperEvent.Inventory>().Single().Resources)
             {
-                await daemon.StopResourceAsync(held.Name, held.Hold);
-                await daemon.WaitForStoppedAsync(held.Hold);
+                await daemon.StopResourceAsync(held.Name, held.StartNumber);
+                await daemon.WaitForStoppedAsync(held.StartNumber);
             }
         }
 

@@ -58,7 +58,7 @@ public class OcfResourceTests
         await ocf.StartResourceAsync(Settings);
 
         var readiness = await ocf.Daemon.WaitForEventAsync<KeeperEvent.Readiness>(static each => each.NotReady.Count > 0);
-        Assert.Equal([new MissingPrerequisite("db", PrerequisiteFault.AgentMissing)], readiness.NotReady);
+        Assert.Equal([new NotReadyResource("db", NotReadyCause.AgentMissing)], readiness.NotReady);
         Assert.Equal(["db"], scan.Inactive);
         Assert.Contains("apt install resource-agents", (await ocf.Daemon.WaitForStoppedAsync(1)).Reason, StringComparison.Ordinal);
     }
@@ -139,7 +139,7 @@ public class OcfResourceTests
     {
         await using var ocf = await OcfHarness.StartAsync();
         await ocf.RunResourceAsync();
-        await ocf.SendAsync(new KeeperCommand.SetMaintenance("db", 1, InMaintenance: true));
+        await ocf.SendAsync(new KeeperCommand.SetHold("db", 1, IsOnHold: true));
         await ocf.SendAsync(new KeeperCommand.Ping());
         await ocf.Daemon.WaitForEventAsync<KeeperEvent.Pong>();
 

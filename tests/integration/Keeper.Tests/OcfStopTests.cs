@@ -91,7 +91,7 @@ public class OcfStopTests
         Assert.False((await ocf.Daemon.WaitForStoppedAsync(1)).Failed);
         Assert.Empty(ocf.Calls);
 
-        await ocf.SendAsync(start with { Hold = 2, Claims = [Assert.Single(resolved.Claims)] });
+        await ocf.SendAsync(start with { StartNumber = 2, Claims = [Assert.Single(resolved.Claims)] });
         await ocf.Daemon.WaitForRunningAsync(2);
     }
 }

@@ -250,7 +250,7 @@ public class ProcessResourceTests
         }
 
         Assert.Equal(["1"], Directory.GetFiles(Path.Combine(keeper.Directory, "output")).Select(Path.GetFileName));
-        Assert.DoesNotContain(daemon.Events.OfType<KeeperEvent.Stopped>(), keeperEvent => keeperEvent.Hold == 1);
+        Assert.DoesNotContain(daemon.Events.OfType<KeeperEvent.Stopped>(), keeperEvent => keeperEvent.StartNumber == 1);
         Assert.Single(keeper.ListResourceProcesses());
     }
 
@@ -274,7 +274,7 @@ public class ProcessResourceTests
         await daemon.WaitForStoppedAsync(5);
         Directory.CreateDirectory(Path.Combine(keeper.Directory, "disk"));
         await keeper.WriteExecutableAsync("disk/web", "#!/bin/sh\nexec sleep 1000\n");
-        Assert.Equal(5UL, (await daemon.WaitForEventAsync<KeeperEvent.PrerequisitesRestored>()).Hold);
+        Assert.Equal(5UL, (await daemon.WaitForEventAsync<KeeperEvent.PrerequisitesRestored>()).StartNumber);
     }
 
     [Fact]
@@ -289,8 +289,8 @@ public class ProcessResourceTests
         await daemon.WaitForRunningAsync(2);
 
         var events = daemon.Events.ToList();
-        Assert.True(events.FindIndex(each => each is KeeperEvent.Stopped { Hold: 1, Failed: false }) is >= 0 and var stopped
-            && stopped < events.FindIndex(each => each is KeeperEvent.Running { Hold: 2 }));
+        Assert.True(events.FindIndex(each => each is KeeperEvent.Stopped { StartNumber: 1, Failed: false }) is >= 0 and var stopped
+            && stopped < events.FindIndex(each => each is KeeperEvent.Running { StartNumber: 2 }));
     }
 
     [Fact]

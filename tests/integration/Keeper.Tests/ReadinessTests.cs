@@ -27,13 +27,13 @@ public class ReadinessTests
             new("ip", "ip", """{"address":"192.0.2.7/24","interface":"no-such-nic"}"""),
             new("ip-on-new-vlan", "ip", """{"address":"192.0.2.7/24","interface":"no-such-nic"}""", StartsAfterOthers: true));
 
-        MissingPrerequisite[] others =
+        NotReadyResource[] others =
         [
-            new("in-system", PrerequisiteFault.ProgramMissing), new("named", PrerequisiteFault.ScriptMissing),
-            new("not-executable", PrerequisiteFault.ScriptMissing), new("checked", PrerequisiteFault.ProgramMissing),
-            new("ip", PrerequisiteFault.InterfaceMissing),
+            new("in-system", NotReadyCause.ProgramMissing), new("named", NotReadyCause.ScriptMissing),
+            new("not-executable", NotReadyCause.ScriptMissing), new("checked", NotReadyCause.ProgramMissing),
+            new("ip", NotReadyCause.InterfaceMissing),
         ];
-        await daemon.WaitForReadinessAsync([new("web", PrerequisiteFault.ProgramMissing), .. others]);
+        await daemon.WaitForReadinessAsync([new("web", NotReadyCause.ProgramMissing), .. others]);
         await keeper.WriteExecutableAsync("web", "#!/bin/sh\n");
         await daemon.WaitForReadinessAsync(others);
         await daemon.WatchReadinessAsync();
@@ -53,7 +53,7 @@ public class ReadinessTests
         await daemon.ScanAsync(1, [.. targets.Select(each => new KeeperCommand.AddScanTarget(each.Name, each.Type, each.Settings))]);
         await daemon.WatchReadinessAsync(targets);
 
-        await daemon.WaitForReadinessAsync([new("missing", PrerequisiteFault.UnitMissing), new("masked", PrerequisiteFault.UnitMasked)]);
+        await daemon.WaitForReadinessAsync([new("missing", NotReadyCause.UnitMissing), new("masked", NotReadyCause.UnitMasked)]);
     }
 
     [Fact]

@@ -30,7 +30,7 @@ public class RenameTests
         await using var daemon = await keeper.ConnectDaemonAsync();
 
         var held = Assert.Single(daemon.Events.OfType<KeeperEvent.Inventory>().Single().Resources);
-        Assert.Equal(("new", 2UL), (held.Name, held.Hold));
+        Assert.Equal(("new", 2UL), (held.Name, held.StartNumber));
         Assert.Equal(processes, keeper.ListResourceProcesses());
         await daemon.StopResourceAsync("new", 2);
         await daemon.WaitForStoppedAsync(2);

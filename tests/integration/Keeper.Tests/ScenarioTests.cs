@@ -56,7 +56,8 @@ public class ScenarioTests
             case var _ when words[0] == "stop": await daemon.StopResourceAsync(words[1], holdNumber); break;
             case var _ when words[0] == "runs": await daemon.WaitForRunningAsync(holdNumber); break;
             case var _ when words[0] == "holds":
-                Assert.Equal(holdNumber, Assert.Single((await daemon.WaitForEventAsync<KeeperEvent.Inventory>()).Resources, IsActive).Hold);
+                Assert.Equal(
+                    holdNumber, Assert.Single((await daemon.WaitForEventAsync<KeeperEvent.Inventory>()).Resources, IsActive).StartNumber);
                 break;
             case var _ when words[0] == "stopped": Assert.False((await daemon.WaitForStoppedAsync(holdNumber)).LeaseEnded); break;
             case var _ when words[0] == "let": Assert.True((await daemon.WaitForStoppedAsync(holdNumber)).LeaseEnded); break;
@@ -64,6 +65,6 @@ public class ScenarioTests
         }
     }
 
-    private static bool IsActive(HeldResourceStatus resource) =>
-        resource.State is HeldState.Starting or HeldState.Running or HeldState.Stopping;
+    private static bool IsActive(RunStatus resource) =>
+        resource.State is RunState.Starting or RunState.Running or RunState.Stopping;
 }

@@ -54,7 +54,7 @@ public class SocketTests
         var reason = Assert.IsType<KeeperEvent.Rejected>(Assert.Single(responses)).Reason;
         Assert.Contains("older than release 0.1.0", reason, StringComparison.Ordinal);
         await using var next = await keeper.ConnectDaemonAsync();
-        Assert.Equal(HeldState.Running, Assert.Single((await next.WaitForEventAsync<KeeperEvent.Inventory>()).Resources).State);
+        Assert.Equal(RunState.Running, Assert.Single((await next.WaitForEventAsync<KeeperEvent.Inventory>()).Resources).State);
     }
 
     [Fact]

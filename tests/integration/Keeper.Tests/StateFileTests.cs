@@ -16,12 +16,12 @@ public sealed class StateFileTests
     [Fact]
     public void Every_field_of_release_0_1_0_is_read_and_written_again()
     {
-        var file = Assert.IsType<HoldFile>(JsonSerializer.Deserialize(Release010, HoldJsonContext.Default.HoldFile));
-        var record = Assert.Single(file.Holds);
+        var file = Assert.IsType<RunFile>(JsonSerializer.Deserialize(Release010, RunJsonContext.Default.RunFile));
+        var record = Assert.Single(file.Runs);
 
-        var written = JsonSerializer.SerializeToNode(file, HoldJsonContext.Default.HoldFile);
+        var written = JsonSerializer.SerializeToNode(file, RunJsonContext.Default.RunFile);
 
         Assert.True(JsonNode.DeepEquals(JsonNode.Parse(Release010), written), written?.ToJsonString());
-        Assert.Equal(record with { Trace = null, RanBeforeStart = false, CgroupsToFreeze = null }, HoldRecord.Create(record, record.Group));
+        Assert.Equal(record with { Trace = null, RanBeforeStart = false, CgroupsToFreeze = null }, StoredRun.Create(record, record.Group));
     }
 }

@@ -64,7 +64,7 @@ public class SuspensionTests
         await using var daemon = await keeper.ConnectDaemonAsync();
 
         var held = Assert.Single((await daemon.WaitForEventAsync<KeeperEvent.Inventory>()).Resources);
-        Assert.True(held is { State: HeldState.Running, Policy: { Action: LeaseExpiryAction.Run, GraceMs: null } });
+        Assert.True(held is { State: RunState.Running, Policy: { Action: LeaseExpiryAction.Run, GraceMs: null } });
         Assert.NotEmpty(keeper.ListResourceProcesses());
         await daemon.StopResourceAsync("web", 1);
         await daemon.WaitForStoppedAsync(1);
@@ -86,5 +86,6 @@ public class SuspensionTests
     private static string GetTermFile(KeeperHarness keeper) => Path.Combine(keeper.Directory, "terminated");
 
     private static bool IsFrozen(KeeperHarness keeper) =>
-        Directory.GetFiles(keeper.Cgroup!.Path, "cgroup.freeze", SearchOption.AllDirectories).Any(static file => File.ReadAllText(file) == "1\n");
+        Directory.GetFiles(keeper.Cgroup!.Path, "cgroup.freeze", SearchOption.AllDirectories).Any(static file =>
+            File.ReadAllText(file) == "1\n");
 }

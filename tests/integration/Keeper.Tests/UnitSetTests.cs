@@ -141,7 +141,7 @@ public class UnitSetTests
             await Daemon.WaitForRunningAsync(hold);
             var policy = new LeaseExpiryPolicy(action, 600_000, Guarded: action == LeaseExpiryAction.Run, []);
             await Daemon.Connection.SendAsync(new KeeperCommand.SetExpiryPolicy(name, hold, policy), CancellationToken.None);
-            await Daemon.WaitForEventAsync<KeeperEvent.ExpiryPolicySet>(set => set.Hold == hold);
+            await Daemon.WaitForEventAsync<KeeperEvent.ExpiryPolicySet>(set => set.StartNumber == hold);
         }
 
         public async Task SuspendAsync()

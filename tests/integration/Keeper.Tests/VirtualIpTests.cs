@@ -168,13 +168,13 @@ public class VirtualIpTests
         await daemon.StartVirtualIpAsync(1, Address, "l0.5");
         Assert.Contains("network interface l0.5 not found", (await daemon.WaitForStoppedAsync(1)).Reason, StringComparison.Ordinal);
         CreateInterface();
-        await daemon.WaitForEventAsync<KeeperEvent.PrerequisitesRestored>(static keeperEvent => keeperEvent.Hold == 1);
+        await daemon.WaitForEventAsync<KeeperEvent.PrerequisitesRestored>(static keeperEvent => keeperEvent.StartNumber == 1);
         await daemon.StartVirtualIpAsync(2, Address, "l0.5");
         await daemon.WaitForRunningAsync(2);
         network.RunIpCommand(1, "link", "delete", "l0.5");
         Assert.True((await daemon.WaitForStoppedAsync(2)).Failed);
         CreateInterface();
-        await daemon.WaitForEventAsync<KeeperEvent.PrerequisitesRestored>(static keeperEvent => keeperEvent.Hold == 2);
+        await daemon.WaitForEventAsync<KeeperEvent.PrerequisitesRestored>(static keeperEvent => keeperEvent.StartNumber == 2);
         await daemon.StartVirtualIpAsync(3, Address, "l0.5");
         await daemon.WaitForRunningAsync(3);
 
@@ -197,7 +197,7 @@ public class VirtualIpTests
         await keeper.StartKeeperAsync();
         await using var nextDaemon = await keeper.ConnectDaemonAsync();
 
-        Assert.Equal(HeldState.Running, Assert.Single((await nextDaemon.WaitForEventAsync<KeeperEvent.Inventory>()).Resources).State);
+        Assert.Equal(RunState.Running, Assert.Single((await nextDaemon.WaitForEventAsync<KeeperEvent.Inventory>()).Resources).State);
         Assert.True(network.IsReachable(address));
         await nextDaemon.StopResourceAsync("web-ip", 1);
         await nextDaemon.WaitForStoppedAsync(1);

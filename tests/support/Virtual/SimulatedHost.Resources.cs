@@ -211,7 +211,8 @@ public sealed partial class SimulatedHost
     public void ReportAttributes(IReadOnlyList<NodeAttribute> attributes)
     {
         _world.WriteTraceLine(this, $"has [{string.Join(' ', attributes.Select(static each => $"{each.Name}={each.Value}"))}]");
-        DeliverToNode(DaemonGeneration, node => node.OnAttributes(LocalTime, attributes, this));
+        var report = new KeeperEvent.TransientAttributes(attributes.ToDictionary(static each => each.Name, static each => each.Value));
+        DeliverToNode(DaemonGeneration, node => node.OnKeeperEvent(LocalTime, report, this));
     }
 
     /// <summary>Ends the process of a resource that the keeper runs here, if there is one. The keeper notices at its next check.</summary>
@@ -224,7 +225,7 @@ public sealed partial class SimulatedHost
     public void ReportNotReady(IReadOnlyList<NotReadyResource> notReady)
     {
         _world.WriteTraceLine(this, $"is not ready for [{string.Join(' ', notReady.Select(static each => each.Name))}]");
-        DeliverToNode(DaemonGeneration, node => node.OnReadiness(LocalTime, notReady, this));
+        DeliverToNode(DaemonGeneration, node => node.OnKeeperEvent(LocalTime, new KeeperEvent.Readiness(notReady), this));
     }
 
     /// <summary>Freezes this host's keeper for the given time in nanoseconds.</summary>
@@ -410,7 +411,7 @@ public sealed partial class SimulatedHost
     /// </summary>
     private bool IsKeeperConnected => _world.KeeperTiming is null || _respondedKeeperSession == _keeperSession;
 
-    void INodeObserver.SendToKeeper(KeeperCommand command)
+    void IKeeperLink.Send(KeeperCommand command)
     {
         // The keeper accepts commands only from the connection that it has answered last.
         var session = _respondedKeeperSession;
@@ -418,7 +419,7 @@ public sealed partial class SimulatedHost
         if (IsKeeperConnected) Keeper.Receive(command, spec, isAccepted: () => session == _respondedKeeperSession);
     }
 
-    void INodeObserver.RunActivityProbe(ActivityProbe probe)
+    void IKeeperLink.RunActivityProbe(ActivityProbe probe)
     {
         var (generation, session) = (DaemonGeneration, _keeperSession);
         _isProbeInFlight = true;
@@ -430,7 +431,7 @@ public sealed partial class SimulatedHost
         }));
     }
 
-    void INodeObserver.KeeperKnown()
+    void IKeeperLink.KeeperKnown()
     {
         if (_hasKeeperReported) return;
         _hasKeeperReported = true;

@@ -1,3 +1,4 @@
+using Membership.Failover;
 using Membership.Links;
 using Membership.Node;
 using Membership.Totem;
@@ -5,7 +6,7 @@ using Membership.Totem;
 namespace Membership.Virtual;
 
 /// <summary>A simulated host with its clock, disk, socket queue and, while it runs, the daemon process.</summary>
-public sealed partial class SimulatedHost : INodeEffects, INodeObserver
+public sealed partial class SimulatedHost : INodeEffects, INodeObserver, IKeeperLink
 {
     /// <summary>
     /// The maximum number of datagrams that the socket queues while the daemon does not read. Further datagrams are dropped.
@@ -449,6 +450,8 @@ public sealed partial class SimulatedHost : INodeEffects, INodeObserver
     }
 
     INodeObserver INodeEffects.Observer => this;
+
+    IKeeperLink INodeObserver.Keeper => this;
 
     void INodeEffects.Transmit(LinkId link, NodeSet targets, ReadOnlySpan<byte> datagrams, int segmentBytes)
     {

@@ -60,7 +60,8 @@ public class KeeperScenarioTests
         }
     }
 
-    private KeeperEvent.Stopped? FindEnd(ulong number) => _events.OfType<KeeperEvent.Stopped>().LastOrDefault(end => end.Hold == number);
+    private KeeperEvent.Stopped? FindEnd(ulong number) =>
+        _events.OfType<KeeperEvent.Stopped>().LastOrDefault(end => end.StartNumber == number);
 
     private static void Await(SimulatedCluster world, Func<bool> condition) =>
         Assert.True(world.RunTo(world.Now + (5 * Second), condition) || condition());

@@ -1,4 +1,5 @@
 using Membership.Failover;
+using Membership.KeeperContract;
 using Membership.Virtual;
 
 namespace Membership.Simulation;

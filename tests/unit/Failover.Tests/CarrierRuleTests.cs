@@ -1,4 +1,5 @@
 using Membership.Failover.Lifecycle;
+using Membership.KeeperContract;
 
 namespace Membership.Failover.Tests;
 
@@ -14,18 +15,18 @@ public sealed class CarrierRuleTests
     {
         _cluster[1].Failover.RideThrough.SetGrace(Grace);
         _cluster[1].Failover.RideThrough.OnKeeperConnected(canSuspend: true);
-        _cluster[1].Failover.OnReadiness([NoCarrier]);
-        _cluster[2].Failover.OnReadiness([NoCarrier]);
+        _cluster[1].ReportNotReady([NoCarrier]);
+        _cluster[2].ReportNotReady([NoCarrier]);
     }
 
     [Fact]
     public void Address_stays_until_another_node_has_a_carrier()
     {
-        _cluster[3].Failover.OnReadiness([NoCarrier]);
+        _cluster[3].ReportNotReady([NoCarrier]);
         Assert.Equal(CarrierRule.Unlimited, SettleGrace());
         Assert.True(_cluster.StatusOf("ip").LacksCarrier);
 
-        _cluster[3].Failover.OnReadiness([]);
+        _cluster[3].ReportNotReady([]);
 
         Assert.Equal(CarrierRule.PortSpread, SettleGrace());
     }
@@ -33,7 +34,7 @@ public sealed class CarrierRuleTests
     [Fact]
     public void Node_that_cannot_run_the_whole_group_is_not_better_off()
     {
-        _cluster[3].Failover.OnReadiness([new NotReadyResource("web", NotReadyCause.UnitMissing)]);
+        _cluster[3].ReportNotReady([new NotReadyResource("web", NotReadyCause.UnitMissing)]);
 
         Assert.Equal(CarrierRule.Unlimited, SettleGrace());
     }

@@ -1,3 +1,4 @@
+using Membership.KeeperContract;
 using Membership.Links;
 using Membership.Quorum;
 

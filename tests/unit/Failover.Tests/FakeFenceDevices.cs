@@ -1,3 +1,5 @@
+using Membership.KeeperContract;
+
 namespace Membership.Failover.Tests;
 
 /// <summary>

@@ -1,5 +1,6 @@
 using Membership.Failover.Activity;
 using Membership.Failover.Fencing;
+using Membership.KeeperContract;
 using Membership.Links;
 using Membership.Quorum;
 using Membership.Replication;

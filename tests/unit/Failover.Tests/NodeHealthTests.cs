@@ -1,3 +1,4 @@
+using Membership.KeeperContract;
 using Membership.Links;
 
 namespace Membership.Failover.Tests;
@@ -82,7 +83,8 @@ public sealed class NodeHealthTests
 
     private static void SetAttribute(FailoverTestCluster cluster, int node, string name, string value)
     {
-        cluster[node].Failover.OnAttributes([NodeAttribute.Create(name, value)]);
+        cluster[node].Failover.OnKeeperEvent(
+            new KeeperEvent.TransientAttributes(new Dictionary<string, string> { [name] = value }), cluster[node]);
         cluster.RunForSeconds(1);
     }
 }

@@ -1,3 +1,4 @@
+using Membership.KeeperContract;
 using Membership.Links;
 
 namespace Membership.Failover.Tests;
@@ -106,7 +107,7 @@ public sealed class ReadinessTests
 
     private static void SetNotReady(FailoverTestCluster cluster, int node, params string[] names)
     {
-        cluster[node].Failover.OnReadiness([.. names.Select(name => new NotReadyResource(name, NotReadyCause.UnitMissing))]);
+        cluster[node].ReportNotReady([.. names.Select(name => new NotReadyResource(name, NotReadyCause.UnitMissing))]);
         cluster.RunForSeconds(1);
     }
 }

@@ -1,5 +1,6 @@
 using Membership.Failover.Fencing;
 using Membership.Failover.Local;
+using Membership.KeeperContract;
 using Membership.Links;
 
 namespace Membership.Failover.Tests;

@@ -11,7 +11,7 @@ namespace Membership.Failover.Tests;
 /// One node of a test <see cref="FailoverTestCluster"/>: the replication and failover cores, a send queue to the ring, and a fake keeper
 /// that executes commands immediately.
 /// </summary>
-internal sealed class TestNode : IReplicationEffects, IFailoverEffects
+internal sealed class TestNode : IReplicationEffects, IFailoverEffects, IKeeperLink
 {
     /// <summary>A version that no release has yet. The nodes accept it, so that tests can switch to it.</summary>
     public const uint NextProtocolVersion = ProtocolVersions.Newest + 1;
@@ -20,7 +20,7 @@ internal sealed class TestNode : IReplicationEffects, IFailoverEffects
     private readonly FailoverTestCluster _cluster;
     private readonly Queue<byte[]> _sendQueue = new();
     private readonly Queue<Action> _keeperCommands = new();
-    private readonly SortedDictionary<string, (ulong Hold, bool Runs)> _heldResources = new(StringComparer.Ordinal);
+    private readonly SortedDictionary<string, (ulong StartNumber, bool Runs)> _heldResources = new(StringComparer.Ordinal);
     private readonly Dictionary<string, bool> _exclusiveFlags = [];   // the exclusive flag of each resource, as last sent to the keeper
     private readonly HashSet<string> _resourcesOnHold = [];
     private readonly Dictionary<string, Trouble> _troublesOnHold = [];   // what the keeper acts on after the release
@@ -147,7 +147,7 @@ internal sealed class TestNode : IReplicationEffects, IFailoverEffects
         StopResourcesIfLeaseExpired();
         Failover.OnKeeper(
             [
-                .. _heldResources.Select(held => new HeldResource(Id, held.Key, held.Value.Hold, held.Value.Runs)
+                .. _heldResources.Select(held => new HeldResource(Id, held.Key, held.Value.StartNumber, held.Value.Runs)
                 {
                     IsExclusive = _exclusiveFlags[held.Key],
                     IsOnHold = _resourcesOnHold.Contains(held.Key),
@@ -197,7 +197,7 @@ internal sealed class TestNode : IReplicationEffects, IFailoverEffects
     public void StartByHand(string name)
     {
         _troublesOnHold.Remove(name);
-        if (_heldResources.TryGetValue(name, out var held)) ReportStarted(name, held.Hold);
+        if (_heldResources.TryGetValue(name, out var held)) ReportStarted(name, held.StartNumber);
         else _handStartedCopies.Add(name);
     }
 
@@ -228,7 +228,7 @@ internal sealed class TestNode : IReplicationEffects, IFailoverEffects
     /// <summary>Makes the keeper report a problem with one of its resources.</summary>
     public void ReportTrouble(string name, Trouble trouble, string reason)
     {
-        Failover.OnTroubled(new Operation.Troubled(name, _heldResources[name].Hold, trouble, reason));
+        Failover.OnTroubled(new Operation.Troubled(name, _heldResources[name].StartNumber, trouble, reason));
         Settle();
     }
 
@@ -236,17 +236,19 @@ internal sealed class TestNode : IReplicationEffects, IFailoverEffects
     public void FailResource(string name)
     {
         FailingResources.Add(name);
-        ReportEnded(name, _heldResources[name].Hold, hasFailed: true, leaseEnded: false, "exit status 1");
+        ReportEnded(name, _heldResources[name].StartNumber, hasFailed: true, leaseEnded: false, "exit status 1");
     }
 
     /// <summary>Makes the keeper report that a resource is running normally again.</summary>
-    public void ReportResourceRecovered(string name) => ReportStarted(name, _heldResources[name].Hold);
+    public void ReportResourceRecovered(string name) => ReportStarted(name, _heldResources[name].StartNumber);
+
+    public void ReportNotReady(NotReadyResource[] resources) => Failover.OnKeeperEvent(new KeeperEvent.Readiness(resources), this);
 
     /// <summary>Repairs a resource and makes the keeper report that its missing prerequisite is available again.</summary>
     public void RepairResource(string name)
     {
         FailingResources.Remove(name);
-        Failover.OnKeeperEvent(new KeeperEvent.PrerequisitesRestored(name, Hold: 0), this);
+        Failover.OnKeeperEvent(new KeeperEvent.PrerequisitesRestored(name, StartNumber: 0), this);
         Settle();
     }
 
@@ -389,17 +391,19 @@ internal sealed class TestNode : IReplicationEffects, IFailoverEffects
 
     public void EndHoldDown(NodeId node) { }   // there is no ring
 
+    IKeeperLink IFailoverEffects.Keeper => this;
+
     public void OrderCopy(string name, ulong startNumber, ulong number, CopyOrder order) { }   // the tests report the copies' states
 
-    public void SendToKeeper(KeeperCommand command)
+    public void Send(KeeperCommand command)
     {
         switch (command)
         {
-            case KeeperCommand.Start start: StartResource(Failover.FindResource(start.Name)!, start.Hold, start); break;
-            case KeeperCommand.Stop stop: StopResource(stop.Name, stop.Hold); break;
-            case KeeperCommand.Abandon abandon: AbandonResource(abandon.Name, abandon.Hold); break;
-            case KeeperCommand.SetMaintenance change: SetResourceHold(change.Name, change.Hold, change.InMaintenance); break;
-            case KeeperCommand.SetExpiryPolicy change: SetLapsePolicy(change.Name, change.Hold, change.Policy); break;
+            case KeeperCommand.Start start: StartResource(Failover.FindResource(start.Name)!, start.StartNumber, start); break;
+            case KeeperCommand.Stop stop: StopResource(stop.Name, stop.StartNumber); break;
+            case KeeperCommand.Abandon abandon: AbandonResource(abandon.Name, abandon.StartNumber); break;
+            case KeeperCommand.SetHold change: SetResourceHold(change.Name, change.StartNumber, change.IsOnHold); break;
+            case KeeperCommand.SetExpiryPolicy change: SetLapsePolicy(change.Name, change.StartNumber, change.Policy); break;
             default: throw new NotSupportedException($"these tests do not expect {command}");
         }
     }
@@ -407,7 +411,7 @@ internal sealed class TestNode : IReplicationEffects, IFailoverEffects
     private void StartResource(ResourceSpec spec, ulong hold, KeeperCommand.Start start) => _keeperCommands.Enqueue(() =>
     {
         _exclusiveFlags[spec.Name] = start.Exclusive is true;
-        if (_heldResources.TryGetValue(spec.Name, out var same) && same.Hold == hold)
+        if (_heldResources.TryGetValue(spec.Name, out var same) && same.StartNumber == hold)
         {
             _cluster.KeeperActionLog.Add($"{Id} marks {spec.Name} as {(spec.Exclusive ? "exclusive" : "non-exclusive")}");
             return;
@@ -415,7 +419,7 @@ internal sealed class TestNode : IReplicationEffects, IFailoverEffects
 
         if (start.Continues != 0)
         {
-            var former = _heldResources.Single(held => held.Value.Hold == start.Continues).Key;
+            var former = _heldResources.Single(held => held.Value.StartNumber == start.Continues).Key;
             _cluster.KeeperActionLog.Add($"{Id} renames {former} to {spec.Name}");
             ReportStarted(spec.Name, hold);
             ReportEnded(former, start.Continues, hasFailed: false, leaseEnded: false, "it has a new name");
@@ -457,7 +461,7 @@ internal sealed class TestNode : IReplicationEffects, IFailoverEffects
 
     private void SetResourceHold(string name, ulong startNumber, bool isOnHold) => _keeperCommands.Enqueue(() =>
     {
-        if (!_heldResources.TryGetValue(name, out var held) || held.Hold != startNumber) return;
+        if (!_heldResources.TryGetValue(name, out var held) || held.StartNumber != startNumber) return;
         if (isOnHold)
         {
             _resourcesOnHold.Add(name);
@@ -504,7 +508,7 @@ internal sealed class TestNode : IReplicationEffects, IFailoverEffects
     {
         if (_cluster.Now < LeaseEnd || HasFrozenKeeper) return;
         foreach (var (name, held) in _heldResources.ToArray())
-            ReportEnded(name, held.Hold, hasFailed: true, leaseEnded: true, "the lease is over");
+            ReportEnded(name, held.StartNumber, hasFailed: true, leaseEnded: true, "the lease is over");
     }
 
     private void OnCheckFailed(string name, Trouble troubleOnHold, string reason)
@@ -516,7 +520,7 @@ internal sealed class TestNode : IReplicationEffects, IFailoverEffects
         }
         else
         {
-            ReportEnded(name, _heldResources[name].Hold, hasFailed: true, leaseEnded: false, reason);
+            ReportEnded(name, _heldResources[name].StartNumber, hasFailed: true, leaseEnded: false, reason);
         }
     }
 

@@ -124,7 +124,7 @@ public sealed class RunTests
 
         _host.Command(new KeeperCommand.Start("db", 9, "process", "{}", 1000));
         _host.Flush();
-        Assert.True(_host.Events[^1] is KeeperEvent.Stopped { Hold: 9, Failed: true });
+        Assert.True(_host.Events[^1] is KeeperEvent.Stopped { StartNumber: 9, Failed: true });
         db.Complete(TestAction.Stop);
         db.Complete(TestAction.Release);
 
@@ -164,7 +164,7 @@ public sealed class RunTests
     public void Run_that_is_adopted_in_maintenance_is_unknown_until_its_first_check()
     {
         StartHealthy("disk", "mount");
-        _host.Command(new KeeperCommand.SetMaintenance("disk", 1, InMaintenance: true));
+        _host.Command(new KeeperCommand.SetHold("disk", 1, IsOnHold: true));
         var disk = RestartKeeper();
 
         disk.Complete(TestAction.Adopt);

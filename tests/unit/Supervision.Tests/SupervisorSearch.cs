@@ -17,7 +17,7 @@ internal sealed class SupervisorSearch(Random random)
     public void Execute()
     {
         for (var step = 0; step < StepCount; step++) Step();
-        foreach (var run in _host.Core.Runs) _host.Command(new KeeperCommand.Stop(run.Record.Name, run.Record.Hold));
+        foreach (var run in _host.Core.Runs) _host.Command(new KeeperCommand.Stop(run.Record.Name, run.Record.StartNumber));
         for (var round = 0; round < FinalRounds; round++)
         {
             _host.Tick(1000);
@@ -70,7 +70,7 @@ internal sealed class SupervisorSearch(Random random)
         {
             case < 8: _host.Command(new KeeperCommand.SetExpiryPolicy(name, number, CreatePolicy())); break;
             case < 16: _host.Command(new KeeperCommand.Resume(name, number, PickExpiryCount())); break;
-            case < 19: _host.Command(new KeeperCommand.SetMaintenance(name, number, Pick(true, false))); break;
+            case < 19: _host.Command(new KeeperCommand.SetHold(name, number, Pick(true, false))); break;
             case 19: _host.Command(new KeeperCommand.Stop(name, number)); break;
             case 20: _host.Command(new KeeperCommand.Abandon(name, number)); break;
             case 21: _host.Command(CreateStart() with { Continues = number }); break;

@@ -54,9 +54,10 @@ internal sealed class TestHost : ISupervisorEffects
         var sharesWrite = Core.CanShareWrite(command);
         if (!sharesWrite) Flush();
         LastCommand = command;
-        if (command is KeeperCommand.Abandon abandon) _services.GetValueOrDefault(abandon.Hold)?.IsAbandoned = true;
+        if (command is KeeperCommand.Abandon abandon) _services.GetValueOrDefault(abandon.StartNumber)?.IsAbandoned = true;
         if (command is not KeeperCommand.Start start) Core.OnCommand(Now, command);
-        else if (Core.Admit(Now, start) is { } run) Core.Begin(Now, run, Attach(run, _services[start.Hold] = new TestService(start)));
+        else if (Core.Admit(Now, start) is { } run)
+            Core.Begin(Now, run, Attach(run, _services[start.StartNumber] = new TestService(start)));
         CheckLease();
         if (!sharesWrite) Flush();
     }
@@ -72,7 +73,7 @@ internal sealed class TestHost : ISupervisorEffects
         _slowEffects.Clear();
         Resources.Clear();
         Core = new Supervisor(_savedExpiryCount, this);
-        Core.Adopt(Now, StateFile.Select(Core.Restore).Select(run => (run, (IRunEffects)Attach(run, _services[run.Record.Hold]))));
+        Core.Adopt(Now, StateFile.Select(Core.Restore).Select(run => (run, (IRunEffects)Attach(run, _services[run.Record.StartNumber]))));
         CheckLease();
     }
 
@@ -86,8 +87,8 @@ internal sealed class TestHost : ISupervisorEffects
     /// <summary>Moves a service to the number under which its run continues.</summary>
     public void OnRenamed(TestService service, RunRecord record)
     {
-        Assert.True(StateFile.Exists(saved => saved.Hold == record.Hold), "a rename takes effect before it is saved");
-        (service.Name, service.Number, _services[record.Hold]) = (record.Name, record.Hold, service);
+        Assert.True(StateFile.Exists(saved => saved.StartNumber == record.StartNumber), "a rename takes effect before it is saved");
+        (service.Name, service.Number, _services[record.StartNumber]) = (record.Name, record.StartNumber, service);
     }
 
     void ISupervisorEffects.Save() => Enqueue(() =>
@@ -101,8 +102,10 @@ internal sealed class TestHost : ISupervisorEffects
     void ISupervisorEffects.Send(KeeperEvent keeperEvent)
     {
         if (keeperEvent is KeeperEvent.ExpiryPolicySet set)
-            Assert.True(StateFile.Exists(each => each.Hold == set.Hold && each.ExpiryPolicy == set.Policy), "unsaved policy confirmed");
-        if (keeperEvent is KeeperEvent.Stopped stopped && Services.FirstOrDefault(each => each.Number == stopped.Hold) is { } service)
+            Assert.True(StateFile.Exists(each => each.StartNumber == set.StartNumber && each.ExpiryPolicy == set.Policy),
+                "unsaved policy confirmed");
+        if (keeperEvent is KeeperEvent.Stopped stopped
+            && Services.FirstOrDefault(each => each.Number == stopped.StartNumber) is { } service)
         {
             service.IsAbandoned |= stopped.InDoubt;
             Assert.False(service.IsManagedAndAlive, "a service that is alive is reported as stopped");
@@ -129,7 +132,7 @@ internal sealed class TestHost : ISupervisorEffects
             var isContained = resource.IsFrozen || policy?.Action is LeaseExpiryAction.Run or LeaseExpiryAction.Silence;
 
             // The next keeper completes a stop under any lease.
-            Assert.True(isContained || (Now.HasLease && record.State is HeldState.Stopping), "a service runs without its lease");
+            Assert.True(isContained || (Now.HasLease && record.State is RunState.Stopping), "a service runs without its lease");
             if (Now.HasLease || policy is null) continue;
             var isOverdue = Now.Ns - Now.LeaseDeadlineNs >= policy.GraceMs * Millisecond;
             Assert.True(!isOverdue || resource.Run.IsStopRequested, "a service outlasts its grace");

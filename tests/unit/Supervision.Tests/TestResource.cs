@@ -11,7 +11,7 @@ internal sealed class TestService(KeeperCommand.Start start)
 
     public string Name { get; set; } = start.Name;
 
-    public ulong Number { get; set; } = start.Hold;
+    public ulong Number { get; set; } = start.StartNumber;
 
     /// <summary>The expiry count of the lease under which the daemon has started or resumed the run.</summary>
     public long GrantedUnder { get; set; } = start.Breaks ?? 0;
@@ -68,7 +68,7 @@ internal sealed class TestResource(TestHost host, Run run, TestService service) 
         Assert.True(Pending.Remove(action), $"{action} is not in progress");
         if (action is TestAction.Start) Service.IsAlive = !_isKilled;   // even a failed start may leave processes
         if (action is TestAction.Stop && result is null) Service.IsAlive = false;
-        var isOnlyObserved = action is TestAction.Check && run is { Record.InMaintenance: true, Phase: < RunPhase.Cancelling };
+        var isOnlyObserved = action is TestAction.Check && run is { Record.IsOnHold: true, Phase: < RunPhase.Cancelling };
         host.Report(run, result ?? action switch
         {
             TestAction.ResolveClaims => new RunEvent.ClaimsResolved([Claim]),
@@ -89,7 +89,7 @@ internal sealed class TestResource(TestHost host, Run run, TestService service) 
     {
         Assert.True(host.Now.HasLeaseSince(Service.GrantedUnder), "a start begins without its lease");
         Assert.False(host.Services.Any(other => other.Name == Service.Name && other.IsManagedAndAlive), "a resource runs twice");
-        Assert.True(host.StateFile.Exists(record => record.Hold == Service.Number), "the next keeper would not find a start");
+        Assert.True(host.StateFile.Exists(record => record.StartNumber == Service.Number), "the next keeper would not find a start");
         Touch(TestAction.Start);
     }
 
@@ -103,7 +103,7 @@ internal sealed class TestResource(TestHost host, Run run, TestService service) 
         Begin(TestAction.Check);
     }
 
-    public void BeginStop(StopCause cause, KeeperCommand.SetMaintenance? maintenanceEnd) => Touch(TestAction.Stop);
+    public void BeginStop(StopCause cause, KeeperCommand.SetHold? release) => Touch(TestAction.Stop);
 
     public void BeginRelease() => host.Enqueue(() => Pending.Add(TestAction.Release));
 
@@ -115,7 +115,7 @@ internal sealed class TestResource(TestHost host, Run run, TestService service) 
 
     public void Cancel() => Assert.DoesNotContain(TestAction.Stop, Pending);
 
-    public void SetMaintenance(bool inMaintenance) => Assert.Equal(run.Record.InMaintenance, inMaintenance);
+    public void SetHold(bool isOnHold) => Assert.Equal(run.Record.IsOnHold, isOnHold);
 
     public void Kill() => (_isKilled, Service.IsAlive) = (true, false);
 

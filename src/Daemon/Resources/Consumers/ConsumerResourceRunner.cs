@@ -64,9 +64,9 @@ internal sealed class ConsumerResourceRunner : IConsumerEffects
         switch (command)
         {
             case KeeperCommand.Start start when ResourceDescriptor.Named(start.Type).RunsInClient:
-                _heldResources[start.Hold] = new HeldResource(_self.Id, start.Name, start.Hold, false);
+                _heldResources[start.StartNumber] = new HeldResource(_self.Id, start.Name, start.StartNumber, false);
                 return _inbox.Writer.TryWrite((table, time) => table.Start(start, time));
-            case KeeperCommand.Stop stop when _heldResources.ContainsKey(stop.Hold):
+            case KeeperCommand.Stop stop when _heldResources.ContainsKey(stop.StartNumber):
                 return _inbox.Writer.TryWrite((table, time) => table.Stop(stop, time));
             default: return false;
         }
@@ -133,7 +133,7 @@ internal sealed class ConsumerResourceRunner : IConsumerEffects
             case KeeperEvent.Running running:
                 _pendingNotifications.Add(loop =>
                 {
-                    _heldResources[running.Hold] = new HeldResource(_self.Id, running.Name, running.Hold, true);
+                    _heldResources[running.StartNumber] = new HeldResource(_self.Id, running.Name, running.StartNumber, true);
                     loop.Node.OnKeeperEvent(loop.Now, running, loop);
                 });
                 break;
@@ -141,7 +141,7 @@ internal sealed class ConsumerResourceRunner : IConsumerEffects
                 if (stopped.Failed) LogFailure(stopped);
                 _pendingNotifications.Add(loop =>
                 {
-                    _heldResources.Remove(stopped.Hold);
+                    _heldResources.Remove(stopped.StartNumber);
                     loop.Node.OnKeeperEvent(loop.Now, stopped, loop);
                 });
                 break;

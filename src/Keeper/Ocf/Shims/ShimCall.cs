@@ -3,15 +3,15 @@ using Membership.KeeperContract;
 
 namespace Membership.Keeper.Ocf.Shims;
 
-/// <summary>The hold or probe whose agent calls a shim.</summary>
+/// <summary>The run or probe whose agent calls a shim.</summary>
 /// <param name="Resource">The resource's name, which is <c>NAME@NODE</c> for a copy.</param>
 /// <param name="IsProbe">Whether the agent runs for a scan, while the keeper does not hold the resource.</param>
-/// <param name="ReportFailure">Makes the hold fail. The argument is the command with which the agent asked for that.</param>
+/// <param name="ReportFailure">Makes the run fail. The argument is the command with which the agent asked for that.</param>
 internal sealed record ShimCaller(
     string Resource, OcfAgent Agent, Func<bool> HasLeaseEnded, bool IsProbe = false, Action<string>? ReportFailure = null);
 
 /// <summary>One call of a Pacemaker command.</summary>
-/// <param name="Caller">Null if the process belongs to no current hold or probe, or has cleared its environment.</param>
+/// <param name="Caller">Null if the process belongs to no current run or probe, or has cleared its environment.</param>
 internal sealed record ShimCall(string Command, IReadOnlyList<string> Arguments, ShimCaller? Caller, OcfNodeState Node)
 {
     /// <summary>The state of a call that waits for the daemon, which is executed again after each answer.</summary>

@@ -15,7 +15,7 @@ namespace Membership.Keeper.Ocf.Shims;
 /// </remarks>
 internal sealed class ShimServer(OcfNodeState node, KeeperLog log)
 {
-    /// <summary>The variable that identifies the probe of a scan, as MEMBERSHIP_HOLD identifies a hold.</summary>
+    /// <summary>The variable that identifies the probe of a scan, as MEMBERSHIP_HOLD identifies a run.</summary>
     public const string ProbeVariable = "MEMBERSHIP_PROBE";
 
     private const string ScriptName = "ocf-shim";

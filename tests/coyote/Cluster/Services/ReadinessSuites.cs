@@ -1,5 +1,6 @@
 using Membership.Exploration.Cluster.Suites;
 using Membership.Failover;
+using Membership.KeeperContract;
 using Membership.Virtual;
 using static Membership.Exploration.Cluster.Services.QuorumSetups;
 using static Membership.Exploration.Cluster.Services.ServiceScenario;

@@ -1,5 +1,6 @@
 using Membership.Explorer;
 using Membership.Failover;
+using Membership.KeeperContract;
 using Membership.Virtual;
 using static Membership.Exploration.Cluster.Services.ServiceScenario;
 

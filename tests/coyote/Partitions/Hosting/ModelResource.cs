@@ -50,7 +50,7 @@ internal sealed class ModelResource(NodeActor host, Run run) : IRunEffects
 
     public void Cancel() => host.Keeper.Report(run, new RunEvent.CheckDue());
 
-    public void BeginStop(StopCause cause, KeeperCommand.SetMaintenance? maintenanceEnd) =>
+    public void BeginStop(StopCause cause, KeeperCommand.SetHold? release) =>
         StopsAt = host.Now + TimeSpan.FromSeconds(host.Choose(0, IsAddress ? 0.1 : 4));
 
     public void Kill() => _followsLease = false;
@@ -71,7 +71,7 @@ internal sealed class ModelResource(NodeActor host, Run run) : IRunEffects
 
     public void EndWait() => throw Unexpected();
 
-    public void SetMaintenance(bool inMaintenance) => throw Unexpected();
+    public void SetHold(bool isOnHold) => throw Unexpected();
 
     public bool TryFreeze() => throw Unexpected();
 
@@ -84,5 +84,5 @@ internal sealed class ModelResource(NodeActor host, Run run) : IRunEffects
     private InvalidOperationException Unexpected() => new($"no command or fault calls for this effect on the {run.Record.Name}");
 
     private void NotifyUse(Instant until) => host.Notify<ResourceOwnerMonitor>(
-        new ExclusionMonitor.Used(new(run.Record.Name, host.Name, run.Record.Hold, false, until), host.Now));
+        new ExclusionMonitor.Used(new(run.Record.Name, host.Name, run.Record.StartNumber, false, until), host.Now));
 }

@@ -13,7 +13,7 @@ using Membership.Virtual;
 namespace Membership.Partitions.Hosting;
 
 /// <summary>One run of a daemon: feeds the real <see cref="MembershipNode"/> and performs its effects, as the ring thread does.</summary>
-internal sealed class NodeDriver : INodeEffects, INodeObserver, IDisposable
+internal sealed class NodeDriver : INodeEffects, INodeObserver, IKeeperLink, IDisposable
 {
     private const int InputsPerStepMax = 200;
     private static readonly TimeSpan ClientInterval = TimeSpan.FromMilliseconds(200);
@@ -157,7 +157,12 @@ internal sealed class NodeDriver : INodeEffects, INodeObserver, IDisposable
 
     public void RequestWitnessPromise(Instant stamp) => _witness?.RequestPromise(stamp);
 
-    public void SendToKeeper(KeeperCommand command) => _host.Keeper.Execute(command);
+    IKeeperLink INodeObserver.Keeper => this;
+
+    public void OrderCopy(string name, ulong startNumber, ulong number, CopyOrder order) =>
+        throw new NotSupportedException("the model has no resources with roles");
+
+    public void Send(KeeperCommand command) => _host.Keeper.Execute(command);
 
     public void RunActivityProbe(ActivityProbe probe) => _host.Keeper.Probe(probe);
 
@@ -173,7 +178,7 @@ internal sealed class NodeDriver : INodeEffects, INodeObserver, IDisposable
         if (_isKeeperKnown) _host.Keeper.RenewLease(until);
     }
 
-    public void RunFencingAction(FenceOrder order)
+    public void RunFenceOrder(FenceOrder order)
     {
         _host.Log($"runs the fence agent: {order.Action} n{order.Node}");
         var request = new FenceRequest(_host.Cluster.Hosts[_host.Host], Incarnation, order, Now + order.Within);

@@ -282,7 +282,7 @@ public sealed partial class FenceReviewTests : IDisposable
 
     /// <summary>Returns a node's first fence device in the form that is sent to the keeper.</summary>
     private FenceDeviceSpec GetKeeperDevice(int node) =>
-        KeeperFencingClient.CreateCommand(LoadConfiguration().Nodes[node], PowerAction.Off, 0, null).Levels[0][0];
+        KeeperFencingClient.CreateCommand(LoadConfiguration().Nodes[node], FenceAction.PowerOff, 0, null).Levels[0][0];
 
     [GeneratedRegex(@", off_within: \w+")]
     private static partial Regex OffWithinRegex();

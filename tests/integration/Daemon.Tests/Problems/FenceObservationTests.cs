@@ -14,32 +14,32 @@ public sealed class FenceObservationTests
     private readonly FakeTimeProvider _time = new();
 
     [Theory]
-    [InlineData(8, PowerAction.Status, "Set off_within: 45s for this device.")]
-    [InlineData(8, PowerAction.Off, "Set off_within: 45s for this device.")]
-    [InlineData(1, PowerAction.Status, "Set off_within: 45s for this device.")]
-    [InlineData(1, PowerAction.Off, null)]   // the device ignored the first "off"
-    public async Task Power_off_that_completes_after_the_fencing_attempt_is_reported(int attemptSeconds, PowerAction later, string? remedy)
+    [InlineData(8, FenceAction.QueryStatus, "Set off_within: 45s for this device.")]
+    [InlineData(8, FenceAction.PowerOff, "Set off_within: 45s for this device.")]
+    [InlineData(1, FenceAction.QueryStatus, "Set off_within: 45s for this device.")]
+    [InlineData(1, FenceAction.PowerOff, null)]   // the device ignored the first "off"
+    public async Task Power_off_that_completes_after_the_fencing_attempt_is_reported(int attemptSeconds, FenceAction later, string? remedy)
     {
         var client = new KeeperFencingClient(_time);
 
-        await ExecuteCommandAsync(client, PowerAction.Off, attemptSeconds, PowerState.On);
-        await ExecuteCommandAsync(client, later, 22 - attemptSeconds, PowerState.Off);
+        await ExecuteCommandAsync(client, FenceAction.PowerOff, attemptSeconds, PowerStatus.On);
+        await ExecuteCommandAsync(client, later, 22 - attemptSeconds, PowerStatus.Off);
 
         Assert.Equal(remedy, DetectTimeoutProblems(client, offWithin: 10).SingleOrDefault()?.NextStep);
         Assert.Empty(DetectTimeoutProblems(client, offWithin: 45));
-        await ExecuteCommandAsync(client, PowerAction.Off, 3, PowerState.Off);
+        await ExecuteCommandAsync(client, FenceAction.PowerOff, 3, PowerStatus.Off);
         Assert.Empty(DetectTimeoutProblems(client, offWithin: 10));
     }
 
     [Theory]
-    [InlineData(PowerState.Unknown, 60)]
-    [InlineData(PowerState.On, 3600)]
-    public async Task Manual_power_off_is_not_reported_as_a_slow_fence_device(PowerState first, int seconds)
+    [InlineData(PowerStatus.Unknown, 60)]
+    [InlineData(PowerStatus.On, 3600)]
+    public async Task Manual_power_off_is_not_reported_as_a_slow_fence_device(PowerStatus first, int seconds)
     {
         var client = new KeeperFencingClient(_time);
 
-        await ExecuteCommandAsync(client, PowerAction.Off, 10, first);
-        await ExecuteCommandAsync(client, PowerAction.Status, seconds, PowerState.Off);
+        await ExecuteCommandAsync(client, FenceAction.PowerOff, 10, first);
+        await ExecuteCommandAsync(client, FenceAction.QueryStatus, seconds, PowerStatus.Off);
 
         Assert.Empty(DetectTimeoutProblems(client, offWithin: 10));
     }
@@ -81,7 +81,7 @@ public sealed class FenceObservationTests
             .Where(static problem => problem.Id == "fence-timeout:n2");
 
     /// <summary>Executes a fence command for n2 against a fake keeper that responds after the given number of seconds.</summary>
-    private async Task ExecuteCommandAsync(KeeperFencingClient client, PowerAction action, int seconds, PowerState state)
+    private async Task ExecuteCommandAsync(KeeperFencingClient client, FenceAction action, int seconds, PowerStatus state)
     {
         client.OnConnected((command, _) =>
         {

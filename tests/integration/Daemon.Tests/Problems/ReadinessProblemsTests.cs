@@ -1,5 +1,6 @@
 using Membership.Daemon.Problems;
 using Membership.Failover;
+using Membership.KeeperContract;
 using Membership.Quorum;
 using static Membership.Daemon.Tests.Problems.ProblemFactsBuilder;
 using ProblemLevel = Membership.V1.ProblemLevel;

@@ -234,9 +234,10 @@ public sealed class ConsumerTableTests : IConsumerEffects
 
     void IConsumerEffects.NotifyNode(KeeperEvent keeperEvent) => _events.Add(keeperEvent switch
     {
-        KeeperEvent.Running running => $"running {running.Hold}",
+        KeeperEvent.Running running => $"running {running.StartNumber}",
         KeeperEvent.Stopped stopped =>
-            $"{(stopped.Failed ? "failed" : "stopped")} {stopped.Hold}{(stopped.LeaseEnded ? " on lease expiry" : "")}: {stopped.Reason}",
+            $"{(stopped.Failed ? "failed" : "stopped")} {stopped.StartNumber}"
+            + $"{(stopped.LeaseEnded ? " on lease expiry" : "")}: {stopped.Reason}",
         _ => $"{keeperEvent}",
     });
 

@@ -23,14 +23,14 @@ public class KeeperFencingClientTests
     public async Task Response_is_matched_to_its_command_and_kept_as_the_last_result()
     {
         var client = CreateConnectedClient();
-        var first = client.ExecuteAsync(Target, PowerAction.Status, CancellationToken.None);
-        var second = client.ExecuteAsync(Target, PowerAction.Off, CancellationToken.None);
+        var first = client.ExecuteAsync(Target, FenceAction.QueryStatus, CancellationToken.None);
+        var second = client.ExecuteAsync(Target, FenceAction.PowerOff, CancellationToken.None);
         var (statusCommand, offCommand) = (await _sent.Reader.ReadAsync(), await _sent.Reader.ReadAsync());
-        client.HandleResponse(new KeeperEvent.FenceResult(offCommand.Number, PowerState.Off, "says off"));
-        Assert.Equal(new FenceDeviceResult(PowerState.Off, "says off", null), await second);
-        client.HandleResponse(new KeeperEvent.FenceResult(statusCommand.Number, PowerState.Unknown, "does not answer", "fence_apc"));
+        client.HandleResponse(new KeeperEvent.FenceResult(offCommand.Number, PowerStatus.Off, "says off"));
+        Assert.Equal(new FenceDeviceResult(PowerStatus.Off, "says off", null), await second);
+        client.HandleResponse(new KeeperEvent.FenceResult(statusCommand.Number, PowerStatus.Unknown, "does not answer", "fence_apc"));
 
-        Assert.Equal((PowerAction.Status, PowerAction.Off), (statusCommand.Action, offCommand.Action));
+        Assert.Equal((FenceAction.QueryStatus, FenceAction.PowerOff), (statusCommand.Action, offCommand.Action));
         Assert.Equal(await first, client.GetLastResult("n2"));
         Assert.Equal("fence_apc", (await first).UnresponsiveDevices);
         Assert.Equal(TimeSpan.Zero, client.GetTimeSinceResponse("n2"));
@@ -41,7 +41,7 @@ public class KeeperFencingClientTests
     public async Task Fence_command_carries_the_configured_devices_and_a_deadline()
     {
         var before = LeasePage.MonotonicNowNs;
-        var pending = CreateConnectedClient().ExecuteAsync(Target, PowerAction.Status, CancellationToken.None);
+        var pending = CreateConnectedClient().ExecuteAsync(Target, FenceAction.QueryStatus, CancellationToken.None);
         var command = await _sent.Reader.ReadAsync();
 
         var device = Assert.Single(Assert.Single(command.Levels));
@@ -58,25 +58,27 @@ public class KeeperFencingClientTests
     {
         var client = new KeeperFencingClient(_time);
         Assert.Equal(
-            "the local keeper is not connected", (await client.ExecuteAsync(Target, PowerAction.Status, CancellationToken.None)).Reason);
+            "the local keeper is not connected",
+            (await client.ExecuteAsync(Target, FenceAction.QueryStatus, CancellationToken.None)).Reason);
 
         client.OnConnected(Send);
-        var lost = client.ExecuteAsync(Target, PowerAction.Status, CancellationToken.None);
+        var lost = client.ExecuteAsync(Target, FenceAction.QueryStatus, CancellationToken.None);
         await _sent.Reader.ReadAsync();
         client.OnDisconnected();
         Assert.Equal(
-            new FenceDeviceResult(PowerState.Unknown, "the connection to the local keeper was lost before it responded", null), await lost);
+            new FenceDeviceResult(PowerStatus.Unknown, "the connection to the local keeper was lost before it responded", null),
+            await lost);
         Assert.Null(client.GetLastResult("n2"));
     }
 
     [Fact]
     public async Task Request_to_a_frozen_keeper_times_out_after_the_commands_deadline()
     {
-        var pending = CreateConnectedClient().ExecuteAsync(Target, PowerAction.Off, CancellationToken.None);
+        var pending = CreateConnectedClient().ExecuteAsync(Target, FenceAction.PowerOff, CancellationToken.None);
         await _sent.Reader.ReadAsync();
         await _time.AdvanceUntilCompletedAsync(pending, TimeSpan.FromSeconds(13));
 
-        Assert.Equal(new FenceDeviceResult(PowerState.Unknown, "the request to the local keeper timed out", null), await pending);
+        Assert.Equal(new FenceDeviceResult(PowerStatus.Unknown, "the request to the local keeper timed out", null), await pending);
     }
 
     private KeeperFencingClient CreateConnectedClient()

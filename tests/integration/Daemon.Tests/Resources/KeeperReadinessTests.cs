@@ -29,14 +29,4 @@ public sealed class KeeperReadinessTests
             [("ip", false), ("mount", false), ("second-ip", true), ("db", true), ("report", true)],
             commands.OfType<KeeperCommand.AddReadinessTarget>().Select(target => (target.Name, target.StartsAfterOthers)));
     }
-
-    [Fact]
-    public void Every_fault_of_the_keeper_has_a_cause_of_the_same_name()
-    {
-        var faults = Enum.GetValues<PrerequisiteFault>();
-
-        var converted = KeeperReadiness.Convert(new KeeperEvent.Readiness([.. faults.Select(fault => new MissingPrerequisite("a", fault))]));
-
-        Assert.Equal(faults.Select(fault => $"{fault}"), converted.Select(each => $"{each.Cause}"));
-    }
 }

@@ -40,13 +40,13 @@ public sealed class KeeperSessionTests : IDisposable
         var target = await keeper.ReceiveAsync<KeeperCommand.AddScanTarget>();
         Assert.Contains(LocalFacts.NodeNameVariable, target.Settings, StringComparison.Ordinal);
         var start = await keeper.ReceiveAsync<KeeperCommand.Start>();
-        await keeper.SendAsync(new KeeperEvent.Running("db", start.Hold));
+        await keeper.SendAsync(new KeeperEvent.Running("db", start.StartNumber));
         await keeper.Host.InvokeAsync(
             static loop => loop.Node.Operate(loop.Now, new Operation.ResourceCommand("db", ResourceAction.Hold, default), loop),
             _limit.Token);
 
-        Assert.Equal(new KeeperCommand.SetMaintenance("db", start.Hold, true), await keeper.ReceiveAsync<KeeperCommand.SetMaintenance>());
-        await keeper.SendAsync(new KeeperEvent.Troubled("db", start.Hold, Trouble.StoppedOnHold, "is not running"));
+        Assert.Equal(new KeeperCommand.SetHold("db", start.StartNumber, true), await keeper.ReceiveAsync<KeeperCommand.SetHold>());
+        await keeper.SendAsync(new KeeperEvent.Troubled("db", start.StartNumber, Trouble.StoppedOnHold, "is not running"));
         await keeper.WaitForStateAsync(static state => state.Resources is [{ Owner: null }]);
     });
 
@@ -62,7 +62,7 @@ public sealed class KeeperSessionTests : IDisposable
             await keeper.WaitForStateAsync(static state => state.Fencing.Any(static node => node.Watchdog > TimeSpan.Zero));
             log.MayContinue.SetResult();
 
-            await keeper.SendAsync(new KeeperEvent.Running("db", (await keeper.ReceiveAsync<KeeperCommand.Start>()).Hold));
+            await keeper.SendAsync(new KeeperEvent.Running("db", (await keeper.ReceiveAsync<KeeperCommand.Start>()).StartNumber));
             var state = await keeper.WaitForStateAsync(static state => state.Resources is [{ State: ResourceState.Running }]);
 
             Assert.Equal(TimeSpan.FromSeconds(10), Assert.Single(state.Fencing).Watchdog);

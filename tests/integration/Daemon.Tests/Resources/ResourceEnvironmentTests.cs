@@ -26,7 +26,7 @@ public sealed class ResourceEnvironmentTests
         var parsed = JsonNode.Parse(start.Settings)!.AsObject();   // not null: the settings are still a JSON object
         Assert.Equal(environment, parsed["environment"]!.ToJsonString());   // not null: every case expects an environment
         Assert.Equal("""["/bin/web"]""", parsed["command"]!.ToJsonString());   // not null: every case has a command
-        Assert.Equal(("web", 7UL, "process", 100L), (start.Name, start.Hold, start.Type, start.StopTimeoutMs));
+        Assert.Equal(("web", 7UL, "process", 100L), (start.Name, start.StartNumber, start.Type, start.StopTimeoutMs));
     }
 
     [Fact]

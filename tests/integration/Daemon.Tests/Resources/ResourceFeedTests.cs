@@ -43,7 +43,7 @@ public sealed class ResourceFeedTests
         using var feed = new ResourceOutputRouter(null);
         var commands = feed.ResetCommandQueue();
 
-        feed.SendToKeeper(new KeeperCommand.Start("db", 7, "process", "{}", 1000, Exclusive: isExclusive));
+        feed.Send(new KeeperCommand.Start("db", 7, "process", "{}", 1000, Exclusive: isExclusive));
 
         Assert.True(commands.TryRead(out var command));
         Assert.Equal(isExclusive, Assert.IsType<KeeperCommand.Start>(command).Exclusive);
@@ -62,7 +62,7 @@ public sealed class ResourceFeedTests
             feed.RecordLeaseRenewal(10);
             Assert.Equal(5, page.ReadDeadline());
 
-            feed.StartExtendingLease();
+            feed.KeeperKnown();
             Assert.Equal(10, page.ReadDeadline());
             feed.RecordLeaseRenewal(20);
             Assert.Equal(20, page.ReadDeadline());

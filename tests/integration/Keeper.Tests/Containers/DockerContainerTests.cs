@@ -44,7 +44,7 @@ public class DockerContainerTests
         await docker.Keeper.KillKeeperAsync();
         await docker.Keeper.StartKeeperAsync();
         await using var daemon = await docker.Keeper.ConnectDaemonAsync();
-        Assert.Equal(HeldState.Running, Assert.Single((await daemon.WaitForEventAsync<KeeperEvent.Inventory>()).Resources).State);
+        Assert.Equal(RunState.Running, Assert.Single((await daemon.WaitForEventAsync<KeeperEvent.Inventory>()).Resources).State);
         Assert.NotEmpty(docker.Processes);
 
         docker.Keeper.Lease.WriteDeadline(0);
@@ -177,8 +177,8 @@ public class DockerContainerTests
         await using var docker = await DockerStandIn.StartAsync();
         await using var daemon = await docker.Keeper.ConnectDaemonAsync();
         await StartServerAsync(docker, daemon, ""","check_interval_ms":200""");
-        Assert.True(await daemon.Connection.SendAsync(new KeeperCommand.SetMaintenance("web", 1, true), CancellationToken.None));
-        await docker.Keeper.WaitForLogAsync("is in maintenance");
+        Assert.True(await daemon.Connection.SendAsync(new KeeperCommand.SetHold("web", 1, true), CancellationToken.None));
+        await docker.Keeper.WaitForLogAsync("is on hold");
 
         docker.Run("rm", "--force", "web");
         await daemon.WaitForEventAsync<KeeperEvent.Troubled>(each => each.Trouble == Trouble.StoppedOnHold);
@@ -207,7 +207,7 @@ public class DockerContainerTests
             new KeeperCommand.AddReadinessTarget("podman", "container", """{"runtime":"podman","image":"wiki"}"""),
             new KeeperCommand.WatchReadiness(),
         ];
-        MissingPrerequisite[] missing = [new("new", PrerequisiteFault.ImageMissing), new("podman", PrerequisiteFault.ProgramMissing)];
+        NotReadyResource[] missing = [new("new", NotReadyCause.ImageMissing), new("podman", NotReadyCause.ProgramMissing)];
 
         foreach (var command in commands) Assert.True(await daemon.Connection.SendAsync(command, CancellationToken.None));
         await daemon.StartResourceAsync("new", 1, NewImage, type: "container");

@@ -136,7 +136,7 @@ public class MountMonitoringTests
         foreach (var command in commands) Assert.True(await bed.Daemon.Connection.SendAsync(command, CancellationToken.None));
 
         Assert.Equal(
-            [new("missing", PrerequisiteFault.DeviceMissing), new("label", PrerequisiteFault.DeviceMissing)],
+            [new("missing", NotReadyCause.DeviceMissing), new("label", NotReadyCause.DeviceMissing)],
             (await bed.Daemon.WaitForEventAsync<KeeperEvent.Readiness>(static report => report.NotReady.Count > 0)).NotReady);
     }
 
@@ -149,9 +149,9 @@ public class MountMonitoringTests
 
         bed.Run("ln -s $DEV $DIR/volume");
 
-        Assert.Equal(1UL, (await bed.Daemon.WaitForEventAsync<KeeperEvent.PrerequisitesRestored>()).Hold);
+        Assert.Equal(1UL, (await bed.Daemon.WaitForEventAsync<KeeperEvent.PrerequisitesRestored>()).StartNumber);
     }
 
     private static async Task SetMaintenanceAsync(MountTestBed bed, bool inMaintenance) => Assert.True(
-        await bed.Daemon.Connection.SendAsync(new KeeperCommand.SetMaintenance("data1", 1, inMaintenance), CancellationToken.None));
+        await bed.Daemon.Connection.SendAsync(new KeeperCommand.SetHold("data1", 1, inMaintenance), CancellationToken.None));
 }

@@ -240,7 +240,8 @@ public class MountStartTests
             var start = new KeeperCommand.Start($"data{hold}", hold, "mount", bed.Settings(device: device), 10_000) { Claims = [] };
             Assert.True(await bed.Daemon.Connection.SendAsync(start, CancellationToken.None));
             Assert.False((await bed.Daemon.WaitForStoppedAsync(hold)).Failed);
-            claims.Add(Assert.Single(bed.Daemon.Events.OfType<KeeperEvent.ClaimsResolved>().Single(each => each.Hold == hold).Claims));
+            claims.Add(
+                Assert.Single(bed.Daemon.Events.OfType<KeeperEvent.ClaimsResolved>().Single(each => each.StartNumber == hold).Claims));
         }
 
         Assert.Equal(claims[0], claims[1]);

@@ -48,7 +48,8 @@ public class MountStopTests
     [Trait("Depth", "system")]
     [InlineData("""cp /bin/cat "$AT"; echo | cat - /dev/null >$DIR/line; exec "$AT/cat" $DIR/line -""")]
     [InlineData("""exec python3 -uc 'import ctypes, os; f = os.open(os.environ["AT"] + "/f", os.O_CREAT); ctypes.CDLL(None).mmap(0, 9, 1, 1, f, 0); os.close(f); input("\n")'""")]
-    [InlineData("""exec python3 -uc 'import os, socket; s = socket.socket(socket.AF_UNIX); s.bind(os.environ["AT"] + "/s"); input("\n")'""")]
+    [InlineData(
+        """exec python3 -uc 'import os, socket; s = socket.socket(socket.AF_UNIX); s.bind(os.environ["AT"] + "/s"); input("\n")'""")]
     [InlineData("""cd "$AT"; umount --lazy "$AT"; echo; exec cat""")]
     [InlineData("""mkdir "$AT/sub"; mount -t tmpfs none "$AT/sub"; cd "$AT/sub"; echo; exec cat""")]
     [InlineData("""mount -t tmpfs none "$AT"; cd "$AT"; echo; exec cat""")]
@@ -177,7 +178,7 @@ public class MountStopTests
         await bed.MountAsync();
         var user = await bed.SpawnAsync("""cd "$AT"; echo; exec cat""");
         await bed.RestartKeeperAsync();
-        Assert.Equal(HeldState.Running, Assert.Single((await bed.Daemon.WaitForEventAsync<KeeperEvent.Inventory>()).Resources).State);
+        Assert.Equal(RunState.Running, Assert.Single((await bed.Daemon.WaitForEventAsync<KeeperEvent.Inventory>()).Resources).State);
 
         bed.Keeper.Lease.WriteDeadline(0);
 

@@ -86,7 +86,7 @@ internal sealed class MountTestBed : IAsyncDisposable
     {
         await RequestStartAsync(settings, hold, stopTimeoutMs);
         var outcome = await Daemon.WaitForEventAsync<KeeperEvent>(each =>
-            (each as KeeperEvent.Running)?.Hold == hold || (each as KeeperEvent.Stopped)?.Hold == hold);
+            (each as KeeperEvent.Running)?.StartNumber == hold || (each as KeeperEvent.Stopped)?.StartNumber == hold);
         Assert.True(outcome is KeeperEvent.Running, outcome.ToString());
     }
 

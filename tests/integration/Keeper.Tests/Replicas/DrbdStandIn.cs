@@ -7,7 +7,7 @@ namespace Membership.Keeper.Tests.Replicas;
 /// <summary>Runs a keeper whose DRBD programs are <c>drbd_standin</c>, and plays its daemon for the resource <c>disk</c> on n1.</summary>
 internal sealed class DrbdStandIn : IAsyncDisposable
 {
-    public const ulong CopyHold = 1, RoleHold = 2, Identity = 0xABCDEF1234;
+    public const ulong CopyStart = 1, RoleStart = 2, Identity = 0xABCDEF1234;
 
     private const string Settings = """{"resource":"r0"}""";
 
@@ -50,13 +50,13 @@ internal sealed class DrbdStandIn : IAsyncDisposable
         return drbd;
     }
 
-    public Task StartCopyAsync() => Daemon.StartResourceAsync("disk@n1", CopyHold, Settings, stopTimeoutMs: 500, type: "drbd");
+    public Task StartCopyAsync() => Daemon.StartResourceAsync("disk@n1", CopyStart, Settings, stopTimeoutMs: 500, type: "drbd");
 
     /// <summary>Starts the hold of the role, and promotes the copy. The primary is closed afterwards.</summary>
     public async Task<KeeperEvent.CopyObserved> PromoteAsync(ulong identity = Identity)
     {
-        await Daemon.StartResourceAsync("disk", RoleHold, Settings, stopTimeoutMs: 500, type: "drbd");
-        await Daemon.WaitForEventAsync<KeeperEvent.CopyObserved>(static status => status.RoleHold == RoleHold);
+        await Daemon.StartResourceAsync("disk", RoleStart, Settings, stopTimeoutMs: 500, type: "drbd");
+        await Daemon.WaitForEventAsync<KeeperEvent.CopyObserved>(static status => status.RoleStart == RoleStart);
         return await OrderAsync(CopyAction.Promote, new CopyReference(1, identity));
     }
 
@@ -67,7 +67,7 @@ internal sealed class DrbdStandIn : IAsyncDisposable
     /// <summary>Sends an order, and returns the first observation after it has ended.</summary>
     public async Task<KeeperEvent.CopyObserved> OrderAsync(CopyAction action, CopyReference? copy = null, CopyWaitSet? waitSet = null)
     {
-        var order = new KeeperCommand.OrderCopy("disk", CopyHold, ++_lastOrder, action, RoleHold, copy, Branch: 7, waitSet);
+        var order = new KeeperCommand.OrderCopy("disk", CopyStart, ++_lastOrder, action, RoleStart, copy, Branch: 7, waitSet);
         Assert.True(await Daemon.Connection.SendAsync(order, CancellationToken.None));
         return await Daemon.WaitForEventAsync<KeeperEvent.CopyObserved>(status => status.LastOrder == order.Number && !status.IsBusy);
     }

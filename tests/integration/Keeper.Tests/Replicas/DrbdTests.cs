@@ -21,18 +21,18 @@ public class DrbdTests
 
         await drbd.StartCopyAsync();
 
-        var stopped = await drbd.Daemon.WaitForStoppedAsync(CopyHold);
+        var stopped = await drbd.Daemon.WaitForStoppedAsync(CopyStart);
         Assert.True(stopped.Failed);
         Assert.Contains("net { protocol C; } disk { fencing resource-and-stonith; }", stopped.Reason, StringComparison.Ordinal);
         Assert.Equal("", drbd["calls"]);
     }
 
     [Theory]
-    [InlineData("UpToDate", CopyActivity.Idle, true)]
-    [InlineData("Consistent", CopyActivity.Idle, false)]
-    [InlineData("Outdated", CopyActivity.Idle, false)]
-    [InlineData("Inconsistent", CopyActivity.Empty, false)]
-    public async Task Only_an_up_to_date_disk_can_be_promoted(string disk, CopyActivity activity, bool isUsable)
+    [InlineData("UpToDate", CopyState.Idle, true)]
+    [InlineData("Consistent", CopyState.Idle, false)]
+    [InlineData("Outdated", CopyState.Idle, false)]
+    [InlineData("Inconsistent", CopyState.Empty, false)]
+    public async Task Only_an_up_to_date_disk_can_be_promoted(string disk, CopyState activity, bool isUsable)
     {
         await using var drbd = await StartAsync();
         (drbd["disk"], drbd["peer"]) = (disk, null);
@@ -51,7 +51,7 @@ public class DrbdTests
         var status = await drbd.PromoteAsync(Identity + 1);
 
         Assert.False(status.IsPromoted);
-        Assert.True((await drbd.Daemon.WaitForStoppedAsync(RoleHold)).Failed);
+        Assert.True((await drbd.Daemon.WaitForStoppedAsync(RoleStart)).Failed);
         Assert.Equal("Secondary", drbd["role"]);
     }
 
@@ -66,7 +66,7 @@ public class DrbdTests
 
         drbd["peer"] = null;
         await drbd.WaitForCopiesAsync();
-        await drbd.Daemon.WaitForRunningAsync(RoleHold);
+        await drbd.Daemon.WaitForRunningAsync(RoleStart);
         Assert.Equal(("Primary", "Connecting"), (drbd["role"], drbd["connection"]));
     }
 
@@ -80,7 +80,7 @@ public class DrbdTests
         (drbd["connection"], drbd["peer"]) = ("Connecting", null);
         var handler = drbd.CallHandlerAsync();
         await drbd.RestartKeeperAsync();
-        Assert.Empty((await drbd.ObserveAsync(static copy => copy.Activity == CopyActivity.Primary)).Connected ?? []);
+        Assert.Empty((await drbd.ObserveAsync(static copy => copy.Activity == CopyState.Primary)).Connected ?? []);
         Assert.False(handler.IsCompleted);
 
         await drbd.WaitForCopiesAsync();
@@ -92,9 +92,9 @@ public class DrbdTests
     {
         await using var drbd = await StartPrimaryAsync();
 
-        await drbd.Daemon.StopResourceAsync("disk", RoleHold);
+        await drbd.Daemon.StopResourceAsync("disk", RoleStart);
 
-        Assert.False((await drbd.Daemon.WaitForStoppedAsync(RoleHold)).Failed);
+        Assert.False((await drbd.Daemon.WaitForStoppedAsync(RoleStart)).Failed);
         Assert.Equal("Secondary", drbd["role"]);
         Assert.Equal(1, await drbd.CallHandlerAsync());
     }
@@ -118,9 +118,9 @@ public class DrbdTests
         await using var drbd = await StartPrimaryAsync();
         drbd["open"] = "";
 
-        await drbd.Daemon.StopResourceAsync("disk", RoleHold);
+        await drbd.Daemon.StopResourceAsync("disk", RoleStart);
 
-        var trouble = await drbd.Daemon.WaitForEventAsync<KeeperEvent.Troubled>(static each => each.Hold == RoleHold);
+        var trouble = await drbd.Daemon.WaitForEventAsync<KeeperEvent.Troubled>(static each => each.StartNumber == RoleStart);
         Assert.Contains("Device is held open by someone", trouble.Reason, StringComparison.Ordinal);
         Assert.DoesNotContain(drbd.Daemon.Events, static each => each is KeeperEvent.Stopped);
     }
@@ -132,8 +132,8 @@ public class DrbdTests
 
         drbd.Keeper.Lease.WriteDeadline(0);
 
-        await drbd.Daemon.WaitForStoppedAsync(RoleHold);
-        await drbd.Daemon.WaitForStoppedAsync(CopyHold);
+        await drbd.Daemon.WaitForStoppedAsync(RoleStart);
+        await drbd.Daemon.WaitForStoppedAsync(CopyStart);
         Assert.Equal("Secondary", drbd["role"]);
     }
 
@@ -146,7 +146,7 @@ public class DrbdTests
         await drbd.StartCopyAsync();
 
         var copy = await drbd.ObserveAsync(static _ => true);
-        Assert.Equal((CopyActivity.Copying, (byte?)75, false), (copy.Activity, copy.Progress, copy.IsUsable));
+        Assert.Equal((CopyState.Copying, (byte?)75, false), (copy.Activity, copy.Progress, copy.IsUsable));
     }
 
     [Fact]
@@ -204,8 +204,8 @@ public class DrbdTests
         var refused = await drbd.ObserveAsync(static copy => copy.Detail.EndsWith("after-sb-0pri settings", StringComparison.Ordinal));
         drbd["refusal"] = null;
 
-        Assert.Equal(CopyActivity.Idle, refused.Activity);
-        await drbd.ObserveAsync(static copy => copy.Activity == CopyActivity.Following);
+        Assert.Equal(CopyState.Idle, refused.Activity);
+        await drbd.ObserveAsync(static copy => copy.Activity == CopyState.Following);
     }
 
     [Theory]
@@ -216,9 +216,9 @@ public class DrbdTests
         await using var drbd = await StartAsync();
         (drbd["refusal"], drbd["peer"]) = (refusal, "Primary UpToDate Established");
         await drbd.StartCopyAsync();
-        await drbd.ObserveAsync(static copy => copy.Activity == CopyActivity.Diverged);
+        await drbd.ObserveAsync(static copy => copy.Activity == CopyState.Diverged);
 
-        Assert.Equal(CopyActivity.Diverged, (await drbd.OrderAsync(CopyAction.Follow, Peer)).Data.Activity);
+        Assert.Equal(CopyState.Diverged, (await drbd.OrderAsync(CopyAction.Follow, Peer)).Data.Activity);
         Assert.DoesNotContain("discard", drbd["calls"], StringComparison.Ordinal);
 
         var rebuilt = (await drbd.OrderAsync(CopyAction.Rebuild, Peer)).Data;
@@ -231,14 +231,14 @@ public class DrbdTests
         await using var drbd = await StartAsync();
         drbd["metadata"] = null;
         await drbd.StartCopyAsync();
-        var failed = await drbd.ObserveAsync(static copy => copy.Activity == CopyActivity.Failed);
+        var failed = await drbd.ObserveAsync(static copy => copy.Activity == CopyState.Failed);
         Assert.Equal(0UL, failed.Identity);
         Assert.Contains("No valid meta data found", failed.Detail, StringComparison.Ordinal);
 
-        Assert.Equal(CopyActivity.Failed, (await drbd.OrderAsync(CopyAction.Follow, Peer)).Data.Activity);
+        Assert.Equal(CopyState.Failed, (await drbd.OrderAsync(CopyAction.Follow, Peer)).Data.Activity);
 
         var rebuilt = (await drbd.OrderAsync(CopyAction.Rebuild, Peer)).Data;
-        Assert.Equal((CopyActivity.Empty, false), (rebuilt.Activity, rebuilt.IsUsable));
+        Assert.Equal((CopyState.Empty, false), (rebuilt.Activity, rebuilt.IsUsable));
         Assert.DoesNotContain(rebuilt.Identity, new[] { 0UL, Identity });
     }
 
@@ -269,7 +269,7 @@ public class DrbdTests
         var drbd = await StartCopyAsync();
         await drbd.PromoteAsync();
         await drbd.WaitForCopiesAsync();
-        await drbd.Daemon.WaitForRunningAsync(RoleHold);
+        await drbd.Daemon.WaitForRunningAsync(RoleStart);
         return drbd;
     }
 }

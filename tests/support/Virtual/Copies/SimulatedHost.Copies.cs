@@ -26,7 +26,7 @@ public sealed partial class SimulatedHost
         });
     }
 
-    void INodeObserver.OrderCopy(string name, ulong startNumber, ulong number, CopyOrder order)
+    void IKeeperLink.OrderCopy(string name, ulong startNumber, ulong number, CopyOrder order)
     {
         var session = _keeperSession;
         if (IsKeeperConnected)

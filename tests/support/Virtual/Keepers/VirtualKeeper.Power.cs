@@ -1,4 +1,5 @@
 using Membership.Failover;
+using Membership.KeeperContract;
 
 namespace Membership.Virtual;
 
@@ -24,7 +25,7 @@ internal sealed partial class VirtualKeeper
     /// <param name="outlets">The fence devices of the target host.</param>
     /// <param name="deadline">The deadline, after which the fence agent no longer runs.</param>
     /// <param name="onResult">Receives the final power status, unless this keeper has died by then.</param>
-    public void RunFencingAction(FenceOrder order, SimulatedPowerOutlets outlets, long deadline, Action<PowerStatus> onResult)
+    public void RunFenceOrder(FenceOrder order, SimulatedPowerOutlets outlets, long deadline, Action<PowerStatus> onResult)
     {
         var agent = new FenceAgentRun(order, deadline);
         _fenceAgents.Add(agent);

@@ -31,7 +31,7 @@ internal sealed partial class VirtualKeeper
     public int HungStopCount { get; private set; }
 
     public IReadOnlyList<HeldResource> HeldResources => _resources.ConvertAll(
-        each => new HeldResource(host.Id, each.Name, each.Service.Number, each.Run.Record.State is HeldState.Running));
+        each => new HeldResource(host.Id, each.Name, each.Service.Number, each.Run.Record.State is RunState.Running));
 
     public bool Holds(string name) => _resources.Exists(each => each.Name == name);
 

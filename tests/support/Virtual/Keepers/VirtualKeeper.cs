@@ -114,7 +114,7 @@ internal sealed partial class VirtualKeeper(SimulatedCluster world, SimulatedHos
     /// <summary>Passes an order to a copy, in the order of the daemon's commands.</summary>
     public void HandleCopyCommand(Action pass) => RunWhenAwake(NextCommandDelay(), pass);
 
-    public IReadOnlyList<HeldResourceStatus> TakeInventory()
+    public IReadOnlyList<RunStatus> TakeInventory()
     {
         Tick();
         return Core.ListInventory();
@@ -211,7 +211,7 @@ internal sealed partial class VirtualKeeper(SimulatedCluster world, SimulatedHos
         _resources.Find(resource => resource.Service.Number == start.Continues)?.NextSpec = spec;
         if (Core.Admit(Now, start) is not { } run) return;
         _startCommandCounts[start.Name] = CountStartCommands(start.Name) + 1;
-        _resources.Add(new VirtualResource(world, host, run, new VirtualService(spec, start.Hold)));
+        _resources.Add(new VirtualResource(world, host, run, new VirtualService(spec, start.StartNumber)));
         Core.Begin(Now, run, _resources[^1]);
     }
 
@@ -221,7 +221,7 @@ internal sealed partial class VirtualKeeper(SimulatedCluster world, SimulatedHos
         var services = _resources.ToDictionary(static each => each.Service.Number, static each => each.Service);
         _resources.Clear();
         foreach (var (_, record) in _stateFile.Runs)
-            _resources.Add(new VirtualResource(world, host, _core.Restore(record), services[record.Hold]));
+            _resources.Add(new VirtualResource(world, host, _core.Restore(record), services[record.StartNumber]));
         _core.Adopt(Now, _resources.ConvertAll(static each => (each.Run, (IRunEffects)each)));
     }
 

@@ -66,7 +66,7 @@ internal sealed class VirtualResource(SimulatedCluster world, SimulatedHost host
     {
         _action = SlowAction.Start;
         if (ResolvesClaims) BeginResolveClaims();
-        if (run.Record.State is HeldState.Starting) ScheduleStartCompletion();
+        if (run.Record.State is RunState.Starting) ScheduleStartCompletion();
         else CompleteStart();
         if (!HasProcess) Later(0, NoticeChange);
         ScheduleDefect();
@@ -77,7 +77,7 @@ internal sealed class VirtualResource(SimulatedCluster world, SimulatedHost host
     public void BeginCheck() => Report(new RunEvent.Checked(
         HasProcess ? HealthCheckResult.Healthy : new HealthCheckResult(Health.Exited, "it is not running") { IsStopped = true }));
 
-    public void BeginStop(StopCause cause, KeeperCommand.SetMaintenance? maintenanceEnd)
+    public void BeginStop(StopCause cause, KeeperCommand.SetHold? release)
     {
         _action = SlowAction.Stop;
         if (!HasProcess) Complete(SlowAction.Stop, new RunEvent.Stopped());
@@ -105,7 +105,7 @@ internal sealed class VirtualResource(SimulatedCluster world, SimulatedHost host
         EndWait();
     }
 
-    public void SetMaintenance(bool inMaintenance) { }   // a simulated process repairs nothing by itself
+    public void SetHold(bool isOnHold) { }   // a simulated process repairs nothing by itself
 
     public void Kill()
     {
@@ -134,7 +134,8 @@ internal sealed class VirtualResource(SimulatedCluster world, SimulatedHost host
     {
         var hadProcess = HasProcess;
         Keeper.Processes.Remove(service.Number);
-        (service.Spec, service.Number) = (NextSpec ?? throw new InvalidOperationException("nobody asked for a rename"), run.Record.Hold);
+        (service.Spec, service.Number) =
+            (NextSpec ?? throw new InvalidOperationException("nobody asked for a rename"), run.Record.StartNumber);
         if (hadProcess) AddProcess();
         world.OnResourceRenamed(host, service.Spec);
     }

@@ -1,4 +1,5 @@
 using Membership.Failover;
+using Membership.KeeperContract;
 using Membership.Links;
 using Membership.Node;
 using Membership.Totem;
@@ -94,7 +95,7 @@ public sealed partial class SimulatedHost
         node.OnWatchdog(LocalTime, Watchdog.Timeout, this);
     }
 
-    void INodeObserver.RunFencingAction(FenceOrder order)
+    void IKeeperLink.RunFenceOrder(FenceOrder order)
     {
         var target = _world.Hosts.First(host => host.Id == order.Node);
         if (_world.TraceSink is not null)
@@ -103,7 +104,7 @@ public sealed partial class SimulatedHost
         if (order.Action == FenceAction.PowerOff) _world.CheckFencingDecision(this, target);
         if (!IsKeeperConnected || target.Outlets is not { } outlets) return;   // the node continues when the action times out
         var generation = DaemonGeneration;
-        Keeper.RunFencingAction(order, outlets, ToGlobalTime(LocalTime + order.Within), status =>
+        Keeper.RunFenceOrder(order, outlets, ToGlobalTime(LocalTime + order.Within), status =>
         {
             if (_world.TraceSink is not null) _world.WriteTraceLine(this, $"receives power status {status} for node {order.Node}");
             DeliverToNode(generation, node => node.OnPower(LocalTime, order.Number, status, $"the fence devices report {status}", this));

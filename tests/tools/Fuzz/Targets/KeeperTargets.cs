@@ -78,9 +78,9 @@ internal sealed class KeeperCommandTarget : KeeperLineTarget
         new KeeperCommand.Hello("n1", "1f", "0.1.0"), new KeeperCommand.Start("db", 1, "process", """{"command":["/bin/true"]}""", 1000),
         new KeeperCommand.Stop("db", 1, 500), new KeeperCommand.Leave(), new KeeperCommand.AddScanTarget("ip", "ip", """{"a":"b"}"""),
         new KeeperCommand.Scan(1), new KeeperCommand.Announce(), new KeeperCommand.Probe(1, ["/bin/true", "a"], 1000),
-        new KeeperCommand.Fence(1, "n2", PowerAction.Off,
+        new KeeperCommand.Fence(1, "n2", FenceAction.PowerOff,
             [[new FenceDeviceSpec("fence_apc", new Dictionary<string, string> { ["plug"] = "1" }, null, 1000)]], 5),
-        new KeeperCommand.ConfigureWatchdog("device", true), new KeeperCommand.SetMaintenance("db", 1, true),
+        new KeeperCommand.ConfigureWatchdog("device", true), new KeeperCommand.SetHold("db", 1, true),
         new KeeperCommand.SetRouters([new VirtualRouterSpec(RouterProtocol.Carp, 1, 9, 1000, [new("gw", "::1")], ["::2"])], ["gw"]),
     }.Select(KeeperJson.SerializeLine);
 
@@ -95,13 +95,13 @@ internal sealed class KeeperEventTarget : KeeperLineTarget
 
     protected override IEnumerable<byte[]> Examples => new KeeperEvent[]
     {
-        new KeeperEvent.Inventory([new HeldResourceStatus("db", 1, HeldState.Running, "", false)], "0.1.0"),
+        new KeeperEvent.Inventory([new RunStatus("db", 1, RunState.Running, "", false)], "0.1.0"),
         new KeeperEvent.Running("db", 1),
         new KeeperEvent.Stopped("db", 1, "exit 1", true, false), new KeeperEvent.Leaving(), new KeeperEvent.Rejected("no"),
         new KeeperEvent.ScanResult(1, ["db"], [new ScanWarning("db", "a", "b", "c")]),
         new KeeperEvent.Troubled("db", 1, Trouble.Stuck, "busy"),
         new KeeperEvent.PrerequisitesRestored("db", 1), new KeeperEvent.ProbeResult(1, true),
-        new KeeperEvent.FenceResult(1, PowerState.Off, ""),
+        new KeeperEvent.FenceResult(1, PowerStatus.Off, ""),
         new KeeperEvent.WatchdogStatus(5000, ""),
     }.Select(KeeperJson.SerializeLine);
 

@@ -1,5 +1,6 @@
 using Membership.Failover;
 using Membership.Fuzz.Engine;
+using Membership.KeeperContract;
 using Membership.Links;
 using Membership.Quorum;
 using Membership.Replication;

@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using Membership.Failover;
+using Membership.KeeperContract;
 using Membership.Quorum;
 using Membership.Virtual;
 using Membership.Virtual.Witness;

@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.Numerics;
 using Membership.Failover;
+using Membership.KeeperContract;
 using Membership.Links;
 using Membership.Quorum;
 using Membership.Virtual;

@@ -2,7 +2,7 @@ using System.Threading.Channels;
 using Membership.Keeper.Resources;
 using Membership.KeeperContract;
 
-namespace Membership.Keeper.Holds;
+namespace Membership.Keeper.Runs;
 
 /// <summary>Answers the daemon's scans for resources that run outside the cluster's control, and reports warnings.</summary>
 /// <remarks>The methods for the daemon's commands need <see cref="ActiveDaemon.Gate"/>.</remarks>
@@ -74,7 +74,7 @@ internal sealed class ScanResponder(
 
     private async Task ScanAndRespondAsync(ulong number, KeeperCommand.AddScanTarget[] requested, ChannelWriter<KeeperEvent> requester)
     {
-        List<(KeeperCommand.AddScanTarget Resource, ulong LatestHold)> targets;
+        List<(KeeperCommand.AddScanTarget Resource, ulong LatestRun)> targets;
         KeeperCommand.AddScanTarget[] held;
         lock (daemon.Gate)
         {
@@ -112,14 +112,14 @@ internal sealed class ScanResponder(
         _hostUpdate.LogOnFailure("adapting the host to the resources");
     }
 
-    /// <param name="targets">The scanned resources, each with the ID of its latest hold when the scan began.</param>
+    /// <param name="targets">The scanned resources, each with the ID of its latest run when the scan began.</param>
     /// <param name="findings">Null if the scan failed, in which case the result covers nothing.</param>
     private KeeperEvent.ScanResult CreateScanResult(
-        ulong number, List<(KeeperCommand.AddScanTarget Resource, ulong LatestHold)> targets, ScanFindings? findings)
+        ulong number, List<(KeeperCommand.AddScanTarget Resource, ulong LatestRun)> targets, ScanFindings? findings)
     {
         // Skip resources that were started during the scan: it may have seen the keeper's own instance.
         var names = targets
-            .Where(each => !IsHeld(each.Resource.Name) && GetLatestRun(each.Resource.Name) == each.LatestHold)
+            .Where(each => !IsHeld(each.Resource.Name) && GetLatestRun(each.Resource.Name) == each.LatestRun)
             .Select(static each => each.Resource.Name)
             .ToLookup(name => findings?.States.GetValueOrDefault(name) ?? ScannedState.Unknown);
         return new KeeperEvent.ScanResult(

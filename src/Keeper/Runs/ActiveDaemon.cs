@@ -1,7 +1,7 @@
 using System.Threading.Channels;
 using Membership.KeeperContract;
 
-namespace Membership.Keeper.Holds;
+namespace Membership.Keeper.Runs;
 
 /// <summary>The connection to the daemon that commands this keeper (the last to send hello).</summary>
 /// <remarks>Callers hold <see cref="Gate"/>, except where noted.</remarks>

@@ -4,19 +4,19 @@ using Membership.Linux;
 
 namespace Membership.Keeper.Replicas;
 
-/// <summary>One hold of a primary role. It has no processes of its own: it promotes and demotes the local copy.</summary>
-internal sealed class RoleHold(HoldContext hold, CopyRegistry copies) : IResource
+/// <summary>One run of a primary role. It has no processes of its own: it promotes and demotes the local copy.</summary>
+internal sealed class RoleRun(RunContext run, CopyRegistry copies) : IResource
 {
     private IRoleCopy? _copy;
 
-    public ulong Id => hold.Record.Hold;
+    public ulong Id => run.Record.StartNumber;
 
     public Condition Condition { get; } = new();
 
     /// <summary>The previous keeper had reported the role as running.</summary>
-    public bool WasRunning => hold.Record.State is not HeldState.Starting;
+    public bool WasRunning => run.Record.State is not RunState.Starting;
 
-    public bool IsExclusive => hold.IsExclusive();
+    public bool IsExclusive => run.IsExclusive();
 
     /// <summary>Completes when the primary is open, or has failed.</summary>
     public TaskCompletionSource Opened { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -33,13 +33,13 @@ internal sealed class RoleHold(HoldContext hold, CopyRegistry copies) : IResourc
 
     public Task StartAsync(CancellationToken cancellationToken)
     {
-        _copy = copies.Find(hold.Record.Name) ?? throw new ResourceException("cannot be promoted, because its copy is not running here");
+        _copy = copies.Find(run.Record.Name) ?? throw new ResourceException("cannot be promoted, because its copy is not running here");
         return _copy.BeginRoleAsync(this, cancellationToken);
     }
 
     public void Adopt(ProcessKey? mainProcess)
     {
-        _copy = copies.Find(hold.Record.Name);
+        _copy = copies.Find(run.Record.Name);
         if (_copy is null) Fail("its copy is no longer running");
         else _copy.AdoptRole(this);
         if (WasRunning) Opened.TrySetResult();
@@ -63,9 +63,9 @@ internal sealed class RoleHold(HoldContext hold, CopyRegistry copies) : IResourc
 
     // The copy is looked up again if the stop has overtaken the adoption.
     public Task StopAsync(TimeSpan timeout) =>
-        (_copy ?? (WasRunning ? copies.Find(hold.Record.Name) : null))?.EndRoleAsync(this, timeout) ?? Task.CompletedTask;
+        (_copy ?? (WasRunning ? copies.Find(run.Record.Name) : null))?.EndRoleAsync(this, timeout) ?? Task.CompletedTask;
 
-    /// <summary>The lease expires for the copy's hold too, which ends what the primary does.</summary>
+    /// <summary>The lease expires for the copy's run too, which ends what the primary does.</summary>
     public void ForceStop()
     {
     }

@@ -1,6 +1,6 @@
 using Membership.KeeperContract;
 
-namespace Membership.Keeper.Holds;
+namespace Membership.Keeper.Runs;
 
 /// <summary>Feeds the <see cref="Supervisor"/> from any thread, and performs its slow effects in order.</summary>
 /// <remarks>
@@ -144,8 +144,8 @@ internal sealed class SupervisorDriver : ISupervisorEffects
     {
         try
         {
-            List<HoldRecord> records = [.. state.Runs.Select(each => _executors[each.Run].AddHostFacts(each.Record))];
-            new HoldFile(HoldFile.CurrentBootId, state.ExpiryCount, records).Write(_stateFile);
+            List<StoredRun> records = [.. state.Runs.Select(each => _executors[each.Run].AddHostFacts(each.Record))];
+            new RunFile(RunFile.CurrentBootId, state.ExpiryCount, records).Write(_stateFile);
             return null;
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)

@@ -3,7 +3,7 @@ using Membership.Keeper.Replicas;
 using Membership.Keeper.Resources;
 using Membership.KeeperContract;
 
-namespace Membership.Keeper.Holds;
+namespace Membership.Keeper.Runs;
 
 /// <summary>Passes the messages about agents' attributes, routers, copies and balancers between the daemon and those parts.</summary>
 internal sealed class TypeMessageRelay(ActiveDaemon daemon, KeeperServices services, BalancerType balancers)

@@ -2,7 +2,7 @@ using Membership.Keeper.Resources;
 using Membership.KeeperContract;
 using Membership.Linux;
 
-namespace Membership.Keeper.Holds;
+namespace Membership.Keeper.Runs;
 
 /// <content>The actions at the end of a run.</content>
 internal sealed partial class RunExecutor
@@ -15,7 +15,7 @@ internal sealed partial class RunExecutor
 
     public bool IsStoppingGracefully => resource.IsStoppingGracefully;
 
-    public void BeginStop(StopCause cause, KeeperCommand.SetMaintenance? maintenanceEnd)
+    public void BeginStop(StopCause cause, KeeperCommand.SetHold? release)
     {
         var saved = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         driver.Enqueue(saved.SetResult);
@@ -24,7 +24,7 @@ internal sealed partial class RunExecutor
             // A kill does not undo a route or a hook, so without a lease the stop action must not wait for the disk either.
             if (!cause.LeaseEnded) await saved.Task.WaitAsync(_killed.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             if (cause.IsResourceFailure) _failureDetails ??= Task.Run(resource.ReadFailureDetailsAsync);
-            Report(await AttemptStopAsync(cause, maintenanceEnd));
+            Report(await AttemptStopAsync(cause, release));
         });
     }
 
@@ -53,12 +53,12 @@ internal sealed partial class RunExecutor
         WatchPrerequisitesAsync().LogOnFailure($"waiting for the prerequisites of {run.Record.Name}");
     });
 
-    private async Task<RunEvent> AttemptStopAsync(StopCause cause, KeeperCommand.SetMaintenance? maintenanceEnd)
+    private async Task<RunEvent> AttemptStopAsync(StopCause cause, KeeperCommand.SetHold? release)
     {
         await _cancellation;
         try
         {
-            return await StopAsync(cause, maintenanceEnd);
+            return await StopAsync(cause, release);
         }
         catch (Exception e)
         {
@@ -66,13 +66,13 @@ internal sealed partial class RunExecutor
         }
     }
 
-    private async Task<RunEvent.Stopped> StopAsync(StopCause cause, KeeperCommand.SetMaintenance? maintenanceEnd)
+    private async Task<RunEvent.Stopped> StopAsync(StopCause cause, KeeperCommand.SetHold? release)
     {
-        var verdict = Waiver is null || maintenanceEnd is null
+        var verdict = Waiver is null || release is null
             ? WaiverVerdict.MustStop
-            : await Waiver.DecideAsync(_facts, maintenanceEnd.Active, cause.Timeout, _killed.Token);
+            : await Waiver.DecideAsync(_facts, release.Active, cause.Timeout, _killed.Token);
         if (verdict is WaiverVerdict.AlreadyStopped)
-            return await LeaveAsync("it had been stopped during maintenance, so its stop action was not run", isInDoubt: false);
+            return await LeaveAsync("it had been stopped during the hold, so its stop action was not run", isInDoubt: false);
         if (verdict is WaiverVerdict.Replaced)
             return await LeaveAsync("it was left running, because it has its new settings already", isInDoubt: true);
         try

@@ -1,11 +1,8 @@
 namespace Membership.Keeper;
 
-/// <summary>
-/// Whether one run of a resource is in maintenance, because an operator put the resource on hold. The keeper then reports failures without
-/// acting on them.
-/// </summary>
+/// <summary>Whether an operator has put a resource on hold. The keeper then reports failures without acting on them.</summary>
 /// <remarks>Any thread may read. Only one thread at a time may call <see cref="Set"/>.</remarks>
-internal sealed class MaintenanceFlag(bool isSet)
+internal sealed class HoldFlag(bool isSet)
 {
     private volatile State _state = new(isSet);
 

@@ -2,9 +2,9 @@ using Membership.Keeper.Processes;
 using Membership.Keeper.Resources;
 using Membership.KeeperContract;
 
-namespace Membership.Keeper.Holds;
+namespace Membership.Keeper.Runs;
 
-/// <summary>The result of probing a resource whose maintenance has just ended.</summary>
+/// <summary>The result of probing a resource whose hold has just ended.</summary>
 internal enum WaiverVerdict
 {
     MustStop,
@@ -16,15 +16,15 @@ internal enum WaiverVerdict
     Replaced,
 }
 
-/// <summary>Decides whether a hold needs its stop program after maintenance, during which an operator may have removed that.</summary>
+/// <summary>Decides whether a run needs its stop program after a hold, during which an operator may have removed that.</summary>
 /// <param name="probe">Probes a resource, whether or not the keeper holds it.</param>
-/// <param name="family">The processes of the hold.</param>
+/// <param name="family">The processes of the run.</param>
 internal sealed class StopWaiver(Func<KeeperCommand.AddScanTarget, Task<ScannedState>> probe, ProcessFamily family, TimeProvider time)
 {
     /// <summary>Runs the probes. If the service has stopped, ends the processes that it has left.</summary>
     /// <param name="active">The resource as it is configured now, or null if it no longer is.</param>
     public async Task<WaiverVerdict> DecideAsync(
-        HoldRecord record, KeeperCommand.AddScanTarget? active, TimeSpan timeout, CancellationToken leaseEnded)
+        StoredRun record, KeeperCommand.AddScanTarget? active, TimeSpan timeout, CancellationToken leaseEnded)
     {
         try
         {

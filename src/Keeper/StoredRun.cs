@@ -10,16 +10,16 @@ namespace Membership.Keeper;
 /// <param name="Group">
 /// The directory of the <see cref="ControlGroup"/> that contains its processes, or null if cgroups are unavailable.
 /// </param>
-internal sealed record HoldRecord(
+internal sealed record StoredRun(
     string Name,
-    ulong Hold,
+    ulong StartNumber,
     string Type,
     string Settings,
     long StopTimeoutMs,
-    HeldState State,
+    RunState State,
     ProcessKey? Trace,
     string? Group = null,
-    bool? Exclusive = null) : RunRecord(Name, Hold, Type, Settings, StopTimeoutMs, State, Exclusive)
+    bool? Exclusive = null) : RunRecord(Name, StartNumber, Type, Settings, StopTimeoutMs, State, Exclusive)
 {
     /// <summary>
     /// Whether the service already reported running before the keeper started it. See <see cref="Resources.StopAttempt.RanBeforeStart"/>.
@@ -31,17 +31,17 @@ internal sealed record HoldRecord(
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public IReadOnlyList<string>? CgroupsToFreeze { get; init; }
 
-    public static HoldRecord Create(RunRecord run, string? group) =>
-        new(run.Name, run.Hold, run.Type, run.Settings, run.StopTimeoutMs, run.State, Trace: null, group, run.Exclusive)
+    public static StoredRun Create(RunRecord run, string? group) =>
+        new(run.Name, run.StartNumber, run.Type, run.Settings, run.StopTimeoutMs, run.State, Trace: null, group, run.Exclusive)
         {
-            InMaintenance = run.InMaintenance,
+            IsOnHold = run.IsOnHold,
             ExpiryPolicy = run.ExpiryPolicy,
             AwaitsClaims = run.AwaitsClaims,
             StartedAs = run.StartedAs,
         };
 
     /// <summary>Returns the record with the name and ID of its start.</summary>
-    public HoldRecord AsStarted() => StartedAs is var (name, hold) ? this with { Name = name, Hold = hold } : this;
+    public StoredRun AsStarted() => StartedAs is var (name, number) ? this with { Name = name, StartNumber = number } : this;
 }
 
 /// <summary>The contents of the keeper's state file, which lists the held resources so that they can outlive this keeper process.</summary>
@@ -49,23 +49,23 @@ internal sealed record HoldRecord(
 /// The kernel's boot ID. Records from an earlier boot are invalid: their processes are gone and the PIDs were reused.
 /// </param>
 /// <param name="Breaks">
-/// The lease expiry count that the holds belong to. If the lease page shows another count, the lease has expired since.
+/// The lease expiry count that the runs belong to. If the lease page shows another count, the lease has expired since.
 /// </param>
-internal sealed record HoldFile(string Boot, long Breaks, IReadOnlyList<HoldRecord> Holds)
+internal sealed record RunFile(string Boot, long Breaks, [property: JsonPropertyName("holds")] IReadOnlyList<StoredRun> Runs)
 {
     /// <summary>The kernel's ID of the current boot.</summary>
     public static string CurrentBootId { get; } = File.ReadAllText("/proc/sys/kernel/random/boot_id").Trim();
 
     /// <summary>Reads the state that a previous keeper wrote during this boot. Returns an empty state if there is none.</summary>
     /// <exception cref="KeeperStartException">The file cannot be read or parsed (exit code 74).</exception>
-    public static HoldFile Read(string path)
+    public static RunFile Read(string path)
     {
         try
         {
-            if (File.Exists(path) && JsonSerializer.Deserialize(File.ReadAllBytes(path), HoldJsonContext.Default.HoldFile) is { } file
+            if (File.Exists(path) && JsonSerializer.Deserialize(File.ReadAllBytes(path), RunJsonContext.Default.RunFile) is { } file
                 && file.Boot == CurrentBootId)
                 return file;
-            return new HoldFile(CurrentBootId, 0, []);
+            return new RunFile(CurrentBootId, 0, []);
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException or JsonException)
         {
@@ -78,11 +78,11 @@ internal sealed record HoldFile(string Boot, long Breaks, IReadOnlyList<HoldReco
 
     /// <summary>Replaces the file atomically. There is no fsync, because the contents are obsolete after a host crash.</summary>
     public void Write(string path) =>
-        new AtomicFile(path, Durability.ProcessCrash).Write(JsonSerializer.SerializeToUtf8Bytes(this, HoldJsonContext.Default.HoldFile));
+        new AtomicFile(path, Durability.ProcessCrash).Write(JsonSerializer.SerializeToUtf8Bytes(this, RunJsonContext.Default.RunFile));
 }
 
 [JsonSourceGenerationOptions(
     PropertyNamingPolicy = JsonKnownNamingPolicy.SnakeCaseLower, RespectNullableAnnotations = true,
     RespectRequiredConstructorParameters = true)]
-[JsonSerializable(typeof(HoldFile))]
-internal sealed partial class HoldJsonContext : JsonSerializerContext;
+[JsonSerializable(typeof(RunFile))]
+internal sealed partial class RunJsonContext : JsonSerializerContext;

@@ -5,19 +5,19 @@ using Membership.Keeper.Resources;
 using Membership.KeeperContract;
 using Membership.Linux;
 
-namespace Membership.Keeper.Holds;
+namespace Membership.Keeper.Runs;
 
 /// <summary>Performs the core's effects for one run on its <see cref="IResource"/>, and reports the results to the core.</summary>
 /// <remarks>Actions run on the thread pool. Tokens are cancelled asynchronously, so that no adapter runs on the lease thread.</remarks>
 /// <param name="record">The record with which the run was started or adopted.</param>
 [SuppressMessage("Design", "CA1001", Justification = "The cancellation token sources have no timer, so they hold nothing to free.")]
 internal sealed partial class RunExecutor(
-    Run run, HoldRecord record, IResource resource, MaintenanceFlag maintenance, SupervisorDriver driver, KeeperServices services)
+    Run run, StoredRun record, IResource resource, HoldFlag hold, SupervisorDriver driver, KeeperServices services)
     : IRunEffects
 {
     private readonly CancellationTokenSource _cancelled = new();
     private readonly CancellationTokenSource _killed = new();
-    private volatile HoldRecord _facts = record;   // only the action in progress replaces it
+    private volatile StoredRun _facts = record;   // only the action in progress replaces it
     private TaskCompletionSource? _waitEnd;
     private Task _cancellation = Task.CompletedTask;
     private bool _areClaimsResolved;
@@ -42,10 +42,10 @@ internal sealed partial class RunExecutor(
     public bool WasThawed => _frozen.Exists(static group => !group.IsFrozen);
 
     /// <summary>Returns the record for the state file, with what the next keeper needs to find the processes.</summary>
-    public HoldRecord AddHostFacts(RunRecord current)
+    public StoredRun AddHostFacts(RunRecord current)
     {
         var facts = _facts;
-        return HoldRecord.Create(current, facts.Group) with
+        return StoredRun.Create(current, facts.Group) with
         {
             Trace = facts.Trace,
             RanBeforeStart = facts.RanBeforeStart,
@@ -56,7 +56,7 @@ internal sealed partial class RunExecutor(
     public IEnumerable<ScanWarning> ListWarnings()
     {
         if (resource.AddressConflict is { } conflict) yield return new ScanWarning(run.Record.Name, "claimed", conflict, "");
-        if (run.Record.State is HeldState.Running && resource.FrequentFailures is { } failures)
+        if (run.Record.State is RunState.Running && resource.FrequentFailures is { } failures)
             yield return new ScanWarning(run.Record.Name, "checks-fail", HideSecrets(failures), "");
     }
 
@@ -97,7 +97,7 @@ internal sealed partial class RunExecutor(
 
     public void Cancel() => _cancellation = _cancelled.CancelAsync();
 
-    public void SetMaintenance(bool inMaintenance) => maintenance.Set(inMaintenance);
+    public void SetHold(bool isOnHold) => hold.Set(isOnHold);
 
     public void Kill()
     {
@@ -248,7 +248,7 @@ internal sealed partial class RunExecutor(
 
     private void SignalFrozen(int signal) => ProcessFamily.Signal(_frozen.SelectMany(static group => group.ListProcessKeys()), signal);
 
-    private static IEnumerable<ControlGroup?> FindCgroups(HoldRecord facts) => facts.CgroupsToFreeze?.Select(ControlGroup.Find) ?? [];
+    private static IEnumerable<ControlGroup?> FindCgroups(StoredRun facts) => facts.CgroupsToFreeze?.Select(ControlGroup.Find) ?? [];
 
     /// <summary>A failure is fatal, because nothing else would stop the resource or report its stop.</summary>
     private Task Launch(Func<Task> work)
