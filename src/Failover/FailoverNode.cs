@@ -177,8 +177,9 @@ public sealed class FailoverNode : IInlineReplicatedTable
             case KeeperEvent.Running running: OnStarted(running.Name, running.StartNumber, effects); break;
             case KeeperEvent.Stopped stopped:
                 if (stopped.InDoubt) effects.Submit(new Operation.ProbeRequired(stopped.Name));
-                OnEnded(
-                    new Operation.Ended(stopped.Name, stopped.StartNumber, stopped.Failed, stopped.LeaseEnded, stopped.Reason), effects);
+                var ended = new Operation.Ended(stopped.Name, stopped.StartNumber, stopped.Failed, stopped.LeaseEnded, stopped.Reason);
+                var failure = _context.ProtocolVersion >= ProtocolFeatures.FailureKinds ? stopped.Failure : null;
+                OnEnded(ended with { Failure = failure }, effects);
                 break;
             case KeeperEvent.Troubled(var name, var number, var trouble, var reason) troubled:
                 OnTroubled(new Operation.Troubled(name, number, trouble, reason) { SurvivesFencing = troubled.SurvivesFencing });
@@ -197,6 +198,7 @@ public sealed class FailoverNode : IInlineReplicatedTable
                 _keeperAttributes = [.. ordered.Select(static each => NodeAttribute.Create(each.Key, each.Value))];
                 _context.HasChanged = true;
                 break;
+            case KeeperEvent.UnmanagedStopEnded: _prober.OnOtherEnded(); break;
             case KeeperEvent.Leaving: _keeper.OnLeaving(effects); break;
             default: throw new ArgumentException($"{keeperEvent.GetType().Name} is not an event for the node", nameof(keeperEvent));
         }
@@ -358,6 +360,7 @@ public sealed class FailoverNode : IInlineReplicatedTable
         Table.Apply(sender, decoded);
         _fencing.OnApplied(sender, decoded, ownedFenceOperation);
         _copies.OnApplied(sender, decoded);
+        _reconciler.OnApplied(decoded);
         if (IsForHistory(decoded)) _applied.Add(new AppliedOperation(sender, decoded));
         if (sender != _context.Self) return;
         if (decoded is Operation.ReadinessReport readiness) _readiness.OnApplied(readiness.NotReady);

@@ -1,5 +1,6 @@
 using System.Collections.ObjectModel;
 using Membership.Links;
+using Membership.Quorum;
 using Membership.Replication;
 using Membership.ResourceTypes;
 
@@ -27,7 +28,7 @@ public enum ResourceState
     Backup,
 }
 
-/// <summary>The status of a resource, which is the same on all members of the view. Sentences name nodes as <c>node 3</c>.</summary>
+/// <summary>The status of a resource, which is the same on all members of the view.</summary>
 /// <param name="Spec">The resource in the active configuration.</param>
 /// <param name="State">The current state.</param>
 /// <param name="Owner">The member that holds the resource; null if none does.</param>
@@ -46,7 +47,7 @@ public sealed record ResourceStatus(
     ResourceState State,
     NodeId? Owner,
     NodeId? Wanted,
-    string Reason,
+    NodeText Reason,
     ulong StartNumber,
     bool IsStopped,
     bool IsHeld,

@@ -1,5 +1,6 @@
 using Membership.Failover.Fencing;
 using Membership.Links;
+using Membership.Quorum;
 using Membership.Replication;
 
 namespace Membership.Failover;
@@ -36,7 +37,7 @@ public sealed record NodeFencingState(NodeId Node, IReadOnlyList<KeyValuePair<No
     public const int AttemptsPerHourMax = NodePowerRecord.AttemptsPerHourMax;
 
     /// <summary>A sentence that describes the result of the last attempt; empty if there was none.</summary>
-    public string Outcome { get; init; } = "";
+    public NodeText Outcome { get; init; } = NodeText.Empty;
 
     /// <summary>The stable code of <see cref="Outcome"/>: <c>off</c>, <c>failed</c> or <c>timed-out</c>. Empty if unknown.</summary>
     public string OutcomeCode { get; init; } = "";

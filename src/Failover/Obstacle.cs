@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using Membership.Failover.Explanation;
 using Membership.Links;
+using Membership.Quorum;
 
 namespace Membership.Failover;
 
@@ -39,7 +40,7 @@ public readonly record struct Obstacle
     public NodeId Node { get; }
 
     /// <summary>The obstacle as a sentence.</summary>
-    public string Reason => PlacementSentences.Describe(this);
+    public NodeText Reason => PlacementSentences.Describe(this);
 
     /// <summary>The stable code of <see cref="Reason"/>, from <see cref="ReasonCodes"/>.</summary>
     public string Code => Kind switch

@@ -27,11 +27,12 @@ public abstract partial record Operation
                 writer.WriteUInt64(runs.StartNumber);
                 break;
             case Ended ended:
-                WriteHeader(writer, 2, ended.Name);
+                WriteHeader(writer, ended.Failure is null ? (byte)2 : (byte)78, ended.Name);
                 writer.WriteUInt64(ended.StartNumber);
                 writer.WriteBoolean(ended.HasFailed);
                 writer.WriteBoolean(ended.LeaseEnded);
                 writer.WriteString(ended.Reason);
+                if (ended.Failure is { } failure) writer.WriteByte((byte)failure);
                 break;
             case FailbackDue due:
                 WriteHeader(writer, 4, due.Name);
@@ -126,7 +127,7 @@ public abstract partial record Operation
         Operation? operation = reader.ReadByte() switch
         {
             1 => new Runs(reader.ReadString(), reader.ReadUInt64()),
-            2 => new Ended(reader.ReadString(), reader.ReadUInt64(), reader.ReadBoolean(), reader.ReadBoolean(), reader.ReadString()),
+            2 => ReadEnded(ref reader),
             3 => new KeeperChanged(reader.ReadBoolean()),
             4 => new FailbackDue(reader.ReadString(), reader.ReadUInt64()),
             5 => new ResourceCommand(reader.ReadString(), (ResourceAction)reader.ReadByte(), reader.ReadNodeId()),
@@ -145,12 +146,16 @@ public abstract partial record Operation
             43 => new Troubled(reader.ReadString(), reader.ReadUInt64(), (Trouble)reader.ReadByte(), reader.ReadString()),
             44 => new KeeperLeaving(),
             77 => new ResetFailures(reader.ReadString(), reader.ReadUInt64()) { MayMoveGroup = true },
+            78 => ReadEnded(ref reader) with { Failure = (RunFailureKind)reader.ReadByte() },
             var kind when kind >= ReplicaOperationCodec.FirstKind => ReplicaOperationCodec.Read(kind, ref reader),
             var kind when kind >= ActivityOperationCodec.FirstKind => ActivityOperationCodec.Read(kind, ref reader),
             var kind => FencingOperationCodec.Read(kind, ref reader),
         };
         return reader.IsComplete ? operation : null;
     }
+
+    private static Ended ReadEnded(ref StateReader reader) =>
+        new(reader.ReadString(), reader.ReadUInt64(), reader.ReadBoolean(), reader.ReadBoolean(), reader.ReadString());
 
     private static void WriteHeader(StateWriter writer, byte kind, IReadOnlyCollection<string> names)
     {

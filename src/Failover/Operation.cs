@@ -21,7 +21,11 @@ public abstract partial record Operation
     /// <param name="HasFailed">The resource stopped without being asked to.</param>
     /// <param name="LeaseEnded">The keeper stopped the resource because its lease expired.</param>
     /// <param name="Reason">A sentence that explains the end.</param>
-    public sealed record Ended(string Name, ulong StartNumber, bool HasFailed, bool LeaseEnded, string Reason) : Operation;
+    public sealed record Ended(string Name, ulong StartNumber, bool HasFailed, bool LeaseEnded, string Reason) : Operation
+    {
+        /// <summary>The kind of the failure, if the keeper has reported one.</summary>
+        public RunFailureKind? Failure { get; init; }
+    }
 
     /// <summary>The sender's keeper has stopped answering. With <paramref name="IsThere"/> set, the operation has no effect.</summary>
     public sealed record KeeperChanged(bool IsThere) : Operation;
@@ -269,4 +273,7 @@ public enum ResourceAction : byte
 
     /// <summary>Stops the resource and its followers, and starts them again on the same node.</summary>
     Restart = 7,
+
+    /// <summary>Has a node stop the copy that the cluster did not start there. The table changes only through the next probe.</summary>
+    StopUnmanaged = 8,
 }

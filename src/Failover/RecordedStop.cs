@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using Membership.Links;
+using Membership.Quorum;
 
 namespace Membership.Failover;
 
@@ -48,16 +49,16 @@ public sealed record RecordedStop(ulong StartNumber, NodeId Node, StopReason Rea
     /// <summary>The stable code, which the history, <c>mbr why</c> and the metrics show.</summary>
     public string Code => Origin.Length > 0 ? StopCodes.Leader : Describe().Code;
 
-    /// <summary>The reason as a clause, in which nodes appear as <c>node 3</c>.</summary>
-    public string Text => Origin.Length > 0 ? $"it runs with {Origin}, which had to stop ({Describe().Text})" : Describe().Text;
+    /// <summary>The reason as a clause.</summary>
+    public NodeText Text => Origin.Length > 0 ? $"it runs with {Origin}, which had to stop ({Describe().Text})" : Describe().Text;
 
-    private (string Code, string Text) Describe() => Reason switch
+    private (string Code, NodeText Text) Describe() => Reason switch
     {
         StopReason.Removed => (StopCodes.Configuration, "it was removed from the configuration"),
         StopReason.OperatorStop => (StopCodes.OperatorStop, "an operator stopped it"),
         StopReason.OperatorMove => (StopCodes.OperatorMove, "an operator moved it"),
         StopReason.OperatorRestart => (StopCodes.OperatorRestart, "an operator restarted it"),
-        StopReason.Standby => (StopCodes.Standby, $"node {Node} was put in standby"),
+        StopReason.Standby => (StopCodes.Standby, (NodeText)$"node {Node} was put in standby"),
         StopReason.NodeLeaving => (StopCodes.NodeLeft, $"node {Node} was shutting down"),
         StopReason.Failed => (StopCodes.Failed, $"it or a member of its group failed on node {Node}"),
         StopReason.NewSettings => (StopCodes.Configuration, "its settings changed"),

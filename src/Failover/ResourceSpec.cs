@@ -116,8 +116,16 @@ public sealed record ResourceSpec(string Name, string Type, string Settings)
     /// <summary>A running instance can continue under another name, or without the cluster.</summary>
     public bool CanOutliveName => !Capabilities.IsTiedToName && Replication is null && Router is null;
 
-    /// <summary>The time after which a new follower has passed its first recurring check.</summary>
-    internal TimeSpan ProvenAfter => Capabilities.GetCheckInterval(Settings) + TimeSpan.FromSeconds(1);
+    /// <summary>The time after which a new follower has passed its first recurring check, and a wrong health check has failed it.</summary>
+    internal TimeSpan ProvenAfter
+    {
+        get
+        {
+            var health = SettingsJson.TryRead<ResourceCommonSettings>(Settings)?.Health;
+            var verdictMs = health is null ? 0 : (double)health.Fall * Math.Max(health.EveryMs, health.TimeoutMs);
+            return TimeSpan.FromMilliseconds(Math.Max(verdictMs, Capabilities.GetCheckInterval(Settings).TotalMilliseconds) + 1000);
+        }
+    }
 
     /// <summary>The resource is a mount, or an OCF resource that may be one. Its start can hide the files of a running service.</summary>
     public bool MayBeMount => CanProbe && Capabilities.AwaitsStopAfterFailure;
@@ -127,6 +135,13 @@ public sealed record ResourceSpec(string Name, string Type, string Settings)
 
     /// <summary>The claims that an anonymized log has recorded, because it no longer has the settings.</summary>
     internal IReadOnlyList<ResourceClaim>? RecordedClaims { get; init; }
+
+    /// <summary>The result of <see cref="GetServiceKey"/> that an anonymized log has recorded.</summary>
+    internal string? RecordedServiceKey { get; init; }
+
+    /// <summary>A digest of the type and the settings without the checks and timeouts, whose change needs no restart.</summary>
+    public string GetServiceKey() =>
+        RecordedServiceKey ?? ResourceClaim.Of(ClaimKind.Definition, Type, Capabilities.TakeChecks(Settings, null)).ToString();
 
     internal bool HasVersion4Settings =>
         CopyOf is not null || OnlyAttributes is not null || Replication is not null || Router is not null

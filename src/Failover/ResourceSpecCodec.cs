@@ -12,6 +12,7 @@ public static class ResourceSpecCodec
     private const byte ProbesFlag = 4;
     private const byte Version4Flag = 8;
     private const byte ClaimsFlag = 16;
+    private const byte ServiceKeyFlag = 32;
 
     /// <summary>Returns a digest that is equal for equal resources in the same order. It is never 0.</summary>
     public static ulong Digest(IReadOnlyList<ResourceSpec> specs)
@@ -46,8 +47,10 @@ public static class ResourceSpecCodec
         var mode = spec.Exclusive ? ExclusiveFlag : spec.ServesBothPartitions ? BothPartitionsFlag : 0;
         // The claims follow from the settings, unless those are being replaced.
         var claims = writer.MapText is null ? spec.RecordedClaims ?? [] : spec.ListClaims();
+        var serviceKey = writer.MapText is null ? spec.RecordedServiceKey : spec.GetServiceKey();
         var flags = (spec.Probes.Count > 0 ? ProbesFlag : 0) | (spec.HasVersion4Settings ? Version4Flag : 0);
-        writer.WriteByte((byte)(mode | flags | (claims.Count > 0 ? ClaimsFlag : 0)));
+        writer.WriteByte((byte)(mode | flags | (claims.Count > 0 ? ClaimsFlag : 0) | (serviceKey is null ? 0 : ServiceKeyFlag)));
+        if (serviceKey is not null) writer.WriteString(serviceKey);
         if (claims.Count > 0) ClaimCodec.Write(writer, claims);
         if (spec.Probes.Count > 0) writer.WriteStrings(spec.Probes);
         if (!spec.HasVersion4Settings) return;
@@ -80,9 +83,10 @@ public static class ResourceSpecCodec
     private static ResourceSpec WithFlags(this ResourceSpec spec, ref StateReader reader)
     {
         var flags = reader.ReadByte();
-        var mode = flags & ~(ProbesFlag | Version4Flag | ClaimsFlag);
+        var mode = flags & ~(ProbesFlag | Version4Flag | ClaimsFlag | ServiceKeyFlag);
         if (mode > BothPartitionsFlag) reader.MarkFailed();
         if (spec.ApartFrom is [.., ""]) spec = spec with { ApartFrom = [.. spec.ApartFrom.SkipLast(1)], FailsAlone = true };
+        if ((flags & ServiceKeyFlag) != 0) spec = spec with { RecordedServiceKey = reader.ReadString() };
         if ((flags & ClaimsFlag) != 0) spec = spec with { RecordedClaims = ClaimCodec.Read(ref reader) };
         spec = spec with
         {

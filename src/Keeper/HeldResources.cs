@@ -26,6 +26,7 @@ internal sealed class HeldResources
     private readonly SupervisorDriver _driver;
     private readonly TypeMessageRelay _relay;
     private readonly ScanResponder _scans;
+    private readonly UnmanagedCopyStopper _unmanaged;
     private volatile bool _hasAdopted;   // Until then, anything may be running.
     private TaskCompletionSource? _mayLeave;   // Non-null once a permanent shutdown has begun.
 
@@ -34,8 +35,10 @@ internal sealed class HeldResources
         (_stateFile, _services, _watchdog) = (stateFile, services, watchdog);
         (_factory, _balancers) = (new ResourceFactory(services, types), types.OfType<BalancerType>().Single());
         _driver = new SupervisorDriver(stateFile, _daemon, services.Lease, services.Log, _balancers.SetHeldResources);
+        _unmanaged = new UnmanagedCopyStopper(_factory, services.Log);
         _relay = new TypeMessageRelay(_daemon, services, _balancers);
-        _scans = new ScanResponder(_daemon, _driver, new UnmanagedResourceScanner(types, services.ProbeWarnings), _relay.ListWarnings);
+        _scans = new ScanResponder(
+            _daemon, _driver, new UnmanagedResourceScanner(types, services.ProbeWarnings), _unmanaged, _relay.ListWarnings);
     }
 
     /// <summary>Whether every resource has stopped completely. This and the next two properties take no lock.</summary>
@@ -139,8 +142,11 @@ internal sealed class HeldResources
         {
             case KeeperCommand.Start start: HandleStartCommand(start); break;
             case KeeperCommand.Stop or KeeperCommand.Abandon or KeeperCommand.SetHold or KeeperCommand.SetExpiryPolicy
-                or KeeperCommand.Resume:
+                or KeeperCommand.Resume or KeeperCommand.SetChecks:
                 _driver.Feed((core, now) => core.OnCommand(now, command));
+                break;
+            case KeeperCommand.StopUnmanaged stop:
+                _unmanaged.Begin(stop, [.. _driver.Core.Runs.Select(static run => run.Record)], ended => from.TryWrite(ended));
                 break;
             case KeeperCommand.Ping: _daemon.Send(new KeeperEvent.Pong()); break;
             case KeeperCommand.Leave: _mayLeave?.TrySetResult(); break;
@@ -239,7 +245,9 @@ internal sealed class HeldResources
                 : null,
 
             // An address that came up before its balancers' ports were reserved would answer their connections with resets.
-            WaitForHost = () => run.Descriptor.IsAddress ? _balancers.Settled : Task.CompletedTask,
+            WaitForHost = () =>
+                Task.WhenAll(run.Descriptor.IsAddress ? _balancers.Settled : Task.CompletedTask, _unmanaged.WaitAsync(record.Name)),
+            ChangeChecks = (current, changed) => _factory.ChangeChecksAsync(current, changed, hold),
         };
     }
 }

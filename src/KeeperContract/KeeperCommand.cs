@@ -12,6 +12,8 @@ namespace Membership.KeeperContract;
 [JsonDerivedType(typeof(Stop), "stop")]
 [JsonDerivedType(typeof(Abandon), "abandon")]
 [JsonDerivedType(typeof(SetHold), "maintenance")]
+[JsonDerivedType(typeof(SetChecks), "checks")]
+[JsonDerivedType(typeof(StopUnmanaged), "stop-unmanaged")]
 [JsonDerivedType(typeof(SetExpiryPolicy), "expiry-policy")]
 [JsonDerivedType(typeof(Resume), "resume")]
 [JsonDerivedType(typeof(Leave), "leave")]
@@ -110,7 +112,7 @@ public abstract record KeeperCommand
         [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
         public IReadOnlyList<string>? Claims { get; init; }
 
-        /// <summary>If not 0, nothing is started: the running run with this ID continues under the new name and start number.</summary>
+        /// <summary>If not 0, nothing is started: the run with this number continues under the new name and start number.</summary>
         [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
         public ulong Continues { get; init; }
     }
@@ -146,6 +148,16 @@ public abstract record KeeperCommand
         [property: JsonPropertyName("hold")] ulong StartNumber,
         [property: JsonPropertyName("in_maintenance")] bool IsOnHold,
         [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] AddScanTarget? Active = null) : KeeperCommand;
+
+    /// <summary>Gives a run the checks and timeouts of these settings. Their other keys are ignored. There is no response.</summary>
+    public sealed record SetChecks(
+        [property: JsonPropertyName("hold")] ulong StartNumber, AddScanTarget Configured, long? StopTimeoutMs = null) : KeeperCommand;
+
+    /// <summary>
+    /// Stops a copy that the keeper did not start, unless it holds a run of that name. It needs no lease, because it starts nothing. The
+    /// response is <see cref="KeeperEvent.UnmanagedStopEnded"/>.
+    /// </summary>
+    public sealed record StopUnmanaged(AddScanTarget Target, long StopTimeoutMs) : KeeperCommand;
 
     /// <summary>
     /// Sets what happens to a run when the lease expires; without a policy it is stopped. The response is

@@ -17,6 +17,7 @@ namespace Membership.KeeperContract;
 [JsonDerivedType(typeof(Leaving), "leaving")]
 [JsonDerivedType(typeof(ScanResult), "seen")]
 [JsonDerivedType(typeof(Readiness), "readiness")]
+[JsonDerivedType(typeof(UnmanagedStopEnded), "unmanaged-stop-ended")]
 [JsonDerivedType(typeof(Pong), "pong")]
 [JsonDerivedType(typeof(Troubled), "troubled")]
 [JsonDerivedType(typeof(PrerequisitesRestored), "possible")]
@@ -43,7 +44,9 @@ public abstract record KeeperEvent
     /// reliable for self-fencing.
     /// </param>
     /// <param name="HasRouters">Whether the keeper has routers from an earlier <see cref="KeeperCommand.SetRouters"/>.</param>
-    /// <remarks>Every supported keeper sets all capability flags. A daemon of release 0.1.0 still reads each of them.</remarks>
+    /// <remarks>
+    /// Every supported keeper sets the capability flags up to <c>SupportsClaims</c>. A daemon of release 0.1.0 still reads each of them.
+    /// </remarks>
     public sealed record Inventory(
         IReadOnlyList<RunStatus> Resources,
         string? Version = null,
@@ -56,7 +59,8 @@ public abstract record KeeperEvent
         bool HasRouters = false,
         bool SupportsBalancers = false,
         bool SupportsSuspension = false,
-        bool SupportsClaims = false) : KeeperEvent
+        bool SupportsClaims = false,
+        bool SupportsCheckChanges = false) : KeeperEvent
     {
         /// <summary>The keeper is of release 0.1.0 or later. Earlier builds may report the same version, so the flags decide.</summary>
         [JsonIgnore]
@@ -66,7 +70,8 @@ public abstract record KeeperEvent
         public static Inventory Create(IReadOnlyList<RunStatus> resources, string version, long watchdogMs, bool hasRouters) =>
             new(
                 resources, version, watchdogMs, Fences: true, SupportsMaintenance: true, ReportsInactive: true, ReportsReadiness: true,
-                SupportsAttributes: true, hasRouters, SupportsBalancers: true, SupportsSuspension: true, SupportsClaims: true);
+                SupportsAttributes: true, hasRouters, SupportsBalancers: true, SupportsSuspension: true, SupportsClaims: true,
+                SupportsCheckChanges: true);
     }
 
     /// <summary>Reports what a run occupies beyond the claims of its settings. Repeated after <see cref="Inventory"/>.</summary>
@@ -131,6 +136,10 @@ public abstract record KeeperEvent
     /// <summary>The complete list of the watched resources that could not start on this node now.</summary>
     public sealed record Readiness(IReadOnlyList<NotReadyResource> NotReady) : KeeperEvent;
 
+    /// <summary>The response to <see cref="KeeperCommand.StopUnmanaged"/>. Only a later scan proves that the copy is gone.</summary>
+    /// <param name="Error">Why the stop has failed, or null.</param>
+    public sealed record UnmanagedStopEnded(string Name, string? Error) : KeeperEvent;
+
     /// <summary>The response to <see cref="KeeperCommand.Ping"/>.</summary>
     public sealed record Pong : KeeperEvent;
 
@@ -147,6 +156,10 @@ public abstract record KeeperEvent
         /// <summary>Nothing that the run started is left, but a copy that it did not start may be active.</summary>
         [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
         public bool InDoubt { get; init; }
+
+        /// <summary>How the resource itself has failed. Null if it has not, and from a keeper of release 0.1.0.</summary>
+        [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+        public RunFailureKind? Failure { get; init; }
     }
 
     /// <summary>
@@ -242,11 +255,16 @@ public sealed record RunStatus(
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public bool InDoubt { get; init; }
 
+    /// <inheritdoc cref="KeeperEvent.Stopped.Failure"/>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public RunFailureKind? Failure { get; init; }
+
     [JsonIgnore]
     public bool HasEnded => State is RunState.Stopped or RunState.Failed;
 
     /// <summary>Returns the event that reports the end of the run.</summary>
-    public KeeperEvent.Stopped ToStopped() => new(Name, StartNumber, Reason, State is RunState.Failed, LeaseEnded) { InDoubt = InDoubt };
+    public KeeperEvent.Stopped ToStopped() =>
+        new(Name, StartNumber, Reason, State is RunState.Failed, LeaseEnded) { InDoubt = InDoubt, Failure = Failure };
 }
 
 /// <summary>The lifecycle state of a run.</summary>
@@ -278,8 +296,8 @@ public enum RunState
 /// <param name="Kind">
 /// <c>starts-by-itself</c> if the host also starts the resource on its own, <c>claimed</c> if another host claims the address,
 /// <c>agent-command-refused</c> if its OCF agent called a Pacemaker command that is not supported, <c>agent-probe-failed</c> if a probe
-/// of any type cannot tell whether the resource runs, <c>checks-fail</c> if many of its health checks fail, or <c>firewall-drops</c>
-/// if the host's firewall is known to drop its packets.
+/// of any type cannot tell whether the resource runs, <c>writes-fail</c> if its file system is full or frozen, <c>checks-fail</c> if many
+/// of its health checks fail, or <c>firewall-drops</c> if the host's firewall is known to drop its packets.
 /// </param>
 /// <param name="Text">The explanation shown to the operator.</param>
 /// <param name="Command">A shell command that fixes the problem when run on this node, or empty if there is none.</param>

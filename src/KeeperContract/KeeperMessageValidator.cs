@@ -21,6 +21,7 @@ internal static class KeeperMessageValidator
         KeeperCommand.OrderCopy order => Enum.IsDefined(order.Action) && order.Notification?.Values.Contains(null) != true,
         KeeperEvent.CopyObserved copy => Enum.IsDefined(copy.Data.Activity),
         KeeperEvent.Inventory holding => holding.Resources.All(static each => Enum.IsDefined(each.State) && IsValid(each.Policy)),
+        KeeperCommand.StopUnmanaged stop => stop.StopTimeoutMs is >= 0 and <= int.MaxValue,
         KeeperCommand.SetExpiryPolicy set => IsValid(set.Policy),
         KeeperEvent.ExpiryPolicySet set => IsValid(set.Policy),
         KeeperEvent.Readiness readiness => readiness.NotReady.All(static each => Enum.IsDefined(each.Cause)),

@@ -7,7 +7,8 @@ namespace Membership.Quorum;
 /// <summary>A message that refers to nodes by id, so that the host can show their names. Write it as an interpolated string.</summary>
 /// <remarks>
 /// The cores do not know node names. Each <see cref="NodeId"/> in an interpolation hole stays a reference until <see cref="Format"/>
-/// resolves it. Only the compiler calls the <c>Append</c> methods; after that the value is immutable.
+/// resolves it. Only the compiler calls the <c>Append</c> methods; after that the value is immutable. A conditional
+/// or switch expression whose branches are all strings is a string, so one of them needs a cast.
 /// </remarks>
 [InterpolatedStringHandler]
 public sealed class NodeText : IEquatable<NodeText>
@@ -51,12 +52,17 @@ public sealed class NodeText : IEquatable<NodeText>
 
     public void AppendFormatted(NodeId node) => _parts.Add(node);
 
+    public void AppendFormatted(NodeId? node)
+    {
+        if (node is { } known) AppendFormatted(known);
+    }
+
     public void AppendFormatted(NodeText message) => _parts.AddRange(message._parts);
 
-    public void AppendFormatted(string text) => AppendLiteral(text);
+    public void AppendFormatted(string? text) => AppendLiteral(text ?? "");
 
-    public void AppendFormatted<T>(T number) where T : struct, IFormattable =>
-        AppendLiteral(number.ToString(null, CultureInfo.InvariantCulture));
+    public void AppendFormatted<T>(T number, string? format = null) where T : struct, IFormattable =>
+        AppendLiteral(number.ToString(format, CultureInfo.InvariantCulture));
 
     /// <summary>Returns the message with node names.</summary>
     /// <param name="nameOf">Returns a node's name, or null to show its id.</param>

@@ -34,4 +34,13 @@ public static class ProtocolFeatures
 
     /// <summary>A copy that kept running is promoted before one that failed, and a failed follower may move its group again.</summary>
     public const uint RetriesOnAllNodes = ProtocolVersions.V6;
+
+    /// <summary>The failure of a resource has a kind beside its sentence.</summary>
+    public const uint FailureKinds = ProtocolVersions.V6;
+
+    /// <summary>New checks and timeouts restart nothing, and an operator can have an unmanaged copy stopped.</summary>
+    public const uint LiveAdministration = ProtocolVersions.V6;
+
+    /// <summary>A manual move outlasts a brief absence of its node, and a pin outlasts the removal of its constraint.</summary>
+    public const uint LastingIntent = ProtocolVersions.V6;
 }

@@ -92,6 +92,14 @@ public abstract class ResourceDescriptor(string name)
     public virtual string RemoveHealthCheck(string settings) => settings;
 
     /// <summary>
+    /// Returns the settings with the checks and timeouts of others, which a running resource can take over without a restart. Returns the
+    /// same string if that changes nothing.
+    /// </summary>
+    /// <param name="settings">The present settings.</param>
+    /// <param name="source">Null removes the checks and timeouts, so that what remains can be compared.</param>
+    public virtual string TakeChecks(string settings, string? source) => settings;
+
+    /// <summary>
     /// Returns what a resource occupies, as far as its settings tell. The first claim is its definition. Malformed settings claim nothing.
     /// </summary>
     /// <param name="resource">The name in the configuration file.</param>
@@ -121,6 +129,18 @@ public abstract class ResourceDescriptor<TSettings>(string name) : ResourceDescr
         SettingsJson.TryRead<TSettings>(settings) is IServiceTimeouts timeouts
             ? TimeSpan.FromMilliseconds(timeouts.CheckIntervalMs)
             : base.GetCheckInterval(settings);
+
+    /// <inheritdoc/>
+    public sealed override string TakeChecks(string settings, string? source)
+    {
+        var other = source is null ? null : SettingsJson.TryRead<TSettings>(source);
+        if (SettingsJson.TryRead<TSettings>(settings) is not { } own || (source is not null && other is null)) return settings;
+        var changed = SettingsJson.Write(WithChecksOf(own, other));
+        return source is not null && changed == SettingsJson.Write(own) ? settings : changed;
+    }
+
+    /// <summary>Copies the keys that the keeper's resource of this type can change while it runs, or clears them.</summary>
+    protected virtual TSettings WithChecksOf(TSettings settings, TSettings? source) => settings;
 
     /// <summary>Returns the claims that follow from the settings. The keeper resolves those that depend on the host.</summary>
     protected virtual IEnumerable<ResourceClaim> ListOwnClaims(string resource, TSettings settings) => [];

@@ -26,7 +26,7 @@ public sealed partial class Run
     }
 
     /// <summary>The checks that lead to one verdict.</summary>
-    private record struct CheckSeries(long BeganAt, long ExpiryCount, bool HasHoldChanged = false);
+    private record struct CheckSeries(long BeganAt, long ExpiryCount, bool IsOutdated = false);
 
     /// <summary>An operator may unmount a file system on hold, while the start of a service relies on its last report.</summary>
     private TimeSpan? CheckIntervalMax => Record.IsOnHold && Descriptor.ServesNothingAlone ? TimeSpan.FromSeconds(1) : null;
@@ -38,9 +38,25 @@ public sealed partial class Run
         if (Record.IsOnHold == change.IsOnHold) return;
         Record = Record with { IsOnHold = change.IsOnHold };
         if (!change.IsOnHold) _release = change;
-        _series.HasHoldChanged = true;
+        _series.IsOutdated = true;
         Resource.SetHold(change.IsOnHold);
         Log(change.IsOnHold ? "is on hold; failures are reported but not acted on" : "is no longer on hold");
+        Effects.Save();
+        if (Phase is RunPhase.Monitoring && _checkStep is CheckStep.AwaitingInterval) Resource.EndWait();
+    }
+
+    /// <summary>The host applies the new record before the next check. A check in progress no longer counts.</summary>
+    internal void SetChecks(KeeperCommand.SetChecks change)
+    {
+        var changed = Record with
+        {
+            Settings = Descriptor.TakeChecks(Record.Settings, change.Configured.Settings),
+            StopTimeoutMs = Math.Clamp(change.StopTimeoutMs ?? Record.StopTimeoutMs, 0, StopTimeoutMsMax),
+        };
+        if (changed == Record) return;
+        Record = changed;
+        _series.IsOutdated = true;
+        Log("has new checks or timeouts");
         Effects.Save();
         if (Phase is RunPhase.Monitoring && _checkStep is CheckStep.AwaitingInterval) Resource.EndWait();
     }
@@ -103,6 +119,11 @@ public sealed partial class Run
             ReportRunning();
             BeginMonitoring();
         }
+        else if (_series.IsOutdated)
+        {
+            _series.IsOutdated = false;
+            Check();
+        }
         else if (result.Health is Health.Exited or Health.CannotCheck) FailStart(Classify(result), result);
         else if (Now.Since(_series.BeganAt) > Resource.StartTimeout)
         {
@@ -127,7 +148,7 @@ public sealed partial class Run
         _unanswered.Count = result.Health is Health.NoResponse ? _unanswered.Count + 1 : 0;
 
         // A check that overlapped a hold is repeated, because the operator may have changed the resource since it began.
-        var isBinding = !Record.IsOnHold && !_series.HasHoldChanged;
+        var isBinding = !Record.IsOnHold && !_series.IsOutdated;
         if (!IsConclusive(result)) RetryCheck(result);
         else if (result.Health is not Health.Healthy && isBinding) Fail(Classify(result), result);
         else
@@ -135,7 +156,7 @@ public sealed partial class Run
             if (isBinding) _release = null;
             if (result.Health is Health.Healthy && _problem is not null) ReportRunning();
             if (result.Health is not Health.Healthy && Record.IsOnHold) ReportFailureOnHold(result);
-            if (_series.HasHoldChanged) BeginSeries();
+            if (_series.IsOutdated) BeginSeries();
             else WaitForCheck(CheckIntervalMax);
         }
     }

@@ -18,7 +18,9 @@ public sealed partial class Run
     internal RunStatus Describe()
     {
         var status = new RunStatus(Record.Name, Record.StartNumber, Record.State, _description, _hasEndedWithoutLease);
-        return Phase is RunPhase.Ended ? status with { InDoubt = _outcome.IsInDoubt } : status with
+        if (Phase is RunPhase.Ended)
+            return status with { InDoubt = _outcome.IsInDoubt, Failure = Cause.IsResourceFailure ? Failure : null };
+        return status with
         {
             Exclusive = Record.Exclusive,
             IsOnHold = Record.IsOnHold,

@@ -1,3 +1,4 @@
+using Membership.KeeperContract;
 using Membership.ResourceTypes;
 
 namespace Membership.Supervision;

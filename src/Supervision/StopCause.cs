@@ -1,24 +1,6 @@
+using Membership.KeeperContract;
+
 namespace Membership.Supervision;
-
-/// <summary>Why a run ends although nobody has requested that.</summary>
-public enum RunFailureKind
-{
-    StateUnwritable,
-    ClaimsUnresolved,
-    StartFailed,
-
-    /// <summary>No health check succeeded within the start timeout.</summary>
-    StartTimedOut,
-    Exited,
-    CheckFailed,
-    CheckUnanswered,
-
-    /// <summary>The program that performs the health check cannot be run.</summary>
-    CannotCheck,
-    LeaseExpired,
-    GraceExpired,
-    InternalError,
-}
 
 /// <summary>Why a run ends, and how long its stop may take.</summary>
 /// <param name="Failure">Null if the end is no failure.</param>

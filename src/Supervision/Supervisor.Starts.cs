@@ -123,7 +123,7 @@ public sealed partial class Supervisor
     private void Reject(RunRecord record, string reason, bool leaseEnded) =>
         _outcomes.Complete(new RunStatus(record.Name, record.StartNumber, RunState.Failed, reason, leaseEnded));
 
-    private static bool IsValidName(string name) =>
+    public static bool IsValidName(string name) =>
         name.Length is > 0 and <= NameLengthMax
         && name.All(static character => char.IsAsciiLetterOrDigit(character) || character is '-' or '_' or '.' or '@');
 }

@@ -58,6 +58,7 @@ public sealed partial class Supervisor
             case KeeperCommand.Abandon abandon when Find(abandon.StartNumber) is { } run: run.Abandon(); break;
             case KeeperCommand.Abandon abandon: SendNotRunning(abandon.Name, abandon.StartNumber); break;
             case KeeperCommand.SetHold change: Find(change.StartNumber)?.SetHold(change); break;
+            case KeeperCommand.SetChecks change: Find(change.StartNumber)?.SetChecks(change); break;
             case KeeperCommand.SetExpiryPolicy change: Find(change.StartNumber)?.SetPolicy(change.Policy); break;
             case KeeperCommand.Resume resume: Find(resume.StartNumber)?.Resume(resume.Breaks); break;
             default: throw new ArgumentException($"{command.GetType().Name} is not a command for a run", nameof(command));
@@ -100,7 +101,8 @@ public sealed partial class Supervisor
 
     /// <summary>Returns false if all requested writes must be complete before and after the command is handled.</summary>
     public bool CanShareWrite(KeeperCommand command) =>
-        command is KeeperCommand.SetExpiryPolicy || (command is KeeperCommand.Start { Continues: 0 } start && !Holds(start.Name));
+        command is KeeperCommand.SetExpiryPolicy or KeeperCommand.SetChecks
+        || (command is KeeperCommand.Start { Continues: 0 } start && !Holds(start.Name));
 
     /// <summary>Returns the state to save. A run that is stopping needs no lease, because the next keeper stops it in any case.</summary>
     public SavedState GetState() => new(

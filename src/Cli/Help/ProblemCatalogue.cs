@@ -66,6 +66,9 @@ internal static class ProblemCatalogue
         new("resource-checks-fail", "warning",
             "At least four of a service's last ten health checks failed, but too few in a row to restart it.",
             "Read the service's log, or lower `fall` in its check."),
+        new("file-system-unwritable", "warning",
+            "The file system of a `mount` resource is full, or has been frozen for longer than its `check_timeout`.",
+            "Free space, or run `fsfreeze --unfreeze` on its node."),
         new("resource-no-failover", "warning",
             "An exclusive service is running, but could not fail over, move or restart, because a node is absent or its probe fails, "
             + "and it has not been probed for a running copy.",

@@ -83,9 +83,23 @@ internal static class ResourceCommands
     }
 
     /// <summary>Builds <c>resource stop</c>.</summary>
-    public static Command CreateStopCommand(CliHost host) => CreateChangeCommand(
-        host, "stop", "Stop a resource, and wait until it has stopped. It stays stopped until you start it.", [],
-        async (resources, _, name, _, token) => (await resources.StopAsync(name, token), ResourceWaitCondition.Stopped));
+    public static Command CreateStopCommand(CliHost host)
+    {
+        var unmanaged = new Option<string?>("--unmanaged-on")
+        {
+            Description = "Stop only the copy on this node, which the cluster did not start (name or ID). The resource stays enabled.",
+            HelpName = "NODE",
+        };
+        return CreateChangeCommand(
+            host, "stop", "Stop a resource, and wait until it has stopped. It stays stopped until you start it.", [unmanaged],
+            async (resources, table, name, parse, token) =>
+            {
+                if (parse.GetValue(unmanaged) is not { } nameOrId)
+                    return (await resources.StopAsync(name, token), ResourceWaitCondition.Stopped);
+                var node = ResourceTableReader.FindNode(table, nameOrId).Node;
+                return (await resources.StopUnmanagedAsync(name, node, token), ResourceWaitCondition.WithoutUnmanagedCopyOn(node));
+            });
+    }
 
     /// <summary>Builds <c>resource restart</c>.</summary>
     public static Command CreateRestartCommand(CliHost host) => CreateChangeCommand(

@@ -11,6 +11,9 @@ internal sealed record ResourceWaitCondition(Func<ResourceStatus, bool> IsReache
     /// <summary>The command ends a failed stop, which the table shows until the keeper has given the resource up.</summary>
     public bool OverrulesStop { get; init; }
 
+    /// <summary>The ID of the node whose unmanaged copy has to end, or 0.</summary>
+    public uint UnmanagedNode { get; init; }
+
     /// <summary>The resource is running on the node that the cluster chose, or is stopped if it should not run.</summary>
     public static ResourceWaitCondition AsPlacedByCluster { get; } = new(ResourceConvergence.HasReachedTarget);
 
@@ -24,6 +27,9 @@ internal sealed record ResourceWaitCondition(Func<ResourceStatus, bool> IsReache
     /// <summary>Creates the goal that the resource is running on the given node.</summary>
     public static ResourceWaitCondition RunningOn(uint node) =>
         new(resource => resource.State is ResourceState.Running or ResourceState.Backup && resource.Owner == node, node);
+
+    /// <summary>Creates the goal that no probe finds an unmanaged copy on the node, whatever else the resource does.</summary>
+    public static ResourceWaitCondition WithoutUnmanagedCopyOn(uint node) => new(static _ => true) { UnmanagedNode = node };
 
     /// <summary>Creates the goal that each resource that a change restarts is running again. Other resources always meet it.</summary>
     public static ResourceWaitCondition RestartedBy(ActOnResourceResponse change) =>

@@ -48,7 +48,7 @@ internal sealed class ResourceWaiter(CommandContext context, MembershipClient da
         table = await WaitUntilSettledAsync(
             table,
             names,
-            resource => ResourceConvergence.IsSettledAfter(change, resource)
+            resource => ResourceConvergence.IsSettledAfter(change, resource) && !resource.UnmanagedOn.Contains(goal.UnmanagedNode)
                 && !(goal.OverrulesStop && resource.State == ResourceState.Stopping && resource.Hold == change.Resource.Hold),
             cancellationToken);
         var resources = FindResources(table, names);
@@ -189,6 +189,7 @@ internal sealed class ResourceWaiter(CommandContext context, MembershipClient da
             // Without quorum, all of them may have settled.
             var unsettled = FindResources(table, names).OrderBy(isSettled).ThenBy(ResourceConvergence.IsSettled).First();
             var detail = table.Quorate ? new ResourceFormatter(table).Describe(unsettled) : "this partition has no quorum";
+            if (unsettled.UnmanagedOn.Count > 0) detail += "; an unmanaged copy is still running, see the keeper's log on its node";
             throw new CliException(
                 ErrorCatalogue.ResourceWaitTimedOut, ("resource", unsettled.Name), ("limit", DurationAndSizeText.FormatDuration(timeout)),
                 ("detail", detail));

@@ -180,6 +180,11 @@ public sealed class ResourceClient : IResourceClient
     public Task<ActOnResourceResponse> StopAsync(string name, CancellationToken cancellationToken = default) =>
         ActAsync("Stopping", name, ResourceAction.Stop, 0, cancellationToken);
 
+    /// <summary>Stops the copy of a resource on a node where the cluster did not start it. The cluster's own copy is unaffected.</summary>
+    /// <remarks>The stop is complete when the node has left <see cref="ResourceStatus.UnmanagedOn"/>.</remarks>
+    public Task<ActOnResourceResponse> StopUnmanagedAsync(string name, uint node, CancellationToken cancellationToken = default) =>
+        ActAsync("Stopping", name, ResourceAction.StopUnmanaged, node, cancellationToken);
+
     /// <summary>Stops a running resource and those that run with it, and starts them again on the same node.</summary>
     /// <remarks>
     /// <see cref="WaitAsync"/> waits for the new start. Fails with <see cref="MembershipReason.NotPossibleNow"/> if the resource is

@@ -1,3 +1,4 @@
+using Membership.Daemon.Views;
 using Membership.Failover;
 using Membership.KeeperContract;
 using Membership.Links;
@@ -11,8 +12,7 @@ namespace Membership.Daemon.Fencing;
 /// and only if the state shows its effect.
 /// </remarks>
 /// <param name="nameOf">Returns the name of a node.</param>
-/// <param name="withNames">Replaces node ids in a message with node names.</param>
-internal sealed class FencingEventDetector(Func<NodeId, string> nameOf, Func<string, string> withNames)
+internal sealed class FencingEventDetector(Func<NodeId, string> nameOf)
 {
     public const string CancellationReason = "the node rejoined first, or fencing was no longer required";
     public const string UnknownResultText = "this node did not receive the result";
@@ -92,7 +92,8 @@ internal sealed class FencingEventDetector(Func<NodeId, string> nameOf, Func<str
             FencingEvent.TimedOut => $"fencing of {name} timed out: the power-off is not confirmed",
             _ => $"fencing of {name} was attempted",
         };
-        return new(machine.Node, code, text, isLatest && machine.Outcome.Length > 0 ? withNames(machine.Outcome) : UnknownResultText)
+        var detail = isLatest && !machine.Outcome.IsEmpty ? QuorumProtoMapper.Format(machine.Outcome, nameOf) : UnknownResultText;
+        return new(machine.Node, code, text, detail)
         {
             DecidedAt = position,
             IsLate = witnessed is null,

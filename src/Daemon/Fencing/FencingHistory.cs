@@ -15,11 +15,10 @@ namespace Membership.Daemon.Fencing;
 /// </remarks>
 /// <param name="directory">The state directory.</param>
 /// <param name="nameOf">Returns the name of a node.</param>
-/// <param name="withNames">Replaces node ids in a message with node names.</param>
 /// <param name="onDiskError">Called when a read or write of the file fails.</param>
 /// <param name="time">The clock for timestamps.</param>
 internal sealed class FencingHistory(
-    string directory, Func<NodeId, string> nameOf, Func<string, string> withNames, Action onDiskError, TimeProvider time)
+    string directory, Func<NodeId, string> nameOf, Action onDiskError, TimeProvider time)
 {
     /// <summary>The name of the history file in the state directory.</summary>
     public const string FileName = "fencing-history";
@@ -33,7 +32,7 @@ internal sealed class FencingHistory(
     /// <summary>How long the replicated state retains a fencing operation.</summary>
     private static readonly TimeSpan ReplicatedStateRetention = TimeSpan.FromHours(1);
 
-    private readonly FencingEventDetector _detector = new(nameOf, withNames);
+    private readonly FencingEventDetector _detector = new(nameOf);
     private readonly Dictionary<LogPosition, ulong> _nextEras = [];   // for each record, the first later era that this daemon saw
     private ulong _era;
     private List<FencingRecord> _records = [];   // copy-on-write: a published list is never modified

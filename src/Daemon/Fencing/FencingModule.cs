@@ -12,8 +12,7 @@ namespace Membership.Daemon.Fencing;
 internal sealed class FencingModule(DaemonContext node, ResourceOutputRouter feed, ResourceOperationSubmitter operations) : IDaemonModule
 {
     private readonly FencingHistory _history = new(
-        node.StateDirectory, node.CurrentConfiguration.GetDisplayName, node.QuorumFormatter.ReplaceNodeIdsWithNames,
-        node.Counters.RecordDiskError, TimeProvider.System);
+        node.StateDirectory, node.CurrentConfiguration.GetDisplayName, node.Counters.RecordDiskError, TimeProvider.System);
 
     public void MapServices(IEndpointRouteBuilder services)
     {

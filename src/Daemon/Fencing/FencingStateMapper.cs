@@ -4,6 +4,7 @@ using Membership.Daemon.Configuration;
 using Membership.Daemon.Resources;
 using Membership.Daemon.Views;
 using Membership.Links;
+using Membership.Quorum;
 using MachineState = Membership.Failover.NodeFencingState;
 using Proto = Membership.V1;
 
@@ -44,7 +45,7 @@ internal sealed class FencingStateMapper(
             Node = node.Id.Value,
             Name = node.Name,
             State = state,
-            Text = names.ReplaceNodeIdsWithNames(Describe(state, machine, node.Name, hasLeftCleanly)),
+            Text = names.Format(Describe(state, machine, node.Name, hasLeftCleanly)),
             Devices = { node.FencingLevels.SelectMany(static (level, index) => level.Select(device => ToProto(device, index + 1))) },
             Reach =
             {
@@ -55,7 +56,7 @@ internal sealed class FencingStateMapper(
                         MaySwitchOff = means.Value.MayFence,
                         Answers = means.Value.DevicesRespond,
                         Asked = means.Value.WasQueried,
-                        Reason = names.ReplaceNodeIdsWithNames(means.Value.Reason),
+                        Reason = names.Format(means.Value.Reason),
                     }),
             },
             WatchdogMs = (uint)machine.Watchdog.TotalMilliseconds,
@@ -64,7 +65,7 @@ internal sealed class FencingStateMapper(
             WantedOff = machine.IsWantedOff,
             NeedsOperator = machine.NeedsOperator,
             AnsweredMsAgo = timeSinceResponse(node.Name) is { } since ? (long)since.TotalMilliseconds : -1,
-            Outcome = names.ReplaceNodeIdsWithNames(machine.Outcome),
+            Outcome = names.Format(machine.Outcome),
             OutcomeCode = machine.OutcomeCode,
             LeftCleanly = hasLeftCleanly,
         };
@@ -101,9 +102,9 @@ internal sealed class FencingStateMapper(
         quorumStates.Current?.State.Members.Any(member => member.Node == node && member.IsPresent) ?? false;
 
     /// <summary>Describes the fencing state of a node for the operator. Returns an empty string if there is nothing to report.</summary>
-    private static string Describe(Proto.MachineState state, MachineState machine, string name, bool hasLeftCleanly) => state switch
+    private static NodeText Describe(Proto.MachineState state, MachineState machine, string name, bool hasLeftCleanly) => state switch
     {
-        Proto.MachineState.SwitchingOff => $"being fenced by node {machine.Executor}",
+        Proto.MachineState.SwitchingOff => (NodeText)$"being fenced by node {machine.Executor}",
         Proto.MachineState.GoingOff => "an operator requested fencing; its resources are moving away first",
         Proto.MachineState.ComingBack => "fenced by the cluster, which will power it on again",
         Proto.MachineState.Starting => "powered on again; waiting for its daemon to join",

@@ -23,7 +23,7 @@ internal sealed class FencingEntryBuilder
     public FencingEntryBuilder(CurrentConfiguration current, IEnumerable<HistoryEntry> earlierEntries)
     {
         _current = current;
-        _detector = new FencingEventDetector(current.GetDisplayName, text => ReplicatedText.ReplaceNodeIdsWithNames(text, current.NameOf));
+        _detector = new FencingEventDetector(current.GetDisplayName);
         foreach (var entry in earlierEntries)
         {
             _nodesDownEarlier.ExceptWith(entry.Members ?? []);

@@ -68,6 +68,7 @@ internal static class MbrCommandFormatter
             (ResourceAction.Clear, var node) => $"resource clear {name} --node {nameOf(node)}",
             (ResourceAction.Start, _) => $"resource start {name}",
             (ResourceAction.Stop, _) => $"resource stop {name}",
+            (ResourceAction.StopUnmanaged, var node) => $"resource stop {name} --unmanaged-on {nameOf(node)}",
             (ResourceAction.Restart, _) => $"resource restart {name}",
             (ResourceAction.Hold, _) => $"resource hold {name}",
             (ResourceAction.Release, _) => $"resource release {name}",

@@ -2,6 +2,7 @@ using Membership.Daemon.Configuration;
 using Membership.Daemon.Views;
 using Membership.Failover;
 using Membership.Links;
+using Membership.Quorum;
 
 namespace Membership.Daemon.History;
 
@@ -77,7 +78,7 @@ internal sealed class OutageCauseFinder(
     /// <summary>Returns the reason that the table has stored for the stop, or null if it has not revoked this grant.</summary>
     private OutageCause? FindDecision(ResourceStatus resource, ResourceStatus served) =>
         resource.LastStop is { } stop && stop.StartNumber == served.StartNumber
-            ? new(stop.Code, WithNames(FindObstacle(resource, stop) ?? stop.Text))
+            ? new(stop.Code, (FindObstacle(resource, stop) ?? stop.Text).Format(current.NameOf))
             {
                 SameAsReasonCode = stop.Origin.Length > 0 ? null : stop.Reason switch
                 {
@@ -90,7 +91,7 @@ internal sealed class OutageCauseFinder(
             : null;
 
     /// <summary>Returns the detail of a stop that placement asked for. It is still in the state in which the stop began.</summary>
-    private static string? FindObstacle(ResourceStatus resource, RecordedStop stop) =>
+    private static NodeText? FindObstacle(ResourceStatus resource, RecordedStop stop) =>
         stop is { Reason: StopReason.NodeIneligible or StopReason.Failed, Origin: "" }
             ? resource.Obstacles.Where(each => each.Node == stop.Node).Select(static each => each.Reason).FirstOrDefault()
             : null;
@@ -111,6 +112,4 @@ internal sealed class OutageCauseFinder(
         new(OutageCause.Failed, $"it failed on {NameOf(node)}: {reason.TrimEnd('.')}");
 
     private string NameOf(NodeId node) => current.GetDisplayName(node);
-
-    private string WithNames(string text) => ReplicatedText.ReplaceNodeIdsWithNames(text, current.NameOf);
 }

@@ -143,7 +143,7 @@ internal sealed class ResourceHistoryEntryBuilder(
 
             entries.Add(new HistoryEntry(at, "failure", text, [name, node])
             {
-                Reason = WithNames(failure.Reason),
+                Reason = failure.Reason,
                 Id = string.Create(CultureInfo.InvariantCulture, $"{name} {previous.StartNumber:x} {id} failure"),
             });
         }
@@ -177,7 +177,7 @@ internal sealed class ResourceHistoryEntryBuilder(
             isRunning && outage is { FailedStartCount: > 0 }
                 ? $"{Plural.Format(outage.FailedStartCount, "start")} failed on {NameListFormatter.Join(outage.FailedStartNodes)}"
                 : "",
-            WithNames(resource.Reason),
+            resource.Reason.Format(current.NameOf),
         ];
         return new HistoryEntry(
             at, situation.IsTransition ? HistoryEntry.TransitionKind : HistoryEntry.ResourceKind,
@@ -213,6 +213,4 @@ internal sealed class ResourceHistoryEntryBuilder(
     private static int CountFailures(ResourceStatus resource) => resource.Failures.Sum(static failure => failure.Value.Count);
 
     private string? NameOf(NodeId? node) => node is { } id ? current.GetDisplayName(id) : null;
-
-    private string WithNames(string text) => ReplicatedText.ReplaceNodeIdsWithNames(text, current.NameOf);
 }

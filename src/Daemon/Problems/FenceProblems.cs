@@ -56,7 +56,7 @@ internal static class FenceProblems
         return new Problem(
             ProblemKind.FenceDeviceFaulty, name,
             $"The fence devices of {name} do not respond to {others}: "
-            + $"{facts.Formatter.ReplaceNodeIdsWithNames(unresponsive[0].Value.Reason).TrimEnd('.')}.",
+            + $"{facts.Formatter.Format(unresponsive[0].Value.Reason).TrimEnd('.')}.",
             $"Fix the fence device, then test it again. If {name} fails now, its exclusive resources stay blocked until an operator "
             + $"confirms that it is down.")
         { SuggestedCommand = $"mbr fence test {name}", NodeToRunCommandOn = first };

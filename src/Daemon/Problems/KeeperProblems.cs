@@ -98,6 +98,9 @@ internal static class KeeperProblems
             "checks-fail" => new Problem(
                 ProblemKind.ResourceChecksFail, finding.Name, text,
                 "Repair the service or what it depends on. The cluster restarts it only when enough checks fail in a row."),
+            "writes-fail" => new Problem(
+                ProblemKind.FileSystemUnwritable, finding.Name, text,
+                "Free space, or end the freeze with `fsfreeze --unfreeze`. The cluster does not act, because a move would not help."),
             "firewall-drops" => new Problem(
                 ProblemKind.FirewallDrops, $"{finding.Name}:{self}", text,
                 $"Change the firewall of {self} accordingly, and reload it."),

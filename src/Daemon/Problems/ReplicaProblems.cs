@@ -24,7 +24,7 @@ internal static class ReplicaProblems
                 continue;
             if (resource.Code == ReasonCodes.WritesBlocked)
                 yield return new Problem(
-                    ProblemKind.WritesBlocked, name, $"{name}: {facts.Formatter.ReplaceNodeIdsWithNames(resource.Reason)}.",
+                    ProblemKind.WritesBlocked, name, $"{name}: {facts.Formatter.Format(resource.Reason)}.",
                     $"{(set.CommitWait is null ? "Bring the other copies back" : "Check the disks and the replication link")}. "
                     + "Clients wait meanwhile, and no acknowledged write is lost.")
                 { SuggestedCommand = $"mbr resource show {name}" };
@@ -50,7 +50,7 @@ internal static class ReplicaProblems
     {
         if (copy.Report is not { } report) return null;
         var (name, node, sync) = (set.Spec.Name, facts.NameOf(copy.Node), set.GetSyncState(copy));
-        var detail = facts.Formatter.ReplaceNodeIdsWithNames(report.Detail).TrimEnd('.');
+        var detail = facts.Formatter.Format(report.Detail).TrimEnd('.');
         var (subject, cause, rebuild) = ($"{name}@{node}", detail.Length > 0 ? $": {detail}" : "", $"mbr resource rebuild {name} {node}");
         if (report.State == CopyState.Failed)
             return new Problem(
@@ -70,7 +70,7 @@ internal static class ReplicaProblems
                 $"Repair this on {node}. The cluster notices the repair by itself.")
             { SuggestedCommand = $"mbr resource show {name}", ListedAfter = BehindListedAfter };
         if (set.OpenPrimary is not { } primary || sync is SyncState.InSync or SyncState.Async) return null;
-        var primaryDetail = facts.Formatter.ReplaceNodeIdsWithNames(set.FindCopy(primary.Node)?.Report?.Detail ?? "").TrimEnd('.');
+        var primaryDetail = facts.Formatter.Format(set.FindCopy(primary.Node)?.Report?.Detail ?? "").TrimEnd('.');
         var text = sync == SyncState.CatchingUp
             ? $"The copy of {name} on {node} is catching up{cause}{FormatProgress(report, set.FindLag(copy.Node))}."
             : $"The copy of {name} on {node} does not replicate{cause}{(primaryDetail.Length > 0 ? $"; the primary reports: {primaryDetail}" : "")}.";

@@ -1,5 +1,4 @@
-using Membership.Daemon.Resources;
-using Membership.Daemon.Views;
+using Membership.KeeperContract;
 using Membership.Links;
 using Membership.ResourceTypes;
 using Membership.V1;
@@ -66,11 +65,11 @@ internal static class ResourceProblems
     {
         if (resource is not { IsHeld: true, IsStopped: false, IsRemoved: false }) return null;
         var name = resource.Spec.Name;
-        var reason = facts.Formatter.ReplaceNodeIdsWithNames(resource.Reason).TrimEnd('.');
+        var reason = facts.Formatter.Format(resource.Reason).TrimEnd('.');
         var text = resource switch
         {
-            { Code: ReasonCodes.HeldCheckFails or ReasonCodes.HeldNotRunning } when reason.StartsWith("it ", StringComparison.Ordinal) =>
-                $"{name} {reason["it ".Length..]}. The cluster does not recover it during the hold.",
+            { Code: ReasonCodes.HeldCheckFails or ReasonCodes.HeldNotRunning } =>
+                $"{name}: {reason}. The cluster does not recover it during the hold.",
             { State: ResourceState.Stopped } => $"{name} is on hold and is not running. The cluster does not start it during the hold.",
             { State: ResourceState.Unknown } => $"{name} is on hold and may not be running: {reason}.",
             _ => null,
@@ -87,7 +86,7 @@ internal static class ResourceProblems
     private static Problem? DetectStateProblem(ProblemFacts facts, ResourceStatus resource)
     {
         var name = resource.Spec.Name;
-        var reason = facts.Formatter.ReplaceNodeIdsWithNames(resource.Reason);
+        var reason = facts.Formatter.Format(resource.Reason);
         var owner = resource.Owner is { } node ? facts.NameOf(node) : "";
         switch (resource.State)
         {
@@ -146,8 +145,8 @@ internal static class ResourceProblems
     {
         var name = resource.Spec.Name;
         var isOverRestartLimit = resource.Failures.Any(failure => failure.Value.Count > resource.Spec.Restarts);
-        var hasFailedCheck =
-            resource.Failures.Any(static failure => failure.Value.Reason.Contains("health check", StringComparison.Ordinal));
+        var hasFailedCheck = resource.Failures.Any(static failure => failure.Value.Kind
+            is RunFailureKind.CheckFailed or RunFailureKind.CheckUnanswered or RunFailureKind.CannotCheck or RunFailureKind.StartTimedOut);
         var count = resource.Failures.Sum(static failure => failure.Value.Count);
         var consequence = (count >= RepeatedFailuresMin ? $" It has failed {count} times." : "")
             + (isOverRestartLimit ? " It will not start again on a node where it has exceeded its restart limit." : "");
@@ -163,15 +162,15 @@ internal static class ResourceProblems
     private static string DescribeFailures(ProblemFacts facts, ResourceStatus resource)
     {
         var failures = SortFailures(resource);
-        if (failures.Count == 0) return $"failed: {facts.Formatter.ReplaceNodeIdsWithNames(resource.Reason)}";
-        var last = QuorumProtoMapper.QuoteOutput(failures[^1].Value.Reason).TrimEnd('.');
+        if (failures.Count == 0) return $"failed: {facts.Formatter.Format(resource.Reason)}";
+        var last = facts.Formatter.Format(failures[^1].Value.Reason).TrimEnd('.');
         return $"failed on {NameListFormatter.Join([.. failures.Select(failure => facts.NameOf(failure.Key))])}{(failures.Count > 1 ? $". Last error on {facts.NameOf(failures[^1].Key)}" : "")}: {last}";
     }
 
     /// <summary>Reports a copy that the cluster did not start. An operator may start the only copy of a held resource by hand.</summary>
     public static Problem? DetectUnmanagedInstance(ProblemFacts facts, ResourceStatus resource)
     {
-        var copies = UnmanagedCopies.FindNodes(resource);
+        var copies = Failover.UnmanagedCopies.FindNodes(resource);
         var unwanted = copies.Where(each => !resource.IsHeld || each != resource.Owner).ToList();
         if (unwanted.Count == 0) return null;
         var (name, nodes) = (resource.Spec.Name, NameListFormatter.Join([.. unwanted.Select(facts.NameOf)]));
@@ -181,7 +180,9 @@ internal static class ResourceProblems
             $"{name} is {(runsElsewhereToo ? "also " : "")}running on {nodes}, where the cluster did not start it.",
             $"Stop it on {nodes} and disable its automatic start there.")
         {
-            SuggestedCommand = FindSystemdUnit(resource) is { } unit ? $"systemctl disable --now {unit}" : "",
+            SuggestedCommand = FindSystemdUnit(resource) is { } unit ? $"systemctl disable --now {unit}"
+                : resource.Spec.Replication is null ? $"mbr resource stop {name} --unmanaged-on {facts.NameOf(unwanted[0])}"
+                : "",
             NodeToRunCommandOn = facts.NameOf(unwanted[0]),
         };
     }
@@ -210,7 +211,7 @@ internal static class ResourceProblems
     private static Problem WithRetryCommand(ProblemFacts facts, ResourceStatus resource, Problem problem)
     {
         var isMasked = resource.Failures.Count > 0
-            && SortFailures(resource)[^1].Value.Reason.Contains("masked", StringComparison.Ordinal);
+            && resource.NotReady.Contains(new(SortFailures(resource)[^1].Key, NotReadyCause.UnitMasked));
         return isMasked && FindSystemdUnit(resource) is { } unit
             ? problem with
             {

@@ -36,6 +36,7 @@ internal static class ProbeImpact
         spec is { Exclusive: true, CanProbe: true }
         && !state.Resources.Any(active =>
             active is { IsRemoved: false, Spec.Exclusive: true }
-            && (active.Spec.Type, active.Spec.Settings) == (spec.Type, spec.Settings)
+            && ((active.Spec.Type, active.Spec.Settings) == (spec.Type, spec.Settings)
+                || (active.Owner is not null && active.Spec.Name == spec.Name && active.Spec.GetServiceKey() == spec.GetServiceKey()))
             && (active.Spec.Name == spec.Name || !spec.ListClaims().Any(static claim => claim.Kind == ClaimKind.InstanceName)));
 }

@@ -60,14 +60,15 @@ internal sealed class ResourceChange
         bool IsNew(ResourceSpec spec) => types.GetValueOrDefault(spec.Name) != spec.Type && !NewNames.ContainsValue(spec.Name);
     }
 
-    /// <summary>Describes the resources that keep running or may be restarted, with nodes as <c>node 3</c>.</summary>
-    public IEnumerable<string> ListNotes(uint protocolVersion) =>
+    /// <summary>Describes the resources that keep running or may be restarted.</summary>
+    public IEnumerable<NodeText> ListNotes(uint protocolVersion) =>
     [
         .. _active.Where(each => each.Owner is not null && NewNames.ContainsKey(each.Spec.Name))
-            .Select(each => $"{each.Spec.Name} keeps running on node {each.Owner} under the name {NewNames[each.Spec.Name]}."),
+            .Select(NodeText (each) => $"{each.Spec.Name} keeps running on node {each.Owner} under the name {NewNames[each.Spec.Name]}."),
         .. Forgotten.Select(each => each.Spec is { Exclusive: true, CanProbe: false }
             ? $"{each.Spec.Name} keeps running on node {each.Owner} and stays listed until its release, because no probe could find it."
-            : $"{each.Spec.Name} keeps running on node {each.Owner} without the cluster, because of a hold.{DescribeSupports(each)}"),
+            : (NodeText)($"{each.Spec.Name} keeps running on node {each.Owner} without the cluster, "
+                + $"because of a hold.{DescribeSupports(each)}")),
         .. DescribeStopsForMounts(
             protocolVersion >= ProtocolFeatures.Observations ? "it is stopped first and then started again" : "stop it by hand first"),
     ];

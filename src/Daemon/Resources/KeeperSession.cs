@@ -167,7 +167,7 @@ internal sealed class KeeperSession(
         feed.FencingClient.OnConnected(link.SendAsync);
         List<Task> work =
         [
-            StopDaemonOnFailure(ForwardCommandsAsync(link, commands, clusterState, routers, balancers, ended.Token)),
+            StopDaemonOnFailure(ForwardCommandsAsync(link, commands, clusterState, routers, balancers, inventory, ended.Token)),
             StopDaemonOnFailure(balancers.RunAsync(ended.Token)),
         ];
         await host.InvokeAsync(loop => BeginProbing(loop, firstProbe), cancellationToken);
@@ -266,7 +266,7 @@ internal sealed class KeeperSession(
 
     private async Task ForwardCommandsAsync(
         KeeperConnection link, ChannelReader<KeeperCommand> commands, ClusterStatePublisher? clusterState, RouterPublisher routers,
-        KeeperBalancerClient balancers, CancellationToken cancellationToken)
+        KeeperBalancerClient balancers, KeeperEvent.Inventory keeper, CancellationToken cancellationToken)
     {
         try
         {
@@ -274,6 +274,8 @@ internal sealed class KeeperSession(
             {
                 while (commands.TryRead(out var command))
                 {
+                    // The successor of a keeper of release 0.1.0 gets the checks when it connects.
+                    if (command is KeeperCommand.SetChecks && !keeper.SupportsCheckChanges) continue;
                     if (command is KeeperCommand.Start or KeeperCommand.Scan or KeeperCommand.OrderCopy && clusterState is not null)
                         await clusterState.SendIfChangedAsync(cancellationToken);
                     if (command is KeeperCommand.Start or KeeperCommand.Stop or KeeperCommand.Scan)

@@ -68,6 +68,7 @@ internal sealed class ResourceApi(
             Proto.ResourceAction.Move => ResourceAction.Move,
             Proto.ResourceAction.Start => ResourceAction.Start,
             Proto.ResourceAction.Stop => ResourceAction.Stop,
+            Proto.ResourceAction.StopUnmanaged => ResourceAction.StopUnmanaged,
             Proto.ResourceAction.Hold => ResourceAction.Hold,
             Proto.ResourceAction.Release => ResourceAction.Release,
             Proto.ResourceAction.Clear => ResourceAction.Clear,
@@ -229,11 +230,12 @@ internal sealed class ResourceApi(
 
         // The planner must not refuse a request on the basis of a state that may be out of date.
         if (!Current.State.IsPrimary) throw ResourceOperationSubmitter.CreateNotQuorateError();
-        var planner = new ResourceCommandPlanner(Current.State.Resources, quorumText.ReplaceNodeIdsWithNames);
+        var planner = new ResourceCommandPlanner(Current.State.Resources, quorumText.Format);
         if (action is ResourceAction.Stop or ResourceAction.Restart) StopCommandChecks.RequireUnpinned(named);
         switch (action)
         {
             case ResourceAction.Move: return planner.PlanMove(named[0], node);
+            case ResourceAction.StopUnmanaged: return planner.PlanUnmanagedStop(named, node, getQuorum()?.ProtocolVersion ?? 0);
             case ResourceAction.Restart: return planner.PlanRestart(named);
             default: return new ResourceCommandPlan([new(name, action, node)]);
         }

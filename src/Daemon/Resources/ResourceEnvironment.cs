@@ -19,11 +19,15 @@ internal static class ResourceEnvironment
         return command switch
         {
             KeeperCommand.Start start => start with { Settings = Complete(start.Name, start.Type, start.Settings) },
-            KeeperCommand.AddScanTarget target => target with { Settings = Complete(target.Name, target.Type, target.Settings) },
-            KeeperCommand.SetHold { Active: { } active } release =>
-                release with { Active = active with { Settings = Complete(active.Name, active.Type, active.Settings) } },
+            KeeperCommand.AddScanTarget target => CompleteTarget(target),
+            KeeperCommand.SetHold { Active: { } active } release => release with { Active = CompleteTarget(active) },
+            KeeperCommand.SetChecks change => change with { Configured = CompleteTarget(change.Configured) },
+            KeeperCommand.StopUnmanaged stop => stop with { Target = CompleteTarget(stop.Target) },
             _ => command,
         };
+
+        KeeperCommand.AddScanTarget CompleteTarget(KeeperCommand.AddScanTarget target) =>
+            target with { Settings = Complete(target.Name, target.Type, target.Settings) };
 
         string Complete(string name, string type, string settings) => SecretReferences.Resolve(
             ResourceDescriptor.Named(type)

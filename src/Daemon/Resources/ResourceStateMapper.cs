@@ -7,6 +7,7 @@ using Membership.Daemon.Views;
 using Membership.Failover;
 using Membership.KeeperContract;
 using Membership.Links;
+using Membership.Quorum;
 using Membership.Requests;
 using Proto = Membership.V1;
 
@@ -55,7 +56,7 @@ internal sealed class ResourceStateMapper(CurrentConfiguration configuration, Qu
             {
                 State = ResourceState.Unknown,
                 Wanted = null,
-                Reason = $"{SynchronizingReason}{(resource.Owner is { } before ? $"; last known on node {before}" : "")}",
+                Reason = $"{SynchronizingReason}{DescribeLastOwner(resource)}",
                 Code = ReasonCodes.Synchronizing,
             };
         // The end of the lease does not stop a copy that the cluster did not start.
@@ -72,11 +73,13 @@ internal sealed class ResourceStateMapper(CurrentConfiguration configuration, Qu
             {
                 State = ResourceState.Unknown,
                 Wanted = null,
-                Reason = $"state unknown because this partition has no "
-                    + $"quorum{(resource.Owner is { } last ? $"; last known on node {last}" : "")}",
+                Reason = $"state unknown because this partition has no quorum{DescribeLastOwner(resource)}",
                 Code = ReasonCodes.NoQuorum,
             };
     }
+
+    private static NodeText DescribeLastOwner(ResourceStatus resource) =>
+        resource.Owner is { } owner ? $"; last known on node {owner}" : NodeText.Empty;
 
     private static ResourceStatus AddTimeLeft(ResourceSnapshot known, ResourceStatus resource) =>
         resource.Code == ReasonCodes.AwaitsGrace && known.State.GraceEnds.Values.Max(known.GetSecondsUntil) is { } grace
@@ -129,7 +132,7 @@ internal sealed class ResourceStateMapper(CurrentConfiguration configuration, Qu
             _ => throw new UnreachableException($"state {resource.State}"),
         },
         Owner = resource.Owner?.Value ?? 0u,
-        Reason = names.ReplaceNodeIdsWithNames(resource.Reason),
+        Reason = names.Format(resource.Reason),
         Hold = resource.StartNumber,
         Wanted = resource.Wanted?.Value ?? 0u,
         Stopped = resource.IsStopped,
@@ -142,7 +145,7 @@ internal sealed class ResourceStateMapper(CurrentConfiguration configuration, Qu
                 {
                     Node = failure.Key.Value,
                     Count = (uint)failure.Value.Count,
-                    Reason = QuorumProtoMapper.QuoteOutput(failure.Value.Reason),
+                    Reason = names.Format(failure.Value.Reason),
                 }),
         },
         NeedsOperator = resource.NeedsOperator,
@@ -151,7 +154,7 @@ internal sealed class ResourceStateMapper(CurrentConfiguration configuration, Qu
         CopyOf = resource.Spec.CopyOf ?? "",
         WithCopy = { resource.Spec.WithCopy },
         PrimaryRole = resource.Spec.IsPrimaryRole,
-        Copy = CopyStatusMapper.ToProto(resource, names.ReplaceNodeIdsWithNames),
+        Copy = CopyStatusMapper.ToProto(resource, names.Format),
         Balancer = BalancerStatusMapper.ToProto(resource),
         Code = resource.Code,
         LastStop = resource.LastStop is not { } stop ? null : new Proto.ResourceStop
@@ -159,7 +162,7 @@ internal sealed class ResourceStateMapper(CurrentConfiguration configuration, Qu
             Node = stop.Node.Value,
             Hold = stop.StartNumber,
             Code = stop.Code,
-            Reason = names.ReplaceNodeIdsWithNames(stop.Text),
+            Reason = names.Format(stop.Text),
             Origin = stop.Origin,
         },
         PinnedBy = resource.PinnedBy ?? "",
@@ -185,7 +188,7 @@ internal sealed class ResourceStateMapper(CurrentConfiguration configuration, Qu
         return new Proto.ExplainResourceResponse
         {
             Resource = ToProto(visible),
-            Decision = names.ReplaceNodeIdsWithNames(visible.Reason),
+            Decision = names.Format(visible.Reason),
             DecisionCode = visible.Code,
             Nodes =
             {
@@ -194,7 +197,7 @@ internal sealed class ResourceStateMapper(CurrentConfiguration configuration, Qu
                     .OrderByDescending(choice => choice.Chosen)
                     .ThenByDescending(choice => choice.Possible),
             },
-            Changes = { named.SelectMany(each => ListPossibleChanges(known, each)).Distinct().Select(names.ReplaceNodeIdsWithNames) },
+            Changes = { named.SelectMany(each => ListPossibleChanges(known, each)).Distinct().Select(names.Format) },
         };
     }
 
@@ -251,24 +254,24 @@ internal sealed class ResourceStateMapper(CurrentConfiguration configuration, Qu
         var isChosen = resource.Wanted == node.Id;
         var (reason, code) = isChosen ? (resource.Reason, resource.Code)
             : resource.Spec.CopyOf is not null && !resource.Spec.MayRunOn(node.Id)
-                ? ($"node {node.Id} is not the node of this copy", ReasonCodes.NotAllowed)
-            : state.LeftCleanly.Contains(node.Id) ? ($"node {node.Id} was stopped cleanly and is not a member", ReasonCodes.Absent)
-            : !IsPresent(node.Id) ? ($"node {node.Id} is not a member", ReasonCodes.Absent)
+                ? ($"node {node.Name} is not the node of this copy", ReasonCodes.NotAllowed)
+            : state.LeftCleanly.Contains(node.Id) ? ($"node {node.Name} was stopped cleanly and is not a member", ReasonCodes.Absent)
+            : !IsPresent(node.Id) ? ($"node {node.Name} is not a member", ReasonCodes.Absent)
             : obstacle is { } found ? (found.Reason, found.Code)
             : resource.Spec.CopyOf is not null ? (resource.Reason, resource.Code)
-            : ($"node {node.Id} is eligible", ReasonCodes.Eligible);
+            : ($"node {node.Name} is eligible", ReasonCodes.Eligible);
         return new Proto.NodeChoice
         {
             Node = node.Id.Value,
             Name = node.Name,
             Chosen = isChosen,
             Possible = isChosen || (IsPresent(node.Id) && obstacle is null && code != ReasonCodes.NotAllowed),
-            Reason = names.ReplaceNodeIdsWithNames(reason),
+            Reason = names.Format(reason),
             Code = code,
         };
     }
 
-    private IEnumerable<string> ListPossibleChanges(ResourceSnapshot known, ResourceStatus resource)
+    private IEnumerable<NodeText> ListPossibleChanges(ResourceSnapshot known, ResourceStatus resource)
     {
         var (state, name) = (known.State, resource.Spec.Name);
         if (resource.IsStopped) yield return $"`mbr resource start {name}` starts it again";

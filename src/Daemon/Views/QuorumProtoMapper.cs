@@ -2,6 +2,7 @@ using System.Diagnostics;
 using Membership.Configuration;
 using Membership.Daemon.Configuration;
 using Membership.KeeperContract;
+using Membership.Links;
 using Membership.Quorum;
 using Proto = Membership.V1;
 
@@ -71,18 +72,12 @@ internal sealed class QuorumProtoMapper(
             : $"{reason}. Start the missing nodes. Only if you are certain that they are down, run: mbr quorum cancel-wait-for-all";
     }
 
-    /// <summary>Formats a message of the quorum core with node names, as one bounded line.</summary>
-    public string Format(NodeText message) => SingleLineText.Sanitize(message.Format(configuration.NameOf), TextLengthMax);
+    /// <summary>Formats a message with node names, as one bounded line, because it may quote program output from any node.</summary>
+    public string Format(NodeText message) => Format(message, configuration.NameOf);
 
-    /// <summary>
-    /// Replaces node ids with names in a sentence of the resource table. Also reduces it to one bounded line, because it may quote program
-    /// output from any node.
-    /// </summary>
-    public string ReplaceNodeIdsWithNames(string text) =>
-        SingleLineText.Sanitize(ReplicatedText.ReplaceNodeIdsWithNames(text, configuration.NameOf), TextLengthMax);
-
-    /// <summary>Reduces a keeper's report to one bounded line. A "node 1" in a program's output is not a node of the cluster.</summary>
-    public static string QuoteOutput(string text) => SingleLineText.Sanitize(text, TextLengthMax);
+    /// <inheritdoc cref="Format(NodeText)"/>
+    public static string Format(NodeText message, Func<NodeId, string?> nameOf) =>
+        SingleLineText.Sanitize(message.Format(nameOf), TextLengthMax);
 
     /// <summary>
     /// The maximum length of a message in characters. It is large because a reason can list every node with that node's own error text.

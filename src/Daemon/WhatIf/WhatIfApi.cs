@@ -162,9 +162,10 @@ internal sealed class WhatIfApi(DaemonContext node, ResourceOutputRouter feed) :
                 FencingWait.Estimate(
                     fencing, node.CurrentConfiguration.Value, hasPower: !scenario.NodesWithoutPower.Contains(fencing.Node))).ToList();
         response.Notes.Add(fenced.Select(static wait => wait.Note));
-        response.Notes.Add(DescribeRefusedMoves(after, scenario).Select(node.QuorumFormatter.ReplaceNodeIdsWithNames));
+        response.Notes.Add(DescribeRefusedMoves(after, scenario).Select(node.QuorumFormatter.Format));
+        response.Notes.Add(FailedStopRisk.Describe(known.State, after, members).Select(node.QuorumFormatter.Format));
         var kept = DescribeRefusedStops(known.State, after).Concat(change?.ListNotes(now.ProtocolVersion) ?? []);
-        response.ResourceNotes.Add(kept.Select(node.QuorumFormatter.ReplaceNodeIdsWithNames));
+        response.ResourceNotes.Add(kept.Select(node.QuorumFormatter.Format));
         response.Notes.Add(response.ResourceNotes);
         response.Changes.Add(ListPlacementChanges(known.State, after, scenario, fenced, pauses.Paused, change));
         return response;
@@ -189,22 +190,22 @@ internal sealed class WhatIfApi(DaemonContext node, ResourceOutputRouter feed) :
         change?.FindRefusal() is { } reason ? $"The new configuration would be refused, because it {reason}" : null;
 
     /// <summary>Describes the resources that the scenario would stop, were it not for the stop rule.</summary>
-    private static IEnumerable<string> DescribeRefusedStops(FailoverState before, FailoverState after) =>
+    private static IEnumerable<NodeText> DescribeRefusedStops(FailoverState before, FailoverState after) =>
         from resource in after.Resources
         where IsRefused(after, resource) && !before.Resources.Any(each => each.Spec.Name == resource.Spec.Name && IsRefused(before, each))
-        select $"{resource.Spec.Name} keeps running: {resource.Reason}.";
+        select (NodeText)$"{resource.Spec.Name} keeps running: {resource.Reason}.";
 
     private static bool IsRefused(FailoverState state, ResourceStatus resource) =>
         resource.Code == ReasonCodes.ChangeDeferred || state.IsStopRefusedForHold(resource);
 
-    private static IEnumerable<string> DescribeRefusedMoves(FailoverState after, WhatIfScenario scenario) =>
+    private static IEnumerable<NodeText> DescribeRefusedMoves(FailoverState after, WhatIfScenario scenario) =>
         from move in scenario.Operations.OfType<Operation.ResourceCommand>()
         where move.Action == ResourceAction.Move
         from resource in after.Resources
         where resource.Spec.Name == move.Name && resource.Owner != move.Node
         from obstacle in resource.Obstacles
         where obstacle.Node == move.Node
-        select $"{move.Name} cannot move to node {move.Node}: {obstacle.Reason}.";
+        select (NodeText)$"{move.Name} cannot move to node {move.Node}: {obstacle.Reason}.";
 
     private ILookup<NodeId, string> FindAddressesWithoutCarrier(FailoverState state, WhatIfScenario scenario)
     {
@@ -287,7 +288,7 @@ internal sealed class WhatIfApi(DaemonContext node, ResourceOutputRouter feed) :
                 Name = resource.Spec.Name,
                 From = from?.Value ?? 0,
                 To = resource.Owner?.Value ?? 0,
-                Reason = node.QuorumFormatter.ReplaceNodeIdsWithNames(restart?.Text ?? resource.Reason),
+                Reason = node.QuorumFormatter.Format(restart?.Text ?? resource.Reason),
                 SilentMs = (long)downtime.TotalMilliseconds,
                 SilentMaxMs = fencing.Select(static wait => (long)wait.Longest.TotalMilliseconds).DefaultIfEmpty().Max(),
                 NeedsOperator = resource.NeedsOperator,

@@ -114,7 +114,7 @@ public sealed class DecisionReplay
             if (recorded != replayed)
             {
                 return new DecisionDifference(index, step.At, _lastInput, name, recorded, replayed,
-                    _node.State.Resources.FirstOrDefault(resource => resource.Spec.Name == name)?.Reason ?? "");
+                    _node.State.Resources.FirstOrDefault(resource => resource.Spec.Name == name)?.Reason.ToString() ?? "");
             }
         }
 

@@ -36,9 +36,10 @@ internal sealed class InstanceStatusBuilder(
         IReadOnlyList<NodeId> duplicates = finding.Owner is { } owner ? [.. unmanaged.Where(node => node != owner)] : [];
         var mayRunOutside = entry.Holder is not null && activity.Traits.ServesBothPartitions && Nodes.IsParted && !Nodes.IsClear;
         var reason = finding.Reason.Text;
-        if (mayRunOutside) reason += "; an unreachable node may run it too, as split: serve-both allows";
+        if (mayRunOutside) reason = $"{reason}; an unreachable node may run it too, as split: serve-both allows";
         if (duplicates.Count > 0)
-            reason += $"; an unmanaged copy also runs on {WaitSentences.ListNodes(duplicates)}: stop it and disable its start at boot";
+            reason = $"{reason}; an unmanaged copy also runs on {WaitSentences.ListNodes(duplicates)}: "
+                + $"stop it and disable its start at boot";
 
         var restarting = record.IsStopped || activity.IsRemoved ? null : ActivitySummary.FindRestartingNode(Nodes, activity);
         return new ResourceStatus(
@@ -73,7 +74,7 @@ internal sealed class InstanceStatusBuilder(
         var node = grant.Node;
         if (Nodes.Members.TryGetValue(node, out var keeper) && keeper == KeeperState.None && !leavingKeepers.Contains(node))
         {
-            var silent = $"the keeper of node {node} does not answer; the resource cannot be checked, stopped or moved until it does";
+            NodeText silent = $"the keeper of node {node} does not answer; the resource cannot be checked, stopped or moved until it does";
             return new Finding(ResourceState.Unknown, node, new(ReasonCodes.KeeperSilent, silent), NeedsOperator: true);
         }
 
@@ -115,15 +116,16 @@ internal sealed class InstanceStatusBuilder(
         var finding = Describe(grant.Node, trouble);
         if (grant.IsStopping)
         {
-            var outcome = fencing.JustifiesFencing(entry.Activity, grant) ? $"; node {grant.Node} is about to be fenced for that" : "";
-            var reason = finding.Reason with { Text = finding.Reason.Text + outcome };
+            var reason = fencing.JustifiesFencing(entry.Activity, grant)
+                ? finding.Reason with { Text = $"{finding.Reason.Text}; node {grant.Node} is about to be fenced for that" }
+                : finding.Reason;
             return finding with { State = ResourceState.Stopping, Owner = grant.Node, Reason = reason };
         }
 
         if (!entry.AwaitsStopAfterFailure) return finding;
         if (_stops.Pins.GetValueOrDefault(entry) is not { } held)
             return finding with { AwaitedInstance = _stops.FindAwaitedDependent(entry)?.Name };
-        var pinned = $"{finding.Reason.Text}; {StopSentences.DescribePin(grant.Node, held.Name).Text}";
+        NodeText pinned = $"{finding.Reason.Text}; {StopSentences.DescribePin(grant.Node, held.Name).Text}";
         return finding with { Reason = finding.Reason with { Text = pinned }, NeedsOperator = true };
     }
 
@@ -155,7 +157,7 @@ internal sealed class InstanceStatusBuilder(
         var placed = PlacementSentences.Describe(entry.Instance, wish);
         if (wish.HasFailed)
         {
-            var text = $"{placed.Text}; it is retried after pauses that grow up to a minute";
+            NodeText text = $"{placed.Text}; it is retried after pauses that grow up to a minute";
             return new Finding(ResourceState.Failed, null, placed with { Text = text }, NeedsOperator: true);
         }
 
@@ -256,7 +258,7 @@ internal sealed class InstanceStatusBuilder(
     }
 
     /// <summary>Describes an instance as running on the first member on which a probe has found it. Null if there is none.</summary>
-    private Finding? FindUnmanagedCopy(InstanceActivity activity, string intent) =>
+    private Finding? FindUnmanagedCopy(InstanceActivity activity, NodeText intent) =>
         activity.GetNodesInDoubt(DoubtCause.Unmanaged).Where(Nodes.IsAnswering).ToList() is [var node, ..]
             ? new Finding(ResourceState.Running, node, new(ReasonCodes.Unmanaged, $"{intent}; it runs unmanaged on node {node}"))
             : null;

@@ -1,10 +1,11 @@
 using System.Diagnostics;
 using Membership.Failover.Placement;
+using Membership.Quorum;
 
 namespace Membership.Failover.Explanation;
 
-/// <summary>A sentence for people, with its stable code. Nodes appear as <c>node 3</c>; the daemon puts in their names.</summary>
-internal readonly record struct CodedSentence(string Code, string Text);
+/// <summary>A sentence for people, with its stable code.</summary>
+internal readonly record struct CodedSentence(string Code, NodeText Text);
 
 /// <summary>Turns placement decisions into sentences.</summary>
 internal static class PlacementSentences
@@ -31,7 +32,7 @@ internal static class PlacementSentences
             PlacementCause.Stopped => new(ReasonCodes.StoppedByOperator, "an operator stopped it"),
             PlacementCause.NodeUnavailable => new(
                 ReasonCodes.NodeUnavailable,
-                wish.Obstacles is [var obstacle] ? Describe(obstacle) : $"node {instance.Spec.Only[0]} is not a member"),
+                wish.Obstacles is [var obstacle] ? Describe(obstacle) : (NodeText)$"node {instance.Spec.Only[0]} is not a member"),
             PlacementCause.NoEligibleNode when instance.Clone is not null => new(ReasonCodes.NoEligibleNode, Describe(wish.Obstacles[0])),
             PlacementCause.NoEligibleNode => new(ReasonCodes.NoEligibleNode, $"no node can run it: {DescribeAll(wish.Obstacles)}"),
             PlacementCause.LeaderNotPlaced => new(ReasonCodes.LeaderNotPlaced, $"it runs with {leader}, which is not placed on any node"),
@@ -41,12 +42,12 @@ internal static class PlacementSentences
         };
     }
 
-    public static string Describe(in Obstacle obstacle)
+    public static NodeText Describe(in Obstacle obstacle)
     {
-        var (node, resource) = (obstacle.Node, obstacle.Resource);
+        var (node, resource, detail) = (obstacle.Node, obstacle.Resource, obstacle.Detail as string);
         return obstacle.Kind switch
         {
-            ObstacleKind.NotAmongItsNodes when obstacle.Detail is { } attributes =>
+            ObstacleKind.NotAmongItsNodes when detail is { } attributes =>
                 $"node {node} does not have the attributes that {resource} requires ({attributes})",
             ObstacleKind.NotAmongItsNodes => $"node {node} is not in the only: list of {resource}",
             ObstacleKind.Standby => $"node {node} is in standby",
@@ -55,24 +56,24 @@ internal static class PlacementSentences
             ObstacleKind.KeeperStarts => $"the keeper of node {node} has not answered yet",
             ObstacleKind.Failed when obstacle.Detail is ResourceFailure failure =>
                 $"{resource} failed {failure.Count} {(failure.Count == 1 ? "time" : "times")} on node {node} ({failure.Reason})",
-            ObstacleKind.Apart => $"{obstacle.Detail} is on node {node}, and {resource} has to be apart from it",
+            ObstacleKind.Apart => $"{detail} is on node {node}, and {resource} has to be apart from it",
             ObstacleKind.WorseConnected =>
                 $"more probes fail on node {node} ({obstacle.FailedProbes}) than elsewhere ({obstacle.FewestFailedProbes})",
             ObstacleKind.NotReady when obstacle.Detail is NotReadyCause cause =>
                 $"{resource} is not ready on node {node}: {new NotReadyNode(node, cause).Reason}",
-            ObstacleKind.NoCopy => $"{resource} needs a copy of {obstacle.Detail}, and none runs on node {node}",
-            ObstacleKind.NoReadableSecondary => $"node {node} has no secondary of {obstacle.Detail} that replicates without a problem",
-            ObstacleKind.HeldElsewhere => $"{obstacle.Detail} is on hold on another node than node {node}, and runs with {resource}",
+            ObstacleKind.NoCopy => $"{resource} needs a copy of {detail}, and none runs on node {node}",
+            ObstacleKind.NoReadableSecondary => $"node {node} has no secondary of {detail} that replicates without a problem",
+            ObstacleKind.HeldElsewhere => $"{detail} is on hold on another node than node {node}, and runs with {resource}",
             ObstacleKind.NoCapacity when obstacle.Detail is CapacityShortage shortage =>
                 $"{(resource.Length > 0 ? resource : "its group")} needs {shortage.Needed} of {shortage.Name}, but node {node} has "
-                + (shortage.Total == 0 ? "none" : $"{shortage.Free} of {shortage.Total} free"),
-            ObstacleKind.Unhealthy => $"node {node} is unhealthy: its attribute {obstacle.Detail} is red",
+                + $"{(shortage.Total == 0 ? "none" : $"{shortage.Free} of {shortage.Total} free")}",
+            ObstacleKind.Unhealthy => $"node {node} is unhealthy: its attribute {detail} is red",
             ObstacleKind.Going => $"node {node} is about to be fenced",
             ObstacleKind.NotPromotable when obstacle.Detail is PromotionRefusal refusal => ReplicaSentences.Describe(node, refusal),
             _ => throw new UnreachableException($"obstacle kind {obstacle.Kind}"),
         };
     }
 
-    private static string DescribeAll(IReadOnlyList<Obstacle> obstacles) =>
-        obstacles.Count == 0 ? "the view has no members" : string.Join("; ", obstacles.Select(static obstacle => Describe(obstacle)));
+    private static NodeText DescribeAll(IReadOnlyList<Obstacle> obstacles) =>
+        obstacles.Count == 0 ? "the view has no members" : NodeText.Join("; ", obstacles.Select(static obstacle => Describe(obstacle)));
 }

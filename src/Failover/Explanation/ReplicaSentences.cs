@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using Membership.Links;
+using Membership.Quorum;
 
 namespace Membership.Failover.Explanation;
 
@@ -23,9 +24,9 @@ internal static class ReplicaSentences
         _ => throw new UnreachableException($"promotion obstacle {cause}"),
     };
 
-    public static string Describe(NodeId node, PromotionRefusal refusal) => refusal.Cause switch
+    public static NodeText Describe(NodeId node, PromotionRefusal refusal) => refusal.Cause switch
     {
-        PromotionObstacle.NoRecord => $"the copy on node {node} has not been promoted yet",
+        PromotionObstacle.NoRecord => (NodeText)$"the copy on node {node} has not been promoted yet",
         PromotionObstacle.BranchPending => $"the copy on node {node} waits for an operator's promotion to complete",
         PromotionObstacle.NotInSync => $"the copy on node {node} is not in sync",
         PromotionObstacle.NotReported => $"the copy on node {node} is not running",
@@ -68,7 +69,7 @@ internal static class ReplicaSentences
         var causes = record.InSync.Select(copy => present.Exists(each => each.Node == copy.Node) && set.FindObstacle(copy.Node) is { } cause
             ? Describe(copy.Node, new PromotionRefusal(cause, []))
             : $"the in-sync copy is on node {copy.Node}, which is absent");
-        return (new(ReasonCodes.NotInSync, $"no in-sync copy is available: {string.Join("; ", causes)}; {force}"), true);
+        return (new(ReasonCodes.NotInSync, $"no in-sync copy is available: {NodeText.Join("; ", causes)}; {force}"), true);
     }
 
     /// <summary>Explains why the primary acknowledges no writes.</summary>
@@ -78,7 +79,8 @@ internal static class ReplicaSentences
         var cause = inSync < set.Replication.MinInSync ? $"min_in_sync is {set.Replication.MinInSync}, and only the primary is in sync"
             : set is { IsCurrent: true, CanStoreRecord: true, CommitWait: { } wait } ? wait
             : set.IsCurrent ? "the in-sync set cannot be changed until the absent nodes return or, in two-node mode, are confirmed down"
-            : $"{WaitSentences.ListNodes(set.Unheard)} may have a newer in-sync record, and is absent or has lost its state directory";
+            : (NodeText)($"{WaitSentences.ListNodes(set.Unheard)} may have a newer in-sync record, "
+                + $"and is absent or has lost its state directory");
         return new(ReasonCodes.WritesBlocked, $"writes are blocked: {cause}");
     }
 
@@ -91,11 +93,11 @@ internal static class ReplicaSentences
             RoleAction.Start => "start",
             _ => "promotion",
         };
-        var subject = $"the {action} on node {transition.Step.Node}";
+        NodeText subject = $"the {action} on node {transition.Step.Node}";
         return new(
             ReasonCodes.AwaitsTransition,
             transition.Phase == TransitionPhase.Acting
-                ? $"it waits for {subject}"
+                ? (NodeText)$"it waits for {subject}"
                 : $"it waits until the agent on {WaitSentences.ListNodes(transition.Awaited)} has been notified of {subject}");
     }
 }

@@ -97,7 +97,7 @@ internal sealed class StatusBuilder(InstanceCatalog catalog, FencingPolicy fenci
             IsPowerOnPending = record.IsPowerOnPending && !Nodes.IsMember(node),
             IsBooting = record.IsBooting,
             RecentAttempts = [.. record.RecentAttempts],
-            Outcome = outcome == FenceOutcome.TimedOut ? $"node {executor} did not report the result in time" : record.Outcome,
+            Outcome = outcome == FenceOutcome.TimedOut ? (NodeText)$"node {executor} did not report the result in time" : record.Outcome,
             OutcomeCode = outcome switch
             {
                 FenceOutcome.Off => "off",

@@ -1,6 +1,7 @@
 using Membership.Failover.Activity;
 using Membership.Failover.Lifecycle;
 using Membership.Links;
+using Membership.Quorum;
 
 namespace Membership.Failover.Explanation;
 
@@ -24,7 +25,9 @@ internal readonly struct StopSentences(InstanceCatalog catalog, StopRule stops, 
     {
         var verdict = stops.Judge(entry);
         if (verdict is { IsAllowed: true } || entry.Activity.IsHeld) return null;
-        var change = entry.Wish.DeferredTarget is { } target ? $"the move to node {target}" : Name(verdict?.Reason, entry.Wish.Target);
+        var change = entry.Wish.DeferredTarget is { } target
+            ? Name(StopReason.OperatorMove, target)
+            : Name(verdict?.Reason, entry.Wish.Target);
         if (FindBlockedStart(entry) is var (other, refusal))
         {
             var cause = other.Activity.IsHeld ? "it is on hold" : waits.Describe(other.Activity, refusal, "it goes ahead").Text;
@@ -44,11 +47,11 @@ internal readonly struct StopSentences(InstanceCatalog catalog, StopRule stops, 
         ? StartOutlook.FindBlockedStart(catalog, stops.Pins, entry, target)
         : stops.Judge(entry)?.BlockedStart;
 
-    private static string Name(StopReason? reason, NodeId? target) => reason switch
+    private static NodeText Name(StopReason? reason, NodeId? target) => reason switch
     {
         StopReason.NewSettings => "the restart with its new settings",
         StopReason.Removed => "its removal",
-        StopReason.OperatorMove or StopReason.Failback => $"the move to node {target}",
+        StopReason.OperatorMove or StopReason.Failback => (NodeText)$"the move to node {target}",
         _ => "the restart",
     };
 }

@@ -4,6 +4,7 @@ using Membership.Failover.Fencing;
 using Membership.Failover.Lifecycle;
 using Membership.Failover.Placement;
 using Membership.Links;
+using Membership.Quorum;
 
 namespace Membership.Failover.Explanation;
 
@@ -59,7 +60,7 @@ internal sealed class WaitSentences(NodeEvidence nodes, FencingPolicy fencing, I
             DoubtCause.LostGrant when nodes.IsMember(node) => new(
                 ReasonCodes.LostGrant,
                 $"it was on node {node}, whose keeper does not answer, so it may still be active there; {then} when that keeper answers, "
-                + "or when that node is powered off and an operator confirms that it is down"),
+                + $"or when that node is powered off and an operator confirms that it is down"),
             DoubtCause.LostGrant =>
                 new(ReasonCodes.LostGrant, $"it was on node {node}, which is absent and may still run it; {DescribeWaysOut(node, then)}"),
             DoubtCause.Unmanaged when nodes.IsMember(node) => new(
@@ -80,10 +81,11 @@ internal sealed class WaitSentences(NodeEvidence nodes, FencingPolicy fencing, I
 
     public static CodedSentence DescribeDiskWait(IReadOnlyList<NodeId> disks) => new(
         ReasonCodes.AwaitsDisks,
-        $"it starts when node {string.Join(" or node ", disks)} has written its placement to disk; "
-        + "if that disk hangs, stop the daemon there");
+        $"it starts when {ListNodes(disks, "or")} has written its placement to disk; "
+        + $"if that disk hangs, stop the daemon there");
 
-    public static string ListNodes(IReadOnlyList<NodeId> list) => $"node {string.Join(" and node ", list)}";
+    public static NodeText ListNodes(IReadOnlyList<NodeId> list, string conjunction = "and") =>
+        NodeText.Join($" {conjunction} ", list.Select(static NodeText (node) => $"node {node}"));
 
     /// <summary>Describes why the safety rule refuses a grant, and how that ends.</summary>
     public CodedSentence Describe(InstanceActivity instance, in Refusal refusal, string then) => refusal switch
@@ -108,7 +110,7 @@ internal sealed class WaitSentences(NodeEvidence nodes, FencingPolicy fencing, I
     private static string DescribeReplaced(InstanceActivity other) =>
         other.IsRemoved ? $"the removed resource {other.Name}" : $"the earlier form of {other.Name}";
 
-    private string DescribeRemains(InstanceActivity removed, string successor) => removed.CurrentGrant is { } grant
+    private NodeText DescribeRemains(InstanceActivity removed, string successor) => removed.CurrentGrant is { } grant
         ? $"it has not stopped on node {grant.Node} yet"
         : Describe(removed, removed.Doubts[0], $"{successor} starts").Text;
 
@@ -123,20 +125,21 @@ internal sealed class WaitSentences(NodeEvidence nodes, FencingPolicy fencing, I
         var text = !nodes.IsMember(node) ? $"node {node} is absent and has not been probed for it; {DescribeWaysOut(node, then)}; {skip}"
             : IsProbeFailing(name, node) ? $"the probe on node {node} cannot tell whether it is active there; repair that probe, or, {skip}"
             : nodes.IsAnswering(node) ? $"waiting for the probe on node {node}; repair that probe if it hangs, or, {skip}"
-            : $"node {node} has not been probed for it, because its keeper does not answer; {then} when that keeper answers; {skip}";
+            : (NodeText)($"node {node} has not been probed for it, because its keeper does not answer; "
+                + $"{then} when that keeper answers; {skip}");
         return new CodedSentence(ReasonCodes.NotProbed, text);
     }
 
-    private string DescribeWaysOut(NodeId node, string then) => GetOutlook(node) switch
+    private NodeText DescribeWaysOut(NodeId node, string then) => GetOutlook(node) switch
     {
         { IsEnough: true } outlook => $"{Describe(outlook)}, and {then} when that node is known to be off",
         { } outlook => $"{then} when that node is back, or when an operator confirms that it is down; {Describe(outlook)}",
-        null => $"{then} when that node is back, or when an operator confirms that it is down",
+        null => (NodeText)$"{then} when that node is back, or when an operator confirms that it is down",
     };
 
-    private static string Describe(FencingOutlook outlook) => outlook.Kind switch
+    private static NodeText Describe(FencingOutlook outlook) => outlook.Kind switch
     {
-        FencingOutlookKind.InProgress => $"node {outlook.Member} is fencing that node",
+        FencingOutlookKind.InProgress => (NodeText)$"node {outlook.Member} is fencing that node",
         FencingOutlookKind.Watchdog => $"its watchdog resets that node within {outlook.WatchdogWait.TotalSeconds:F0} s of lease expiry",
         FencingOutlookKind.Grace => "that node may still return within the grace",
         FencingOutlookKind.WillFence => $"node {outlook.Member} will fence that node unless it returns",

@@ -24,7 +24,10 @@ internal enum EdgeKind
 internal readonly record struct Edge(InstanceEntry Other, EdgeKind Kind);
 
 /// <summary>The one graph of what stands on what. Stops, holds, the grace and fencing all read it. It has no cycles.</summary>
-/// <remarks>The edges of configured instances follow the active file. A replaced instance keeps its edges until it has stopped.</remarks>
+/// <remarks>
+/// The edges of configured instances follow the active file. A replaced instance keeps its edges until it has stopped, and one on hold
+/// until its release.
+/// </remarks>
 internal readonly struct DependencyGraph(InstanceCatalog catalog)
 {
     /// <summary>Returns the instances on which an instance stands directly if it runs on the node.</summary>
@@ -113,17 +116,21 @@ internal readonly struct DependencyGraph(InstanceCatalog catalog)
         {
             foreach (var support in entry.Record.FormerSupports.Select(catalog.Find).OfType<InstanceEntry>())
             {
-                if (Reaches(support.Instance, entry.Instance, [])) continue;
+                if (Reaches(support.Instance, entry.Instance, includesFormer: true, [])) continue;
                 entry.Instance.FormerSupports.Add(support.Instance);
                 support.Instance.FormerDependents.Add(entry.Instance);
             }
         }
     }
 
-    private static bool Reaches(Instance from, Instance to, HashSet<Instance> seen) =>
+    /// <summary>Returns true if the active file puts one instance on top of another, directly or through others.</summary>
+    public static bool IsConfiguredOn(InstanceEntry entry, InstanceEntry support) =>
+        Reaches(entry.Instance, support.Instance, includesFormer: false, []);
+
+    private static bool Reaches(Instance from, Instance to, bool includesFormer, HashSet<Instance> seen) =>
         from == to || (seen.Add(from) && from.RequiredClones.Concat(from.CloneDependencies).SelectMany(static clone => clone.Copies)
-            .Concat(from.Dependencies).Concat(from.FormerSupports).Append(from.Leader).OfType<Instance>()
-            .Any(next => Reaches(next, to, seen)));
+            .Concat(from.Dependencies).Concat(includesFormer ? from.FormerSupports : []).Append(from.Leader).OfType<Instance>()
+            .Any(next => Reaches(next, to, includesFormer, seen)));
 
     /// <summary>A path leads through any required instance, and through others only where they may be running.</summary>
     private static List<InstanceEntry> Collect(
@@ -143,8 +150,9 @@ internal readonly struct DependencyGraph(InstanceCatalog catalog)
         return found;
     }
 
-    private static bool IsStillUsed(InstanceEntry dependent, InstanceEntry support) =>
-        dependent.Record.FormerSupports.Count > 0 && (dependent.Activity.IsRemoved || support.Activity.IsReplaced);
+    private bool IsStillUsed(InstanceEntry dependent, InstanceEntry support) =>
+        dependent.Record.FormerSupports.Contains(support.Name)
+        && (dependent.Activity.IsRemoved || support.Activity.IsReplaced || (dependent.Activity.IsHeld && catalog.KeepsIntent));
 
     private static EdgeKind GetOrderKind(Instance later, Instance earlier) =>
         earlier is { Clone: null, Spec.Capabilities.AwaitsStopAfterFailure: true } && later.FindHead() == earlier.FindHead()

@@ -77,6 +77,9 @@ internal sealed class InstanceCatalog(ActivityTable activity)
     /// <inheritdoc cref="ProtocolFeatures.Observations"/>
     public bool UsesObservations => activity.ProtocolVersion >= ProtocolFeatures.Observations;
 
+    /// <inheritdoc cref="ProtocolFeatures.LastingIntent"/>
+    public bool KeepsIntent => activity.ProtocolVersion >= ProtocolFeatures.LastingIntent;
+
     public InstanceEntry this[Instance instance] => _entries[instance.Index];
 
     /// <summary>Translates a resource's configuration into what the Activity part needs to know.</summary>
@@ -106,7 +109,7 @@ internal sealed class InstanceCatalog(ActivityTable activity)
         foreach (var spec in resources)
         {
             var before = Find(spec.Name);
-            var isRedefined = before is not null && (before.Spec.Type != spec.Type || before.Spec.Settings != spec.Settings);
+            var isRedefined = before is not null && IsRedefined(before, spec);
             if (isRedefined && before is { Holder: null }) InstanceEvents.OnResetFailures(this, before);
             var defined = activity.Define(spec.Name, GetTraits(spec), isRedefined);
             if (before is null && IsCloneHeld(spec.CopyOf)) ProbeEvidence.SetHeld(activity, defined, isHeld: true);
@@ -141,6 +144,12 @@ internal sealed class InstanceCatalog(ActivityTable activity)
         _indexes = instances.ToDictionary(static instance => instance.Name, static instance => instance.Index);
         DependencyGraph.LinkFormerSupports(this);
     }
+
+    /// <summary>A keeper takes over new checks and timeouts for what it runs, so those alone outdate no grant.</summary>
+    private bool IsRedefined(InstanceEntry before, ResourceSpec spec) =>
+        (before.Spec.Type, before.Spec.Settings) != (spec.Type, spec.Settings)
+        && (activity.ProtocolVersion < ProtocolFeatures.LiveAdministration || before.Activity is not { MayBeGranted: true, Earlier: null }
+            || before.Spec.GetServiceKey() != spec.GetServiceKey());
 
     /// <summary>A stopped clone stays stopped on a node that is added, and so does a resource that gains or loses its copies.</summary>
     private bool IsStoppedEverywhere(string name) =>

@@ -28,7 +28,7 @@ internal static class InstanceEvents
                 ClaimEvidence.ForgetResolved(entry.Activity);
                 break;
             case ResourceAction.Clear: record.Failures.Remove(command.Node); break;
-            default: break;   // an action of a later release, or a restart of an instance that is not running
+            default: break;   // an action that does not concern the table, or a restart of an instance that is not running
         }
     }
 
@@ -75,7 +75,8 @@ internal static class InstanceEvents
         record.RenamedFrom = null;   // The keeper could not take the service over, so that is stopped and started.
         if (!ended.HasFailed || ended.LeaseEnded || wasSuperseded || wasStoppedByHand) return;
         var count = record.Failures.TryGetValue(node, out var before) ? before.Count : 0;
-        record.Failures[node] = new ResourceFailure(catalog.Activity.Nodes.Keepers[node].Incarnation, count + 1, ended.Reason);
+        record.Failures[node] =
+            new ResourceFailure(catalog.Activity.Nodes.Keepers[node].Incarnation, count + 1, ended.Reason, ended.Failure);
         record.Restart = entry.HasFailedOn(node) || record.IsStopped ? null : (node, ended.StartNumber);
 
         // An earlier move does not ask for the promotion of a copy that has failed since.
@@ -102,12 +103,14 @@ internal static class InstanceEvents
         else OnResetFailures(catalog, entry);
     }
 
-    /// <summary>Forgets troubles, moves to nodes that are gone, and failures under daemons that have since restarted.</summary>
-    public static void OnViewBegan(NodeEvidence nodes, InstanceEntry entry)
+    /// <summary>Forgets troubles, moves to absent nodes that had no grant, and failures under daemons that have since restarted.</summary>
+    public static void OnViewBegan(InstanceCatalog catalog, InstanceEntry entry)
     {
-        var record = entry.Record;
+        var (nodes, record) = (catalog.Activity.Nodes, entry.Record);
         record.Trouble = null;
-        if (record.MovedTo is { } moved && !nodes.IsMember(moved) && !nodes.IsRestarting(moved)) record.MovedTo = null;
+        if (record.MovedTo is { } moved && !nodes.IsMember(moved) && !nodes.IsRestarting(moved)
+            && !(catalog.KeepsIntent && entry.Activity.HasDoubt(moved, DoubtCause.LostGrant)))
+            record.MovedTo = null;
         foreach (var (node, failure) in record.Failures.ToArray())
         {
             if (nodes.IsMember(node) && nodes.Keepers[node].Incarnation != failure.Incarnation) record.Failures.Remove(node);
@@ -132,6 +135,9 @@ internal static class InstanceEvents
     {
         ProbeEvidence.SetHeld(catalog.Activity, entry.Activity, isHeld);
         entry.Activity.IsForgotten &= isHeld;
+        if (!isHeld && catalog.KeepsIntent && !entry.Activity.IsRemoved)
+            entry.Record.FormerSupports =
+                [.. entry.Record.FormerSupports.Where(name => catalog.Find(name) is { Activity.IsReplaced: true })];
         foreach (var former in catalog.Entries.Where(static each => each.Activity is { IsRemoved: true, IsForgotten: false }))
         {
             if (former.Spec.IsRenamedAs(entry.Spec)) ProbeEvidence.SetHeld(catalog.Activity, former.Activity, isHeld);

@@ -11,11 +11,12 @@ internal sealed class InstanceRecord
     private const int StoppedFlag = 1;
     private const int ServersFlag = 2;
     private const int StopRuleFlag = 4;
+    private const int FailureKindsFlag = 8;
 
     /// <summary>An operator has stopped the instance.</summary>
     public bool IsStopped { get; set; }
 
-    /// <summary>The node to which an operator has moved the instance. Forgotten when that node leaves or cannot run it.</summary>
+    /// <summary>The node to which an operator has moved the instance. Forgotten at a failover, or when that node cannot run it.</summary>
     public NodeId? MovedTo { get; set; }
 
     /// <summary>The grant to restart on its node, because it has failed or an operator has asked. Forgotten at the next start.</summary>
@@ -81,7 +82,9 @@ internal sealed class InstanceRecord
         var abandoned = isDurable ? 0 : AbandonedNumber;
         var hasMore = lastStop is not null || FormerSupports.Count > 0 || RenamedFrom is not null || IsUnproven || abandoned != 0
             || FencedFor is not null;
-        writer.WriteByte((byte)((IsStopped ? StoppedFlag : 0) | (hasServers ? ServersFlag : 0) | (hasMore ? StopRuleFlag : 0)));
+        var hasKinds = !isDurable && Failures.Values.Any(static failure => failure.Kind is not null);
+        writer.WriteByte((byte)((IsStopped ? StoppedFlag : 0) | (hasServers ? ServersFlag : 0) | (hasMore ? StopRuleFlag : 0)
+            | (hasKinds ? FailureKindsFlag : 0)));
         if (hasMore) WriteStopRuleFields(writer, lastStop, abandoned);
         if (hasServers) Servers.Write(writer, isDurable);
         writer.WriteNodeId(MovedTo ?? default);
@@ -98,13 +101,14 @@ internal sealed class InstanceRecord
             writer.WriteUInt64(failure.Incarnation);
             writer.WriteUInt32((uint)failure.Count);
             writer.WriteString(failure.Reason);
+            if (hasKinds) writer.WriteByte((byte)failure.Kind.GetValueOrDefault());
         }
     }
 
     public static InstanceRecord Read(ref StateReader reader, bool isDurable)
     {
         var flags = reader.ReadByte();
-        if (flags > (StoppedFlag | ServersFlag | StopRuleFlag)) reader.MarkFailed();
+        if (flags > (StoppedFlag | ServersFlag | StopRuleFlag | FailureKindsFlag)) reader.MarkFailed();
         var record = new InstanceRecord { IsStopped = (flags & StoppedFlag) != 0 };
         if ((flags & StopRuleFlag) != 0) record.ReadStopRuleFields(ref reader);
         if ((flags & ServersFlag) != 0) record.Servers = ServerPool.Read(ref reader, isDurable);
@@ -115,7 +119,12 @@ internal sealed class InstanceRecord
         (record.PlacedBy, record.PlacedNumber) = ((PlacementCause)reader.ReadByte(), reader.ReadUInt64());
         if (record.PlacedBy > PlacementCause.DaemonRestarting) reader.MarkFailed();
         for (var left = reader.ReadCount(sizeof(ushort) + sizeof(ulong) + sizeof(uint) + sizeof(uint)); left > 0; left--)
-            record.Failures[reader.ReadNodeId()] = new ResourceFailure(reader.ReadUInt64(), (int)reader.ReadUInt32(), reader.ReadString());
+        {
+            record.Failures[reader.ReadNodeId()] = new ResourceFailure(
+                reader.ReadUInt64(), (int)reader.ReadUInt32(), reader.ReadString(),
+                (flags & FailureKindsFlag) != 0 && reader.ReadByte() is > 0 and var kind ? (RunFailureKind)kind : null);
+        }
+
         return record;
     }
 

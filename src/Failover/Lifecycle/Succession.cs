@@ -13,6 +13,7 @@ internal sealed class Succession
     private readonly Dictionary<string, (ResourceSpec Spec, bool IsRemoved)> _before;
     private readonly Dictionary<string, string[]> _supports;
     private readonly Dictionary<string, string> _pins;
+    private readonly ILookup<string, string> _usedOnHold;
     private readonly ILookup<string, NodeId> _doubted;
     private readonly ILookup<string, InstanceActivity> _rivalsOfNew;
     private readonly Dictionary<InstanceEntry, List<Instance>> _services = [];   // of each new group, by its head
@@ -22,6 +23,12 @@ internal sealed class Succession
         var graph = new DependencyGraph(_catalog = catalog);
         _before = catalog.Entries.ToDictionary(static entry => entry.Name, static entry => (entry.Spec, entry.Activity.IsRemoved));
         _pins = graph.FindPins().ToDictionary(static pin => pin.Key.Name, static pin => pin.Value.Name);
+        _usedOnHold = (
+            from held in catalog.Entries
+            where held.Activity.IsHeld && catalog.KeepsIntent
+            from node in ListNodes(held.Activity).Concat(held.Activity.GetNodesInDoubt(DoubtCause.Unmanaged))
+            from support in graph.CollectSupports(held, node, EdgeKind.Uses).Skip(1)
+            select (Held: held.Name, Support: support.Name)).ToLookup(static each => each.Held, static each => each.Support);
         _doubted = catalog.Entries.SelectMany(static entry => entry.Activity.Doubts, static (entry, doubt) => (entry.Name, doubt.Node))
             .ToLookup(static each => each.Name, static each => each.Node);
         _rivalsOfNew = catalog.Entries.Where(static entry => entry is { Spec.Exclusive: true, Activity.IsNew: true })
@@ -76,6 +83,7 @@ internal sealed class Succession
             entry.Record.FormerSupports = _supports.GetValueOrDefault(entry.Name) is [_, ..] supports
                 ? ListFormerSupports(entry, supports, newNames)
                 : [];
+            entry.Record.FormerSupports = [.. entry.Record.FormerSupports.Union(ListDroppedSupports(entry))];
             if (entry.Instance.Leader is null) entry.Record.IsUnproven = false;
             else entry.Record.IsUnproven |= IsChanged(entry) && MayHarmGroup(entry);
         }
@@ -140,9 +148,14 @@ internal sealed class Succession
 
     private string[] ListFormerSupports(InstanceEntry entry, string[] supports, Dictionary<string, string> newNames)
     {
-        var replaced = Array.FindAll(supports, name => entry.Activity.IsRemoved || _catalog.Find(name) is { Activity.IsReplaced: true });
+        var replaced = Array.FindAll(supports, name =>
+            entry.Activity.IsRemoved || _catalog.Find(name) is { Activity.IsReplaced: true });
         return [.. replaced.Union(replaced.Where(newNames.ContainsKey).Select(name => newNames[name]))];
     }
+
+    /// <summary>A service on hold is not restarted, so it goes on using what its new constraints no longer lead to.</summary>
+    private IEnumerable<string> ListDroppedSupports(InstanceEntry entry) => _usedOnHold[entry.Name].Where(name =>
+        !entry.Activity.IsRemoved && _catalog.Find(name) is { } support && !DependencyGraph.IsConfiguredOn(entry, support));
 
     private void Inherit(InstanceEntry renamed, InstanceEntry former)
     {

@@ -201,6 +201,9 @@ internal sealed class Transitions
         var record = entry.Record;
         (record.PlacedBy, record.PlacedNumber, record.IsFailbackDue, record.Trouble) = (entry.Wish.Cause, entry.StartNumber, false, null);
         (record.FormerSupports, record.RenamedFrom) = ([], null);
+        if (_catalog.KeepsIntent && record.MovedTo is { } moved && !_catalog.Activity.Nodes.IsMember(moved)
+            && !_catalog.Activity.Nodes.IsRestarting(moved))
+            record.MovedTo = null;
 
         // The keeper may hand the grant back with the claims that it has resolved. The next grant goes to the same node.
         record.Restart = record.Restart?.Node == target ? (target, 0) : null;

@@ -4,6 +4,7 @@ namespace Membership.Failover.Local;
 internal sealed class KeeperReconciler(ReplicaContext context, KeeperTracker keeper, FencingReporter fencing, StartCheck startCheck)
 {
     private readonly HashSet<ulong> _refusedStartNumbers = [];
+    private readonly SortedSet<string> _unmanagedToStop = new(StringComparer.Ordinal);
     private bool _isLeaseExpired;
     private bool _awaitsLease;
 
@@ -17,10 +18,19 @@ internal sealed class KeeperReconciler(ReplicaContext context, KeeperTracker kee
         if (!isExpired && _awaitsLease) (_awaitsLease, context.HasChanged) = (false, true);
     }
 
+    public void OnApplied(Operation operation)
+    {
+        if (operation is Operation.ResourceCommand { Action: ResourceAction.StopUnmanaged } command && command.Node == context.Self
+            && keeper.State == KeeperState.Answering && !keeper.IsDisconnected)
+            _unmanagedToStop.Add(command.Name);
+    }
+
     /// <summary>Starts, updates and stops resources. The view must be live, and the keeper must be known and connected.</summary>
     public void Reconcile(IReadOnlyList<InstanceView> instances, IFailoverEffects effects)
     {
         startCheck.ForgetEndedGrants();
+        foreach (var name in _unmanagedToStop) StopUnmanaged(name, effects);
+        _unmanagedToStop.Clear();
         HashSet<string> wanted = new(StringComparer.Ordinal);
         foreach (var instance in instances)
         {
@@ -29,6 +39,7 @@ internal sealed class KeeperReconciler(ReplicaContext context, KeeperTracker kee
             if (!instance.Spec.Capabilities.RunsInClient) SetHold(instance.Name, entry, instance.IsHeld, effects);
             if (instance.Grant is not { } grant || grant.StartNumber != entry.StartNumber) continue;
             ReportExclusivity(instance, grant, entry, effects);
+            if (!IsStopping(grant)) UpdateChecks(instance.Spec, entry, effects);
             KeeperTracker.ReportClaims(instance, entry, effects);
             if (grant.IsAbandoned) Abandon(instance.Name, entry, effects);
             if (!IsStopping(grant)) wanted.Add(instance.Name);
@@ -98,7 +109,12 @@ internal sealed class KeeperReconciler(ReplicaContext context, KeeperTracker kee
             lapse = new EntryLapse { Sent = former.Lapse.Sent, Confirmed = former.Lapse.Sent, UnprovenAt = former.Lapse.UnprovenAt };
         }
 
-        keeper.Add(instance.Name, new KeeperEntry(grant.StartNumber, isExclusive) { IsStopping = IsStopping(grant), Lapse = lapse });
+        keeper.Add(instance.Name, new KeeperEntry(grant.StartNumber, isExclusive)
+        {
+            IsStopping = IsStopping(grant),
+            Lapse = lapse,
+            Checks = grant.ContinuedNumber > 0 ? null : (spec.Settings, spec.StopTimeout),
+        });
         if (IsStopping(grant)) effects.Keeper.Send(CreateStop(instance.Name, grant.StartNumber, spec));
         else effects.Keeper.Send(CreateStart(instance, grant));
     }
@@ -132,6 +148,17 @@ internal sealed class KeeperReconciler(ReplicaContext context, KeeperTracker kee
         effects.Keeper.Send(CreateStart(instance, grant));
     }
 
+    /// <summary>A run with outdated settings keeps its checks, because the new ones may suit only the new service.</summary>
+    private void UpdateChecks(ResourceSpec spec, KeeperEntry entry, IFailoverEffects effects)
+    {
+        if (entry.Checks == (spec.Settings, spec.StopTimeout) || spec.Capabilities.RunsInClient) return;
+        if (!context.Table.IsCurrentHolder(spec.Name, context.Self, entry.StartNumber)) return;
+        if (context.Table.BlocksMount(spec.Name, context.Self)) return;
+        entry.Checks = (spec.Settings, spec.StopTimeout);
+        effects.Keeper.Send(new KeeperCommand.SetChecks(
+            entry.StartNumber, new(spec.Name, spec.Type, spec.Settings), (long)spec.StopTimeout.TotalMilliseconds));
+    }
+
     private static void ReportExclusivity(in InstanceView instance, LocalGrant grant, KeeperEntry entry, IFailoverEffects effects)
     {
         if (entry.GetConfirmedExclusivity(instance.Spec) is not { } confirmed) return;
@@ -154,6 +181,14 @@ internal sealed class KeeperReconciler(ReplicaContext context, KeeperTracker kee
             ? new KeeperCommand.AddScanTarget(name, spec.Type, spec.Settings)
             : null;
         effects.Keeper.Send(new KeeperCommand.SetHold(name, entry.StartNumber, isOnHold, active));
+    }
+
+    /// <summary>Carries out an operator's command, unless the copy has been adopted or a managed resource relies on it.</summary>
+    private void StopUnmanaged(string name, IFailoverEffects effects)
+    {
+        if (context.FindInstance(name) is not { IsUnmanagedHere: true, Grant: null, Spec: var spec }) return;
+        if (context.Table.ListDependents(name, context.Self).Any(keeper.Entries.ContainsKey)) return;
+        effects.Keeper.Send(new KeeperCommand.StopUnmanaged(new(name, spec.Type, spec.Settings), (long)spec.StopTimeout.TotalMilliseconds));
     }
 
     private static void Abandon(string name, KeeperEntry entry, IFailoverEffects effects)

@@ -115,7 +115,7 @@ internal sealed class ResourceTable(TableState state, Dictionary<ulong, IReadOnl
         Catalog.Replicas.BeginView(position, members);
         if (Catalog.Replicas.Records.Count > 0) Activity.Disks.Await(position);
         FencingSteps.BeginView(members);
-        foreach (var entry in Catalog.Entries) InstanceEvents.OnViewBegan(Nodes, entry);
+        foreach (var entry in Catalog.Entries) InstanceEvents.OnViewBegan(Catalog, entry);
         Advance();
     }
 
@@ -188,6 +188,9 @@ internal sealed class ResourceTable(TableState state, Dictionary<ulong, IReadOnl
         Catalog.Find(name) is { } entry
             ? new DependencyGraph(Catalog).ListDependents(entry, node).Select(static edge => edge.Other.Name)
             : [];
+
+    /// <inheritdoc cref="InstanceEntry.IsCurrentHolder"/>
+    public bool IsCurrentHolder(string name, NodeId node, ulong number) => Catalog.Find(name)?.IsCurrentHolder(node, number) == true;
 
     /// <inheritdoc cref="MountOrder.ListMounts"/>
     public IEnumerable<ResourceSpec> ListMounts(string name, NodeId node) =>

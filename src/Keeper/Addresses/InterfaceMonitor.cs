@@ -163,7 +163,7 @@ internal sealed class InterfaceMonitor(InterfaceMemory memory)
 
     /// <summary>Removes an address from an interface. Returns 0 or an errno.</summary>
     public int RemoveAddress(HostInterface nic, IPAddress address, int prefixLength) =>
-        SendRequest(nic.BuildRemoveRequest(address, prefixLength));
+        SendRequest(nic, address, nic.BuildRemoveRequest(address, prefixLength));
 
     /// <summary>Begins to watch an address. Call this before looking at the interface, so that no change is missed.</summary>
     /// <returns>A task that completes when the address comes or goes, at the <see cref="NextHostChange"/>, or on cancellation.</returns>
@@ -177,7 +177,7 @@ internal sealed class InterfaceMonitor(InterfaceMemory memory)
 
     private int SendRequest(HostInterface nic, IPAddress address, byte[] message)
     {
-        // The result is ignored: if this fails, adding the address fails too.
+        // The result is ignored: if this fails, the request fails too.
         if (address.AddressFamily is AddressFamily.InterNetwork && !PromotesSecondaries(nic))
             _ = SendRequest(nic.BuildPromoteSecondariesRequest());
         return SendRequest(message);

@@ -24,7 +24,7 @@ internal sealed class EngineContainer : IResource
     /// <summary>The time that the engine gets to clean up after a kill, if the stop does not depend on its answer.</summary>
     private static readonly TimeSpan CleanupWait = TimeSpan.FromSeconds(2);
 
-    private readonly ContainerSettings _settings;
+    private ContainerSettings _settings;
     private readonly RunContext _run;
     private readonly string _name;
     private readonly string _recordPath;
@@ -128,6 +128,15 @@ internal sealed class EngineContainer : IResource
     }
 
     public void Resume() => _processes.Resume();
+
+    public void SetChecks(string json) => _settings = ContainerSettings.Parse(json);
+
+    public async Task StopUnmanagedAsync(TimeSpan timeout)
+    {
+        if ((await Engine.ListAsync(QueryTimeout, CancellationToken.None)).TryGetValue(_name, out var id))
+            Save(new ContainerRecord(id, MayStart: true));
+        await StopAsync(timeout);
+    }
 
     public async Task StopAsync(TimeSpan timeout)
     {

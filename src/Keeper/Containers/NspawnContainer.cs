@@ -10,7 +10,7 @@ namespace Membership.Keeper.Containers;
 /// </summary>
 internal sealed class NspawnContainer : IResource
 {
-    private readonly ContainerSettings _settings;
+    private ContainerSettings _settings;
     private readonly RunContext _run;
     private readonly ChildProcesses _children;
     private readonly NspawnMachine _machine;
@@ -72,6 +72,8 @@ internal sealed class NspawnContainer : IResource
     public Task<HealthCheckResult> CheckHealthAsync(CancellationToken cancellationToken) => Task.FromResult(HealthCheckResult.Healthy);
 
     public void Resume() => _processes.Resume();
+
+    public void SetChecks(string json) => _settings = ContainerSettings.Parse(json);
 
     public async Task StopAsync(TimeSpan timeout)
     {

@@ -49,6 +49,8 @@ internal sealed class HealthCheckedResource(
 
     public string? FrequentFailures => _isStarting || hold.IsSet ? null : _monitor.Verdict.DescribeFrequentFailures(check.Target);
 
+    public string? WriteFault => resource.WriteFault;
+
     public bool ResolvesClaims => resource.ResolvesClaims;
 
     /// <summary>systemd answers even if the service hangs, and only its answer tells a restart from a failure.</summary>
@@ -66,7 +68,18 @@ internal sealed class HealthCheckedResource(
     public void Adopt(ProcessKey? mainProcess)
     {
         resource.Adopt(mainProcess);
-        StartMonitor(isPassing: !_isStarting);
+        Attach();
+    }
+
+    /// <summary>Begins to check a resource that has been started before.</summary>
+    public void Attach() => StartMonitor(isPassing: !_isStarting);
+
+    /// <summary>Ends the health check, and returns the resource without it.</summary>
+    public async Task<IResource> DetachAsync()
+    {
+        await _monitor.StopAsync();
+        await check.CleanUpAsync();
+        return resource;
     }
 
     public async Task<HealthCheckResult> CheckHealthAsync(CancellationToken cancellationToken)
@@ -119,8 +132,7 @@ internal sealed class HealthCheckedResource(
 
     public async Task StopAsync(TimeSpan timeout)
     {
-        await _monitor.StopAsync();
-        await check.CleanUpAsync();
+        await DetachAsync();
         if (_hasFailed) resource.Resume();
         _hasFailed = false;
         if (_isHung && settings.KillAfterMs is { } limit) await resource.StopWithinAsync(timeout, TimeSpan.FromMilliseconds(limit));
@@ -129,10 +141,11 @@ internal sealed class HealthCheckedResource(
 
     public async Task AbandonAsync()
     {
-        await _monitor.StopAsync();
-        await check.CleanUpAsync();
+        await DetachAsync();
         await resource.AbandonAsync();
     }
+
+    public Task StopUnmanagedAsync(TimeSpan timeout) => resource.StopUnmanagedAsync(timeout);
 
     public void ForceStop() => resource.ForceStop();
 

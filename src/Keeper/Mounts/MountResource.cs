@@ -10,7 +10,7 @@ namespace Membership.Keeper.Mounts;
 [SuppressMessage("Design", "CA1001", Justification = "The cancellation token source has no timer, so it holds nothing to free.")]
 internal sealed class MountResource : IResource
 {
-    private readonly MountSettings _settings;
+    private MountSettings _settings;
     private readonly RunContext _run;
     private readonly string _directory;
     private readonly BlockingCalls _calls;
@@ -34,7 +34,9 @@ internal sealed class MountResource : IResource
         _commands = new MountCommandRunner(children, () => run.OpenCommandOutput("mount"), run.MarkerVariable, group, run.Time);
         // Queries have their own runner, so that one that hangs does not keep the stop from running umount.
         var queries = new MountCommandRunner(children, () => run.OpenCommandOutput("status"), run.MarkerVariable, group: null, run.Time);
-        (_resolver, _check) = (new MountSourceResolver(settings, queries, calls), new MountCheck(settings, queries));
+        var writes = new MountCommandRunner(children, () => run.OpenCommandOutput("write"), run.MarkerVariable, group: null, run.Time);
+        (_resolver, _check) =
+            (new MountSourceResolver(settings, queries, calls), new MountCheck(settings, queries, new WriteCheck(writes)));
         _identifier = new FileSystemIdentifier(children, calls);
         _claims = new MountClaimFile(Path.Combine(directory, $"mount.{run.Record.StartNumber}.json"));
         _family = new ProcessFamily(run.MarkerVariable, leader: null, group, run.Time);
@@ -52,6 +54,8 @@ internal sealed class MountResource : IResource
     public bool HasPrerequisites =>
         !_wasSourceMissing || (_settings.IsTag && !MountSourceResolver.IsUdevRunning)
         || MountSourceResolver.DescribeAbsence(_settings) is null;
+
+    public string? WriteFault => _check.WriteFault;
 
     public bool ResolvesClaims => _settings.Kind == MountKind.BlockDevice;
 
@@ -98,9 +102,11 @@ internal sealed class MountResource : IResource
         }
 
         return await ClaimAsync(mount, cancellationToken) is { } claim
-            ? await _check.RunAsync(mount, claim.Source.Disk, cancellationToken)
+            ? await _check.RunAsync(mount, claim.Source.Disk, _settings.CheckTimeout, cancellationToken)
             : new HealthCheckResult(Health.Exited, $"{MountCheck.Describe(mount)} is mounted at {_settings.At}, not {_settings.Device}");
     }
+
+    public void SetChecks(string json) => _settings = MountSettings.Parse(json);
 
     public async Task StopAsync(TimeSpan timeout)
     {

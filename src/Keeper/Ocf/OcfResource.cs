@@ -14,7 +14,7 @@ namespace Membership.Keeper.Ocf;
 internal sealed class OcfResource : IResource
 {
     private readonly RunContext _run;
-    private readonly OcfSettings _settings;
+    private OcfSettings _settings;
     private readonly OcfNodeState _node;
     private readonly OcfMetadataCache _metadata;
     private readonly ShimServer _shims;
@@ -172,6 +172,12 @@ internal sealed class OcfResource : IResource
         Task.FromResult(_node.Warnings.Find(_run.Record.Name, OcfWarnings.RefusedCommand) is { } warning ? $"; {warning.Text}" : "");
 
     public void Resume() => ProcessFamily.Signal(_cgroup?.ListProcessKeys() ?? [], ProcessCalls.SignalContinue);
+
+    public void SetChecks(string json)
+    {
+        _settings = OcfSettingsRules.Parse(json);
+        UseMetadata(_agentMetadata);
+    }
 
     public async Task StopAsync(TimeSpan timeout)
     {

@@ -31,7 +31,7 @@ internal sealed class OcfRoleCopy : IResource, IRoleCopy
         // An exclusive primary gets its demote and stop actions when the lease expires, instead of being killed.
         _copy = createCopy(run with { IsExclusive = () => _role is { IsExclusive: true } });
         (_run, _node, _registry, _name) = (run, node, registry, CopyRegistry.GetResourceName(run.Record.Name));
-        _status = new CopyStatusPublisher(_name, StartNumber, () => registry.Publish(this), run.Time);
+        _status = new CopyStatusPublisher(_name, run, () => registry.Publish(this));
         _mayBePrimary = run.Record.State is not RunState.Starting;
         if (_mayBePrimary) registry.Add(_name, this);
     }
@@ -89,6 +89,8 @@ internal sealed class OcfRoleCopy : IResource, IRoleCopy
     public Task<string> ReadFailureDetailsAsync() => _copy.ReadFailureDetailsAsync();
 
     public void Resume() => _copy.Resume();
+
+    public void SetChecks(string json) => _copy.SetChecks(json);
 
     public async Task StopAsync(TimeSpan timeout)
     {

@@ -4,7 +4,7 @@ namespace Membership.Keeper.Postgres;
 
 /// <summary>Follows the keeper's own commits on a primary to the disks of its wait set.</summary>
 /// <param name="maxStall">The time after which a secondary that holds commits up is dropped, if it can be.</param>
-internal sealed class CommitMonitor(TimeSpan maxStall, TimeProvider time)
+internal sealed class CommitMonitor(TimeSpan maxStall, Func<uint, string> nameOf, TimeProvider time)
 {
     /// <summary>Writes WAL without touching a table, commits on the local disk, and returns the end of a record in that commit.</summary>
     public const string Commit = """
@@ -50,7 +50,7 @@ internal sealed class CommitMonitor(TimeSpan maxStall, TimeProvider time)
         }
         else if (time.GetElapsedTime(at) >= maxStall + DropAllowance)
         {
-            Blockage = $"commits wait for the copy on node {late[0].Node}, which does not confirm them";
+            Blockage = $"commits wait for the copy on node {nameOf(late[0].Node)}, which does not confirm them";
         }
     }
 }

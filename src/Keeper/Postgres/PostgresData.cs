@@ -141,7 +141,7 @@ internal sealed class PostgresData(RunContext run, ChildProcesses children, Func
         CopyAction action, uint primary, ulong branch, Action<CopyObservation> report, CancellationToken cancellationToken)
     {
         if (getCluster().Nodes.FirstOrDefault(node => node.Id == primary)?.Addresses is not { Count: > 0 } addresses)
-            throw new ResourceException($"the address of node {primary} is not known");
+            throw new ResourceException($"the address of node {run.GetNodeName(primary)} is not known");
         if (_archivingSince is not null) throw new ResourceException("the former primary is archiving its last WAL");
         (_unopened, _failedStart, _isStarting) = (null, null, !Server.IsReady);
         return new PostgresFollower(_parts, new Upstream(_parts.Settings, addresses, _parts.Programs, run.Time), report)
@@ -211,7 +211,7 @@ internal sealed class PostgresData(RunContext run, ChildProcesses children, Func
                 : observation;
     }
 
-    /// <summary>A server that does not start leaves the run running, so that an operator can rebuild the copy.</summary>
+    /// <summary>A server that does not start does not end the run, so that an operator can rebuild the copy.</summary>
     /// <exception cref="ResourceException">A server that had been working has exited.</exception>
     private async Task NoticeExitAsync()
     {
@@ -274,5 +274,5 @@ internal sealed class PostgresData(RunContext run, ChildProcesses children, Func
 
     private PostgresPrimary CreatePrimary() => new(
         _parts.Settings, Server, _parts.Managed, new PeerAccess(_parts.Settings, _parts.Files, Server, run.Log, run.Time),
-        () => CopyRegistry.ListPeers(getCluster(), run.Record.Name), run.Log, run.Time);
+        () => CopyRegistry.ListPeers(getCluster(), run.Record.Name), run.Log, run.GetNodeName, run.Time);
 }

@@ -7,13 +7,13 @@ namespace Membership.Keeper.Postgres;
 /// <param name="getPeers">Returns the other nodes that have a copy.</param>
 internal sealed class PostgresPrimary(
     PostgresSettings settings, PostgresServer server, ManagedSettings managed, PeerAccess access,
-    Func<IReadOnlyList<ClusterNodeState>> getPeers, Action<string> log, TimeProvider time)
+    Func<IReadOnlyList<ClusterNodeState>> getPeers, Action<string> log, Func<uint, string> nameOf, TimeProvider time)
 {
     private static readonly TimeSpan ReloadTimeout = TimeSpan.FromSeconds(5);
 
     private readonly SenderMonitor _senders = new(TimeSpan.FromMilliseconds(settings.MaxStallMs), time);
-    private readonly CommitMonitor _commits = new(TimeSpan.FromMilliseconds(settings.MaxStallMs), time);
-    private readonly ProofMonitor _proofs = new(log, time);
+    private readonly CommitMonitor _commits = new(TimeSpan.FromMilliseconds(settings.MaxStallMs), nameOf, time);
+    private readonly ProofMonitor _proofs = new(log, nameOf, time);
     private readonly ReplayMonitor _replay = new(settings.NodeId, time);
     private CopyWaitSet? _waitSet;   // null until this keeper has set it
 
@@ -80,7 +80,7 @@ internal sealed class PostgresPrimary(
     {
         using var timeout = new CancellationTokenSource(TimeSpan.FromMilliseconds(settings.MaxStallMs), time);
         using var limit = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, timeout.Token);
-        var probe = new WaitSetProbe(server.Connection, ReadAsync, time);
+        var probe = new WaitSetProbe(server.Connection, ReadAsync, nameOf, time);
         try
         {
             await ReadAsync([], limit.Token);
@@ -90,7 +90,7 @@ internal sealed class PostgresPrimary(
         catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
         {
             _senders.Penalize(copy.Node);
-            throw new ResourceException($"the copy on node {copy.Node} did not catch up within max_stall; it is tried again later");
+            throw new ResourceException($"the copy on node {nameOf(copy.Node)} did not catch up within max_stall; it is tried again later");
         }
         finally
         {

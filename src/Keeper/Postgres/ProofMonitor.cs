@@ -3,7 +3,7 @@ using Membership.KeeperContract;
 namespace Membership.Keeper.Postgres;
 
 /// <summary>Notices when a copy of the wait set may lack an acknowledged write after all, so that it has to be proved again.</summary>
-internal sealed class ProofMonitor(Action<string> log, TimeProvider time)
+internal sealed class ProofMonitor(Action<string> log, Func<uint, string> nameOf, TimeProvider time)
 {
     /// <summary>A standby reconnects within seconds, and it could confirm commits between two readings.</summary>
     private static readonly TimeSpan ImpostorMemory = TimeSpan.FromSeconds(30);
@@ -15,8 +15,8 @@ internal sealed class ProofMonitor(Action<string> log, TimeProvider time)
     public IReadOnlyList<CopyReference> Unproved => [.. _unproved.OrderBy(static copy => copy.Node)];
 
     /// <summary>A description of the fault that an operator has to repair; empty if there is none.</summary>
-    public string Problem => _impostors.Count == 0 ? "" : _impostors.Select(static each =>
-        $"a standby at {each.Value.Address} replicates in the name of the copy on node {each.Key.Node}, which cannot be in sync "
+    public string Problem => _impostors.Count == 0 ? "" : _impostors.Select(each =>
+        $"a standby at {each.Value.Address} replicates in the name of the copy on node {nameOf(each.Key.Node)}, which cannot be in sync "
         + "meanwhile; stop that standby, or give it another application_name").First();
 
     /// <summary>Returns false for a copy that must not count as connected.</summary>
@@ -41,7 +41,8 @@ internal sealed class ProofMonitor(Action<string> log, TimeProvider time)
 
     public void Doubt(IEnumerable<CopyReference> copies, string reason)
     {
-        foreach (var copy in copies.Where(_unproved.Add)) log($"the copy on node {copy.Node} must be proved in sync again: {reason}");
+        foreach (var copy in copies.Where(_unproved.Add))
+            log($"the copy on node {nameOf(copy.Node)} must be proved in sync again: {reason}");
     }
 
     /// <summary>Forgets the copies that have left the wait set. They return only through a new proof.</summary>

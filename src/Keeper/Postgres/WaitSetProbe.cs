@@ -9,7 +9,7 @@ namespace Membership.Keeper.Postgres;
 /// </summary>
 /// <param name="read">Runs some statements, and then reads the senders.</param>
 internal sealed class WaitSetProbe(
-    ServerConnection connection, Func<string[], CancellationToken, Task<SenderSnapshot>> read, TimeProvider time)
+    ServerConnection connection, Func<string[], CancellationToken, Task<SenderSnapshot>> read, Func<uint, string> nameOf, TimeProvider time)
 {
     private const string WriteLog = "select pg_logical_emit_message(true, 'membership', '') is null";
 
@@ -40,7 +40,7 @@ internal sealed class WaitSetProbe(
         bool HaveAllFlushed(SenderSnapshot snapshot, ulong position) =>
             snapshot.Secondaries.ContainsKey(copy) && !snapshot.Impostors.ContainsKey(copy)
                 ? waitSet.Copies.All(each => snapshot.Secondaries.GetValueOrDefault(each, position) >= position)
-                : throw new ResourceException($"the copy on node {copy.Node} disconnected while it was joining the in-sync set");
+                : throw new ResourceException($"the copy on node {nameOf(copy.Node)} disconnected while it was joining the in-sync set");
 
         async Task<SenderSnapshot?> ReadUntilAsync(string[] first, Func<SenderSnapshot, bool> condition)
         {

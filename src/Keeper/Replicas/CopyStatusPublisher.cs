@@ -1,16 +1,18 @@
+using Membership.Keeper.Fencing;
+using Membership.Keeper.Resources;
 using Membership.KeeperContract;
 
 namespace Membership.Keeper.Replicas;
 
 /// <summary>Assembles the status of a copy for the daemon, and publishes it when it has changed. Thread-safe.</summary>
 /// <param name="notify">Called after <see cref="Published"/> has changed.</param>
-internal sealed class CopyStatusPublisher(string name, ulong number, Action notify, TimeProvider time)
+internal sealed class CopyStatusPublisher(string name, RunContext run, Action notify)
 {
     /// <summary>Every member processes each report, so lag and progress alone change it at most this often.</summary>
     private static readonly TimeSpan FigureInterval = TimeSpan.FromSeconds(2);
 
     private readonly Lock _gate = new();
-    private KeeperEvent.CopyObserved _current = new(name, number, new CopyObservation(CopyState.Idle));
+    private KeeperEvent.CopyObserved _current = new(name, run.Record.StartNumber, new CopyObservation(CopyState.Idle));
     private KeeperEvent.CopyObserved? _published;
     private long _publishedAt;
 
@@ -52,12 +54,13 @@ internal sealed class CopyStatusPublisher(string name, ulong number, Action noti
         lock (_gate)
         {
             var isWorking = observation.Activity is CopyState.Following or CopyState.Copying;
-            var next =
-                _current with { Data = observation.Detail.Length > 0 || isWorking ? observation : observation with { Detail = LastError } };
-            var isFigureDue = time.GetElapsedTime(_publishedAt) >= FigureInterval;
+            var detail = observation.Detail.Length > 0 || isWorking ? observation.Detail : LastError;
+            if (detail.Length > 0) detail = SecretFile.Hide(detail, run.Record.Settings);
+            var next = _current with { Data = observation with { Detail = detail } };
+            var isFigureDue = run.Time.GetElapsedTime(_publishedAt) >= FigureInterval;
             if (_published is { } last && (isFigureDue ? AreEqual(last, next) : AreEqual(WithoutFigures(last), WithoutFigures(next))))
                 return;
-            (_published, _publishedAt) = (next, time.GetTimestamp());
+            (_published, _publishedAt) = (next, run.Time.GetTimestamp());
         }
 
         notify();

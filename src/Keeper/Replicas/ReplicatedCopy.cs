@@ -38,7 +38,7 @@ internal sealed class ReplicatedCopy : IResource, IRoleCopy
     public ReplicatedCopy(RunContext run, IReplicatedData data, CopyRegistry registry)
     {
         (_run, _data, _registry, _name) = (run, data, registry, CopyRegistry.GetResourceName(run.Record.Name));
-        _status = new CopyStatusPublisher(_name, run.Record.StartNumber, () => registry.Publish(this), _run.Time);
+        _status = new CopyStatusPublisher(_name, run, () => registry.Publish(this));
 
         // The run of the role may be adopted first.
         if (run.Record.State is not RunState.Starting) registry.Add(_name, this);
@@ -271,7 +271,7 @@ internal sealed class ReplicatedCopy : IResource, IRoleCopy
                 _status.Update(status => status with { WaitSet = waitSet });
                 role.Opened.TrySetResult();
                 _run.Log(waitSet.Copies.Count > 0
-                    ? $"commits wait for node {string.Join(" and node ", waitSet.Copies.Select(static each => each.Node))}"
+                    ? $"commits wait for node {string.Join(" and node ", waitSet.Copies.Select(each => _run.GetNodeName(each.Node)))}"
                     : waitSet.MayAcknowledgeAlone ? "commits wait for no other copy"
                     : "commits wait until another copy is in sync");
                 break;

@@ -106,6 +106,17 @@ internal interface IResource
     /// <summary>A description of health checks that fail often without failing the resource, or null. Thread-safe.</summary>
     string? FrequentFailures => null;
 
+    /// <summary>Why the file system takes no writes, if that is nothing that a restart or a move would repair.</summary>
+    string? WriteFault => null;
+
+    /// <summary>Takes over settings that differ only in <see cref="ResourceDescriptor.TakeChecks"/>. No action is in progress.</summary>
+    void SetChecks(string json)
+    {
+    }
+
+    /// <summary>Stops a copy that the cluster did not start. It is the only call that such an object gets.</summary>
+    Task StopUnmanagedAsync(TimeSpan timeout) => StopAsync(timeout);
+
     /// <summary>
     /// Whether a stop is still within a time limit of the resource's own, which may exceed the timeout given to <see cref="StopAsync"/>.
     /// The resource is not reported as stuck meanwhile. Thread-safe.

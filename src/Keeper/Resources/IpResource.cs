@@ -168,6 +168,18 @@ internal sealed class IpResource : IResource
         }
     }
 
+    public Task StopUnmanagedAsync(TimeSpan timeout)
+    {
+        if (_address.IsIPv6LinkLocal) throw new ResourceException($"{_address} is link-local, and may be in use on another link");
+        while (_interfaces.FindAssignment(_address) is var (nic, prefixLength))
+        {
+            if (_interfaces.RemoveAddress(nic, _address, prefixLength) is not 0 and var errno)
+                throw new ResourceException($"cannot remove {_address}: {Libc.Describe(errno)}");
+        }
+
+        return Task.CompletedTask;
+    }
+
     public async Task StopAsync(TimeSpan timeout)
     {
         // Remove the address as late as possible: clients see an outage from then until the next node has it.

@@ -6,7 +6,7 @@ namespace Membership.Keeper.Resources;
 /// <summary>The <c>process</c> resource type: a program that stays in the foreground, together with all of its descendants.</summary>
 internal sealed class ProcessResource : IResource
 {
-    private readonly ProcessSettings _settings;
+    private ProcessSettings _settings;
     private readonly ControlGroup? _cgroup;
     private readonly ChildProcesses _children;
     private readonly Func<ResourceOutputPipe> _openOutput;
@@ -91,6 +91,8 @@ internal sealed class ProcessResource : IResource
             if (!exited.IsCompleted) _ = ProcessCalls.Kill(-process.Id, ProcessCalls.SignalKill);
         }
     }
+
+    public void SetChecks(string json) => _settings = ProcessSettings.Parse(json);
 
     public async Task StopAsync(TimeSpan timeout)
     {

@@ -23,13 +23,20 @@ internal sealed class ResourceFactory(KeeperServices services, IReadOnlyList<IRe
             + string.Join(", ", types.Select(static each => each.Descriptor.Name)));
         var run = new RunContext(
             record, hold, isExclusive, getExpiryPolicy, GetMarkerVariable(record), () => OpenOutput(record),
-            purpose => OpenCommandOutput(record, purpose), text => services.Log.WriteLine($"{record.Name}: {text}"), services.Time);
-        var resource = type.Create(run);
-        return ResourceCommonSettings.Parse(record.Settings) is { Health: { } health } settings
-            ? new HealthCheckedResource(
-                resource, CreateCheck(record, settings, health), health, TimeSpan.FromMilliseconds(settings.StartTimeoutMs),
-                record.State is RunState.Starting, hold, run.Log, run.Time)
-            : resource;
+            purpose => OpenCommandOutput(record, purpose), text => services.Log.WriteLine($"{record.Name}: {text}"),
+            id => services.Node.Cluster.Nodes.FirstOrDefault(node => node.Id == id)?.Name ?? $"{id}", services.Time);
+        return AddHealthCheck(type.Create(run), record, hold);
+    }
+
+    /// <summary>Gives a started resource the checks and timeouts of the record, and returns the object that replaces it.</summary>
+    /// <exception cref="ResourceException">The settings are invalid.</exception>
+    public async Task<IResource> ChangeChecksAsync(IResource resource, StoredRun record, HoldFlag hold)
+    {
+        var plain = resource is HealthCheckedResource former ? await former.DetachAsync() : resource;
+        plain.SetChecks(record.Settings);
+        var changed = AddHealthCheck(plain, record, hold);
+        (changed as HealthCheckedResource)?.Attach();
+        return changed;
     }
 
     /// <inheritdoc cref="IResourceType.PrepareAdoptionAsync"/>
@@ -56,6 +63,13 @@ internal sealed class ResourceFactory(KeeperServices services, IReadOnlyList<IRe
             else File.Delete(path);
         }
     }
+
+    private IResource AddHealthCheck(IResource resource, StoredRun record, HoldFlag hold) =>
+        ResourceCommonSettings.Parse(record.Settings) is { Health: { } health } settings
+            ? new HealthCheckedResource(
+                resource, CreateCheck(record, settings, health), health, TimeSpan.FromMilliseconds(settings.StartTimeoutMs),
+                record.State is RunState.Starting, hold, text => services.Log.WriteLine($"{record.Name}: {text}"), services.Time)
+            : resource;
 
     private IHealthCheck CreateCheck(StoredRun record, ResourceCommonSettings settings, HealthSettings health) =>
         health.Command is { } command

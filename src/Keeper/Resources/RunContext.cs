@@ -19,4 +19,5 @@ internal sealed record RunContext(
     Func<ResourceOutputPipe> OpenOutput,
     Func<string, CommandOutputPipe> OpenCommandOutput,
     Action<string> Log,
+    Func<uint, string> GetNodeName,
     TimeProvider Time);

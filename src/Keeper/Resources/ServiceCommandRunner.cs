@@ -13,6 +13,8 @@ internal sealed class ServiceCommandRunner(
     private readonly SemaphoreSlim _queryTurn = new(1);
     private ServiceOutput? _output;
 
+    public TimeSpan QueryTimeout { get; set; } = queryTimeout;
+
     /// <summary>The cgroup for the processes that the commands start, or null if cgroups are unavailable.</summary>
     public ControlGroup? Cgroup { get; } = ControlGroup.Find(run.Record.Group);
 
@@ -42,7 +44,7 @@ internal sealed class ServiceCommandRunner(
         {
             if (_output is not { } output) return (null, "");
             var status = await output.QueryPipe.RunAsync(
-                children, new SpawnRequest(command, "/", environment, Group: Cgroup), queryTimeout, cancellationToken: end.Token);
+                children, new SpawnRequest(command, "/", environment, Group: Cgroup), QueryTimeout, cancellationToken: end.Token);
             cancellationToken.ThrowIfCancellationRequested();
             return status;
         }

@@ -27,7 +27,7 @@ internal sealed class ServiceResource : IResource
 
     private IServiceCommands _service;
     private readonly HoldFlag _hold;
-    private readonly IServiceTimeouts _settings;
+    private IServiceTimeouts _settings;
     private readonly ProcessFamily _family;
     private readonly Action<string> _log;
     private readonly TaskCompletionSource<string> _ended = new(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -36,7 +36,7 @@ internal sealed class ServiceResource : IResource
     private readonly FrozenUnitWatch? _frozenWatch;   // A script is never frozen.
     private readonly UnitSet _units;
     private readonly UnitStopper _unitStopper;
-    private readonly ServiceTimeouts _timeouts;
+    private ServiceTimeouts _timeouts;
     private readonly PackageUpgradeWait _upgrade;
     private readonly TimeSpan _recordedStopTimeout;
     private readonly TimeProvider _time;
@@ -246,6 +246,20 @@ internal sealed class ServiceResource : IResource
     {
         ProcessFamily.Signal(_family.ListRunning(), ProcessCalls.SignalContinue);
         _unitStopper.Resume(_forceStop.Token);
+    }
+
+    public void SetChecks(string json)
+    {
+        _settings = IsUnit ? SystemdSettings.Parse(json) : ScriptSettings.Parse(json);
+        _commands.QueryTimeout = TimeSpan.FromMilliseconds(_settings.CheckTimeoutMs);
+        _timeouts = new ServiceTimeouts(_settings, _units, _commands);
+        _lastReport = null;
+    }
+
+    public Task StopUnmanagedAsync(TimeSpan timeout)
+    {
+        _isStarted = true;
+        return StopAsync(timeout);
     }
 
     public Task StopAsync(TimeSpan timeout) => StopWithinAsync(timeout, TimeSpan.MaxValue);

@@ -37,6 +37,8 @@ internal sealed class UnmonitoredResource(IResource service, bool isStartUnfinis
 
     public void Resume() => service.Resume();
 
+    public void SetChecks(string json) => service.SetChecks(json);
+
     public Task StopAsync(TimeSpan timeout) => service.StopAsync(timeout);
 
     public Task AbandonAsync() => service.AbandonAsync();

@@ -13,7 +13,7 @@ internal sealed partial class RunExecutor
     private Task _lastStop = Task.CompletedTask;
     private Task<string>? _failureDetails;
 
-    public bool IsStoppingGracefully => resource.IsStoppingGracefully;
+    public bool IsStoppingGracefully => _resource.IsStoppingGracefully;
 
     public void BeginStop(StopCause cause, KeeperCommand.SetHold? release)
     {
@@ -23,7 +23,7 @@ internal sealed partial class RunExecutor
         {
             // A kill does not undo a route or a hook, so without a lease the stop action must not wait for the disk either.
             if (!cause.LeaseEnded) await saved.Task.WaitAsync(_killed.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-            if (cause.IsResourceFailure) _failureDetails ??= Task.Run(resource.ReadFailureDetailsAsync);
+            if (cause.IsResourceFailure) _failureDetails ??= Task.Run(_resource.ReadFailureDetailsAsync);
             Report(await AttemptStopAsync(cause, release));
         });
     }
@@ -31,7 +31,7 @@ internal sealed partial class RunExecutor
     public void BeginRelease() => driver.Enqueue(() => Launch(async () =>
     {
         await Task.WhenAll(_cancellation, _lastStop);
-        var release = Task.Run(resource.AbandonAsync);
+        var release = Task.Run(_resource.AbandonAsync);
         release.LogOnFailure($"abandoning {run.Record.Name}");
         await Task.WhenAny(release);
         Report(new RunEvent.Released());
@@ -39,11 +39,11 @@ internal sealed partial class RunExecutor
 
     public void BeginDiagnose() => Launch(async () =>
     {
-        var check = Task.Run(() => resource.HasPrerequisites);
+        var check = Task.Run(() => _resource.HasPrerequisites);
         check.LogOnFailure($"checking the prerequisites of {run.Record.Name}");
         await Task.WhenAny(check, Task.Delay(PrerequisiteCheckTimeout, services.Time));
         var lacksPrerequisites = !check.IsCompletedSuccessfully || !await check;   // A disk that hangs counts as missing.
-        Report(new RunEvent.Diagnosed(HideSecrets(await (_failureDetails ?? resource.ReadFailureDetailsAsync())), lacksPrerequisites));
+        Report(new RunEvent.Diagnosed(HideSecrets(await (_failureDetails ?? _resource.ReadFailureDetailsAsync())), lacksPrerequisites));
     });
 
     public void OnEnded() => driver.Enqueue(() =>
@@ -77,7 +77,7 @@ internal sealed partial class RunExecutor
             return await LeaveAsync("it was left running, because it has its new settings already", isInDoubt: true);
         try
         {
-            await resource.StopAsync(cause.Timeout);
+            await _resource.StopAsync(cause.Timeout);
             return new RunEvent.Stopped();
         }
         catch (StopException e) when (e.Obstacle == StopObstacle.Foreign)
@@ -88,7 +88,7 @@ internal sealed partial class RunExecutor
 
     private async Task<RunEvent.Stopped> LeaveAsync(string? remark, bool isInDoubt)
     {
-        await resource.AbandonAsync();
+        await _resource.AbandonAsync();
         return new RunEvent.Stopped(remark, isInDoubt);
     }
 
@@ -99,7 +99,7 @@ internal sealed partial class RunExecutor
             await Task.Delay(PrerequisitePollInterval, services.Time);
             if (!driver.Query(core => core.AwaitsPrerequisites(run))) return;
         }
-        while (!await Task.Run(() => run.Failure is RunFailureKind.StateUnwritable ? driver.CanSaveState() : resource.HasPrerequisites));
+        while (!await Task.Run(() => run.Failure is RunFailureKind.StateUnwritable ? driver.CanSaveState() : _resource.HasPrerequisites));
         Report(new RunEvent.PrerequisitesRestored());
     }
 }

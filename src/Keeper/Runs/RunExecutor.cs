@@ -18,9 +18,11 @@ internal sealed partial class RunExecutor(
     private readonly CancellationTokenSource _cancelled = new();
     private readonly CancellationTokenSource _killed = new();
     private volatile StoredRun _facts = record;   // only the action in progress replaces it
+    private volatile IResource _resource = resource;   // likewise
     private TaskCompletionSource? _waitEnd;
     private Task _cancellation = Task.CompletedTask;
     private bool _areClaimsResolved;
+    private volatile bool _isHealthy;
 
     // A previous keeper may have left them frozen.
     private List<ControlGroup> _frozen = [.. FindCgroups(record).OfType<ControlGroup>().Where(static group => group.IsFrozen)];
@@ -33,9 +35,12 @@ internal sealed partial class RunExecutor(
     /// <summary>Returns a task that completes when the host is ready for the start.</summary>
     public required Func<Task> WaitForHost { get; init; }
 
+    /// <summary>Returns the resource with the checks of a record.</summary>
+    public required Func<IResource, StoredRun, Task<IResource>> ChangeChecks { get; init; }
+
     public bool ResolvesClaims { get; } = resource.ResolvesClaims;
 
-    public TimeSpan StartTimeout => resource.StartTimeout;
+    public TimeSpan StartTimeout => _resource.StartTimeout;
 
     public bool IsFrozen => _frozen.Count > 0;
 
@@ -55,20 +60,21 @@ internal sealed partial class RunExecutor(
 
     public IEnumerable<ScanWarning> ListWarnings()
     {
-        if (resource.AddressConflict is { } conflict) yield return new ScanWarning(run.Record.Name, "claimed", conflict, "");
-        if (run.Record.State is RunState.Running && resource.FrequentFailures is { } failures)
+        if (_resource.AddressConflict is { } conflict) yield return new ScanWarning(run.Record.Name, "claimed", conflict, "");
+        if (_isHealthy && _resource.WriteFault is { } fault) yield return new ScanWarning(run.Record.Name, "writes-fail", fault, "");
+        if (run.Record.State is RunState.Running && _resource.FrequentFailures is { } failures)
             yield return new ScanWarning(run.Record.Name, "checks-fail", HideSecrets(failures), "");
     }
 
     public void AnnounceAddress()
     {
-        if (!run.IsStopRequested) resource.AnnounceAddress();
+        if (!run.IsStopRequested) _resource.AnnounceAddress();
     }
 
     public void BeginResolveClaims() => Launch(() => PerformAsync(RunFailureKind.ClaimsUnresolved, async () =>
     {
         _areClaimsResolved = true;
-        return new RunEvent.ClaimsResolved(await resource.ResolveClaimsAsync(_killed.Token));
+        return new RunEvent.ClaimsResolved(await _resource.ResolveClaimsAsync(_killed.Token));
     }));
 
     public void BeginStart() => driver.Enqueue(() => Launch(async () =>
@@ -90,7 +96,7 @@ internal sealed partial class RunExecutor(
     public void BeginVerifyFreeze() => Task.Run(() =>
     {
         lock (services.Lease.Gate) SecureFreeze();
-        Report(new RunEvent.FreezeVerified(resource.HasEscapedProcesses()));
+        Report(new RunEvent.FreezeVerified(_resource.HasEscapedProcesses()));
     }).StopProcessOnFailure("suspending resources");
 
     public void EndWait() => _waitEnd?.TrySetResult();
@@ -102,7 +108,7 @@ internal sealed partial class RunExecutor(
     public void Kill()
     {
         _killed.CancelAsync().LogOnFailure("cancelling the queries of a resource");
-        resource.ForceStop();
+        _resource.ForceStop();
     }
 
     public bool TryFreeze()
@@ -123,7 +129,7 @@ internal sealed partial class RunExecutor(
 
     public void Resume(long expiryCount)
     {
-        resource.OnLeaseRestored(expiryCount);   // first, because an adapter may watch until then that its cgroups stay frozen
+        _resource.OnLeaseRestored(expiryCount);   // first, because an adapter may watch until then that its cgroups stay frozen
         LeaveSharedCgroupsFrozen();
         SignalFrozen(ProcessCalls.SignalContinue);
         Thaw();
@@ -136,7 +142,7 @@ internal sealed partial class RunExecutor(
         var start = PerformAsync(RunFailureKind.StartFailed, () => StartAsync(isAdopted));
         _ = Launch(async () =>
         {
-            await Task.WhenAny(resource.Ended.WaitAsync(_cancelled.Token));
+            await Task.WhenAny(_resource.Ended.WaitAsync(_cancelled.Token));
             await ReportExitAsync();
         });
         await start;
@@ -144,27 +150,29 @@ internal sealed partial class RunExecutor(
 
     private async Task<RunEvent> StartAsync(bool isAdopted)
     {
-        resource.OnBackup(reason => Report(new RunEvent.WaitsAsBackup(HideSecrets(reason))));
-        if (isAdopted) resource.Adopt(_facts.Trace);
+        _resource.OnBackup(reason => Report(new RunEvent.WaitsAsBackup(HideSecrets(reason))));
+        if (isAdopted) _resource.Adopt(_facts.Trace);
         else
         {
             _cancelled.Token.ThrowIfCancellationRequested();
-            await resource.StartAsync(_cancelled.Token);
+            await _resource.StartAsync(_cancelled.Token);
         }
 
-        _facts = _facts with { Trace = resource.MainProcess, RanBeforeStart = resource.RanBeforeStart };
+        _facts = _facts with { Trace = _resource.MainProcess, RanBeforeStart = _resource.RanBeforeStart };
         if (ResolvesClaims && !_areClaimsResolved) ReportClaimsAsync().LogOnFailure($"resolving the claims of {run.Record.Name}");
         if (_facts.CgroupsToFreeze is null) _ = RecordCgroupsToFreeze();   // An adopted unit is known only after its first check.
-        return new RunEvent.Started(HasHealthCheck: resource.HealthCheckInterval is not null);
+        await ApplyNewChecksAsync();
+        return new RunEvent.Started(HasHealthCheck: _resource.HealthCheckInterval is not null);
     }
 
-    private async Task ReportClaimsAsync() => Report(new RunEvent.ClaimsResolved(await resource.ResolveClaimsAsync(_cancelled.Token)));
+    private async Task ReportClaimsAsync() => Report(new RunEvent.ClaimsResolved(await _resource.ResolveClaimsAsync(_cancelled.Token)));
 
     private async Task<RunEvent> WaitForCheckAsync(TimeSpan? limit, Task end)
     {
-        var interval = resource.HealthCheckInterval ?? Timeout.InfiniteTimeSpan;
+        await ApplyNewChecksAsync();
+        var interval = _resource.HealthCheckInterval ?? Timeout.InfiniteTimeSpan;
         using var wait = CancellationTokenSource.CreateLinkedTokenSource(_cancelled.Token);
-        var due = resource.WaitForNextCheckAsync(limit < interval ? limit.Value : interval, services.Time, wait.Token);
+        var due = _resource.WaitForNextCheckAsync(limit < interval ? limit.Value : interval, services.Time, wait.Token);
         if (await Task.WhenAny(due, end) != due) await wait.CancelAsync();
         await Task.WhenAny(due);
         if (!due.IsCanceled) await due;
@@ -173,10 +181,11 @@ internal sealed partial class RunExecutor(
 
     private async Task<RunEvent> CheckAsync()
     {
+        await ApplyNewChecksAsync();
         HealthCheckResult result;
         try
         {
-            result = await resource.CheckHealthAsync(_cancelled.Token);
+            result = await _resource.CheckHealthAsync(_cancelled.Token);
         }
         catch (ResourceException e)
         {
@@ -184,9 +193,17 @@ internal sealed partial class RunExecutor(
             result = new HealthCheckResult(Health.CannotCheck, e.Message);
         }
 
-        if (result.Health is not Health.Healthy) return new RunEvent.Checked(result with { Message = HideSecrets(result.Message) });
+        _isHealthy = result.Health is Health.Healthy;
+        if (!_isHealthy) return new RunEvent.Checked(result with { Message = HideSecrets(result.Message) });
         if (RecordCgroupsToFreeze()) Report(new RunEvent.HostFactsChanged());
         return new RunEvent.Checked(result);
+    }
+
+    private async Task ApplyNewChecksAsync()
+    {
+        if (run.Record is var current && current.Settings == _facts.Settings) return;
+        _facts = _facts with { Settings = current.Settings, State = current.State };
+        _resource = await ChangeChecks(_resource, _facts.AsStarted());
     }
 
     /// <summary>Runs an action and reports its result. An unexpected exception fails only this resource.</summary>
@@ -218,14 +235,14 @@ internal sealed partial class RunExecutor(
 
     private async Task ReportExitAsync()
     {
-        if (resource.Ended.IsCompleted && !_cancelled.IsCancellationRequested)
-            Report(new RunEvent.Exited(HideSecrets(await resource.Ended), resource.HasYielded));
+        if (_resource.Ended.IsCompleted && !_cancelled.IsCancellationRequested)
+            Report(new RunEvent.Exited(HideSecrets(await _resource.Ended), _resource.HasYielded));
     }
 
     /// <summary>Returns true if the cgroups have changed.</summary>
     private bool RecordCgroupsToFreeze()
     {
-        List<string> paths = [.. resource.FindCgroupsToFreeze().Select(static group => group.Path)];
+        List<string> paths = [.. _resource.FindCgroupsToFreeze().Select(static group => group.Path)];
         if (paths.SequenceEqual(_facts.CgroupsToFreeze ?? []) || driver.Query(_ => run.IsSuspended)) return false;
         _facts = _facts with { CgroupsToFreeze = paths };
         return true;
@@ -236,7 +253,7 @@ internal sealed partial class RunExecutor(
     {
         if (!IsFrozen) return;
         SignalFrozen(ProcessCalls.SignalStop);
-        resource.OnFrozen();
+        _resource.OnFrozen();
     }
 
     /// <summary>Only the last run that has frozen a cgroup thaws it. The others would take an earlier thaw for a foreign one.</summary>

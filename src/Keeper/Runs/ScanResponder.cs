@@ -10,6 +10,7 @@ internal sealed class ScanResponder(
     ActiveDaemon daemon,
     SupervisorDriver driver,
     UnmanagedResourceScanner scanner,
+    UnmanagedCopyStopper unmanaged,
     Func<IEnumerable<ScanWarning>> listOtherWarnings)
 {
     /// <summary>The maximum number of scans that are running or waiting. Beyond it, a scan covers nothing.</summary>
@@ -76,10 +77,16 @@ internal sealed class ScanResponder(
     {
         List<(KeeperCommand.AddScanTarget Resource, ulong LatestRun)> targets;
         KeeperCommand.AddScanTarget[] held;
+        Dictionary<string, Task> endedStops = [];
         lock (daemon.Gate)
         {
             targets =
                 [.. requested.Where(each => !IsHeld(each.Name)).Select(each => (each, GetLatestRun(each.Name)))];
+            foreach (var (name, _, _) in requested)
+            {
+                if (unmanaged.WaitAsync(name) is { IsCompleted: true } stop) endedStops[name] = stop;
+            }
+
             held =
             [
                 .. driver.Executors.Select(static each => each.Run.Record)
@@ -96,6 +103,12 @@ internal sealed class ScanResponder(
             }
 
             findings = await scanner.ScanAsync([.. targets.Select(static each => each.Resource)], held);
+
+            // A status may say "stopped" while the stop action is still releasing the storage.
+            var states = findings.States.ToDictionary(
+                static each => each.Key,
+                each => endedStops.GetValueOrDefault(each.Key) == unmanaged.WaitAsync(each.Key) ? each.Value : ScannedState.Active);
+            findings = findings with { States = states };
         }
         finally
         {

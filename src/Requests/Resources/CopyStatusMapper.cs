@@ -2,6 +2,7 @@ using System.Diagnostics;
 using System.Globalization;
 using Membership.Failover;
 using Membership.KeeperContract;
+using Membership.Quorum;
 using Proto = Membership.V1;
 
 namespace Membership.Requests;
@@ -10,7 +11,7 @@ namespace Membership.Requests;
 public static class CopyStatusMapper
 {
     /// <summary>Returns null for any other resource.</summary>
-    public static Proto.CopyStatus? ToProto(ResourceStatus resource, Func<string, string> replaceNodeIds)
+    public static Proto.CopyStatus? ToProto(ResourceStatus resource, Func<NodeText, string> format)
     {
         if (resource is not { Spec: { CopyOf: not null, Only: [var node] }, Replicas: { } set } || set.FindCopy(node) is not { } copy)
             return null;
@@ -23,7 +24,7 @@ public static class CopyStatusMapper
             SyncState = ToProto(set.GetSyncState(copy)),
             Position = set.FindPosition(node) is { } at ? FormatPosition(at.Timeline, at.Offset) : FormatPosition(copy.Report),
             PendingRestart = copy.Report?.Conditions.HasFlag(CopyConditions.PendingRestart) == true,
-            Detail = replaceNodeIds(copy.Report?.Detail ?? ""),
+            Detail = format(copy.Report?.Detail ?? ""),
         };
         if (set.FindLag(node) is { } lag) status.LagBytes = lag;
         if (set.FindPosition(node) is { } replay && set.Primary?.Node != node) status.ReplayLagBytes = replay.LagBytes;

@@ -3,6 +3,7 @@ using Grpc.Core;
 using Membership.Failover;
 using Membership.Grpc.Errors;
 using Membership.Links;
+using Membership.Quorum;
 
 namespace Membership.Requests;
 
@@ -44,14 +45,14 @@ public sealed class ReplicaCommandChecks(Func<NodeId, string> getNodeName)
     }
 
     /// <exception cref="RpcException">The copy on the target cannot be promoted now.</exception>
-    public static void CheckMove(ResourceStatus head, NodeId target, Func<string, string> replaceNodeIds)
+    public static void CheckMove(ResourceStatus head, NodeId target, Func<NodeText, string> format)
     {
         if (head is not { Spec.IsPrimaryRole: true, Replicas: { } set } || set.FindCopy(target) is null || set.FindObstacle(target) is null)
             return;
         var reason = head.Obstacles.Where(each => each.Node == target).Select(static each => each.Reason).FirstOrDefault();
         throw Refuse(
             "COPY_NOT_IN_SYNC", head.Spec.Name,
-            replaceNodeIds(
+            format(
                 $"{head.Spec.Name} cannot move: {reason ?? $"node {target} is absent"}. See `mbr resource show {head.Spec.Name}`."));
     }
 

@@ -2,13 +2,14 @@ using Grpc.Core;
 using Membership.Failover;
 using Membership.Grpc.Errors;
 using Membership.Links;
+using Membership.Quorum;
 
 namespace Membership.Requests;
 
-/// <summary>Turns a request to move or restart a resource into commands for the resource table, or refuses it with the reason.</summary>
+/// <summary>Turns a request about a resource into commands for the resource table, or refuses it with the reason.</summary>
 /// <param name="resources">The current state of all resources.</param>
-/// <param name="replaceNodeIds">Replaces the node ids in a sentence with node names.</param>
-public sealed class ResourceCommandPlanner(IReadOnlyList<ResourceStatus> resources, Func<string, string> replaceNodeIds)
+/// <param name="format">Formats a sentence with node names.</param>
+public sealed class ResourceCommandPlanner(IReadOnlyList<ResourceStatus> resources, Func<NodeText, string> format)
 {
     private readonly ColocationGroups _groups = new(resources);
 
@@ -20,7 +21,7 @@ public sealed class ResourceCommandPlanner(IReadOnlyList<ResourceStatus> resourc
     {
         RequireMovable(resource);
         var (name, head) = (resource.Spec.Name, _groups.FindHead(resource));
-        ReplicaCommandChecks.CheckMove(head, target, replaceNodeIds);
+        ReplicaCommandChecks.CheckMove(head, target, format);
         if (_groups.ListPathToHead(resource).SkipLast(1).FirstOrDefault(static member => member.IsHeld)?.Spec.Name is { } held)
             throw Refuse(
                 "RESOURCE_HELD", held,
@@ -70,6 +71,33 @@ public sealed class ResourceCommandPlanner(IReadOnlyList<ResourceStatus> resourc
         };
     }
 
+    /// <summary>Plans the stop of a copy that the cluster did not start.</summary>
+    /// <exception cref="RpcException">There is none on the node, or it cannot be stopped alone.</exception>
+    public ResourceCommandPlan PlanUnmanagedStop(IReadOnlyList<ResourceStatus> named, NodeId node, uint protocolVersion)
+    {
+        var name = named[0].Spec.ConfiguredName;
+        if (named.FirstOrDefault(IsUnmanaged) is not { } resource)
+            throw Refuse("NO_UNMANAGED_COPY", name, format($"no unmanaged copy of {name} is known on node {node}. See `mbr why {name}`."));
+        if (protocolVersion < ProtocolFeatures.LiveAdministration || resource.Spec.Replication is not null)
+        {
+            var cause = resource.Spec.Replication is null ? "not all nodes have been upgraded" : "it may be acting as a primary";
+            throw Refuse("STOP_BY_HAND", name, format($"{name} has to be stopped by hand on node {node}, because {cause}."));
+        }
+
+        if (resources.FirstOrDefault(each => each.Owner == node && each != resource
+            && (each.IsRemoved || each.Claims.Intersect(resource.Claims).Any())) is { Spec.Name: var same })
+            throw Refuse("RESOURCE_IN_USE", name, format($"what the probe finds on node {node} may be {same}. See `mbr why {same}`."));
+
+        var users = _groups.ListFollowers(resource)
+            .Concat(resources.Where(each => each.Spec.After.Contains(name) || each.Spec.WithCopy.Contains(name)));
+        return users.LastOrDefault(each => each.Owner == node || IsUnmanaged(each)) is { Spec.Name: var user }
+            ? throw Refuse(
+                "RESOURCE_IN_USE", name, format($"{user} depends on {name}, and is running on node {node}. Stop it there first."))
+            : new ResourceCommandPlan([new(resource.Spec.Name, ResourceAction.StopUnmanaged, node)]);
+
+        bool IsUnmanaged(ResourceStatus each) => UnmanagedCopies.FindNodes(each).Contains(node);
+    }
+
     private void RequireRestartable(ResourceStatus resource)
     {
         var name = resource.Spec.Name;
@@ -87,13 +115,13 @@ public sealed class ResourceCommandPlanner(IReadOnlyList<ResourceStatus> resourc
             throw Refuse(
                 "RESOURCE_NOT_RUNNING", name,
                 $"{name} cannot be restarted, because its state is {resource.State.ToString().ToLowerInvariant()}: "
-                + $"{replaceNodeIds(resource.Reason)}. {advice}.");
+                + $"{format(resource.Reason)}. {advice}.");
         }
 
         if (resource.Code == ReasonCodes.DaemonRestarting)
             throw Refuse(
                 "RESOURCE_NOT_RUNNING", name,
-                replaceNodeIds($"{name} cannot be restarted while the daemon of node {resource.Owner} restarts. Retry when it is back."));
+                format($"{name} cannot be restarted while the daemon of node {resource.Owner} restarts. Retry when it is back."));
     }
 
     private static RpcException Refuse(string errorCode, string resource, string message) =>

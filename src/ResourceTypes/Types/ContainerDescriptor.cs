@@ -16,4 +16,12 @@ internal sealed class ContainerDescriptor() : ResourceDescriptor<ContainerSettin
 
     protected override IEnumerable<ResourceClaim> ListOwnClaims(string resource, ContainerSettings settings) =>
         [ResourceClaim.Of(ClaimKind.InstanceName, Name, resource)];
+
+    protected override ContainerSettings WithChecksOf(ContainerSettings settings, ContainerSettings? source) => settings with
+    {
+        CheckIntervalMs = source?.CheckIntervalMs ?? 0,
+        CheckTimeoutMs = source?.CheckTimeoutMs ?? 0,
+        ConfiguredStartTimeoutMs = source?.ConfiguredStartTimeoutMs,
+        Health = source?.Health,
+    };
 }

@@ -5,4 +5,10 @@ internal sealed class HookDescriptor() : ResourceDescriptor<HookSettings>("hook"
 {
     public override string AddLocalFacts(string settings, LocalFacts facts) =>
         Change(settings, each => each with { Environment = facts.AddNamesTo(each.Environment) });
+
+    protected override HookSettings WithChecksOf(HookSettings settings, HookSettings? source) => settings with
+    {
+        StartTimeoutMs = source?.StartTimeoutMs,
+        Health = source?.Health,
+    };
 }

@@ -14,4 +14,10 @@ internal sealed class IpDescriptor() : ResourceDescriptor<IpSettings>("ip")
     public override bool ServesNothingAlone => true;
 
     protected override IEnumerable<ResourceClaim> ListOwnClaims(string resource, IpSettings settings) => settings.ListClaims();
+
+    protected override IpSettings WithChecksOf(IpSettings settings, IpSettings? source) => settings with
+    {
+        StartTimeoutMs = source?.StartTimeoutMs,
+        Health = source?.Health,
+    };
 }

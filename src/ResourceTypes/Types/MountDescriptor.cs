@@ -20,4 +20,12 @@ internal sealed class MountDescriptor() : ResourceDescriptor<MountSettings>("mou
     public override string RemoveHealthCheck(string settings) => Change(settings, static parsed => parsed with { Health = null });
 
     protected override IEnumerable<ResourceClaim> ListOwnClaims(string resource, MountSettings settings) => settings.ListClaims();
+
+    protected override MountSettings WithChecksOf(MountSettings settings, MountSettings? source) => settings with
+    {
+        CheckIntervalMs = source?.CheckIntervalMs ?? 0,
+        CheckTimeoutMs = source?.CheckTimeoutMs ?? 0,
+        ConfiguredStartTimeoutMs = source?.ConfiguredStartTimeoutMs,
+        Health = source?.Health,
+    };
 }

@@ -29,4 +29,14 @@ internal sealed class OcfDescriptor() : ResourceDescriptor<OcfSettings>("ocf")
         ResourceClaim.Of(ClaimKind.InstanceName, settings.Agent, resource),
         .. settings.FindEquivalentMount()?.ListClaims() ?? settings.FindEquivalentAddress()?.ListClaims() ?? [],
     ];
+
+    protected override OcfSettings WithChecksOf(OcfSettings settings, OcfSettings? source) => settings with
+    {
+        CheckIntervalMs = source?.CheckIntervalMs,
+        CheckTimeoutMs = source?.CheckTimeoutMs,
+        StartTimeoutMs = source?.StartTimeoutMs,
+        StopTimeoutMs = source?.StopTimeoutMs,
+        CheckLevel = source?.CheckLevel,
+        Health = source?.Health,
+    };
 }

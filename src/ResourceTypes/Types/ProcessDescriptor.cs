@@ -10,4 +10,13 @@ internal sealed class ProcessDescriptor() : ResourceDescriptor<ProcessSettings>(
 
     protected override IEnumerable<ResourceClaim> ListOwnClaims(string resource, ProcessSettings settings) =>
         [ResourceClaim.Of(ClaimKind.Command, settings.Command)];
+
+    protected override ProcessSettings WithChecksOf(ProcessSettings settings, ProcessSettings? source) => settings with
+    {
+        Check = source?.Check,
+        ConfiguredCheckIntervalMs = source?.ConfiguredCheckIntervalMs,
+        ConfiguredCheckTimeoutMs = source?.ConfiguredCheckTimeoutMs,
+        ConfiguredStartTimeoutMs = source?.ConfiguredStartTimeoutMs,
+        Health = source?.Health,
+    };
 }

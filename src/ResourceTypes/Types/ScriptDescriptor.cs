@@ -24,4 +24,12 @@ internal sealed class ScriptDescriptor() : ResourceDescriptor<ScriptSettings>("s
                 .. settings.Environment?.Select(static each => $"{each.Key}={each.Value}").Order(StringComparer.Ordinal).ToList() ?? [],
             ]),
     ];
+
+    protected override ScriptSettings WithChecksOf(ScriptSettings settings, ScriptSettings? source) => settings with
+    {
+        CheckIntervalMs = source?.CheckIntervalMs ?? 0,
+        CheckTimeoutMs = source?.CheckTimeoutMs ?? 0,
+        ConfiguredStartTimeoutMs = source?.ConfiguredStartTimeoutMs,
+        Health = source?.Health,
+    };
 }

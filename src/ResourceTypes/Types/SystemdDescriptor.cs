@@ -15,4 +15,12 @@ internal sealed class SystemdDescriptor() : ResourceDescriptor<SystemdSettings>(
 
     protected override IEnumerable<ResourceClaim> ListOwnClaims(string resource, SystemdSettings settings) =>
         [ResourceClaim.Of(ClaimKind.Unit, settings.Unit)];
+
+    protected override SystemdSettings WithChecksOf(SystemdSettings settings, SystemdSettings? source) => settings with
+    {
+        CheckIntervalMs = source?.CheckIntervalMs ?? 0,
+        CheckTimeoutMs = source?.CheckTimeoutMs ?? 0,
+        ConfiguredStartTimeoutMs = source?.ConfiguredStartTimeoutMs,
+        Health = source?.Health,
+    };
 }

@@ -106,7 +106,7 @@ internal sealed class InMemoryResourceService(TestNode node, TestApplication? ap
     {
         var resource = ResourceLookup.Find(State.Resources, request.Name)[0];
         var target = request.Node == 0 ? default : FindNode(request.Node);
-        var planner = new ResourceCommandPlanner(State.Resources, static sentence => sentence);
+        var planner = new ResourceCommandPlanner(State.Resources, static sentence => sentence.ToString());
         return Enum.Parse<ResourceAction>(request.Action.ToString()) switch
         {
             ResourceAction.Move => planner.PlanMove(resource, target),

@@ -33,7 +33,7 @@ internal static class TestResourceMapper
             Name = resource.Spec.Name,
             Type = resource.Spec.Type,
             State = isKnown ? Enum.Parse<Proto.ResourceState>(resource.State.ToString()) : Proto.ResourceState.Unknown,
-            Reason = isKnown ? resource.Reason : "state unknown because this partition has no quorum or is synchronizing",
+            Reason = isKnown ? resource.Reason.ToString() : "state unknown because this partition has no quorum or is synchronizing",
             Code = isKnown ? resource.Code : ReasonCodes.NoQuorum,
             Owner = resource.Owner?.Value ?? 0u,
             Wanted = resource.Wanted?.Value ?? 0u,

@@ -261,6 +261,33 @@ public class HealthCheckTests
         Assert.False(network.HasAddress(TwoHostNetwork.VirtualIPv4));
     }
 
+    [Theory]
+    [InlineData("process")]
+    [InlineData("script")]
+    public async Task Check_is_added_and_replaced_while_the_resource_keeps_running(string type)
+    {
+        await using var first = new FakeHttpServer(FakeHttpServer.Status(200));
+        await using var second = new FakeHttpServer(FakeHttpServer.Status(200));
+        await using var keeper = await KeeperHarness.StartAsync();
+        await using var daemon = await keeper.ConnectDaemonAsync();
+        var settings = type == "process" ? Sleeper : $""" "script":"{await keeper.WriteExecutableAsync("web", Script)}" """;
+        await daemon.StartResourceAsync("web", 1, "{" + settings + "}", type: type);
+        await daemon.WaitForRunningAsync(1);
+
+        foreach (var server in new[] { first, second })
+        {
+            var change = new KeeperCommand.SetChecks(1, new("web", type, WithHttpCheck(settings, server)));
+            Assert.True(await daemon.Connection.SendAsync(change, CancellationToken.None));
+            await WaitForRequestsAsync(server, 2);
+        }
+
+        first.Response = FakeHttpServer.Status(500);
+        await WaitForRequestsAsync(second, second.Requests.Count + 5);
+        Assert.Empty(daemon.Events.OfType<KeeperEvent.Stopped>());
+        second.Response = FakeHttpServer.Status(500);
+        Assert.Equal(RunFailureKind.CheckFailed, (await daemon.WaitForStoppedAsync(1)).Failure);
+    }
+
     private static string WithHttpCheck(string settings, FakeHttpServer server, string schedule = """ "every_ms":20,"fall":2 """) =>
         WithCheck(settings, $""" "http":"http://ann:secret@{server.Endpoint}/health?token=secret",{schedule}""");
 

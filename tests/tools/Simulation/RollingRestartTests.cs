@@ -40,7 +40,7 @@ public class RollingRestartTests
 
         var after = GetStatus(world, Name);
         Assert.Equal((before.StartNumber, ReasonCodes.ChangeDeferred), (after.StartNumber, after.Code));
-        Assert.Contains("the copy on node 2", after.Reason, StringComparison.Ordinal);
+        Assert.Contains("the copy on node 2", after.Reason.ToString(), StringComparison.Ordinal);
     }
 
     [Fact]

@@ -99,7 +99,7 @@ public sealed class ActivityProbeTests
         cluster.FormViews([1, 2, 3]);
         cluster.RunForSeconds(60);
         cluster.AssertBlocked("db", ReasonCodes.NotProbed);
-        Assert.Contains("node 3", cluster.StatusOf("db").Reason, StringComparison.Ordinal);
+        Assert.Contains("node 3", cluster.StatusOf("db").Reason.ToString(), StringComparison.Ordinal);
 
         cluster[3].ResourcesWithHangingProbe.Clear();
         cluster.RunForSeconds(11);

@@ -44,7 +44,7 @@ public sealed class ExplanationTests
             .ToList();
 
         Assert.Distinct(obstacles.Select(static obstacle => obstacle.Code));
-        Assert.All(obstacles, static obstacle => Assert.Contains("node 7", obstacle.Reason, StringComparison.Ordinal));
+        Assert.All(obstacles, static obstacle => Assert.Contains("node 7", obstacle.Reason.ToString(), StringComparison.Ordinal));
     }
 
     [Theory]
@@ -61,8 +61,8 @@ public sealed class ExplanationTests
         var status = Describe();
 
         Assert.Equal((ResourceState.Blocked, code, needsOperator), (status.State, status.Code, status.NeedsOperator));
-        Assert.Contains($"node {node}", status.Reason, StringComparison.Ordinal);
-        Assert.Contains(wayOut, status.Reason, StringComparison.Ordinal);
+        Assert.Contains($"node {node}", status.Reason.ToString(), StringComparison.Ordinal);
+        Assert.Contains(wayOut, status.Reason.ToString(), StringComparison.Ordinal);
     }
 
     [Theory]

@@ -249,7 +249,7 @@ public sealed class MutualExclusionTests
         Assert.True(cluster[1].HasProcess("db"));
         Assert.StartsWith(
             isConfirmedDown ? "node 1 can act alone and may have it; it starts when" : "it was on node 1, which is absent",
-            cluster[2].Failover.State.Resources[0].Reason, StringComparison.Ordinal);
+            cluster[2].Failover.State.Resources[0].Reason.ToString(), StringComparison.Ordinal);
         Assert.Equal(
             (new NodeId(1), true), (cluster[2].Failover.State.Resources[0].LostWith, cluster[2].Failover.State.Resources[0].NeedsOperator));
         Assert.Equal([new NodeId(1)], cluster[2].Failover.State.Awaited.Select(static absence => absence.Node));

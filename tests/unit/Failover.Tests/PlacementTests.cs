@@ -206,7 +206,8 @@ public sealed class PlacementTests
         cluster.RunForSeconds(60);
 
         Assert.Equal("web@1 unknown", cluster.ResourceStatesText);
-        Assert.Contains("the keeper of node 1 does not answer", cluster[2].Failover.State.Resources[0].Reason, StringComparison.Ordinal);
+        Assert.Contains(
+            "the keeper of node 1 does not answer", cluster[2].Failover.State.Resources[0].Reason.ToString(), StringComparison.Ordinal);
     }
 
     [Fact]

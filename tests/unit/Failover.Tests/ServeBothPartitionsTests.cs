@@ -22,7 +22,8 @@ public sealed class ServeBothPartitionsTests
         cluster.RunForSeconds(0.05);
         Assert.Equal(["ip", "web"], HeldResources(cluster, 1));
         Assert.Contains(
-            "may run it too, as split: serve-both allows", cluster[1].Failover.State.Resources[0].Reason, StringComparison.Ordinal);
+            "may run it too, as split: serve-both allows", cluster[1].Failover.State.Resources[0].Reason.ToString(),
+            StringComparison.Ordinal);
 
         cluster.KeeperActionLog.Clear();
         cluster.FormViews([1, 2]);

@@ -62,7 +62,7 @@ public sealed class StopRuleTests
         cluster[1].FailResource("ip");
         cluster.RunForSeconds(1);
         Assert.Equal(ResourceState.Failed, cluster.StatusOf("ip").State);
-        Assert.Contains("db is on hold on another node than node 2", cluster.StatusOf("ip").Reason, StringComparison.Ordinal);
+        Assert.Contains("db is on hold on another node than node 2", cluster.StatusOf("ip").Reason.ToString(), StringComparison.Ordinal);
 
         cluster[1].FailingResources.Clear();
         cluster.RunForSeconds(10);

@@ -391,6 +391,8 @@ internal sealed class TestNode : IReplicationEffects, IFailoverEffects, IKeeperL
 
     public void EndHoldDown(NodeId node) { }   // there is no ring
 
+    public Dictionary<string, string> ChangedChecks { get; } = [];
+
     IKeeperLink IFailoverEffects.Keeper => this;
 
     public void OrderCopy(string name, ulong startNumber, ulong number, CopyOrder order) { }   // the tests report the copies' states
@@ -404,6 +406,11 @@ internal sealed class TestNode : IReplicationEffects, IFailoverEffects, IKeeperL
             case KeeperCommand.Abandon abandon: AbandonResource(abandon.Name, abandon.StartNumber); break;
             case KeeperCommand.SetHold change: SetResourceHold(change.Name, change.StartNumber, change.IsOnHold); break;
             case KeeperCommand.SetExpiryPolicy change: SetLapsePolicy(change.Name, change.StartNumber, change.Policy); break;
+            case KeeperCommand.SetChecks change: ChangedChecks[change.Configured.Name] = change.Configured.Settings; break;
+            case KeeperCommand.StopUnmanaged { Target.Name: var name }:
+                StopByHand(name);
+                _keeperCommands.Enqueue(() => Failover.OnKeeperEvent(new KeeperEvent.UnmanagedStopEnded(name, null), this));
+                break;
             default: throw new NotSupportedException($"these tests do not expect {command}");
         }
     }
@@ -501,7 +508,17 @@ internal sealed class TestNode : IReplicationEffects, IFailoverEffects, IKeeperL
     /// <summary>Called with each state that this node publishes.</summary>
     public Action<FailoverState>? StatePublished { get; set; }
 
-    public void ResourcesChanged(FailoverState state) => StatePublished?.Invoke(state);
+    public void ResourcesChanged(FailoverState state)
+    {
+        // A node that was flattened into a string would be shown by its id.
+        foreach (var resource in state.Resources)
+        {
+            foreach (var text in resource.Obstacles.Select(each => each.Reason).Concat([resource.Reason, resource.LastStop?.Text ?? ""]))
+                Assert.DoesNotMatch(@"(?<!NUMA )node \d", text.Format(_ => "name"));
+        }
+
+        StatePublished?.Invoke(state);
+    }
 
     /// <summary>Stops all resources if the lease has expired. The keeper does this on its own, whatever the daemon reports later.</summary>
     private void StopResourcesIfLeaseExpired()

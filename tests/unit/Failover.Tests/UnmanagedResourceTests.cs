@@ -68,12 +68,12 @@ public sealed class UnmanagedResourceTests
         Assert.Equal("db@1 running", cluster.ResourceStatesText);
         Assert.EndsWith(
             "an unmanaged copy also runs on node 2: stop it and disable its start at boot",
-            cluster[3].Failover.State.Resources[0].Reason, StringComparison.Ordinal);
+            cluster[3].Failover.State.Resources[0].Reason.ToString(), StringComparison.Ordinal);
 
         cluster[2].StopByHand("db");
         cluster.RunForSeconds(11);
 
-        Assert.DoesNotContain("also runs", cluster[3].Failover.State.Resources[0].Reason, StringComparison.Ordinal);
+        Assert.DoesNotContain("also runs", cluster[3].Failover.State.Resources[0].Reason.ToString(), StringComparison.Ordinal);
     }
 
     [Fact]

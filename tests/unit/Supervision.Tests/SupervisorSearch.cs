@@ -66,7 +66,7 @@ internal sealed class SupervisorSearch(Random random)
         if (_host.Resources.Where(static each => each.Run.Phase is not RunPhase.Ended).ToArray() is not [_, ..] held) return;
         var resource = Pick(held);
         var (name, number) = (resource.Service.Name, resource.Service.Number);
-        switch (random.Next(24))
+        switch (random.Next(25))
         {
             case < 8: _host.Command(new KeeperCommand.SetExpiryPolicy(name, number, CreatePolicy())); break;
             case < 16: _host.Command(new KeeperCommand.Resume(name, number, PickExpiryCount())); break;
@@ -75,12 +75,15 @@ internal sealed class SupervisorSearch(Random random)
             case 20: _host.Command(new KeeperCommand.Abandon(name, number)); break;
             case 21: _host.Command(CreateStart() with { Continues = number }); break;
             case 22: resource.Service.IsFrozen = false; break;
+            case 23: _host.Command(new KeeperCommand.SetChecks(number, new(name, "process", CreateSettings()))); break;
             default: _host.Report(resource.Run, new RunEvent.Exited("exited")); break;
         }
     }
 
+    private string CreateSettings() => $$"""{"command":["/bin/a"],"check_interval_ms":{{Pick(1, 2)}}}""";
+
     private KeeperCommand.Start CreateStart() =>
-        new(Pick("a", "b", "c"), ++_lastNumber, Pick("process", "mount"), "{}", 1000, PickExpiryCount(), Pick(true, false))
+        new(Pick("a", "b", "c"), ++_lastNumber, Pick("process", "mount"), CreateSettings(), 1000, PickExpiryCount(), Pick(true, false))
         {
             Claims = Pick<string[]?>(null, null, [TestResource.Claim.ToString()], []),
         };

@@ -84,7 +84,7 @@ public sealed class FencingApiTests
             new FencingStateMapper(current, new QuorumProtoMapper(current, new ViewProtoMapper(current)), quorumStates, static _ => null),
             new FenceDeviceTester(node.Host, feed.FencingClient), new FencingRequestWaiter(node.Host, feed.StateHistory),
             new FencingHistory(
-                node.GetFilePath("state"), static id => $"n{id}", static text => text, static () => { }, TimeProvider.System),
+                node.GetFilePath("state"), static id => $"n{id}", static () => { }, TimeProvider.System),
             TimeProvider.System);
     }
 }

@@ -25,7 +25,8 @@ public sealed class FencingHistoryTests : IDisposable
         history.Update(State(MissingNode() with { Executor = new NodeId(1), DecidedAt = SampleLogPosition }));
         var started = Assert.Single(history.Records);
         history.Update(State(
-            MissingNode() with { RecentAttempts = [SampleLogPosition], Outcome = "node 1 says that it is off", OutcomeCode = "off" }));
+            MissingNode() with { RecentAttempts = [SampleLogPosition],
+                Outcome = $"node {new NodeId(1)} says that it is off", OutcomeCode = "off" }));
 
         Assert.Equal(
             ("n2", "n1", "the node was missing, and db could not start elsewhere until it was fenced", "", 4UL, 17UL),
@@ -124,7 +125,7 @@ public sealed class FencingHistoryTests : IDisposable
     {
         var history = new FencingHistory(
             _directory.FullName, static node => $"n{node}",
-            static text => Daemon.Views.ReplicatedText.ReplaceNodeIdsWithNames(text, static node => $"n{node}"), () => _failureCount++,
+            () => _failureCount++,
             _time);
         if (load) history.Load();
         return history;

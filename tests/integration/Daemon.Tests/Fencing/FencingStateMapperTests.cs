@@ -31,7 +31,7 @@ public sealed class FencingStateMapperTests
     }
 
     [Fact]
-    public void Device_reachability_is_listed_per_node_with_node_names_in_the_reason()
+    public void Device_reachability_is_listed_per_node_with_the_output_of_the_agent()
     {
         var machine = MapToProto(new NodeFencingState(
             new NodeId(2),
@@ -42,7 +42,7 @@ public sealed class FencingStateMapperTests
 
         Assert.Equal(
             [
-                new Proto.PowerReach { Node = 1, MaySwitchOff = true, Asked = true, Reason = "node n1 has no route to it" },
+                new Proto.PowerReach { Node = 1, MaySwitchOff = true, Asked = true, Reason = "node 1 has no route to it" },
                 new Proto.PowerReach { Node = 3, Answers = true },
             ], machine.Reach);
         Assert.Equal(5000, machine.AnsweredMsAgo);

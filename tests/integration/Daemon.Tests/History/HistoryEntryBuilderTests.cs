@@ -6,6 +6,7 @@ using Membership.Dlm;
 using Membership.Failover;
 using Membership.Links;
 using Membership.Node;
+using Membership.Quorum;
 using Membership.Replication;
 using Membership.Totem;
 
@@ -42,7 +43,7 @@ public sealed class HistoryEntryBuilderTests
         InstallView(10, 2, 3);
         SetResourceState(10, ResourceState.Blocked, 0, "a node that is gone may still hold it for a moment");
         SetResourceState(10.9, ResourceState.Starting, 2);
-        SetResourceState(11, ResourceState.Running, 2, "node 2 has the least to do");
+        SetResourceState(11, ResourceState.Running, 2, $"node {new NodeId(2)} has the least to do");
 
         Assert.Equal(
             [
@@ -132,7 +133,7 @@ public sealed class HistoryEntryBuilderTests
     {
         InstallView(0, 1, 2, 3);
         SetResourceState(0, ResourceState.Running, 1);
-        SetResourceState(1, ResourceState.Blocked, 0, "it was on node 1", needsOperator: true);
+        SetResourceState(1, ResourceState.Blocked, 0, $"it was on node {new NodeId(1)}", needsOperator: true);
 
         Assert.Equal("web is not running on any node (it was on node n1; 0 ms)", _lines[^1]);
     }
@@ -143,7 +144,7 @@ public sealed class HistoryEntryBuilderTests
         InstallView(0, 1, 2, 3);
         SetResourceState(0, ResourceState.Running, 1);
         SetResourceState(5, ResourceState.Starting, 2, failures: (1, "exit code 3"));
-        SetResourceState(5.2, ResourceState.Running, 2, "node 2 has the least to do", failures: (1, "exit code 3"));
+        SetResourceState(5.2, ResourceState.Running, 2, $"node {new NodeId(2)} has the least to do", failures: (1, "exit code 3"));
         Assert.Equal("web is running on n2, moved from n1 (it failed on n1: exit code 3; node n2 has the least to do; 200 ms)", _lines[^1]);
 
         SetResourceState(9, ResourceState.Stopping, 2, failures: (1, "exit code 3"));
@@ -216,7 +217,7 @@ public sealed class HistoryEntryBuilderTests
         double at,
         ResourceState state,
         int owner,
-        string reason = "",
+        NodeText? reason = null,
         bool needsOperator = false,
         (ushort Node, string Reason)? failures = null,
         string attributes = "{}",
@@ -224,7 +225,7 @@ public sealed class HistoryEntryBuilderTests
     {
         var where = owner == 0 ? (NodeId?)null : new NodeId((ushort)owner);
         var resource = new ResourceStatus(
-            new ResourceSpec(name, "process", attributes), state, where, where, reason, 1, false, false, null,
+            new ResourceSpec(name, "process", attributes), state, where, where, reason ?? "", 1, false, false, null,
             failures is { } failed ? [KeyValuePair.Create(new NodeId(failed.Node), new ResourceFailure(1, 1, failed.Reason))] : [], [],
             null, needsOperator);
         RecordLines(_builder.CreateEntries(

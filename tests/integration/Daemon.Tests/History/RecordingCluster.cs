@@ -108,7 +108,7 @@ internal sealed class RecordingCluster : IDisposable
         var builder = new HistoryEntryBuilder(node.Id, _configuration, [.. entries]);
         var fencing = new FencingHistory(
             _directory.CreateSubdirectory($"{node.Id}").FullName, _configuration.GetDisplayName,
-            text => ReplicatedText.ReplaceNodeIdsWithNames(text, _configuration.NameOf), static () => Assert.Fail("disk error"),
+            static () => Assert.Fail("disk error"),
             _clock);
         _clock.SetUtcNow(Now);
         fencing.Load();

@@ -195,19 +195,21 @@ public sealed class ProblemDetectorsTests
     [Fact]
     public void Suggested_command_unmasks_a_masked_unit_and_otherwise_only_clears_failures()
     {
-        Problem Detect(string reason) =>
+        Problem Detect(string reason, params Failover.NotReadyNode[] notReady) =>
             Assert.Single(
                 new ProblemFactsBuilder(3)
                 {
                     Resources = ProblemFactsBuilder.CreateFailoverState(
                         ProblemFactsBuilder.CreateResourceStatus(ResourceState.Failed, null, "", (2, 4, reason)) is var failed
-                            ? failed with { Spec = failed.Spec with { Settings = "{\"unit\":\"web.service\"}" } }
+                            ? failed with { Spec = failed.Spec with { Settings = "{\"unit\":\"web.service\"}" }, NotReady = notReady }
                             : failed),
                 }.DetectProblems());
 
+        var masked = Detect("it failed to start", new Failover.NotReadyNode(new(2), KeeperContract.NotReadyCause.UnitMasked));
+
         Assert.Equal(
-            ("systemctl unmask web.service && mbr resource clear web", "n2"),
-            (Detect("Unit web.service is masked.").SuggestedCommand, Detect("Unit web.service is masked.").NodeToRunCommandOn));
+            ("systemctl unmask web.service && mbr resource clear web", "n2"), (masked.SuggestedCommand, masked.NodeToRunCommandOn));
+        Assert.Equal("mbr resource clear web", Detect("the signal is masked").SuggestedCommand);
         Assert.Equal(("mbr resource clear web", ""), (Detect("exit code 1").SuggestedCommand, Detect("exit code 1").NodeToRunCommandOn));
         Assert.Contains(
             "Find the cause in the journal on n2: journalctl -n 20 -u web.service.", Detect("exit code 1").NextStep,

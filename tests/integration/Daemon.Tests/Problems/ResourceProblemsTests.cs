@@ -1,5 +1,6 @@
 using Membership.Daemon.Problems;
 using Membership.Failover;
+using Membership.KeeperContract;
 using Membership.Links;
 using Microsoft.Extensions.Time.Testing;
 using static Membership.Daemon.Tests.Problems.ProblemFactsBuilder;
@@ -28,11 +29,11 @@ public sealed class ResourceProblemsTests
     }
 
     [Theory]
-    [InlineData(ResourceState.Stopped, ReasonCodes.HeldNotRunning, "is on hold and has stopped on node 1", "has stopped on node n1")]
-    [InlineData(ResourceState.Unknown, ReasonCodes.HeldCheckFails, "is on hold and fails its check: timeout", "fails its check: timeout")]
-    public void Warning_about_a_held_resource_names_the_cause(ResourceState state, string code, string reason, string cause) =>
+    [InlineData(ResourceState.Stopped, ReasonCodes.HeldNotRunning, "is on hold and has stopped: NUMA node 1")]
+    [InlineData(ResourceState.Unknown, ReasonCodes.HeldCheckFails, "is on hold and fails its check: timeout")]
+    public void Warning_about_a_held_resource_names_the_cause(ResourceState state, string code, string reason) =>
         Assert.Equal(
-            $"web is on hold and {cause}. The cluster does not recover it during the hold.",
+            $"web: it {reason}. The cluster does not recover it during the hold.",
             Detect(CreateResourceStatus(state, reason: $"it {reason}") with { IsHeld = true, Code = code })[^1].Text);
 
     [Theory]
@@ -42,10 +43,22 @@ public sealed class ResourceProblemsTests
     public void Failed_health_check_is_at_least_a_warning_that_names_the_cause(
         ResourceState state, int? owner, int failures, ProblemLevel level)
     {
-        var problem = Assert.Single(Detect(CreateResourceStatus(state, owner, "", (1, failures, "health check /bin/ok timed out"))));
+        var failure = new ResourceFailure(1, failures, "health check /bin/ok timed out", RunFailureKind.CheckFailed);
+
+        var problem = Assert.Single(Detect(CreateResourceStatus(state, owner) with { Failures = [new(new NodeId(1), failure)] }));
 
         Assert.Equal(level, problem.Level);
         Assert.Contains("failed on n1: health check /bin/ok timed out.", problem.Text, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void Output_that_mentions_a_health_check_does_not_raise_the_level()
+    {
+        var failure = new ResourceFailure(1, 1, "cannot bind the health check port", RunFailureKind.Exited);
+
+        var problem = Assert.Single(Detect(CreateResourceStatus(ResourceState.Running) with { Failures = [new(N2, failure)] }));
+
+        Assert.Equal(ProblemLevel.Note, problem.Level);
     }
 
     [Fact]

@@ -39,6 +39,7 @@ public sealed class ResourceChangeTests
         var cluster = FailoverTestCluster.CreateFormed(3, active);
         var next = ResourceSpecParser.Parse("data device=/dev/a:/a; db unit=db with=data; web unit=web with=db; ip type=ip with=db");
 
-        Assert.Equal(note, new ResourceChange(cluster[1].Failover.State, next).ListNotes(ProtocolVersions.Newest).SingleOrDefault());
+        Assert.Equal(note, new ResourceChange(cluster[1].Failover.State, next).ListNotes(ProtocolVersions.Newest).Select(each =>
+            each.ToString()).SingleOrDefault());
     }
 }

@@ -19,7 +19,7 @@ public sealed class ResourceCommandPlannerTests
         ["other"] = CreateRunning("other", with: null, 8),
     };
 
-    private ResourceCommandPlanner Planner => new([.. _resources.Values], static text => text);
+    private ResourceCommandPlanner Planner => new([.. _resources.Values], static text => text.ToString());
 
     [Theory]
     [InlineData("ip", "web cache")]

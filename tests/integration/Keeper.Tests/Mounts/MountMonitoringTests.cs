@@ -1,4 +1,5 @@
 using Membership.KeeperContract;
+using Membership.Namespaces;
 using Target = Membership.KeeperContract.KeeperCommand.AddReadinessTarget;
 
 namespace Membership.Keeper.Tests.Mounts;
@@ -29,6 +30,33 @@ public class MountMonitoringTests
         Assert.Contains(reason, await bed.StopAfterFailureAsync(), StringComparison.Ordinal);
         Assert.False(bed.IsMounted);
         Assert.True(bed.IsDeviceFree);
+    }
+
+    [MountTheory]
+    [Trait("Depth", "system")]
+    [InlineData("""cat /dev/zero >"$AT/f" || true""", """rm "$AT/f" """, "is full")]
+    [InlineData("""fsfreeze --freeze "$AT" """, """fsfreeze --unfreeze "$AT" """, "is frozen")]
+    public async Task File_system_that_takes_no_writes_is_reported_and_stays_mounted(string fault, string repair, string text)
+    {
+        await using var bed = await MountTestBed.StartAsync();
+        await bed.MountAsync(bed.Settings($""","check_timeout_ms":3000{Often}"""));
+        var scans = 0UL;
+
+        bed.Run(fault);
+        try
+        {
+            await WaitForWarningAsync(isExpected: true);
+        }
+        finally
+        {
+            bed.Run(repair);
+        }
+
+        await WaitForWarningAsync(isExpected: false);
+        await bed.UnmountAsync();
+
+        Task WaitForWarningAsync(bool isExpected) => Eventually.HoldsAsync("the warning change", TimeSpan.FromSeconds(30), async () =>
+            (await bed.Daemon.ScanAsync(++scans)).Remarks?.Any(each => each.Text.Contains(text, StringComparison.Ordinal)) == isExpected);
     }
 
     [MountFact]

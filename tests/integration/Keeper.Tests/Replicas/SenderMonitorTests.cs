@@ -74,7 +74,7 @@ public class SenderMonitorTests
     [Fact]
     public void Copy_stays_untrusted_for_a_while_after_an_impostor_has_gone()
     {
-        var proofs = new ProofMonitor(static _ => { }, _clock);
+        var proofs = new ProofMonitor(static _ => { }, static id => $"n{id}", _clock);
         proofs.Observe(CreateSnapshot(900, 900) with { Impostors = new() { [Second] = "10.0.0.9" } }, [Second]);
         Assert.Equal([Second], proofs.Unproved);
 
@@ -91,7 +91,7 @@ public class SenderMonitorTests
     [Fact]
     public void Copy_that_has_less_than_it_confirmed_loses_its_proof()
     {
-        var proofs = new ProofMonitor(static _ => { }, _clock);
+        var proofs = new ProofMonitor(static _ => { }, static id => $"n{id}", _clock);
         proofs.Observe(CreateSnapshot(900, 900), [Second]);
         Assert.Empty(proofs.Unproved);
 
@@ -103,7 +103,7 @@ public class SenderMonitorTests
     [Fact]
     public void Commit_that_a_secondary_does_not_confirm_is_reported_and_is_not_secured()
     {
-        var (commits, waitSet) = (new CommitMonitor(MaxStall, _clock), new CopyWaitSet([Second], false));
+        var (commits, waitSet) = (new CommitMonitor(MaxStall, static id => $"n{id}", _clock), new CopyWaitSet([Second], false));
         commits.OnCommitted(1000);
         _clock.Advance(MaxStall);
         commits.Observe(CreateSnapshot(1000, 900), waitSet);
@@ -111,7 +111,7 @@ public class SenderMonitorTests
 
         _clock.Advance(MaxStall);
         commits.Observe(CreateSnapshot(1000, 900), waitSet);
-        Assert.Equal(("commits wait for the copy on node 2, which does not confirm them", 0UL), (commits.Blockage, commits.Secured));
+        Assert.Equal(("commits wait for the copy on node n2, which does not confirm them", 0UL), (commits.Blockage, commits.Secured));
 
         commits.Observe(CreateSnapshot(1000, 1000), waitSet);
         Assert.Equal((null, 1000UL), (commits.Blockage, commits.Secured));

@@ -30,13 +30,13 @@ internal static class ReadinessScenarios
         },
         new(
             "a held service is killed", RunOn("n1", "mbr resource hold web && systemctl kill --signal=KILL web"),
-            "web is on hold and has stopped", "n1")
+            "web: it is on hold and has stopped", "n1")
         {
             ExpectsOutage = true,
             CheckWhileReported = static hosts =>
             {
                 AssertOutput(hosts, "mbr status", 0, "DEGRADED");
-                AssertOutput(hosts, "mbr check problems", 7, "web is on hold and has stopped");
+                AssertOutput(hosts, "mbr check problems", 7, "web: it is on hold and has stopped");
             },
         },
         new("the cable that carries the virtual IP is pulled", PredictAndPullCableAsync, "Link A", "n1", "down")

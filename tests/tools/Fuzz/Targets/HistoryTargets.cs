@@ -65,7 +65,7 @@ internal sealed class HistoryFileTarget : FileParserTarget
     {
         WriteTemporaryFile(HistoryFile.FileName, input);
         WriteTemporaryFile(FencingHistory.FileName, input);
-        var fencing = new FencingHistory(Folder, node => $"{node}", text => text, FailOnDiskError, TimeProvider.System);
+        var fencing = new FencingHistory(Folder, node => $"{node}", FailOnDiskError, TimeProvider.System);
         fencing.Load();
 
         var bytes = new HistoryFile(Folder, FailOnDiskError).Read().Sum(historyEvent => historyEvent.ToProto().ToByteArray().Length + 1)

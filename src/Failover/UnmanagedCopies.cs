@@ -1,10 +1,9 @@
-using Membership.Failover;
 using Membership.Links;
 
-namespace Membership.Daemon.Resources;
+namespace Membership.Failover;
 
 /// <summary>Finds the copies of a resource that the cluster did not start.</summary>
-internal static class UnmanagedCopies
+public static class UnmanagedCopies
 {
     /// <summary>
     /// Returns the nodes that run such a copy, in ascending order. Unlike <see cref="ResourceStatus.UnmanagedOn"/>, this includes the node

@@ -1,0 +1,21 @@
+namespace Membership.KeeperContract;
+
+/// <summary>Why a run ends although nobody has requested that. The values are replicated, so they are never renumbered.</summary>
+public enum RunFailureKind : byte
+{
+    StateUnwritable = 1,
+    ClaimsUnresolved = 2,
+    StartFailed = 3,
+
+    /// <summary>No health check succeeded within the start timeout.</summary>
+    StartTimedOut = 4,
+    Exited = 5,
+    CheckFailed = 6,
+    CheckUnanswered = 7,
+
+    /// <summary>The program that performs the health check cannot be run.</summary>
+    CannotCheck = 8,
+    LeaseExpired = 9,
+    GraceExpired = 10,
+    InternalError = 11,
+}
