@@ -62,7 +62,7 @@ internal sealed record RunFile(string Boot, long Breaks, [property: JsonProperty
     {
         try
         {
-            if (File.Exists(path) && JsonSerializer.Deserialize(File.ReadAllBytes(path), RunJsonContext.Default.RunFile) is { } file
+            if (File.Exists(path) && JsonSerializer.Deserialize(File.ReadAllBytes(path), RunFileJsonContext.Default.RunFile) is { } file
                 && file.Boot == CurrentBootId)
                 return file;
             return new RunFile(CurrentBootId, 0, []);
@@ -78,11 +78,11 @@ internal sealed record RunFile(string Boot, long Breaks, [property: JsonProperty
 
     /// <summary>Replaces the file atomically. There is no fsync, because the contents are obsolete after a host crash.</summary>
     public void Write(string path) =>
-        new AtomicFile(path, Durability.ProcessCrash).Write(JsonSerializer.SerializeToUtf8Bytes(this, RunJsonContext.Default.RunFile));
+        new AtomicFile(path, Durability.ProcessCrash).Write(JsonSerializer.SerializeToUtf8Bytes(this, RunFileJsonContext.Default.RunFile));
 }
 
 [JsonSourceGenerationOptions(
     PropertyNamingPolicy = JsonKnownNamingPolicy.SnakeCaseLower, RespectNullableAnnotations = true,
     RespectRequiredConstructorParameters = true)]
 [JsonSerializable(typeof(RunFile))]
-internal sealed partial class RunJsonContext : JsonSerializerContext;
+internal sealed partial class RunFileJsonContext : JsonSerializerContext;
