@@ -60,9 +60,9 @@ internal static class Mbr
         StatusCommand.AddTo(root, host);
         root.Subcommands.Add(StatusCommand.Create(host));
         root.Subcommands.Add(CreateCommandGroup(
-            "cluster", "Create a cluster, and add nodes or a witness with a one-time token.", ClusterInitCommand.Create(host),
+            "cluster", "Create or stop a cluster, and add nodes or a witness with a one-time token.", ClusterInitCommand.Create(host),
             InviteCommand.Create(host), JoinCommand.Create(host), LeaveCommand.Create(host), ManageCommands.CreateManageCommand(host),
-            ManageCommands.CreateUnmanageCommand(host)));
+            ManageCommands.CreateUnmanageCommand(host), ClusterStopCommand.Create(host)));
         root.Subcommands.Add(CreateCommandGroup(
             "witness", "Add or remove the witness, which lets either node of a pair continue alone.", InviteCommand.CreateForWitness(host),
             FenceChangeCommands.CreateRemoveWitnessCommand(host)));

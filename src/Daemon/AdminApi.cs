@@ -82,14 +82,40 @@ internal sealed class AdminApi(
     public override async Task<Proto.LeaveResponse> Leave(Proto.LeaveRequest request, ServerCallContext context)
     {
         if (!request.Force && getResources() is { } resources) StopCommandChecks.RequireNoPins(resources, resources.Self);
-        if (!request.Force && await guards.AskAsync(context.CancellationToken) is { Count: > 0 } objections)
+        if (!request.Force) await RequireConsentAsync("node stop", context.CancellationToken);
+        leave();
+        return new Proto.LeaveResponse();
+    }
+
+    public override async Task<Proto.PreviewLeaveResponse> PreviewLeave(Proto.PreviewLeaveRequest request, ServerCallContext context) =>
+        (await host.QueryAsync(static ring => LeavePreview.Capture(ring.Node), context.CancellationToken).WithStoppedAsRpcError())
+            .ToProto();
+
+    public override async Task<Proto.StopClusterResponse> StopCluster(Proto.StopClusterRequest request, ServerCallContext context)
+    {
+        if (!request.Force && getResources() is { } resources) StopCommandChecks.RequireNoPins(resources, node: null);
+        if (!request.Force) await RequireConsentAsync("cluster stop", context.CancellationToken);
+        var (quorum, isSent) = await host
+            .InvokeAsync(static loop => (loop.Node.Quorum, loop.Node.StopCluster(loop.Now, loop)), context.CancellationToken)
+            .WithStoppedAsRpcError();
+        if (!isSent)
             throw RichError.Of(
                 StatusCode.FailedPrecondition,
                 "STOP_REFUSED",
-                $"the daemon was not stopped: {string.Join("; ", objections)}. Stop that program first, or run: mbr node stop --force")
+                $"no daemon was stopped: not all members run cluster protocol version {ProtocolFeatures.OrderlyStop} yet. "
+                + "Run mbr node stop on each node.").ToException();
+        var names = quorum.Members.ToLookup(static member => member.IsPresent, member => configuration.GetDisplayName(member.Node));
+        return new Proto.StopClusterResponse { Members = { names[true] }, Absent = { names[false] } };
+    }
+
+    private async Task RequireConsentAsync(string command, CancellationToken cancellationToken)
+    {
+        if (await guards.AskAsync(cancellationToken) is { Count: > 0 } objections)
+            throw RichError.Of(
+                StatusCode.FailedPrecondition,
+                "STOP_REFUSED",
+                $"the daemon was not stopped: {string.Join("; ", objections)}. Stop that program first, or run: mbr {command} --force")
                 .ToException();
-        leave();
-        return new Proto.LeaveResponse();
     }
 
     /// <summary>Reports what a reload of the files would change. If requested, also applies the changes that need no restart.</summary>

@@ -53,7 +53,8 @@ internal sealed class DaemonModules
         })
         { Keeper = keeper, OfferKey = keys.OfferAsync };
         var logins = new LoginSessionsFile(node.StateDirectory, parts.Access.AccessControl.Logins, node.Counters.RecordDiskError);
-        var problems = CreateProblemMonitor(reload, logins);
+        var disk = DiskProbe.Create(node.StateDirectory, node.Counters.RecordDiskError);
+        var problems = CreateProblemMonitor(reload, logins, disk);
         _membership = CreateMembershipApi(problems, slowClients, leaving);
         _groups = CreateGroupApi(slowClients, fastPath, leaving);
         var operations = new ResourceOperationSubmitter(RingHost, resources, TimeProvider.System);
@@ -93,7 +94,7 @@ internal sealed class DaemonModules
                 logins.SaveIfChanged),
             parts.Witness,
             slowClients,
-            new StateDiskMonitor(RingHost, node.StateDirectory, TimeProvider.System),
+            new StateDiskMonitor(RingHost, node.StateDirectory, disk, TimeProvider.System),
             new IdleMemoryTrimmer(RingHost, TimeProvider.System),
         ];
     }
@@ -168,7 +169,7 @@ internal sealed class DaemonModules
         ];
     }
 
-    private ProblemMonitor CreateProblemMonitor(ConfigurationReloader reload, LoginSessionsFile logins)
+    private ProblemMonitor CreateProblemMonitor(ConfigurationReloader reload, LoginSessionsFile logins, DiskProbe disk)
     {
         var (node, records) = (_parts.DaemonContext, _parts.RingRecords);
         var ring = new RingSnapshotSource<RingSnapshot>(
@@ -182,7 +183,8 @@ internal sealed class DaemonModules
         var inspector = new HostInspector(StartupConfiguration.FilePath, node.StateDirectory, TimeProvider.System);
         var facts = new ProblemFactsCollector(
             Self, CurrentConfiguration, ring, records.QuorumStates, _parts.ResourceFeed, SampleProcess, inspector, node.QuorumFormatter,
-            _parts.Problems, reload, _parts.CommandLine.AllowFaultInjection);
+            _parts.Problems, reload, _parts.CommandLine.AllowFaultInjection)
+        { Disk = disk };
         return new ProblemMonitor(RingHost, _parts.Problems, facts.CollectAsync, TimeProvider.System, hidden, facts.GetLocalStateHash)
         {
             WrongKeys = new WrongKeyLog(Logger, Self.Name),

@@ -169,6 +169,7 @@ internal sealed class DaemonProcess
         {
             RecordResources = _history.RecordResources,
             Expelled = OnExpelled,
+            StopRequested = from => _stopRequested.TrySetResult($"mbr cluster stop on {_currentConfiguration.GetDisplayName(from)}"),
         };
         await using var host = StartRing(keys, incarnation, seed, state, observer, hostNames);
         var resolving = hostNames.RunAsync(host);   // not a module: the ring needs its peers before the client API has started

@@ -41,6 +41,9 @@ internal sealed class RingObserver(
     /// <summary>Called with the requesting node and its reason when this daemon is expelled.</summary>
     public Action<NodeId, string>? Expelled { get; init; }
 
+    /// <summary>Called with the requesting node when all daemons are to stop.</summary>
+    public Action<NodeId>? StopRequested { get; init; }
+
     private readonly List<ulong> _completedOperations = [];   // completed operations whose callers have not been notified yet
     private readonly WakeupBatch _wakeups = new();
     private Instant _now;
@@ -160,6 +163,8 @@ internal sealed class RingObserver(
     public void OnLockEvent(in LockEvent lockEvent) => locks?.NotifyClient(lockEvent, _wakeups);
 
     public void ProblemReportReceived(NodeId from, ReadOnlySpan<byte> report) => problems?.ReceiveReport(from, report.ToArray());
+
+    public void ClusterStopRequested(NodeId from) => StopRequested?.Invoke(from);
 
     public void ExpulsionReceived(NodeId from, Expulsion expulsion)
     {

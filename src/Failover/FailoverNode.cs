@@ -24,6 +24,7 @@ public sealed class FailoverNode : IInlineReplicatedTable
     private readonly FencingReporter _fencingReporter;
     private readonly FencingCoordinator _fencing;
     private readonly ShutdownCoordinator _shutdown;
+    private readonly VoteHandover _vote;
     private readonly CommandAcknowledgements _commands;
     private readonly RideThrough _rideThrough;
     private readonly Reminders _reminders = new();
@@ -35,7 +36,7 @@ public sealed class FailoverNode : IInlineReplicatedTable
     private IReadOnlyList<string> _failedProbes = [];
     private IReadOnlyList<NodeAttribute> _keeperAttributes = [];
     private IReadOnlyList<NotReadyResource> _keeperReadiness = [];
-    private bool _isStateDiskFull;
+    private bool _isStateDiskFaulty;
     private bool _owesConnectivity;
     private LogPosition _reportedStored;
 
@@ -55,6 +56,7 @@ public sealed class FailoverNode : IInlineReplicatedTable
         _fencingRequests = new(_context, static requests => new Operation.FencingRequests(requests));
         _copies = new CopyCoordinator(_context, _keeper);
         _shutdown = new ShutdownCoordinator(_context, _keeper, _prober);
+        _vote = new VoteHandover(_context);
         _commands = new CommandAcknowledgements(_context);
         _rideThrough = new RideThrough(_context, _keeper);
         _lastOfferedDigest = _digest = ResourceSpecCodec.Digest(resources);
@@ -94,11 +96,20 @@ public sealed class FailoverNode : IInlineReplicatedTable
     /// <summary>True if no resource is left on this node.</summary>
     public bool HoldsNothing => _keeper.Entries.Count == 0;
 
-    /// <summary>True if every node that could start this node's resources knows of its restart. Holds until the view changes.</summary>
+    /// <summary>True if every quorum that could start this node's resources knows of its restart. Holds until the view changes.</summary>
     public bool IsRestartAcknowledged => _context.CanDecide && Table.IsRestartAcknowledged(_context.Self);
 
     /// <summary>True while <see cref="AnnounceRestart"/> fails only because the keeper's inventory is expected at any moment.</summary>
     public bool IsAwaitingKeeper => _context.IsLive && _keeper.State != KeeperState.None && (!_keeper.IsKnown || _keeper.IsDisconnected);
+
+    /// <summary>True if absent nodes could be quorate without knowing of a restart, so that none can be acknowledged.</summary>
+    public bool CanAbsentNodesAct => _context.IsLive && Table.CanAbsentNodesAct;
+
+    /// <summary>True while stops that <see cref="BeginRestartWithinGrace"/> began are in progress.</summary>
+    public bool IsPreparingRestart => _keeper.AcceptsCommands && _shutdown.LeftToGrace?.IsSupersetOf(_keeper.Entries.Keys) == false;
+
+    /// <inheritdoc cref="VoteHandover.MustStay"/>
+    public bool IsVoteNeeded => _vote.MustStay && !Table.IsUnused;
 
     /// <summary>True once the departure that <see cref="Depart"/> began has been ordered.</summary>
     public bool HasDeparted => _shutdown.HasDeparted;
@@ -112,7 +123,8 @@ public sealed class FailoverNode : IInlineReplicatedTable
     private ulong OfferedDigest =>
         FileStatus is not { IsLocalFileCurrent: false } || ((IReplicatedTable)this).IsUnused ? _digest : MemberReport.WithheldDigest;
 
-    private Instant NextTableDeadline => Min(Min(_reminders.Next, _rideThrough.NextDeadline), Min(_fencing.NextDeadline, _nextRetry));
+    private Instant NextTableDeadline =>
+        Min(Min(_reminders.Next, _rideThrough.NextDeadline), Min(Min(_fencing.NextDeadline, _vote.NextDeadline), _nextRetry));
 
     /// <summary>Supplies the resources from this node's reloaded configuration file.</summary>
     public void OnConfigurationRead(IReadOnlyList<ResourceSpec> resources, IFailoverEffects effects)
@@ -198,8 +210,8 @@ public sealed class FailoverNode : IInlineReplicatedTable
     /// <summary>Returns an instance's definition, or null. Unlike <see cref="State"/>, it is valid in an effect.</summary>
     public ResourceSpec? FindResource(string name) => _context.FindInstance(name)?.Spec;
 
-    /// <summary>Reports whether the disk of the state directory is full. The node's resources then move while it can still act.</summary>
-    public void OnStateDisk(bool isFull) => (_isStateDiskFull, _context.HasChanged) = (isFull, true);
+    /// <summary>Reports whether the state disk is full or hangs. The node's resources then move while it can still act.</summary>
+    public void OnStateDisk(bool isFaulty) => (_isStateDiskFaulty, _context.HasChanged) = (isFaulty, true);
 
     /// <summary>Reports that the keeper is running a resource.</summary>
     private void OnStarted(string name, ulong startNumber, IFailoverEffects effects)
@@ -290,6 +302,16 @@ public sealed class FailoverNode : IInlineReplicatedTable
 
     /// <summary>Moves this node's resources elsewhere before a shutdown. See <see cref="HasReleasedResources"/>.</summary>
     public void BeginLeaving(IFailoverEffects effects) => _shutdown.BeginLeaving(effects);
+
+    /// <summary>Has all members stop their resources if the quorum ends with this node. Follows <see cref="BeginLeaving"/>.</summary>
+    /// <param name="isQuorateWithout">Tells whether the present view would keep its quorum without some of its members.</param>
+    public void GiveUpVote(Func<IReadOnlyCollection<NodeId>, bool> isQuorateWithout) => _vote.Begin(isQuorateWithout);
+
+    /// <summary>
+    /// Prepares a restart that the members have not acknowledged: stops in order what a crash would kill, and leaves the rest to the grace.
+    /// Returns false, and does nothing, if the grace would save no service.
+    /// </summary>
+    public bool BeginRestartWithinGrace() => !_isStateDiskFaulty && _shutdown.BeginRestartWithinGrace();
 
     /// <summary>
     /// Announces that the next daemon takes over the keeper's resources. Once <see cref="IsRestartAcknowledged"/> is true, the keeper may
@@ -385,6 +407,7 @@ public sealed class FailoverNode : IInlineReplicatedTable
         _troubles.ReportAgain();
         _prober.OnView();
         _shutdown.OnView();
+        _vote.OnView();
     }
 
     void IReplicatedTable.Suspend() => _context.IsSuspended = true;
@@ -418,6 +441,7 @@ public sealed class FailoverNode : IInlineReplicatedTable
         {
             FailedProbes = _failedProbes,
             Unmanaged = _prober.ListActive(),
+            EndsQuorum = _vote.EndsQuorum,
             IsAwaited = _commands.IsAnyAwaited,
             Capabilities = _fencingReporter.Capabilities,
             Watchdog = _fencingReporter.Watchdog,
@@ -458,17 +482,19 @@ public sealed class FailoverNode : IInlineReplicatedTable
         List<InstanceView> instances = [.. Table.GetInstances(_context.Self)];
         var isKeeperReady = _context.IsLive && _keeper.State == KeeperState.Answering && _keeper.IsKnown;
         if (isKeeperReady) _shutdown.TakeOverKeeper(effects);
-        if (isKeeperReady && !_keeper.IsDisconnected) _reconciler.Reconcile(instances, effects);
+        if (_shutdown.LeftToGrace is { } kept) _reconciler.StopAllBut(kept, effects);
+        else if (isKeeperReady && !_keeper.IsDisconnected) _reconciler.Reconcile(instances, effects);
         else if (_shutdown.IsLeaving) _reconciler.StopAll(effects);
 
         _rideThrough.Settle(now, instances, isKeeperReady && !_keeper.IsDisconnected, effects);
+        _vote.Settle(now, effects);
         _commands.AcknowledgeDurable(effects);
         ReportConnectivity(effects);
         _prober.UpdateCandidates(instances);
         _keeper.RepeatLeaving(effects);
         _readiness.OnChanged(ListNotReady());
         _readiness.Settle(effects);
-        var attributes = _isStateDiskFull ? NodeAttribute.AddRed(_keeperAttributes, NodeAttribute.DiskHealthName) : _keeperAttributes;
+        var attributes = _isStateDiskFaulty ? NodeAttribute.AddRed(_keeperAttributes, NodeAttribute.DiskHealthName) : _keeperAttributes;
         _attributes.OnChanged(_rideThrough.AddHealthMark(now, attributes));
         _attributes.Settle(effects);
         _fencingRequests.Settle(effects);
@@ -555,5 +581,5 @@ public sealed class FailoverNode : IInlineReplicatedTable
         operation is Operation.Ended or Operation.Leaving or Operation.Departure or Operation.RestartAnnounced or Operation.FenceFinished
             or Operation.FenceExpired or Operation.NodeProvedDown or Operation.ConfirmAbsence or Operation.PoweredOn;
 
-    private static Instant Min(Instant left, Instant right) => left < right ? left : right;
+    internal static Instant Min(Instant left, Instant right) => left < right ? left : right;
 }

@@ -1,3 +1,4 @@
+using Membership.Failover.Activity;
 using Membership.Failover.Lifecycle;
 using Membership.Failover.Table;
 using Membership.Links;
@@ -64,7 +65,7 @@ public sealed class Forecast
             table.State.Catalog.Entries.Where(IsServed).Select(static entry => entry.Spec.CopyOf).OfType<string>().ToHashSet();
         var lost =
             from entry in table.State.Catalog.Entries
-            let isServed = IsServed(entry) && AcceptsWrites(table, entry)
+            let isServed = IsServed(entry) && AcceptsWrites(table, entry) && !AwaitsFaultyDisk(table, entry, quorum)
             where served.Contains(entry.Name) && (!isServed || untested.Contains(entry.Name))
             where entry.Spec.IsPrimaryRole || (entry.Spec.Replication is null && !servedClones.Contains(entry.Spec.ConfiguredName))
             select new LostService(entry.Spec.ConfiguredName, NeedsOperator(entry)) { NeedsUntestedFencing = isServed };
@@ -104,6 +105,19 @@ public sealed class Forecast
         var simulation = new TableSimulation(table, quorum);
         simulation.AnswerProbes();
         return (table, simulation);
+    }
+
+    /// <summary>Returns true if the new grant of an exclusive instance could not be stored on enough working disks.</summary>
+    private static bool AwaitsFaultyDisk(ResourceTable table, InstanceEntry entry, QuorumState quorum)
+    {
+        if (entry is not { Spec.Exclusive: true, Activity.ActiveGrant: { GrantedAt: { } position } grant }) return false;
+        var disks = new DiskAcknowledgements();
+        foreach (var (node, member) in table.State.Members)
+        {
+            if (!member.Unhealthy.Contains(NodeAttribute.DiskHealthName)) disks.OnStored(node, position);
+        }
+
+        return disks.GetAwaitedDisks(table.State.Nodes, quorum, grant.Node, position).Count > 0;
     }
 
     private static bool IsServed(InstanceEntry entry) =>

@@ -2,7 +2,7 @@ using Membership.Quorum;
 
 namespace Membership.Failover;
 
-/// <summary>What ends a lost grant, from the weakest protection to the strongest. The values are replicated.</summary>
+/// <summary>What ends a lost grant. The values are replicated.</summary>
 public enum LapseKind : byte
 {
     /// <summary>The end of the lease, unless the instance is exclusive.</summary>
@@ -16,6 +16,9 @@ public enum LapseKind : byte
 
     /// <summary>Proof other than the watchdog, which the keeper feeds for as long as the instance runs.</summary>
     Unlimited,
+
+    /// <summary>The end of the lease and then of the resource's own grace, at which the keeper kills the instance.</summary>
+    Timed,
 }
 
 /// <summary>What the other nodes must wait for before they take over an instance from an absent node. Each grant has such terms.</summary>
@@ -25,8 +28,11 @@ public readonly record struct LapseTerms(LapseKind Kind, uint GraceMilliseconds)
 {
     public static LapseTerms Unlimited => new(LapseKind.Unlimited, 0);
 
-    /// <summary>The instance may still run after the lease has expired, and must not start elsewhere meanwhile.</summary>
-    public bool IsGuarded => Kind >= LapseKind.Guarded;
+    /// <summary>The instance may still run after the lease has expired, until there is proof of its end.</summary>
+    public bool IsGuarded => Kind is LapseKind.Guarded or LapseKind.Unlimited;
+
+    /// <summary>Safety depends on these terms, so a restart of the other nodes must not lose them.</summary>
+    public bool MustBeDurable => IsGuarded || Kind == LapseKind.Timed;
 
     public TimeSpan Grace => TimeSpan.FromMilliseconds(GraceMilliseconds);
 
@@ -36,7 +42,9 @@ public readonly record struct LapseTerms(LapseKind Kind, uint GraceMilliseconds)
     public LapseTerms Union(LapseTerms other) =>
         Kind == LapseKind.Unlimited || other.Kind == LapseKind.Unlimited
             ? Unlimited
-            : new(Kind > other.Kind ? Kind : other.Kind, Math.Max(GraceMilliseconds, other.GraceMilliseconds));
+            : new(
+                IsGuarded || other.IsGuarded ? LapseKind.Guarded : Kind > other.Kind ? Kind : other.Kind,
+                Math.Max(GraceMilliseconds, other.GraceMilliseconds));
 
     public bool Covers(LapseTerms other) => Union(other) == this;
 
@@ -49,7 +57,7 @@ public readonly record struct LapseTerms(LapseKind Kind, uint GraceMilliseconds)
     internal static LapseTerms Read(ref StateReader reader)
     {
         var terms = new LapseTerms((LapseKind)reader.ReadByte(), reader.ReadUInt32());
-        if (terms.Kind > LapseKind.Unlimited) reader.MarkFailed();
+        if (terms.Kind > LapseKind.Timed) reader.MarkFailed();
         return terms;
     }
 }

@@ -6,7 +6,12 @@ internal static class LeaseExpiryPolicyExtensions
     extension(LeaseExpiryPolicy policy)
     {
         /// <summary>The terms that the table must have on disk before the keeper may use this policy.</summary>
-        public LapseTerms RequiredTerms =>
-            !policy.Guarded ? default : policy.Grace is { } grace ? LapseTerms.Create(LapseKind.Guarded, grace) : LapseTerms.Unlimited;
+        public LapseTerms RequiredTerms => policy switch
+        {
+            { Guarded: true, Grace: { } grace } => LapseTerms.Create(LapseKind.Guarded, grace),
+            { Guarded: true } => LapseTerms.Unlimited,
+            { Timed: true, Grace: { } grace } => LapseTerms.Create(LapseKind.Timed, grace),
+            _ => default,
+        };
     }
 }

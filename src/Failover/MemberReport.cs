@@ -40,6 +40,12 @@ internal sealed record MemberReport(KeeperState Keeper, bool IsLeaving, ulong Di
     /// <summary>The digest that a member reports while its file is superseded. Members never agree on it.</summary>
     public const ulong WithheldDigest = ulong.MaxValue;
 
+    private const byte LeavingFlag = 1;
+    private const byte EndsQuorumFlag = 2;
+
+    /// <summary>The member's latest <see cref="Operation.QuorumEnding"/>.</summary>
+    public bool EndsQuorum { get; init; }
+
     /// <summary>The connectivity probes that fail on the member.</summary>
     public IReadOnlyList<string> FailedProbes { get; init; } = [];
 
@@ -89,7 +95,7 @@ internal sealed record MemberReport(KeeperState Keeper, bool IsLeaving, ulong Di
     public void Write(StateWriter writer)
     {
         writer.WriteByte((byte)Keeper);
-        writer.WriteBoolean(IsLeaving);
+        writer.WriteByte((byte)((IsLeaving ? LeavingFlag : 0) | (EndsQuorum ? EndsQuorumFlag : 0)));
         writer.WriteUInt64(Digest);
         writer.WriteUInt16((ushort)Held.Count);
         foreach (var held in Held)
@@ -150,11 +156,12 @@ internal sealed record MemberReport(KeeperState Keeper, bool IsLeaving, ulong Di
 
     private static MemberReport ReadKeeperAndDigest(NodeId node, ref StateReader reader)
     {
-        var (keeper, isLeaving, digest) = ((KeeperState)reader.ReadByte(), reader.ReadBoolean(), reader.ReadUInt64());
+        var (keeper, flags, digest) = ((KeeperState)reader.ReadByte(), reader.ReadByte(), reader.ReadUInt64());
+        if (flags >= 2 * EndsQuorumFlag) reader.MarkFailed();
         List<HeldResource> held = [];
         for (var left = reader.ReadCount(sizeof(uint) + sizeof(ulong) + 1); left > 0; left--)
             held.Add(new HeldResource(node, reader.ReadString(), reader.ReadUInt64(), reader.ReadBoolean()));
-        return new MemberReport(keeper, isLeaving, digest, held);
+        return new MemberReport(keeper, (flags & LeavingFlag) != 0, digest, held) { EndsQuorum = (flags & EndsQuorumFlag) != 0 };
     }
 
     private static TableMemory ReadMemory(ref StateReader reader)

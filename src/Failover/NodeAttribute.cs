@@ -13,7 +13,7 @@ public readonly record struct NodeAttribute(string Name, string Value, bool IsUn
     /// <summary>The attribute that a daemon itself sets to <c>red</c> while its node keeps losing its lease.</summary>
     public const string LeaseHealthName = "#health-lease";
 
-    /// <summary>The attribute that a daemon itself sets to <c>red</c> while the disk of its state directory is full.</summary>
+    /// <summary>The attribute that a daemon itself sets to <c>red</c> while the disk of its state directory is full or hangs.</summary>
     public const string DiskHealthName = "#health-state-disk";
 
     /// <summary>Creates an attribute by Pacemaker's convention: a <c>#health</c> attribute that is <c>red</c> marks a fault.</summary>

@@ -33,6 +33,11 @@ public abstract partial record Operation
                 writer.WriteBoolean(ended.LeaseEnded);
                 writer.WriteString(ended.Reason);
                 break;
+            case ResourceGraceEnded grace:
+                WriteHeader(writer, 91, grace.Name);
+                writer.WriteNodeId(grace.Node);
+                writer.WritePosition(grace.ViewBeganAt);
+                break;
             case FailbackDue due:
                 WriteHeader(writer, 4, due.Name);
                 writer.WriteUInt64(due.StartNumber);
@@ -69,6 +74,10 @@ public abstract partial record Operation
     {
         switch (this)
         {
+            case QuorumEnding ending:
+                writer.WriteByte(90);
+                writer.WriteBoolean(ending.IsEnding);
+                break;
             case KeeperChanged keeper:
                 writer.WriteByte(3);
                 writer.WriteBoolean(keeper.IsThere);
@@ -145,6 +154,8 @@ public abstract partial record Operation
             43 => new Troubled(reader.ReadString(), reader.ReadUInt64(), (Trouble)reader.ReadByte(), reader.ReadString()),
             44 => new KeeperLeaving(),
             77 => new ResetFailures(reader.ReadString(), reader.ReadUInt64()) { MayMoveGroup = true },
+            90 => new QuorumEnding(reader.ReadBoolean()),
+            91 => new ResourceGraceEnded(reader.ReadString(), reader.ReadNodeId(), reader.ReadPosition()),
             var kind when kind >= ReplicaOperationCodec.FirstKind => ReplicaOperationCodec.Read(kind, ref reader),
             var kind when kind >= ActivityOperationCodec.FirstKind => ActivityOperationCodec.Read(kind, ref reader),
             var kind => FencingOperationCodec.Read(kind, ref reader),

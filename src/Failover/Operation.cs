@@ -29,6 +29,9 @@ public abstract partial record Operation
     /// <summary>The sender is about to leave the cluster.</summary>
     public sealed record Leaving : Operation;
 
+    /// <summary>Whether the quorum ends when the sender and the other leaving members have left. All resources then stop first.</summary>
+    public sealed record QuorumEnding(bool IsEnding) : Operation;
+
     /// <summary>A preferred node has been available for the resource's failback delay.</summary>
     public sealed record FailbackDue(string Name, ulong StartNumber) : Operation;
 
@@ -171,6 +174,9 @@ public abstract partial record Operation
 
     /// <summary>The grace for a node's awaited grants has passed.</summary>
     public sealed record GraceEnded(NodeId Node) : Operation;
+
+    /// <summary>An instance's own grace has passed on a node, allowing for clock drift. This counts only in the given view.</summary>
+    public sealed record ResourceGraceEnded(string Name, NodeId Node, LogPosition ViewBeganAt) : Operation;
 
     /// <summary>The sender's keeper has resolved what an instance occupies beyond its configured claims.</summary>
     public sealed record ClaimsResolved(string Name, ulong StartNumber, IReadOnlyList<ResourceClaim> Claims) : Operation;

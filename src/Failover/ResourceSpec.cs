@@ -92,6 +92,13 @@ public sealed record ResourceSpec(string Name, string Type, string Settings)
     /// <summary>The resource is stopped instead of frozen when the lease expires. Each node reads this from its own file.</summary>
     public bool MustNotFreeze { get; init; }
 
+    /// <summary>How long the resource keeps running without a lease, if it has its own grace. Each node reads this from its file.</summary>
+    public TimeSpan? Grace { get; init; }
+
+    /// <summary>False if <see cref="Grace"/> does not apply, because the resource has other rules for an expired lease.</summary>
+    public bool CanHaveGrace =>
+        this is { Exclusive: false, CopyOf: null, Replication: null, Capabilities: { RunsInClient: false, IsSilencedByKernel: false } };
+
     /// <summary>Both nodes of a partitioned pair may run the resource. When they merge, one of them stops it.</summary>
     public bool ServesBothPartitions { get; init; }
 

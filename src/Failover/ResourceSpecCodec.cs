@@ -22,6 +22,7 @@ public static class ResourceSpecCodec
         foreach (var spec in specs.Where(static spec => spec.FencesOnStopFailure != spec.Exclusive)) writer.WriteString(spec.Name);
         foreach (var spec in specs.Where(static spec => spec.MustNotFreeze)) writer.WriteString($"{spec.Name} is not frozen");
         foreach (var spec in specs.Where(static spec => spec.Parameters is not null)) writer.WriteString($"{spec.Name} {spec.Parameters}");
+        foreach (var spec in specs.Where(static spec => spec.Grace is not null)) writer.WriteString($"{spec.Name} grace {spec.Grace}");
         var digest = FnvOffset;
         foreach (var value in writer.ToArray()) digest = (digest ^ value) * FnvPrime;
         return digest == 0 ? 1 : digest;

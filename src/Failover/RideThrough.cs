@@ -12,6 +12,7 @@ public sealed class RideThrough
     private readonly LapsePolicyCoordinator _policies;
     private readonly SuspensionCoordinator _suspensions;
     private readonly GraceTimers _graces;
+    private readonly ResourceGraceTimers _resourceGraces;
     private readonly LeaseReliability _reliability;
 
     internal RideThrough(ReplicaContext context, KeeperTracker keeper)
@@ -20,13 +21,15 @@ public sealed class RideThrough
         _policies = new LapsePolicyCoordinator(context, keeper);
         _suspensions = new SuspensionCoordinator(context, keeper);
         _graces = new GraceTimers(context);
+        _resourceGraces = new ResourceGraceTimers(context);
         _reliability = new LeaseReliability(context);
     }
 
     /// <summary>The grace in effect, which is zero until all members support it.</summary>
     public TimeSpan Grace => _context.Grace;
 
-    internal Instant NextDeadline => _graces.NextDeadline < _reliability.NextDeadline ? _graces.NextDeadline : _reliability.NextDeadline;
+    internal Instant NextDeadline =>
+        FailoverNode.Min(FailoverNode.Min(_graces.NextDeadline, _resourceGraces.NextDeadline), _reliability.NextDeadline);
 
     internal IReadOnlyDictionary<NodeId, Instant> GraceEnds => _graces.Ends;
 
@@ -38,7 +41,8 @@ public sealed class RideThrough
     public void SetGrace(TimeSpan grace) => (_context.Grace, _context.HasChanged) = (grace, true);
 
     /// <summary>Reports whether a keeper can suspend resources. Call it before the keeper's inventory is passed on.</summary>
-    public void OnKeeperConnected(bool canSuspend) => _policies.IsSupportedByKeeper = canSuspend;
+    public void OnKeeperConnected(bool canSuspend, bool hasTimedPolicies = true) =>
+        (_policies.IsSupportedByKeeper, _policies.AreTimedPoliciesSupported) = (canSuspend, hasTimedPolicies);
 
     /// <summary>Reports a renewal of this node's lease.</summary>
     public void OnLeaseRenewed(Instant now, Instant until)
@@ -73,6 +77,7 @@ public sealed class RideThrough
         _suspensions.Settle(now, isKeeperReady, effects);
         if (isKeeperReady) _policies.Settle(instances, effects);
         _graces.Settle(now, effects);
+        _resourceGraces.Settle(now, LeaseEnd, effects);
         if (!_context.IsLive || _context.Grace == TimeSpan.Zero) return;
         var fencing = _context.Table.Fencing;
         var endangered = fencing.KnownNodes.Where(node => !_context.Table.IsMember(node) && fencing.GetNeed(node) == FencingNeed.Off);

@@ -56,7 +56,8 @@ public abstract record KeeperEvent
         bool HasRouters = false,
         bool SupportsBalancers = false,
         bool SupportsSuspension = false,
-        bool SupportsClaims = false) : KeeperEvent
+        bool SupportsClaims = false,
+        bool SupportsTimedPolicies = false) : KeeperEvent
     {
         /// <summary>The keeper is of release 0.1.0 or later. Earlier builds may report the same version, so the flags decide.</summary>
         [JsonIgnore]
@@ -66,7 +67,8 @@ public abstract record KeeperEvent
         public static Inventory Create(IReadOnlyList<HeldResourceStatus> resources, string version, long watchdogMs, bool hasRouters) =>
             new(
                 resources, version, watchdogMs, Fences: true, SupportsMaintenance: true, ReportsInactive: true, ReportsReadiness: true,
-                SupportsAttributes: true, hasRouters, SupportsBalancers: true, SupportsSuspension: true, SupportsClaims: true);
+                SupportsAttributes: true, hasRouters, SupportsBalancers: true, SupportsSuspension: true, SupportsClaims: true,
+                SupportsTimedPolicies: true);
     }
 
     /// <summary>Reports what a hold occupies beyond the claims of its settings. Repeated after <see cref="Inventory"/>.</summary>

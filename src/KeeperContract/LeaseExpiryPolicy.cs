@@ -21,11 +21,15 @@ public sealed record LeaseExpiryPolicy(LeaseExpiryAction Action, long? GraceMs, 
     /// <summary>For an address, the milliseconds for which a lost carrier is no failure although the lease is being renewed.</summary>
     public long CarrierGraceMs { get; init; }
 
+    /// <summary>The other nodes wait only for the grace, so the resource is killed at its end, without a stop timeout.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public bool Timed { get; init; }
+
     [JsonIgnore]
     public TimeSpan? Grace => GraceMs is { } grace ? TimeSpan.FromMilliseconds(grace) : null;
 
     public bool Equals(LeaseExpiryPolicy? other) =>
-        other is not null && StandsOn.SequenceEqual(other.StandsOn)
+        other is not null && StandsOn.SequenceEqual(other.StandsOn) && Timed == other.Timed
         && (Action, GraceMs, Guarded, CarrierGraceMs) == (other.Action, other.GraceMs, other.Guarded, other.CarrierGraceMs);
 
     public override int GetHashCode() => HashCode.Combine(Action, GraceMs, Guarded);

@@ -223,7 +223,8 @@ public sealed partial class LinkLayer : IDisposable
             peer.Node, peer.Session?.Incarnation ?? default, peer.ProductVersion, peer.State, peer.ReportedReachableNodes ?? NodeSet.Empty,
             [.. peer.Links.Select(link => new LinkStatus(
                 link.Id, link.State, link.IsReceiving, link.IsPeerReceiving, link.Rtt, link.Loss.LossRate, link.MtuSearch.ConfirmedMtuBytes,
-                link.LastReceivedAt is { } heard ? now - heard : null, link.RttHistogram.TakeSnapshot(), link.MtuSearch.IsSettled))])
+                link.LastReceivedAt is { } heard ? now - heard : null, link.RttHistogram.TakeSnapshot(), link.MtuSearch.IsSettled,
+                link.Loss.IsLossSteady))])
         {
             WireVersion = peer.WireVersion,
             ConfigurationDigest = peer.ConfigurationDigest,
@@ -334,4 +335,5 @@ public sealed record LinkStatus(
     int PathMtuBytes,
     TimeSpan? TimeSinceLastReceive,
     DurationHistogramSnapshot RttHistogram,
-    bool IsPathMtuSettled = true);
+    bool IsPathMtuSettled = true,
+    bool IsLossSteady = false);

@@ -9,6 +9,12 @@ internal sealed class LossMeter
     /// <summary>A larger jump in the sequence number is treated as a counter restart rather than as loss.</summary>
     private const uint SequenceGapMax = 1000;
 
+    /// <summary>An outage leaves one gap however long it is, so fewer gaps than this are not steady loss.</summary>
+    private const int SteadyGapsMin = 8;
+
+    private const double SteadyRateMin = 0.05;
+
+    private readonly int[] _gapsPerSlot = new int[SlotCount];
     private readonly int[] _receivedPerSlot = new int[SlotCount];
     private readonly int[] _missedPerSlot = new int[SlotCount];
     private int _currentSlot;
@@ -31,11 +37,15 @@ internal sealed class LossMeter
         }
     }
 
+    /// <summary>The link keeps losing a noticeable share of its packets.</summary>
+    public bool IsLossSteady => LossRate >= SteadyRateMin && _gapsPerSlot.Sum() >= SteadyGapsMin;
+
     /// <summary>Records the arrival of the report with this sequence number.</summary>
     public void Record(Instant now, uint sequence)
     {
         RotateSlots(now);
         var gap = unchecked(sequence - _highestSequence);
+        if (_hasSample && gap is > 1 and <= SequenceGapMax) _gapsPerSlot[_currentSlot]++;
         if (_hasSample && gap is > 0 and <= SequenceGapMax) _missedPerSlot[_currentSlot] += (int)gap - 1;
         else if (_hasSample && unchecked(_highestSequence - sequence) <= SequenceGapMax && _missedPerSlot[_currentSlot] > 0)
             _missedPerSlot[_currentSlot]--;
@@ -48,6 +58,7 @@ internal sealed class LossMeter
     {
         Array.Clear(_receivedPerSlot);
         Array.Clear(_missedPerSlot);
+        Array.Clear(_gapsPerSlot);
         _hasSample = false;
     }
 
@@ -59,7 +70,7 @@ internal sealed class LossMeter
         for (var i = 0; i < turns; i++)
         {
             _currentSlot = (_currentSlot + 1) % SlotCount;
-            _receivedPerSlot[_currentSlot] = _missedPerSlot[_currentSlot] = 0;
+            _receivedPerSlot[_currentSlot] = _missedPerSlot[_currentSlot] = _gapsPerSlot[_currentSlot] = 0;
         }
         _slotEndsAt = now + SlotDuration;
     }

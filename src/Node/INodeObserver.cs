@@ -174,6 +174,11 @@ public interface INodeObserver
     {
     }
 
+    /// <summary>Delivers a member's request that all daemons stop. The host must stop in order.</summary>
+    void ClusterStopRequested(NodeId from)
+    {
+    }
+
     /// <summary>Delivers an expulsion of any member. The host of its target must stop as if it had crashed.</summary>
     void ExpulsionReceived(NodeId from, Expulsion expulsion)
     {

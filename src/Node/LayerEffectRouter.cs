@@ -163,6 +163,11 @@ internal sealed class LayerEffectRouter(
 
     public void SubmitExpulsion(Expulsion expulsion) => EnqueueControlMessage(RingServiceId.Expulsions, expulsion.ToBytes());
 
+    public void SubmitClusterStop() => EnqueueControlMessage(RingServiceId.ClusterStop, [0]);
+
+    /// <summary>A request that all daemons stop has been delivered.</summary>
+    public bool IsClusterStopping { get; private set; }
+
     /// <summary>Stops renewing the leases of all replicas, so that neither the keeper nor a lock client gets more time.</summary>
     public void StopRenewingLeases()
     {
@@ -334,6 +339,10 @@ internal sealed class LayerEffectRouter(
                 quorum.OnMessage(_now, delivery, payload, this);
                 break;
             case RingServiceId.ProblemReports: _host.Observer.ProblemReportReceived(delivery.Sender, payload); break;
+            case RingServiceId.ClusterStop:
+                IsClusterStopping = true;
+                _host.Observer.ClusterStopRequested(delivery.Sender);
+                break;
             case RingServiceId.Expulsions:
                 if (Expulsion.TryParse(payload) is { } expulsion) _host.Observer.ExpulsionReceived(delivery.Sender, expulsion);
                 break;

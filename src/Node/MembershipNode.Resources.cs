@@ -181,7 +181,8 @@ public sealed partial class MembershipNode
     public void SetGrace(TimeSpan grace) => _resources.Failover.RideThrough.SetGrace(grace);
 
     /// <inheritdoc cref="RideThrough.OnKeeperConnected"/>
-    public void SetKeeperCanSuspend(bool canSuspend) => _resources.Failover.RideThrough.OnKeeperConnected(canSuspend);
+    public void SetKeeperCanSuspend(bool canSuspend, bool hasTimedPolicies = true) =>
+        _resources.Failover.RideThrough.OnKeeperConnected(canSuspend, hasTimedPolicies);
 
     /// <inheritdoc cref="FailoverNode.OnKeeperFrozen"/>
     public void OnKeeperFrozen(Instant now, bool isFrozen, INodeEffects effects)
@@ -192,10 +193,10 @@ public sealed partial class MembershipNode
     }
 
     /// <inheritdoc cref="FailoverNode.OnStateDisk"/>
-    public void OnStateDisk(Instant now, bool isFull, INodeEffects effects)
+    public void OnStateDisk(Instant now, bool isFaulty, INodeEffects effects)
     {
         BeginInput(now, effects);
-        _resources.Failover.OnStateDisk(isFull);
+        _resources.Failover.OnStateDisk(isFaulty);
         EndInput();
     }
 

@@ -17,4 +17,7 @@ public static class RingServiceId
 
     /// <summary>Requests that a member's daemon exit. See <see cref="Expulsion"/>.</summary>
     public const byte Expulsions = 4;
+
+    /// <summary>Requests that the daemons of all members stop in order. The payload is ignored.</summary>
+    public const byte ClusterStop = 5;
 }

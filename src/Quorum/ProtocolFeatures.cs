@@ -32,6 +32,12 @@ public static class ProtocolFeatures
     /// <summary>Starts and stops depend on what the keepers have observed, in addition to the grants.</summary>
     public const uint Observations = ProtocolVersions.V6;
 
+    /// <summary>All resources stop before departures end the quorum, and a departure delays no start of what it released.</summary>
+    public const uint OrderlyStop = ProtocolVersions.V6;
+
+    /// <summary>A resource can have its own grace, for which its successor waits.</summary>
+    public const uint ResourceGrace = ProtocolVersions.V6;
+
     /// <summary>A copy that kept running is promoted before one that failed, and a failed follower may move its group again.</summary>
     public const uint RetriesOnAllNodes = ProtocolVersions.V6;
 }

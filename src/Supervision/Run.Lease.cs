@@ -61,6 +61,8 @@ public sealed partial class Run
         };
         if (state is null) return false;
 
+        // A renewal has overwritten the deadline from which the other nodes count.
+        if (policy.Timed && Now.ExpiryCount != ExpiryCount) expiry = expiry with { ExpiredAt = expiry.LastValidAt };
         (_suspension, _isSuspensionUnreported) = (expiry, true);
         Log(IsStopRequested ? "the lease expired during its stop"
             : policy.GraceMs is { } grace ? $"the lease expired; {state}, and it is stopped unless its grant is confirmed within {grace} ms"

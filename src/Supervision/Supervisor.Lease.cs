@@ -48,6 +48,26 @@ public sealed partial class Supervisor
         foreach (var run in Runs) run.ReportNewSuspension();
     }
 
+    /// <summary>Kills the timed runs whose grace has passed, even during their stop, because another node may start them now.</summary>
+    private void KillOverdueTimedRuns(bool repeatsKills)
+    {
+        foreach (var run in Runs)
+        {
+            if (run is { IsOverdue: true, Record.ExpiryPolicy.Timed: true } && (!run.IsKilled || repeatsKills)) KillWithDependents(run);
+        }
+    }
+
+    private void KillWithDependents(Run support)
+    {
+        support.Kill();
+        foreach (var run in Runs)
+        {
+            if (run is { IsKilled: false, IsSuspended: true, Record.ExpiryPolicy: { Guarded: false, GraceMs: not null } policy }
+                && policy.StandsOn.Contains(support.Record.Name))
+                KillWithDependents(run);
+        }
+    }
+
     /// <summary>Stops the runs whose grace has passed, each after those that stand on it.</summary>
     private void StopOverdueRuns()
     {

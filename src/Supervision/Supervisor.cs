@@ -130,6 +130,7 @@ public sealed partial class Supervisor
         if (!now.HasLeaseSince(_handledExpiryCount)) OnLeaseExpired(repeatsKills);
         _handledExpiryCount = now.ExpiryCount;
         if (now.HasLease) _lastValidAt = now.Ns;
+        KillOverdueTimedRuns(repeatsKills);
     }
 
     /// <summary>Takes the steps in which one run depends on the others.</summary>

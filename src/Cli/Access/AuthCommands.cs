@@ -13,6 +13,7 @@ internal static class AuthCommands
         ["watch"] = "MembershipService/WatchViews",
         ["node list"] = "MembershipService/GetStatus",
         ["node stop"] = "AdminService/Leave",
+        ["cluster stop"] = "AdminService/StopCluster",
         ["link list"] = "MembershipService/GetStatus",
         ["link matrix"] = "MembershipService/GetStatus",
         ["view list"] = "MembershipService/WatchViews",

@@ -15,5 +15,6 @@ namespace Membership.Cli.Configuration;
 [JsonSerializable(typeof(ConfigurationVersionsJson))]
 [JsonSerializable(typeof(NodeListChangeJson))]
 [JsonSerializable(typeof(NodeStopJson))]
+[JsonSerializable(typeof(ClusterStopJson))]
 [JsonSerializable(typeof(LocalRollbackJson))]
 internal sealed partial class ConfigurationJsonContext : JsonSerializerContext;

@@ -1,5 +1,6 @@
 using System.CommandLine;
 using Membership.Client;
+using Membership.Text;
 using Membership.V1;
 
 namespace Membership.Cli.Configuration;
@@ -7,7 +8,7 @@ namespace Membership.Cli.Configuration;
 /// <summary>Implements <c>mbr node stop</c>, which asks a daemon to leave the cluster gracefully and waits until it has exited.</summary>
 internal static class NodeStopCommand
 {
-    private static readonly TimeSpan WaitMax = TimeSpan.FromHours(1);
+    public static readonly TimeSpan WaitMax = TimeSpan.FromHours(1);
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(100);
 
     /// <summary>Builds the command.</summary>
@@ -26,11 +27,12 @@ internal static class NodeStopCommand
         };
         var wait = new Option<string>("--wait")
         {
-            Description = "How long to wait for the daemon to exit.",
+            Description = "How long to wait for the daemon to exit. If the quorum ends with this node, the default is 1h.",
             HelpName = "DURATION",
             DefaultValueFactory = static _ => "30s",
         };
         var force = new Option<bool>("--force") { Description = "Stop the daemon even if a client, such as Pacemaker, objects." };
+        var yes = new Option<bool>("--yes") { Description = "Do not ask on a terminal if services would stop or the quorum would end." };
         var command = new Command(
             "stop",
             "Make the local daemon, or the one given with --at, leave the cluster and exit. Waits until the node has left the view.")
@@ -39,6 +41,7 @@ internal static class NodeStopCommand
                 at,
                 wait,
                 force,
+                yes,
             };
         return command.WithDaemon(host, async (context, parse, cancellationToken) =>
         {
@@ -49,6 +52,15 @@ internal static class NodeStopCommand
             if (parse.GetValue(node) is { } name && name != status.NodeName)
                 throw new CliException(
                     ErrorCatalogue.ConnectedToWrongNode, ("node", name), ("socket", endpoint), ("self", status.NodeName));
+            var preview = await PreviewAsync(context, daemon, cancellationToken);
+            if (DescribeHarm(status.NodeName, preview) is { } harm)
+            {
+                await host.Error.WriteLineAsync(Escape.ForTerminal($"warning: {harm}."));
+                if (Prompt.IsAvailable(context) && !parse.GetValue(yes) && !parse.GetValue(force))
+                    await Prompt.RequireConfirmationAsync(context, "Stop the node?", cancellationToken);
+            }
+
+            if (preview.EndsQuorum && parse.GetResult(wait) is not { Implicit: false }) limit = WaitMax;
             await RequestAsync(context, daemon, new LeaveRequest { Force = parse.GetValue(force) }, cancellationToken);
             var observerEndpoint = endpoint == context.Socket ? null : context.Socket;
             await WaitForExitAsync(context, status, endpoint, observerEndpoint, limit, cancellationToken);
@@ -67,6 +79,30 @@ internal static class NodeStopCommand
         await WaitForExitAsync(context, status, context.Socket, null, WaitMax, cancellationToken);
     }
 
+    private static Task<PreviewLeaveResponse> PreviewAsync(
+        CommandContext context, MembershipClient daemon, CancellationToken cancellationToken) =>
+        context.WithinTimeoutAsync("predicting the effect of the stop", async token =>
+        {
+            try
+            {
+                return await daemon.CallAsync(
+                    "Previewing the stop", call => daemon.RawAdminService.PreviewLeaveAsync(new PreviewLeaveRequest(), call), token);
+            }
+            catch (MembershipException older) when (older.Reason == MembershipReason.Unsupported)
+            {
+                return new PreviewLeaveResponse();   // a daemon of release 0.1.0 must still be stopped
+            }
+        }, cancellationToken);
+
+    private static string? DescribeHarm(string node, PreviewLeaveResponse preview) => preview switch
+    {
+        { EndsQuorum: true, Stopping.Count: > 0 } =>
+            $"the cluster has no quorum without {node}, so {NameListFormatter.Join(preview.Stopping)} will be stopped first",
+        { EndsQuorum: true } => $"the cluster has no quorum without {node}",
+        { Stopping.Count: > 0 } => $"{NameListFormatter.Join(preview.Stopping)} will be stopped, and no other node can take over",
+        _ => null,
+    };
+
     private static Task<LeaveResponse> RequestAsync(
         CommandContext context, MembershipClient daemon, LeaveRequest request, CancellationToken cancellationToken) =>
         context.WithinTimeoutAsync(
@@ -76,7 +112,7 @@ internal static class NodeStopCommand
 
     // The daemon has exited when its endpoint is unreachable or a different incarnation responds. With --at, first wait until the daemon at
     // --socket reports a view without the node.
-    private static async Task WaitForExitAsync(
+    public static async Task WaitForExitAsync(
         CommandContext context,
         GetStatusResponse leavingNode,
         string endpoint,

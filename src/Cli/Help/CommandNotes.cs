@@ -43,6 +43,7 @@ internal static class CommandNotes
         ("node remove",
             "A comment in the file keeps the node's id from being reused. A node that is added again under its old name gets its old "
             + "id."),
+        ("cluster stop", "Absent nodes are not stopped, and only this node's clients can object. Resources on hold keep running."),
         ("node stop", "Without `--force`, the stop is also refused while a hold pins a resource on the node."),
         ("node standby", "Resources that a hold keeps on the node stay there, and the command names them."),
         ("node confirm-down",

@@ -142,6 +142,9 @@ internal static class LogEventCatalogue
         new("5015", "information",
             "a restart of the daemon stops this node's resources first, because "
             + "[dlm](../recipes/cluster-file-systems.md#maintain-a-node) cannot survive it"),
+        new("5020", "information", "the quorum ends with this node, so it stays until the resources of the other nodes have stopped"),
+        new("5021", "warning", "this node leaves although resources that depend on its vote have not stopped in time"),
+        new("5022", "warning", "the other nodes cannot acknowledge a [restart](resources.md#daemon-restarts), which relies on the grace"),
     ];
 
     private static readonly DocumentationEntry[] LifecycleEvents =

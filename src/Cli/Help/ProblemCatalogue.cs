@@ -199,8 +199,8 @@ internal static class ProblemCatalogue
         new("node-standby", "note", "An operator put a node in standby, so its services move away.", "Run `mbr node online NODE`."),
         new("node-unhealthy", "warning",
             "A [health agent](../recipes/placement.md#node-health) has set one of the node's `#health` attributes to `red`, or the "
-            + "daemon has, for a full state disk or a lease that keeps expiring. Resources avoid the node while a healthier one can run "
-            + "them.",
+            + "daemon has, for a full or hung state disk or a lease that keeps expiring. Resources avoid the node while a healthier one "
+            + "can run them.",
             "Repair what the attribute names."),
         new("keeper-missing", "warning, critical",
             "A node's keeper is not responding, so no service can start on or move to that node. This is critical if the keeper is "
@@ -222,6 +222,9 @@ internal static class ProblemCatalogue
         new("name-mismatch", "note",
             "A link works at an address to which its host name does not resolve.",
             "Correct the record, or wait until cached answers expire."),
+        new("link-lossy", "warning",
+            "A link has lost at least 5 % of its packets in the last minute, on eight or more occasions.",
+            "Check the cable, the switch port and the error counters of the interfaces."),
         new("link-narrow", "note",
             "A link carries only small UDP packets (low path MTU). This is reported only after path MTU discovery has finished.",
             "Check for a tunnel or a wrong MTU on the path."),
@@ -254,7 +257,7 @@ internal static class ProblemCatalogue
             "Free up disk space. If the file system is read-only, check `dmesg` for disk errors."),
         new("disk-low", "warning", "The file system of a node's state directory has less than 16 MiB free.", "Free up disk space."),
         new("disk-failing", "warning",
-            "A write to the state directory failed within the last minute.",
+            "A write to the state directory failed within the last minute, or takes more than 10 s.",
             "Check `df` and `dmesg`. If necessary, use another disk."),
         new("file-mistake", "warning",
             "The configuration file has an error. The daemon keeps running, but would fail to restart.",

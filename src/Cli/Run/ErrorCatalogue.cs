@@ -225,7 +225,7 @@ internal static partial class ErrorCatalogue
 
     public static readonly ErrorEntry LeaveTimedOut = new("MB1308", ExitCode.TimedOut,
         "{node} was asked to leave the cluster but is still running after {limit}",
-        "leaving takes up to 5 s, plus up to 5 s for clients to read their delivery receipts; a frozen daemon cannot leave",
+        "resources stop first; leaving then takes up to 5 s, plus 5 s for clients to read their receipts; a frozen daemon cannot leave",
         "wait longer with --wait, or check the daemon's log (journalctl -u membershipd)");
 
     public static readonly ErrorEntry ResourceWaitTimedOut = new("MB1309", ExitCode.TimedOut,
@@ -457,7 +457,7 @@ internal static partial class ErrorCatalogue
 
     public static readonly ErrorEntry ChangeNotConfirmed = new("MB1840", ExitCode.Usage,
         "nothing was changed: {problem}",
-        "a change of the configuration affects all nodes, so it needs confirmation",
+        "the change affects all nodes, so it needs confirmation",
         "reply y at the prompt, or add --yes");
 
     public static readonly ErrorEntry EditorFailed = new("MB1841", ExitCode.Failed,

@@ -124,6 +124,12 @@ internal static class ResourceKeys
                 + "instead.",
             Default = true,
         },
+        new("grace", Duration(FromMilliseconds(100), FromHours(1)))
+        {
+            Meaning = "The resource [keeps running](../guide/failures.md#what-a-node-does-without-its-lease) this long without a lease, "
+                + "and is then killed. The failover of its group takes 1.2 times this much longer.",
+            DefaultText = "none: it is frozen or killed at once",
+        },
         new("on_stop_failure", Choice("fence", "block"))
         {
             Meaning = "The action when the resource has not stopped after `stop_timeout`, like a disk that cannot be unmounted. `fence` "

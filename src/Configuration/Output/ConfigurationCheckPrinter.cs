@@ -31,5 +31,6 @@ public sealed record ConfigurationCheckPrinter(string File, string? Node)
         else
             output.WriteLine(
                 $"{File}: valid: cluster {valid.ClusterName}, {Plural.Format(valid.Nodes.Count, "node")}, timing {valid.Timing.Profile}");
+        if (!ShowsEffectiveValues && ShortOutageNote.Create(valid, static _ => true) is { } note) output.WriteLine($"note: {note}");
     }
 }

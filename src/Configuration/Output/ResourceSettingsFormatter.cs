@@ -45,6 +45,7 @@ public static class ResourceSettingsFormatter
             text.Append(CultureInfo.InvariantCulture, $" on_stop_failure {FormatStopFailurePolicy(resource)}");
         if (resource.FailsAlone) text.Append(" critical false");
         if (resource.MustNotFreeze) text.Append(" freeze false");
+        if (resource.Grace is { } grace) Append("grace", [Units.Format(grace)]);
         text.Append(CultureInfo.InvariantCulture, $" {resource.Settings}");
         if (resource.Router is { } router) Append("router", [router]);
         if (resource.Parameters is { } parameters) Append("parameters", [parameters]);
@@ -83,6 +84,7 @@ public static class ResourceSettingsFormatter
         ["split"] = resource.ServesBothPartitions ? "serve-both" : null,
         ["on_stop_failure"] = FormatStopFailurePolicy(resource),
         ["freeze"] = !resource.MustNotFreeze,
+        ["grace_ms"] = resource.Grace?.TotalMilliseconds,
         ["critical"] = !resource.FailsAlone,
     };
 

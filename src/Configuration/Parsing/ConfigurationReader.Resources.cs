@@ -37,6 +37,13 @@ public sealed partial class ConfigurationReader
         }
         List<(ResourceSpec Spec, YamlMapBinder Map)> resources =
             [.. named.Select(each => (ReadResource(each.Name, each.Map, nodes, quorum), each.Map))];
+        foreach (var (spec, map) in resources.Where(static each => each.Spec.Grace is not null))
+        {
+            if (timing.Grace == TimeSpan.Zero) map.AddWarning("grace", "has no effect while timing.grace is 0s.");
+            else if (!spec.CanHaveGrace)
+                map.AddWarning("grace", "has no effect on addresses, balancers, consumers, exclusive resources and those with copies.");
+        }
+
         new ResourceConstraintValidator(resources, nodes, _errors).Check();
         _types.Complete(new ResourceList(resources, (file.Find("cluster") as YamlScalar)?.Text ?? "", timing));
         ReplicationValidator.Check(resources, nodes, quorum.Mode == QuorumMode.TwoNode);
@@ -100,6 +107,7 @@ public sealed partial class ConfigurationReader
             Probes = ProbeReader.Read(map),
             Exclusive = isExclusive,
             MustNotFreeze = !map.ReadFlag("freeze"),
+            Grace = map.Find("grace") is null ? null : map.ReadDuration("grace", TimeSpan.Zero),
             ServesBothPartitions = map.ReadWord("split") == "serve-both",
             FencesOnStopFailure = map.ReadWord("on_stop_failure", isExclusive ? "fence" : "block") == "fence",
         };

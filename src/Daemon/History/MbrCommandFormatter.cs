@@ -32,6 +32,7 @@ internal static class MbrCommandFormatter
         SetNodeStandbyRequest node => $"node {(node.Standby ? "standby" : "online")} {nameOf(node.Node)}",
         ConfirmNodeDownRequest node => $"node confirm-down {nameOf(node.Node)}",
         LeaveRequest leave => leave.Force ? "node stop --force" : "node stop",
+        StopClusterRequest stop => stop.Force ? "cluster stop --force" : "cluster stop",
         SwitchMachineRequest power => $"fence {(power.On ? "on" : "off")} {nameOf(power.Node)}",
         RequestFencingRequest fencing => $"fence request {nameOf(fencing.Node)} --for {fencing.Resource}",
         SetVotesRequest votes => $"quorum set-votes {nameOf(votes.Node)} {votes.Votes}",

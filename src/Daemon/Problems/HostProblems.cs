@@ -49,7 +49,12 @@ internal static class HostProblems
             yield return new Problem(
                 ProblemKind.DiskFailing, self, $"The free space in the state directory of {self} cannot be determined.",
                 $"Check {facts.Host.StateDirectory} on {self}.");
-        if (process.Clients.SinceDiskError < RecentIncidentWindow)
+        if (facts.IsStateDiskHung)
+            yield return new Problem(
+                ProblemKind.DiskFailing, self,
+                $"The state disk of {self} hangs. A failover or a change that needs this disk would wait for it.",
+                $"Check the disk that holds {facts.Host.StateDirectory} on {self} with dmesg and iostat.");
+        else if (process.Clients.SinceDiskError < RecentIncidentWindow)
             yield return new Problem(
                 ProblemKind.DiskFailing, self,
                 $"{self} failed to write to its state directory within the last minute. It will stop if the errors continue.",

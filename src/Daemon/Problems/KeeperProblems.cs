@@ -131,7 +131,7 @@ internal static class KeeperProblems
     private static string AdviseOnHealth(List<string> redAttributes, string node)
     {
         if (redAttributes.Contains(NodeAttribute.DiskHealthName))
-            return $"Free up space for the state directory on {node}. Its daemon stops if it cannot write there.";
+            return $"Free up space for the state directory on {node}, or repair its disk. The daemon stops if it cannot write there.";
         return redAttributes.Contains(NodeAttribute.LeaseHealthName)
             ? $"Check the network and the load of {node}, which keeps losing its lease. The attribute ends a minute after the last loss."
             : $"Repair what the health agent has found on {node}. The agent then resets the attribute.";

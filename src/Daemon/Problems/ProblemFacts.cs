@@ -31,6 +31,9 @@ internal sealed record ProblemFacts(
     /// <summary>Facts about this host outside the daemon process, such as its configuration file.</summary>
     public HostFacts Host { get; init; } = HostFacts.Healthy;
 
+    /// <summary>True if writes to the state directory do not complete in time.</summary>
+    public bool IsStateDiskHung { get; init; }
+
     /// <summary>The state of the local keeper, or null if this node needs no keeper.</summary>
     public KeeperFacts? Keeper { get; init; }
 
@@ -72,8 +75,8 @@ internal sealed record ProblemFacts(
     /// <summary>The connectivity between nodes, or null if the ring thread has never responded.</summary>
     public ReportedConnectivity? Connectivity { get; } = Ring is null ? null : new ReportedConnectivity(Ring, Self.Id);
 
-    /// <summary>Returns the name of a node, or its id if it is no longer in the configuration.</summary>
-    public string NameOf(NodeId node) => Configuration.Nodes.FirstOrDefault(each => each.Id == node)?.Name ?? $"node {node}";
+    /// <summary>Returns the name of a present or removed node, in the form that commands accept.</summary>
+    public string NameOf(NodeId node) => Configuration.FindNode(node)?.Name ?? Formatter.GetDisplayName(node);
 }
 
 /// <summary>The known state of the local keeper.</summary>

@@ -4,6 +4,7 @@ using Membership.Daemon.Distribution;
 using Membership.Daemon.Metrics;
 using Membership.Daemon.Reconfiguration;
 using Membership.Daemon.Resources;
+using Membership.Daemon.State;
 using Membership.Daemon.Views;
 
 namespace Membership.Daemon.Problems;
@@ -36,6 +37,9 @@ internal sealed class ProblemFactsCollector(
     private readonly ConfigurationComparisonCache<bool> _isFileChanged = new();
     private readonly ConfigurationComparisonCache<IReadOnlyList<string>> _secretFiles = new();
 
+    /// <summary>Null if the node has no state directory.</summary>
+    public DiskProbe? Disk { get; init; }
+
     /// <summary>Returns a hash of local state, used to detect changes cheaply. Costs three system calls.</summary>
     /// <remarks>
     /// The hash changes when the free space level changes, when the keeper connects, disconnects, freezes or has new findings, and when the
@@ -43,7 +47,7 @@ internal sealed class ProblemFactsCollector(
     /// </remarks>
     public int GetLocalStateHash() =>
         HashCode.Combine(
-            hostInspector.FreeSpaceLevel, resources.IsKeeperResponding,
+            (hostInspector.FreeSpaceLevel, Disk?.IsHung), resources.IsKeeperResponding,
             resources.IsKeeperFrozen,
             (hostInspector.ConfigurationWriteTime, hostInspector.DirectoryWriteTime), hostInspector.CompletedAgentQueries,
             reload.ReloadCount, configuration.ResolvedNames,
@@ -60,6 +64,7 @@ internal sealed class ProblemFactsCollector(
             process(), formatter)
         {
             Host = hostFacts,
+            IsStateDiskHung = Disk is { IsHung: true },
             IsManaged = new Settings.ManagedDirectory(reload.LastValidFile.FilePath).IsManaged,
             IsJoinUnfinished = reload.LastValidFile.FindNode(self.Id) is { Votes: 0 }
                 && File.Exists(new Settings.ManagedDirectory(reload.LastValidFile.FilePath).UnfinishedSetupFile),

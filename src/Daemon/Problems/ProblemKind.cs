@@ -76,6 +76,7 @@ internal sealed record ProblemKind(string Name, params ProblemLevel[] Levels)
     /// <summary>The <c>nft</c> tool is missing. Only nodes that run an older version report this kind.</summary>
     public static readonly ProblemKind NftToolMissing = new("packet-filter", Warning);
     public static readonly ProblemKind LinkDown = new("link-down", Warning);
+    public static readonly ProblemKind LinkLossy = new("link-lossy", Warning);
     public static readonly ProblemKind LinkLowMtu = new("link-narrow", Note);
     public static readonly ProblemKind LinkSlow = new("link-slow", Note);
     public static readonly ProblemKind NodeSlow = new("node-slow", Note);
@@ -130,7 +131,7 @@ internal sealed record ProblemKind(string Name, params ProblemLevel[] Levels)
         FenceSecretExposed, FenceAfter,
         NodeFencedAndOff, WatchdogUnusable,
         NodeLost, NodeFrozen, NodeReceivesNothing, NodePairDisconnected, NodeNotAdmitted, DuplicateNodeId, WrongKey, Standby, KeeperMissing,
-        NodeUnhealthy, Partition, KeeperVersion, NftToolMissing, LinkDown, LinkLowMtu, NameUnresolved, NameMismatch, Witness,
+        NodeUnhealthy, Partition, KeeperVersion, NftToolMissing, LinkDown, LinkLossy, LinkLowMtu, NameUnresolved, NameMismatch, Witness,
         DiskFull, DiskLow, DiskFailing, ConfigurationFileError, ConfigurationNotApplied, ConfigurationNotInstalled, RestartNeeded,
         JoinUnfinished, ResourcesSectionMismatch, LinkSlow, NodeSlow, Disturbance, NodeFileOutdated,
         NodeRemoved, NodeUnknown, LinkUnbound, ResourceCircle,

@@ -3,6 +3,7 @@ using Membership.Daemon.Configuration;
 using Membership.Daemon.Ring;
 using Membership.Failover;
 using Membership.Links;
+using Membership.Quorum;
 using Proto = Membership.V1;
 
 namespace Membership.Daemon.Reconfiguration;
@@ -206,14 +207,14 @@ internal sealed class ConfigurationReloader(
     public async Task<(ConfigurationResult File, Proto.ReloadResponse Response)> CompareAsync(
         Func<ConfigurationResult> readFile, CancellationToken cancellationToken)
     {
-        var (resources, members, unknownNodes) = await host.InvokeAsync(
+        var (resources, members, unknownNodes, quorum) = await host.InvokeAsync(
             static loop => (loop.Node.Resources, loop.Node.View?.Members.Select(static member => member.Node).ToList() ?? [],
-                loop.UnconfiguredNodes), cancellationToken);
+                loop.UnconfiguredNodes, loop.Node.Quorum), cancellationToken);
         // Read last, so that the later of two overlapping reloads announces the newer file.
         var file = readFile();
         if (file.Configuration is { } read
-            && (CheckNodeIdsUnchanged(read, members) ?? CheckWitnessChange(read, members) ?? CheckResources(read, resources))
-                is { } error)
+            && (CheckNodeIdsUnchanged(read, members) ?? CheckWitnessChange(read, members) ?? CheckResources(read, resources)
+                ?? CheckResourceGraces(read, quorum)) is { } error)
             file = new ConfigurationResult(null, [error], file.Warnings);
         var response = new Proto.ReloadResponse();
         response.Mistakes.Add(file.Errors.Select(ToProtoError));
@@ -254,6 +255,16 @@ internal sealed class ConfigurationReloader(
     private static ConfigurationError? CheckResources(ClusterConfiguration file, FailoverState state) =>
         new ResourceChange(state, file.Resources).FindRefusal() is { } reason ? new(file.FilePath, 0, 0, "resources", reason) : null;
 
+    private ConfigurationError? CheckResourceGraces(ClusterConfiguration file, QuorumState quorum) =>
+        quorum is { ProtocolVersion: < ProtocolFeatures.ResourceGrace, NodesBlockingUpgrade.Count: > 0 }
+        && file.Resources.FirstOrDefault(static spec => spec.Grace is not null) is { } spec
+        && LastValidFile.Resources.All(static each => each.Grace is null)
+            ? new ConfigurationError(
+                file.FilePath, 0, 0, $"resources.{spec.ConfiguredName}.grace",
+                $"needs cluster protocol version {ProtocolFeatures.ResourceGrace}. First upgrade or start "
+                + $"{NameListFormatter.Join([.. quorum.NodesBlockingUpgrade.Select(current.GetDisplayName)])}.")
+            : null;
+
     private ConfigurationError? CheckWitnessChange(ClusterConfiguration file, List<NodeId> members) =>
         members.Count > 0 && QuorumImpact.CheckWitnessReplacement(file, current.Value, members) is { } reason
             ? new ConfigurationError(file.FilePath, 0, 0, "quorum.witness.address", reason)
@@ -292,7 +303,13 @@ internal sealed class ConfigurationReloader(
     /// <summary>Fills in the settings that are not replicated, which each node takes from its own file.</summary>
     private ResourceSpec WithLocalSettings(ResourceSpec spec) =>
         LastValidFile.Resources.FirstOrDefault(each => each.Name == spec.Name) is { } own
-            ? spec with { FencesOnStopFailure = own.FencesOnStopFailure, MustNotFreeze = own.MustNotFreeze, Parameters = own.Parameters }
+            ? spec with
+            {
+                FencesOnStopFailure = own.FencesOnStopFailure,
+                MustNotFreeze = own.MustNotFreeze,
+                Grace = own.Grace,
+                Parameters = own.Parameters,
+            }
             : spec with { FencesOnStopFailure = spec.Exclusive };
 
     private static Proto.ConfigurationMistake ToProtoError(ConfigurationError error) => new()

@@ -170,7 +170,7 @@ internal sealed class KeeperSession(
             StopDaemonOnFailure(ForwardCommandsAsync(link, commands, clusterState, routers, balancers, ended.Token)),
             StopDaemonOnFailure(balancers.RunAsync(ended.Token)),
         ];
-        await host.InvokeAsync(loop => BeginProbing(loop, firstProbe), cancellationToken);
+        await host.InvokeAsync(loop => BeginProbing(loop, inventory, firstProbe), cancellationToken);
         work.Add(StopDaemonOnFailure(TickScanClientAsync(ended.Token)));
         work.Add(StopDaemonOnFailure(monitor.RunAsync(ended.Token)));
         work.Add(StopDaemonOnFailure(watchdogController.RunAsync(inventory, ended.Token)));
@@ -200,10 +200,10 @@ internal sealed class KeeperSession(
     }
 
     /// <param name="firstProbe">Completed here if there is no probe to wait for.</param>
-    private void BeginProbing(RingLoop loop, TaskCompletionSource firstProbe)
+    private void BeginProbing(RingLoop loop, KeeperEvent.Inventory keeper, TaskCompletionSource firstProbe)
     {
         var scans = feed.OnKeeperConnected();
-        loop.Node.SetKeeperCanSuspend(true);
+        loop.Node.SetKeeperCanSuspend(true, keeper.SupportsTimedPolicies);
         loop.Node.OnKeeperConnected(loop.Now, loop);
         if (scans.IsProbeInFlight) return;
         firstProbe.SetResult();

@@ -70,4 +70,17 @@ internal static partial class KeeperSessionLog
     [LoggerMessage(EventId = 5015, Level = LogLevel.Information, Message =
         "Node {Node}: stopping this node's resources first, because {Resource} cannot run while the daemon restarts.")]
     public static partial void StoppingBeforeRestart(ILogger logger, string node, string resource);
+
+    [LoggerMessage(EventId = 5020, Level = LogLevel.Information, Message =
+        "Node {Node}: staying in the cluster until the resources that depend on this node's vote have stopped.")]
+    public static partial void StayingForQuorum(ILogger logger, string node);
+
+    [LoggerMessage(EventId = 5021, Level = LogLevel.Warning, Message =
+        "Node {Node}: resources on other nodes have not stopped within their stop timeouts. This node leaves, and they lose their lease.")]
+    public static partial void LeavingDespiteResources(ILogger logger, string node);
+
+    [LoggerMessage(EventId = 5022, Level = LogLevel.Warning, Message =
+        "Node {Node}: the other nodes cannot acknowledge this restart. Resources that the grace protects keep running, and the others "
+        + "are stopped. Restart one daemon at a time to avoid this.")]
+    public static partial void RestartingWithinGrace(ILogger logger, string node);
 }

@@ -12,8 +12,10 @@ internal sealed class ReleaseDeadline(IReadOnlyList<ResourceSpec> resources)
     private static readonly TimeSpan KeeperAbsenceMax = TimeSpan.FromSeconds(60);
 
     private readonly TimeSpan _configured = ResourceStopTimeEstimator.GetConfigured(resources) + Margin;
-    private readonly TimeSpan _longest = ResourceStopTimeEstimator.GetWorstCase(resources) + Margin;
     private TimeSpan _keeperSeenAt;
+
+    /// <summary>The time in which all resources stop if each takes as long as it may.</summary>
+    public TimeSpan Longest { get; } = ResourceStopTimeEstimator.GetWorstCase(resources) + Margin;
 
     public static bool HasFailedStop(FailoverState state) =>
         state.Resources.Any(resource => resource.Code == ReasonCodes.StopFailed && state.LocalResources.Contains(resource.Spec.Name));
@@ -22,6 +24,6 @@ internal sealed class ReleaseDeadline(IReadOnlyList<ResourceSpec> resources)
     public bool HasPassed(TimeSpan elapsed, bool hasKeeper, bool hasFailedStop)
     {
         if (hasKeeper) _keeperSeenAt = elapsed;
-        return elapsed - _keeperSeenAt >= KeeperAbsenceMax || elapsed >= (hasFailedStop ? _configured : _longest);
+        return elapsed - _keeperSeenAt >= KeeperAbsenceMax || elapsed >= (hasFailedStop ? _configured : Longest);
     }
 }

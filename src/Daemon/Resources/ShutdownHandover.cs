@@ -45,6 +45,8 @@ internal sealed class ShutdownHandover(
     /// <summary>A departure or a reconnection can complete without a change of the resource state, so there is no event.</summary>
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(2);
 
+    private static readonly TimeSpan SlowPollInterval = TimeSpan.FromMilliseconds(50);
+
     /// <summary>Announces the departure of a node that has no resources to hand over, unless systemd is restarting its daemon.</summary>
     /// <param name="isSignal">As in <see cref="HandOverAsync"/>.</param>
     public static async Task DepartWithoutResourcesAsync(string node, RingHost host, bool isSignal, ILogger logger)
@@ -66,11 +68,18 @@ internal sealed class ShutdownHandover(
     {
         try
         {
-            // Otherwise the resources are stopped.
-            if (isSignal && await GetRestartGracePeriodAsync() is { } gracePeriod && await CanResourcesSurviveRestartAsync()
-                && await TryKeepResourcesRunningAsync(gracePeriod))
-                return;
-            await StopLocalResourcesAsync();
+            var restartTime = isSignal ? await GetRestartGracePeriodAsync() : null;
+            if (restartTime is not null && await CanResourcesSurviveRestartAsync())
+            {
+                if (await TryKeepResourcesRunningAsync(restartTime)) return;
+                if (restartTime == RestartGracePeriod && await TryRestartWithinGraceAsync()) return;
+            }
+
+            // The vote of a restarting daemon is back within the grace, so the other nodes' resources do not stop for it.
+            await StopLocalResourcesAsync(restartTime is null
+                ? static loop => loop.Node.ReleaseResourcesAndVote(loop.Now, loop)
+                : static loop => loop.Node.ReleaseResources(loop.Now, loop));
+            await StayWhileVoteIsNeededAsync();
             // Resources that an operator put on hold keep running.
             if (await host.QueryAsync(
                 static ring => ring.Node is { HasReleasedResources: true, HoldsNoResources: false }, CancellationToken.None))
@@ -136,7 +145,8 @@ internal sealed class ShutdownHandover(
     /// <returns>False if that is unsafe, because other nodes might start the same resources meanwhile.</returns>
     private async Task<bool> TryKeepResourcesRunningAsync(TimeSpan? gracePeriod)
     {
-        await WaitForKeeperAsync();
+        await WaitWhileAsync(static loop => loop.Node is { Quorum.IsQuorate: true, Resources.IsPrimary: false }, AcknowledgementTimeout);
+        await WaitWhileAsync(static loop => loop.Node.IsAwaitingKeeper, KeeperTimeout);
         var until = gracePeriod is { } limited ? LeasePage.MonotonicNowNs + (long)limited.TotalNanoseconds : LeasePage.UnlimitedDeadline;
         using var timeout = new CancellationTokenSource(AcknowledgementTimeout);
         try
@@ -144,11 +154,11 @@ internal sealed class ShutdownHandover(
             if (!await host.InvokeAsync(loop => loop.Node.KeepResources(loop.Now, gracePeriod, loop), timeout.Token)) return false;
             while (true)
             {
-                var revision = feed.StateHistory.LastRevision;
                 // Check and extend the lease in one ring thread step. A view change in between could add members that do not know of the
                 // handover.
                 if (await host.InvokeAsync(loop => TryExtendLease(loop, until), timeout.Token)) break;
-                await feed.StateHistory.WaitForNewerRevisionAsync(revision, timeout.Token);
+                if (!await host.QueryAsync(static ring => ring.Node.CanRestartBeAcknowledged, timeout.Token)) return false;
+                await Task.Delay(PollInterval, TimeProvider.System, timeout.Token);
             }
         }
         catch (OperationCanceledException)
@@ -161,12 +171,41 @@ internal sealed class ShutdownHandover(
         return true;
     }
 
-    private async Task WaitForKeeperAsync()
+    /// <summary>Leaves resources to the grace, as a crash would. Returns false if releasing all of them does less harm.</summary>
+    private async Task<bool> TryRestartWithinGraceAsync()
     {
-        var since = TimeProvider.System.GetTimestamp();
-        while (TimeProvider.System.GetElapsedTime(since) < KeeperTimeout
-            && await host.QueryAsync(static ring => ring.Node.IsAwaitingKeeper, CancellationToken.None))
-            await Task.Delay(PollInterval, TimeProvider.System);
+        if (!await host.InvokeAsync(static loop => loop.Node.BeginRestartWithinGrace(loop.Now, loop), CancellationToken.None)) return false;
+        KeeperSessionLog.RestartingWithinGrace(logger, node);
+        if (!await WaitWhileAsync(static loop => loop.Node.IsPreparingRestart(loop.Now), deadline.Longest))
+            Log.ResourcesNotReleased(logger, node);
+        return true;
+    }
+
+    private async Task StayWhileVoteIsNeededAsync()
+    {
+        if (!await WaitWhileAsync(IsVoteNeeded, DeadlineCheckInterval))
+        {
+            KeeperSessionLog.StayingForQuorum(logger, node);
+            if (!await WaitWhileAsync(IsVoteNeeded, deadline.Longest)) KeeperSessionLog.LeavingDespiteResources(logger, node);
+        }
+
+        // A later quorum may have only this disk to show that the grants have ended. Without it, that quorum waits for their nodes.
+        await WaitWhileAsync(static loop => !loop.Node.Replication.IsFullyPersisted, AcknowledgementTimeout);
+
+        static bool IsVoteNeeded(RingLoop loop) => loop.Node.IsVoteNeeded(loop.Now);
+    }
+
+    /// <summary>Returns false if the condition still holds after the timeout.</summary>
+    private async Task<bool> WaitWhileAsync(Func<RingLoop, bool> condition, TimeSpan timeout)
+    {
+        for (var since = TimeProvider.System.GetTimestamp(); await host.InvokeAsync(condition, CancellationToken.None);)
+        {
+            var elapsed = TimeProvider.System.GetElapsedTime(since);
+            if (elapsed >= timeout) return false;
+            await Task.Delay(elapsed < SlowPollInterval ? PollInterval : SlowPollInterval, TimeProvider.System);
+        }
+
+        return true;
     }
 
     private bool TryExtendLease(RingLoop loop, long until)
@@ -177,10 +216,10 @@ internal sealed class ShutdownHandover(
     }
 
     /// <summary>Stops the local resources, so that they start on other nodes before this node leaves.</summary>
-    private async Task StopLocalResourcesAsync()
+    private async Task StopLocalResourcesAsync(Action<RingLoop> release)
     {
         using var limit = new CancellationTokenSource();
-        var (since, releasing) = (TimeProvider.System.GetTimestamp(), ReleaseAsync(limit.Token));
+        var (since, releasing) = (TimeProvider.System.GetTimestamp(), ReleaseAsync(release, limit.Token));
         while (await Task.WhenAny(releasing, Task.Delay(DeadlineCheckInterval, TimeProvider.System)) != releasing)
         {
             var hasFailedStop = feed.StateHistory.Current?.State is { } state && ReleaseDeadline.HasFailedStop(state);
@@ -192,11 +231,11 @@ internal sealed class ShutdownHandover(
         await releasing;
     }
 
-    private async Task ReleaseAsync(CancellationToken cancellationToken)
+    private async Task ReleaseAsync(Action<RingLoop> release, CancellationToken cancellationToken)
     {
         try
         {
-            await host.InvokeAsync(loop => loop.Node.ReleaseResources(loop.Now, loop), cancellationToken);
+            await host.InvokeAsync(release, cancellationToken);
             await feed.WaitUntilResourcesStoppedAsync(host, cancellationToken);
         }
         catch (OperationCanceledException)

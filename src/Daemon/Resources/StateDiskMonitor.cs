@@ -3,8 +3,8 @@ using Membership.Daemon.State;
 
 namespace Membership.Daemon.Resources;
 
-/// <summary>Marks the node as unhealthy while its state disk is full, so that its resources move before the daemon has to stop.</summary>
-internal sealed class StateDiskMonitor(RingHost host, string directory, TimeProvider time) : IDaemonModule
+/// <summary>Marks the node as unhealthy while its state disk is full or hangs, so that its resources move while it can act.</summary>
+internal sealed class StateDiskMonitor(RingHost host, string directory, DiskProbe probe, TimeProvider time) : IDaemonModule
 {
     /// <summary>Above the size of the reserve, so that the disk still counts as full after that has been released.</summary>
     private const long FullBelowBytes = 2 * SpaceReserve.Bytes;
@@ -19,12 +19,15 @@ internal sealed class StateDiskMonitor(RingHost host, string directory, TimeProv
     {
         try
         {
-            var wasFull = false;
+            var (isFull, wasFaulty) = (false, false);
             for (var timer = new HousekeepingTimer(Interval, time); await timer.WaitForNextTickAsync(cancellationToken);)
             {
-                var isFull = DiskSpace.GetFreeBytes(directory) < (wasFull ? RecoveredFromBytes : FullBelowBytes);
-                if (isFull != wasFull) await host.InvokeAsync(loop => loop.Node.OnStateDisk(loop.Now, isFull, loop), cancellationToken);
-                wasFull = isFull;
+                await probe.PollAsync();
+                isFull = DiskSpace.GetFreeBytes(directory) < (isFull ? RecoveredFromBytes : FullBelowBytes);
+                var isFaulty = isFull || probe.IsHung;
+                if (isFaulty == wasFaulty) continue;
+                await host.InvokeAsync(loop => loop.Node.OnStateDisk(loop.Now, isFaulty, loop), cancellationToken);
+                wasFaulty = isFaulty;
             }
         }
         catch (Exception exception) when (exception is OperationCanceledException or RingStoppedException)

@@ -2,6 +2,7 @@ using System.Diagnostics;
 using Membership.Configuration;
 using Membership.Daemon.Configuration;
 using Membership.KeeperContract;
+using Membership.Links;
 using Membership.Quorum;
 using Proto = Membership.V1;
 
@@ -73,6 +74,9 @@ internal sealed class QuorumProtoMapper(
 
     /// <summary>Formats a message of the quorum core with node names, as one bounded line.</summary>
     public string Format(NodeText message) => SingleLineText.Sanitize(message.Format(configuration.NameOf), TextLengthMax);
+
+    /// <inheritdoc cref="CurrentConfiguration.GetDisplayName"/>
+    public string GetDisplayName(NodeId node) => configuration.GetDisplayName(node);
 
     /// <summary>
     /// Replaces node ids with names in a sentence of the resource table. Also reduces it to one bounded line, because it may quote program

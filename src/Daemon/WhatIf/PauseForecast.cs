@@ -12,6 +12,9 @@ namespace Membership.Daemon.WhatIf;
 /// <param name="Returning">Those of them that return within the grace.</param>
 internal sealed record PauseForecast(WhatIfScenario Scenario, IReadOnlySet<NodeId> Paused, IReadOnlySet<NodeId> Returning)
 {
+    /// <inheritdoc cref="ResourceGraces.ListProtected"/>
+    public Dictionary<string, (TimeSpan Grace, TimeSpan Delay)> OwnGraces { get; private init; } = [];
+
     public static PauseForecast Create(WhatIfScenario scenario, ClusterConfiguration configuration, QuorumInput quorum)
     {
         var grace = configuration.Timing.Grace;
@@ -44,7 +47,10 @@ internal sealed record PauseForecast(WhatIfScenario Scenario, IReadOnlySet<NodeI
             }
         }
 
-        return new PauseForecast(scenario with { Lost = lost, Notes = notes }, lost.Except(scenario.Lost).ToHashSet(), returning);
+        return new PauseForecast(scenario with { Lost = lost, Notes = notes }, lost.Except(scenario.Lost).ToHashSet(), returning)
+        {
+            OwnGraces = grace > TimeSpan.Zero ? new ResourceGraces(configuration.Resources).ListProtected() : [],
+        };
     }
 
     /// <summary>Returns the names of the resources whose failover waits for the grace.</summary>
@@ -56,6 +62,18 @@ internal sealed record PauseForecast(WhatIfScenario Scenario, IReadOnlySet<NodeI
         return [.. from each in state.Resources where heads.Contains(groups.FindHead(each).Spec.Name) select each.Spec.Name];
     }
 
+    /// <summary>Names the resources that a pause within the grace would kill, or returns null.</summary>
+    public string? DescribeKills(FailoverState state, ClusterConfiguration configuration)
+    {
+        var timing = configuration.Timing;
+        var nodes = Scenario.Pauses.Where(pause => pause.Duration >= timing.LinkDownTimeout && pause.Duration < timing.Grace)
+            .Select(static pause => pause.Node).ToList();
+        var suspendsAll = nodes.Exists(node => !Scenario.Lost.Contains(node));   // no node has quorum meanwhile
+        return ShortOutageNote.Create(configuration, name => state.Resources.Any(each =>
+            each is { Owner: { } owner, IsHeld: false, PinnedBy: null } && each.Spec.Name == name
+            && (suspendsAll || nodes.Contains(owner))));
+    }
+
     /// <summary>Returns the predicted state, in which the paused nodes still have what waits for them.</summary>
     public FailoverState RestoreKeptResources(FailoverState before, FailoverState after)
     {
@@ -63,6 +81,8 @@ internal sealed record PauseForecast(WhatIfScenario Scenario, IReadOnlySet<NodeI
         var kept = before.Resources
             .Where(each => each.Owner is { } owner && Paused.Contains(owner)
                 && (after.Resources.Any(then => then.Spec.Name == each.Spec.Name && then is { Owner: null, IsStopped: false })
+                    || (OwnGraces.TryGetValue(each.Spec.Name, out var own)
+                        && Scenario.Pauses.All(pause => pause.Node != owner || pause.Duration < own.Grace))
                     || (Returning.Contains(owner) && awaitingGrace.Contains(each.Spec.Name))))
             .ToDictionary(static each => each.Spec.Name);
         return after with { Resources = [.. after.Resources.Select(each => kept.GetValueOrDefault(each.Spec.Name, each))] };

@@ -153,6 +153,7 @@ internal sealed class WhatIfApi(DaemonContext node, ResourceOutputRouter feed) :
             simulatedInput.IsWitnessGranted, []);
         if (prediction?.State is not { } after) return response;
         after = pauses.RestoreKeptResources(known.State, after);
+        if (pauses.DescribeKills(known.State, node.CurrentConfiguration.Value) is { } kills) response.Notes.Add(kills);
         if (pauses.Paused.Count > 0) response.NextFailure = "";   // it was computed without the nodes that return
         response.Resources = _resources.ToProto(known with { State = after });
         foreach (var shown in response.Resources.Nodes) shown.Present = members.Any(member => member.Value == shown.Node);
@@ -166,7 +167,7 @@ internal sealed class WhatIfApi(DaemonContext node, ResourceOutputRouter feed) :
         var kept = DescribeRefusedStops(known.State, after).Concat(change?.ListNotes(now.ProtocolVersion) ?? []);
         response.ResourceNotes.Add(kept.Select(node.QuorumFormatter.ReplaceNodeIdsWithNames));
         response.Notes.Add(response.ResourceNotes);
-        response.Changes.Add(ListPlacementChanges(known.State, after, scenario, fenced, pauses.Paused, change));
+        response.Changes.Add(ListPlacementChanges(known.State, after, scenario, fenced, pauses, change));
         return response;
     }
 
@@ -261,10 +262,11 @@ internal sealed class WhatIfApi(DaemonContext node, ResourceOutputRouter feed) :
         FailoverState after,
         WhatIfScenario scenario,
         List<FencingWait> waits,
-        IReadOnlySet<NodeId> paused,
+        PauseForecast pauses,
         ResourceChange? change)
     {
         var awaitingGrace = PauseForecast.FindAwaitingGrace(before);
+        var graces = pauses.OwnGraces;
         foreach (var resource in after.Resources)
         {
             var earlier = before.Resources.FirstOrDefault(
@@ -276,11 +278,12 @@ internal sealed class WhatIfApi(DaemonContext node, ResourceOutputRouter feed) :
                 : null;
             if (from == resource.Owner && restart is null && !cannotStart && (from is null || !scenario.Lost.Contains(from.Value)))
                 continue;
-            if (from == resource.Owner && from is { } stays && paused.Contains(stays)) continue;
+            if (from == resource.Owner && from is { } stays && pauses.Paused.Contains(stays)) continue;
             var fencing = waits.FindAll(wait => wait.Resources.Contains(resource.Spec.Name));
             var downtime = fencing.Count > 0 ? fencing.Max(static wait => wait.Shortest)
                 : from is { } gone && scenario.Lost.Contains(gone)
-                    ? GetTakeoverTime(gone, awaitingGrace.Contains(resource.Spec.Name), scenario)
+                    ? GetTakeoverTime(
+                        gone, awaitingGrace.Contains(resource.Spec.Name), graces.GetValueOrDefault(resource.Spec.Name).Delay, scenario)
                 : TimeSpan.Zero;
             yield return new Proto.SupposedChange
             {
@@ -304,11 +307,12 @@ internal sealed class WhatIfApi(DaemonContext node, ResourceOutputRouter feed) :
     }
 
     /// <summary>Returns the wait for a resource that needs no fencing. A fence device that reports "off" ends the grace.</summary>
-    private TimeSpan GetTakeoverTime(NodeId lost, bool awaitsGrace, WhatIfScenario scenario)
+    private TimeSpan GetTakeoverTime(NodeId lost, bool awaitsGrace, TimeSpan ownGraceDelay, WhatIfScenario scenario)
     {
         var configuration = node.CurrentConfiguration.Value;
         var expiry = FencingWait.GetTimeUntilLeasesExpire(configuration);
         var isSeenOff = scenario.NodesWithoutPower.Contains(lost) && configuration.FindNode(lost)?.FencingLevels.Count > 0;
+        if (!isSeenOff) expiry += ownGraceDelay;
         return awaitsGrace && !isSeenOff && configuration.Timing.Grace > expiry ? configuration.Timing.Grace : expiry;
     }
 

@@ -62,7 +62,15 @@ internal static class AbsenceEvidence
         ExpireLeases(table);
     }
 
-    /// <summary>A member's daemon is about to exit, and its keeper gets a longer lease once every disk has this.</summary>
+    /// <summary>An instance's own grace has passed since its node's lease expired, so its keeper has killed it.</summary>
+    public static void OnResourceGraceEnded(ActivityTable table, InstanceActivity instance, NodeId node)
+    {
+        if (instance.FindDoubt(node, DoubtCause.LostGrant) is not { Terms.Kind: LapseKind.Timed } doubt) return;
+        instance.SetDoubt(doubt with { Terms = default });
+        ExpireLeases(table, instance);
+    }
+
+    /// <summary>A member's daemon is about to exit, and its keeper gets a longer lease once enough disks have this.</summary>
     public static void OnRestartAnnounced(ActivityTable table, NodeId node, uint milliseconds)
     {
         table.Nodes.RestartLeases[node] = new RestartLease(table.Nodes.Keepers[node].Incarnation, milliseconds);

@@ -16,6 +16,9 @@ internal sealed class Absences
     /// <summary>True until the first view begins.</summary>
     public bool AreUnknown => _first == 0;
 
+    /// <summary>The members of the last primary view.</summary>
+    public IReadOnlyCollection<NodeId> LastMembers => _lastMembers;
+
     /// <summary>Returns the id of a node's current absence.</summary>
     public ulong Of(NodeId node) => _since.GetValueOrDefault(node, _first);
 

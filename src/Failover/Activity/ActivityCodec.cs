@@ -5,9 +5,9 @@ namespace Membership.Failover.Activity;
 
 /// <summary>Serializes the activity for the state exchange and for the disk. It decides what survives a restart of all nodes.</summary>
 /// <remarks>
-/// The disk has the grants and doubts of exclusive instances, guarded grants, restart leases and the grants that they extend. Every grant
-/// is read back as a lost grant. Evidence that an absent node is down or has departed is left out, because that node may be started while
-/// this one is down. Neither form has what the start of a view resets.
+/// The disk has the grants and doubts of exclusive instances, guarded and timed grants, restart leases and the grants that they extend.
+/// Every grant is read back as a lost grant. Evidence that an absent node is down or has departed is left out, because that node may be
+/// started while this one is down. Neither form has what the start of a view resets.
 /// </remarks>
 internal static class ActivityCodec
 {
@@ -21,7 +21,7 @@ internal static class ActivityCodec
     /// <summary>Returns the grants and lost grants that must be on disk, all as lost grants, in ascending node order.</summary>
     public static IEnumerable<Doubt> GetDurableGrants(NodeEvidence nodes, InstanceActivity instance) =>
         from doubt in instance.Grants.Select(AsLost).Concat(instance.Doubts.Where(static doubt => doubt.Cause == DoubtCause.LostGrant))
-        where instance.OutlastsLease(doubt) || nodes.RestartLeases.ContainsKey(doubt.Node)
+        where instance.OutlastsLease(doubt) || doubt.Terms.MustBeDurable || nodes.RestartLeases.ContainsKey(doubt.Node)
         orderby doubt.Node
         select doubt;
 
@@ -83,6 +83,7 @@ internal static class ActivityCodec
         // The disk has no grant numbers and phases, so that starting what was reserved needs no further write.
         if (isDurable) return;
         writer.WriteUInt64(instance.LastGrantNumber);
+        if (writer.ProtocolVersion >= ProtocolFeatures.OrderlyStop) writer.WriteBoolean(instance.IsReleasedInView);
         writer.WriteUInt16((ushort)instance.Grants.Count);
         foreach (var grant in instance.Grants)
         {
@@ -113,6 +114,7 @@ internal static class ActivityCodec
 
         if (isDurable) return instance;
         instance.LastGrantNumber = reader.ReadUInt64();
+        instance.IsReleasedInView = reader.ProtocolVersion >= ProtocolFeatures.OrderlyStop && reader.ReadBoolean();
         for (var left = reader.ReadCount(sizeof(ushort) + sizeof(ulong) + 4); left > 0; left--)
         {
             var (node, number, phase) = (reader.ReadNodeId(), reader.ReadUInt64(), (GrantPhase)reader.ReadByte());

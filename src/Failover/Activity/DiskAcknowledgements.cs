@@ -19,9 +19,7 @@ internal sealed class DiskAcknowledgements
     public LogPosition LastAwaited { get; private set; }
 
     /// <summary>Returns true if absent nodes could be quorate without any member, alone or with the witness's votes.</summary>
-    public static bool CanAbsentNodesAct(NodeEvidence nodes, QuorumState? quorum) =>
-        quorum is not null
-        && (quorum.NodesQuorateAlone.Any(node => !nodes.IsMember(node)) || quorum.IsQuorumWithout([.. nodes.Members.Keys]));
+    public static bool CanAbsentNodesAct(NodeEvidence nodes, QuorumState? quorum) => CanOthersAct([.. nodes.Members.Keys], quorum);
 
     /// <summary>Asks the members to report when their disks have this position.</summary>
     public void Await(LogPosition position) => LastAwaited = position;
@@ -57,10 +55,13 @@ internal sealed class DiskAcknowledgements
         return quorum.IsQuorumWithout([.. nodes.Members.Keys.Except(awaited)]) ? awaited : [];
     }
 
-    /// <summary>Returns true if every node that could start this node's instances has its restart lease on disk.</summary>
-    public bool IsRestartLeaseStored(NodeEvidence nodes, QuorumState? quorum, NodeId node) =>
-        _restartLeases.TryGetValue(node, out var position) && nodes.Members.Keys.All(member => HasStored(member, position))
-        && !CanAbsentNodesAct(nodes, quorum);
+    /// <summary>Returns true if the node's restart lease is on its own disk, and on a disk of every quorum.</summary>
+    public bool IsRestartLeaseStored(NodeEvidence nodes, QuorumState? quorum, NodeId node)
+    {
+        if (!_restartLeases.TryGetValue(node, out var position)) return false;
+        List<NodeId> informed = [.. nodes.Members.Keys.Where(member => HasStored(member, position))];
+        return informed.Contains(node) && !CanOthersAct(informed, quorum);
+    }
 
     public DiskAcknowledgements Copy()
     {
@@ -71,4 +72,7 @@ internal sealed class DiskAcknowledgements
     }
 
     public bool HasStored(NodeId member, LogPosition position) => _stored.TryGetValue(member, out var stored) && !position.IsAfter(stored);
+
+    private static bool CanOthersAct(List<NodeId> nodes, QuorumState? quorum) =>
+        quorum is not null && (quorum.NodesQuorateAlone.Except(nodes).Any() || quorum.IsQuorumWithout(nodes));
 }

@@ -56,14 +56,14 @@ internal static class KeeperEvidence
             instance.SetGrant(grant with { IsExclusiveInKeeper = isExclusive });
     }
 
-    /// <summary>Records a member's new terms. Its keeper gets a guarded policy only once they are on enough disks.</summary>
+    /// <summary>Records a member's new terms. Its keeper gets a guarded or timed policy only once they are on enough disks.</summary>
     public static void OnTermsChanged(ActivityTable table, NodeId node, IReadOnlyList<GrantTerms> changes)
     {
         foreach (var (name, number, terms) in changes)
         {
             if (table.Find(name) is not { } instance || instance.FindGrant(node) is not { } grant || grant.Number != number) continue;
             instance.SetGrant(grant with { Terms = terms });
-            if (terms.IsGuarded) table.Disks.Await(table.Position);
+            if (terms.MustBeDurable) table.Disks.Await(table.Position);
         }
     }
 

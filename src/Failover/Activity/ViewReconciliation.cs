@@ -1,4 +1,5 @@
 using Membership.Links;
+using Membership.Quorum;
 
 namespace Membership.Failover.Activity;
 
@@ -11,9 +12,13 @@ internal sealed class ViewReconciliation
     private readonly ActivityTable _table;
     private readonly ViewStart _view;
     private readonly List<ReportingMember> _fromOtherPartitions;
+    private readonly NodeId[] _previousMembers;
 
-    private ViewReconciliation(ActivityTable table, ViewStart view) =>
+    private ViewReconciliation(ActivityTable table, ViewStart view)
+    {
         (_table, _view, _fromOtherPartitions) = (table, view, [.. view.Members.Where(table.Nodes.WasPrimaryApart)]);
+        _previousMembers = [.. table.Nodes.Absences.LastMembers];
+    }
 
     private NodeEvidence Nodes => _table.Nodes;
 
@@ -47,11 +52,12 @@ internal sealed class ViewReconciliation
             .Where(member => KeeperEvidence.RecordIdentity(_table, member.Node, new(member.Incarnation, member.Report.KeeperSession)))
             .Select(static member => member.Node)
             .ToList();
+        var keepsReleases = started.Count == 0 && FollowsOnlyDepartures();
         var held = _view.Members.SelectMany(static member => member.Report.Held).ToLookup(static resource => resource.Name);
         UniteClaims();
         foreach (var instance in _table.Instances)
         {
-            instance.IsReleasedInView = false;
+            instance.IsReleasedInView &= keepsReleases;
             ReconcileGrants(instance, [.. held[instance.Name]], complete, started);
             DoubtNodesThatMayHaveActed(instance);
             RequireProbes(instance, started);
@@ -69,6 +75,15 @@ internal sealed class ViewReconciliation
             AbsenceEvidence.ExpireLeases(_table, instance);
         }
     }
+
+    /// <summary>
+    /// Returns true if the view is the previous one without members that have departed. Those start nothing, and no other view came in
+    /// between, so an instance that was released there still has no lease anywhere.
+    /// </summary>
+    private bool FollowsOnlyDepartures() =>
+        _table.ProtocolVersion >= ProtocolFeatures.OrderlyStop && !IsMerge && Nodes.PossiblyActive.Count == 0
+        && Nodes.Members.Count < _previousMembers.Length && !Nodes.Members.Keys.Except(_previousMembers).Any()
+        && _previousMembers.All(node => Nodes.IsMember(node) || Nodes.Departures.ContainsKey(node));
 
     /// <summary>
     /// A report lists everything on its node only if a keeper has answered that daemon run. Otherwise a frozen keeper's silence would be

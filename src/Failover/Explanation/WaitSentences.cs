@@ -50,6 +50,9 @@ internal sealed class WaitSentences(NodeEvidence nodes, FencingPolicy fencing, I
         {
             DoubtCause.LostGrant when nodes.IsRestarting(node) =>
                 new(ReasonCodes.DaemonRestarting, $"it stays on node {node} while the daemon restarts"),
+            DoubtCause.LostGrant when doubt.Terms.Kind == LapseKind.Timed && !FencingPolicy.NeedsProof(nodes, instance, doubt) => new(
+                ReasonCodes.AwaitsGrace,
+                $"it was on node {node}, where it may still run; {then} when its own grace has passed or that node is known to be off"),
             DoubtCause.LostGrant when doubt.Terms.Kind == LapseKind.Awaited && !FencingPolicy.NeedsProof(nodes, instance, doubt) => new(
                 ReasonCodes.AwaitsGrace,
                 $"it was on node {node}, which may be back in a moment; {then} when the grace has passed or that node is known to be off"),
@@ -81,7 +84,7 @@ internal sealed class WaitSentences(NodeEvidence nodes, FencingPolicy fencing, I
     public static CodedSentence DescribeDiskWait(IReadOnlyList<NodeId> disks) => new(
         ReasonCodes.AwaitsDisks,
         $"it starts when node {string.Join(" or node ", disks)} has written its placement to disk; "
-        + "if that disk hangs, stop the daemon there");
+        + "if that disk hangs, repair it or start an absent node");
 
     public static string ListNodes(IReadOnlyList<NodeId> list) => $"node {string.Join(" and node ", list)}";
 

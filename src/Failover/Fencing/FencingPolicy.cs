@@ -189,7 +189,7 @@ internal sealed class FencingPolicy(FencingState state, ActivityTable activity, 
         WithPredecessor(instance).Any(other => other.IsHeld && other.HasDoubt(node, DoubtCause.LostGrant));
 
     private bool IsInGrace(NodeId node) =>
-        demand.Waiting.Any(instance => instance.FindDoubt(node, DoubtCause.LostGrant) is { Terms.Kind: LapseKind.Awaited });
+        demand.Waiting.Any(instance => instance.FindDoubt(node, DoubtCause.LostGrant)?.Terms.Kind is LapseKind.Awaited or LapseKind.Timed);
 
     private bool CanConflict(InstanceActivity instance, NodeId node) =>
         instance.Traits.MayRunOn(node) || (!instance.IsReleasedInView && demand.Waiting.Contains(instance));

@@ -14,16 +14,21 @@ internal sealed class LapsePlanner
     private readonly NodeId _node;
     private readonly TimeSpan _grace;
     private readonly IReadOnlySet<string> _neverFrozen;
+    private readonly IReadOnlyDictionary<string, TimeSpan> _ownGraces;
     private readonly HashSet<Instance> _keptForHold = [];
     private readonly HashSet<Instance> _sharingLocks = [];
     private readonly HashSet<Instance> _exclusiveGroups = [];   // by their heads
     private readonly HashSet<Instance> _awaitedGroups = [];     // by their heads
+    private readonly Dictionary<Instance, LapseTerms> _timedGroups = [];   // by their heads
     private readonly Dictionary<Instance, LeaseExpiryAction> _actions = [];
 
     /// <param name="neverFrozen">The instances that opt out of freezing.</param>
-    public LapsePlanner(InstanceCatalog catalog, Candidate[] members, NodeId node, TimeSpan grace, IReadOnlySet<string> neverFrozen)
+    /// <param name="ownGraces">The instances that have their own grace.</param>
+    public LapsePlanner(
+        InstanceCatalog catalog, Candidate[] members, NodeId node, TimeSpan grace, IReadOnlySet<string> neverFrozen,
+        IReadOnlyDictionary<string, TimeSpan> ownGraces)
     {
-        (_catalog, _node, _grace, _neverFrozen) = (catalog, node, grace, neverFrozen);
+        (_catalog, _node, _grace, _neverFrozen, _ownGraces) = (catalog, node, grace, neverFrozen, ownGraces);
         _carrier = new CarrierRule(catalog, members, node, grace);
         foreach (var entry in catalog.Entries.Where(entry => entry.Activity.FindGrant(node) is not null))
         {
@@ -32,6 +37,13 @@ internal sealed class LapsePlanner
             if (spec.SharesLocks) AddWithSupports(_sharingLocks, instance);
             if (spec is { Exclusive: true, Capabilities.RunsInClient: false }) _exclusiveGroups.Add(instance.FindHead());
             if (spec.FailsOverAfterGrace) _awaitedGroups.Add(instance.FindHead());
+        }
+
+        foreach (var entry in catalog.Entries.Where(entry => entry.Activity.FindGrant(node) is not null))
+        {
+            if (FindOwnGrace(entry.Instance) is not { } own || ChooseAction(entry.Instance) != LeaseExpiryAction.Run) continue;
+            var head = entry.Instance.FindHead();
+            _timedGroups[head] = _timedGroups.GetValueOrDefault(head).Union(LapseTerms.Create(LapseKind.Timed, own));
         }
     }
 
@@ -48,14 +60,26 @@ internal sealed class LapsePlanner
         // A silenced address serves nobody, but must not leave the held service behind it. No other node can run this node's copy.
         var isGuarded = spec.Exclusive || (isKept && spec.CopyOf is null && !_catalog[instance].Activity.IsHeld)
             || (action == LeaseExpiryAction.Run && spec.CopyOf is null && (isKept || _exclusiveGroups.Contains(head)));
-        var policy = new LeaseExpiryPolicy(
-            action, isKept ? null : (long)_grace.TotalMilliseconds, isGuarded, [.. ListSupports(instance).Select(static each => each.Name)])
+        var ownGrace = FindOwnGrace(instance);
+        long? graceMs = isKept ? null : (long)(ownGrace ?? _grace).TotalMilliseconds;
+        var policy = new LeaseExpiryPolicy(action, graceMs, isGuarded, [.. ListSupports(instance).Select(static each => each.Name)])
         {
             CarrierGraceMs = carrierGraceMs,
+            Timed = ownGrace is not null,
         };
         var isAwaited = !isGuarded && _grace > TimeSpan.Zero && _awaitedGroups.Contains(head);
-        return new LapsePlan(policy, isAwaited ? LapseTerms.Create(LapseKind.Awaited, _grace) : policy.RequiredTerms);
+        var terms = isAwaited ? LapseTerms.Create(LapseKind.Awaited, _grace) : policy.RequiredTerms;
+
+        // The whole group waits. An address that moved ahead would take its service along, even from a node that is back in time.
+        return new LapsePlan(policy, terms.Union(_timedGroups.GetValueOrDefault(head)));
     }
+
+    /// <summary>Returns the instance's own grace, unless a hold or an exclusive member of its group keeps it running anyway.</summary>
+    private TimeSpan? FindOwnGrace(Instance instance) =>
+        _ownGraces.TryGetValue(instance.Name, out var grace) && instance.Spec.CanHaveGrace && !_keptForHold.Contains(instance)
+        && !_exclusiveGroups.Contains(instance.FindHead())
+            ? grace
+            : null;
 
     private LeaseExpiryAction ChooseAction(Instance instance)
     {
@@ -66,7 +90,7 @@ internal sealed class LapsePlanner
         var mustStop = !isKept && (_grace == TimeSpan.Zero || _sharingLocks.Contains(instance)
             || ListSupports(instance).Any(support => ChooseAction(support) == LeaseExpiryAction.Stop));
         var keepsRunning = isKept || spec.CopyOf is not null || spec.Exclusive || _exclusiveGroups.Contains(instance.FindHead())
-            || (spec.IsPrimaryRole && type.KeepsInSyncSet);
+            || (spec.IsPrimaryRole && type.KeepsInSyncSet) || FindOwnGrace(instance) is not null;
         return _actions[instance] =
             mustStop || type.RunsInClient ? LeaseExpiryAction.Stop
             : type.IsSilencedByKernel ? LeaseExpiryAction.Silence

@@ -43,9 +43,10 @@ internal sealed class KeeperReconciler(ReplicaContext context, KeeperTracker kee
     }
 
     /// <summary>Stops everything but what a hold keeps, without waiting for the table.</summary>
-    public void StopAll(IFailoverEffects effects)
+    public void StopAll(IFailoverEffects effects) => StopAllBut(context.Table.ListKeptForHolds(context.Self), effects);
+
+    public void StopAllBut(HashSet<string> kept, IFailoverEffects effects)
     {
-        var kept = context.Table.ListKeptForHolds(context.Self);
         foreach (var (name, entry) in keeper.Entries.ToArray())
         {
             if (!kept.Contains(name) && !AwaitsDependents(name, kept)) Stop(name, entry, effects);

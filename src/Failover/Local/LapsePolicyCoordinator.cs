@@ -1,4 +1,5 @@
 using Membership.Failover.Lifecycle;
+using Membership.Quorum;
 
 namespace Membership.Failover.Local;
 
@@ -13,6 +14,9 @@ internal sealed class LapsePolicyCoordinator(ReplicaContext context, KeeperTrack
 
     /// <summary>The resources run in a keeper, which can suspend them. An in-process test cluster has none.</summary>
     public bool IsSupportedByKeeper { get; set; }
+
+    /// <summary>The keeper knows <see cref="LeaseExpiryPolicy.Timed"/>. An older one would let the resource outlast its grace.</summary>
+    public bool AreTimedPoliciesSupported { get; set; }
 
     /// <summary>Starts a view. A change that the previous view did not order is dropped, and made again.</summary>
     public void OnView()
@@ -40,7 +44,10 @@ internal sealed class LapsePolicyCoordinator(ReplicaContext context, KeeperTrack
         if (!IsSupportedByKeeper || !context.CanDecide || context.IsDeparting || keeper.Entries.Count == 0) return;
         var catalog = context.Table.State.Catalog;
         var neverFrozen = context.OwnResources.Where(static spec => spec.MustNotFreeze).Select(static spec => spec.Name).ToHashSet();
-        var planner = new LapsePlanner(catalog, context.Table.State.GetCandidates(), context.Self, context.Grace, neverFrozen);
+        var ownGraces = context.OwnResources
+            .Where(spec => spec.Grace is not null && AreTimedPoliciesSupported && context.ProtocolVersion >= ProtocolFeatures.ResourceGrace)
+            .ToDictionary(static spec => spec.Name, static spec => spec.Grace.GetValueOrDefault());
+        var planner = new LapsePlanner(catalog, context.Table.State.GetCandidates(), context.Self, context.Grace, neverFrozen, ownGraces);
         List<GrantTerms> changes = [];
         for (var index = 0; index < instances.Count; index++)
         {

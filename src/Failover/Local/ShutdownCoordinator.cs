@@ -10,6 +10,7 @@ internal sealed class ShutdownCoordinator(ReplicaContext context, KeeperTracker 
 
     private ulong _endedIncarnation;   // the earlier daemon whose restart lease this one has ended in this view
     private DepartureStage _stage;
+    private bool _restartsWithinGrace;
 
     private enum DepartureStage
     {
@@ -22,6 +23,9 @@ internal sealed class ShutdownCoordinator(ReplicaContext context, KeeperTracker 
 
     /// <summary>This node is releasing all its resources in order to stop.</summary>
     public bool IsLeaving { get; private set; }
+
+    /// <summary>The resources that a restart without a restart lease leaves to the grace; null unless such a restart has begun.</summary>
+    public HashSet<string>? LeftToGrace => _restartsWithinGrace ? ListLeftToGrace() : null;
 
     public bool HasDeparted => _stage == DepartureStage.Complete;
 
@@ -41,6 +45,44 @@ internal sealed class ShutdownCoordinator(ReplicaContext context, KeeperTracker 
         effects.Submit(new Operation.RestartAnnounced((uint)(time?.TotalMilliseconds ?? 0)));
         return true;
     }
+
+    /// <inheritdoc cref="FailoverNode.BeginRestartWithinGrace"/>
+    public bool BeginRestartWithinGrace()
+    {
+        if (keeper.AcceptsCommands && (WouldNextDaemonWait() || !keeper.Entries.Keys.Any(ContinuesAfterCrash))) return false;
+        _restartsWithinGrace = context.HasChanged = true;
+        return true;
+    }
+
+    private HashSet<string> ListLeftToGrace()
+    {
+        HashSet<string> kept = [];
+        foreach (var (name, entry) in keeper.Entries)
+        {
+            if (ContinuesAfterCrash(name) || entry.IsOnHold || entry.Lapse.Sent.Action == LeaseExpiryAction.Silence) Keep(name);
+        }
+
+        return kept;
+
+        void Keep(string name)
+        {
+            if (!kept.Add(name) || !keeper.Entries.TryGetValue(name, out var entry)) return;
+            foreach (var support in entry.Lapse.Sent.StandsOn) Keep(support);
+        }
+    }
+
+    /// <summary>The next daemon thaws a frozen process only if no other node can run it (invariant I80).</summary>
+    private bool ContinuesAfterCrash(string name) => keeper.Entries[name].Lapse.Sent.Action switch
+    {
+        LeaseExpiryAction.Run => true,
+        LeaseExpiryAction.Freeze => context.FindInstance(name) is { Spec.Only.Count: 1 },
+        _ => false,
+    };
+
+    /// <summary>Returns true if the next daemon would wait for a node that is not expected back, so that the grace would pass.</summary>
+    private bool WouldNextDaemonWait() =>
+        context.IsLive && context.Table.Quorum is { } quorum && quorum.Flags.Contains("wait-for-all")
+        && quorum.Members.Any(member => !member.IsPresent && !context.Table.State.Nodes.IsRestarting(member.Node));
 
     /// <summary>Takes over the keeper's lease, for good even if the connection is lost again, and ends an earlier restart lease.</summary>
     /// <remarks>The operation is sent with a token, and each token renews the keeper's lease before anything is sent.</remarks>

@@ -70,7 +70,7 @@ internal sealed class SuspensionCoordinator(ReplicaContext context, KeeperTracke
 
         // No other node can have had a grant meanwhile in these cases.
         var policy = entry.Lapse.Confirmed;
-        var isUncontested = policy.Guarded || spec.CopyOf is not null || _viewBeganAt < coveredAt;
+        var isUncontested = policy.Guarded || policy.Timed || spec.CopyOf is not null || _viewBeganAt < coveredAt;
 
         // A process must not continue with what it knew before another node ran it. An address knows nothing.
         var mayHaveSuccessor = activity.LastGrantNumber != grant.Number

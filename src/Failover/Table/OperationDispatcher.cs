@@ -65,6 +65,9 @@ internal readonly struct OperationDispatcher(TableState state)
             case Operation.ServerReport report when Catalog.Find(report.Name) is { } entry:
                 if (entry.IsCurrentHolder(sender, report.StartNumber)) entry.Record.Servers = entry.Record.Servers.After(report);
                 break;
+            case Operation.ResourceGraceEnded grace when Activity.Find(grace.Name) is { } instance:
+                if (grace.ViewBeganAt == state.Nodes.ViewBeganAt) AbsenceEvidence.OnResourceGraceEnded(Activity, instance, grace.Node);
+                break;
             case Operation.ClaimsResolved resolved when Activity.Find(resolved.Name) is { } instance:
                 ClaimEvidence.OnResolved(Activity, instance, sender, resolved.StartNumber, resolved.Claims);
                 break;
@@ -111,6 +114,8 @@ internal readonly struct OperationDispatcher(TableState state)
                 state.Members[sender] = member with { IsLeaving = true };
                 Fencing.OnLeaving(sender);
                 break;
+            case Operation.QuorumEnding { IsEnding: true }: state.EndingQuorum.Add(sender); break;
+            case Operation.QuorumEnding: state.EndingQuorum.Remove(sender); break;
             case Operation.Departure departure:
                 AbsenceEvidence.OnDeparture(Activity, sender, departure);
                 Fencing.OnDeparture(sender);

@@ -109,6 +109,8 @@ internal sealed class ResourceTable(TableState state, Dictionary<ulong, IReadOnl
             state.Members[node] = new MemberStatus(report.Digest, report.IsLeaving, report.FailedProbes) { Attributes = report.Attributes }
                 .WithReportsApplied()
                 .WithNotReady(report.NotReady);
+        state.EndingQuorum.Clear();
+        state.EndingQuorum.UnionWith(from member in members where member.Report.EndsQuorum select member.Node);
         (state.ConnectivityReports, state.HasPendingConnectivity) = (0, false);
         ActivateAgreedConfiguration();
         reconciliation.ApplyReports();
@@ -120,7 +122,16 @@ internal sealed class ResourceTable(TableState state, Dictionary<ulong, IReadOnl
     }
 
     /// <summary>All members call this at the same position, which may be within a view.</summary>
-    public void SetProtocolVersion(uint protocolVersion) => Activity.ProtocolVersion = protocolVersion;
+    public void SetProtocolVersion(uint protocolVersion)
+    {
+        // The earlier state exchange omits the releases, so only the member whose table was adopted would know them.
+        if (Activity.ProtocolVersion < ProtocolFeatures.OrderlyStop && protocolVersion >= ProtocolFeatures.OrderlyStop)
+        {
+            foreach (var instance in Activity.Instances) instance.IsReleasedInView = false;
+        }
+
+        Activity.ProtocolVersion = protocolVersion;
+    }
 
     public void OnEarlierLeasesExpired()
     {
@@ -222,7 +233,7 @@ internal sealed class ResourceTable(TableState state, Dictionary<ulong, IReadOnl
         return graces;
     }
 
-    /// <summary>Returns true if every node that could start this node's resources has its restart lease on disk.</summary>
+    /// <summary>Returns true if every quorum that could start this node's resources has its restart lease on disk.</summary>
     public bool IsRestartAcknowledged(NodeId node) => Activity.Disks.IsRestartLeaseStored(Nodes, Quorum, node);
 
     /// <summary>Returns the incarnation whose restart lease this member's current daemon must end, or null if there is none.</summary>

@@ -40,6 +40,12 @@ internal sealed class TableSimulation(ResourceTable table, QuorumState quorum)
         }
 
         foreach (var node in table.GetAwaitedGraces().Keys) AbsenceEvidence.OnGraceEnded(State.Activity, node);
+        foreach (var instance in State.Activity.Instances)
+        {
+            foreach (var node in instance.GetNodesInDoubt(DoubtCause.LostGrant))
+                AbsenceEvidence.OnResourceGraceEnded(State.Activity, instance, node);
+        }
+
         AnswerProbes();
         ExpireLeases();
         List<FencingForecast> fenced = [];

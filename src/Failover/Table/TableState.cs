@@ -69,6 +69,9 @@ internal sealed class TableState(InstanceCatalog catalog, FencingState fencing) 
 
     public SortedDictionary<NodeId, MemberStatus> Members { get; private init; } = [];
 
+    /// <summary>The leaving members that expect the quorum to end. While there is one, no member may run resources.</summary>
+    public SortedSet<NodeId> EndingQuorum { get; private init; } = [];
+
     /// <summary>The number of connectivity reports in this view.</summary>
     public uint ConnectivityReports { get; set; }
 
@@ -110,7 +113,7 @@ internal sealed class TableState(InstanceCatalog catalog, FencingState fencing) 
         ObstacleKind? FindObstacle(NodeId node, MemberStatus status)
         {
             // A follower may stay with a held leader on a node in standby, but not on one that shuts down.
-            var isLeaving = status.IsLeaving || Nodes.Departures.ContainsKey(node);
+            var isLeaving = status.IsLeaving || Nodes.Departures.ContainsKey(node) || EndingQuorum.Count > 0;
             if (Standby.Contains(node) && !isLeaving) return ObstacleKind.Standby;
             if (isLeaving) return ObstacleKind.Leaving;
             if (fencing.Evacuating.Contains(node)) return ObstacleKind.Going;
@@ -124,12 +127,13 @@ internal sealed class TableState(InstanceCatalog catalog, FencingState fencing) 
         Digest = Digest,
         Standby = [.. Standby],
         Members = new(Members),
+        EndingQuorum = [.. EndingQuorum],
         ConnectivityReports = ConnectivityReports,
         HasPendingConnectivity = HasPendingConnectivity,
     };
 
     bool IFencingDemand.CanRunElsewhere(InstanceActivity instance, NodeId node) =>
-        catalog.Find(instance.Name) is { } entry && !WouldHarmOthers(entry, node)
+        catalog.Find(instance.Name) is { } entry && !WouldHarmOthers(entry, node) && EndingQuorum.Count == 0
         && Members.Any(member => member.Key != node && !member.Value.IsLeaving && Nodes.IsAnswering(member.Key)
             && !Standby.Contains(member.Key) && IsSuitable(entry, member.Key) && WouldStart(entry, member.Key, node));
 
@@ -146,7 +150,7 @@ internal sealed class TableState(InstanceCatalog catalog, FencingState fencing) 
         }
     }
 
-    bool IFencingDemand.HasReleasedAllItCan(NodeId node)
+    public bool HasReleasedAllItCan(NodeId node)
     {
         var pins = Graph.FindPins();
         return catalog.Entries.All(

@@ -16,15 +16,16 @@ public static class StopCommandChecks
             throw Refuse("RESOURCE_HELD", held, $"{DescribePin(pinned)}. Run `mbr resource release {held}` first.");
     }
 
-    /// <exception cref="RpcException">A resource on hold keeps another one on the node.</exception>
-    public static void RequireNoPins(FailoverState state, NodeId node)
+    /// <exception cref="RpcException">A resource on hold keeps another one on the node, or on any node for null.</exception>
+    public static void RequireNoPins(FailoverState state, NodeId? node)
     {
-        if (state.IsPrimary && state.Resources.FirstOrDefault(each => each.Owner == node && each.PinnedBy is not null) is { } pinned)
+        if (state.IsPrimary
+            && state.Resources.FirstOrDefault(each => (node is null || each.Owner == node) && each.PinnedBy is not null) is { } pinned)
             throw RichError.Of(
                 StatusCode.FailedPrecondition,
                 "STOP_REFUSED",
                 $"the daemon was not stopped: {DescribePin(pinned)}. Run `mbr resource release {pinned.PinnedBy}` first, "
-                + "or leave both running with: mbr node stop --force").ToException();
+                + $"or leave both running with: mbr {(node is null ? "cluster" : "node")} stop --force").ToException();
     }
 
     /// <summary>Returns the instance whose stop on the node an operator may confirm.</summary>

@@ -140,6 +140,24 @@ public sealed partial class SimulatedHost
         AfterInput();
     }
 
+    /// <summary>Ends the daemon as a restart under systemd does, also if the members do not acknowledge it.</summary>
+    public void StopForRestart()
+    {
+        if (IsLeaving || _restartGraceUntil != 0 || _isRestartGraceActive || GetAwakeNode() is null) return;
+        _world.WriteTraceLine(this, "is asked to restart");
+        _orderlyStop = new OrderlyStop(_world, this);
+        _orderlyStop.BeginRestart();
+        AfterInput();
+    }
+
+    /// <summary>Asks the daemons of all members to stop.</summary>
+    public void StopCluster() => DeliverToNode(DaemonGeneration, node => node.StopCluster(LocalTime, this));
+
+    void INodeObserver.ClusterStopRequested(NodeId from) => _world.ScheduleAt(_world.Now, StopCleanly);
+
+    /// <inheritdoc cref="VirtualKeeper.KilledProcessCount"/>
+    public int KilledProcessCount => Keeper.KilledProcessCount;
+
     /// <summary>Submits an operator command to this node.</summary>
     public void SubmitOperatorCommand(Operation operation)
     {

@@ -122,7 +122,15 @@ public sealed partial record RandomizedRunSettings
         swarm = PlacementFaults.AddTo(swarm, seed, options.Placement);
         return swarm.ClusterOptions.KeeperTiming is null
             ? swarm
-            : swarm with { ClusterOptions = swarm.ClusterOptions with { Grace = ChooseGrace(seed, options.Grace) } };
+            : swarm with { ClusterOptions = AddOwnGraces(swarm.ClusterOptions, seed) with { Grace = ChooseGrace(seed, options.Grace) } };
+    }
+
+    /// <summary>Gives about a third of the resources their own grace.</summary>
+    private static SimulatedClusterOptions AddOwnGraces(SimulatedClusterOptions options, ulong seed)
+    {
+        var random = new SeededRandom(seed).Fork(96);
+        TimeSpan? Choose() => random.Chance(0.3) ? TimeSpan.FromMilliseconds((long)random.NextLogUniform(200, 4000)) : null;
+        return options with { Resources = [.. options.Resources.Select(spec => spec with { Grace = Choose() })] };
     }
 
     /// <summary>Returns the value of <see cref="SimulatedClusterOptions.Grace"/> for a seed.</summary>

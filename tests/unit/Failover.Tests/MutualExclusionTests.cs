@@ -164,7 +164,7 @@ public sealed class MutualExclusionTests
 
         Assert.Equal("db@2 starting; web blocked: it starts after db, which does not run on node 2 yet", cluster.ResourceStatesText);
         Assert.Equal(
-            "it starts when node 1 or node 3 has written its placement to disk; if that disk hangs, stop the daemon there",
+            "it starts when node 1 or node 3 has written its placement to disk; if that disk hangs, repair it or start an absent node",
             cluster[1].Failover.State.Resources[0].Reason);
         cluster.FormViews([2, 3]);   // the daemon of node 1 is stopped
         cluster[3].HasHungDisk = false;

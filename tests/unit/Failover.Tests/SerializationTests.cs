@@ -66,6 +66,8 @@ public sealed class SerializationTests
         new Operation.WitnessHistory(new(History: 9, Number: 7)),
         new Operation.TermsChanged([new GrantTerms("db", 7, new LapseTerms(LapseKind.Guarded, 8000))]),
         new Operation.GraceEnded(new(2)),
+        new Operation.ResourceGraceEnded("web", new(2), new(3, 0)),
+        new Operation.QuorumEnding(true),
         new Operation.Promote("db", new NodeId(2), true),
         new Operation.ClaimFailed("db", 7),
         new Operation.Rebuild("db", new NodeId(2)),

@@ -25,6 +25,7 @@ public sealed partial class SimulatedCluster
     /// I51: an exclusive resource starts only if none of its processes is left on any host, whatever a keeper or a lease claims.
     /// I57: no resource starts on a node that is about to be fenced.
     /// I79: no resource starts while another keeper lets it run without a lease under a guarded policy.
+    /// I96: nor while another keeper lets it run under its own grace.
     /// </summary>
     internal void CheckResourceStart(SimulatedHost host, ResourceSpec spec, ulong startNumber)
     {
@@ -44,6 +45,9 @@ public sealed partial class SimulatedCluster
             if (other != host && !spec.ServesBothPartitions && other.Keeper.RunsGuarded(spec.Name))
                 throw new InvariantViolationException(
                     "I79", $"node {host.Id} starts {spec.Name} ({startNumber:x}) while node {other.Id} keeps it running");
+            if (other != host && !spec.ServesBothPartitions && other.Keeper.RunsTimed(spec.Name))
+                throw new InvariantViolationException(
+                    "I96", $"node {host.Id} starts {spec.Name} ({startNumber:x}) during its grace on node {other.Id}");
             if (spec.Exclusive && other.Keeper.Processes.Find(spec.Name) is { } process)
                 throw new InvariantViolationException(
                     "I51",

@@ -27,6 +27,9 @@ internal sealed partial class VirtualKeeper
     /// <summary>The number of resource starts since the simulation began.</summary>
     public int ResourceStartCount { get; set; }
 
+    /// <summary>The number of processes that were killed instead of stopped in order.</summary>
+    public int KilledProcessCount { get; set; }
+
     /// <summary>The number of resource stops that have hung since the simulation began.</summary>
     public int HungStopCount { get; private set; }
 
@@ -52,6 +55,10 @@ internal sealed partial class VirtualKeeper
     /// <summary>Returns true if the resource runs under a guarded policy that lets it go on without a lease.</summary>
     public bool RunsGuarded(string name) => ListResources(name).Any(static each =>
         each is { HasProcess: true, Run: { IsKilled: false, Record.ExpiryPolicy: { Action: LeaseExpiryAction.Run, Guarded: true } } });
+
+    /// <summary>Returns true if a working keeper lets the resource run under its own grace.</summary>
+    public bool RunsTimed(string name) => !IsUnavailable
+        && ListResources(name).Any(static each => each is { HasProcess: true, Run: { IsKilled: false, Record.ExpiryPolicy.Timed: true } });
 
     /// <summary>Returns the start number of the run of a resource that is neither waiting nor ending, or 0.</summary>
     public ulong FindActiveRun(string name) => FindActive(name)?.Service.Number ?? 0;

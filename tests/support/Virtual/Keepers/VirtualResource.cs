@@ -110,6 +110,7 @@ internal sealed class VirtualResource(SimulatedCluster world, SimulatedHost host
     public void Kill()
     {
         if (service.IsHung) return;
+        if (HasProcess) Keeper.KilledProcessCount++;
         Keeper.Processes.Remove(service.Number);
         Complete(SlowAction.Stop, new RunEvent.Stopped());
     }

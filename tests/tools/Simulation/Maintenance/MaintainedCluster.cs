@@ -27,7 +27,9 @@ internal sealed class MaintainedCluster
 
     private readonly SimulatedCluster _world;
 
-    public MaintainedCluster(QuorumSetup setup, bool hasFenceDevices, Action<string>? trace)
+    public MaintainedCluster(
+        QuorumSetup setup, bool hasFenceDevices, Action<string>? trace,
+        Func<SimulatedClusterOptions, SimulatedClusterOptions>? configure = null)
     {
         var quorum = CreateQuorumOptions(setup);
         var options = new SimulatedClusterOptions
@@ -39,13 +41,18 @@ internal sealed class MaintainedCluster
             Fencing = hasFenceDevices ? CreateFencingOptions(quorum.Voters.Count) : null,
             RecallsConfirmations = true,
         };
+        options = configure?.Invoke(options) ?? options;
         _world = new SimulatedCluster(options, (ulong)setup + 1, new KeyedHashCipherSuite()) { IsFaultFree = true, TraceSink = trace };
         _world.History.RequiresSingleQuoratePartition = setup == QuorumSetup.Majority;
         _world.History.RequiresPrimaryViewOverlap = quorum.Witness == WitnessAlgorithm.None;
-        if (quorum.Witness != WitnessAlgorithm.None) _ = new VirtualWitness(_world, quorum.Witness, quorum.WitnessVotes);
+        if (quorum.Witness != WitnessAlgorithm.None) Witness = new VirtualWitness(_world, quorum.Witness, quorum.WitnessVotes);
     }
 
     public IReadOnlyList<SimulatedHost> Hosts => _world.Hosts;
+
+    public SimulatedCluster World => _world;
+
+    public VirtualWitness? Witness { get; }
 
     /// <summary>The number of resource starts on all hosts, including adoptions.</summary>
     public int StartCount => Hosts.Sum(static host => host.ResourceStartCount);

@@ -67,6 +67,8 @@ internal sealed class HiccupSimulator
         new("exclusive-address", "ip", "{}") { Exclusive = _isTwoNode, Prefer = [quorum.Voters[_random.Next(quorum.Voters.Count)].Node] },
         new("disk", "script", "{}") { With = "exclusive-address", Exclusive = _isTwoNode },
         new("exclusive", "script", "{}") { With = "disk", Exclusive = true, FencesOnStopFailure = true },
+        new("timed-address", "ip", "{}") { Exclusive = _isTwoNode },
+        new("timed", "script", "{}") { With = "timed-address", Exclusive = _isTwoNode, Grace = TimeSpan.FromSeconds(Grace / Second) },
         new("held-address", "ip", "{}") { Exclusive = _isTwoNode },
         new(Held, "script", "{}") { With = "held-address", Exclusive = _isTwoNode },
         .. quorum.Voters.Select(voter =>

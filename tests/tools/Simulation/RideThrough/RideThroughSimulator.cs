@@ -51,6 +51,11 @@ internal sealed class RideThroughSimulator
             [
                 .. quorum.Voters.Select(static voter => new ResourceSpec(ServiceOn(voter.Node), "process", "{}") { Only = [voter.Node] }),
                 .. quorum.Voters.Select(static voter => new ResourceSpec($"address-{voter.Node}", "ip", "{}") { Prefer = [voter.Node] }),
+                .. quorum.Voters.Select(static voter => new ResourceSpec($"script-{voter.Node}", "script", "{}")
+                {
+                    Prefer = [voter.Node],
+                    Grace = TimeSpan.FromSeconds(voter.Node.Value),
+                }),
             ],
         };
         _world = new SimulatedCluster(options, seed, new KeyedHashCipherSuite()) { TraceSink = trace };

@@ -1,0 +1,43 @@
+using System.CommandLine;
+using Membership.Text;
+using Membership.V1;
+
+namespace Membership.Cli.Configuration;
+
+/// <summary>Implements <c>mbr cluster stop</c>. The local daemon exits only after the resources of all members have stopped.</summary>
+internal static class ClusterStopCommand
+{
+    /// <summary>Builds the command.</summary>
+    public static Command Create(CliHost host)
+    {
+        var wait = new Option<string>("--wait")
+        {
+            Description = "How long to wait for the resources to stop and the local daemon to exit.",
+            HelpName = "DURATION",
+            DefaultValueFactory = static _ => "1h",
+        };
+        var yes = new Option<bool>("--yes") { Description = "Do not ask for confirmation." };
+        var force = new Option<bool>("--force") { Description = "Stop even if a client objects, or a hold pins a resource." };
+        var command = new Command("stop", "Stop all resources in order, and then the daemons of all members.") { wait, yes, force };
+        return command.WithDaemon(host, async (context, parse, cancellationToken) =>
+        {
+            var limit = OptionValues.ParseDuration(parse, wait, TimeSpan.FromMilliseconds(1), NodeStopCommand.WaitMax);
+            await using var daemon = await context.ConnectAsync(cancellationToken);
+            var status = await context.ReadStatusAsync(daemon, cancellationToken);
+            if (!parse.GetValue(yes))
+                await Prompt.RequireConfirmationAsync(
+                    context, Escape.ForTerminal($"Stop all resources and daemons of {status.Cluster}?"), cancellationToken);
+            var request = new StopClusterRequest { Force = parse.GetValue(force) };
+            var response = await context.WithinTimeoutAsync(
+                "asking the members to stop",
+                token => daemon.CallAsync("Stopping the cluster", call => daemon.RawAdminService.StopClusterAsync(request, call), token),
+                cancellationToken);
+            await NodeStopCommand.WaitForExitAsync(context, status, context.Socket, null, limit, cancellationToken);
+            var absent = response.Absent.Count == 0 ? "" : $"; absent and not reached: {NameListFormatter.Join(response.Absent)}";
+            context.WriteResult(
+                () => new ClusterStopJson(response.Members, response.Absent),
+                $"{status.Cluster} was stopped on {NameListFormatter.Join(response.Members)}{absent}");
+            return ExitCode.Ok;
+        });
+    }
+}

@@ -1,0 +1,9 @@
+using System.Text.Json.Serialization.Metadata;
+
+namespace Membership.Cli.Configuration;
+
+/// <summary>The output of <c>mbr cluster stop</c>.</summary>
+internal sealed record ClusterStopJson(IReadOnlyList<string> Members, IReadOnlyList<string> Absent) : IJsonDocument
+{
+    JsonTypeInfo IJsonDocument.TypeInfo => ConfigurationJsonContext.Default.ClusterStopJson;
+}

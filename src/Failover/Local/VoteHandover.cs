@@ -1,0 +1,52 @@
+using Membership.Links;
+using Membership.Quorum;
+
+namespace Membership.Failover.Local;
+
+/// <summary>Keeps the vote of a daemon that stops for good until the resources that depend on it have stopped (invariant I97).</summary>
+/// <remarks>Of two members that leave together, the one whose announcement is ordered later counts the votes without both.</remarks>
+internal sealed class VoteHandover(ReplicaContext context)
+{
+    /// <summary>The time that a witness gets to grant its votes to a new view before they count as missing.</summary>
+    private static readonly TimeSpan WitnessWait = TimeSpan.FromSeconds(3);
+
+    private Func<IReadOnlyCollection<NodeId>, bool>? _isQuorateWithout;
+    private Instant? _viewBeganAt;
+
+    /// <summary>The value of the last <see cref="Operation.QuorumEnding"/> that this node has submitted.</summary>
+    public bool EndsQuorum { get; private set; }
+
+    /// <summary>The members have not learned yet that this node leaves, or resources that depend on its vote are still stopping.</summary>
+    public bool MustStay { get; private set; }
+
+    public Instant NextDeadline { get; private set; } = Instant.Never;
+
+    /// <param name="isQuorateWithout">Tells whether the present view would keep its quorum without some of its members.</param>
+    public void Begin(Func<IReadOnlyCollection<NodeId>, bool> isQuorateWithout) =>
+        (_isQuorateWithout, MustStay, context.HasChanged) = (isQuorateWithout, true, true);
+
+    public void OnView() => _viewBeganAt = null;
+
+    public void Settle(Instant now, IFailoverEffects effects)
+    {
+        var witnessDueAt = (_viewBeganAt ??= now) + WitnessWait;
+        NextDeadline = Instant.Never;
+        if (_isQuorateWithout is null || !context.CanDecide) return;
+        var state = context.Table.State;
+        var leaving = state.Members.Keys.Where(node => node == context.Self || state.Members[node].IsLeaving).ToList();
+        var isNeeded = !_isQuorateWithout(leaving);
+        var awaitsWitness = isNeeded && !EndsQuorum && now < witnessDueAt && leaving.Count < state.Members.Count
+            && context.Table.Quorum is { WitnessVotes: > 0 } quorum && !quorum.WitnessGrantHolders.Except(leaving).Any();
+        if (awaitsWitness) NextDeadline = witnessDueAt;
+        else if (isNeeded != EndsQuorum && context.ProtocolVersion >= ProtocolFeatures.OrderlyStop)
+            effects.Submit(new Operation.QuorumEnding(EndsQuorum = isNeeded));
+
+        var isAnnounced = state.Members[context.Self].IsLeaving && state.EndingQuorum.Contains(context.Self) == EndsQuorum;
+        MustStay = awaitsWitness || !isAnnounced || (isNeeded && (EndsQuorum ? context.Table.Members : leaving).Any(IsReleasing));
+    }
+
+    /// <summary>Returns true if a member has resources left to stop. A silent keeper stops nothing.</summary>
+    private bool IsReleasing(NodeId node) =>
+        context.Table.State is var state && (state.Nodes.IsAnswering(node) || state.Members[node].IsKeeperLeaving)
+        && !state.HasReleasedAllItCan(node);
+}

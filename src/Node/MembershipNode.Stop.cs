@@ -1,0 +1,58 @@
+using Membership.Failover;
+using Membership.Links;
+using Membership.Quorum;
+
+namespace Membership.Node;
+
+/// <content>The steps of a daemon's stop or restart that depend on the quorum.</content>
+public sealed partial class MembershipNode
+{
+    public NodeId Self => _resources.Failover.Self;
+
+    /// <summary>False once waiting for <see cref="IsRestartAcknowledged"/> would only use up the grace.</summary>
+    public bool CanRestartBeAcknowledged => Quorum.IsQuorate && !_resources.Failover.CanAbsentNodesAct;
+
+    /// <summary>Returns true if the view would keep its quorum after these members have left.</summary>
+    public bool IsQuorateWithout(IReadOnlyCollection<NodeId> leaving) =>
+        LastQuorumDecisionInput.WithoutMembers(leaving) is { Present.Count: > 0 } remaining && QuorumRule.IsQuorate(remaining);
+
+    /// <summary>Asks the daemons of all members to stop. Returns false if a member may be too old to understand that.</summary>
+    public bool StopCluster(Instant now, INodeEffects effects)
+    {
+        if (Quorum is not { ProtocolVersion: >= ProtocolFeatures.OrderlyStop, OutdatedMembers.Count: 0, RefusedMembers.Count: 0 })
+            return false;
+        BeginInput(now, effects);
+        _wiring.SubmitClusterStop();
+        EndInput();
+        return true;
+    }
+
+    /// <summary>
+    /// Like <see cref="ReleaseResources"/>, for a daemon that stops for good. If the quorum ends with this node, all members stop their
+    /// resources. The node must stay for as long as <see cref="IsVoteNeeded"/> is true.
+    /// </summary>
+    public void ReleaseResourcesAndVote(Instant now, INodeEffects effects)
+    {
+        BeginInput(now, effects);
+        _resources.Failover.BeginLeaving(_resources);
+        _resources.Failover.GiveUpVote(leaving => !_wiring.IsClusterStopping && IsQuorateWithout(leaving));
+        EndInput();
+    }
+
+    /// <inheritdoc cref="FailoverNode.IsVoteNeeded"/>
+    /// <remarks>The lease bridges a view change.</remarks>
+    public bool IsVoteNeeded(Instant now) => _resources.Failover.IsVoteNeeded && (Resources.IsPrimary || now < Replication.LeaseExpiresAt);
+
+    /// <inheritdoc cref="FailoverNode.BeginRestartWithinGrace"/>
+    public bool BeginRestartWithinGrace(Instant now, INodeEffects effects)
+    {
+        BeginInput(now, effects);
+        var hasBegun = _resources.Failover.BeginRestartWithinGrace();
+        EndInput();
+        return hasBegun;
+    }
+
+    /// <inheritdoc cref="FailoverNode.IsPreparingRestart"/>
+    /// <remarks>Without a lease the grace is running, so the restart waits no longer.</remarks>
+    public bool IsPreparingRestart(Instant now) => _resources.Failover.IsPreparingRestart && now < Replication.LeaseExpiresAt;
+}
