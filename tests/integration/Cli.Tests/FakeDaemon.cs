@@ -110,6 +110,9 @@ internal sealed class FakeDaemon
     /// <summary>Called when the daemon receives a request to leave the cluster.</summary>
     public Action OnLeave { get; set; } = static () => { };
 
+    /// <summary>The response to PreviewLeave. If null, the daemon is too old for that call.</summary>
+    public PreviewLeaveResponse? LeavePreview { get; set; }
+
     /// <summary>The response to Reload. If null, the call never completes.</summary>
     public ReloadResponse? ReloadResult { get; set; } = new();
 
@@ -260,6 +263,16 @@ internal sealed class FakeDaemon
             {
                 daemon.OnLeave();
                 return new LeaveResponse();
+            }, context);
+
+        public override Task<PreviewLeaveResponse> PreviewLeave(PreviewLeaveRequest request, ServerCallContext context) =>
+            daemon.LeavePreview is { } preview ? Task.FromResult(preview) : base.PreviewLeave(request, context);
+
+        public override Task<StopClusterResponse> StopCluster(StopClusterRequest request, ServerCallContext context) =>
+            daemon.RecordAndRespondAsync(request, () =>
+            {
+                daemon.OnLeave();
+                return new StopClusterResponse { Members = { "n1", "n2" }, Absent = { "n3" } };
             }, context);
 
         public override Task<ReloadResponse> Reload(ReloadRequest request, ServerCallContext context) =>

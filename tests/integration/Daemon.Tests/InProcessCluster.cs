@@ -155,6 +155,7 @@ internal sealed class InProcessDaemon : IAsyncDisposable
         var observer = new RingObserver(self.Id, incarnation.ShortId, records, _ => { }, locks: locks)
         {
             Expelled = (by, reason) => daemon.Expelled.TrySetResult((by.Value, reason)),
+            StopRequested = _ => daemon.LeaveRequested.TrySetResult(),
         };
         ClusterKey[] keys = [new(1, true, SHA256.HashData("k"u8))];
         var groups = ClusterConfiguration.CreateGroupOptions(self.Id);

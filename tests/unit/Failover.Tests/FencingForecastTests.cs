@@ -18,6 +18,17 @@ public sealed class FencingForecastTests
     }
 
     [Fact]
+    public void Exclusive_service_is_lost_if_its_failover_needs_a_faulty_disk()
+    {
+        var cluster = FencingTests.CreateWithFenceDevices(3, "db exclusive prefer=1; web prefer=1");
+
+        cluster[3].Failover.OnStateDisk(isFaulty: true);
+        cluster.RunForSeconds(30);
+
+        Assert.Equal([new LostService("db", NeedsOperator: false)], ServicesLostWithNode1(cluster));
+    }
+
+    [Fact]
     public void Failed_device_query_outweighs_a_member_that_has_not_queried_yet()
     {
         var cluster = FencingTests.CreateWithFenceDevices(3, FencingTests.ExclusiveDb);

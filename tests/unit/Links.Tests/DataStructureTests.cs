@@ -80,6 +80,22 @@ public sealed class DataStructureTests
         Assert.Equal(FragmentReassembler.Outcome.Complete, Add(reassembly, 1, 1, frame, out _));
     }
 
+    [Theory]
+    [InlineData(5, 1, true)]
+    [InlineData(40, 1, false)]
+    [InlineData(200, 40, false)]
+    public void Only_frequent_and_heavy_loss_is_steady(uint period, uint lostInARow, bool isSteady)
+    {
+        var meter = new LossMeter();
+
+        for (uint sequence = 1; sequence <= 450; sequence++)
+        {
+            if (sequence % period >= lostInARow) meter.Record(new Instant(sequence * 100_000_000L), sequence);
+        }
+
+        Assert.Equal(isSteady, meter.IsLossSteady);
+    }
+
     [Fact]
     public void Loss_rate_is_the_fraction_of_reports_missing_in_the_last_minute()
     {

@@ -1,14 +1,16 @@
 using Membership.Exploration.Cluster.Suites;
+using Membership.Failover;
 using Membership.Virtual;
 using static Membership.Exploration.Cluster.Services.QuorumSetups;
 using static Membership.Exploration.Cluster.Services.ServiceScenario;
 
 namespace Membership.Exploration.Cluster.Services;
 
-/// <summary>Suites in which the exclusive service outlasts the lease of its node.</summary>
+/// <summary>Suites in which a service outlasts the lease of its node, or has to stop before that ends.</summary>
 internal static class GraceSuites
 {
     private static readonly TimeSpan Grace = TimeSpan.FromSeconds(6);
+    private static readonly ResourceSpec Script = new("script", "script", "{}") { Grace = TimeSpan.FromSeconds(3) };
 
     public static IEnumerable<ClusterSuite> All =>
     [
@@ -16,6 +18,10 @@ internal static class GraceSuites
             "grace-hiccup", "I81: a disturbance that ends well before the grace fences no node and stops no exclusive service", Hiccup),
         new ServiceSetup(WithGrace(Majority)) { HasFenceDevices = false, HasWatchdogs = true }.CreateSuite(
             "grace-and-watchdog", "I79: the wait for the watchdog covers the grace, and does not end a hold", OutlastGrace),
+        new ServiceSetup(WithGrace(Majority, PairWithWitness)) { OtherResources = [Script] }.CreateSuite(
+            "resource-grace", "I96: a resource starts elsewhere only after its own grace", OutlastOwnGrace),
+        new ServiceSetup(WithGrace(Majority, PairWithWitness)) { OtherResources = [Script with { Grace = null }] }.CreateSuite(
+            "orderly-stop", "I97: clean stops of all nodes kill no resource", StopAllNodes),
     ];
 
     private static SimulatedClusterOptions[] WithGrace(params SimulatedClusterOptions[] quorums) =>
@@ -37,6 +43,38 @@ internal static class GraceSuites
         scenario.Expect("I81: the node does not return", scenario.IsSettled);
         run.AfterEachStep = null;
         foreach (var host in run.Hosts) scenario.AssertNeverFenced(host, "the disturbance ended within the grace");
+    }
+
+    private static void OutlastOwnGrace(ServiceScenario scenario)
+    {
+        var run = scenario.Run;
+        scenario.Boot();
+        scenario.Expect("I60: the script does not start", () => run.Hosts.Any(static host => host.ServesResource(Script.Name)));
+        var owner = run.Hosts.Single(static host => host.RunsService(Script.Name));
+        for (var left = 2; left > 0; left--)
+        {
+            run.AdvanceTime(Second);
+            scenario.Interleave(owner, () => run.Isolate(owner));
+            run.AdvanceTime((1 + run.Choose(3)) * Second);
+            scenario.Disturb();
+        }
+
+        run.AdvanceTime(5 * Second);
+    }
+
+    private static void StopAllNodes(ServiceScenario scenario)
+    {
+        var run = scenario.Run;
+        scenario.Boot();
+        var kills = run.Hosts.Sum(static host => host.KilledProcessCount);
+        foreach (var host in run.Hosts)
+        {
+            scenario.Interleave(host, host.StopCleanly);
+            run.AdvanceTime(run.Choose(2) * 2 * Second);
+        }
+
+        scenario.Expect("I97: a daemon does not exit", () => run.Hosts.All(static host => !host.IsRunning));
+        run.Assert(kills == run.Hosts.Sum(static host => host.KilledProcessCount), "I97: a resource was killed");
     }
 
     private static void OutlastGrace(ServiceScenario scenario)

@@ -24,6 +24,8 @@ internal sealed record ServiceSetup(params IReadOnlyList<SimulatedClusterOptions
     /// <summary>The name of a clone that also runs on every node; null for none.</summary>
     public string? CloneName { get; init; }
 
+    public IReadOnlyList<ResourceSpec> OtherResources { get; init; } = [];
+
     /// <summary>Adjusts the options of the fence devices and watchdogs.</summary>
     public Func<VirtualFencingOptions, VirtualFencingOptions> Fencing { get; init; } = options => options;
 
@@ -43,7 +45,7 @@ internal sealed record ServiceSetup(params IReadOnlyList<SimulatedClusterOptions
         var quorum = Quorums[Quorums.Count == 1 ? 0 : exploration.NextInteger(Quorums.Count)];
         var options = quorum with
         {
-            Resources = [DatabaseSpec, new ResourceSpec(Address, "ip", "{}"), .. ListCopies(quorum.NodeCount)],
+            Resources = [DatabaseSpec, new ResourceSpec(Address, "ip", "{}"), .. ListCopies(quorum.NodeCount), .. OtherResources],
             KeeperTiming = new KeeperDelays { MaxResponseTime = Second / 10, MaxStartTime = Second / 5, MaxStopTime = Second / 5 },
             Fencing = Fencing(ChooseFencing(exploration, quorum.NodeCount)),
             RecallsConfirmations = true,

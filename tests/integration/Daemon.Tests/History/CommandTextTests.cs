@@ -31,6 +31,7 @@ public class CommandTextTests
             "ran `mbr balancer drain lb 10.0.0.11`"),
         (new LeaveRequest(), "ran `mbr node stop`"),
         (new LeaveRequest { Force = true }, "ran `mbr node stop --force`"),
+        (new StopClusterRequest(), "ran `mbr cluster stop`"),
         (new ExpelRequest { Node = 2, Reason = "dlm" }, "expelled n2 (dlm)"),
         (new SwitchMachineRequest { Node = 2 }, "ran `mbr fence off n2`"),
         (new SwitchMachineRequest { Node = 2, On = true }, "ran `mbr fence on n2`"),

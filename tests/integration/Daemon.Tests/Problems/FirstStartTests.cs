@@ -63,6 +63,10 @@ public sealed class FirstStartTests
         Assert.Equal(id, problems.SingleOrDefault()?.Id);
     }
 
+    [Fact]
+    public void Node_that_is_not_configured_has_the_name_that_commands_accept() =>
+        Assert.Equal("node-9", new ProblemFactsBuilder(2).Facts.NameOf(new NodeId(9)));
+
     private static async Task<QuorumState> WaitForDecisionAsync(InProcessCluster daemons)
     {
         QuorumState? state = null;

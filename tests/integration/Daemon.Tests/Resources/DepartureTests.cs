@@ -2,6 +2,7 @@ using Membership.Daemon.Resources;
 using Membership.Daemon.Ring;
 using Membership.Namespaces;
 using Membership.Node;
+using Membership.Quorum;
 using Microsoft.Extensions.Logging.Abstractions;
 
 namespace Membership.Daemon.Tests.Resources;
@@ -27,6 +28,23 @@ public sealed class DepartureTests
         await cluster[1].LeaveAsync();
 
         await WaitForNodeAsync(staying, "the clean departure of n2", static node => node.Resources.LeftCleanly is [{ Value: 2 }]);
+    }
+
+    [Theory]
+    [InlineData(2, true)]
+    [InlineData(3, false)]
+    public async Task Preview_counts_the_votes_and_a_cluster_stop_reaches_every_member(int nodes, bool endsQuorum)
+    {
+        await using var cluster = await InProcessCluster.StartAsync(nodes, quorum: "{ mode: majority }");
+        await WaitForNodeAsync(
+            cluster[0].Host, "quorum", static node => node.Quorum is { IsQuorate: true, ProtocolVersion: ProtocolVersions.Newest });
+        using var channel = cluster[0].OpenChannel();
+        var admin = new V1.AdminService.AdminServiceClient(channel);
+
+        Assert.Equal(endsQuorum, (await admin.PreviewLeaveAsync(new V1.PreviewLeaveRequest())).EndsQuorum);
+        Assert.Equal(nodes, (await admin.StopClusterAsync(new V1.StopClusterRequest())).Members.Count);
+
+        for (var i = 0; i < nodes; i++) await cluster[i].LeaveRequested.Task.WaitAsync(InProcessCluster.WaitTimeout);
     }
 
     private static Task WaitForNodeAsync(RingHost host, string description, Func<MembershipNode, bool> condition) =>

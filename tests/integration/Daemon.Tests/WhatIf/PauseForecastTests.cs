@@ -46,6 +46,27 @@ public sealed class PauseForecastTests
         Assert.Equal(["ip", "db", "local"], from each in predicted.Resources where each.Owner == First select each.Spec.Name);
     }
 
+    [Theory]
+    [InlineData(3000, "ip kept")]
+    [InlineData(6000, "")]
+    public void Group_stays_within_its_own_grace_and_a_script_without_one_is_named(uint milliseconds, string staying)
+    {
+        const string Yaml = """
+            resources:
+              - { name: ip, type: ip, address: 10.0.0.9/24 }
+              - { name: kept, type: script, script: /bin/a, with: ip, grace: 5s }
+              - { name: killed, type: script, script: /bin/b }
+              - { name: frozen, type: systemd, unit: web }
+            """;
+        const string Names = "ip; kept with=ip; killed; frozen";
+        var (before, forecast) = (Place(Names, static _ => First), Pause(3, Yaml, milliseconds));
+
+        var predicted = forecast.RestoreKeptResources(before, Place(Names, static _ => new NodeId(2)));
+
+        Assert.Equal(staying, string.Join(' ', from each in predicted.Resources where each.Owner == First select each.Spec.Name));
+        Assert.StartsWith("killed cannot be frozen", forecast.DescribeKills(before, ReadFile(3, Yaml)), StringComparison.Ordinal);
+    }
+
     private static FailoverState Place(string resources, Func<string, NodeId?> getOwner) => FailoverState.Unknown with
     {
         Resources =
@@ -58,14 +79,20 @@ public sealed class PauseForecastTests
     private static PauseForecast Pause(int nodes, string yaml, uint milliseconds)
     {
         List<NodeId> ids = [.. Enumerable.Range(1, nodes).Select(static id => new NodeId((ushort)id))];
-        var list = string.Concat(ids.Select(static id => $"  - {{ name: n{id}, id: {id}, links: [\"10.0.0.{id}:5405\"] }}\n"));
-        var file = ConfigurationReader.Read("m.yaml", Encoding.UTF8.GetBytes($"cluster: lab\nkey_file: k\nnodes:\n{list}{yaml}\n"), "n1");
         var quorum = new QuorumInput(
             new QuorumOptions { Self = First, Voters = [.. ids.Select(static id => new Voter(id, 1))] }, QuorumRecord.Empty,
             [.. ids.Select(static id => new PresentNode(id, false, true, false))], false);
         var scenario = WhatIfScenario.Parse(
             [new V1.Supposition { Pause = new() { Node = 1, DurationMs = milliseconds } }], static id => new NodeId((ushort)id),
             static (_, _) => [], static id => $"n{id}");
-        return PauseForecast.Create(scenario, Assert.IsType<ClusterConfiguration>(file.Configuration), quorum);
+        return PauseForecast.Create(scenario, ReadFile(nodes, yaml), quorum);
+    }
+
+    private static ClusterConfiguration ReadFile(int nodes, string yaml)
+    {
+        var ids = Enumerable.Range(1, nodes);
+        var list = string.Concat(ids.Select(static id => $"  - {{ name: n{id}, id: {id}, links: [\"10.0.0.{id}:5405\"] }}\n"));
+        var file = ConfigurationReader.Read("m.yaml", Encoding.UTF8.GetBytes($"cluster: lab\nkey_file: k\nnodes:\n{list}{yaml}\n"), "n1");
+        return Assert.IsType<ClusterConfiguration>(file.Configuration);
     }
 }

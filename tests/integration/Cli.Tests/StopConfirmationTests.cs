@@ -1,0 +1,34 @@
+using Grpc.Core;
+using Membership.V1;
+
+namespace Membership.Cli.Tests;
+
+/// <summary>Tests when <c>mbr node stop</c> and <c>mbr cluster stop</c> warn and ask.</summary>
+public sealed class StopConfirmationTests
+{
+    private const string Warning = "so web will be stopped first";
+
+    [Theory]
+    [InlineData("node stop", null, true, Warning)]
+    [InlineData("node stop", "y", true, Warning)]
+    [InlineData("node stop", "n", false, Warning)]
+    [InlineData("node stop --yes", "", true, Warning)]
+    [InlineData("cluster stop", null, false, "--yes is required")]
+    [InlineData("cluster stop", "y", true, "stopped on n1 and n2; absent and not reached: n3")]
+    [InlineData("cluster stop --yes --json", null, true, """{"members":["n1","n2"],"absent":["n3"]}""")]
+    public async Task Stop_that_takes_services_down_asks_on_a_terminal(string command, string? typed, bool stops, string text)
+    {
+        var daemon = new FakeDaemon
+        {
+            Status = SampleClusterStatuses.Healthy(),
+            LeavePreview = new PreviewLeaveResponse { EndsQuorum = true, Stopping = { "web" } },
+        };
+        daemon.OnLeave = () => daemon.ErrorForAllCalls = FakeDaemon.CreateRpcError(StatusCode.Unavailable, "gone");
+        var setup = new MbrSetup(FakeConnector.ForDaemon(daemon)) { TerminalInput = typed, RedirectedInput = typed is null ? [] : null };
+
+        var run = await MbrRun.RunWithSetupAsync(setup, command.Split(' '));
+
+        Assert.Equal((stops, stops), (run.ExitCode == 0, daemon.RecordedRequests.Count == 1));
+        Assert.Contains(text, run.Error + run.Output, StringComparison.Ordinal);
+    }
+}
