@@ -15,6 +15,7 @@ internal static class ActivityCodec
     private const byte ForgottenFlag = 2;
     private const byte ResolvedClaimsFlag = 4;
     private const byte EarlierDefinitionFlag = 8;
+    private const byte ReleasedFlag = 16;
 
     private static readonly DoubtCause[] OtherCauses = [DoubtCause.Unmanaged, DoubtCause.MayHaveActed, DoubtCause.NotProbed];
 
@@ -66,7 +67,7 @@ internal static class ActivityCodec
     /// <summary>Writes an instance without its name and traits, which follow from the configuration.</summary>
     public static void WriteInstance(StateWriter writer, NodeEvidence nodes, InstanceActivity instance, bool isDurable)
     {
-        WriteHoldAndClaims(writer, instance);
+        WriteHoldAndClaims(writer, instance, isDurable);
         writer.WriteBoolean(instance.IsRemoved);
         writer.WriteBoolean(instance.IsNew && (!isDurable || instance.Traits.IsExclusive));
         writer.WriteUInt64(instance.OutdatedThrough);
@@ -83,7 +84,6 @@ internal static class ActivityCodec
         // The disk has no grant numbers and phases, so that starting what was reserved needs no further write.
         if (isDurable) return;
         writer.WriteUInt64(instance.LastGrantNumber);
-        if (writer.ProtocolVersion >= ProtocolFeatures.OrderlyStop) writer.WriteBoolean(instance.IsReleasedInView);
         writer.WriteUInt16((ushort)instance.Grants.Count);
         foreach (var grant in instance.Grants)
         {
@@ -114,7 +114,6 @@ internal static class ActivityCodec
 
         if (isDurable) return instance;
         instance.LastGrantNumber = reader.ReadUInt64();
-        instance.IsReleasedInView = reader.ProtocolVersion >= ProtocolFeatures.OrderlyStop && reader.ReadBoolean();
         for (var left = reader.ReadCount(sizeof(ushort) + sizeof(ulong) + 4); left > 0; left--)
         {
             var (node, number, phase) = (reader.ReadNodeId(), reader.ReadUInt64(), (GrantPhase)reader.ReadByte());
@@ -128,11 +127,12 @@ internal static class ActivityCodec
     }
 
     /// <summary>Protocol version 4 has only the first flag.</summary>
-    private static void WriteHoldAndClaims(StateWriter writer, InstanceActivity instance)
+    private static void WriteHoldAndClaims(StateWriter writer, InstanceActivity instance, bool isDurable)
     {
         var hold = (instance.IsHeld ? HeldFlag : 0) | (instance.IsForgotten ? ForgottenFlag : 0);
         var claims = (instance.ResolvedClaims.Count > 0 ? ResolvedClaimsFlag : 0) | (instance.Earlier is null ? 0 : EarlierDefinitionFlag);
-        writer.WriteByte((byte)(hold | claims));
+        var isReleased = instance.IsReleasedInView && !isDurable && writer.ProtocolVersion >= ProtocolFeatures.OrderlyStop;
+        writer.WriteByte((byte)(hold | claims | (isReleased ? ReleasedFlag : 0)));
         if (instance.ResolvedClaims.Count > 0) ClaimCodec.Write(writer, instance.ResolvedClaims);
         if (instance.Earlier is not { } earlier) return;
         ClaimCodec.Write(writer, earlier.Claims);
@@ -146,7 +146,8 @@ internal static class ActivityCodec
     private static void ReadHoldAndClaims(ref StateReader reader, InstanceActivity instance)
     {
         var flags = reader.ReadByte();
-        if (flags >= 2 * EarlierDefinitionFlag) reader.MarkFailed();
+        if (flags >= 2 * ReleasedFlag) reader.MarkFailed();
+        instance.IsReleasedInView = (flags & ReleasedFlag) != 0;
         (instance.IsHeld, instance.IsForgotten) = ((flags & HeldFlag) != 0, (flags & ForgottenFlag) != 0);
         if ((flags & ResolvedClaimsFlag) != 0) instance.ResolvedClaims = ClaimCodec.Read(ref reader);
         if ((flags & EarlierDefinitionFlag) == 0) return;
