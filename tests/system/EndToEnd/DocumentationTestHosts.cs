@@ -122,7 +122,8 @@ internal sealed partial class DocumentationTestHosts : IDisposable
                 while kill "$(cat /run/membershipd.pid)" 2>/dev/null; do sleep 0.05; done
                 "$0" start membershipd ;;
             disable|stop)
-                pid=$(cat /run/membershipd.pid); mbr node stop >/dev/null    # same effect as when systemd stops the unit
+                pid=$(cat /run/membershipd.pid)
+                output=$(mbr node stop --yes 2>&1) || echo "$output" >&2    # same effect as when systemd stops the unit
                 while kill -0 "$pid" 2>/dev/null; do sleep 0.05; done ;;
         esac
         """;
