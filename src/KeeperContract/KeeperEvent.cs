@@ -60,7 +60,8 @@ public abstract record KeeperEvent
         bool SupportsBalancers = false,
         bool SupportsSuspension = false,
         bool SupportsClaims = false,
-        bool SupportsCheckChanges = false) : KeeperEvent
+        bool SupportsCheckChanges = false,
+        bool SupportsTimedPolicies = false) : KeeperEvent
     {
         /// <summary>The keeper is of release 0.1.0 or later. Earlier builds may report the same version, so the flags decide.</summary>
         [JsonIgnore]
@@ -71,7 +72,7 @@ public abstract record KeeperEvent
             new(
                 resources, version, watchdogMs, Fences: true, SupportsMaintenance: true, ReportsInactive: true, ReportsReadiness: true,
                 SupportsAttributes: true, hasRouters, SupportsBalancers: true, SupportsSuspension: true, SupportsClaims: true,
-                SupportsCheckChanges: true);
+                SupportsCheckChanges: true, SupportsTimedPolicies: true);
     }
 
     /// <summary>Reports what a run occupies beyond the claims of its settings. Repeated after <see cref="Inventory"/>.</summary>

@@ -79,6 +79,9 @@ internal sealed class QuorumProtoMapper(
     public static string Format(NodeText message, Func<NodeId, string?> nameOf) =>
         SingleLineText.Sanitize(message.Format(nameOf), TextLengthMax);
 
+    /// <inheritdoc cref="CurrentConfiguration.GetDisplayName"/>
+    public string GetDisplayName(NodeId node) => configuration.GetDisplayName(node);
+
     /// <summary>
     /// The maximum length of a message in characters. It is large because a reason can list every node with that node's own error text.
     /// </summary>

@@ -51,6 +51,9 @@ internal sealed class WaitSentences(NodeEvidence nodes, FencingPolicy fencing, I
         {
             DoubtCause.LostGrant when nodes.IsRestarting(node) =>
                 new(ReasonCodes.DaemonRestarting, $"it stays on node {node} while the daemon restarts"),
+            DoubtCause.LostGrant when doubt.Terms.Kind == LapseKind.Timed && !FencingPolicy.NeedsProof(nodes, instance, doubt) => new(
+                ReasonCodes.AwaitsGrace,
+                $"it was on node {node}, where it may still run; {then} when its own grace has passed or that node is known to be off"),
             DoubtCause.LostGrant when doubt.Terms.Kind == LapseKind.Awaited && !FencingPolicy.NeedsProof(nodes, instance, doubt) => new(
                 ReasonCodes.AwaitsGrace,
                 $"it was on node {node}, which may be back in a moment; {then} when the grace has passed or that node is known to be off"),
@@ -82,7 +85,7 @@ internal sealed class WaitSentences(NodeEvidence nodes, FencingPolicy fencing, I
     public static CodedSentence DescribeDiskWait(IReadOnlyList<NodeId> disks) => new(
         ReasonCodes.AwaitsDisks,
         $"it starts when {ListNodes(disks, "or")} has written its placement to disk; "
-        + $"if that disk hangs, stop the daemon there");
+        + $"if that disk hangs, repair it or start an absent node");
 
     public static NodeText ListNodes(IReadOnlyList<NodeId> list, string conjunction = "and") =>
         NodeText.Join($" {conjunction} ", list.Select(static NodeText (node) => $"node {node}"));
