@@ -132,6 +132,7 @@ internal sealed class RingObserver(
     public void ResourcesChanged(FailoverState state)
     {
         RecordResources?.Invoke(state);
+        witness?.Rank = state.Rank;
         _unpublishedResources = _unpublishedResources is { Applied.Count: > 0 } replaced && resources is not null
             ? state with { Applied = [.. replaced.Applied, .. state.Applied] }
             : state;

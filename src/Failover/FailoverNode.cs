@@ -334,6 +334,7 @@ public sealed class FailoverNode : IInlineReplicatedTable
 
     void IReplicatedTable.SetProtocolVersion(uint protocolVersion)
     {
+        _context.HasChanged |= _context.IsLive && protocolVersion != _context.ProtocolVersion;
         _context.ProtocolVersion = protocolVersion;
         Table.SetProtocolVersion(protocolVersion);
     }
@@ -474,6 +475,7 @@ public sealed class FailoverNode : IInlineReplicatedTable
         _fencingRequests.Settle(effects);
         _copies.Settle(effects);
         _troubles.Settle(effects);
+        _context.Rank = _context.RankRule.GetRank(Self, _readiness.Latest, _context.IsLive ? null : _keeper.Entries.ContainsKey);
         _fencing.Settle(now, effects);
         _reminders.Set(now, _context.IsLive ? _shutdown.GetTimers().Concat(_fencing.GetTimers()).Concat(GetTimers(instances)) : []);
         if (_context.IsLive) _retries.Observe(now, instances);
@@ -487,6 +489,7 @@ public sealed class FailoverNode : IInlineReplicatedTable
             SuspendedResources = _rideThrough.SuspendedResources,
             LeaseEnd = _rideThrough.LeaseEnd,
             GraceEnds = _rideThrough.GraceEnds.ToDictionary(),
+            Rank = _context.Rank,
             FencingTurns = _fencing.Turns.ToDictionary(),
         };
         _applied.Clear();

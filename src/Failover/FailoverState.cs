@@ -2,6 +2,7 @@ using System.Collections.ObjectModel;
 using Membership.Links;
 using Membership.Replication;
 using Membership.ResourceTypes;
+using Membership.Totem;
 
 namespace Membership.Failover;
 
@@ -174,6 +175,9 @@ public sealed record FailoverState(
 
     /// <summary>When this node may first fence each absent node that must be fenced: after the grace, and in its turn.</summary>
     public IReadOnlyDictionary<NodeId, Instant> FencingTurns { get; init; } = ReadOnlyDictionary<NodeId, Instant>.Empty;
+
+    /// <summary>This node's rank in a tie, from its own knowledge.</summary>
+    public NodeRank Rank { get; init; }
 
     /// <summary>The node that produced this state.</summary>
     public NodeId Self { get; init; }

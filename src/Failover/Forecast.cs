@@ -3,6 +3,7 @@ using Membership.Failover.Table;
 using Membership.Links;
 using Membership.Quorum;
 using Membership.Replication;
+using Membership.Totem;
 
 namespace Membership.Failover;
 
@@ -33,6 +34,8 @@ public sealed class Forecast
 
     /// <summary>For a forecast returned by <see cref="After"/>, the fencing that leads to it; otherwise empty.</summary>
     public IReadOnlyList<FencingForecast> Fenced { get; }
+
+    private RankRule RankRule => new(_table.State, _table.State.Activity.ProtocolVersion);
 
     /// <summary>Creates the forecast for a cluster without resources. Assumes that each keeper answers once it is needed.</summary>
     /// <param name="members">At least one node.</param>
@@ -95,6 +98,22 @@ public sealed class Forecast
             simulation.LoseCarrier(addresses.Key, [.. addresses]);
         foreach (var command in commands) simulation.Apply(command);
         return (table.Describe(isLive: true) with { Position = _table.Position }, new Forecast(table, fenced));
+    }
+
+    /// <summary>Returns the rank that a member would have if these addresses lost their carrier there.</summary>
+    public NodeRank GetRank(NodeId node, IEnumerable<string> withoutCarrier) => RankRule.GetRank(node, withoutCarrier);
+
+    /// <summary>Returns the node of a pair that would fence the other after a partition, or null if neither would.</summary>
+    public NodeId? FindFirstToFence(NodeId one, NodeId other, ILookup<NodeId, string> withoutCarrier)
+    {
+        if (!_table.State.Catalog.Entries.Any(static entry => entry.Activity.Traits.IsExclusive && IsServed(entry))) return null;
+        var contenders =
+            from node in new[] { one, other }
+            let peer = node == one ? other : one
+            where _table.Fencing.GetExecutors(peer).Any(executor => executor.Member == node && executor.Capability.DevicesRespond)
+            orderby _table.Fencing.GetTurnOfPair(node, peer, RankRule.GetRanks(node, peer), GetRank(node, withoutCarrier[node]))
+            select (NodeId?)node;
+        return contenders.FirstOrDefault();
     }
 
     private (ResourceTable Table, TableSimulation Simulation) Simulate(QuorumState quorum)

@@ -521,6 +521,8 @@ public sealed partial class MembershipNode : IDisposable
     {
         _wiring.DrainPeerUpdates();
         foreach (var replica in _replicas) replica.EndInput(_lastInputAt);
+        _totem.Rank = Resources.Rank;
+        _totem.WitnessVotes = (_quorum.State.WitnessVotes, _quorum.State.WitnessGranted ? _quorum.State.WitnessVotes : 0);
 
         // The state exchange of a new view may void confirmations, so they count only while the resource table is live.
         if (_resources.Replication.IsPrimary)

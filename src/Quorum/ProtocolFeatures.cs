@@ -32,6 +32,9 @@ public static class ProtocolFeatures
     /// <summary>Starts and stops depend on what the keepers have observed, in addition to the grants.</summary>
     public const uint Observations = ProtocolVersions.V6;
 
+    /// <summary>The nodes' ranks decide ties before their ids do.</summary>
+    public const uint Ranks = ProtocolVersions.V6;
+
     /// <summary>A copy that kept running is promoted before one that failed, and a failed follower may move its group again.</summary>
     public const uint RetriesOnAllNodes = ProtocolVersions.V6;
 }

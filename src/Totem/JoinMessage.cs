@@ -6,7 +6,20 @@ namespace Membership.Totem;
 /// <param name="Incarnation">The node's short incarnation id.</param>
 /// <param name="Version">A counter that increases with each change within the incarnation. The highest version wins.</param>
 /// <param name="ReachableNodes">The nodes with which the node has two-way contact, including itself.</param>
-internal readonly record struct ConnectivityRow(ulong Incarnation, uint Version, NodeSet ReachableNodes);
+internal readonly record struct ConnectivityRow(ulong Incarnation, uint Version, NodeSet ReachableNodes)
+{
+    // The rank is part of the version, because release 0.1.0 rejects a longer Join but forwards any version unchanged.
+    private const uint HasRankFlag = 1U << 31;
+    private const uint RankMask = 3;
+
+    public NodeRank Rank => GetRank(Version);
+
+    public static NodeRank GetRank(uint version) => version >= HasRankFlag ? (NodeRank)(version & RankMask) : NodeRank.None;
+
+    /// <summary>Returns a higher version that states the given rank.</summary>
+    public static uint GetNextVersion(uint version, NodeRank rank) =>
+        rank == NodeRank.None && version < HasRankFlag ? version + 1 : (version | HasRankFlag | RankMask) + 1 + (uint)rank;
+}
 
 /// <summary>
 /// The Join message of the Gather state: the sender's proposed membership and all connectivity rows that it knows (deviations D7, D8). One

@@ -6,6 +6,8 @@ namespace Membership.Totem;
 internal sealed class ConnectivityMatrix
 {
     private readonly ulong[] _rows = new ulong[NodeTable.NodesMax];
+    private NodeSet _owners;
+    private NodeSet _idleNodes;
 
     public NodeSet Neighbours(int position) => new(_rows[position]);
 
@@ -19,18 +21,36 @@ internal sealed class ConnectivityMatrix
     public void ConnectMutualContacts(NodeSet nodes, ReadOnlySpan<NodeSet> contacts)
     {
         Array.Clear(_rows);
+        _owners = _idleNodes = NodeSet.Empty;
         foreach (var node in nodes) _rows[node] = (contacts[node] & nodes).Without(node).Bits;
         foreach (var node in nodes)
         {
             foreach (var unreachable in nodes - contacts[node]) _rows[unreachable] &= ~(1UL << node);
         }
     }
+
+    /// <summary>Adds ranks to a rebuilt matrix, unless a node states none. That node may run a release that ignores them.</summary>
+    public void SetRanks(NodeSet nodes, ReadOnlySpan<NodeRank> ranks)
+    {
+        var (owners, idleNodes) = (NodeSet.Empty, NodeSet.Empty);
+        foreach (var node in nodes)
+        {
+            if (ranks[node] == NodeRank.None) return;
+            if (ranks[node] == NodeRank.Owner) owners = owners.With(node);
+            if (ranks[node] == NodeRank.Idle) idleNodes = idleNodes.With(node);
+        }
+
+        (_owners, _idleNodes) = (owners, idleNodes);
+    }
+
+    public int SumRanks(NodeSet nodes) =>
+        ((nodes & _owners).Count * NodeRank.Owner.GetWeight()) + ((nodes & _idleNodes).Count * NodeRank.Idle.GetWeight());
 }
 
 /// <summary>Partitions nodes into fully connected memberships by repeatedly removing the best maximal clique.</summary>
 /// <remarks>
-/// The best clique has the most votes, then the most nodes, then the lexicographically lowest ids. Every node computes the same result from
-/// the same matrix.
+/// The best clique has the most votes, then the most nodes, then the highest ranks, then the lexicographically lowest ids. Every node
+/// computes the same result from the same matrix.
 /// </remarks>
 internal sealed class MembershipCliqueFinder
 {
@@ -43,6 +63,7 @@ internal sealed class MembershipCliqueFinder
     private const int CheapSearchStepsMax = 256;
 
     private readonly ulong[] _votes;
+    private readonly ulong _totalVotes;
     private readonly NodeSet _nodesWithOneVote;
     private NodeSet _bestClique;
     private ulong _bestVotes;
@@ -54,6 +75,7 @@ internal sealed class MembershipCliqueFinder
         for (var i = 0; i < nodes; i++)
         {
             _votes[i] = i < votes.Count ? votes[i] : 1;
+            _totalVotes += _votes[i];
             if (_votes[i] == 1) _nodesWithOneVote = _nodesWithOneVote.With(i);
         }
     }
@@ -93,7 +115,7 @@ internal sealed class MembershipCliqueFinder
         return candidateVotes > currentVotes || (candidateVotes == currentVotes && candidate.Count > current.Count);
     }
 
-    private NodeSet FindBestClique(NodeSet nodes, ConnectivityMatrix matrix)
+    public NodeSet FindBestClique(NodeSet nodes, ConnectivityMatrix matrix)
     {
         _bestClique = NodeSet.Empty;
         _bestVotes = 0;
@@ -115,13 +137,13 @@ internal sealed class MembershipCliqueFinder
     {
         if (candidates.IsEmpty && excluded.IsEmpty)
         {
-            KeepCliqueIfBest(clique);
+            KeepCliqueIfBest(clique, matrix);
             return;
         }
 
         if (++_steps > SearchStepsMax)
         {
-            KeepCliqueIfBest(ExtendCliqueGreedily(clique, candidates, matrix));
+            KeepCliqueIfBest(ExtendCliqueGreedily(clique, candidates, matrix), matrix);
             return;
         }
 
@@ -158,18 +180,22 @@ internal sealed class MembershipCliqueFinder
         return clique;
     }
 
-    private void KeepCliqueIfBest(NodeSet clique)
+    private void KeepCliqueIfBest(NodeSet clique, ConnectivityMatrix matrix)
     {
         var votes = SumVotes(clique);
-        if (!_bestClique.IsEmpty && !IsBetter(clique, votes)) return;
+        if (!_bestClique.IsEmpty && !IsBetter(clique, votes, matrix)) return;
         _bestClique = clique;
         _bestVotes = votes;
     }
 
-    private bool IsBetter(NodeSet clique, ulong votes)
+    private bool IsBetter(NodeSet clique, ulong votes, ConnectivityMatrix matrix)
     {
         if (votes != _bestVotes) return votes > _bestVotes;
         if (clique.Count != _bestClique.Count) return clique.Count > _bestClique.Count;
+
+        // Without a majority, quorum may depend on the static tie-breaker, whose node a rank must not displace.
+        var lead = votes > _totalVotes - votes ? matrix.SumRanks(clique) - matrix.SumRanks(_bestClique) : 0;
+        if (lead != 0) return lead > 0;
         var difference = new NodeSet(clique.Bits ^ _bestClique.Bits);
         return !difference.IsEmpty && clique.Contains(difference.FirstPosition);
     }

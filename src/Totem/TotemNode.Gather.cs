@@ -22,6 +22,9 @@ public sealed partial class TotemNode
     private bool _isWithdrawn;       // see Withdraw
     private Instant _phaseBeganAt;   // the start of Gather, or of Commit and Recovery
 
+    /// <summary>This node's rank. It is read when a gather begins, so a change neither starts nor prolongs one.</summary>
+    public NodeRank Rank { get; set; }
+
     private FormationTiming Timing => new(_options, _failedAttempts);
 
     /// <summary>The latest Join received from a peer in the current Gather state.</summary>
@@ -67,6 +70,7 @@ public sealed partial class TotemNode
         _consensusTimeoutCount = 0;
         Array.Clear(_joins);
         _localJoin.ClearConnectivityRows();
+        if (Rank != ConnectivityRow.GetRank(_rowVersion)) _rowVersion = ConnectivityRow.GetNextVersion(_rowVersion, Rank);
         _proposedMembers = NodeSet.Empty;
         _timers.Arm(TotemTimer.Consensus, now + Timing.ConsensusTimeout);
         if (reason is GatherReason.TokenLost or GatherReason.MemberLost or GatherReason.CommitLost or GatherReason.RecoveryLost)
@@ -209,7 +213,7 @@ public sealed partial class TotemNode
         if (row != _localConnectivityRow)
         {
             _localConnectivityRow = row;
-            _rowVersion++;
+            RaiseRowVersion();
             hasChanged = true;
         }
 
@@ -222,13 +226,21 @@ public sealed partial class TotemNode
         if (!isDeferred) CheckConsensus(now, effects);
     }
 
+    private void RaiseRowVersion() => _rowVersion = ConnectivityRow.GetNextVersion(_rowVersion, ConnectivityRow.GetRank(_rowVersion));
+
+    /// <summary>A node has the highest rank until its Join arrives, or the others could agree to exclude an owner before that.</summary>
+    private NodeRank GetRank(int node) =>
+        _localJoin.NodesWithConnectivityRow.Contains(node) ? _localJoin.GetConnectivityRow(node).Rank : NodeRank.Owner;
+
     /// <summary>Applies the clique rule to the known rows, and returns true if the proposal has changed.</summary>
     private bool UpdateProposal(Instant now)
     {
         var candidates = GetMembershipCandidates();
         Span<NodeSet> contacts = stackalloc NodeSet[NodeTable.NodesMax];
-        foreach (var candidate in candidates) contacts[candidate] = GetContacts(candidate);
+        Span<NodeRank> ranks = stackalloc NodeRank[NodeTable.NodesMax];
+        foreach (var candidate in candidates) (contacts[candidate], ranks[candidate]) = (GetContacts(candidate), GetRank(candidate));
         _connectivityMatrix.ConnectMutualContacts(candidates, contacts);
+        _connectivityMatrix.SetRanks(candidates, ranks);
         var proposal = _cliqueFinder.FindMembershipOf(_self, candidates, _connectivityMatrix);
         if (proposal == _proposedMembers) return false;
         (_proposedMembers, _proposedSince) = (proposal, now);

@@ -8,6 +8,9 @@ public sealed partial class TotemNode
 {
     private static readonly TimeSpan AnnounceInterval = TimeSpan.FromMilliseconds(500);
 
+    /// <summary>The votes of a voter outside the ring, and how many of them this ring has. Only flap damping reads them.</summary>
+    public (ulong Configured, ulong Granted) WitnessVotes { get; set; }
+
     /// <summary>Handles a change of a peer's state or incarnation, reported by the link layer.</summary>
     public void OnPeerStateChanged(
         Instant now, NodeId node, IncarnationId incarnation, PeerState state, PeerChangeReason reason, ITotemEffects effects)
@@ -100,7 +103,8 @@ public sealed partial class TotemNode
         }
 
         var others = (ReachablePeers() - flapping - _excludedNodes).With(_self);
-        if (2 * _cliqueFinder.SumVotes(others) > _cliqueFinder.SumVotes(_nodes.All)) return;
+        if (2 * (_cliqueFinder.SumVotes(others) + WitnessVotes.Granted) > _cliqueFinder.SumVotes(_nodes.All) + WitnessVotes.Configured)
+            return;
         foreach (var position in flapping)
         {
             _peers[position].FlapDamping.OnAdmitted();
@@ -265,7 +269,11 @@ public sealed partial class TotemNode
 
     private void OnAnnounceTimer(Instant now, ITotemEffects effects)
     {
-        if (State == TotemState.Operational) SendRingAnnouncement(now, effects);
+        if (State != TotemState.Operational) return;
+
+        // The loss of the witness changes no peer's state. This timer runs while a node outside the ring is reachable.
+        if (WitnessVotes.Granted < WitnessVotes.Configured) EndHoldDownsThatCostMajority(now);
+        SendRingAnnouncement(now, effects);
     }
 
     private void AnnounceRingSoon(Instant now, ITotemEffects effects)

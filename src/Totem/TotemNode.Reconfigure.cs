@@ -91,7 +91,7 @@ public sealed partial class TotemNode
             (Remap(_members), Remap(_transitionalMembers), Remap(_deliveryObligations));
         (_excludedNodes, _peersMissingNodes) = (Remap(_excludedNodes), Remap(_peersMissingNodes));
         (_localConnectivityRow, _proposedMembers) = (Remap(_localConnectivityRow), Remap(_proposedMembers));
-        _rowVersion++; // the row must get a new version, because its contents depend on the table
+        RaiseRowVersion(); // the row must get a new version, because its contents depend on the table
         _joins = new JoinState[nodes.Count];
         (_localJoin, _receivedJoin) = (new JoinMessage(nodes), new JoinMessage(nodes));
         (_commitToken, _receivedCommit) = (new CommitToken(nodes), new CommitToken(nodes));

@@ -124,6 +124,7 @@ public sealed class WitnessClusterState
     private readonly SortedDictionary<NodeId, ulong> _lastGrantWithoutNode = [];   // for each node, the latest grant to a ring without it
     private readonly HashSet<RingId> _upToDateRings = [];   // rings in which a member has reported the highest configuration number
     private readonly PromiseLedger _promises;
+    private readonly RollbackCheck _rollbackCheck;
     private readonly Instant _startedAt;
     private PersistedWitnessGrant? _record;   // persisted before the next response is sent
     private WitnessVoteGrant? _currentGrant;
@@ -141,6 +142,7 @@ public sealed class WitnessClusterState
     /// <param name="record">The record persisted by an earlier run; null if there is none.</param>
     public WitnessClusterState(Instant started, PersistedWitnessGrant? record)
     {
+        _rollbackCheck = new RollbackCheck(record?.Epoch ?? 0);
         (_startedAt, _promises) = (started, new PromiseLedger(started));
         _record = record;
         if (record is null) return;
@@ -186,6 +188,8 @@ public sealed class WitnessClusterState
 
         if (_sessions.Count >= SessionsMax && !_sessions.ContainsKey(hello.Node))
             return $"this cluster has reached the limit of {SessionsMax} sessions";
+        if (HasActiveTwin(now, hello))
+            return $"another daemon is connected as node {hello.Node} and has the votes; if this host was replaced, stop its daemon";
         EnforceQuietPeriod(hello);
         if (_sessions.TryGetValue(hello.Node, out var older)) EndSession(older);
         _sessions[hello.Node] = new Session(session, hello, now);
@@ -211,6 +215,7 @@ public sealed class WitnessClusterState
         from.Report = report with { Since = from.Report is { } before && before.Ring == report.Ring ? before.Since : now };
         if (report.Era > _era && report.Era <= EraMax) _era = report.Era;
         RecordVotingNumber(report);
+        _rollbackCheck.OnReport(report, grantEpoch);
         // A witness that has forgotten grants continues above their numbers, in a new history.
         if (grantEpoch > _highestGrantNumber && grantEpoch <= GrantNumberMax) (_highestGrantNumber, _historyId) = (grantEpoch, 0);
         return null;
@@ -260,12 +265,14 @@ public sealed class WitnessClusterState
                 Reports = reports,
                 LatestGrant = _currentGrant,
                 OutstandingGrants = _outstandingGrants,
+                ErasedGrantsUntil = _rollbackCheck.HasPassed ? null : _startedAt + _quietPeriod.Hold,
                 UpToDateRings = _votingNumber == 0 ? null : _upToDateRings,
             },
             now);
         _recheckAt = decision.RecheckAt;
         if (decision.Ring is { } ring)
         {
+            _rollbackCheck.OnGranted(reports.First(report => report.Ring == ring));
             _isInQuietPeriod = false;
             if (_historyId == 0) _historyId = (ulong)now.Nanoseconds;   // only its equality matters
             if (ring != _currentGrant?.Ring) GrantVotesTo(ring, reports.First(report => report.Ring == ring).Members);
@@ -458,6 +465,15 @@ public sealed class WitnessClusterState
         _outstandingGrants.Add(new OutstandingGrant(
             default, RingId.None, [], _startedAt + (_currentGrant is null ? _quietPeriod.Hold : ClockDrift.AddMargin(detectionTime))));
     }
+
+    /// <summary>
+    /// Returns true if another incarnation of the node has the votes and still renews them, which it does three times per lease. A replaced
+    /// host that boots again must not end its successor's session.
+    /// </summary>
+    private bool HasActiveTwin(Instant now, WitnessSessionHello hello) =>
+        _sessions.TryGetValue(hello.Node, out var twin) && twin.Hello.Incarnation != hello.Incarnation
+        && twin is { Report: not null, Verdict: not VoteDecision.Refused } && now < twin.LastReceivedAt + (twin.Hello.Lease / 2)
+        && _currentGrant?.Members.Contains(new ViewMember(hello.Node, twin.Hello.Incarnation)) == true;
 
     private void EndSilentSessions(Instant now)
     {

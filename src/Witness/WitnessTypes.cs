@@ -27,6 +27,9 @@ public sealed record WitnessTieBreaker(TieBreakerKind Kind, IReadOnlyList<NodeId
 {
     /// <summary>The tie-breaker that prefers the partition with the lowest node id.</summary>
     public static readonly WitnessTieBreaker Lowest = new(TieBreakerKind.Lowest, []);
+
+    /// <summary>No tie-breaker is configured, so the nodes report their ranks. Among equal ranks, the lowest node id wins.</summary>
+    public static readonly WitnessTieBreaker None = new(TieBreakerKind.None, []);
 }
 
 /// <summary>A member of a view, with its votes.</summary>
@@ -68,6 +71,9 @@ public sealed record WitnessNodeReport(
 
     /// <summary>True if the node's token is late, and it asks for a promise to extend its lease.</summary>
     public bool WantsPromise { get; init; }
+
+    /// <summary>The node's rank. A node states none if a tie-breaker is configured.</summary>
+    public NodeRank Rank { get; init; }
 }
 
 /// <summary>The witness's latest grant of its votes to a ring.</summary>
@@ -110,6 +116,9 @@ public sealed record WitnessDecisionInput
 
     /// <summary>The grants that nodes may still rely on.</summary>
     public IReadOnlyList<OutstandingGrant> OutstandingGrants { get; init; } = [];
+
+    /// <summary>Until this time, nodes may rely on grants that a rollback of the witness's disk has erased; null if none can.</summary>
+    public Instant? ErasedGrantsUntil { get; init; }
 
     /// <summary>
     /// The rings in which a member has the highest voting configuration number known to the witness. Only these are eligible. Null if the

@@ -122,7 +122,8 @@ public static class WitnessVoteRule
     /// <summary>
     /// Returns the most favourable report that a node could still send. A node that shared a view with a quorate member of the best
     /// partition has the same history. For any other node that has not reported, the best possible history is assumed: a member that is too
-    /// old has no quorum in a view in which the others have it.
+    /// old has no quorum in a view in which the others have it. The rank stays as last reported, so that an owner does not wait
+    /// for its dead idle peer.
     /// </summary>
     private static WitnessNodeReport BestCaseReport(WitnessNodeReport report, Partition best, bool isInLiveRing)
     {
@@ -143,6 +144,9 @@ public static class WitnessVoteRule
             foreach (var member in grant.Members) holders.Add(member.Node);
         }
 
+        // Sharing a member with the recorded ring proves nothing if another part of that ring has had the votes since.
+        if (snapshot.ErasedGrantsUntil is { } erased && erased > until && best.Ring != snapshot.LatestGrant?.Ring && best.MayHaveRival)
+            until = erased;
         if (until == now) return null;
         var blockingGrants = holders.Count == 0
             ? "grants from before the witness restarted"
@@ -174,6 +178,7 @@ public static class WitnessVoteRule
     private static int Compare(WitnessDecisionInput snapshot, Partition one, Partition other, out string why)
     {
         var isSplit = snapshot.Algorithm is WitnessAlgorithm.FiftyFiftySplit;
+        var hasRanks = snapshot.Reports.All(static report => report.Rank != NodeRank.None);
         Span<(int Order, string Why)> criteria =
         [
             (isSplit ? one.HasMajority.CompareTo(other.HasMajority) : 0, "it has more than half of the votes"),
@@ -184,6 +189,7 @@ public static class WitnessVoteRule
             (isSplit ? 0 : one.Votes.CompareTo(other.Votes), "it has more votes"),
             (isSplit ? 0 : one.Members.Count.CompareTo(other.Members.Count), "it has more nodes"),
             (one.ConnectedNodeCount.CompareTo(other.ConnectedNodeCount), "more of its nodes can reach the witness"),
+            (hasRanks ? one.RankWeight.CompareTo(other.RankWeight) : 0, "it has the higher rank: it runs services, or only it can"),
             (CompareByTieBreaker(snapshot.TieBreaker, one, other), $"the tie-breaker ({FormatTieBreaker(snapshot.TieBreaker)}) selects it"),
             (other.Members[0].Node.CompareTo(one.Members[0].Node), "it contains the lowest node id"),
             (one.Ring.Sequence.CompareTo(other.Ring.Sequence), "its view is newer"),
@@ -248,6 +254,8 @@ public static class WitnessVoteRule
             var total = reports.Where(report => report.VotingNumber == newest.VotingNumber).Max(report => report.TotalVotes);
             HasHalfOfVotes = Votes > 0 && Votes >= total - Votes;
             HasMajority = Votes > total - Votes;
+            MayHaveRival = snapshot.Algorithm is WitnessAlgorithm.FiftyFiftySplit ? !HasMajority : Votes < total;
+            RankWeight = reports.Sum(static report => report.Rank.GetWeight());
             HeuristicsScore = reports.Sum(
                 report => report.Heuristics switch { HeuristicsResult.Passed => 1, HeuristicsResult.Failed => -1, _ => 0 });
             ContinuesLastGrant = snapshot.LatestGrant is { } holder && holder.Members.Any(Contains);
@@ -266,6 +274,11 @@ public static class WitnessVoteRule
         public bool HasHalfOfVotes { get; }
 
         public bool HasMajority { get; }
+
+        /// <summary>True if the nodes outside this ring could be eligible for the votes.</summary>
+        public bool MayHaveRival { get; }
+
+        public int RankWeight { get; }
 
         public int HeuristicsScore { get; }
 

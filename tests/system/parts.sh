@@ -10,7 +10,7 @@ system_parts=(owners python-faults cluster quorum configuration fencing diagnosi
     containers databases postgresql-manual balancer balancer-layouts balancer-firewalls
     install upgrade package native network-recipes guests guest-storage guest-nfs guest-drbd guest-drbd-witness
     guest-drbd-procedures guest-drbd-settings guest-gfs2 guest-ocfs2 guest-serial-ipvs rpm distributed-lock host-names scale stand-in
-    debian-13 guest-gfs2-pacemaker year lab host-addresses patch-day generative generative-mutant release)
+    debian-13 guest-gfs2-pacemaker year lab ties host-addresses patch-day generative generative-mutant release)
 
 # A part selects the tests whose full name contains one of these strings.
 declare -A system_filters=(
@@ -23,6 +23,7 @@ declare -A system_filters=(
     [pacemaker]='EndToEnd.PacemakerMigrationTests Daemon.Tests.Pacemaker.'
     [corosync]='EndToEnd.Corosync.'
     [generative]='EndToEnd.Generative.'
+    [ties]='EndToEnd.Ties.'
     [lab]='EndToEnd.LabTests'
     [host-addresses]='EndToEnd.HostAddresses.'
     [patch-day]='EndToEnd.PatchDay.'
@@ -146,6 +147,9 @@ run_lab_part() {
 
 # The lab's own cables, power switches and confinement.
 system_lab() { run_lab_part lab; }
+
+# Each cable and each path of a pair, of a pair with a witness and of three nodes. The tables appear in .build/ties.
+system_ties() { run_lab_part ties; }
 
 # Virtual IPs while systemd-networkd or NetworkManager removes and restores the host's own addresses.
 system_host-addresses() { run_lab_part host-addresses; }

@@ -12,7 +12,7 @@ internal static class CommandNotes
             + "result is the state after everything has settled. A node that is not ready for a resource counts as unable to run it."),
         ("whatif",
             "`cable` also moves the virtual IPs that use the interface of that link or lie in its network. It assumes that all nodes "
-            + "name that interface alike."),
+            + "name that interface alike, and reach the witness through the same one. `path` breaks all links between two nodes."),
         ("whatif",
             "If a node must be fenced first, the predicted downtime is a range. It includes the time for the fence device, for the "
             + "fencing delay of a two-node cluster, or for the watchdog."),

@@ -14,8 +14,8 @@ namespace Membership.Cli.WhatIf;
 internal sealed record WhatIfEvent(Supposition Request, string Title, string? Command = null, string? UndoCommand = null)
 {
     /// <summary>The accepted event syntax, as shown in help and error messages.</summary>
-    public const string Syntax = "power NODE, cable NODE/LINK, pause NODE DURATION, back NODE, witness, standby NODE, online NODE, "
-        + "move RESOURCE [NODE], stop RESOURCE, start RESOURCE or file NEW.yaml";
+    public const string Syntax = "power NODE, cable NODE/LINK, path NODE NODE, pause NODE DURATION, back NODE, witness, standby NODE, "
+        + "online NODE, move RESOURCE [NODE], stop RESOURCE, start RESOURCE or file NEW.yaml";
 
     /// <summary>Parses the comma-separated events of a command line.</summary>
     public static IReadOnlyList<WhatIfEvent> ParseAll(IReadOnlyList<string> words, ResourceTable table) =>
@@ -39,6 +39,10 @@ internal sealed record WhatIfEvent(Supposition Request, string Title, string? Co
                     FindNode(node),
                     found => new Supposition { Cable = new SupposedCable { Node = found.Node, Link = link.ToUpperInvariant() } },
                     name => $"link {link.ToUpperInvariant()} of {name} fails"),
+            ["path", var node, var other] when FindNode(node).Node != FindNode(other).Node => ForNode(
+                FindNode(node),
+                found => new Supposition { Path = new SupposedPath { Node = found.Node, OtherNode = FindNode(other).Node } },
+                name => $"{name} and {FindNode(other).Name} lose contact"),
             ["pause", var node, var time] when DurationAndSizeText.TryParseDuration(time, out var duration) => ForNode(
                 FindNode(node),
                 found => new Supposition { Pause = new() { Node = found.Node, DurationMs = (ulong)duration.TotalMilliseconds } },

@@ -91,7 +91,7 @@ internal static class QuorumKeys
         },
         new("tie_breaker", TieBreaker)
         {
-            Meaning = "Selects among partitions that are otherwise equal. `none` acts as `lowest`.",
+            Meaning = "Selects among partitions that are otherwise equal. With `none`, the higher rank wins, then the lowest id.",
             Default = "none",
             RangeText = "same as `quorum.tie_breaker`",
             Effective = static c => c.Quorum.Witness is { } w ? FormatTieBreaker(c, w.TieBreaker, w.TieBreakerNodes) : null,

@@ -1,11 +1,12 @@
 using System.Net;
+using System.Net.Sockets;
 using Membership.Failover;
 using Membership.ResourceTypes;
 using Membership.Settings;
 
 namespace Membership.Daemon.WhatIf;
 
-/// <summary>Finds the virtual IPs that use the same cable as one of a node's links.</summary>
+/// <summary>Finds the virtual IPs and the routes that use the same cable as one of a node's links.</summary>
 /// <remarks>
 /// This host knows only its own interfaces, so it assumes that all nodes name and address the interface of a link alike.
 /// </remarks>
@@ -24,10 +25,30 @@ internal static class CableAddresses
         return [.. from spec in resources where FindAddress(spec) is { } address && UsesCable(address) select spec.Name];
 
         bool UsesCable(LocalAddress address) => address.Interface.Length > 0 && nic is not null
-            ? address.Interface == nic || address.Interface.StartsWith($"{nic}.", StringComparison.Ordinal)   // a VLAN, such as eth0.10
+            ? IsSameOrVlan(address.Interface, nic)
             : (address.PrefixLength > 0 && address.IsInSameSubnet(linkAddress))
               || subnets.Exists(subnet => subnet.IsInSameSubnet(address.Address));
     }
+
+    /// <summary>Returns true unless this host has a route to a server that avoids the link's cable. May block on DNS.</summary>
+    public static bool IsOnRouteTo(string host, int port, IPAddress ownLinkAddress, IReadOnlyList<LocalAddress> localAddresses)
+    {
+        try
+        {
+            // Connecting a datagram socket selects the route and sends nothing.
+            using var client = new UdpClient(host, port);
+            return FindInterface((client.Client.LocalEndPoint as IPEndPoint)?.Address) is not { } outgoing
+                || FindInterface(ownLinkAddress) is not { } nic || IsSameOrVlan(outgoing, nic);
+        }
+        catch (SocketException)
+        {
+            return true;   // there is no route at all
+        }
+
+        string? FindInterface(IPAddress? address) => localAddresses.FirstOrDefault(local => local.Address.Equals(address)).Interface;
+    }
+
+    private static bool IsSameOrVlan(string name, string nic) => name == nic || name.StartsWith($"{nic}.", StringComparison.Ordinal);
 
     /// <summary>Returns null unless the resource is a virtual IP.</summary>
     private static LocalAddress? FindAddress(ResourceSpec spec) =>

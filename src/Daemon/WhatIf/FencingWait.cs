@@ -44,8 +44,6 @@ internal sealed record FencingWait(IReadOnlyList<string> Resources, TimeSpan Sho
         if (grace > TimeSpan.Zero) sentences.Add($"No power is cut for {FormatSeconds(grace)}, in case {name} returns (timing.grace).");
         if (fencingDelay > TimeSpan.Zero)
             sentences.Add($"{executorName} waits {FormatSeconds(fencingDelay)} for its turn (fencing.delay).");
-        if (fencingDelay > TimeSpan.Zero && hasPower)
-            sentences.Add($"If {name} can still reach the fence devices of {executorName}, it may fence {executorName} first.");
         if (fencing.IsUntested) sentences.Add($"The devices have not been tested yet: run mbr fence test {name} on {executorName}.");
         if (reset is { } fallback)
         {

@@ -72,6 +72,7 @@ internal sealed class WhatIfApi(DaemonContext node, ResourceOutputRouter feed) :
     private Proto.SimulateResponse RunSimulation(
         QuorumInput quorumInput, Forecast? forecast, ResourceSnapshot known, WhatIfScenario scenario)
     {
+        scenario = ResolveTie(quorumInput, forecast, known.State, scenario);
         var pauses = PauseForecast.Create(scenario, node.CurrentConfiguration.Value, quorumInput);
         scenario = pauses.Scenario;
         var currentMembers = quorumInput.Present.Select(static present => present.Node).ToList();
@@ -142,7 +143,8 @@ internal sealed class WhatIfApi(DaemonContext node, ResourceOutputRouter feed) :
             return response;
         }
 
-        var withoutCarrier = FindAddressesWithoutCarrier(known.State, scenario);
+        var withoutCarrier =
+            FindAddressesWithoutCarrier(known.State, [.. scenario.PulledCables.Where(cable => !scenario.Lost.Contains(cable.Node))]);
         response.Notes.Add(withoutCarrier.Select(names =>
             $"{NameListFormatter.Join([.. names])} cannot run on {NameOf(names.Key)} without that cable."));
         if (file is not null && known.State.Resources.Count + node.CurrentConfiguration.Value.Resources.Count == 0)
@@ -206,12 +208,26 @@ internal sealed class WhatIfApi(DaemonContext node, ResourceOutputRouter feed) :
         where obstacle.Node == move.Node
         select $"{move.Name} cannot move to node {move.Node}: {obstacle.Reason}.";
 
-    private ILookup<NodeId, string> FindAddressesWithoutCarrier(FailoverState state, WhatIfScenario scenario)
+    private WhatIfScenario ResolveTie(QuorumInput quorumInput, Forecast? forecast, FailoverState state, WhatIfScenario scenario)
     {
         var configuration = node.CurrentConfiguration.Value;
-        var local = scenario.PulledCables.Count == 0 ? [] : LinkSubnetChecker.GetLocalAddresses();
+        var withoutCarrier = FindAddressesWithoutCarrier(state, scenario.PulledCables);
+        return new TieForecast(configuration, quorumInput, forecast, withoutCarrier, ReachesWitness).Resolve(scenario);
+
+        bool ReachesWitness(NodeId member) =>
+            !scenario.PulledCables.Any(cable => cable.Node == member && LeadsToWitness(cable.Link[0] - 'A'));
+
+        bool LeadsToWitness(int link) => configuration.Quorum.Witness is { } witness
+            && node.CurrentConfiguration.ResolvedNames.FindAddress(configuration.FindNode(node.LocalNodeId)?.Links[link]) is { } own
+            && CableAddresses.IsOnRouteTo(witness.Host, witness.Port, own, LinkSubnetChecker.GetLocalAddresses());
+    }
+
+    private ILookup<NodeId, string> FindAddressesWithoutCarrier(FailoverState state, IReadOnlyList<(NodeId Node, string Link)> cables)
+    {
+        var configuration = node.CurrentConfiguration.Value;
+        var local = cables.Count == 0 ? [] : LinkSubnetChecker.GetLocalAddresses();
         var found =
-            from cable in scenario.PulledCables
+            from cable in cables
             let link = cable.Link[0] - 'A'   // GetRemainingLinks has checked the name
             let linkAddress = node.CurrentConfiguration.ResolvedNames.FindAddress(configuration.FindNode(cable.Node)?.Links[link])
             let ownAddress = node.CurrentConfiguration.ResolvedNames.FindAddress(configuration.FindNode(node.LocalNodeId)?.Links[link])

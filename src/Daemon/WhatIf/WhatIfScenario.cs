@@ -23,8 +23,11 @@ internal sealed record WhatIfScenario(
     /// <summary>The lost nodes that lose power. The others are only partitioned.</summary>
     public IReadOnlySet<NodeId> NodesWithoutPower { get; private init; } = new SortedSet<NodeId>();
 
-    /// <summary>The cables that are pulled from nodes that stay in the cluster.</summary>
+    /// <summary>The cables that are pulled.</summary>
     public IReadOnlyList<(NodeId Node, string Link)> PulledCables { get; private init; } = [];
+
+    /// <summary>The pairs of nodes that lose contact. <see cref="TieForecast"/> decides which of them are lost.</summary>
+    public IReadOnlyList<(NodeId One, NodeId Other)> BrokenPaths { get; private init; } = [];
 
     /// <summary>The nodes that pause, and for how long. <see cref="PauseForecast"/> decides which of them are lost.</summary>
     public IReadOnlyList<(NodeId Node, TimeSpan Duration)> Pauses { get; private init; } = [];
@@ -46,6 +49,7 @@ internal sealed record WhatIfScenario(
         List<Operation> operations = [];
         List<(NodeId Node, string Link)> failedLinks = [];
         List<(NodeId Node, TimeSpan Duration)> pauses = [];
+        List<(NodeId One, NodeId Other)> paths = [];
         List<string> notes = [];
         var losesWitness = false;
         Proto.SupposedFile? file = null;
@@ -67,6 +71,9 @@ internal sealed record WhatIfScenario(
                     break;
                 case Proto.Supposition.WhatOneofCase.Cable:
                     failedLinks.Add((findNode(supposition.Cable.Node), supposition.Cable.Link));
+                    break;
+                case Proto.Supposition.WhatOneofCase.Path:
+                    paths.Add((findNode(supposition.Path.Node), findNode(supposition.Path.OtherNode)));
                     break;
                 case Proto.Supposition.WhatOneofCase.Pause:
                     var milliseconds = Math.Min(supposition.Pause.DurationMs, uint.MaxValue);
@@ -92,7 +99,8 @@ internal sealed record WhatIfScenario(
             ProposedFile = file,
             Pauses = pauses,
             NodesWithoutPower = withoutPower,
-            PulledCables = [.. failedLinks.Distinct().Where(cable => !lost.Contains(cable.Node))],
+            PulledCables = [.. failedLinks.Distinct()],
+            BrokenPaths = paths.FindAll(static path => path.One != path.Other),
         };
     }
 }

@@ -109,7 +109,12 @@ internal static class WitnessCodec
         return new WitnessNodeReport(
             from.Node, from.Incarnation, ConvertRing(report.Ring!), members, report.TotalVotes, report.WasQuorate, report.PrimaryEpoch,
             (HeuristicsResult)report.Heuristics, default)
-        { Era = report.Era, VotingNumber = report.Terms, WantsPromise = report.WantsPromise };
+        {
+            Era = report.Era,
+            VotingNumber = report.Terms,
+            WantsPromise = report.WantsPromise,
+            Rank = report.Rank <= (uint)NodeRank.Owner ? (NodeRank)report.Rank : NodeRank.None,   // a later release may have more
+        };
     }
 
     /// <summary>Converts a protobuf ring id. Returns <see cref="RingId.None"/> for null.</summary>

@@ -2,6 +2,7 @@ using Membership.Failover.Activity;
 using Membership.Links;
 using Membership.Quorum;
 using Membership.Replication;
+using Membership.Totem;
 
 namespace Membership.Failover.Fencing;
 
@@ -97,10 +98,9 @@ internal sealed class FencingPolicy(FencingState state, ActivityTable activity, 
             ? activity.Instances.Any(instance => !instance.IsHeld && instance.FindGrant(operation.Node) is { RequestsFencing: true })
             : !Nodes.ConfirmedDown.Contains(operation.Node) && IsFencingJustified(operation.Node));
 
-    /// <summary>
-    /// The higher node waits one turn. The lower node goes first if it had at least as many exclusive instances, else last.
-    /// </summary>
-    public int GetTurnOfPair(NodeId self, NodeId other) => self > other ? 1 : CountGrants(self) >= CountGrants(other) ? 0 : 2;
+    /// <summary>Returns the number of a node's first turn to fence its peer. See <see cref="PairRanks.GetTurn"/>.</summary>
+    public int GetTurnOfPair(NodeId self, NodeId other, PairRanks agreed, NodeRank current) =>
+        agreed.GetTurn(self < other, CountGrants(self) < CountGrants(other), current);
 
     /// <summary>
     /// Returns the time after which an absent node's watchdog has reset it, or null if that is no proof or is not needed.

@@ -1,6 +1,7 @@
 using Membership.Failover.Fencing;
 using Membership.Links;
 using Membership.Replication;
+using Membership.Totem;
 
 namespace Membership.Failover.Local;
 
@@ -161,7 +162,7 @@ internal sealed class FencingCoordinator(ReplicaContext context, KeeperTracker k
         // The node may have joined and left again while the last order was in flight, and a node that was not met may be fenced later.
         var (need, absenceId) = (context.CanDecide ? Fencing.GetNeed(node) : FencingNeed.Nothing, GetAbsenceId(node));
         if (need != tracker.Need || absenceId != tracker.AbsenceId) BeginNeed(now, tracker, need, absenceId);
-        else if (need == FencingNeed.Off && now < tracker.Turn.From) BringTurnForward(now, tracker);
+        else if (need == FencingNeed.Off) UpdateTurn(now, tracker);
 
         if (tracker.IsOn && Fencing.CanFence(node) && _permissions.KeepsQuorumWithout(node) && !_permissions.IsSpared(node)
             && tracker.Turn.LeftAt(now) > TimeSpan.Zero)
@@ -174,10 +175,15 @@ internal sealed class FencingCoordinator(ReplicaContext context, KeeperTracker k
         else if (tracker.Next <= now) RecordAnswer(now, tracker, PowerStatus.Unknown, "the keeper does not answer");
     }
 
-    /// <summary>A permission may arrive after the need, and a reason that gets no grace after one that does.</summary>
-    private void BringTurnForward(Instant now, FenceTargetTracker tracker)
+    /// <summary>
+    /// A permission may arrive after the need, and a reason that gets no grace after one that does. In a pair, a node may also become
+    /// unable to serve, and give up its turn.
+    /// </summary>
+    private void UpdateTurn(Instant now, FenceTargetTracker tracker)
     {
-        if (_permissions.GetTurn(now, tracker.Target, Plan) is var turn && turn.From < tracker.Turn.From) tracker.Turn = turn;
+        var turn = _permissions.GetTurn(now, tracker.Target, Plan);
+        var givesWay = context.Rank == NodeRank.Unable && turn.Every > TimeSpan.Zero;
+        if (givesWay || (now < tracker.Turn.From && turn.From < tracker.Turn.From)) tracker.Turn = turn;
     }
 
     private void BeginNeed(Instant now, FenceTargetTracker tracker, FencingNeed need, ulong absenceId)

@@ -1,3 +1,4 @@
+using Membership.Failover.Fencing;
 using Membership.Links;
 using Membership.Quorum;
 
@@ -15,6 +16,7 @@ internal sealed class FencingPermissions(ReplicaContext context)
 
     private readonly HashSet<NodeId> _met = [];   // in a view, by this daemon run
     private readonly PartitionTimes _partitions = new();
+    private readonly Dictionary<NodeId, PairRanks> _agreedRanks = [];   // by peer
     private Instant? _startedAt;
 
     public void OnView() => _met.UnionWith(context.Table.Members);
@@ -23,6 +25,12 @@ internal sealed class FencingPermissions(ReplicaContext context)
     public void Observe(Instant now, FencingPlan plan, IEnumerable<NodeId> targets)
     {
         _startedAt ??= now;
+        foreach (var peer in context.Table.Quorum?.NodesQuorateAlone ?? [])
+        {
+            if (peer != context.Self && context.CanDecide && context.Table.IsMember(peer))
+                _agreedRanks[peer] = context.RankRule.GetRanks(context.Self, peer);
+        }
+
         if (!context.IsLive || plan == FencingPlan.None) return;
         foreach (var node in _met.Union(targets)) _partitions.Observe(node, !context.Table.IsMember(node), now, plan, context.Grace);
     }
@@ -62,13 +70,16 @@ internal sealed class FencingPermissions(ReplicaContext context)
         if (context.Table.IsMember(node) || IsWantedOff(node)) return unlimited;
         if (!MayFence(now, node) || context.Table.Quorum is not { } quorum) return FencingTurn.None;
         if (quorum.NodesQuorateAlone.Contains(node))
-            return _partitions.GetTurnOfPair(node, context.Table.Fencing.GetTurnOfPair(context.Self, node), target.OffWithin);
+            return _partitions.GetTurnOfPair(node, GetTurnNumber(node), target.OffWithin);
 
         // A node that may have had a primary view of its own may have decided to fence this one.
         var from = quorum.PossiblyActiveAbsentNodes.Contains(node) ? now + plan.Delay : now;
         var graceEnd = context.Table.Fencing.IsUrgent(node) ? now : _partitions.GetGraceEnd(node);
         return unlimited with { From = from > graceEnd ? from : graceEnd };
     }
+
+    private int GetTurnNumber(NodeId peer) =>
+        context.Table.Fencing.GetTurnOfPair(context.Self, peer, _agreedRanks.GetValueOrDefault(peer), context.Rank);
 
     private bool HasMajority()
     {

@@ -1,3 +1,4 @@
+using Membership.Failover.Fencing;
 using Membership.Links;
 
 namespace Membership.Failover.Local;
@@ -23,7 +24,7 @@ internal readonly record struct FencingTurn(Instant From, TimeSpan Length, TimeS
 
     /// <summary>Returns one of a pair's three turns, which begin with the partition and then repeat.</summary>
     public static FencingTurn OfPair(Instant partitionedAt, int number, TimeSpan delay, TimeSpan length) =>
-        new(partitionedAt + (delay * number), length, delay * 3);
+        new(partitionedAt + (delay * number), length, delay * PairRanks.TurnsPerRound);
 
     /// <summary>Returns the time available to an attempt that begins now; zero if none may begin.</summary>
     public TimeSpan LeftAt(Instant now)

@@ -2,6 +2,7 @@ using Membership.Failover.Table;
 using Membership.Links;
 using Membership.Quorum;
 using Membership.Replication;
+using Membership.Totem;
 
 namespace Membership.Failover.Local;
 
@@ -39,6 +40,11 @@ internal sealed class ReplicaContext(NodeId self)
 
     /// <inheritdoc cref="ProtocolFeatures.Observations"/>
     public bool UsesObservations => ProtocolVersion >= ProtocolFeatures.Observations;
+
+    /// <inheritdoc cref="FailoverState.Rank"/>
+    public NodeRank Rank { get; set; }
+
+    public RankRule RankRule => new(Table.State, ProtocolVersion);
 
     public bool CanDecide => IsLive && !IsSuspended;
 

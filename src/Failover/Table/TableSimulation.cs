@@ -4,6 +4,7 @@ using Membership.Failover.Lifecycle;
 using Membership.Links;
 using Membership.Quorum;
 using Membership.Replication;
+using Membership.Totem;
 
 namespace Membership.Failover.Table;
 
@@ -26,6 +27,7 @@ internal sealed class TableSimulation(ResourceTable table, QuorumState quorum)
         NodeId[] lost = [.. State.Members.Keys.Except(members)];
         ReportingMember[] reports = [.. members.Order().Select(CreateReport)];
         var version = State.Activity.ProtocolVersion;
+        var ranks = quorum.NodesQuorateAlone.ToDictionary(static node => node, node => new RankRule(State, version).GetRank(node));
         var stopped = State.Catalog.Entries.Where(IsStoppedByHand).Select(static entry => (entry.Holder, entry.Record.Trouble)).ToList();
         table.BeginView(new LogPosition(table.Position.Era + 1, 0), reports, earlierLeasesExpired: false, version);
         foreach (var (holder, trouble) in stopped)
@@ -45,7 +47,7 @@ internal sealed class TableSimulation(ResourceTable table, QuorumState quorum)
         List<FencingForecast> fenced = [];
         foreach (var node in lost)
         {
-            if (PredictFencing(node) is not { } fencing) continue;
+            if (PredictFencing(node, ranks) is not { } fencing) continue;
             fenced.Add(fencing);
             if (fencing.Executor is null) AbsenceEvidence.OnWatchdogExpired(State.Activity, node, table.GetAbsenceId(node));
             else AbsenceEvidence.OnConfirmedDown(State.Activity, node, table.GetAbsenceId(node), isPermanent: false);
@@ -233,7 +235,7 @@ internal sealed class TableSimulation(ResourceTable table, QuorumState quorum)
     }
 
     /// <summary>Returns how the cluster would fence a lost node, or null if it would need an operator or no fencing.</summary>
-    private FencingForecast? PredictFencing(NodeId node)
+    private FencingForecast? PredictFencing(NodeId node, Dictionary<NodeId, NodeRank> ranksOfPair)
     {
         var policy = State.CreateFencingPolicy(quorum);
         if (policy.GetOutlook(node) is not { IsEnough: true } outlook) return null;
@@ -244,7 +246,10 @@ internal sealed class TableSimulation(ResourceTable table, QuorumState quorum)
         {
             Executor = executor?.Member,
             IsUntested = watchdog is null && executor is { IsTested: false },
-            Turn = executor is { Member: var member } && quorum.NodesQuorateAlone.Contains(node) ? policy.GetTurnOfPair(member, node) : 0,
+            Turn = executor is { Member: var member } && ranksOfPair.TryGetValue(node, out var peer)
+                && ranksOfPair.GetValueOrDefault(member) is var own
+                ? policy.GetTurnOfPair(member, node, new PairRanks(own, peer), own)
+                : 0,
             WatchdogWait = watchdog,
         };
     }

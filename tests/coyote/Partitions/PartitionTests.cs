@@ -33,4 +33,15 @@ public sealed class PartitionTests(ITestOutputHelper output)
 
     [Fact]
     public void Pair_with_fencing() => _coyote.Verify(new Topology(NodeCount: 2) { IsFencedPair = true }, iterations: 30);
+
+    [Fact]
+    public void One_failure_among_three() => _coyote.Verify(new Topology(NodeCount: 3) { HasSingleFailure = true }, iterations: 10);
+
+    [Fact]
+    public void One_failure_with_a_witness() =>
+        _coyote.Verify(new Topology(NodeCount: 2) { HasWitness = true, HasSingleFailure = true }, iterations: 12);
+
+    [Fact]
+    public void One_failure_with_fencing_turns() =>
+        _coyote.Verify(new Topology(NodeCount: 2) { IsFencedPair = true, HasSingleFailure = true }, iterations: 10);
 }

@@ -15,11 +15,11 @@ internal sealed class TestCluster : Event
         (_runtime, Topology, History) = (runtime, topology, history);
         Clock = Add<ClockActor>();
         Network = Add<NetworkActor>();
-        Faults = Add<FaultActor>();
+        Faults = topology.HasSingleFailure ? Add<SingleFailureActor>() : Add<FaultActor>();
         for (var host = 0; host < topology.NodeCount; host++)
         {
             Hosts.Add(Add<NodeActor>());
-            if (topology.IsFencedPair) FenceDevices.Add(Add<FenceDeviceActor>());
+            if (topology.HasFenceDevices) FenceDevices.Add(Add<FenceDeviceActor>());
         }
 
         if (topology.HasWitness) Hosts.Add(Add<WitnessActor>());
@@ -60,6 +60,7 @@ internal sealed class TestCluster : Event
         _runtime.RegisterMonitor<OneViewMonitor>();
         _runtime.RegisterMonitor<LockGrantedMonitor>();
         _runtime.RegisterMonitor<ResourcesRunMonitor>();
+        if (Topology.HasSingleFailure) _runtime.RegisterMonitor<ServingSideMonitor>();
         foreach (var (id, type) in _actors) _runtime.CreateActor(id, type, this);
         _runtime.SendEvent(Clock, new Tick());
     }

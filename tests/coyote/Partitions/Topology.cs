@@ -15,6 +15,11 @@ internal sealed record Topology(int NodeCount)
     /// <summary>Every two-way partition has equal halves.</summary>
     public bool SplitsEvenly { get; init; }
 
+    /// <summary>One failure strikes a settled cluster that has reliable fence devices, and lasts until the tie is decided.</summary>
+    public bool HasSingleFailure { get; init; }
+
+    public bool HasFenceDevices => IsFencedPair || HasSingleFailure;
+
     public int HostCount => NodeCount + (HasWitness ? 1 : 0);
 
     public int WitnessHost => NodeCount;

@@ -69,9 +69,11 @@ public sealed class DebianLab : IDisposable
     /// <summary>Starts a managed cluster on all hosts, and waits for its quorum.</summary>
     /// <param name="settings">YAML with <c>resources:</c> and other top-level keys.</param>
     /// <param name="links">The addresses of each node, separated by spaces. N stands for the host's number.</param>
-    public void StartCluster(string settings, string links = "10.0.0.N", bool hasFencing = true)
+    /// <param name="hasWitness">The last host is the witness instead of a node.</param>
+    public void StartCluster(string settings, string links = "10.0.0.N", bool hasFencing = true, bool hasWitness = false)
     {
         string[] options = hasFencing ? ["--links", links] : ["--links", links, "--no-fencing"];
+        if (hasWitness) options = [.. options, "--witness"];
         Check($"cluster\n{settings}", ExecuteScript(["cluster", .. options], settings));
     }
 

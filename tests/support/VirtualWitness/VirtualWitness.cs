@@ -115,6 +115,7 @@ public sealed class VirtualWitness
             }))
             client.HasNotified = false;
         client.WasQuorate = node.Quorum.IsQuorate;
+        lease.Rank = node.Resources.Rank;
         lease.DropGrantIfExpired(Now + WitnessClient.TickInterval);
         if (client.Session is not null && lease.IsWitnessUnresponsive(Now)) DropSession(client);
         if (client.Session is null && client.CanReachWitness) Connect(client, lease);
@@ -269,7 +270,7 @@ public sealed class VirtualWitness
         {
             Generation = generation;
             Hello = new WitnessSessionHello(
-                Host.Id, Host.IncarnationId.ShortId, "same", algorithm, votes, WitnessTieBreaker.Lowest, VirtualWitness.LeaseDuration,
+                Host.Id, Host.IncarnationId.ShortId, "same", algorithm, votes, WitnessTieBreaker.None, VirtualWitness.LeaseDuration,
                 SettleTime)
             { ReportsVotingNumber = true };
             Lease = new WitnessLease(Hello, voters);

@@ -11,6 +11,7 @@
 #   lab.sh cluster [OPTION...] <YAML  start a managed cluster; YAML has "resources:" and other top-level keys
 #       --links 'ADDRESS...'          N stands for the host's number; default: 10.0.0.N
 #       --no-fencing                  configure no fence devices
+#       --witness                     the last host is the witness instead of a node
 #   lab.sh shell HOST                 HOST may also be client, prober or switch
 #   lab.sh run HOST SCRIPT
 #   lab.sh journal HOST [OPTION...]   also works while the host is off

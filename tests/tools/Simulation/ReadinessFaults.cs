@@ -36,8 +36,8 @@ public sealed record ReadinessFaults(long Interval)
         {
             var host = world.Hosts[random.Next(world.Hosts.Count)];
             var restart = new Operation.ResourceCommand(names[random.Next(names.Count)], ResourceAction.Restart, default);
-            NotReadyResource[] notReady =
-                [.. names.Where(_ => random.Chance(0.3)).Select(static name => new NotReadyResource(name, NotReadyCause.UnitMissing))];
+            var cause = at % 2 == 0 ? NotReadyCause.UnitMissing : NotReadyCause.NoCarrier;   // the latter lowers an owner's rank too
+            NotReadyResource[] notReady = [.. names.Where(_ => random.Chance(0.3)).Select(name => new NotReadyResource(name, cause))];
             if (random.Chance(0.7)) world.ScheduleAt(at, () => host.ReportNotReady(notReady));
             else world.ScheduleAt(at, () => host.SubmitOperatorCommand(restart));
         }

@@ -1,6 +1,7 @@
 using Membership.Failover;
 using Membership.Links;
 using Membership.Quorum;
+using Membership.Totem;
 using Membership.Virtual;
 using Membership.Virtual.Witness;
 using Xunit;
@@ -33,6 +34,19 @@ public class ReplicatedDataForecastTests
         world.RunTo(world.Now + (30 * Second), static () => false);
 
         Assert.Equal([ReplicatedDatabase.Name, "address"], PredictLoss(world, primary));
+    }
+
+    [Fact]
+    public void Secondary_ranks_below_the_primary_and_cannot_serve_once_it_is_outdated()
+    {
+        var world = Boot(minInSync: 1);
+        var copies = world.Hosts.Take(2).OrderByDescending(host => host.Id == GetSet(world)?.Primary?.Node).ToList();
+        Assert.Equal([NodeRank.Owner, NodeRank.Idle], copies.Select(static host => host.Node?.Resources.Rank));
+
+        copies[1].LosePower();
+        world.RunTo(world.Now + (30 * Second), static () => false);
+
+        Assert.Equal([NodeRank.Owner, NodeRank.Unable], copies.Select(host => copies[0].Node?.FailoverForecast?.GetRank(host.Id, [])));
     }
 
     private static SimulatedCluster Boot(int minInSync)

@@ -6,6 +6,50 @@ public sealed class MembershipTests
 {
     private static readonly TimeSpan Second = TimeSpan.FromSeconds(1);
 
+    [Theory]
+    [InlineData(NodeRank.Idle, NodeRank.Owner, NodeRank.Idle, 2)]
+    [InlineData(NodeRank.Unable, NodeRank.Idle, NodeRank.Owner, 2)]
+    [InlineData(NodeRank.Owner, NodeRank.Owner, NodeRank.Idle, 1)]
+    [InlineData(NodeRank.Idle, NodeRank.Owner, NodeRank.None, 1)]
+    public void Ranks_decide_a_broken_path_and_later_changes_cause_no_view(NodeRank first, NodeRank second, NodeRank third, int winner)
+    {
+        var ring = OrderingTests.CreateFormedRing(3);
+        (ring[1].Core.Rank, ring[2].Core.Rank, ring[3].Core.Rank) = (first, second, third);
+
+        ring.DisconnectPair(1, 2);
+        ring.RunFor(Second);
+        var view = ring[3].Views[^1];
+        (ring[winner].Core.Rank, ring[3 - winner].Core.Rank) = (NodeRank.Unable, NodeRank.Owner);
+        ring.RunFor(Second * 5);
+
+        Assert.Equal([winner, 3], view.Members.Select(member => (int)member.Node.Value));
+        Assert.Same(view, ring[3].Views[^1]);
+    }
+
+    [Theory]
+    [InlineData(1UL, 2)]
+    [InlineData(0UL, 3)]
+    public void Flapping_node_stays_excluded_only_while_the_witness_gives_the_others_a_majority(ulong grantedLater, int members)
+    {
+        var ring = OrderingTests.CreateFormedRing(4);
+        foreach (var node in ring.Nodes) node.Core.WitnessVotes = (1, 1);
+        ring.Crash(4);
+        for (var flap = 0; flap < 3; flap++)
+        {
+            ring.RunFor(Second * 3);
+            ring.DisconnectPair(1, 3);
+            ring.DisconnectPair(2, 3);
+            ring.RunFor(Second);
+            ring.ReconnectPair(1, 3);
+            ring.ReconnectPair(2, 3);
+        }
+
+        foreach (var node in ring.Nodes) node.Core.WitnessVotes = (1, grantedLater);
+        ring.RunFor(Second * 3);
+
+        Assert.Equal(members, ring[1].Views[^1].Members.Count);
+    }
+
     [Fact]
     public void Survivors_install_one_view_soon_after_a_crash_is_detected()
     {

@@ -217,6 +217,7 @@ internal sealed class WitnessClient(
             }
         }
 
+        _lease.Rank = feed.Rank;
         _lease.RequestPromise(feed.PromiseStamp);
         await PassPromiseToNodeAsync(cancellationToken);
         await PassResponseToQuorumAsync(cancellationToken);

@@ -44,6 +44,10 @@ internal sealed class WitnessLease(WitnessSessionHello hello, IReadOnlyDictionar
     private ulong _lastReportNumber;
     private Instant _requestedPromiseStamp;
     private Instant _reportedPromiseStamp;
+    private NodeRank _reportedRank;
+
+    /// <summary>The node's rank. A change is reported as soon as a request for a promise would be.</summary>
+    public NodeRank Rank { get; set; }
 
     /// <summary>The current ring; <see cref="RingId.None"/> before the first view.</summary>
     public RingId Ring => _observation?.View.Id.Ring ?? RingId.None;
@@ -137,9 +141,11 @@ internal sealed class WitnessLease(WitnessSessionHello hello, IReadOnlyDictionar
     {
         if (!_hasSession || _observation is not { } observed) return null;
         var wantsPromise = _requestedPromiseStamp > _reportedPromiseStamp;
-        var interval = wantsPromise && _unansweredReports.Count < UnansweredPromiseRequestsMax ? PromiseRequestSpacing : _hello.Lease / 3;
+        var rank = _hello.TieBreaker.Kind == TieBreakerKind.None ? Rank : NodeRank.None;
+        var isUrgent = wantsPromise || rank != _reportedRank;
+        var interval = isUrgent && _unansweredReports.Count < UnansweredPromiseRequestsMax ? PromiseRequestSpacing : _hello.Lease / 3;
         if (!_isReportDue && now - _lastReportAt < interval) return null;
-        (_isReportDue, _lastReportAt, _reportedPromiseStamp) = (false, now, _requestedPromiseStamp);
+        (_isReportDue, _lastReportAt, _reportedPromiseStamp, _reportedRank) = (false, now, _requestedPromiseStamp, rank);
         _unansweredReports[++_lastReportNumber] = (now, Ring, wantsPromise ? _requestedPromiseStamp : null);
         if (_unansweredReports.Count > UnansweredReportsMax) _unansweredReports.Remove(_unansweredReports.First().Key);
         var report = new WitnessReport
@@ -154,6 +160,7 @@ internal sealed class WitnessLease(WitnessSessionHello hello, IReadOnlyDictionar
             Era = observed.Era,
             Terms = observed.VotingConfigurationNumber,
             WantsPromise = wantsPromise,
+            Rank = (uint)rank,
         };
         report.Members.AddRange(
             observed.View.Members.Select(member =>

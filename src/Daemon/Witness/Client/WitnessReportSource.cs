@@ -25,6 +25,10 @@ internal sealed class WitnessReportSource
     private ulong _era;
     private ulong _votingNumber;
     private long _promiseStampNanoseconds;
+    private volatile NodeRank _rank;
+
+    /// <summary>The node's rank, which the client reads at each step.</summary>
+    public NodeRank Rank { get => _rank; set => _rank = value; }
 
     /// <summary>The latest observation; null before the first regular view.</summary>
     public ViewObservation? LatestObservation => Volatile.Read(ref _latest);

@@ -76,7 +76,7 @@ internal static class WitnessSetup
     {
         var detectionTime = configuration.Timing.MaxFailureDetectionTime;
         var tie = witness.TieBreaker is TieBreakerKind.None
-            ? WitnessTieBreaker.Lowest
+            ? WitnessTieBreaker.None
             : new WitnessTieBreaker(witness.TieBreaker, witness.TieBreakerNodes);
         return new WitnessSessionHello(
             self.Id, incarnation.ShortId, configuration.Digest.ToString("x16", CultureInfo.InvariantCulture), witness.Algorithm,

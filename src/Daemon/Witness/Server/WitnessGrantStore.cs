@@ -1,4 +1,5 @@
 using System.Buffers.Binary;
+using System.Collections.Concurrent;
 using Membership.Daemon.State;
 using Membership.Links;
 using Membership.Totem;
@@ -32,7 +33,7 @@ internal sealed class WitnessGrantStore : IDisposable
     public static readonly StateFileFormat<PersistedWitnessGrant> GrantFileFormat = new("MBRWITN1", Encode, Decode);
 
     private readonly DurableDirectory _directory;
-    private readonly Dictionary<string, MirroredFile<PersistedWitnessGrant>> _grants = new(StringComparer.Ordinal);
+    private readonly ConcurrentDictionary<string, MirroredFile<PersistedWitnessGrant>> _grants = new(StringComparer.Ordinal);
 
     private WitnessGrantStore(DurableDirectory directory) => _directory = directory;
 
@@ -80,7 +81,7 @@ internal sealed class WitnessGrantStore : IDisposable
         return newest;
     }
 
-    /// <summary>Writes a grant durably to both copies.</summary>
+    /// <summary>Writes a grant durably to both copies. One write at a time may run beside the loading of other clusters.</summary>
     /// <exception cref="StateDirectoryException">The write failed (exit code 74). The grant must not be sent.</exception>
     public void Save(string cluster, PersistedWitnessGrant record) => GetGrantFiles(cluster).Write(record);
 

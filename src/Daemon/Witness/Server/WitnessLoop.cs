@@ -8,7 +8,7 @@ namespace Membership.Daemon.Witness.Server;
 
 /// <summary>
 /// The single loop that owns the state of all clusters of a witness. It handles session input, decides, persists grants and then sends the
-/// responses.
+/// responses. The writes run on another thread, so that renewals and promises do not wait for the disk.
 /// </summary>
 internal sealed class WitnessLoop(WitnessGrantStore store, MonotonicClock clock, ILogger logger)
 {
@@ -21,6 +21,8 @@ internal sealed class WitnessLoop(WitnessGrantStore store, MonotonicClock clock,
         new BoundedChannelOptions(InboxCapacity) { SingleReader = true });
     private readonly Dictionary<string, ServedCluster> _clusters = new(StringComparer.Ordinal);
     private readonly Instant _startedAt = clock.Now;
+    private readonly Queue<ServedCluster> _unsaved = new();   // the first one is being written
+    private Task<PersistedWitnessGrant>? _write;
     private ulong _lastSessionId;
 
     /// <summary>Allocates an id for a new session.</summary>
@@ -55,6 +57,7 @@ internal sealed class WitnessLoop(WitnessGrantStore store, MonotonicClock clock,
         cluster =>
         {
             cluster.Core.CloseSession(session.Id);
+            cluster.Outbox.CloseSession(session.Id);
             cluster.Sessions.Remove(session.Id);
             WitnessLog.SessionEnded(logger, session.Cluster, session.NodeName, session.EndReason ?? "the node closed it or is unreachable");
         },
@@ -73,7 +76,32 @@ internal sealed class WitnessLoop(WitnessGrantStore store, MonotonicClock clock,
             {
                 if (cluster.Core.NextDeadline <= now) Evaluate(cluster);
             }
+
+            if (_write is { IsCompleted: true }) CompleteWrite(await _write);
+            if (_write is null && _unsaved.TryPeek(out var next)) _write = WriteAsync(next);
         }
+
+        if (_write is not null) await _write;
+    }
+
+    private Task<PersistedWitnessGrant> WriteAsync(ServedCluster cluster)
+    {
+        var record = cluster.Outbox.UnsavedRecord!;   // not null while the cluster is queued
+        return Task.Factory.StartNew(Save, CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default);
+
+        PersistedWitnessGrant Save()
+        {
+            store.Save(cluster.Name, record);
+            return record;
+        }
+    }
+
+    private void CompleteWrite(PersistedWitnessGrant record)
+    {
+        _write = null;
+        var cluster = _unsaved.Dequeue();
+        cluster.Respond(cluster.Outbox.OnSaved(record));
+        if (cluster.Outbox.UnsavedRecord is not null) _unsaved.Enqueue(cluster);
     }
 
     private async Task WaitAsync(CancellationToken cancellationToken)
@@ -92,14 +120,10 @@ internal sealed class WitnessLoop(WitnessGrantStore store, MonotonicClock clock,
             due.CancelAfter(remaining > TimeSpan.Zero ? remaining + TimeSpan.FromMilliseconds(1) : TimeSpan.Zero);
         }
 
-        try
-        {
-            await _inbox.Reader.WaitToReadAsync(due.Token);
-        }
-        catch (OperationCanceledException)
-        {
-            // A deadline passed or the loop was cancelled. The caller checks which.
-        }
+        // The caller checks whether input arrived, the write ended, a deadline passed or the loop was cancelled.
+        Task input = _inbox.Reader.WaitToReadAsync(due.Token).AsTask();
+        await Task.WhenAny(input, _write ?? input);
+        await due.CancelAsync();
     }
 
     // Only for sessions that were admitted, so the cluster exists.
@@ -147,18 +171,14 @@ internal sealed class WitnessLoop(WitnessGrantStore store, MonotonicClock clock,
     {
         var before = cluster.Core.HighestGrantNumber;
         var responses = cluster.Core.Evaluate(clock.Now, out var record);
-        if (record is not null) store.Save(cluster.Name, record);
+        if (record is not null && cluster.Outbox.UnsavedRecord is null) _unsaved.Enqueue(cluster);
         if (record is not null && cluster.Core.HighestGrantNumber > before)
         {
             var reason = responses.FirstOrDefault(response => response.Verdict is VoteDecision.Granted)?.Reason ?? "";
             WitnessLog.Granted(logger, cluster.Name, record.Epoch, record.Ring.ToString(), reason);
         }
 
-        foreach (var response in responses)
-        {
-            if (cluster.Sessions.TryGetValue(response.Session, out var session)) session.Respond(response);
-        }
-
+        cluster.Respond(cluster.Outbox.Submit(responses, record));
         foreach (var session in cluster.Sessions.Values)
         {
             if (!cluster.Core.IsSessionCurrent(session.Id))
@@ -170,5 +190,15 @@ internal sealed class WitnessLoop(WitnessGrantStore store, MonotonicClock clock,
     private sealed record ServedCluster(string Name, WitnessClusterState Core)
     {
         public SortedDictionary<ulong, WitnessSession> Sessions { get; } = [];
+
+        public WitnessOutbox Outbox { get; } = new();
+
+        public void Respond(IReadOnlyList<WitnessSessionResponse> responses)
+        {
+            foreach (var response in responses)
+            {
+                if (Sessions.TryGetValue(response.Session, out var session)) session.Respond(response);
+            }
+        }
     }
 }

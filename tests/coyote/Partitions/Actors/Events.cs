@@ -61,6 +61,17 @@ internal sealed class ConnectionReset(int host) : Event
     public int Host => host;
 }
 
+/// <summary>The interface of a node's virtual IP loses or regains its carrier, which changes the node's rank.</summary>
+internal sealed class Carrier(bool isPresent) : Event
+{
+    public bool IsPresent => isPresent;
+}
+
+internal sealed class OperatorCommand(Operation operation) : Event
+{
+    public Operation Operation => operation;
+}
+
 internal enum OutageKind { Pause, Crash, PowerLoss }
 
 internal sealed class Outage(OutageKind kind, TimeSpan duration) : Event

@@ -3,10 +3,10 @@ using Membership.Partitions.Monitors;
 namespace Membership.Partitions.Actors;
 
 /// <summary>Drives an iteration: waits for the cluster to form, injects faults that may overlap, heals them and awaits recovery.</summary>
-internal sealed class FaultActor : ClusterActor
+internal class FaultActor : ClusterActor
 {
     private const int FaultsMax = 8;
-    private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(200);
+    protected static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(200);
     private static readonly TimeSpan RecoveryTimeMax = TimeSpan.FromSeconds(90);
 
     /// <summary>Exceeds the token timeout, so that a view which a fault has doomed does not count as the recovery.</summary>
@@ -16,13 +16,15 @@ internal sealed class FaultActor : ClusterActor
 
     private readonly SortedDictionary<int, NodeStatus> _statuses = [];
     private Phase _phase;
-    private int _faultsLeft;
+    private IEnumerator<TimeSpan>? _faults;
     private int? _changesUntilFault;
     private Instant _nextStepAt;
     private Instant _healedAt = VirtualTime.Start;
     private Instant _unhealthyAt;
 
     protected override Instant Deadline => _nextStepAt;
+
+    protected IReadOnlyDictionary<int, NodeStatus> Statuses => _statuses;
 
     protected override void Handle(Event e)
     {
@@ -34,20 +36,30 @@ internal sealed class FaultActor : ClusterActor
 
         if (Now < _nextStepAt || _phase == Phase.Ended) return;
         if (_phase != Phase.Faults) AwaitHealth();
-        else if (_faultsLeft-- > 0) InjectFault();
+        else if ((_faults ??= InjectFaults()).MoveNext()) _nextStepAt = Now + _faults.Current;
         else HealAll();
     }
 
-    private void InjectFault()
+    /// <summary>Injects the faults of one iteration, and yields the time to wait after each step.</summary>
+    protected virtual IEnumerator<TimeSpan> InjectFaults()
+    {
+        for (var left = 1 + RandomInteger(FaultsMax); left > 0; left--) yield return InjectFault();
+    }
+
+    private TimeSpan InjectFault()
     {
         if (Topology.HasWitness && RandomInteger(3) == 0) Choose<Action>(SplitNodesOnly, RejectNode)();
         else Choose<Action>(SplitInTwo, SplitInTwo, SplitOneWay, SplitInThree, Reconnect, DegradeNetwork, RaceClock, FailHost, FailHost)();
         foreach (var node in Cluster.Hosts.Take(Topology.NodeCount)) Send(node, new Burst());
+        if (RandomInteger(3) == 0) SetCarrier(RandomInteger(Topology.NodeCount), isPresent: RandomInteger(3) == 0);
 
         // Counting the nodes' protocol states lets the next fault strike in the middle of a membership change.
         _changesUntilFault = RandomInteger(3) == 0 ? 1 + RandomInteger(4 * Topology.NodeCount) : null;
-        _nextStepAt = Now + (_changesUntilFault is null ? ChooseDuration() : Topology.LongestFault);
+        return _changesUntilFault is null ? ChooseDuration() : Topology.LongestFault;
     }
+
+    protected void SetCarrier(int node, bool isPresent) =>
+        Inject($"{(isPresent ? "restore" : "take")} the carrier of {Topology.NameOf(node)}", Cluster.Hosts[node], new Carrier(isPresent));
 
     private void SplitInTwo() =>
         CutOff(ChooseHosts(Topology.SplitsEvenly ? Topology.HostCount / 2 : 1 + RandomInteger(Topology.HostCount / 2)));
@@ -82,7 +94,7 @@ internal sealed class FaultActor : ClusterActor
 
     private void Reconnect() => Split("reconnect all hosts", (_, _) => true);
 
-    private void Split(string description, Func<int, int, bool> reaches) => Inject(description, Cluster.Network, new Partition(reaches));
+    protected void Split(string description, Func<int, int, bool> reaches) => Inject(description, Cluster.Network, new Partition(reaches));
 
     private void DegradeNetwork()
     {
@@ -106,7 +118,7 @@ internal sealed class FaultActor : ClusterActor
         }
     }
 
-    private void Inject(string description, ActorId target, Event fault)
+    protected void Inject(string description, ActorId target, Event fault)
     {
         Cluster.History.AddFault(Now, description);
         Send(target, fault);
@@ -133,7 +145,7 @@ internal sealed class FaultActor : ClusterActor
         }
         else if (_phase == Phase.Forming)
         {
-            (_phase, _faultsLeft) = (Phase.Faults, 1 + RandomInteger(FaultsMax));
+            _phase = Phase.Faults;
             _nextStepAt = Now + TimeSpan.FromMilliseconds(RandomInteger(2000));
         }
         else if (Now - _unhealthyAt >= StableTime) End();

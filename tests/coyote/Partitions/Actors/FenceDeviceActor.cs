@@ -39,5 +39,5 @@ internal sealed class FenceDeviceActor : ClusterActor
         Send(Node, new Outlet(_isOn, request));
     }
 
-    private bool ChooseFailure() => !_isHealed && RandomInteger(6) == 0;
+    private bool ChooseFailure() => !_isHealed && !Topology.HasSingleFailure && RandomInteger(6) == 0;
 }

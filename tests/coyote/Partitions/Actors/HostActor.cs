@@ -15,6 +15,8 @@ internal abstract class HostActor : ClusterActor
 
     public bool IsHealed { get; private set; }
 
+    public bool HasCarrier { get; private set; } = true;
+
     protected sealed override Instant Deadline =>
         _isFenced ? Instant.Never : Now < _pausedUntil ? _pausedUntil : VirtualTime.Earlier(_startAt, NextTimer);
 
@@ -47,8 +49,11 @@ internal abstract class HostActor : ClusterActor
                 if (_isFenced) Kill(losesPower: true, TimeSpan.Zero);
                 Send(Cluster.FenceDevices[Host], outlet);
                 break;
+            case Carrier carrier:
+                HasCarrier = carrier.IsPresent;
+                break;
             case Heal:
-                (IsHealed, _pausedUntil) = (true, Now);
+                (IsHealed, HasCarrier, _pausedUntil) = (true, true, Now);
                 if (_startAt != Instant.Never) _startAt = Now;
                 break;
             case not Alarm when _startAt == Instant.Never:

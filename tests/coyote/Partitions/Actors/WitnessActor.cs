@@ -9,14 +9,16 @@ internal sealed class WitnessActor : HostActor
     private readonly OrderedDictionary<ulong, int> _hostsOfSessions = [];
     private WitnessClusterState? _witness;
     private PersistedWitnessGrant? _disk;
+    private WitnessOutbox _outbox = new();
+    private (PersistedWitnessGrant Record, Instant EndsAt)? _write;
     private bool _hasCrashed;
 
-    protected override Instant NextTimer => _witness?.NextDeadline ?? Instant.Never;
+    protected override Instant NextTimer => VirtualTime.Earlier(_witness?.NextDeadline ?? Instant.Never, _write?.EndsAt ?? Instant.Never);
 
     // The first run began long before the cluster, so it is past its startup wait.
     protected override void StartDaemon() => _witness = new WitnessClusterState(_hasCrashed ? Now : new Instant(0), _disk);
 
-    protected override void KillDaemon(bool losesPower) => (_witness, _hasCrashed) = (null, true);
+    protected override void KillDaemon(bool losesPower) => (_witness, _outbox, _write, _hasCrashed) = (null, new(), null, true);
 
     protected override void Step(IReadOnlyList<Event> received)
     {
@@ -35,7 +37,18 @@ internal sealed class WitnessActor : HostActor
 
         var responses = _witness.Evaluate(Now, out var record);
         if (record is not null && record.Epoch != _disk?.Epoch) Log($"votes for ring {record.Ring}");
-        _disk = record ?? _disk;
+        Respond(_outbox.Submit(responses, record));
+        if (_write is { } write && write.EndsAt <= Now)
+        {
+            (_disk, _write) = (write.Record, null);
+            Respond(_outbox.OnSaved(write.Record));
+        }
+
+        if (_outbox.UnsavedRecord is { } unsaved) _write ??= (unsaved, Now + TimeSpan.FromMilliseconds(Choose(1, 1, 1, 1500)));
+    }
+
+    private void Respond(IReadOnlyList<WitnessSessionResponse> responses)
+    {
         foreach (var response in responses)
             Transmit(new AnswerFromWitness(Host, _hostsOfSessions[response.Session], response.Session, WitnessCodec.ToProto(response)));
     }

@@ -27,6 +27,7 @@ internal sealed class NodeDriver : INodeEffects, INodeObserver, IDisposable
     private Instant _clientsDueAt;
     private Instant _resourceLeaseEnd;
     private bool _isKeeperKnown;
+    private bool _hasCarrier = true;
     private SplitBrainMonitor.Lease? _quorumLease;
 
     public NodeDriver(NodeActor host, uint incarnation, int seed)
@@ -60,7 +61,7 @@ internal sealed class NodeDriver : INodeEffects, INodeObserver, IDisposable
     public void Start()
     {
         Node.Start(Now, this);
-        if (_host.Topology.IsFencedPair) Node.OnPowerPlan(Now, NodeSettings.CreateFencingPlan(Topology.IdOf(1 - _host.Host)), this);
+        if (_host.Topology.HasFenceDevices) Node.OnPowerPlan(Now, NodeSettings.CreateFencingPlan(_host.Topology, _host.Host), this);
         _host.Keeper.Connect();
         _group.Join();
     }
@@ -76,6 +77,13 @@ internal sealed class NodeDriver : INodeEffects, INodeObserver, IDisposable
         Node.OnBatchEnd(Now, this);
         foreach (var result in received.OfType<FenceResult>().Where(result => result.Request.Incarnation == Incarnation))
             Node.OnPower(Now, result.Request.Order.Number, result.Status, "reported by the device", this);
+        foreach (var command in received.OfType<OperatorCommand>()) Node.Operate(Now, command.Operation, this);
+        if (_hasCarrier != _host.HasCarrier)
+        {
+            _hasCarrier = _host.HasCarrier;
+            Node.OnReadiness(Now, _hasCarrier ? [] : [new NotReadyResource("address", NotReadyCause.NoCarrier)], this);
+        }
+
         if (Node.NextDeadline <= Now) Node.OnTick(Now, this);
         while (NextWriteAt <= Now) _writes.Dequeue().Complete();
         if (received.Any(e => e is Burst)) _group.SendBurst();

@@ -20,11 +20,16 @@ internal static class NodeSettings
     public static IReadOnlyList<ResourceSpec> Resources { get; } =
         [new("address", "ip", "{}"), new("database", "systemd", "{}") { Exclusive = true }];
 
-    public static FencingPlan CreateFencingPlan(NodeId peer) =>
-        new([new FenceTarget(peer, TimeSpan.FromSeconds(2), false)], Delay: TimeSpan.FromSeconds(4), ForLocks: false);
+    /// <summary>Short turns fit more fencing into an iteration. An owner needs a longer one, as it first lets a daemon restart.</summary>
+    public static FencingPlan CreateFencingPlan(Topology topology, int self)
+    {
+        var offWithin = TimeSpan.FromSeconds(topology.HasSingleFailure ? 6 : 2);
+        var peers = Enumerable.Range(0, topology.NodeCount).Where(host => host != self).Select(Topology.IdOf);
+        return new([.. peers.Select(peer => new FenceTarget(peer, offWithin, false))], offWithin + (2 * Token), ForLocks: false);
+    }
 
     public static WitnessSessionHello CreateWitnessHello(NodeId self, IncarnationId incarnation) =>
-        new(self, incarnation.ShortId, "digest", WitnessAlgorithm.FiftyFiftySplit, 1, WitnessTieBreaker.Lowest,
+        new(self, incarnation.ShortId, "digest", WitnessAlgorithm.FiftyFiftySplit, 1, WitnessTieBreaker.None,
             Lease: 3 * Token, FailureDetectionTime: Token + Consensus)
         {
             ReportsVotingNumber = true,

@@ -38,6 +38,7 @@ internal sealed class WitnessSession(NodeActor host, NodeDriver daemon, WitnessS
         if (daemon.Node is not { View: { } view, Quorum: var quorum }) return;
         _lease.RecordObservation(new ViewObservation(view, _wasQuorate, quorum) { Era = Era, VotingConfigurationNumber = VotingNumber });
         _wasQuorate = quorum.IsQuorate;
+        _lease.Rank = daemon.Node.Resources.Rank;
         _lease.DropGrantIfExpired(host.Now + WitnessClient.TickInterval);
         if (_lease.IsWitnessUnresponsive(host.Now)) Disconnect();
         if (_connectAt <= host.Now)

@@ -49,6 +49,33 @@ public class WitnessClusterTests
         Assert.Equal(8UL, cluster.HighestGrantNumber);
     }
 
+    [Theory]
+    [InlineData(null, VoteDecision.Wait)]
+    [InlineData(8UL, VoteDecision.Wait)]
+    [InlineData(7UL, VoteDecision.Granted)]
+    public void Part_of_the_recorded_ring_waits_unless_all_nodes_rule_out_a_rollback(ulong? grantKnownToPeer, VoteDecision expected)
+    {
+        var record = new PersistedWitnessGrant(7, CreateRingId(4, 11, 21), CreateViewMembers(11, 21), TimeSpan.FromSeconds(HoldSeconds));
+        var cluster = new WitnessClusterState(InstantAtSeconds(0), record);
+        Join(cluster, 1, session: 1, 11);
+        Join(cluster, 1, session: 2, 21);
+        if (grantKnownToPeer is { } known) RequestVotes(cluster, 1, 1, 1, 8, grantEpoch: known, 11);
+        cluster.CloseSession(1);
+
+        Assert.Equal(expected, RequestVotes(cluster, 5, 2, 1, 8, 21).Verdict);
+        Assert.Equal(VoteDecision.Granted, RequestVotes(cluster, HoldSeconds, 2, 2, 8, 21).Verdict);
+    }
+
+    [Fact]
+    public void Second_daemon_of_a_node_is_rejected_until_the_first_stops_renewing_its_grant()
+    {
+        var cluster = CreateWithGrant(11);
+
+        Assert.NotNull(cluster.OpenSession(InstantAtSeconds(20 + (LeaseSeconds / 3)), 2, Hello(12)));
+        Assert.True(cluster.IsSessionCurrent(1));
+        Assert.Null(cluster.OpenSession(InstantAtSeconds(20 + (LeaseSeconds / 2)), 3, Hello(12)));
+    }
+
     /// <summary>A rolling upgrade restarts the witness and then each daemon, possibly within one lease.</summary>
     [Theory]
     [InlineData(true, VoteDecision.Granted)]

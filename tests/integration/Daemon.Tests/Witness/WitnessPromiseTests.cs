@@ -37,6 +37,48 @@ public sealed class WitnessPromiseTests
         Assert.Equal((VoteDecision.Refused, false), (loser.Verdict, loser.PromiseVotingNumber.HasValue));
     }
 
+    [Theory]
+    [InlineData(NodeRank.Idle, NodeRank.Owner, VoteDecision.Granted)]
+    [InlineData(NodeRank.Unable, NodeRank.Idle, VoteDecision.Granted)]
+    [InlineData(NodeRank.Owner, NodeRank.Owner, VoteDecision.Refused)]
+    [InlineData(NodeRank.None, NodeRank.Owner, VoteDecision.Refused)]
+    public void Higher_rank_wins_although_it_reports_later_and_then_falls(NodeRank first, NodeRank second, VoteDecision forSecond)
+    {
+        Send(20.5, CreatePairReport(Second) with { Rank = second });
+        Send(21, CreateLoneReport(First) with { Rank = first });
+
+        Assert.Equal(forSecond, Send(21.1, CreateLoneReport(Second) with { Rank = second }).Verdict);
+        Assert.Equal(forSecond, Send(22, CreateLoneReport(Second) with { Rank = NodeRank.Unable }).Verdict);
+    }
+
+    [Theory]
+    [InlineData(TieBreakerKind.None, NodeRank.Owner)]
+    [InlineData(TieBreakerKind.Lowest, NodeRank.None)]
+    public void Node_reports_its_rank_only_without_a_configured_tie_breaker(TieBreakerKind tieBreaker, NodeRank reported)
+    {
+        var lease = CreateClientLease();
+        lease.UpdateSettings(CreateHello(First) with { TieBreaker = new(tieBreaker, []) }, new Dictionary<ushort, ulong>());
+        lease.Rank = NodeRank.Owner;
+        lease.BeginSession(InstantAtSeconds(20));
+
+        Assert.Equal((uint)reported, lease.TakeDueReport(InstantAtSeconds(20))?.Rank);
+    }
+
+    [Fact]
+    public void Promise_leaves_at_once_and_the_grant_only_when_the_newest_record_is_on_disk()
+    {
+        Assert.NotNull(_record);
+        var (outbox, newer) = (new WitnessOutbox(), _record with { Epoch = 2 });
+        var grant = Send(21, CreateLoneReport(First) with { WantsPromise = true }) with { VotingNumber = 5 };
+        outbox.Submit([], _record);
+
+        var early = Assert.Single(outbox.Submit([grant], newer));
+
+        Assert.Equal((VoteDecision.Wait, 0UL, true), (early.Verdict, early.VotingNumber, early.PromiseVotingNumber.HasValue));
+        Assert.Empty(outbox.OnSaved(_record));
+        Assert.Equal([grant], outbox.OnSaved(newer));
+    }
+
     [Fact]
     public void Loser_that_still_reports_the_old_ring_gets_no_promise_after_the_winner_has_lost_its_session()
     {
