@@ -81,7 +81,7 @@ internal sealed class NodeDriver : INodeEffects, INodeObserver, IKeeperLink, IDi
         if (_hasCarrier != _host.HasCarrier)
         {
             _hasCarrier = _host.HasCarrier;
-            Node.OnReadiness(Now, _hasCarrier ? [] : [new NotReadyResource("address", NotReadyCause.NoCarrier)], this);
+            Node.OnKeeperEvent(Now, new KeeperEvent.Readiness(_hasCarrier ? [] : [new("address", NotReadyCause.NoCarrier)]), this);
         }
 
         if (Node.NextDeadline <= Now) Node.OnTick(Now, this);
