@@ -1,4 +1,5 @@
 using Membership.Failover.Fencing;
+using Membership.KeeperContract;
 using Membership.Links;
 using Membership.Totem;
 
@@ -15,7 +16,7 @@ public sealed class RankTests
         var cluster = FailoverTestCluster.CreateFormed(4, "ip type=ip prefer=2; web with=ip");
 
         cluster.SetStandby(3);
-        cluster[4].Failover.OnReadiness([new NotReadyResource("web", NotReadyCause.UnitMissing)]);
+        cluster[4].ReportNotReady([new NotReadyResource("web", NotReadyCause.UnitMissing)]);
         cluster.RunForSeconds(1);
 
         Assert.Equal(
@@ -27,7 +28,7 @@ public sealed class RankTests
     {
         var cluster = FailoverTestCluster.CreateFormed(2, "ip type=ip prefer=2; db prefer=1");
 
-        cluster[1].Failover.OnReadiness([NoCarrier]);
+        cluster[1].ReportNotReady([NoCarrier]);
         cluster.RunForSeconds(1);
 
         Assert.Equal(NodeRank.Owner, cluster[1].Failover.State.Rank);
@@ -50,7 +51,7 @@ public sealed class RankTests
 
         cluster.FormViews([1], [2]);
         cluster.RunForSeconds(2);
-        foreach (var node in unplugged) cluster[node].Failover.OnReadiness([NoCarrier]);
+        foreach (var node in unplugged) cluster[node].ReportNotReady([NoCarrier]);
         cluster.RunForSeconds(70);
 
         Assert.Equal($"{winner} switches {3 - winner} off", cluster.FenceDevices.PowerCommands[0]);
