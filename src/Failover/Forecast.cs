@@ -1,3 +1,4 @@
+using Membership.Failover.Fencing;
 using Membership.Failover.Lifecycle;
 using Membership.Failover.Table;
 using Membership.Links;
@@ -111,6 +112,7 @@ public sealed class Forecast
             from node in new[] { one, other }
             let peer = node == one ? other : one
             where _table.Fencing.GetExecutors(peer).Any(executor => executor.Member == node && executor.Capability.DevicesRespond)
+            where FencingPolicy.HasAttemptsLeft(_table.Fencing.Records.Find(peer))
             orderby _table.Fencing.GetTurnOfPair(node, peer, RankRule.GetRanks(node, peer), GetRank(node, withoutCarrier[node]))
             select (NodeId?)node;
         return contenders.FirstOrDefault();

@@ -77,7 +77,10 @@ public sealed class TieTests(ITestOutputHelper output)
         var votes = lab.Names.Count;
         foreach (var node in nodes) await lab.WaitUntilAsync(node, $"mbr quorum status | grep '{votes} of {votes} votes'");
         lab.Run(owner, "mbr resource clear web-ip");
-        await lab.WaitUntilAsync(owner, "mbr check problems");
+
+        // The third fencing of a node within an hour leaves a warning.
+        var warnings = lab.ReadFencings().CountBy(static fencing => fencing.Host).Count(static host => host.Value >= 3);
+        await lab.WaitUntilAsync(owner, $"mbr check problems --warn {warnings + 1}");
         lab.Run(owner, $"mbr resource move web-ip {owner}");
         await lab.WaitUntilRunningAsync("web", owner);
         lab.Run(owner, "mbr resource move web-ip");
