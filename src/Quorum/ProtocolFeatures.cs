@@ -38,6 +38,9 @@ public static class ProtocolFeatures
     /// <summary>A resource can have its own grace, for which its successor waits.</summary>
     public const uint ResourceGrace = ProtocolVersions.V6;
 
+    /// <summary>The nodes' ranks decide ties before their ids do.</summary>
+    public const uint Ranks = ProtocolVersions.V6;
+
     /// <summary>A copy that kept running is promoted before one that failed, and a failed follower may move its group again.</summary>
     public const uint RetriesOnAllNodes = ProtocolVersions.V6;
 
