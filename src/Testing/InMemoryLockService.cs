@@ -54,7 +54,7 @@ internal sealed class InMemoryLockService(TestNode node, TestApplication? applic
     private async Task ReadRequestsAsync(
         TestLockSession session, IAsyncStreamReader<HoldRequest> requests, CancellationToken cancellationToken)
     {
-        while (await requests.MoveNext(cancellationToken).ConfigureAwait(false))
+        while (await requests.MoveNext(cancellationToken).ConfigureAwait(false) && requests.Current.Close is null)
         {
             lock (node.World.Gate)
             {

@@ -168,5 +168,11 @@ internal sealed class LockRequestWriter
         return _stream.WriteAsync(request, CancellationToken.None);
     }
 
-    private ValueTask CompleteAsync() => _fastPath is { } socket ? socket.CompleteAsync() : new ValueTask(_stream.CompleteAsync());
+    private ValueTask CompleteAsync() => _fastPath is { } socket ? socket.CompleteAsync() : CloseStreamAsync();
+
+    private async ValueTask CloseStreamAsync()
+    {
+        await WriteToStreamAsync(new HoldRequest { Close = new LockClose() }, othersFollow: false).ConfigureAwait(false);
+        await _stream.CompleteAsync().ConfigureAwait(false);
+    }
 }

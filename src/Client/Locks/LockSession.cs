@@ -46,6 +46,7 @@ internal sealed partial class LockSession : IAsyncDisposable
     {
         (_daemons, _options, _time, _chosenLease) = (daemons, options, options.TimeProvider, new ChosenLeaseTerms(options));
         _hello = new LockHello { Client = options.CreateIdentity(), GuardPid = (uint)guardProcessId, StartTicks = OwnProcess.StartTicks };
+        _hello.ExplicitClose = true;
         if (options.LockLease is { } lease) _hello.LeaseMs = (uint)Math.Min(Math.Ceiling(lease.TotalMilliseconds), uint.MaxValue);
         _leaseExpiry = new CancellationTokenSource(Timeout.InfiniteTimeSpan, TimerThread.ForBlockingCallbacks(_time));
         _internalErrors = new InternalErrorRetryBudget(options);

@@ -28,6 +28,9 @@ internal sealed class LockApi : Proto.LockService.LockServiceBase
     private static readonly TimeSpan ProcessExitTimeout = TimeSpan.FromMilliseconds(500);
     private static readonly TimeSpan ProcessPollInterval = TimeSpan.FromMilliseconds(2);
 
+    /// <summary>How long a half-close waits for the reset that would show it to be part of a cancellation.</summary>
+    private static readonly TimeSpan ResetTimeout = TimeSpan.FromMilliseconds(200);
+
     private readonly StreamLimiter _clientLimiter = new(ClientsMax, "locks are held by");
     private readonly RingHost _host;
     private readonly LockEventRouter _router;
@@ -208,11 +211,18 @@ internal sealed class LockApi : Proto.LockService.LockServiceBase
         for (; await next; next = requests.MoveNext(cancellationToken))
         {
             var request = requests.Current;
+            if (request.Close is not null) return;
             if (request.Resume is { } resume) await ResumeSessionAsync(session.Number, client, resume);
             else if (request.Hello is { } hello) await GreetAsync(session, client, observed, hello);
             else if (LockRequests.Validate(request) is { } error)
                 client.RejectRequest(LockRequests.RequestNumberOf(request), Proto.LockRefusal.Invalid, error);
             else await inbox.AddAsync(request, cancellationToken);
+        }
+
+        if (fastPath is null)
+        {
+            if (client.ClosesExplicitly) throw new RpcException(Status.DefaultCancelled);
+            await Task.Delay(ResetTimeout, _time, cancellationToken);
         }
 
         // Not a clean close: the client may still be using its locks.
@@ -222,6 +232,7 @@ internal sealed class LockApi : Proto.LockService.LockServiceBase
     private Task GreetAsync(SessionId session, StreamingLockClient client, ClientDescription observed, Proto.LockHello hello)
     {
         if (ClientIdentities.Validate(hello.Client) is { } error) throw ApiErrors.InvalidArgument("CLIENT_INVALID", error);
+        client.ClosesExplicitly = hello.ExplicitClose;
         client.IsSocketPeer = ProcessStart.Matches(observed.ProcessId, hello.Client?.Pid ?? 0, hello.StartTicks);
         var processes = client.IsSocketPeer is true ? ClientProcesses.Capture(session.Node, (int)observed.ProcessId, hello.GuardPid) : null;
         var profile = new ClientProfile(ClientIdentities.FromProto(hello.Client, observed), processes?.ToBytes() ?? []);

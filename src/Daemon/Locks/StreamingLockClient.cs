@@ -17,13 +17,13 @@ internal sealed class StreamingLockClient : LockClientSession
     private static readonly MessageParser Parser = KnownFields.ParserOf(new HoldRequest());
 
     /// <summary>
-    /// Parses requests from a fast-path socket. All requests except Resume and Hello are cheap to handle, because they are only queued for
-    /// the ring thread.
+    /// Parses requests from a fast-path socket. All requests except Resume, Hello and Close are cheap to handle, because they are only
+    /// queued for the ring thread.
     /// </summary>
     public static readonly FastPathRequestFormat<HoldRequest> RequestFormat =
         new(
             static (in ReadOnlySequence<byte> bytes) => (HoldRequest)Parser.ParseFrom(bytes),
-            static request => request is { Resume: null, Hello: null });
+            static request => request is { Resume: null, Hello: null, Close: null });
 
     /// <summary>
     /// The maximum number of queued responses. A client that falls this far behind is disconnected, and loses its locks when its lease
@@ -54,6 +54,9 @@ internal sealed class StreamingLockClient : LockClientSession
 
     /// <summary>True if the client has taken over an earlier session.</summary>
     public bool HasResumed { get; set; }
+
+    /// <summary>True if the client has declared that the end of its request stream releases nothing.</summary>
+    public bool ClosesExplicitly { get; set; }
 
     public override void AddNames(LockTime time, SessionId? chosenLease) => Names?.AddTo(time, chosenLease);
 

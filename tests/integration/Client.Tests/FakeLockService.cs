@@ -37,7 +37,7 @@ internal sealed class FakeLockService : LockService.LockServiceBase
         try
         {
             var isFirst = true;
-            while (await requests.MoveNext(cancellationToken))
+            while (await requests.MoveNext(cancellationToken) && requests.Current.Close is null)
             {
                 if (requests.Current.Hello is not null) continue;   // a daemon does not answer it
                 if (isFirst) Calls.Writer.TryWrite(call);

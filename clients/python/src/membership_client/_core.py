@@ -75,6 +75,7 @@ class Core:
         self.engine = engine
         self.transport = Transport(engine, settings.endpoints, settings.connect_timeout, settings.call_timeout)
         self._hello = _wire.LockHello(client=_process.describe_self(settings.label), start_ticks=_process.read_start_ticks())
+        self._hello.explicit_close = True
         if settings.lease is not None:
             self._hello.lease_ms = min(math.ceil(settings.lease * 1000), _LEASE_MILLISECONDS_MAX)
         self._session: LockSession | None = None

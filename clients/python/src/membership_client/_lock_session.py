@@ -119,6 +119,7 @@ class LockSession:
         # A graceful end frees all locks at once, which is safe only if no thread can still be working under one.
         if self._current and not self._held and not self.failure:
             self.failure = closed
+            self._current.send(_wire.HoldRequest(close=_wire.LockClose()))
             self._current.finish()
             await self._changes.wait_for(lambda: self._current is None, timeout)
         self._end(closed)
