@@ -76,6 +76,21 @@ public static class ClientTelemetry
         activity?.AddException(failure).SetStatus(ActivityStatusCode.Error, failure.Message);
     }
 
+    /// <summary>Starts a session that many operations share, so that it does not become part of the first one's trace.</summary>
+    internal static T StartOutsideTrace<T>(Func<T> start)
+    {
+        var caller = Activity.Current;
+        Activity.Current = null;
+        try
+        {
+            return start();
+        }
+        finally
+        {
+            Activity.Current = caller;
+        }
+    }
+
     /// <summary>Runs an operation in a tracing span and records its duration and outcome.</summary>
     internal static async Task<T> TraceOperationAsync<T>(string operation, Func<Task<T>> run, string? group = null)
     {

@@ -1,6 +1,5 @@
 using System.Diagnostics.CodeAnalysis;
 using System.Net.Security;
-using System.Net.Sockets;
 using Grpc.Net.Client;
 using Membership.Grpc;
 using Membership.Grpc.Tls;
@@ -12,28 +11,33 @@ namespace Membership.Client;
 internal abstract record Endpoint
 {
     /// <summary>The gRPC receive limit: a payload of up to 16 MiB plus its envelope.</summary>
-    private const int MaxReceiveBytes = 17 << 20;
+    public const int MaxReceiveBytes = 17 << 20;
 
     private Endpoint()
     {
     }
 
-    /// <exception cref="ArgumentException">The text is not a valid endpoint.</exception>
-    public static Endpoint Parse(string text) =>
-        TryParse(text, out var endpoint, out string? error) ? endpoint : throw new ArgumentException(error, nameof(text));
+    /// <summary>Parses one endpoint, whose path may contain commas, or a comma-separated list.</summary>
+    /// <exception cref="ArgumentException">The text is neither.</exception>
+    public static IReadOnlyList<Endpoint> Parse(string text) =>
+        TryParse(text, out var endpoints, out string? error) ? endpoints : throw new ArgumentException(error, nameof(text));
 
-    public static bool TryParse(string? text, [NotNullWhen(true)] out Endpoint? endpoint, [NotNullWhen(false)] out string? error)
+    public static bool TryParse(string? text, out IReadOnlyList<Endpoint> endpoints, [NotNullWhen(false)] out string? error)
     {
-        endpoint = null;
-        error = null;
         text ??= "";
-        if (EndpointList.TryParse(text) is { } several) endpoint = several;
-        else if (text.StartsWith('/') || text.StartsWith("./", StringComparison.Ordinal)) endpoint = new UnixSocket(text);
-        else if (text.StartsWith("unix:///", StringComparison.Ordinal)) endpoint = new UnixSocket(text["unix://".Length..]);
-        else if (TryParseUri(text, out var address) && address.Scheme == Uri.UriSchemeHttp) endpoint = new Tcp(address);
-        else if (address?.Scheme == Uri.UriSchemeHttps) endpoint = new Tls(address);
-        else error = $"'{text}' is not a valid endpoint. Use unix:///path/to/api.sock or https://host:port.";
-        return endpoint is not null;
+        var parts = text.Split(',', StringSplitOptions.TrimEntries);
+        endpoints = [.. parts.Select(ParseOne).OfType<Endpoint>()];
+        if (parts.Length == 1 || endpoints.Count < parts.Length) endpoints = ParseOne(text) is { } only ? [only] : [];
+        error = endpoints.Count > 0 ? null : $"'{text}' is not a valid endpoint. Use unix:///path/to/api.sock or https://host:port.";
+        return error is null;
+    }
+
+    private static Endpoint? ParseOne(string text)
+    {
+        if (text.StartsWith('/') || text.StartsWith("./", StringComparison.Ordinal)) return new UnixSocket(text);
+        if (text.StartsWith("unix:///", StringComparison.Ordinal)) return new UnixSocket(text["unix://".Length..]);
+        if (!TryParseUri(text, out var address)) return null;
+        return address.Scheme == Uri.UriSchemeHttp ? new Tcp(address) : address.Scheme == Uri.UriSchemeHttps ? new Tls(address) : null;
     }
 
     /// <summary>Parses a URI, rejecting IPv4 hosts that .NET would reinterpret, such as 010.0.0.1 (read as 8.0.0.1).</summary>
@@ -50,7 +54,7 @@ internal abstract record Endpoint
     /// <summary>Whether the endpoint requires TLS certificates.</summary>
     public virtual bool RequiresTls => false;
 
-    private protected abstract Task<Stream> ConnectAsync(MembershipClientOptions options, CancellationToken cancellationToken);
+    public abstract Task<Stream> ConnectAsync(MembershipClientOptions options, CancellationToken cancellationToken);
 
     /// <summary>A local Unix socket. The server's user is verified before anything is sent.</summary>
     public sealed record UnixSocket(string Path) : Endpoint
@@ -58,7 +62,7 @@ internal abstract record Endpoint
         public override GrpcChannel OpenChannel(MembershipClientOptions options) =>
             UnixChannel.Open(Path, options.TrustedServerUsers, MaxReceiveBytes);
 
-        private protected override async Task<Stream> ConnectAsync(MembershipClientOptions options, CancellationToken cancellationToken) =>
+        public override async Task<Stream> ConnectAsync(MembershipClientOptions options, CancellationToken cancellationToken) =>
             await UnixChannel.ConnectAsync(Path, options.TrustedServerUsers, cancellationToken).ConfigureAwait(false);
     }
 
@@ -70,7 +74,7 @@ internal abstract record Endpoint
 
         public override bool RequiresTls => true;
 
-        private protected override async Task<Stream> ConnectAsync(MembershipClientOptions options, CancellationToken cancellationToken) =>
+        public override async Task<Stream> ConnectAsync(MembershipClientOptions options, CancellationToken cancellationToken) =>
             await TlsChannel.ConnectAsync(Address, CreateTlsOptions(options), cancellationToken).ConfigureAwait(false);
 
         private SslClientAuthenticationOptions CreateTlsOptions(MembershipClientOptions options) => options switch
@@ -87,64 +91,7 @@ internal abstract record Endpoint
         public override GrpcChannel OpenChannel(MembershipClientOptions options) =>
             ClientChannel.Open(Address.ToString(), token => ConnectAsync(options, token), MaxReceiveBytes);
 
-        private protected override async Task<Stream> ConnectAsync(MembershipClientOptions options, CancellationToken cancellationToken)
-        {
-            var socket = new Socket(SocketType.Stream, ProtocolType.Tcp) { NoDelay = true };
-            try
-            {
-                await socket.ConnectAsync(Address.DnsSafeHost, Address.Port, cancellationToken).ConfigureAwait(false);
-                HalfOpenConnections.Cut(socket);
-                return new NetworkStream(socket, ownsSocket: true);
-            }
-            catch
-            {
-                socket.Dispose();
-                throw;
-            }
-        }
-    }
-
-    /// <summary>Several daemons of one cluster. Connects to the first that responds, starting with the one that responded last.</summary>
-    public sealed record EndpointList(IReadOnlyList<Endpoint> All) : Endpoint
-    {
-        /// <summary>The placeholder host sent in requests. It is never resolved.</summary>
-        private const string PlaceholderHost = "localhost";
-
-        private int _currentIndex;
-
-        /// <summary>
-        /// Parses a comma-separated list. Returns null if the text is invalid or a single endpoint, whose path may contain commas.
-        /// </summary>
-        public static EndpointList? TryParse(string text)
-        {
-            if (!text.Contains(',')) return null;
-            var all = text.Split(',', StringSplitOptions.TrimEntries)
-                .Select(static part => Endpoint.TryParse(part, out var endpoint, out _) ? endpoint : null)
-                .ToList();
-            return all.TrueForAll(static endpoint => endpoint is not null) ? new EndpointList([.. all.OfType<Endpoint>()]) : null;
-        }
-
-        public override bool RequiresTls => All.Any(static endpoint => endpoint.RequiresTls);
-
-        /// <summary>An older daemon refuses a request whose scheme differs from that of its connection.</summary>
-        private string Scheme => All.All(static endpoint => endpoint.RequiresTls) ? Uri.UriSchemeHttps : Uri.UriSchemeHttp;
-
-        public override GrpcChannel OpenChannel(MembershipClientOptions options) =>
-            ClientChannel.Open($"{Scheme}://{PlaceholderHost}", token => ConnectAsync(options, token), MaxReceiveBytes);
-
-        private protected override async Task<Stream> ConnectAsync(MembershipClientOptions options, CancellationToken cancellationToken)
-        {
-            for (var failed = 0; ; failed++)
-            {
-                try
-                {
-                    return await All[_currentIndex].ConnectAsync(options, cancellationToken).ConfigureAwait(false);
-                }
-                catch (Exception) when (failed < All.Count - 1 && !cancellationToken.IsCancellationRequested)
-                {
-                    _currentIndex = (_currentIndex + 1) % All.Count;   // Only the last endpoint's error is thrown.
-                }
-            }
-        }
+        public override async Task<Stream> ConnectAsync(MembershipClientOptions options, CancellationToken cancellationToken) =>
+            await TcpConnector.ConnectAsync(Address, cancellationToken).ConfigureAwait(false);
     }
 }

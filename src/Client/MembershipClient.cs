@@ -1,7 +1,6 @@
 using System.Runtime.CompilerServices;
 using Grpc.Core;
 using Grpc.Core.Interceptors;
-using Grpc.Net.Client;
 using Membership.Grpc;
 using Membership.V1;
 
@@ -25,7 +24,7 @@ namespace Membership.Client;
 public sealed class MembershipClient : IMembershipClient, IAsyncDisposable
 {
     private readonly MembershipClientOptions _options;
-    private readonly GrpcChannel? _channel;
+    private readonly DaemonSelector _daemons;
     private readonly CallInvoker _calls;
     private readonly MembershipService.MembershipServiceClient _service;
     private readonly QuorumService.QuorumServiceClient _quorum;
@@ -33,33 +32,29 @@ public sealed class MembershipClient : IMembershipClient, IAsyncDisposable
     private readonly GroupStream _groups;
     private readonly Func<Random> _random;
 
-    private MembershipClient(MembershipClientOptions options, Func<Random> random, Endpoint endpoint, GrpcChannel channel)
-        : this(
-            options, random, channel.CreateCallInvoker(),
-            endpoint is Endpoint.EndpointList several ? new LockDaemonSelector(several.All, options) : null,
-            FastPathAddress.FromEndpoint(endpoint, options)) => _channel = channel;
-
-    private MembershipClient(
-        MembershipClientOptions options,
-        Func<Random> random,
-        CallInvoker calls,
-        LockDaemonSelector? lockDaemons = null,
-        FastPathAddress? fastPath = null)
+    private MembershipClient(MembershipClientOptions options, Func<Random> random, CallInvoker calls)
+        : this(options, random, new DaemonSelector(calls))
     {
+    }
+
+    private MembershipClient(MembershipClientOptions options, Func<Random> random, DaemonSelector daemons)
+    {
+        var calls = daemons.Calls;
+        _daemons = daemons;
         _options = options;
         _random = random;
         _calls = calls;
         _service = new MembershipService.MembershipServiceClient(calls);
         _quorum = new QuorumService.QuorumServiceClient(calls);
         _groupService = new GroupService.GroupServiceClient(calls);
-        _groups = new GroupStream(calls, fastPath, options, random);
+        _groups = new GroupStream(calls, daemons.FastPathAddress, options, random);
         Resources = new ResourceClient(new ResourceService.ResourceServiceClient(calls), this);
         Fencing = new FencingClient(new FencingService.FencingServiceClient(calls), this);
         History = new HistoryClient(new HistoryService.HistoryServiceClient(calls), this);
         WhatIf = new WhatIfClient(new WhatIfService.WhatIfServiceClient(calls), this);
         Problems = new ProblemClient(new ProblemService.ProblemServiceClient(calls), this);
         var locks = new LockService.LockServiceClient(calls);
-        Locks = new LockClient(locks, lockDaemons ?? new LockDaemonSelector(locks, fastPath), this, options, random);
+        Locks = new LockClient(locks, daemons.Locks, this, options, random);
         Services = new ServiceClient(locks, this, options.TimeProvider);
         Faults = new FaultInjection(new FaultService.FaultServiceClient(calls), this);
         RawAdminService = new AdminService.AdminServiceClient(calls);
@@ -184,7 +179,7 @@ public sealed class MembershipClient : IMembershipClient, IAsyncDisposable
         var requestedAt = _options.TimeProvider.GetTimestamp();
         var quorum = await GetQuorumAsync(cancellationToken).ConfigureAwait(false);
         return ExclusiveTime.FromQuorum(
-            quorum, _options.TimeProvider, requestedAt, isLocal: Endpoint.Parse(_options.Endpoint) is Endpoint.UnixSocket);
+            quorum, _options.TimeProvider, requestedAt, isLocal: Endpoint.Parse(_options.Endpoint) is [Endpoint.UnixSocket]);
     }
 
     /// <summary>Streams the current quorum state and every later one, without gaps or duplicates. Reconnects automatically.</summary>
@@ -337,7 +332,7 @@ public sealed class MembershipClient : IMembershipClient, IAsyncDisposable
     {
         await Locks.DisposeAsync().ConfigureAwait(false);
         await _groups.DisposeAsync().ConfigureAwait(false);
-        _channel?.Dispose();
+        _daemons.Dispose();
     }
 
     ILockClient IMembershipClient.Locks => Locks;
@@ -379,8 +374,8 @@ public sealed class MembershipClient : IMembershipClient, IAsyncDisposable
         ArgumentNullException.ThrowIfNull(options);
         if (options.Check() is [_, ..] errors) throw new ArgumentException(string.Join(' ', errors), nameof(options));
         // Copy the options so that later changes by the caller have no effect.
-        var (own, endpoint) = (options.WithClampedDurations(), Endpoint.Parse(options.Endpoint));
-        return new MembershipClient(own, random, endpoint, endpoint.OpenChannel(own));
+        var own = options.WithClampedDurations();
+        return new MembershipClient(own, random, new DaemonSelector(own));
     }
 
     /// <summary>Creates a client on a custom transport. Used by in-memory clusters.</summary>
@@ -430,7 +425,7 @@ public sealed class MembershipClient : IMembershipClient, IAsyncDisposable
         while (true) yield return await reader.ReadAsync(cancellationToken).ConfigureAwait(false);
     }
 
-    /// <summary>Streams states. When the connection is lost, yields the last state once more, marked as stale.</summary>
+    /// <summary>Streams states. When the daemon is lost or silent, yields the last state once more, marked as stale.</summary>
     internal async IAsyncEnumerable<TState> WatchStateAsync<TResponse, TState>(
         string operation,
         Func<CancellationToken, AsyncServerStreamingCall<TResponse>> open,
@@ -443,7 +438,8 @@ public sealed class MembershipClient : IMembershipClient, IAsyncDisposable
         TState? current = null;
         while (true)
         {
-            if (await reader.TryReadAsync(cancellationToken).ConfigureAwait(false) is { } response)
+            var silence = current is null ? null : _daemons.WaitForSilenceAsync();
+            if (await reader.TryReadAsync(silence, cancellationToken).ConfigureAwait(false) is { } response)
             {
                 if (convert(response) is { } state) yield return current = state;
             }

@@ -30,7 +30,7 @@ public sealed record MembershipClientOptions
     /// <remarks>
     /// Use <c>unix:///path</c>, <c>/path</c> or <c>./path</c> for a Unix socket, <c>https://host:port</c> with <see cref="Tls"/> for a
     /// remote daemon, or <c>http://host:port</c> (no TLS) for a development daemon. With a comma-separated list, the client uses the
-    /// first daemon that responds, and its locks migrate to another daemon if that one is lost or stops.
+    /// first daemon that has quorum, and leaves it for another when it stops, falls silent or loses quorum.
     /// </remarks>
     public string Endpoint { get; set; } = Environment.GetEnvironmentVariable(EndpointVariable) is { Length: > 0 } named
         ? named
@@ -152,8 +152,8 @@ public sealed record MembershipClientOptions
     public IReadOnlyList<string> Check()
     {
         var errors = new List<string>();
-        if (!Client.Endpoint.TryParse(Endpoint, out var endpoint, out string? error)) errors.Add($"{nameof(Endpoint)}: {error}");
-        if (endpoint is { RequiresTls: true } && Tls is null && CertificateProvider is null)
+        if (!Client.Endpoint.TryParse(Endpoint, out var endpoints, out string? error)) errors.Add($"{nameof(Endpoint)}: {error}");
+        if (endpoints.Any(static endpoint => endpoint.RequiresTls) && Tls is null && CertificateProvider is null)
             errors.Add($"{nameof(Tls)} is not set; {Endpoint} needs certificates. Set it, or all of {TlsFiles.AuthoritiesVariable}, "
                 + $"{TlsFiles.CertificateVariable} and {TlsFiles.KeyVariable}.");
         CheckPositive(errors, nameof(CallTimeout), CallTimeout);

@@ -21,19 +21,30 @@ internal sealed class ReconnectingStreamReader<TResponse>(
     {
         while (true)
         {
-            if (await TryReadAsync(cancellationToken).ConfigureAwait(false) is { } response) return response;
+            if (await TryReadAsync(null, cancellationToken).ConfigureAwait(false) is { } response) return response;
         }
     }
 
     /// <summary>Returns the next response, or null after the backoff for a failed connection. The next call then reconnects.</summary>
-    public async ValueTask<TResponse?> TryReadAsync(CancellationToken cancellationToken)
+    /// <param name="silence">If this task completes first, the stream is closed and the result is null too.</param>
+    /// <param name="cancellationToken">Ends the stream.</param>
+    public async ValueTask<TResponse?> TryReadAsync(Task? silence, CancellationToken cancellationToken)
     {
         cancellationToken.ThrowIfCancellationRequested();
         MembershipException failure;
         try
         {
             _call ??= open(cancellationToken);
-            if (await _call.ResponseStream.MoveNext(CancellationToken.None).ConfigureAwait(false))
+            var next = _call.ResponseStream.MoveNext(CancellationToken.None);
+            if (silence is not null && await Task.WhenAny(next, silence).ConfigureAwait(false) != next)
+            {
+                _ = next.IgnoreFailureIfAbandoned();
+                _call.Dispose();
+                _call = null;
+                return default;
+            }
+
+            if (await next.ConfigureAwait(false))
             {
                 MarkConnected();
                 return _call.ResponseStream.Current;

@@ -56,14 +56,15 @@ internal sealed class ChosenLeaseTerms(MembershipClientOptions options)
     }
 
     /// <summary>Frees the locks of a session that has lost them before the lease's end, once its loss callbacks have finished.</summary>
-    public async Task GiveUpAsync(Task lossCallbacks, LockDaemonSelector daemons)
+    public async Task GiveUpAsync(Task lossCallbacks, LockDaemons daemons)
     {
         await lossCallbacks.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         await Task.Delay(GiveUpDelay, options.TimeProvider).ConfigureAwait(false);
         try
         {
             using var limit = new CancellationTokenSource(options.CallTimeout, options.TimeProvider);
-            await daemons.CurrentService.EndLeaseAsync(new EndLeaseRequest { Lease = Name }, cancellationToken: limit.Token)
+            await daemons.GetService(daemons.CurrentIndex)
+                .EndLeaseAsync(new EndLeaseRequest { Lease = Name }, cancellationToken: limit.Token)
                 .ConfigureAwait(false);
         }
         catch (Exception unreachable) when (unreachable is RpcException or ObjectDisposedException)

@@ -31,7 +31,7 @@ public sealed class LockClient : ILockClient, IAsyncDisposable
     public const int NameBytesMax = 255;
 
     private readonly LockService.LockServiceClient _service;
-    private readonly LockDaemonSelector _daemons;
+    private readonly LockDaemons _daemons;
     private readonly MembershipClient _client;
     private readonly MembershipClientOptions _options;
     private readonly Func<Random> _random;
@@ -43,7 +43,7 @@ public sealed class LockClient : ILockClient, IAsyncDisposable
 
     internal LockClient(
         LockService.LockServiceClient service,
-        LockDaemonSelector daemons,
+        LockDaemons daemons,
         MembershipClient client,
         MembershipClientOptions options,
         Func<Random> random) =>
@@ -317,7 +317,6 @@ public sealed class LockClient : ILockClient, IAsyncDisposable
         LockSession? last;
         lock (_gate) (last, _session, _isClosed) = (_session, null, true);
         if (last is not null) await last.DisposeAsync().ConfigureAwait(false);
-        _daemons.Dispose();
     }
 
     async Task<IHeldLock> ILockClient.AcquireAsync(string name, CancellationToken cancellationToken) =>
@@ -502,6 +501,7 @@ public sealed class LockClient : ILockClient, IAsyncDisposable
             if (_session is { HasEnded: false }) return _session;
             _hasEverConnected |= _session is { HasEverConnected: true };
             _session = new LockSession(_daemons, _options, GuardProcessId);
+            _daemons.Monitor(_session);
             return _session;
         }
     }

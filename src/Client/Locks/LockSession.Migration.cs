@@ -22,6 +22,27 @@ internal sealed partial class LockSession
     /// <summary>Whether other processes work under the locks. They do not keep the connection to a later daemon open.</summary>
     public bool HasDependents { get; set; }
 
+    /// <summary>The daemon that the session is using or waiting for.</summary>
+    public int DaemonIndex
+    {
+        get
+        {
+            lock (_gate) return _call.DaemonIndex;
+        }
+    }
+
+    /// <summary>Moves the session to a better daemon. If it has no locks and cannot move, its requests are repeated on a new one.</summary>
+    public void LeaveDaemon(int daemon, int better)
+    {
+        lock (_gate)
+        {
+            if (_hasEnded || _isClosing || _call.DaemonIndex != daemon) return;
+            if (TryReclaim(null, better) || TryMigrate(better) || _grantedLockCount > 0) return;
+        }
+
+        Terminate(null);
+    }
+
     /// <summary>Handles a daemon's first response, and migrates the session if this is the call that it was waiting for.</summary>
     public void OnOpened(LockSessionCall call, LockOpened opened)
     {
@@ -56,12 +77,12 @@ internal sealed partial class LockSession
     /// <summary>
     /// Abandons the current daemon and resumes the session on the next. Returns false if there is no other daemon or no time left.
     /// </summary>
-    private bool TryMigrate()
+    private bool TryMigrate(int? preferred = null)
     {
         lock (_gate)
         {
             if (!CanMigrate(out var name)) return false;
-            if (_nextCall is null) _daemons.SelectNext();
+            if (_nextCall is null) _daemons.SelectNext(preferred);
             var next = _nextCall ?? OpenCall();
             // This last renewal must cover the whole migration.
             if (_previousCall is null) _call.RenewLease(_lastRenewalToPreviousAt = _time.GetTimestamp());
@@ -147,8 +168,13 @@ internal sealed partial class LockSession
         _call.WakeWriter();
     }
 
-    private LockSessionCall OpenCall(TimeSpan? pause = null) =>
-        new(_daemons.CurrentService, this, _options, _daemons.FastPathAddress, _daemons.Count > 1, pause ?? _options.ReconnectDelayMin);
+    private LockSessionCall OpenCall(TimeSpan? pause = null)
+    {
+        var daemon = _daemons.CurrentIndex;
+        return ClientTelemetry.StartOutsideTrace(() => new LockSessionCall(
+            _daemons.GetService(daemon), this, _options, _daemons.FastPathAddress, _daemons.Count > 1, pause ?? _options.ReconnectDelayMin)
+        { DaemonIndex = daemon });
+    }
 
     private void AbortCalls()
     {

@@ -41,14 +41,15 @@ internal sealed partial class LockSession
 
     /// <summary>Replaces a call. Returns false if the session has no long lease. The caller holds the gate.</summary>
     /// <param name="failure">The reason why the call has ended, or null if the client abandons it.</param>
-    private bool TryReclaim(MembershipException? failure)
+    /// <param name="preferred">The daemon to call, or null for the next in the list.</param>
+    private bool TryReclaim(MembershipException? failure, int? preferred = null)
     {
         if (_hasEnded || _isClosing || (_restart ?? TryRelyOnChosenLease(failure)) is not { } restart) return false;
         foreach (var entry in _locks.Values.Where(static entry => !entry.IsGranted)) entry.ForgetGrant();
         restart.Outage = failure?.Reason is MembershipReason.Unavailable ? failure : null;
         LockSessionCall?[] ended = [_call, _previousCall, _nextCall];
         (_resumedLocks, restart.IsReclaimed, _previousCall, _nextCall) = ([], false, null, null);
-        _daemons.SelectNext();
+        _daemons.SelectNext(preferred);
         var call = _call = OpenCall(ReclaimRetryDelay);
         call.ResumeSession(
             new LockResume

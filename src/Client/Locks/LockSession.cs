@@ -20,7 +20,7 @@ internal sealed partial class LockSession : IAsyncDisposable
     private readonly Lock _gate = new();
     private readonly MembershipClientOptions _options;
     private readonly TimeProvider _time;
-    private readonly LockDaemonSelector _daemons;
+    private readonly LockDaemons _daemons;
     private readonly Dictionary<ulong, ClientLockEntry> _locks = [];
     private readonly Dictionary<(string Name, LockMode Mode), ulong> _cachedLocks = [];
     private readonly List<ClientLockEntry> _grantsToResume = [];   // Newly granted requests whose callers must be resumed.
@@ -42,7 +42,7 @@ internal sealed partial class LockSession : IAsyncDisposable
     /// <param name="daemons">The daemons that can host the session.</param>
     /// <param name="options">The client's options.</param>
     /// <param name="guardProcessId">A child process that supervises work under the locks, or 0.</param>
-    public LockSession(LockDaemonSelector daemons, MembershipClientOptions options, int guardProcessId = 0)
+    public LockSession(LockDaemons daemons, MembershipClientOptions options, int guardProcessId = 0)
     {
         (_daemons, _options, _time, _chosenLease) = (daemons, options, options.TimeProvider, new ChosenLeaseTerms(options));
         _hello = new LockHello { Client = options.CreateIdentity(), GuardPid = (uint)guardProcessId, StartTicks = OwnProcess.StartTicks };
@@ -71,7 +71,7 @@ internal sealed partial class LockSession : IAsyncDisposable
     /// <summary>The client's clock.</summary>
     public TimeProvider Clock => _time;
 
-    /// <summary>The index of the daemon on which the session was opened. See <see cref="LockDaemonSelector.CurrentIndex"/>.</summary>
+    /// <summary>The index of the daemon on which the session was opened. See <see cref="LockDaemons.CurrentIndex"/>.</summary>
     public int InitialDaemonIndex { get; }
 
     /// <summary>Whether the daemon has responded on the current call, or has announced its restart.</summary>

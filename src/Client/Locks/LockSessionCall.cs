@@ -42,6 +42,9 @@ internal sealed class LockSessionCall
         ReaderCompletion = ReadAsync();
     }
 
+    /// <summary>The index of the call's daemon in <see cref="LockDaemons"/>.</summary>
+    public int DaemonIndex { get; init; }
+
     /// <summary>Completes when the writer has stopped.</summary>
     public Task WriterCompletion => _writer.Finished;
 

@@ -9,11 +9,8 @@ public sealed class EndpointTests
     [InlineData("https://10.0.0.1:7801, https://10.0.0.2:7801, https://10.0.0.3:7801", 3)]
     [InlineData("/run/orders,invoices/api.sock", 1)]
     [InlineData("unix:///run/a,b/api.sock", 1)]
-    public void Commas_separate_endpoints_but_are_allowed_inside_a_socket_path(string text, int count)
-    {
-        var endpoint = Endpoint.Parse(text);
-        Assert.Equal(count, endpoint is Endpoint.EndpointList multiple ? multiple.All.Count : 1);
-    }
+    public void Commas_separate_endpoints_but_are_allowed_inside_a_socket_path(string text, int count) =>
+        Assert.Equal(count, Endpoint.Parse(text).Count);
 
     [Theory]
     [InlineData("https://010.0.0.1:7801")]   // The C library parses 010 as octal, which gives 8.0.0.1.

@@ -18,14 +18,15 @@ from urllib.parse import urlsplit
 from . import _green
 from ._engine import Engine
 from ._errors import DeniedError, MembershipError, UnavailableError
-from ._grpc import Call
+from ._grpc import Connection
 
 SYSTEM_SOCKET = "/run/membership/api.sock"
 CLUSTER_NODE_PATHS = ("/run/membership", "/etc/membership/membership.yaml")
 
 _TLS_VARIABLES = ("MBR_TLS_CA", "MBR_TLS_CERT", "MBR_TLS_KEY")
 _PEER_CREDENTIALS = struct.Struct("iII")
-_CONNECT_SECONDS = 5
+_CONNECT_SECONDS = 2  # Allows for one lost SYN. The kernel would retry for minutes, at growing intervals.
+_HANDSHAKE_SECONDS = 5
 # Without these, a watch or a group would wait forever for a host that has lost power.
 _TCP_OPTIONS = {"TCP_KEEPIDLE": 2, "TCP_KEEPINTVL": 1, "TCP_KEEPCNT": 3, "TCP_USER_TIMEOUT": 5000}
 
@@ -44,11 +45,11 @@ class UnixEndpoint:
     path: str
     trusted_users: Collection[int]
 
-    async def open(self, engine: Engine, path: str) -> Call:
+    async def connect(self, engine: Engine) -> Connection:
         with _create_socket(engine, socket.AF_UNIX) as connection:
             self._connect(connection)
-            _, call = await engine.loop.create_unix_connection(lambda: Call("http", "localhost", path), sock=connection)
-            return call
+            _, protocol = await engine.loop.create_unix_connection(lambda: Connection(engine.loop, "http", "localhost"), sock=connection)
+            return protocol
 
     def _connect(self, connection: socket.socket) -> None:
         try:
@@ -72,7 +73,7 @@ class TcpEndpoint:
     authority: str
     tls: Tls | None
 
-    async def open(self, engine: Engine, path: str) -> Call:
+    async def connect(self, engine: Engine) -> Connection:
         url = urlsplit(f"//{self.authority}")
         failure: OSError = OSError("the host has no address")
         try:
@@ -85,13 +86,14 @@ class TcpEndpoint:
                     _detect_dead_host(connection)
                     async with asyncio.timeout(_CONNECT_SECONDS):
                         await engine.loop.sock_connect(connection, address)
-                        _, call = await engine.loop.create_connection(
-                            lambda: Call("https" if context else "http", self.authority, path),
+                    async with asyncio.timeout(_HANDSHAKE_SECONDS):
+                        _, protocol = await engine.loop.create_connection(
+                            lambda: Connection(engine.loop, "https" if context else "http", self.authority),
                             sock=connection,
                             ssl=context,
                             server_hostname=url.hostname if context else None,
                         )
-                    return call
+                    return protocol
             except OSError as error:
                 failure = error
         raise UnavailableError(f"cannot connect to {self}: {str(failure) or 'no response'}") from failure

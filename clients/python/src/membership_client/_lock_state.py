@@ -1,6 +1,6 @@
 """The holders and waiters of a lock, as any client can observe them."""
 
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 
 from . import _wire
 from ._process import Process, to_process
@@ -53,7 +53,15 @@ def watch_lock(transport: Transport, name: str) -> Subscription[LockState]:
         previous, last = last, to_lock_state(name, response)
         return [] if last == previous else [last]
 
-    return Subscription(transport, "LockService/WatchLock", _wire.ListLocksResponse, lambda: _wire.WatchLockRequest(name=name), extract)
+    def mark_stale() -> list[LockState]:
+        nonlocal last
+        if not last or not last.quorate:
+            return []
+        last = replace(last, quorate=False)
+        return [last]
+
+    request = _wire.WatchLockRequest(name=name)
+    return Subscription(transport, "LockService/WatchLock", _wire.ListLocksResponse, lambda: request, extract, mark_stale)
 
 
 def _to_party(place: _wire.LockPlace) -> LockParty:

@@ -73,7 +73,8 @@ async def read_service(transport: Transport, name: str) -> Service:
 
 
 def watch_service(transport: Transport, name: str) -> Subscription[Service]:
-    request, last = _wire.WatchLockRequest(prefix=get_prefix(name)), None
+    request = _wire.WatchLockRequest(prefix=get_prefix(name))
+    last: Service | None = None
 
     async def extract(response: _wire.ListLocksResponse) -> list[Service]:
         nonlocal last
@@ -81,7 +82,14 @@ def watch_service(transport: Transport, name: str) -> Subscription[Service]:
         previous, last = last, service if service.current or last is None else dataclasses.replace(last, current=False)
         return [] if last == previous else [last]
 
-    return Subscription(transport, "LockService/WatchLock", _wire.ListLocksResponse, lambda: request, extract)
+    def mark_stale() -> list[Service]:
+        nonlocal last
+        if not last or not last.current:
+            return []
+        last = dataclasses.replace(last, current=False)
+        return [last]
+
+    return Subscription(transport, "LockService/WatchLock", _wire.ListLocksResponse, lambda: request, extract, mark_stale)
 
 
 async def _list(transport: Transport, prefix: str) -> _wire.ListLocksResponse:

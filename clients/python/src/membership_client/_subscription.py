@@ -24,6 +24,7 @@ class Subscription(Generic[Item]):
         response: type[Response],
         create_request: Callable[[], _wire.Message],
         extract: Callable[[Response], Awaitable[Iterable[Item]]],
+        mark_stale: Callable[[], Iterable[Item]] = tuple,
     ) -> None:
         self.engine = transport.engine
         self.items: deque[Item] = deque()
@@ -33,6 +34,7 @@ class Subscription(Generic[Item]):
         self._response: type[Any] = response
         self._create_request = create_request
         self._extract: Callable[[Any], Awaitable[Iterable[Item]]] = extract
+        self._mark_stale = mark_stale
         self._changes = Changes()
         self._is_wanted = False
         self._failure: Exception | None = None
@@ -67,6 +69,7 @@ class Subscription(Generic[Item]):
                     self._failure = error if isinstance(error, MembershipError) else MembershipError(f"the watch failed with {error!r}")
                     self.stop()
                     return
+                self._deliver(self._mark_stale())
                 _engine.log(logging.INFO, f"Reconnecting a watch: {error}")
                 await asyncio.sleep(delay)
 
@@ -76,7 +79,10 @@ class Subscription(Generic[Item]):
             stream.finish()
             while True:
                 await self._changes.wait_for(lambda: self._is_wanted)
-                self.items.extend(await self._extract(await stream.receive()))
+                self._deliver(await self._extract(await stream.receive()))
                 retry.reset()
-                self._is_wanted = self._is_wanted and not self.items
-                self._changes.notify()
+
+    def _deliver(self, items: Iterable[Item]) -> None:
+        self.items.extend(items)
+        self._is_wanted = self._is_wanted and not self.items
+        self._changes.notify()

@@ -274,8 +274,8 @@ internal sealed class EndpointTarget : FuzzTarget
 
     public override int Run(ReadOnlySpan<byte> input)
     {
-        if (!Endpoint.TryParse(Encoding.UTF8.GetString(input), out var endpoint, out var error))
+        if (!Endpoint.TryParse(Encoding.UTF8.GetString(input), out var endpoints, out var error))
             return error.Length > 0 ? 3 : throw new PropertyViolationException("an endpoint was rejected without an error message");
-        return endpoint switch { Endpoint.UnixSocket => 0, Endpoint.Tls => 1, _ => 2 };
+        return endpoints switch { [Endpoint.UnixSocket] => 0, [Endpoint.Tls] => 1, _ => 2 };
     }
 }
