@@ -64,7 +64,8 @@ public sealed record MembershipClientOptions
     /// </summary>
     /// <remarks>
     /// Zero is the ordinary lease of about a second. The default, null, is the same except with <c>membershipd --dev</c>, where it outlasts
-    /// a breakpoint. A client with a longer lease caches no locks.
+    /// a breakpoint. A client with a longer lease caches no locks. A positive value also applies to the client's groups: if the process
+    /// is frozen for that long, and at least a second, it is removed from them, and rejoins when it runs again.
     /// </remarks>
     public TimeSpan? LockLease { get; set; }
 
@@ -187,6 +188,8 @@ public sealed record MembershipClientOptions
         ReconnectDelayMin = Delays.ClampDelay(ReconnectDelayMin),
         ReconnectDelayMax = Delays.ClampDelay(ReconnectDelayMax),
     };
+
+    internal uint LeaseMilliseconds => (uint)Math.Min(Math.Ceiling(LockLease.GetValueOrDefault().TotalMilliseconds), uint.MaxValue);
 
     /// <summary>Describes this process to the daemon.</summary>
     internal V1.ClientIdentity CreateIdentity() =>

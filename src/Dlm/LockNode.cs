@@ -83,6 +83,9 @@ public sealed partial class LockNode : ISnapshotReplicatedTable
     /// <summary>The time at which <see cref="OnTick"/> must next be called.</summary>
     public Instant NextDeadline { get; private set; } = Instant.Never;
 
+    /// <inheritdoc cref="LockTable.EntryCount"/>
+    public int EntryCount => _table.EntryCount;
+
     /// <summary>All holders and waiters, ordered by lock name.</summary>
     public IEnumerable<LockEntryState> Entries => _table.Queues.SelectMany(static queue => ToEntryStates(queue));
 

@@ -18,6 +18,8 @@ internal sealed class LockReplica : TableReplica, ILockEffects
     /// </summary>
     private const int ChunksPerMessage = 4;
 
+    private LockRecovery _recovery;
+
     /// <param name="messageBytesMax">The ring's message size limit. The ring drops larger messages.</param>
     /// <param name="longLeases">The long leases that an earlier incarnation persisted, or null if there are none.</param>
     public LockReplica(
@@ -31,6 +33,8 @@ internal sealed class LockReplica : TableReplica, ILockEffects
     }
 
     public LockNode Locks { get; }
+
+    public bool IsRecovering => _recovery.IsActive;
 
     public override ReplicationNode Replication { get; }
 
@@ -46,6 +50,7 @@ internal sealed class LockReplica : TableReplica, ILockEffects
     /// </summary>
     public override void BeginInput(Instant now)
     {
+        TrackRecovery(now);
         Locks.IsLeaseExpired = now >= Replication.LeaseExpiresAt;
         if (Locks.IsLeaseExpired && Locks.HoldsAnyLock) Locks.OnLeaseExpired(this);
     }
@@ -79,6 +84,15 @@ internal sealed class LockReplica : TableReplica, ILockEffects
 
     void ILockEffects.LocksFreed(LocksFreedByDaemonFailure freed) =>
         Router.Observer.LogEvent(new NodeLogEvent.LocksFreed(freed, Replication.Position));
+
+    private void TrackRecovery(Instant now)
+    {
+        var hasLease = now < Replication.LeaseExpiresAt;
+        if (!hasLease && !Locks.IsLeaseExpired && Locks.EntryCount > 0) _recovery.Begin();
+        // An empty table is not synchronized until somebody uses it.
+        else if (_recovery.IsActive)
+            _recovery.Advance(now, (hasLease && Locks.EarlierLeasesExpired) || Locks.EntryCount == 0, Replication.LeaseExpiryWait);
+    }
 
     private static Instant Min(Instant left, Instant right) => left < right ? left : right;
 }

@@ -135,6 +135,9 @@ public sealed partial class MembershipNode
         EndInput();
     }
 
+    /// <summary>True while clients may still be acquiring the locks that they have lost in an outage.</summary>
+    public bool AreLocksRecovering => _locks.IsRecovering;
+
     /// <summary>True while this node is receiving a snapshot of the lock table from another member.</summary>
     public bool IsReceivingLockSnapshot => _locks.Replication.IsReceivingSnapshot;
 

@@ -28,9 +28,10 @@ public sealed class LockChangeSignal
 
     private static TableVersion ReadVersion(MembershipNode node) => new(
         node.LockTablePosition, node.Locks.HasCurrentTableInPrimaryView, node.Locks.EarlierLeasesExpired, node.Quorum.IsQuorate,
-        node.IsReceivingLockSnapshot, node.Locks.HasCurrentTableInPrimaryView ? 0 : node.NodesBlockingLocks.Count);
+        node.IsReceivingLockSnapshot, node.Locks.HasCurrentTableInPrimaryView ? 0 : node.NodesBlockingLocks.Count, node.AreLocksRecovering);
 
     /// <summary>The inputs of <see cref="LockListing.List"/>.</summary>
     private readonly record struct TableVersion(
-        LogPosition Position, bool IsCurrent, bool EarlierLeasesExpired, bool IsQuorate, bool IsReceivingSnapshot, int BlockingNodes);
+        LogPosition Position, bool IsCurrent, bool EarlierLeasesExpired, bool IsQuorate, bool IsReceivingSnapshot, int BlockingNodes,
+        bool IsRecovering);
 }

@@ -39,6 +39,7 @@ public sealed class LockListing
             Clear = locks.HasCurrentTableInPrimaryView ? locks.EarlierLeasesExpired : isQuorate,
             Awaits = { awaited.Select(static node => (uint)node.Value) },
             Behind = node.IsReceivingLockSnapshot,
+            Recovering = node.AreLocksRecovering,
             UnlistedLeases = (uint)locks.UnlistedLeases.Count(),
             UnlistedMs = locks.UnlistedLeases.Select(listing.GetMillisecondsLeft).DefaultIfEmpty().Max(),
             ExpiryWaitMs = (uint)listing._expiryWait.TotalMilliseconds,

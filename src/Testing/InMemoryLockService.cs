@@ -1,4 +1,5 @@
 using Grpc.Core;
+using Membership.Links;
 using Membership.Requests;
 using Membership.V1;
 
@@ -29,7 +30,7 @@ internal sealed class InMemoryLockService(TestNode node, TestApplication? applic
 
     public override Task<ListLocksResponse> ListLocks(ListLocksRequest request, ServerCallContext context)
     {
-        lock (node.World.Gate) return Task.FromResult(LockListing.List(node.ProtocolStack, request, node.World.Now));
+        lock (node.World.Gate) return Task.FromResult(List(request, node.World.Now));
     }
 
     public override async Task WatchLock(
@@ -42,13 +43,21 @@ internal sealed class InMemoryLockService(TestNode node, TestApplication? applic
             Task changed;
             lock (node.World.Gate)
             {
-                state = LockListing.List(node.ProtocolStack, new ListLocksRequest { Name = request.Name, Prefix = request.Prefix });
+                state = List(new ListLocksRequest { Name = request.Name, Prefix = request.Prefix });
                 changed = node.LockChanges.WaitForChange(node.ProtocolStack);
             }
 
             if (!state.Equals(sent)) await responseStream.WriteAsync(sent = state).ConfigureAwait(false);
             await changed.WaitAsync(context.CancellationToken).ConfigureAwait(false);
         }
+    }
+
+    /// <summary>Omits the recovery period, because a test that waits for a current state does not advance the virtual time.</summary>
+    private ListLocksResponse List(ListLocksRequest request, Instant? now = null)
+    {
+        var list = LockListing.List(node.ProtocolStack, request, now);
+        list.Recovering = false;
+        return list;
     }
 
     private async Task ReadRequestsAsync(

@@ -47,7 +47,7 @@ internal sealed partial class LockSession : IAsyncDisposable
         (_daemons, _options, _time, _chosenLease) = (daemons, options, options.TimeProvider, new ChosenLeaseTerms(options));
         _hello = new LockHello { Client = options.CreateIdentity(), GuardPid = (uint)guardProcessId, StartTicks = OwnProcess.StartTicks };
         _hello.ExplicitClose = true;
-        if (options.LockLease is { } lease) _hello.LeaseMs = (uint)Math.Min(Math.Ceiling(lease.TotalMilliseconds), uint.MaxValue);
+        if (options.LockLease is not null) _hello.LeaseMs = options.LeaseMilliseconds;
         _leaseExpiry = new CancellationTokenSource(Timeout.InfiniteTimeSpan, TimerThread.ForBlockingCallbacks(_time));
         _internalErrors = new InternalErrorRetryBudget(options);
         _leaseExpiry.Token.UnsafeRegister(static session => ((LockSession)session!).Terminate(null), this);

@@ -7,7 +7,10 @@ namespace Membership.Client;
 /// <param name="Instances">The instances, sorted by id.</param>
 public sealed record ServiceSnapshot(string Name, IReadOnlyList<ServiceInstance> Instances)
 {
-    /// <summary>False if this is only the last known state: the daemon is unreachable, has no quorum or is synchronizing.</summary>
+    /// <summary>
+    /// False if this is only the last known state: the daemon is unreachable, has no quorum or is synchronizing. After an outage it stays
+    /// false for one lease, while the instances register again.
+    /// </summary>
     public bool IsCurrent { get; init; } = true;
 
     internal bool HasSameState(ServiceSnapshot? other) => IsCurrent == other?.IsCurrent && Instances.SequenceEqual(other.Instances);
@@ -27,7 +30,7 @@ public sealed record ServiceSnapshot(string Name, IReadOnlyList<ServiceInstance>
 
     /// <summary>After the loss of the lock table, clients first restore their locks and then write their values again.</summary>
     private static bool IsComplete(ListLocksResponse list) =>
-        list is { Quorate: true, UnlistedLeases: 0 }
+        list is { Quorate: true, UnlistedLeases: 0, Recovering: false }
         && !list.Locks.Any(static status => status is { InDoubt: true, Value.IsEmpty: true, Holders: [{ LeaseMs: > 0 }] });
 }
 

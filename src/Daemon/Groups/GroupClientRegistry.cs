@@ -10,7 +10,7 @@ internal sealed class GroupClientRegistry
     /// The interval between stall checks. Together with <see cref="GroupSession.StallTimeout"/>, it disconnects a stalled client within 5
     /// s.
     /// </summary>
-    private static readonly TimeSpan StallCheckInterval = TimeSpan.FromMilliseconds(500);
+    public static readonly TimeSpan StallCheckInterval = TimeSpan.FromMilliseconds(500);
 
     private readonly ConcurrentDictionary<IStallMonitoredStream, bool> _streams = new();
     private uint _lastSessionId;

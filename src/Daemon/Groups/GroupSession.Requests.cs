@@ -51,7 +51,11 @@ internal sealed partial class GroupSession
             }
             else _fastPathOffer?.Dispose();   // The client did not take the fast path and stays on the gRPC stream.
             for (; await next; next = requests.MoveNext(linkedCancellation.Token))
+            {
+                _lease?.Suspend();
                 await HandleAsync(requests.Current, linkedCancellation.Token);
+                _lease?.Renew();
+            }
         }
         catch (Exception error)
             when ((error is OperationCanceledException && leaving.IsCancellationRequested) || error is RingStoppedException)
@@ -61,6 +65,7 @@ internal sealed partial class GroupSession
         }
         finally
         {
+            _lease?.Suspend();
             _receiptWindow.Complete();
         }
     }
@@ -107,6 +112,7 @@ internal sealed partial class GroupSession
         // A window of uint.MaxValue disables credits: the client relies on the stream's own flow control.
         if (request.Open.WindowBytes == uint.MaxValue) Volatile.Write(ref _windowBytes, long.MaxValue);
         else if (request.Open.WindowBytes != 0) Volatile.Write(ref _windowBytes, request.Open.WindowBytes);
+        if (request.Open.LeaseMs > 0) _lease = new GroupSessionLease(request.Open.LeaseMs);
         _encoder.WritesMessageRuns = request.Open.Runs;
         if (request.Open.Lane) _fastPathOffer = _services.FastPath?.CreateOffer(_client);
         await EnqueueNoticeAsync(

@@ -49,6 +49,7 @@ internal sealed partial class GroupSession : IStallMonitoredStream, IDisposable
     private FastPathOffer? _fastPathOffer;
     // Set once the client uses the fast path. All traffic then goes through it.
     private volatile FastPathConnection<GroupSessionRequest>? _fastPath;
+    private volatile GroupSessionLease? _lease;
     private long _windowBytes = WindowBytesDefault;
     private long _sentBytes;
     private long _creditedBytes;
@@ -97,6 +98,9 @@ internal sealed partial class GroupSession : IStallMonitoredStream, IDisposable
     {
         var (writing, blocked) = (Volatile.Read(ref _writingSince), Volatile.Read(ref _blockedSince));
         if (HasStalled(writing)) _disconnect.Disconnect(SlowClientLog.FormatStallReason("did not read from its stream", StallTimeout));
+        else if (_lease is { } lease && lease.CheckExpired())
+            _disconnect.Disconnect(
+                string.Create(CultureInfo.InvariantCulture, $"the client did not renew its lease of {lease.Duration.TotalSeconds} s."));
         else if (HasStalled(blocked))
             _disconnect.Disconnect(
                 SlowClientLog.FormatStallReason(

@@ -125,7 +125,7 @@ class Core:
 
     async def join(self, name: str, *, own_messages: bool, updates: bool, timeout: float | None) -> GroupSession:
         self.transport.check_open()
-        group = GroupSession(self.transport, self._hello.client, check_name(name), own_messages=own_messages, updates=updates)
+        group = GroupSession(self.transport, self._hello, check_name(name), own_messages=own_messages, updates=updates)
         self._children.add(group)
         try:
             await group.wait_until_joined(timeout)

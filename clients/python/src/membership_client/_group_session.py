@@ -15,6 +15,7 @@ _HANDLE = 1  # Each group has its own session, so an unread group does not block
 _WINDOW_BYTES = 4 << 20
 _CREDIT_BYTES = 64 << 10
 _CREDIT_SECONDS = 0.5  # A slow reader must return some credit before the daemon takes it for stalled.
+_RENEWAL_SECONDS = 0.25  # A quarter of the shortest lease.
 
 
 @dataclass
@@ -23,11 +24,11 @@ class _PendingSend:
 
 
 class GroupSession:
-    def __init__(self, transport: Transport, client: _wire.ClientIdentity, name: str, *, own_messages: bool, updates: bool) -> None:
+    def __init__(self, transport: Transport, hello: _wire.LockHello, name: str, *, own_messages: bool, updates: bool) -> None:
         self.name = name
         self.engine = transport.engine
         self._transport = transport
-        self._open = _wire.OpenSession(name="python", window_bytes=_WINDOW_BYTES, client=client)
+        self._open = _wire.OpenSession(name="python", window_bytes=_WINDOW_BYTES, client=hello.client, lease_ms=hello.lease_ms)
         self._join = _wire.JoinGroup(handle=_HANDLE, group=name, without_own=not (own_messages and updates))
         self._keeps_updates = updates
         self._changes = Changes()
@@ -43,6 +44,8 @@ class GroupSession:
         self._credited_at = 0.0
         self._message_ring = ""
         self._reader = self.engine.start(self._run())
+        if hello.lease_ms:
+            self._renew_lease()
 
     async def wait_until_joined(self, timeout: float | None) -> None:
         if not await self._changes.wait_for(lambda: self._is_member or self._failure, Deadline(timeout).remaining):
@@ -99,6 +102,11 @@ class GroupSession:
             await self._changes.wait_for(lambda: not self._is_member, self._transport.call_timeout)
         finally:
             self._reader.cancel()
+
+    def _renew_lease(self) -> None:
+        if not self._reader.done():
+            self._send(_wire.GroupRequest(credit=_wire.Credit()))
+            self.engine.loop.call_later(_RENEWAL_SECONDS, self._renew_lease)
 
     def _can_send(self) -> bool:
         return self._is_member and len(self._sends) < self._session.send_window

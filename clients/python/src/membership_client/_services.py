@@ -99,13 +99,15 @@ async def _list(transport: Transport, prefix: str) -> _wire.ListLocksResponse:
         page = await transport.call("LockService/ListLocks", request, _wire.ListLocksResponse)
         locks += page.locks
         if not page.more:
-            return _wire.ListLocksResponse(locks=locks, quorate=page.quorate, unlisted_leases=page.unlisted_leases)
+            return _wire.ListLocksResponse(
+                locks=locks, quorate=page.quorate, unlisted_leases=page.unlisted_leases, recovering=page.recovering
+            )
 
 
 def _is_current(listing: _wire.ListLocksResponse) -> bool:
     """After the loss of the lock table, clients first restore their locks and then write their values again."""
     awaits_value = any(each.in_doubt and not each.value and holder.lease_ms for each in listing.locks for holder in each.holders)
-    return listing.quorate and not listing.unlisted_leases and not awaits_value
+    return listing.quorate and not listing.unlisted_leases and not listing.recovering and not awaits_value
 
 
 def _to_service(name: str, listing: _wire.ListLocksResponse, is_current: bool) -> Service:
