@@ -38,6 +38,7 @@ internal sealed class LockApi : Proto.LockService.LockServiceBase
     private readonly LockLeasePolicy _leases;
     private readonly TimeProvider _time;
     private readonly UnaryLockService _unary;
+    private readonly LeasedLockService _leased;
     private readonly LockWatchService _watches;
     private readonly IFastPathProvider? _fastPaths;
 
@@ -53,6 +54,7 @@ internal sealed class LockApi : Proto.LockService.LockServiceBase
     {
         (_host, _router, _sessionNames, _leases, _time, _fastPaths) = (host, router, names, leases, time, fastPaths);
         _unary = new UnaryLockService(host, router, names, _clientLimiter, time);
+        _leased = new LeasedLockService(host, router, names, leases, _clientLimiter, time);
         _watches = new LockWatchService(host, time);
     }
 
@@ -64,7 +66,7 @@ internal sealed class LockApi : Proto.LockService.LockServiceBase
         using var open = _clientLimiter.AdmitStream();
         using var fastPath = _fastPaths?.CreateOffer(context.GetUnixPeer());
         var client = new StreamingLockClient();
-        var observed = ClientIdentities.FromProto(null, ObservedClient.Describe(context.GetUnixPeer()));
+        var observed = DescribeCaller(context);
         var (id, name) = await _host.InvokeAsync(loop => OpenSession(loop, client, observed), CancellationToken.None)
             .WithStoppedAsRpcError();
         var session = id.Number;
@@ -113,19 +115,24 @@ internal sealed class LockApi : Proto.LockService.LockServiceBase
 
     public override async Task<Proto.TryLockResponse> TryLock(Proto.TryLockRequest request, ServerCallContext context)
     {
-        var response = await _unary.TryLockAsync(request, context.GetUnixPeer(), context.CancellationToken);
+        var response = request.LeaseMs > 0
+            ? await _leased.TryLockAsync(request, DescribeCaller(context), context.CancellationToken)
+            : await _unary.TryLockAsync(request, context.GetUnixPeer(), context.CancellationToken);
         if (response.Granted is not null)
-            context.OnUnanswered(
-                () => _unary.ReleaseUndeliveredAsync(response).LogOnFailure("releasing a lock whose grant was not delivered"));
+            context.OnUnanswered(() => ReleaseUndeliveredAsync(response).LogOnFailure("releasing a lock whose grant was not delivered"));
         return response;
     }
 
     public override Task<Proto.ExtendLocksResponse> ExtendLocks(Proto.ExtendLocksRequest request, ServerCallContext context) =>
-        _unary.ExtendLeaseAsync(request, context.CancellationToken);
+        LeasedLockName.Parse(request.Session, _sessionNames) is { } leased
+            ? _leased.ExtendAsync(leased, DescribeCaller(context), context.CancellationToken)
+            : _unary.ExtendLeaseAsync(request, context.CancellationToken);
 
     public override async Task<Proto.UnlockResponse> Unlock(Proto.UnlockRequest request, ServerCallContext context)
     {
-        await _unary.UnlockAsync(request);
+        if (LeasedLockName.Parse(request.Session, _sessionNames) is not { } leased) await _unary.UnlockAsync(request);
+        else if (request.Request == 0 || request.Request == leased.Claim.Lock.Request)
+            await _leased.UnlockAsync(leased, DescribeCaller(context), context.CancellationToken);
         return new Proto.UnlockResponse();
     }
 
@@ -153,6 +160,14 @@ internal sealed class LockApi : Proto.LockService.LockServiceBase
         OperationCanceledException or IOException => false,
         _ => !context.CancellationToken.IsCancellationRequested,
     };
+
+    private static ClientDescription DescribeCaller(ServerCallContext context) =>
+        ClientIdentities.FromProto(null, ObservedClient.Describe(context.GetUnixPeer()));
+
+    private Task ReleaseUndeliveredAsync(Proto.TryLockResponse response) =>
+        LeasedLockName.Parse(response.Session, _sessionNames) is { } leased
+            ? _leased.UnlockAsync(leased, new ClientDescription("", 0, "", ""), CancellationToken.None)
+            : _unary.ReleaseUndeliveredAsync(response);
 
     private static bool RevokeClientLocks(RingLoop loop, Proto.RevokeLocksRequest request)
     {

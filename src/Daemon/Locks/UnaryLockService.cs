@@ -32,12 +32,12 @@ internal sealed class UnaryLockService(
     private readonly ConcurrentDictionary<string, UnaryLockClient> _sessions = new(StringComparer.Ordinal);
     private readonly SessionsEndedWithoutLocks _emptySessions = new();
 
-    public async Task<Proto.TryLockResponse> TryLockAsync(
-        Proto.TryLockRequest request, UnixPeer? peer, CancellationToken cancellationToken)
+    /// <exception cref="RpcException">The request is invalid.</exception>
+    public static Proto.LockAcquire CreateAcquire(Proto.TryLockRequest request)
     {
         var acquire = new Proto.LockAcquire
         {
-            Request = 1,
+            Request = Math.Max(request.Request, 1),
             Name = request.Name,
             Mode = request.Mode,
             Slots = request.Slots,
@@ -45,6 +45,13 @@ internal sealed class UnaryLockService(
         };
         if (LockRequests.Validate(new Proto.HoldRequest { Acquire = acquire }) is { } error)
             throw RichError.Of(StatusCode.InvalidArgument, "LOCK_INVALID", error).ToException();
+        return acquire;
+    }
+
+    public async Task<Proto.TryLockResponse> TryLockAsync(
+        Proto.TryLockRequest request, UnixPeer? peer, CancellationToken cancellationToken)
+    {
+        var acquire = CreateAcquire(request);
         var profile = peer is null ? null : new ClientProfile(ClientIdentities.FromProto(null, ObservedClient.Describe(peer)), []);
         var (client, response, began) = await SubmitAcquireAsync(request.Session, request.Request, acquire, profile);
         try
