@@ -7,7 +7,7 @@ namespace Membership.Client;
 /// <summary>
 /// The SDK's tracing and metrics: an <see cref="ActivitySource"/> and a <see cref="Meter"/>, both named <c>Membership.Client</c>.
 /// </summary>
-/// <remarks>Calls and group joins create spans. Individual messages are only counted.</remarks>
+/// <remarks>Calls, group joins and locks create spans. A message does only if it is sent within a sampled trace.</remarks>
 /// <example>
 /// <code>
 /// builder.Services.AddOpenTelemetry()
@@ -21,10 +21,10 @@ public static class ClientTelemetry
     public const string Name = "Membership.Client";
 
     private static readonly string? Version = typeof(ClientTelemetry).Assembly.GetName().Version?.ToString(3);
-    private static readonly ActivitySource Activities = new(Name, Version);
-    private static readonly Meter Meter = new(Name, Version);
-    private static readonly Histogram<double> CallDuration = Meter.CreateHistogram<double>(
-        "membership.client.call.duration", "s", "Duration of a call to the daemon or of a group join.");
+    internal static readonly ActivitySource Activities = new(Name, Version);
+    internal static readonly Meter Meter = new(Name, Version);
+    private static readonly Histogram<double> CallDuration = CreateDurationHistogram(
+        "membership.client.call.duration", "Duration of a call to the daemon or of a group join.");
     private static readonly UpDownCounter<long> Connections = Meter.CreateUpDownCounter<long>(
         "membership.client.connected", "{connection}", "Group sessions that are currently open.");
     private static readonly Counter<long> Interruptions = Meter.CreateCounter<long>(
@@ -37,8 +37,8 @@ public static class ClientTelemetry
         "membership.message.failed", "{message}", "Group messages that failed to send, by whether the outcome is indeterminate.");
     private static readonly Counter<long> DeliveredMessages = Meter.CreateCounter<long>(
         "membership.message.delivered", "{message}", "Group messages received, by delivery level.");
-    private static readonly Histogram<double> DeliveryDuration = Meter.CreateHistogram<double>(
-        "membership.message.delivery.duration", "s", "Time from sending a group message to its receipt, by delivery level.");
+    private static readonly Histogram<double> DeliveryDuration = CreateDurationHistogram(
+        "membership.message.delivery.duration", "Time from sending a group message to its receipt, by delivery level.");
     private static readonly Counter<long> BackgroundFailures = Meter.CreateCounter<long>(
         "membership.client.background.failures", "{exception}", "Exceptions that no caller could receive, by type.");
 
@@ -104,9 +104,7 @@ public static class ClientTelemetry
         }
         catch (Exception failure)
         {
-            outcome = failure is MembershipException known ? FormatReasonLabel(known.Reason)
-                : failure is OperationCanceledException ? "cancelled"
-                : "internal";
+            outcome = DescribeOutcome(failure);
             activity?.SetStatus(ActivityStatusCode.Error, failure.Message);
             throw;
         }
@@ -117,6 +115,49 @@ public static class ClientTelemetry
                 Stopwatch.GetElapsedTime(started).TotalSeconds, new("operation", operation.ToLowerInvariant()), new("outcome", outcome));
         }
     }
+
+    internal static string DescribeOutcome(Exception failure) => failure switch
+    {
+        MembershipException known => FormatReasonLabel(known.Reason),
+        OperationCanceledException => "cancelled",
+        _ => "internal",
+    };
+
+    /// <summary>The default buckets of OpenTelemetry are meant for milliseconds.</summary>
+    internal static Histogram<double> CreateDurationHistogram(string name, string description) => Meter.CreateHistogram(
+        name, "s", description, tags: null,
+        new InstrumentAdvice<double>
+        {
+            HistogramBucketBoundaries =
+                [0.0001, 0.00025, 0.0005, 0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10, 30, 60, 300, 3600],
+        });
+
+    /// <summary>Starts a span that does not become the current one, and that any thread can end with <see cref="EndSpan"/>.</summary>
+    internal static Activity? StartDetachedSpan(string name, ActivityKind kind)
+    {
+        var caller = Activity.Current;
+        var span = Activities.StartActivity(name, kind);
+        Activity.Current = caller is { IsStopped: false } ? caller : null;
+        return span;
+    }
+
+    internal static void EndSpan(Activity? span, string? error)
+    {
+        if (span is null) return;
+        var caller = Activity.Current;
+        if (error is not null) span.SetStatus(ActivityStatusCode.Error, error);
+        span.Dispose();
+        Activity.Current = caller is { IsStopped: false } ? caller : null;
+    }
+
+    internal static Activity? StartSendSpan(string group) => Activities.HasListeners() && Activity.Current is { Recorded: true }
+        ? StartDetachedSpan("membership send", ActivityKind.Producer)?.SetTag("membership.group", group)
+        : null;
+
+    internal static Activity? StartProcessSpan(string? traceParent) =>
+        ActivityContext.TryParse(traceParent, null, isRemote: true, out var sender)
+            ? Activities.StartActivity("membership process", ActivityKind.Consumer, sender)
+            : null;
 
     private static KeyValuePair<string, object?> GetDeliveryTag(DeliveryLevel level) => level is DeliveryLevel.Safe ? SafeTag : AgreedTag;
 

@@ -408,6 +408,12 @@ public sealed record TelemetryConfiguration(
 {
     /// <summary>The default telemetry settings, which export nothing.</summary>
     public static readonly TelemetryConfiguration Default = new(null, OtlpProtocol.Grpc, TimeSpan.FromSeconds(10), true, []);
+
+    /// <summary>The keys that the file sets, and that the environment therefore cannot override.</summary>
+    public (bool Protocol, bool Interval, bool Traces) IsInFile { get; init; }
+
+    /// <summary>Returns the protocol for a collector's port. The standard ports are 4318 for HTTP and 4317 for gRPC.</summary>
+    public static OtlpProtocol GetDefaultProtocol(Uri? collector) => collector?.Port == 4318 ? OtlpProtocol.Http : OtlpProtocol.Grpc;
 }
 
 /// <summary>The transport protocol for an OTLP collector.</summary>

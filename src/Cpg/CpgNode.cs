@@ -105,14 +105,14 @@ public sealed partial class CpgNode
     }
 
     /// <summary>Sends a message to the group of the given membership, whose join may still be pending. Does not allocate.</summary>
-    public SendResult Send(uint slot, ReadOnlySpan<byte> payload, DeliveryLevel level, ICpgEffects effects)
+    public SendResult Send(uint slot, ReadOnlySpan<byte> payload, DeliveryLevel level, ICpgEffects effects, byte[]? traceParent = null)
     {
         if (!_localMemberships.TryGet(slot, out var membership) || membership.IsLeaving)
             return new SendResult(GroupRequestStatus.NotJoined, 0);
         if (payload.Length > _options.MessageBytesMax) return new SendResult(GroupRequestStatus.TooLarge, 0);
         if (_bufferedMessages.BytesInUse > CpgOptions.BufferedBytesMax) return new SendResult(GroupRequestStatus.QueueFull, 0);
         Span<byte> header = stackalloc byte[GroupWire.MessageHeaderBytesMax];
-        var (status, counter) = effects.Submit(header[..GroupWire.WriteMessageHeader(header, slot)], payload, level);
+        var (status, counter) = effects.Submit(header[..GroupWire.WriteMessageHeader(header, slot, traceParent)], payload, level);
         return new SendResult(ToGroupStatus(status), counter);
     }
 
@@ -143,7 +143,7 @@ public sealed partial class CpgNode
 
         switch (KindOf(payload))
         {
-            case GroupMessageKind.Message: OnGroupMessage(delivery, node, payload[1..], effects); break;
+            case GroupMessageKind.Message or GroupMessageKind.TracedMessage: OnGroupMessage(delivery, node, payload, effects); break;
             case GroupMessageKind.Join: OnJoin(node, new GroupMessageReader(payload[1..]), effects); break;
             case GroupMessageKind.Leave: OnLeave(node, new GroupMessageReader(payload[1..]), effects); break;
             case GroupMessageKind.JoinList: Counters.RecordDrop(GroupError.StaleJoinList); break;
@@ -151,11 +151,12 @@ public sealed partial class CpgNode
         }
     }
 
-    private void OnGroupMessage(in Delivery delivery, NodeGroupMemberships node, ReadOnlySpan<byte> body, ICpgEffects effects)
+    private void OnGroupMessage(in Delivery delivery, NodeGroupMemberships node, ReadOnlySpan<byte> message, ICpgEffects effects)
     {
-        var reader = new GroupMessageReader(body);
+        var reader = new GroupMessageReader(message[1..]);
         var slot = reader.ReadVarint();
-        if (reader.HasFailed)
+        var trace = KindOf(message) == GroupMessageKind.TracedMessage ? reader.ReadBytes(TraceParent.Bytes).ToArray() : null;
+        if (reader.HasFailed || (trace is not null && !TraceParent.IsValid(trace)))
         {
             Counters.RecordDrop(GroupError.Malformed);
             return;
@@ -171,7 +172,7 @@ public sealed partial class CpgNode
 
         Counters.MessageCount++;
         if (!isOwn && membership.Group.LocalMemberCount == 0 && !_watchCountsByGroup.ContainsKey(membership.Group.Name)) return;
-        effects.Message(new GroupDelivery(membership.Group.Name, membership.Member, slot, _view, delivery), reader.Remaining);
+        effects.Message(new GroupDelivery(membership.Group.Name, membership.Member, slot, _view, delivery, trace), reader.Remaining);
     }
 
     private void OnJoin(NodeGroupMemberships node, GroupMessageReader reader, ICpgEffects effects)

@@ -57,7 +57,9 @@ public sealed record GroupChange(
 /// <param name="Slot">The sender's membership number, as returned by <see cref="CpgNode.Join"/> on its node.</param>
 /// <param name="View">The regular view in which the message is delivered.</param>
 /// <param name="Order">The message's position in the total order. Its counter equals the one that the sender's submit returned.</param>
-public readonly record struct GroupDelivery(string Group, GroupMember Sender, uint Slot, ViewId View, Delivery Order);
+/// <param name="TraceParent">The sender's <see cref="Cpg.TraceParent"/>, or null.</param>
+public readonly record struct GroupDelivery(
+    string Group, GroupMember Sender, uint Slot, ViewId View, Delivery Order, byte[]? TraceParent = null);
 
 /// <summary>The outcome of a local session's group request.</summary>
 public enum GroupRequestStatus

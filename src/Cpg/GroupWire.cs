@@ -12,13 +12,14 @@ internal enum GroupMessageKind : byte
     Leave = 3,
     JoinList = 4,
     Describe = 5,
+    TracedMessage = 6,
 }
 
 /// <summary>Serializes process group messages (docs/internals/protocol/wire.md, "Groups").</summary>
 internal static class GroupWire
 {
-    /// <summary>The maximum size of the header (kind and slot) that precedes a payload.</summary>
-    public const int MessageHeaderBytesMax = 1 + VarintBytesMax;
+    /// <summary>The maximum size of the header (kind, slot and trace context) that precedes a payload.</summary>
+    public const int MessageHeaderBytesMax = 1 + VarintBytesMax + TraceParent.Bytes;
 
     /// <summary>Control messages are split at this size, so that they interleave with other nodes' traffic.</summary>
     public const int ControlMessageBytesMax = 32 * 1024;
@@ -30,10 +31,12 @@ internal static class GroupWire
     private const int RingIdBytes = 2 + 8 + 8;
 
     /// <summary>Writes the header that precedes a payload and returns its length.</summary>
-    public static int WriteMessageHeader(Span<byte> header, uint slot)
+    public static int WriteMessageHeader(Span<byte> header, uint slot, ReadOnlySpan<byte> traceParent = default)
     {
-        header[0] = (byte)GroupMessageKind.Message;
-        return 1 + WriteVarint(header[1..], slot);
+        header[0] = (byte)(traceParent.IsEmpty ? GroupMessageKind.Message : GroupMessageKind.TracedMessage);
+        var length = 1 + WriteVarint(header[1..], slot);
+        traceParent.CopyTo(header[length..]);
+        return length + traceParent.Length;
     }
 
     public static int WriteVarint(Span<byte> destination, uint value)

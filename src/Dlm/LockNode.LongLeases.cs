@@ -236,6 +236,7 @@ public sealed partial class LockNode
                 SubmitOrQueue(new LockOperation.EndReservation(number), effects);
         }
 
+        if (session.HoldsAnyLock) _expiryCount++;
         EndSession(number, effects);
     }
 }

@@ -36,6 +36,8 @@ public sealed partial class LockNode : ISnapshotReplicatedTable
     private LockTable _table = new();
     private LockTable? _incomingSnapshot;   // the snapshot being received
     private uint _lastSessionNumber;
+    private long _grantCount;
+    private long _expiryCount;
     private Instant _remoteLeasesExpireAt;
     private bool _isSuspended;
     private bool _wasInterrupted;
@@ -85,6 +87,8 @@ public sealed partial class LockNode : ISnapshotReplicatedTable
 
     /// <inheritdoc cref="LockTable.EntryCount"/>
     public int EntryCount => _table.EntryCount;
+
+    public LockStatistics Statistics => new(EntryCount - _table.WaiterCount, _table.WaiterCount, _grantCount, _expiryCount);
 
     /// <summary>All holders and waiters, ordered by lock name.</summary>
     public IEnumerable<LockEntryState> Entries => _table.Queues.SelectMany(static queue => ToEntryStates(queue));
@@ -418,6 +422,7 @@ public sealed partial class LockNode : ISnapshotReplicatedTable
         {
             session.Locks[lockEvent.Request] = LocalLock.ForHeldMode(lockEvent.Mode);
             HoldsAnyLock = true;
+            _grantCount++;
         }
         else if (lockEvent.Kind == LockEventKind.Lost || (lockEvent.Kind != LockEventKind.Wanted && local.Held is null))
             session.Locks.Remove(lockEvent.Request);

@@ -245,10 +245,13 @@ public sealed partial class MembershipNode : IDisposable
     /// <see cref="INodeObserver.GroupMessage"/>, <see cref="INodeObserver.GroupMessageDropped"/> or
     /// <see cref="INodeObserver.MessageFailed"/>. Call <see cref="OnSubmitted"/> after each batch.
     /// </summary>
-    public SendResult SendToGroup(Instant now, uint slot, ReadOnlySpan<byte> payload, DeliveryLevel level, INodeEffects effects)
+    public SendResult SendToGroup(
+        Instant now, uint slot, ReadOnlySpan<byte> payload, DeliveryLevel level, INodeEffects effects, byte[]? traceParent = null)
     {
         _wiring.BeginInput(now, effects);
-        return _groups.Send(slot, payload, level, _wiring);
+        var isTraced = traceParent is not null && Quorum.ProtocolVersion >= ProtocolFeatures.TracedMessages
+            && TraceParent.IsValid(traceParent);
+        return _groups.Send(slot, payload, level, _wiring, isTraced ? traceParent : null);
     }
 
     /// <summary>

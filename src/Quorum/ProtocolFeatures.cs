@@ -29,6 +29,9 @@ public static class ProtocolVersions
 /// </remarks>
 public static class ProtocolFeatures
 {
+    /// <summary>A group message can carry its sender's trace context.</summary>
+    public const uint TracedMessages = ProtocolVersions.V6;
+
     /// <summary>Starts and stops depend on what the keepers have observed, in addition to the grants.</summary>
     public const uint Observations = ProtocolVersions.V6;
 

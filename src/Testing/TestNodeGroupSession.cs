@@ -1,3 +1,4 @@
+using System.Text;
 using Google.Protobuf;
 using Membership.Cpg;
 using Membership.Links;
@@ -72,6 +73,7 @@ internal sealed class TestNodeGroupSession(TestNode node, Action<Proto.GroupEven
                     Counter = message.Order.Counter,
                     Level = message.Order.Level == DeliveryLevel.Safe ? Proto.DeliveryLevel.Safe : Proto.DeliveryLevel.Agreed,
                     Payload = payload,
+                    Traceparent = Encoding.UTF8.GetString(message.TraceParent ?? []),
                     RingId = message.Order.Ring.ToString(),
                     Seq = message.Order.Seq.Value,
                     Index = (uint)message.Order.Index,
@@ -138,7 +140,7 @@ internal sealed class TestNodeGroupSession(TestNode node, Action<Proto.GroupEven
         {
             var receipt = new PendingReceipt();
             _pendingReceipts.Enqueue(receipt);
-            var result = SendOne(slot, payload, level);
+            var result = SendOne(slot, payload, level, send.Traceparent);
             if (result.Status == GroupRequestStatus.Accepted) node.ExpectReceipt(result.Counter, receipt);
             else receipt.MarkFailed($"{GroupRejection.GetMessage(result.Status)} The message was not sent.");
         }
@@ -148,12 +150,12 @@ internal sealed class TestNodeGroupSession(TestNode node, Action<Proto.GroupEven
         if (slot == 0) Reject(send.Handle, GroupRequestStatus.NotJoined);
     }
 
-    private SendResult SendOne(uint slot, ByteString payload, DeliveryLevel level)
+    private SendResult SendOne(uint slot, ByteString payload, DeliveryLevel level, string traceParent)
     {
         while (true)
         {
             if (!node.IsUp) return new SendResult(GroupRequestStatus.NotRunning, 0);
-            var result = node.ProtocolStack.SendToGroup(node.World.Now, slot, payload.Span, level, node);
+            var result = node.ProtocolStack.SendToGroup(node.World.Now, slot, payload.Span, level, node, Encoding.UTF8.GetBytes(traceParent));
             if (result.Status != GroupRequestStatus.QueueFull) return result;
             node.ProtocolStack.OnSubmitted(node.World.Now, node);
             node.World.RunFor(TimeSpan.FromMilliseconds(1));

@@ -35,6 +35,7 @@ internal static class GroupEventConverter
             StreamPosition = groupEvent.Position,
             Size = sha256.IsEmpty ? (uint)message.Payload.Length : message.Size,
             Sha256 = sha256,
+            TraceParent = message.Traceparent.Length > 0 ? message.Traceparent : null,
         };
     }
 }

@@ -225,7 +225,7 @@ internal sealed class GroupStream(CallInvoker calls, FastPathAddress? fastPath, 
             while (_lastHandle == 0 || _groups.ContainsKey(_lastHandle));   // Handles wrap around after 2^32 joins.
             var joining = new ProcessGroup(this, _lastHandle, name, group, options);
             _groups.Add(joining.Handle, joining);
-            if (_connectionLoop.IsCompleted) _connectionLoop = RunAsync();
+            if (_connectionLoop.IsCompleted) _connectionLoop = ClientTelemetry.StartOutsideTrace(RunAsync);
             else if (_connection is { IsOpen: true } open) open.SendControlRequest(new GroupRequest { Join = joining.CreateJoinRequest() });
             return joining;
         }

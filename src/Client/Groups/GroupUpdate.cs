@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using System.Text;
 using Membership.V1;
 
@@ -63,6 +64,15 @@ public abstract record GroupUpdate
 
         /// <summary>The first 8 bytes of the payload's SHA-256 hash if the payload was omitted; otherwise empty.</summary>
         public ReadOnlyMemory<byte> Sha256 { get; init; }
+
+        /// <summary>The sender's W3C trace context, or null if the message was not sent within a sampled trace.</summary>
+        public string? TraceParent { get; init; }
+
+        /// <summary>
+        /// Starts a span in the sender's trace and makes it current. Dispose it when the message has been processed. Returns null if the
+        /// message has no trace context, or if nothing listens to <see cref="ClientTelemetry.Name"/>.
+        /// </summary>
+        public Activity? StartActivity() => ClientTelemetry.StartProcessSpan(TraceParent);
 
         /// <summary>Formats the sender and the text, for example <c>n1/77.3: hello</c>.</summary>
         public override string ToString() => $"{Sender}: {Text}";

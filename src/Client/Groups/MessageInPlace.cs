@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using Membership.V1;
 
 namespace Membership.Client;
@@ -50,22 +51,29 @@ public readonly ref struct MessageInPlace
     /// <summary>The message's position in the connected daemon's event stream. See <see cref="GroupUpdate.StreamPosition"/>.</summary>
     public ulong StreamPosition => _firstHeader.StreamPosition + _offset;
 
+    /// <inheritdoc cref="GroupUpdate.Message.TraceParent"/>
+    public string? TraceParent => _firstHeader.TraceParent;
+
+    /// <inheritdoc cref="GroupUpdate.Message.StartActivity"/>
+    public Activity? StartActivity() => ClientTelemetry.StartProcessSpan(TraceParent);
+
     /// <summary>Copies the message so that it can be kept after the handler returns.</summary>
     public GroupUpdate.Message ToMessage() =>
         new(
             Sender, PayloadBuffers.Copy(Payload), Position, Level, Counter, ViewNumber,
             DeliveredAtNs)
-        { StreamPosition = StreamPosition, Size = (uint)Payload.Length };
+        { StreamPosition = StreamPosition, Size = (uint)Payload.Length, TraceParent = TraceParent };
 }
 
 /// <summary>A message's metadata: everything except its payload.</summary>
 internal readonly record struct GroupMessageHeader(
-    Member Sender, OrderPosition Position, DeliveryLevel Level, ulong Counter, ulong ViewNumber, long DeliveredAtNs, ulong StreamPosition)
+    Member Sender, OrderPosition Position, DeliveryLevel Level, ulong Counter, ulong ViewNumber, long DeliveredAtNs, ulong StreamPosition,
+    string? TraceParent = null)
 {
     public static GroupMessageHeader From(GroupUpdate.Message message) =>
         new(
             message.Sender, message.Position, message.Level, message.Counter, message.ViewNumber, message.DeliveredAtNs,
-            message.StreamPosition);
+            message.StreamPosition, message.TraceParent);
 }
 
 /// <summary>Handles a message that is valid only during the call.</summary>

@@ -66,7 +66,7 @@ internal sealed class Outbox(MembershipClientOptions options)
         lock (_gate)
         {
             if (!_readyToWrite.TryPeek(out var first)) return null;
-            var request = new SendToGroup { Handle = first.GroupHandle, Level = first.Level };
+            var request = new SendToGroup { Handle = first.GroupHandle, Level = first.Level, Traceparent = first.TraceParent };
             long bytes = 0;
             while (_readyToWrite.TryPeek(out var next) && FitsInBatch(request, bytes, next))
             {
@@ -205,6 +205,6 @@ internal sealed class Outbox(MembershipClientOptions options)
 
     private static bool FitsInBatch(SendToGroup request, long bytes, PendingSend next) =>
         request.Payloads.Count == 0
-        || (next.GroupHandle == request.Handle && next.Level == request.Level
+        || (next.GroupHandle == request.Handle && next.Level == request.Level && next.TraceParent == request.Traceparent
             && bytes + next.PayloadBytes <= MembershipClientOptions.GroupBatchBytes);
 }

@@ -56,6 +56,7 @@ internal sealed class SessionDecoder
         ulong counter = 0, seq = 0, view = 0;
         var level = DeliveryLevel.Unspecified;
         var sender = default(Member);
+        string? traceParent = null;
         ReadOnlySpan<byte> payload = default;
         var fields = new WireReader(sessionEvent.Body);
         for (int at = 0; fields.Next(); at = sessionEvent.Body.Length - fields.Left)
@@ -71,13 +72,15 @@ internal sealed class SessionDecoder
                 case GroupMessage.SeqFieldNumber: seq = fields.Number; break;
                 case GroupMessage.IndexFieldNumber: index = (uint)fields.Number; break;
                 case GroupMessage.ViewNumberFieldNumber: view = fields.Number; break;
+                case GroupMessage.TraceparentFieldNumber: traceParent = Encoding.UTF8.GetString(fields.Bytes); break;
                 case GroupMessage.FollowingFieldNumber:
                     (begin, end) = (count++ == 0 ? at : begin, sessionEvent.Body.Length - fields.Left);
                     break;
             }
         }
         var head = new GroupMessageHeader(
-            sender, new OrderPosition(_messageRingId, seq, index), level, counter, view, sessionEvent.Time, sessionEvent.Position);
+            sender, new OrderPosition(_messageRingId, seq, index), level, counter, view, sessionEvent.Time, sessionEvent.Position,
+            traceParent);
         return new MessageBatch(handle, head, payload, sessionEvent.Body[begin..end], 1 + count);
     }
 

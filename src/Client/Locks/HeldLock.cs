@@ -16,6 +16,7 @@ public sealed class HeldLock : IHeldLock
 
     private readonly LockSession _session;
     private readonly ulong _requestNumber;
+    private LockTelemetry.Hold? _measurement;
 
     internal HeldLock(LockSession session, ulong request, ClientLockEntry entry, ulong token) =>
         (_session, _requestNumber, Entry, FencingToken) = (session, request, entry, token);
@@ -114,6 +115,7 @@ public sealed class HeldLock : IHeldLock
     /// </summary>
     public ValueTask DisposeAsync()
     {
+        if (_measurement is not null) EndMeasurement(IsLost);
         _session.Release(_requestNumber, this);
         return ValueTask.CompletedTask;
     }
@@ -125,6 +127,14 @@ public sealed class HeldLock : IHeldLock
 
     async Task<IHeldLock> IHeldLock.AcquireAlsoAsync(string name, TimeSpan timeout, CancellationToken cancellationToken) =>
         await AcquireAlsoAsync(name, timeout, cancellationToken).ConfigureAwait(false);
+
+    internal void BeginMeasurement(LockTelemetry.Hold measurement)
+    {
+        _measurement = measurement;
+        if (IsLost) EndMeasurement(isLost: true);
+    }
+
+    internal void EndMeasurement(bool isLost) => Interlocked.Exchange(ref _measurement, null)?.End(isLost);
 
     /// <summary>Creates a token like <see cref="Lost"/> that callbacks registered on <see cref="Lost"/> cannot delay.</summary>
     internal CancellationToken CreateIndependentLostToken()
@@ -151,11 +161,16 @@ public sealed class HeldLock : IHeldLock
             NoWait = noWait,
             ParentRequest = Entry.Spec.ParentRequest > 0 ? Entry.Spec.ParentRequest : _requestNumber,
         };
-        var outcome = await _session.AcquireAsync([spec], cancellationToken).ConfigureAwait(false);
-        if (noWait && outcome.Refused is { Reason: V1.LockRefusal.Busy }) return null;
-        return outcome.Refused is { } refused ? throw LockClient.CreateRejectionException(name, refused)
-            : outcome.Held is [var held] ? held
-            : throw CreateNotHeldException();
+        return (await LockTelemetry.MeasureAsync([spec], RequestAlsoAsync, cancellationToken).ConfigureAwait(false))?[0];
+    }
+
+    private async Task<IReadOnlyList<HeldLock>?> RequestAlsoAsync(IReadOnlyList<LockRequestSpec> specs, CancellationToken cancellationToken)
+    {
+        var outcome = await _session.AcquireAsync(specs, cancellationToken).ConfigureAwait(false);
+        if (specs[0].NoWait && outcome.Refused is { Reason: V1.LockRefusal.Busy }) return null;
+        return outcome.Refused is { } refused
+            ? throw LockClient.CreateRejectionException(specs[0].Name, refused)
+            : outcome.Held ?? throw CreateNotHeldException();
     }
 
     private MembershipException CreateNotHeldException() =>

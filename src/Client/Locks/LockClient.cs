@@ -434,7 +434,12 @@ public sealed class LockClient : ILockClient, IAsyncDisposable
     private Task<IReadOnlyList<HeldLock>> AcquireOrWaitAsync(IReadOnlyList<LockRequestSpec> specs, CancellationToken cancellationToken) =>
         AcquireCoreAsync(specs, cancellationToken)!;
 
-    private async Task<IReadOnlyList<HeldLock>?> AcquireCoreAsync(IReadOnlyList<LockRequestSpec> specs, CancellationToken cancellationToken)
+    private Task<IReadOnlyList<HeldLock>?> AcquireCoreAsync(IReadOnlyList<LockRequestSpec> specs, CancellationToken cancellationToken) =>
+        LockTelemetry.IsEnabled
+            ? LockTelemetry.MeasureAsync(specs, RequestAsync, cancellationToken)
+            : RequestAsync(specs, cancellationToken);
+
+    private async Task<IReadOnlyList<HeldLock>?> RequestAsync(IReadOnlyList<LockRequestSpec> specs, CancellationToken cancellationToken)
     {
         foreach (var spec in specs) ValidateName(spec.Name);
         cancellationToken.ThrowIfCancellationRequested();

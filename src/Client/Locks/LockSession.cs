@@ -470,6 +470,7 @@ internal sealed partial class LockSession : IAsyncDisposable
     private Task MarkAllLost(MembershipException? failure)
     {
         List<ClientLockEntry> waiting;
+        List<HeldLock> inUse;
         HashSet<CancellationTokenSource> lost;
         lock (_gate)
         {
@@ -479,10 +480,12 @@ internal sealed partial class LockSession : IAsyncDisposable
             waiting = [.. _locks.Values.Where(static entry => !entry.IsGranted)];
             lost = [.. _locks.Values.SelectMany(static entry => entry.ActiveHandle?.LossSignals?.Sources ?? [])];
             _lostCallbacks = CallbackThreads.BeginCancel(lost);
+            inUse = [.. _locks.Values.Select(static entry => entry.ActiveHandle).OfType<HeldLock>()];
         }
 
         CallbackThreads.WaitUntilCancelled(lost);   // Wait outside the lock, because the callbacks take it.
         foreach (var entry in waiting) entry.Reject(null);
+        foreach (var held in inUse) held.EndMeasurement(isLost: !_isClosing);
         return _lostCallbacks;
     }
 }

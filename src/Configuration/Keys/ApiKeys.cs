@@ -138,7 +138,7 @@ internal static class ApiKeys
     [
         new("otlp", AnyText)
         {
-            Meaning = "The OpenTelemetry collector that receives metrics and traces. Without it, no telemetry is sent.",
+            Meaning = "The OpenTelemetry collector that receives metrics and traces. Overrides `OTEL_EXPORTER_OTLP_ENDPOINT`.",
             RangeText = "an `http://` or `https://` URL without credentials",
             Effective = static c => c.Telemetry.Otlp?.ToString() ?? "none",
         },

@@ -5,9 +5,6 @@ namespace Membership.Configuration;
 // Parses the telemetry section.
 public sealed partial class ConfigurationReader
 {
-    /// <summary>The standard OTLP port for HTTP. The standard port for gRPC is 4317.</summary>
-    private const int HttpCollectorPort = 4318;
-
     private TelemetryConfiguration ReadTelemetry(YamlMapBinder file)
     {
         const string Remedy = "Use a value such as telemetry: { otlp: \"http://127.0.0.1:4317\" }, or delete the line.";
@@ -16,10 +13,11 @@ public sealed partial class ConfigurationReader
         var collector = ReadOtlpCollectorUri(map);
         return new TelemetryConfiguration(
             collector,
-            map.ReadEnum<OtlpProtocol>("protocol", collector?.Port == HttpCollectorPort ? OtlpProtocol.Http : fallback.Protocol),
+            map.ReadEnum<OtlpProtocol>("protocol", TelemetryConfiguration.GetDefaultProtocol(collector)),
             map.ReadDuration("interval"),
             map.ReadFlag("traces"),
-            ReadMonitoredGroups(map));
+            ReadMonitoredGroups(map))
+        { IsInFile = (map.Find("protocol") is not null, map.Find("interval") is not null, map.Find("traces") is not null) };
     }
 
     private static Uri? ReadOtlpCollectorUri(YamlMapBinder map)

@@ -35,7 +35,7 @@ internal sealed class GroupEventLog(int bytes = CircularRecordLog.DefaultBytes)
     {
         var order = message.Order;
         if (order.Ring != _ring || message.View.Ring.Sequence != _view) BeginRingContext(order.Ring, message.View.Ring.Sequence);
-        ref var record = ref Add<GroupLogRecordHeader>(payload, out var offset);
+        ref var record = ref Add<GroupLogRecordHeader>(payload, out var offset, message.TraceParent);
         record.MonotonicTimeNs = time;
         record.Seq = order.Seq.Value;
         record.SenderCounter = order.Counter;
@@ -45,7 +45,7 @@ internal sealed class GroupEventLog(int bytes = CircularRecordLog.DefaultBytes)
         record.IndexInFrame = order.Index;
         record.RingContextNumber = _ringContextNumber;
         record.SenderNodeId = message.Sender.Node.Value;
-        record.Kind = GroupRecordKind.Message;
+        record.Kind = message.TraceParent is null ? GroupRecordKind.Message : GroupRecordKind.TracedMessage;
         record.DeliveryLevel = (byte)order.Level;
         return offset;
     }

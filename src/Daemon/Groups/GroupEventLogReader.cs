@@ -166,7 +166,7 @@ internal sealed class GroupEventLogReader(GroupEventLog log, BatchSignal signal)
 
     private bool IsWanted(in GroupLogRecordHeader record, GroupSubscription subscription) => record.Kind switch
     {
-        GroupRecordKind.Message =>
+        GroupRecordKind.Message or GroupRecordKind.TracedMessage =>
             !subscription.ExcludesOwnMessages || record.SenderSessionId != OwnSessionId || record.SenderNodeId != OwnNodeId,
         GroupRecordKind.View => subscription.IncludesViews,
         GroupRecordKind.InitialView => subscription.IncludesViews && record.Prefix.Position == subscription.FirstPosition + 1,

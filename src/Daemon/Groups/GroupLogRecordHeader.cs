@@ -57,4 +57,7 @@ internal enum GroupRecordKind : byte
 
     /// <summary>Like <see cref="View"/>, but only for the member whose join is the previous record.</summary>
     InitialView,
+
+    /// <summary>The payload of a message, followed by its trace context.</summary>
+    TracedMessage,
 }

@@ -1,6 +1,7 @@
 using System.Security.Cryptography;
 using System.Text;
 using Google.Protobuf;
+using Membership.Cpg;
 using Membership.Daemon.Streams;
 using Membership.Totem;
 using Proto = Membership.V1;
@@ -75,7 +76,7 @@ internal sealed class GroupResponseEncoder(GroupEventLog log, bool hashesOnly) :
     public bool TryAdd(GroupEventLogReader reader, in GroupLogRecordHeader record, long offset, GroupSubscription subscription)
     {
         var isAdded = log.TryGetPayload(offset, record.Prefix, out var payload)
-            && (record.Kind == GroupRecordKind.Message
+            && (record.Kind is GroupRecordKind.Message or GroupRecordKind.TracedMessage
                 ? TryAddMessage(reader, record, offset, subscription, payload)
                 : TryAddChange(record, offset, subscription, payload));
         if (!isAdded) reader.MarkOverrun(offset);
@@ -118,8 +119,10 @@ internal sealed class GroupResponseEncoder(GroupEventLog log, bool hashesOnly) :
     {
         if (log.FindRingContext(record.RingContextNumber) is not { } ringContext) return false;
         var includeRingId = record.RingContextNumber != _ringContextNumber && !ringContext.RingText.AsSpan().SequenceEqual(_ring);
-        var size = record.Prefix.Size;
-        var (startLength, minLength) = (Length, hashesOnly ? 0 : size);
+        var size = record.Prefix.Size - (record.Kind == GroupRecordKind.TracedMessage ? TraceParent.Bytes : 0);
+        var traceParent = payload[size..];
+        payload = payload[..size];
+        var (startLength, minLength) = (Length, (hashesOnly ? 0 : size) + traceParent.Length);
         var groupEvent = BeginEvent(record, minLength);
         var message = BeginMessage(Proto.GroupEvent.MessageFieldNumber, minLength);
         WriteVarint(Proto.GroupMessage.HandleFieldNumber, subscription.Handle);
@@ -130,6 +133,7 @@ internal sealed class GroupResponseEncoder(GroupEventLog log, bool hashesOnly) :
             (ulong)(record.DeliveryLevel == (byte)DeliveryLevel.Safe ? Proto.DeliveryLevel.Safe : Proto.DeliveryLevel.Agreed));
         var hash = hashesOnly ? SHA256.HashData(payload)[..HashBytes] : null;
         if (!hashesOnly && size > 0) WriteBytes(Proto.GroupMessage.PayloadFieldNumber, payload);
+        if (!traceParent.IsEmpty) WriteBytes(Proto.GroupMessage.TraceparentFieldNumber, traceParent);
         if (!log.IsIntact(offset, record.Prefix)) return RollBack(startLength);
         if (hash is not null) _hashes.Add(hash);
         if (includeRingId) WriteBytes(Proto.GroupMessage.RingIdFieldNumber, ringContext.RingText);
@@ -137,7 +141,7 @@ internal sealed class GroupResponseEncoder(GroupEventLog log, bool hashesOnly) :
         WriteVarint(Proto.GroupMessage.IndexFieldNumber, (uint)record.IndexInFrame);
         WriteVarint(Proto.GroupMessage.SizeFieldNumber, (uint)size);
         WriteVarint(Proto.GroupMessage.ViewNumberFieldNumber, ringContext.ViewNumber);
-        if (WritesMessageRuns && size < MessageRunBytesMax / 2) AppendMessageRun(reader, record);
+        if (WritesMessageRuns && traceParent.IsEmpty && size < MessageRunBytesMax / 2) AppendMessageRun(reader, record);
         EndMessage(message);
         EventBytes += EndMessage(groupEvent);
         (_ringContextNumber, _ring) = (record.RingContextNumber, ringContext.RingText);

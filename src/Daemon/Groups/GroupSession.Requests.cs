@@ -230,7 +230,8 @@ internal sealed partial class GroupSession
                     await _receiptWindow.WaitForByteBudgetAsync(_services.Host, tag, payload.Length, cancellationToken);
                     var following = send.TakeFollowingPayloads(_receiptWindow.FreeSlotCount, out var count);
                     _receiptWindow.Reserve(count, following.Length, send.WithoutReceipts);
-                    var submission = new Submission(payload, send.Level, slot, send.AddSubmissionReference(_receiptWindow), tag, following);
+                    var submission = new Submission(
+                        payload, send.Level, slot, send.AddSubmissionReference(_receiptWindow), tag, following, send.TraceContext);
                     if (!_services.Host.TryEnqueueWithoutWake(submission))
                         await SubmitAsync(send, submission, 1 + count, cancellationToken);
                 }

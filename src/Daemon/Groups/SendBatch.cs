@@ -1,4 +1,5 @@
 using System.Buffers;
+using System.Text;
 using Google.Protobuf;
 using Membership.Cpg;
 using Membership.Daemon.Ring;
@@ -46,6 +47,9 @@ internal sealed class SendBatch : ISubmitResultSink, IDisposable
     /// <summary>True if the client wants receipts only for messages that fail.</summary>
     public bool WithoutReceipts { get; private set; }
 
+    /// <summary>The <see cref="TraceParent"/> of all messages in the batch, or null.</summary>
+    public byte[]? TraceContext { get; private set; }
+
     /// <summary>
     /// Parses a request that contains exactly one send with only known fields. Returns null for any other request and for malformed bytes.
     /// </summary>
@@ -70,6 +74,7 @@ internal sealed class SendBatch : ISubmitResultSink, IDisposable
                 Handle = send.Handle,
                 Level = send.Level,
                 WithoutReceipts = send.WithoutReceipts,
+                Traceparent = TraceParent.IsValid(Encoding.UTF8.GetBytes(send.Traceparent)) ? send.Traceparent : "",
                 Payloads = { send.Payloads },
             },
         };
@@ -156,6 +161,9 @@ internal sealed class SendBatch : ISubmitResultSink, IDisposable
                         Level = (int)fields.Number == (int)Proto.DeliveryLevel.Safe ? DeliveryLevel.Safe : DeliveryLevel.Agreed;
                         break;
                     case Proto.SendToGroup.WithoutReceiptsFieldNumber when fields.IsNumber: WithoutReceipts = fields.Number != 0; break;
+                    case Proto.SendToGroup.TraceparentFieldNumber when fields.IsBytes && TraceParent.IsValid(fields.Bytes):
+                        TraceContext = fields.Bytes.ToArray();
+                        break;
                     default: return false;
                 }
             }

@@ -67,7 +67,7 @@ internal sealed partial class RingLoop
 
     private SendResult Submit(in Submission message)
     {
-        if (message.Slot != 0) return _node.SendToGroup(_now, message.Slot, message.Payload.Span, message.Level, this);
+        if (message.Slot != 0) return _node.SendToGroup(_now, message.Slot, message.Payload.Span, message.Level, this, message.TraceParent);
         var result = _node.Submit(_now, message.Payload.Span, message.Level, this);
         return new SendResult(
             result.Status switch

@@ -18,13 +18,15 @@ namespace Membership.Daemon.Ring;
 /// <param name="FollowingPayloads">
 /// The remaining payloads as serialized in the request. Must contain only well-formed protobuf bytes fields.
 /// </param>
+/// <param name="TraceParent">The trace context of group messages, or null.</param>
 internal record struct Submission(
     ReadOnlyMemory<byte> Payload,
     DeliveryLevel Level,
     uint Slot,
     ISubmitResultSink Sink,
     ulong Tag,
-    ReadOnlyMemory<byte> FollowingPayloads = default)
+    ReadOnlyMemory<byte> FollowingPayloads = default,
+    byte[]? TraceParent = null)
 {
     /// <summary>The number of payload bytes that this submission keeps in use.</summary>
     public readonly int TotalPayloadBytes => Payload.Length + FollowingPayloads.Length;

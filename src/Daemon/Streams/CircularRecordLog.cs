@@ -212,15 +212,21 @@ internal abstract class CircularRecordLog
     /// </summary>
     /// <param name="payload">The payload, which is copied into the log.</param>
     /// <param name="at">Receives the record's offset.</param>
-    protected ref T Add<T>(ReadOnlySpan<byte> payload, out long at)
+    /// <param name="suffix">Bytes that are stored as the end of the payload.</param>
+    protected ref T Add<T>(ReadOnlySpan<byte> payload, out long at, ReadOnlySpan<byte> suffix = default)
         where T : unmanaged
     {
-        var isLarge = payload.Length > InlineBytesMax;
-        ref var record = ref AllocateRecord(isLarge ? sizeof(int) : payload.Length, out at);
-        Unsafe.As<byte, RecordPrefix>(ref record).Size = payload.Length;
+        var size = payload.Length + suffix.Length;
+        var isLarge = size > InlineBytesMax;
+        ref var record = ref AllocateRecord(isLarge ? sizeof(int) : size, out at);
+        Unsafe.As<byte, RecordPrefix>(ref record).Size = size;
         var payloadArea = _buffer.AsSpan((int)(at & _mask) + _headerBytes);
-        if (isLarge) MemoryMarshal.Write(payloadArea, StoreLargePayload(at, payload));
-        else payload.CopyTo(payloadArea);
+        if (isLarge) MemoryMarshal.Write(payloadArea, StoreLargePayload(at, suffix.IsEmpty ? payload : (byte[])[.. payload, .. suffix]));
+        else
+        {
+            payload.CopyTo(payloadArea);
+            suffix.CopyTo(payloadArea[payload.Length..]);
+        }
         return ref Unsafe.As<byte, T>(ref record);
     }
 

@@ -22,7 +22,7 @@ internal sealed class DaemonTelemetry : IDaemonModule, IAsyncDisposable
     private DaemonTelemetry(
         DaemonIdentity identity, TelemetrySource source, MonotonicClock clock, TelemetryHttpServer? page, ILogger logger)
     {
-        _settings = identity.Configuration.Value.Telemetry;
+        _settings = OtelEnvironment.Apply(identity.Configuration.Value.Telemetry, Environment.GetEnvironmentVariable);
         Source = source;
         _httpServer = page;
         _meter = new MeterBridge(MetricTable.All, source);

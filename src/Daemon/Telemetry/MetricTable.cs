@@ -108,6 +108,18 @@ internal static class MetricTable
             "Number of process group members. Groups listed in the configuration are reported by name; all others are summed.",
             GroupMemberSamples)
         { Labels = ["group"], Remarks = "`telemetry.groups` lists the names. The sum has an empty `group`." },
+        new(
+            "membership.lock.holders", MetricKind.Gauge, "{request}", "Number of granted lock requests in the cluster, cached or in use.",
+            s => [Sample.Create(s.Ring.Locks.Holders)]),
+        new(
+            "membership.lock.waiters", MetricKind.Gauge, "{request}", "Number of waiting lock requests and candidates in the cluster.",
+            s => [Sample.Create(s.Ring.Locks.Waiters)]),
+        new(
+            "membership.lock.grants", MetricKind.Counter, "{grant}", "Number of locks granted to the clients of this node.",
+            s => [Sample.Create(s.Ring.Locks.Grants)]),
+        new(
+            "membership.lock.expiries", MetricKind.Counter, "{session}", "Number of this node's sessions that expired while holding locks.",
+            s => [Sample.Create(s.Ring.Locks.Expiries)]),
 
         new("membership.resource.state", MetricKind.Gauge, "", "1 for the current state of each resource.", ResourceSamples.StateSamples)
         { Labels = ["resource", "state"], NeedsQuorum = true },

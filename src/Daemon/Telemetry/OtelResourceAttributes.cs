@@ -5,13 +5,13 @@ namespace Membership.Daemon.Telemetry;
 /// <summary>The OpenTelemetry resource attributes that identify this daemon.</summary>
 internal static class OtelResourceAttributes
 {
-    /// <summary>The value of service.name, which is the same for all daemons in all clusters.</summary>
+    /// <summary>The default value of service.name.</summary>
     public const string ServiceName = "membershipd";
 
     /// <summary>Returns the resource attributes of a daemon, always in the same order.</summary>
     public static IReadOnlyList<KeyValuePair<string, string>> Create(DaemonIdentity identity) =>
     [
-        new("service.name", ServiceName),
+        new("service.name", Environment.GetEnvironmentVariable("OTEL_SERVICE_NAME") is { Length: > 0 } name ? name : ServiceName),
         new("service.version", DaemonVersion.Text),
         new(
             "service.instance.id",

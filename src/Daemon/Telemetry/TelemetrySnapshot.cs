@@ -2,6 +2,7 @@ using Membership.Configuration;
 using Membership.Daemon.Metrics;
 using Membership.Daemon.Ring;
 using Membership.Daemon.Views;
+using Membership.Dlm;
 using Membership.Links;
 using Membership.Quorum;
 using Membership.Totem;
@@ -41,7 +42,8 @@ internal sealed record RingTelemetrySnapshot(
     IReadOnlyList<(LinkId Link, long BytesReceived, long BytesSent)> Links,
     IReadOnlyList<(string Reason, long Count)> Dropped,
     RingMetricsSnapshot Metrics,
-    ResourceMetricsSnapshot Resources)
+    ResourceMetricsSnapshot Resources,
+    LockStatistics Locks)
 {
     /// <summary>Copies the current values. Call only on the ring thread.</summary>
     public static RingTelemetrySnapshot Capture(
@@ -65,5 +67,6 @@ internal sealed record RingTelemetrySnapshot(
         [.. ring.LinkCounters.Select(link => (link.Link, link.BytesReceived, link.BytesSent))],
         [.. EnumNames.DropReasons.Select(r => (r.Name, ring.Node.Links.GetDropCount(r.Reason)))],
         metrics.TakeSnapshot(ring.Now, exportedGroups),
-        metrics.Resources.TakeSnapshot(ring.Now));
+        metrics.Resources.TakeSnapshot(ring.Now),
+        ring.Node.Locks.Statistics);
 }

@@ -126,9 +126,9 @@ class AsyncGroup:
         self.name = session.name
         self._session = session
 
-    async def send(self, payload: bytes | str, *, safe: bool = False, timeout: float | None = 30) -> Position:
+    async def send(self, payload: bytes | str, *, safe: bool = False, timeout: float | None = 30, traceparent: str = "") -> Position:
         """Sends a message and waits for its position in the total order. A cancelled send may still be delivered."""
-        return await self._session.engine.call_async(lambda: self._session.send(payload, safe=safe, timeout=timeout))
+        return await self._session.engine.call_async(lambda: self._session.send(payload, traceparent, safe=safe, timeout=timeout))
 
     async def receive(self, timeout: float | None = None) -> GroupUpdate:
         """Waits for the next update. Raises TimedOutError, or ClosedError once the group is closed."""

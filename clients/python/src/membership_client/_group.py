@@ -15,12 +15,13 @@ class Group:
         self.name = session.name
         self._session = session
 
-    def send(self, payload: bytes | str, *, safe: bool = False, timeout: float | None = 30) -> Position:
+    def send(self, payload: bytes | str, *, safe: bool = False, timeout: float | None = 30, traceparent: str = "") -> Position:
         """Sends a message and waits for its position in the total order. Raises SendError if it has none.
 
         A `safe` message is delivered only after all nodes of the view have received it. Text is encoded as UTF-8.
+        `traceparent` is a W3C trace context, which the receivers get beside the payload.
         """
-        return self._session.engine.call(lambda: self._session.send(payload, safe=safe, timeout=timeout))
+        return self._session.engine.call(lambda: self._session.send(payload, traceparent, safe=safe, timeout=timeout))
 
     def receive(self, timeout: float | None = None) -> GroupUpdate:
         """Waits for the next update. Raises TimedOutError, or ClosedError once the group is closed."""

@@ -53,11 +53,11 @@ class GroupSession:
         if self._failure:
             raise self._failure
 
-    async def send(self, payload: bytes | str, *, safe: bool, timeout: float | None) -> Position:
+    async def send(self, payload: bytes | str, traceparent: str, *, safe: bool, timeout: float | None) -> Position:
         self._transport.check_open()
         data = payload.encode() if isinstance(payload, str) else payload
         level = _wire.DELIVERY_LEVEL_SAFE if safe else _wire.DELIVERY_LEVEL_AGREED
-        request = _wire.GroupRequest(send=_wire.SendToGroup(handle=_HANDLE, payloads=[data], level=level))
+        request = _wire.GroupRequest(send=_wire.SendToGroup(handle=_HANDLE, payloads=[data], level=level, traceparent=traceparent))
         deadline, pending = Deadline(timeout), _PendingSend()
         if not await self._changes.wait_for(lambda: self._failure or self._can_send(), deadline.remaining):
             raise SendError(f"group {self.name!r}: the daemon was not ready for a message within {timeout} s", in_doubt=False)
@@ -173,7 +173,7 @@ class GroupSession:
                 message = event.message
                 self._message_ring = message.ring_id or self._message_ring
                 position = Position(self._message_ring, message.seq, message.index)
-                self._deliver(Message(to_member(message.sender), message.payload, position), event.ByteSize())
+                self._deliver(Message(to_member(message.sender), message.payload, position, message.traceparent), event.ByteSize())
             case "receipts":
                 for receipt in event.receipts.receipts:
                     position = Position(receipt.ring_id, receipt.seq, receipt.index)

@@ -37,11 +37,12 @@ class Position:
 
 @dataclass(frozen=True)
 class Message:
-    """A message from a member."""
+    """A message from a member. `traceparent` is its W3C trace context, or empty."""
 
     sender: Member
     payload: bytes
     position: Position
+    traceparent: str = ""
 
     @property
     def text(self) -> str:

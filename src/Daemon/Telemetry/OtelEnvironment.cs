@@ -1,0 +1,32 @@
+using System.Globalization;
+using Membership.Configuration;
+
+namespace Membership.Daemon.Telemetry;
+
+/// <summary>Completes the telemetry settings from the standard <c>OTEL_*</c> variables. An invalid value counts as unset.</summary>
+/// <remarks>The OpenTelemetry packages read the variables for headers, sampling and resource attributes themselves.</remarks>
+internal static class OtelEnvironment
+{
+    private const int IntervalMillisecondsMin = 1000;
+
+    public static TelemetryConfiguration Apply(TelemetryConfiguration settings, Func<string, string?> read)
+    {
+        // The protocol variable describes the collector of the endpoint variable, and not that of the file.
+        if (settings.Otlp is null && Uri.TryCreate(read("OTEL_EXPORTER_OTLP_ENDPOINT"), UriKind.Absolute, out var collector)
+            && collector is { Scheme: "http" or "https", UserInfo: "" })
+        {
+            var protocol = read("OTEL_EXPORTER_OTLP_PROTOCOL") switch
+            {
+                "grpc" => OtlpProtocol.Grpc,
+                "http/protobuf" => OtlpProtocol.Http,
+                _ => TelemetryConfiguration.GetDefaultProtocol(collector),
+            };
+            settings = settings with { Otlp = collector, Protocol = settings.IsInFile.Protocol ? settings.Protocol : protocol };
+        }
+
+        if (!settings.IsInFile.Interval && int.TryParse(read("OTEL_METRIC_EXPORT_INTERVAL"), CultureInfo.InvariantCulture, out var interval)
+            && interval > 0)
+            settings = settings with { Interval = TimeSpan.FromMilliseconds(Math.Max(interval, IntervalMillisecondsMin)) };
+        return !settings.IsInFile.Traces && read("OTEL_TRACES_EXPORTER") == "none" ? settings with { Traces = false } : settings;
+    }
+}
