@@ -13,7 +13,7 @@ import threading
 import time
 
 import grpc
-from membership.v1.locks_pb2 import HoldRequest, HoldResponse, LockAcquire, LockAsk, LockRelease
+from membership.v1.locks_pb2 import HoldRequest, HoldResponse, LockAcquire, LockAsk, LockClose, LockHello, LockRelease
 
 ASK_EVERY = 0.05  # seconds; an eighth of run_ms or less
 
@@ -30,6 +30,7 @@ class Locks:
 
     def say(self):
         """What is asked for, and again and again time for what is held."""
+        yield HoldRequest(hello=LockHello(explicit_close=True, lease_ms=0))
         ask_at = 0
         while True:
             if time.monotonic() >= ask_at:
@@ -75,6 +76,7 @@ class Locks:
         self.words.put(HoldRequest(release=LockRelease(request=number)))
 
     def close(self):
+        self.words.put(HoldRequest(close=LockClose()))
         self.words.put(None)
 
 

@@ -5,11 +5,15 @@ using Membership.Links;
 namespace Membership.Daemon.Locks;
 
 /// <summary>Ends the long leases of local clients that have exited while they had no session, for example during a restart.</summary>
-internal sealed class AbsentClientMonitor(RingHost host, NodeId self, TimeProvider time)
+/// <param name="host">The ring thread, which owns the lock manager.</param>
+/// <param name="self">The local node.</param>
+/// <param name="returnTimeout">See <see cref="LockLeasePolicy.ReturnTimeout"/>.</param>
+/// <param name="time">The clock.</param>
+internal sealed class AbsentClientMonitor(RingHost host, NodeId self, TimeSpan? returnTimeout, TimeProvider time)
 {
     private static readonly TimeSpan ScanInterval = TimeSpan.FromMilliseconds(200);
 
-    private Dictionary<SessionId, long> _exitedSince = [];
+    private Dictionary<SessionId, long> _goneSince = [];
 
     /// <summary>Scans after each change of the lock table, and periodically while there is such a client.</summary>
     public async Task RunAsync(CancellationToken cancellationToken)
@@ -18,8 +22,8 @@ internal sealed class AbsentClientMonitor(RingHost host, NodeId self, TimeProvid
         {
             while (true)
             {
-                var (absent, lease, changed) = await host.InvokeAsync(Read, cancellationToken);
-                foreach (var ended in FindEndedLeases(absent, lease))
+                var (absent, unlisted, lease, changed) = await host.InvokeAsync(Read, cancellationToken);
+                foreach (var ended in FindEndedLeases(absent, unlisted, lease))
                     await host.InvokeAsync(loop => loop.Node.EndLockLease(loop.Now, ended, loop), cancellationToken);
                 if (absent.Length == 0) await await Task.WhenAny(changed.WaitAsync(cancellationToken), host.Completion);
                 await Task.Delay(ScanInterval, time, cancellationToken);
@@ -31,20 +35,31 @@ internal sealed class AbsentClientMonitor(RingHost host, NodeId self, TimeProvid
         }
     }
 
-    private (AbsentClient[] Absent, TimeSpan Lease, Task Changed) Read(RingLoop loop) => (
-        [.. loop.Node.Locks.AbsentClients.Where(client => ClientProcesses.Parse(client.Processes)?.Node == self)],
-        loop.Node.LeaseDuration, loop.LockChanges.WaitForChange(loop.Node));
+    private (AbsentClient[] Absent, HashSet<SessionId> Unlisted, TimeSpan Lease, Task Changed) Read(RingLoop loop)
+    {
+        var locks = loop.Node.Locks;
+        HashSet<SessionId> unlisted = returnTimeout is null ? [] : [.. locks.UnlistedLeases];
+        var absent = locks.AbsentClients.Where(
+            client => unlisted.Contains(client.Lease) || ClientProcesses.Parse(client.Processes)?.Node == self);
+        return ([.. absent], unlisted, loop.Node.LeaseDuration, loop.LockChanges.WaitForChange(loop.Node));
+    }
 
     /// <summary>After the exit of a guard, the keeper gets an ordinary lease to kill the guarded command.</summary>
-    private List<SessionId> FindEndedLeases(AbsentClient[] absent, TimeSpan ordinaryLease)
+    private List<SessionId> FindEndedLeases(AbsentClient[] absent, HashSet<SessionId> unlisted, TimeSpan ordinaryLease)
     {
-        var (earlier, ended) = (_exitedSince, new List<SessionId>());
-        _exitedSince = [];
+        var (earlier, ended) = (_goneSince, new List<SessionId>());
+        _goneSince = [];
         foreach (var client in absent)
         {
-            if (ClientProcesses.Parse(client.Processes) is not { HaveExited: true } processes) continue;
-            var since = _exitedSince[client.Lease] = earlier.GetValueOrDefault(client.Lease, time.GetTimestamp());
-            if (!processes.HasGuard || time.GetElapsedTime(since) >= ordinaryLease) ended.Add(client.Lease);
+            TimeSpan? wait = ClientProcesses.Parse(client.Processes) switch
+            {
+                { HaveExited: true } exited => exited.HasGuard ? ordinaryLease : TimeSpan.Zero,
+                { AreVisible: true } => null,
+                _ => unlisted.Contains(client.Lease) ? returnTimeout : null,
+            };
+            if (wait is null) continue;
+            var since = _goneSince[client.Lease] = earlier.GetValueOrDefault(client.Lease, time.GetTimestamp());
+            if (time.GetElapsedTime(since) >= wait) ended.Add(client.Lease);
         }
 
         return ended;

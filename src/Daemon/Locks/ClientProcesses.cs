@@ -32,6 +32,9 @@ internal readonly record struct ClientProcesses(
         ? Machine != 0 && Machine == Host.Value.Machine && Host.Value.Boot != 0
         : Namespace == Host.Value.Namespace && Client.HasExited && (!HasGuard || Guard.HasExited);
 
+    /// <summary>True if this daemon can see whether the processes run. Valid only on <see cref="Node"/>.</summary>
+    public bool AreVisible => Boot == Host.Value.Boot && Namespace == Host.Value.Namespace;
+
     /// <summary>Identifies a running client. Returns null if this daemon cannot see its processes.</summary>
     /// <param name="node">The local node.</param>
     /// <param name="client">The id of the client's process, or 0 for a remote client.</param>

@@ -10,6 +10,12 @@ internal sealed class LockLeasePolicy(Func<TimeSpan> readLimit, bool isDevelopme
     /// <summary>Shorter, because the daemon cannot see that a remote client has been killed.</summary>
     private static readonly TimeSpan RemoteDevelopmentLease = TimeSpan.FromSeconds(30);
 
+    /// <summary>
+    /// How long a restarted daemon waits for a client that it cannot see running, while that client's lease blocks all locks. Null waits
+    /// for the whole lease, which is the only safe choice.
+    /// </summary>
+    public TimeSpan? ReturnTimeout => isDevelopment ? TimeSpan.FromSeconds(5) : null;
+
     /// <summary>Returns the lease that a client has chosen, or the default.</summary>
     /// <param name="milliseconds">The client's choice, or null if it has none.</param>
     /// <param name="isWatched">True if the daemon can see the client's process exit.</param>

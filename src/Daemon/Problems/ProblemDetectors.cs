@@ -15,6 +15,7 @@ internal static class ProblemDetectors
         ReadinessProblems.Detect,
         ReplicaProblems.Detect,
         BalancerProblems.Detect,
+        LockProblems.Detect,
         KeeperProblems.Detect,
         FenceProblems.Detect,
         FenceSetupProblems.Detect,

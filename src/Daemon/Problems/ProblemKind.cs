@@ -102,6 +102,7 @@ internal sealed record ProblemKind(string Name, params ProblemLevel[] Levels)
     public static readonly ProblemKind UpgradeIncomplete = new("upgrade", Note, Warning);
     public static readonly ProblemKind MixedVersions = new("versions", Note);
     public static readonly ProblemKind RingThreadStalls = new("stalls", Note);
+    public static readonly ProblemKind LocksBlocked = new("locks-blocked", Warning);
     public static readonly ProblemKind ClientSlow = new("client-slow", Note);
     public static readonly ProblemKind FaultInjection = new("fault-injection", Note);
     public static readonly ProblemKind ReportUnreadable = new("report-unreadable", Warning);

@@ -33,6 +33,9 @@ internal sealed record RingSnapshot(
     /// <summary>The time since the ring thread last stalled (was not scheduled for a while), or null if it never stalled.</summary>
     public TimeSpan? TimeSinceLastStall { get; init; }
 
+    /// <summary>True while long leases with unknown locks block all locks.</summary>
+    public bool HasUnlistedLeases { get; init; }
+
     /// <inheritdoc cref="RingMetrics.LastDisturbance"/>
     public (NodeLogEvent.Disturbance Event, Instant At)? LastDisturbance { get; init; }
 
@@ -72,6 +75,7 @@ internal sealed record RingSnapshot(
             ConnectedTripwires = ring.Tripwires & configuration.NodeTable.All,
             Distribution = DistributionSnapshot.Capture(ring.Node),
             TimeSinceLastStall = metrics.GetTimeSinceLastStall(ring.Now),
+            HasUnlistedLeases = ring.Node.Locks.HasCurrentTableInPrimaryView && ring.Node.Locks.UnlistedLeases.Any(),
             LastDisturbance = metrics.LastDisturbance,
             UnconfiguredNodes = ring.Transport?.UnconfiguredNodes ?? [],
             DisowningNodes = ring.Transport?.DisowningNodes ?? [],

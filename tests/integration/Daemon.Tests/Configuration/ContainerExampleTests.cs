@@ -13,12 +13,13 @@ public sealed class ContainerExampleTests
     public void Compose_file_has_a_service_for_each_node_and_mounts_the_key()
     {
         var compose = Assert.Single(ReadDocuments("compose.yaml"));
-        var services = ((Yaml.YamlMappingNode)compose["services"]).Children;
+        var services = ((Yaml.YamlMappingNode)compose["services"]).Children.Where(static service => $"{service.Key}" != "app");
 
         var configuration = Parse(ReadExample($"{compose["configs"]["configuration"]["file"]}"));
 
         Assert.Equal(services.Select(static service => $"{service.Value["hostname"]} {service.Key}:5405"), ListNodes(configuration));
         Assert.Equal($"/run/secrets/{compose["x-node"]["secrets"][0]}", configuration.KeyFile);
+        Assert.Equal(ListEndpoints(configuration), $"{compose["services"]["app"]["environment"]["MBR_SOCKET"]}");
     }
 
     [Fact]
@@ -37,7 +38,12 @@ public sealed class ContainerExampleTests
         Assert.Equal(pods.Select(pod => $"{pod} {pod}.{service}:5405"), ListNodes(configuration));
         Assert.Equal($"{key["mountPath"]}/cluster.key", configuration.KeyFile);
         Assert.Equal($"0.0.0.0:{container["ports"][0]["containerPort"]}", $"{configuration.Api.PageEndpoint}");
+        var application = objects["Deployment"]["spec"]["template"]["spec"]["containers"][0];
+        Assert.Equal(ListEndpoints(configuration), $"{application["env"][0]["value"]}");
     }
+
+    private static string ListEndpoints(ClusterConfiguration configuration) => string.Join(
+        ',', configuration.Nodes.Select(node => $"https://{$"{node.Links[0]}".Split(':')[0]}:{configuration.Api.Tcp?.Split(':')[1]}"));
 
     private static IEnumerable<string> ListNodes(ClusterConfiguration configuration) =>
         configuration.Nodes.Select(static node => $"{node.Name} {Assert.Single(node.Links)}");
