@@ -20,6 +20,9 @@ internal sealed class InMemoryCallInvoker : CallInvoker
         bind(new Binder(_handlers));
     }
 
+    /// <summary>The name of a duplex method whose open calls do not end when the node goes down, or null.</summary>
+    public string? SurvivingMethod { get; init; }
+
     public override TResponse BlockingUnaryCall<TRequest, TResponse>(
         Method<TRequest, TResponse> method, string? host, CallOptions options, TRequest request) =>
         throw new NotSupportedException("The SDK makes no blocking calls.");
@@ -51,7 +54,9 @@ internal sealed class InMemoryCallInvoker : CallInvoker
     public override AsyncDuplexStreamingCall<TRequest, TResponse> AsyncDuplexStreamingCall<TRequest, TResponse>(
         Method<TRequest, TResponse> method, string? host, CallOptions options)
     {
-        var call = new InMemoryCall<TRequest, TResponse>(options, _nodeStopped());
+        var stopped = _nodeStopped();
+        if (method.Name == SurvivingMethod && !stopped.IsCancellationRequested) stopped = CancellationToken.None;
+        var call = new InMemoryCall<TRequest, TResponse>(options, stopped);
         var handler = FindHandler<DuplexHandler<TRequest>>(method);
         // The SDK reads group session responses as bytes, whereas a generated client reads objects.
         call.Run(

@@ -6,7 +6,7 @@ using Membership.V1;
 namespace Membership.Testing;
 
 /// <summary>The in-memory lock service of one test node, equivalent to the daemon's.</summary>
-internal sealed class InMemoryLockService(TestNode node, TestApplication? application) : LockService.LockServiceBase
+internal sealed class InMemoryLockService(TestNode node, TestApplication? application, TimeSpan? lease) : LockService.LockServiceBase
 {
     public override async Task Hold(
         IAsyncStreamReader<HoldRequest> requestStream, IServerStreamWriter<HoldResponse> responseStream, ServerCallContext context)
@@ -14,7 +14,12 @@ internal sealed class InMemoryLockService(TestNode node, TestApplication? applic
         var session = new TestLockSession(node, application);
         // The client disposes the call once it has received the final status, which is after this method returns.
         context.CancellationToken.Register(session.ClientNotifiedOfLockLoss.SetResult);
-        lock (node.World.Gate) node.OpenLockSession(session);
+        lock (node.World.Gate)
+        {
+            if (lease is { } duration) (session.Lease = new TestChosenLease(node, session, duration)).Start();
+            node.OpenLockSession(session);
+        }
+
         try
         {
             var reading = ReadRequestsAsync(session, requestStream, context.CancellationToken);
@@ -67,7 +72,8 @@ internal sealed class InMemoryLockService(TestNode node, TestApplication? applic
         {
             lock (node.World.Gate)
             {
-                if (!node.IsUp) throw new RpcException(new Status(StatusCode.Unavailable, $"node {node.Id} is not running"));
+                if (!node.Serves(session) && session.Lease is not { IsInterrupted: true })
+                    throw new RpcException(new Status(StatusCode.Unavailable, $"node {node.Id} is not running"));
                 session.HandleRequest(requests.Current);
             }
         }

@@ -48,7 +48,8 @@ internal sealed class TestApplication(TestNode node) : IHostedWorkScheduler
     private bool IsInStep(ClusterWorkService service)
     {
         var token = service.RunningToken;
-        if (!node.IsUp) return token is null;
+        var grants = node.LockSessions.Where(session => session.Application == this).SelectMany(each => each.GetCandidacies(service.Name));
+        if (!node.IsUp) return token is null || grants.Contains(token);   // A chosen lease outlasts the node.
         var isIdle = _paused.Contains(service) || service.ExecuteTask is { IsCompleted: true };
         if (service.IsConsumer)
         {
@@ -56,7 +57,6 @@ internal sealed class TestApplication(TestNode node) : IHostedWorkScheduler
             return isIdle ? !calls.Any() : calls.Any(call => call.IsInStepWith(token));
         }
 
-        var grants = node.LockSessions.Where(session => session.Application == this).SelectMany(each => each.GetCandidacies(service.Name));
         return isIdle ? !grants.Any() : grants.Contains(token);
     }
 }

@@ -109,6 +109,10 @@ public sealed class TestCluster : IAsyncDisposable
     /// <summary>Creates an additional client on a node, like a second process. The cluster disposes it if you do not.</summary>
     public MembershipClient NewClient(int node) => CreateClient(node, null, new MembershipClientOptions());
 
+    /// <summary>Creates an additional client with a <see cref="MembershipClientOptions.LockLease"/>, which runs in virtual time.</summary>
+    public MembershipClient NewClient(int node, TimeSpan lockLease) =>
+        CreateClient(node, null, new MembershipClientOptions { LockLease = lockLease });
+
     /// <summary>Gets the members of a node's current view. Empty before its first view and while the node is not running.</summary>
     public IReadOnlyList<int> Members(int node)
     {
@@ -238,26 +242,27 @@ public sealed class TestCluster : IAsyncDisposable
 
     internal MembershipClient CreateClient(int node, TestApplication? application, MembershipClientOptions configured)
     {
+        var lease = configured.LockLease > TimeSpan.Zero ? configured.LockLease : null;
         var options = new MembershipClientOptions
         {
             // Lost connections are reported immediately. Reconnect delays use real time, so keep them short.
             ReconnectDelayMin = TimeSpan.FromMilliseconds(1),
             ReconnectDelayMax = TimeSpan.FromMilliseconds(20),
             CallTimeout = TimeSpan.FromSeconds(30),
-            KeepsLocks = configured.KeepsLocks,
+            KeepsLocks = configured.KeepsLocks && lease is null,
             ConnectionChanged = configured.ConnectionChanged,
             Warning = configured.Warning,
         };
         lock (_world.Gate)
         {
-            var client = MembershipClient.Create(options, () => new Random(_seed), CreateCallInvoker(node, application));
+            var client = MembershipClient.Create(options, () => new Random(_seed), CreateCallInvoker(node, application, lease));
             _clients.Add(client);
             return client;
         }
     }
 
     /// <summary>Returns a call invoker for a node's services, which also allows calls that the SDK does not make.</summary>
-    internal InMemoryCallInvoker CreateCallInvoker(int node, TestApplication? application = null)
+    internal InMemoryCallInvoker CreateCallInvoker(int node, TestApplication? application = null, TimeSpan? lockLease = null)
     {
         var target = GetNode(node);
         return new InMemoryCallInvoker(() => target.IsUp ? target.StoppedToken : new CancellationToken(true), binder =>
@@ -265,9 +270,10 @@ public sealed class TestCluster : IAsyncDisposable
             V1.GroupService.BindService(binder, new InMemoryGroupService(target));
             V1.QuorumService.BindService(binder, new InMemoryQuorumService(target));
             V1.MembershipService.BindService(binder, new InMemoryMembershipService(target));
-            V1.LockService.BindService(binder, new InMemoryLockService(target, application));
+            V1.LockService.BindService(binder, new InMemoryLockService(target, application, lockLease));
             V1.ResourceService.BindService(binder, new InMemoryResourceService(target, application));
-        });
+        })
+        { SurvivingMethod = lockLease is null ? null : nameof(InMemoryLockService.Hold) };
     }
 
     private bool HasApplications

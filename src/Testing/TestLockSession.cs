@@ -24,6 +24,10 @@ internal sealed class TestLockSession(TestNode node, TestApplication? applicatio
     private readonly TestLockResponseQueue _responses = new();
     private readonly HashSet<ulong> _completedRequests = [];
     private readonly Dictionary<ulong, (string Name, ulong? Token)> _candidacies = [];
+    private ClientProfile? _profile;
+
+    /// <summary>The client's chosen lease, or null.</summary>
+    public TestChosenLease? Lease { get; set; }
 
     /// <summary>The host that owns the client, or null if the test created the client itself.</summary>
     public TestApplication? Application => application;
@@ -45,11 +49,23 @@ internal sealed class TestLockSession(TestNode node, TestApplication? applicatio
 
     public void SendLockEvent(in LockEvent lockEvent)
     {
+        if (Lease?.Intercept(lockEvent) is true) return;
         if (lockEvent.Kind != LockEventKind.Wanted) _completedRequests.Add(lockEvent.Request);
         if (lockEvent.Kind == LockEventKind.Lost) node.World.PendingLockLossNotifications.Add(ClientNotifiedOfLockLoss.Task);
         if (lockEvent.Kind == LockEventKind.Granted && _candidacies.TryGetValue(lockEvent.Request, out var candidacy))
             _candidacies[lockEvent.Request] = (candidacy.Name, lockEvent.Token);
-        _responses.Send(lockEvent);
+        _responses.Send(lockEvent with { ChosenLease = ChosenLeaseState.NotChosen });
+    }
+
+    public void Describe()
+    {
+        if (_profile is not null) node.ProtocolStack.DescribeLockClient(Number, _profile, Lease?.Duration ?? TimeSpan.Zero);
+    }
+
+    public void Submit(HoldRequest request)
+    {
+        LockRequestHandler.HandleRequest(node.ProtocolStack, node.World.Now, node, Number, _responses, request);
+        node.LockChanges.RaiseIfChanged(node.ProtocolStack);
     }
 
     public void HandleRequest(HoldRequest request)
@@ -62,14 +78,14 @@ internal sealed class TestLockSession(TestNode node, TestApplication? applicatio
 
         if (request.Hello is { } hello)
         {
-            var client = ClientIdentities.FromProto(hello.Client, new ClientDescription("", 0, "", ""));
-            node.ProtocolStack.DescribeLockClient(Number, new ClientProfile(client, []), lease: TimeSpan.Zero);
+            _profile = new ClientProfile(ClientIdentities.FromProto(hello.Client, new ClientDescription("", 0, "", "")), []);
+            Describe();
             return;
         }
 
         if (request.Ask is { } ask)
         {
-            var hasLease = node.ProtocolStack.ExtendLocks(node.World.Now, Number, node) > node.World.Now;
+            var hasLease = Lease is not null || node.ProtocolStack.ExtendLocks(node.World.Now, Number, node) > node.World.Now;
             _responses.Send(new HoldResponse { Time = new LockTime { Sent = ask.Sent, RunMs = hasLease ? (uint)int.MaxValue : 0 } });
             return;
         }
@@ -77,16 +93,20 @@ internal sealed class TestLockSession(TestNode node, TestApplication? applicatio
         if (request.Acquire is { } acquire && LockProtoConverter.IsElection(acquire.Request))
             _candidacies.TryAdd(acquire.Request, (acquire.Name, null));
         if (request.Release is { } release) _candidacies.Remove(release.Request);
-        LockRequestHandler.HandleRequest(node.ProtocolStack, node.World.Now, node, Number, _responses, request);
-        node.LockChanges.RaiseIfChanged(node.ProtocolStack);
+        LockAcquire[] requested = request.AcquireAll is { } all ? [.. all.Locks] : request.Acquire is { } one ? [one] : [];
+        Lease?.OnRequest(request, requested);
+        if (Lease is { IsInterrupted: true }) return;
+        Submit(request);
 
         // A hosted singleton must not advance time on its own, or it could be elected before the previous leader has stopped.
         if (request.Acquire is { } own && _candidacies.ContainsKey(own.Request) && application?.HasSingleton(own.Name) is true) return;
-        LockAcquire[] requested = request.AcquireAll is { } all ? [.. all.Locks] : request.Acquire is { } one ? [one] : [];
         if (requested.Length > 0) node.World.RunUntil(() => requested.All(IsDecided), GrantTimeout);
 
         // A request can be in the table while its shared grant, or the notification of a caching holder, is still on its way.
-        if (requested.Length == 0 || !requested.All(each => _completedRequests.Contains(each.Request))) node.World.RunFor(PropagationDelay);
+        // So can the members' acknowledgements of a chosen lease.
+        if (Lease is not null || requested.Length == 0 || !requested.All(each => _completedRequests.Contains(each.Request)))
+            node.World.RunFor(PropagationDelay);
+        Lease?.Renew();
     }
 
     /// <summary>Returns whether a request has a response or is waiting for a live holder, so that time need not advance further.</summary>

@@ -21,6 +21,7 @@ internal sealed class TestNode(TestClusterEnvironment world, NodeTable table, in
 
     private readonly SortedDictionary<uint, TestNodeGroupSession> _groupSessions = [];
     private readonly SortedDictionary<uint, TestLockSession> _lockSessions = [];
+    private readonly List<TestLockSession> _leasedSessions = [];   // These outlast the node.
     private readonly Dictionary<ulong, PendingReceipt> _receipts = [];
     private MembershipNode? _core;
     private QuorumRecord? _persistedQuorumRecord;
@@ -50,7 +51,7 @@ internal sealed class TestNode(TestClusterEnvironment world, NodeTable table, in
 
     public BatchSignal ResourceChanges { get; } = new();
 
-    public IEnumerable<TestLockSession> LockSessions => _lockSessions.Values;
+    public IEnumerable<TestLockSession> LockSessions => _lockSessions.Values.Union(_leasedSessions);
 
     /// <summary>The consumers of this incarnation, or null if the node is down or the cluster has no resources.</summary>
     public TestConsumerHost? Consumers { get; private set; }
@@ -152,14 +153,22 @@ internal sealed class TestNode(TestClusterEnvironment world, NodeTable table, in
         world.RunFor(TimeSpan.FromMilliseconds(5));   // Long enough for the change to reach all nodes of a healthy ring.
     }
 
+    public bool Serves(TestLockSession locks) => _lockSessions.GetValueOrDefault(locks.Number) == locks;
+
+    /// <summary>Gives a client its first session, or a new one with which it can reclaim its lease.</summary>
     public void OpenLockSession(TestLockSession locks)
     {
+        if (Serves(locks)) _lockSessions.Remove(locks.Number);
+        if (locks.Lease is not null && !_leasedSessions.Contains(locks)) _leasedSessions.Add(locks);
         if (_core is { } core) _lockSessions.Add(locks.Number = core.OpenLocks(world.Now, this), locks);
     }
 
     public void CloseLockSession(TestLockSession locks)
     {
-        if (!_lockSessions.Remove(locks.Number) || _core is not { } core) return;
+        _leasedSessions.Remove(locks);
+        if (!Serves(locks) || _core is not { } core) return;
+        _lockSessions.Remove(locks.Number);
+        if (locks.Lease is not null) core.EndLockReservation(world.Now, locks.Number, this);
         core.CloseLocks(world.Now, locks.Number, this);
         LockChanges.RaiseIfChanged(core);
         world.RunFor(TimeSpan.FromMilliseconds(20));   // Long enough for the change to reach all nodes of a healthy ring.
@@ -199,6 +208,7 @@ internal sealed class TestNode(TestClusterEnvironment world, NodeTable table, in
         _core = null;
         _groupSessions.Clear();
         _lockSessions.Clear();
+        foreach (var leased in _leasedSessions) leased.SendLockEvent(new LockEvent(default, 0, LockEventKind.Lost));
         foreach (var receipt in _receipts.Values) receipt.MarkFailed($"node {Id} has {why}");
         _receipts.Clear();
         _lifetime.Cancel();
