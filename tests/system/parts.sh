@@ -6,8 +6,8 @@
 # To add a part, write a function system_NAME and append NAME to system_parts. If it runs xunit tests, add their filter to system_filters:
 # the part "cluster" runs every test with [Trait("Depth", "system")] that no other part selects, so no such test is left out.
 
-system_parts=(owners python-faults cluster quorum configuration fencing diagnosis migration routers pacemaker corosync browser agents
-    containers databases postgresql-manual balancer balancer-layouts balancer-firewalls
+system_parts=(owners python-faults client-faults cluster quorum configuration fencing diagnosis migration routers pacemaker corosync browser
+    agents containers databases postgresql-manual balancer balancer-layouts balancer-firewalls
     install upgrade package native network-recipes guests guest-storage guest-nfs guest-drbd guest-drbd-witness
     guest-drbd-procedures guest-drbd-settings guest-gfs2 guest-ocfs2 guest-serial-ipvs rpm distributed-lock host-names scale stand-in
     debian-13 guest-gfs2-pacemaker year lab host-addresses patch-day generative generative-mutant release)
@@ -65,6 +65,16 @@ run_system_part() {
 
 # The Python client while daemons freeze, crash and restart. Its tests add these cases at this depth.
 system_python-faults() { daemons_python; }
+
+# A .NET and a Python client with three endpoints, while each daemon is silent, frozen, isolated, killed and restarted. Counts as one test.
+system_client-faults() {
+    if ((EUID != 0)); then
+        echo "skipped: this test creates namespaces, which needs root"
+        echo "0 passed, 0 failed, 1 skipped"
+        return 0
+    fi
+    DOTNET_ROOT=${DOTNET_ROOT:-$(dirname "$(readlink -f "$(command -v dotnet)")")} one_test bench/clients/run.py membership
+}
 
 # Prints "KIND/PROJECT NAMESPACE.FILE" for each source file with system tests.
 list_system_test_files() {

@@ -273,6 +273,13 @@ class Groups(ClusterCase):
         self.assertEqual(one, other)
         self.assertEqual({text: send.result(LIMIT) for text, send in sends.items()}, {each.text: each.position for each in one})
 
+    def test_trace_context_arrives_beside_the_payload(self):
+        context = f"00-{7:032x}-{8:016x}-01"
+        with self.a.join(self.name) as sending, self.b.join(self.name) as receiving:
+            sending.send("traced", traceparent=context)
+            message = first(receiving, lambda update: isinstance(update, Message))
+        self.assertEqual(("traced", context), (message.text, message.traceparent))
+
     def test_join_and_leave_are_reported(self):
         group = self.a.join(self.name, timeout=LIMIT)
         me = group.receive(LIMIT).me
@@ -320,6 +327,15 @@ class MutualTls(ClusterCase):
         for tls in files, Tls(files.ca.read_bytes(), files.certificate.read_bytes(), files.key.read_bytes()):
             with Client(cluster.url(1), tls=tls) as client, client.lock(self.name, timeout=LIMIT):
                 self.assertIsNone(self.b.try_lock(self.name))
+
+    def test_burst_of_queries_shares_one_connection(self):
+        async def query():
+            async with AsyncClient(cluster.url(1), tls=cluster.tls()) as client, client.lock(self.name):
+                before = len(os.listdir("/proc/self/fd"))
+                await asyncio.gather(*(client.service("web") for _ in range(400)))
+                self.assertLessEqual(len(os.listdir("/proc/self/fd")), before + 1)
+
+        asyncio.run(query())
 
     def test_missing_role_is_named(self):
         with Client(cluster.url(1), tls=cluster.tls("reader")) as client, self.assertRaises(DeniedError) as raised:
@@ -407,6 +423,23 @@ class Faults(ClusterCase):
         with Client(f"{cluster.url(1)},{cluster.url(2)}", tls=cluster.tls(), lease=20) as client, client.lock(self.name, timeout=LIMIT):
             cluster.daemons[1].send_signal(signal.SIGSTOP)
             first(self.c.watch_lock(self.name), lambda state: state.leader and state.leader.node == 2)
+
+    def test_watch_reports_that_its_only_daemon_is_frozen(self):
+        states = self.a.watch_lock(self.name)
+        first(states, lambda state: state.quorate)
+        cluster.daemons[1].send_signal(signal.SIGSTOP)
+        try:
+            first(states, lambda state: not state.quorate)
+        finally:
+            cluster.daemons[1].send_signal(signal.SIGCONT)
+        first(states, lambda state: state.quorate)
+
+    def test_member_with_a_lease_stays_while_idle_and_leaves_while_frozen(self):
+        group = self.enterContext(Client(cluster.socket(1), lease=1)).join(self.name)
+        group.receive(LIMIT)
+        self.assertRaises(TimedOutError, group.receive, 2)
+        ctypes.PyDLL(None).sleep(3)  # Keeps the interpreter's lock.
+        self.assertIn("lease", str(group.receive(LIMIT).cause))
 
     def test_revoked_client_gives_up_its_chosen_lease(self):
         with Client(cluster.socket(1), lease=60) as client:

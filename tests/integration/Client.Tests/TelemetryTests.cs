@@ -40,6 +40,36 @@ public sealed class TelemetryTests
         Assert.Subset(seen.Keys.ToHashSet(), expected.ToHashSet());
     }
 
+    [Theory]
+    [InlineData("released")]
+    [InlineData("lost")]
+    public async Task Lock_has_one_span_for_its_wait_and_one_for_its_hold_in_the_trace_of_its_caller(string outcome)
+    {
+        var spans = new ConcurrentQueue<Activity>();
+        using var listener = new ActivityListener
+        {
+            ShouldListenTo = source => source.Name == ClientTelemetry.Name,
+            Sample = (ref ActivityCreationOptions<ActivityContext> _) => ActivitySamplingResult.AllData,
+            ActivityStopped = spans.Enqueue,
+        };
+        ActivitySource.AddActivityListener(listener);
+        await using var daemon = await FakeDaemon.StartAsync();
+        await using var client = daemon.CreateClient();
+        using var request = new Activity("request").Start();
+        var acquiring = client.Locks.AcquireAsync("orders");
+        var call = await daemon.Locks.Calls.Reader.ReadAsync();
+        await call.GrantAsync(await call.NextRequestAsync(), 7);
+        var held = await acquiring;
+
+        if (outcome == "lost") call.Abort();
+        else await held.DisposeAsync();
+
+        var own = spans.Where(span => span.Parent == request).Select(static span => $"{span.OperationName} {span.GetTagItem("outcome")}");
+        await Namespaces.Eventually.HoldsAsync("both spans", () => own.Count() == 2);
+        Assert.Equal(["membership lock acquire ok", $"membership lock hold {outcome}"], own);
+        Assert.Same(request, Activity.Current);
+    }
+
     [Fact]
     public async Task Each_join_produces_a_tracing_span_with_its_outcome()
     {

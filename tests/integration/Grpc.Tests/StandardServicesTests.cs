@@ -62,6 +62,7 @@ public sealed class StandardServicesTests
         var list = await QueryAsync(new ServerReflectionRequest { ListServices = "" });
         var bySymbol = await QueryAsync(new ServerReflectionRequest { FileContainingSymbol = "membership.grpc.tests.Probe.Unary" });
         var byFile = await QueryAsync(new ServerReflectionRequest { FileByFilename = "probe.proto" });
+        var details = await QueryAsync(new ServerReflectionRequest { FileContainingSymbol = "google.rpc.ErrorInfo" });
         var missing = await QueryAsync(new ServerReflectionRequest { FileContainingSymbol = "no.such.Thing" });
         await call.RequestStream.CompleteAsync();
 
@@ -70,6 +71,7 @@ public sealed class StandardServicesTests
             list.ListServicesResponse.Service.Select(service => service.Name));
         var file = FileDescriptorProto.Parser.ParseFrom(bySymbol.FileDescriptorResponse.FileDescriptorProto[0]);
         Assert.Equal("probe.proto", file.Name);
+        Assert.NotEmpty(details.FileDescriptorResponse.FileDescriptorProto);
         Assert.Equal(bySymbol.FileDescriptorResponse, byFile.FileDescriptorResponse);
         Assert.Equal((int)StatusCode.NotFound, missing.ErrorResponse.ErrorCode);
         Assert.False(await call.ResponseStream.MoveNext(CancellationToken.None).WaitAsync(WaitLimit));

@@ -11,7 +11,7 @@ internal sealed class ScenarioProcess : IDisposable
 
     private readonly Process _process;
 
-    public ScenarioProcess(string scenario, string endpoint, TlsFiles? tls = null)
+    public ScenarioProcess(string scenario, string endpoint, TlsFiles? tls = null, string? collector = null)
     {
         var dotnet = Path.Combine(ExecutablesUnderTest.DotnetRoot ?? "", "dotnet");
         var start = new ProcessStartInfo(dotnet, [typeof(ScenarioProgram).Assembly.Location, scenario, endpoint])
@@ -19,6 +19,7 @@ internal sealed class ScenarioProcess : IDisposable
             RedirectStandardOutput = true,
             RedirectStandardError = true,
         };
+        if (collector is not null) start.Environment["OTEL_EXPORTER_OTLP_ENDPOINT"] = collector;
         if (tls is not null)
         {
             start.Environment[TlsFiles.AuthoritiesVariable] = tls.Authorities;

@@ -22,6 +22,9 @@ internal static class ScenarioProgram
             case "lose": RunLockLossScenario(MembershipClient.Create(options)); break;
             case "consume": RunConsumeScenario(MembershipClient.Create(options)); break;
             case "abandon": RunAbandonedTaskScenario(options with { CallTimeout = TimeSpan.FromMilliseconds(200) }); break;
+            case "work": BusyApplication.RunAsync(arguments[1]).GetAwaiter().GetResult(); break;
+            case "serve-traced": TracedApplication.ServeAsync(options).GetAwaiter().GetResult(); break;
+            case "receive-traced": TracedApplication.ReceiveAsync(options).GetAwaiter().GetResult(); break;
             default: throw new ArgumentException($"unknown scenario {arguments[0]}", nameof(arguments));
         }
     }
