@@ -6,6 +6,7 @@ Exits with 1 if an activity does not resume while the fault lasts, or if two lea
 
 import argparse
 import contextlib
+import os
 import shutil
 import signal
 import sys
@@ -88,6 +89,7 @@ def main() -> None:
     parser.add_argument("--nodes", nargs="+", type=int, choices=NODES, default=NODES)
     options = parser.parse_args()
     signal.signal(signal.SIGTERM, lambda *_: sys.exit("terminated"))
+    os.environ.update(no_proxy="*", NO_PROXY="*")
     folder = Path(tempfile.mkdtemp(prefix="membership-clients-"))
     print(f"logs: {folder}", flush=True)
     with contextlib.ExitStack() as cleanup:
