@@ -307,10 +307,12 @@ internal sealed class UnaryLockService(
     /// </summary>
     private void RemoveEndedSession(UnaryLockClient client)
     {
+        // A session that ends during its migration has not learned which locks the client holds under its former name.
+        var hasMigrated = client.FormerName is not null && _sessions.GetValueOrDefault(client.FormerName) == client;
         Unregister(client);
         if (client.HoldsAnyLock) return;
         _emptySessions.Add(client.Name);
-        if (client.FormerName is { } former) _emptySessions.Add(former);
+        if (hasMigrated && client.FormerName is { } former) _emptySessions.Add(former);
     }
 
     private void Unregister(UnaryLockClient client)
