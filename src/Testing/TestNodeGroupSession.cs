@@ -155,7 +155,8 @@ internal sealed class TestNodeGroupSession(TestNode node, Action<Proto.GroupEven
         while (true)
         {
             if (!node.IsUp) return new SendResult(GroupRequestStatus.NotRunning, 0);
-            var result = node.ProtocolStack.SendToGroup(node.World.Now, slot, payload.Span, level, node, Encoding.UTF8.GetBytes(traceParent));
+            var result = node.ProtocolStack.SendToGroup(
+                node.World.Now, slot, payload.Span, level, node, Encoding.UTF8.GetBytes(traceParent));
             if (result.Status != GroupRequestStatus.QueueFull) return result;
             node.ProtocolStack.OnSubmitted(node.World.Now, node);
             node.World.RunFor(TimeSpan.FromMilliseconds(1));
