@@ -126,7 +126,7 @@ internal sealed record ProblemKind(string Name, params ProblemLevel[] Levels)
         ResourcePinned, ResourceConflict, ResourceChecksFail, FileSystemUnwritable,
         ResourceNotReady, ServiceStartsAutomatically, AgentCommandRefused, AgentProbeFailed,
         WritesBlocked, CopyDiverged, CopyFailed, CopyBehind, CopyNeedsAttention, RestartPending, ReplicationUnsafe,
-        BalancerEmpty, BalancerServerDown, BalancerServerDrained,
+        BalancerEmpty, BalancerServerDown, BalancerServerDrained, LocksBlocked,
         FenceDeviceFaulty, FencingNotConfigured, FencingInProgress, FencingLimitReached, FenceTimeout, FenceUnsafe, FenceDeviceShared,
         FencingRequested,
         FenceSecretExposed, FenceAfter,
