@@ -34,8 +34,13 @@ internal sealed class ClientOptions
         TimeSpan? lease = parse.GetValue(_lease) is null
             ? null
             : OptionValues.ParseDuration(parse, _lease, TimeSpan.Zero, CommonOptions.TimeoutMax);
-        return context.ConnectAsync(context.Socket, cancellationToken, options =>
+        // Any daemon can serve a lock. Other commands take no list, because many act on the node that they reach.
+        var daemons = RemoteDaemonProbe.IsRemote(context.Socket)
+            ? context.Socket.Split(',', StringSplitOptions.TrimEntries)
+            : [context.Socket];
+        return context.ConnectAsync(daemons[0], cancellationToken, options =>
         {
+            foreach (var other in daemons[1..]) options.Endpoint += $",{RemoteDaemonProbe.Parse(other).GetLeftPart(UriPartial.Authority)}";
             (options.LockLease, options.Label) = (lease, parse.GetValue(_label) ?? "");
             if (program is not null) options.ProgramName = Shorten($"{options.ProgramName}:{Path.GetFileName(program)}");
             if (reconnects) options.ReconnectFor = Timeout.InfiniteTimeSpan;

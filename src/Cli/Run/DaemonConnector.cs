@@ -24,7 +24,9 @@ internal sealed class DaemonConnector(Func<string, string?> environment) : IDaem
     {
         if (options.Tls is { } files)
         {
-            await RemoteDaemonProbe.CheckAsync(new Uri(options.Endpoint), files, cancellationToken);
+            // Of several daemons, some may be down.
+            if (!options.Endpoint.Contains(',', StringComparison.Ordinal))
+                await RemoteDaemonProbe.CheckAsync(new Uri(options.Endpoint), files, cancellationToken);
             return MembershipClient.Create(options);
         }
         var trusted = ReadTrustedUsers();

@@ -13,7 +13,7 @@ internal static class RemoteDaemonProbe
 
     /// <summary>Parses a remote address, and throws a usage error if it is invalid.</summary>
     public static Uri Parse(string address) =>
-        Endpoint.TryParseUri(address, out var uri) && uri is { Port: > 0, PathAndQuery: "/", UserInfo: "" }
+        Endpoint.TryParseUri(address, out var uri) && uri is { Scheme: "https", Port: > 0, PathAndQuery: "/", UserInfo: "" }
             ? uri
             : throw new CliException(
                 ErrorCatalogue.InvalidCommandLine, ("problem", $"{address} is not an address like https://10.0.0.1:7801"),
