@@ -30,7 +30,7 @@ public sealed record MembershipClientOptions
     /// <remarks>
     /// Use <c>unix:///path</c>, <c>/path</c> or <c>./path</c> for a Unix socket, <c>https://host:port</c> with <see cref="Tls"/> for a
     /// remote daemon, or <c>http://host:port</c> (no TLS) for a development daemon. With a comma-separated list, the client uses the
-    /// first daemon that responds, and its locks migrate to another daemon if that one is lost or stops.
+    /// first daemon that has quorum, and leaves it for another when it stops, falls silent or loses quorum.
     /// </remarks>
     public string Endpoint { get; set; } = Environment.GetEnvironmentVariable(EndpointVariable) is { Length: > 0 } named
         ? named
@@ -64,7 +64,8 @@ public sealed record MembershipClientOptions
     /// </summary>
     /// <remarks>
     /// Zero is the ordinary lease of about a second. The default, null, is the same except with <c>membershipd --dev</c>, where it outlasts
-    /// a breakpoint. A client with a longer lease caches no locks.
+    /// a breakpoint. A client with a longer lease caches no locks. A positive value also applies to the client's groups: if the process
+    /// is frozen for that long, and at least a second, it is removed from them, and rejoins when it runs again.
     /// </remarks>
     public TimeSpan? LockLease { get; set; }
 
@@ -152,8 +153,8 @@ public sealed record MembershipClientOptions
     public IReadOnlyList<string> Check()
     {
         var errors = new List<string>();
-        if (!Client.Endpoint.TryParse(Endpoint, out var endpoint, out string? error)) errors.Add($"{nameof(Endpoint)}: {error}");
-        if (endpoint is { RequiresTls: true } && Tls is null && CertificateProvider is null)
+        if (!Client.Endpoint.TryParse(Endpoint, out var endpoints, out string? error)) errors.Add($"{nameof(Endpoint)}: {error}");
+        if (endpoints.Any(static endpoint => endpoint.RequiresTls) && Tls is null && CertificateProvider is null)
             errors.Add($"{nameof(Tls)} is not set; {Endpoint} needs certificates. Set it, or all of {TlsFiles.AuthoritiesVariable}, "
                 + $"{TlsFiles.CertificateVariable} and {TlsFiles.KeyVariable}.");
         CheckPositive(errors, nameof(CallTimeout), CallTimeout);
@@ -187,6 +188,8 @@ public sealed record MembershipClientOptions
         ReconnectDelayMin = Delays.ClampDelay(ReconnectDelayMin),
         ReconnectDelayMax = Delays.ClampDelay(ReconnectDelayMax),
     };
+
+    internal uint LeaseMilliseconds => (uint)Math.Min(Math.Ceiling(LockLease.GetValueOrDefault().TotalMilliseconds), uint.MaxValue);
 
     /// <summary>Describes this process to the daemon.</summary>
     internal V1.ClientIdentity CreateIdentity() =>

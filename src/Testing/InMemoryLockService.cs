@@ -1,11 +1,12 @@
 using Grpc.Core;
+using Membership.Links;
 using Membership.Requests;
 using Membership.V1;
 
 namespace Membership.Testing;
 
 /// <summary>The in-memory lock service of one test node, equivalent to the daemon's.</summary>
-internal sealed class InMemoryLockService(TestNode node, TestApplication? application) : LockService.LockServiceBase
+internal sealed class InMemoryLockService(TestNode node, TestApplication? application, TimeSpan? lease) : LockService.LockServiceBase
 {
     public override async Task Hold(
         IAsyncStreamReader<HoldRequest> requestStream, IServerStreamWriter<HoldResponse> responseStream, ServerCallContext context)
@@ -13,7 +14,12 @@ internal sealed class InMemoryLockService(TestNode node, TestApplication? applic
         var session = new TestLockSession(node, application);
         // The client disposes the call once it has received the final status, which is after this method returns.
         context.CancellationToken.Register(session.ClientNotifiedOfLockLoss.SetResult);
-        lock (node.World.Gate) node.OpenLockSession(session);
+        lock (node.World.Gate)
+        {
+            if (lease is { } duration) (session.Lease = new TestChosenLease(node, session, duration)).Start();
+            node.OpenLockSession(session);
+        }
+
         try
         {
             var reading = ReadRequestsAsync(session, requestStream, context.CancellationToken);
@@ -29,7 +35,7 @@ internal sealed class InMemoryLockService(TestNode node, TestApplication? applic
 
     public override Task<ListLocksResponse> ListLocks(ListLocksRequest request, ServerCallContext context)
     {
-        lock (node.World.Gate) return Task.FromResult(LockListing.List(node.ProtocolStack, request, node.World.Now));
+        lock (node.World.Gate) return Task.FromResult(List(request, node.World.Now));
     }
 
     public override async Task WatchLock(
@@ -42,7 +48,7 @@ internal sealed class InMemoryLockService(TestNode node, TestApplication? applic
             Task changed;
             lock (node.World.Gate)
             {
-                state = LockListing.List(node.ProtocolStack, new ListLocksRequest { Name = request.Name, Prefix = request.Prefix });
+                state = List(new ListLocksRequest { Name = request.Name, Prefix = request.Prefix });
                 changed = node.LockChanges.WaitForChange(node.ProtocolStack);
             }
 
@@ -51,14 +57,23 @@ internal sealed class InMemoryLockService(TestNode node, TestApplication? applic
         }
     }
 
+    /// <summary>Omits the recovery period, because a test that waits for a current state does not advance the virtual time.</summary>
+    private ListLocksResponse List(ListLocksRequest request, Instant? now = null)
+    {
+        var list = LockListing.List(node.ProtocolStack, request, now);
+        list.Recovering = false;
+        return list;
+    }
+
     private async Task ReadRequestsAsync(
         TestLockSession session, IAsyncStreamReader<HoldRequest> requests, CancellationToken cancellationToken)
     {
-        while (await requests.MoveNext(cancellationToken).ConfigureAwait(false))
+        while (await requests.MoveNext(cancellationToken).ConfigureAwait(false) && requests.Current.Close is null)
         {
             lock (node.World.Gate)
             {
-                if (!node.IsUp) throw new RpcException(new Status(StatusCode.Unavailable, $"node {node.Id} is not running"));
+                if (!node.Serves(session) && session.Lease is not { IsInterrupted: true })
+                    throw new RpcException(new Status(StatusCode.Unavailable, $"node {node.Id} is not running"));
                 session.HandleRequest(requests.Current);
             }
         }

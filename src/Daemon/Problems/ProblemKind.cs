@@ -104,6 +104,7 @@ internal sealed record ProblemKind(string Name, params ProblemLevel[] Levels)
     public static readonly ProblemKind UpgradeIncomplete = new("upgrade", Note, Warning);
     public static readonly ProblemKind MixedVersions = new("versions", Note);
     public static readonly ProblemKind RingThreadStalls = new("stalls", Note);
+    public static readonly ProblemKind LocksBlocked = new("locks-blocked", Warning);
     public static readonly ProblemKind ClientSlow = new("client-slow", Note);
     public static readonly ProblemKind FaultInjection = new("fault-injection", Note);
     public static readonly ProblemKind ReportUnreadable = new("report-unreadable", Warning);
@@ -126,7 +127,7 @@ internal sealed record ProblemKind(string Name, params ProblemLevel[] Levels)
         ResourcePinned, ResourceConflict, ResourceChecksFail, FileSystemUnwritable,
         ResourceNotReady, ServiceStartsAutomatically, AgentCommandRefused, AgentProbeFailed,
         WritesBlocked, CopyDiverged, CopyFailed, CopyBehind, CopyNeedsAttention, RestartPending, ReplicationUnsafe,
-        BalancerEmpty, BalancerServerDown, BalancerServerDrained,
+        BalancerEmpty, BalancerServerDown, BalancerServerDrained, LocksBlocked,
         FenceDeviceFaulty, FencingNotConfigured, FencingInProgress, FencingLimitReached, FenceTimeout, FenceUnsafe, FenceDeviceShared,
         FencingRequested,
         FenceSecretExposed, FenceAfter,
