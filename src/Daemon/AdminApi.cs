@@ -95,6 +95,15 @@ internal sealed class AdminApi(
     {
         if (!request.Force && getResources() is { } resources) StopCommandChecks.RequireNoPins(resources, node: null);
         if (!request.Force) await RequireConsentAsync("cluster stop", context.CancellationToken);
+        if (!request.Force
+            && await host
+                .QueryAsync(static ring => !ring.Node.Quorum.IsQuorate || ring.Node.IsAnyDaemonRestarting, context.CancellationToken)
+                .WithStoppedAsRpcError())
+            throw RichError.Of(
+                StatusCode.FailedPrecondition,
+                "STOP_REFUSED",
+                "no daemon was stopped: this node has no quorum or a daemon is restarting, so the stop could miss running resources. "
+                + "Check mbr status, or run: mbr cluster stop --force").ToException();
         var (quorum, isSent) = await host
             .InvokeAsync(static loop => (loop.Node.Quorum, loop.Node.StopCluster(loop.Now, loop)), context.CancellationToken)
             .WithStoppedAsRpcError();
@@ -105,7 +114,14 @@ internal sealed class AdminApi(
                 $"no daemon was stopped: not all members run cluster protocol version {ProtocolFeatures.OrderlyStop} yet. "
                 + "Run mbr node stop on each node.").ToException();
         var names = quorum.Members.ToLookup(static member => member.IsPresent, member => configuration.GetDisplayName(member.Node));
-        return new Proto.StopClusterResponse { Members = { names[true] }, Absent = { names[false] } };
+        var response = new Proto.StopClusterResponse { Members = { names[true] }, Absent = { names[false] } };
+        if (!request.Wait) return response;
+        await host.Completion.WaitAsync(context.CancellationToken);
+        response.Remaining.Add(
+            from resource in getResources()?.Resources ?? []
+            where resource is { IsHeld: false, PinnedBy: null } && (resource.Owner ?? resource.LostWith) is not null
+            select resource.Spec.Name);
+        return response;
     }
 
     private async Task RequireConsentAsync(string command, CancellationToken cancellationToken)

@@ -25,6 +25,7 @@ public sealed class FailoverNode : IInlineReplicatedTable
     private readonly FencingCoordinator _fencing;
     private readonly ShutdownCoordinator _shutdown;
     private readonly VoteHandover _vote;
+    private readonly StateDiskHealth _disk;
     private readonly CommandAcknowledgements _commands;
     private readonly RideThrough _rideThrough;
     private readonly Reminders _reminders = new();
@@ -36,7 +37,6 @@ public sealed class FailoverNode : IInlineReplicatedTable
     private IReadOnlyList<string> _failedProbes = [];
     private IReadOnlyList<NodeAttribute> _keeperAttributes = [];
     private IReadOnlyList<NotReadyResource> _keeperReadiness = [];
-    private bool _isStateDiskFaulty;
     private bool _owesConnectivity;
     private LogPosition _reportedStored;
 
@@ -57,6 +57,7 @@ public sealed class FailoverNode : IInlineReplicatedTable
         _copies = new CopyCoordinator(_context, _keeper);
         _shutdown = new ShutdownCoordinator(_context, _keeper, _prober);
         _vote = new VoteHandover(_context);
+        _disk = new StateDiskHealth(_context);
         _commands = new CommandAcknowledgements(_context);
         _rideThrough = new RideThrough(_context, _keeper);
         _lastOfferedDigest = _digest = ResourceSpecCodec.Digest(resources);
@@ -104,6 +105,9 @@ public sealed class FailoverNode : IInlineReplicatedTable
 
     /// <summary>True if absent nodes could be quorate without knowing of a restart, so that none can be acknowledged.</summary>
     public bool CanAbsentNodesAct => _context.IsLive && Table.CanAbsentNodesAct;
+
+    /// <summary>True if a daemon has announced a restart that is not over yet.</summary>
+    public bool IsAnyDaemonRestarting => Table.RestartLeases.Keys.Any(Table.State.Nodes.IsRestarting);
 
     /// <summary>True while stops that <see cref="BeginRestartWithinGrace"/> began are in progress.</summary>
     public bool IsPreparingRestart => _keeper.AcceptsCommands && _shutdown.LeftToGrace?.IsSupersetOf(_keeper.Entries.Keys) == false;
@@ -220,7 +224,7 @@ public sealed class FailoverNode : IInlineReplicatedTable
     public ResourceSpec? FindResource(string name) => _context.FindInstance(name)?.Spec;
 
     /// <summary>Reports whether the state disk is full or hangs. The node's resources then move while it can still act.</summary>
-    public void OnStateDisk(bool isFaulty) => (_isStateDiskFaulty, _context.HasChanged) = (isFaulty, true);
+    public void OnStateDisk(bool isFull, bool isHung) => (_disk.IsFull, _disk.IsHung, _context.HasChanged) = (isFull, isHung, true);
 
     /// <summary>Reports that the keeper is running a resource.</summary>
     private void OnStarted(string name, ulong startNumber, IFailoverEffects effects)
@@ -314,7 +318,7 @@ public sealed class FailoverNode : IInlineReplicatedTable
     /// Prepares a restart that the members have not acknowledged: stops in order what a crash would kill, and leaves the rest to the grace.
     /// Returns false, and does nothing, if the grace would save no service.
     /// </summary>
-    public bool BeginRestartWithinGrace() => !_isStateDiskFaulty && _shutdown.BeginRestartWithinGrace();
+    public bool BeginRestartWithinGrace() => !_disk.IsFull && !_disk.IsHung && _shutdown.BeginRestartWithinGrace();
 
     /// <summary>
     /// Announces that the next daemon takes over the keeper's resources. Once <see cref="IsRestartAcknowledged"/> is true, the keeper may
@@ -499,7 +503,7 @@ public sealed class FailoverNode : IInlineReplicatedTable
         _keeper.RepeatLeaving(effects);
         _readiness.OnChanged(ListNotReady());
         _readiness.Settle(effects);
-        var attributes = _isStateDiskFaulty ? NodeAttribute.AddRed(_keeperAttributes, NodeAttribute.DiskHealthName) : _keeperAttributes;
+        var attributes = _disk.AddMark(_keeperAttributes);
         _attributes.OnChanged(_rideThrough.AddHealthMark(now, attributes));
         _attributes.Settle(effects);
         _fencingRequests.Settle(effects);

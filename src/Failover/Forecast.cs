@@ -135,7 +135,7 @@ public sealed class Forecast
         var disks = new DiskAcknowledgements();
         foreach (var (node, member) in table.State.Members)
         {
-            if (!member.Unhealthy.Contains(NodeAttribute.DiskHealthName)) disks.OnStored(node, position);
+            if (!member.HasFaultyDisk) disks.OnStored(node, position);
         }
 
         return disks.GetAwaitedDisks(table.State.Nodes, quorum, grant.Node, position).Count > 0;

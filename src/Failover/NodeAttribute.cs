@@ -13,17 +13,17 @@ public readonly record struct NodeAttribute(string Name, string Value, bool IsUn
     /// <summary>The attribute that a daemon itself sets to <c>red</c> while its node keeps losing its lease.</summary>
     public const string LeaseHealthName = "#health-lease";
 
-    /// <summary>The attribute that a daemon itself sets to <c>red</c> while the disk of its state directory is full or hangs.</summary>
+    /// <summary>The attribute that a daemon itself sets while the disk of its state directory is full or hangs.</summary>
     public const string DiskHealthName = "#health-state-disk";
 
     /// <summary>Creates an attribute by Pacemaker's convention: a <c>#health</c> attribute that is <c>red</c> marks a fault.</summary>
     public static NodeAttribute Create(string name, string value) => new(
         name, value, name.StartsWith("#health", StringComparison.Ordinal) && value.Equals("red", StringComparison.OrdinalIgnoreCase));
 
-    /// <summary>Returns the attributes with one of the daemon's own health attributes set to <c>red</c>.</summary>
-    internal static IReadOnlyList<NodeAttribute> AddRed(IReadOnlyList<NodeAttribute> attributes, string name) =>
+    /// <summary>Returns the attributes with one of the daemon's own health attributes added.</summary>
+    internal static IReadOnlyList<NodeAttribute> Add(IReadOnlyList<NodeAttribute> attributes, string name, string value) =>
     [
-        .. attributes.Prepend(Create(name, "red")).DistinctBy(static each => each.Name)
+        .. attributes.Prepend(Create(name, value)).DistinctBy(static each => each.Name)
             .OrderBy(static each => each.Name, StringComparer.Ordinal),
     ];
 

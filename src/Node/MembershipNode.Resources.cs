@@ -194,10 +194,10 @@ public sealed partial class MembershipNode
     }
 
     /// <inheritdoc cref="FailoverNode.OnStateDisk"/>
-    public void OnStateDisk(Instant now, bool isFaulty, INodeEffects effects)
+    public void OnStateDisk(Instant now, bool isFull, bool isHung, INodeEffects effects)
     {
         BeginInput(now, effects);
-        _resources.Failover.OnStateDisk(isFaulty);
+        _resources.Failover.OnStateDisk(isFull, isHung);
         EndInput();
     }
 

@@ -12,6 +12,9 @@ public sealed partial class MembershipNode
     /// <summary>False once waiting for <see cref="IsRestartAcknowledged"/> would only use up the grace.</summary>
     public bool CanRestartBeAcknowledged => Quorum.IsQuorate && !_resources.Failover.CanAbsentNodesAct;
 
+    /// <inheritdoc cref="FailoverNode.IsAnyDaemonRestarting"/>
+    public bool IsAnyDaemonRestarting => _resources.Failover.IsAnyDaemonRestarting;
+
     /// <summary>Returns true if the view would keep its quorum after these members have left.</summary>
     public bool IsQuorateWithout(IReadOnlyCollection<NodeId> leaving) =>
         LastQuorumDecisionInput.WithoutMembers(leaving) is { Present.Count: > 0 } remaining && QuorumRule.IsQuorate(remaining);

@@ -17,7 +17,7 @@ internal static class ClusterStopCommand
             DefaultValueFactory = static _ => "1h",
         };
         var yes = new Option<bool>("--yes") { Description = "Do not ask for confirmation." };
-        var force = new Option<bool>("--force") { Description = "Stop even if a client objects, or a hold pins a resource." };
+        var force = new Option<bool>("--force") { Description = "Stop despite a client, a hold, a restart or the lack of quorum." };
         var command = new Command("stop", "Stop all resources in order, and then the daemons of all members.") { wait, yes, force };
         return command.WithDaemon(host, async (context, parse, cancellationToken) =>
         {
@@ -27,17 +27,20 @@ internal static class ClusterStopCommand
             if (!parse.GetValue(yes))
                 await Prompt.RequireConfirmationAsync(
                     context, Escape.ForTerminal($"Stop all resources and daemons of {status.Cluster}?"), cancellationToken);
-            var request = new StopClusterRequest { Force = parse.GetValue(force) };
-            var response = await context.WithinTimeoutAsync(
-                "asking the members to stop",
-                token => daemon.CallAsync("Stopping the cluster", call => daemon.RawAdminService.StopClusterAsync(request, call), token),
+            var request = new StopClusterRequest { Force = parse.GetValue(force), Wait = true };
+            var response = await (context with { Timeout = limit }).WithinTimeoutAsync(
+                "waiting for the members to stop",
+                token => daemon.CallAsync(
+                    "Stopping the cluster", call => daemon.RawAdminService.StopClusterAsync(request, call.WithDeadline(DateTime.MaxValue)),
+                    token),
                 cancellationToken);
             await NodeStopCommand.WaitForExitAsync(context, status, context.Socket, null, limit, cancellationToken);
             var absent = response.Absent.Count == 0 ? "" : $"; absent and not reached: {NameListFormatter.Join(response.Absent)}";
+            var remaining = response.Remaining.Count == 0 ? "" : $"; {NameListFormatter.Join(response.Remaining)} may still be running";
             context.WriteResult(
-                () => new ClusterStopJson(response.Members, response.Absent),
-                $"{status.Cluster} was stopped on {NameListFormatter.Join(response.Members)}{absent}");
-            return ExitCode.Ok;
+                () => new ClusterStopJson(response.Members, response.Absent, response.Remaining),
+                $"{status.Cluster} was stopped on {NameListFormatter.Join(response.Members)}{absent}{remaining}");
+            return response.Remaining.Count == 0 ? ExitCode.Ok : ExitCode.Failed;
         });
     }
 }

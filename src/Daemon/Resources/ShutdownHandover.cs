@@ -186,7 +186,8 @@ internal sealed class ShutdownHandover(
         if (!await WaitWhileAsync(IsVoteNeeded, DeadlineCheckInterval))
         {
             KeeperSessionLog.StayingForQuorum(logger, node);
-            if (!await WaitWhileAsync(IsVoteNeeded, deadline.Longest)) KeeperSessionLog.LeavingDespiteResources(logger, node);
+            var limit = deadline.Longest + (2 * RestartGracePeriod);   // the stops may begin only after another daemon's restart lease
+            if (!await WaitWhileAsync(IsVoteNeeded, limit)) KeeperSessionLog.LeavingDespiteResources(logger, node);
         }
 
         // A later quorum may have only this disk to show that the grants have ended. Without it, that quorum waits for their nodes.

@@ -19,15 +19,14 @@ internal sealed class StateDiskMonitor(RingHost host, string directory, DiskProb
     {
         try
         {
-            var (isFull, wasFaulty) = (false, false);
+            var (wasFull, wasHung) = (false, false);
             for (var timer = new HousekeepingTimer(Interval, time); await timer.WaitForNextTickAsync(cancellationToken);)
             {
                 await probe.PollAsync();
-                isFull = DiskSpace.GetFreeBytes(directory) < (isFull ? RecoveredFromBytes : FullBelowBytes);
-                var isFaulty = isFull || probe.IsHung;
-                if (isFaulty == wasFaulty) continue;
-                await host.InvokeAsync(loop => loop.Node.OnStateDisk(loop.Now, isFaulty, loop), cancellationToken);
-                wasFaulty = isFaulty;
+                var (isFull, isHung) = (DiskSpace.GetFreeBytes(directory) < (wasFull ? RecoveredFromBytes : FullBelowBytes), probe.IsHung);
+                if ((isFull, isHung) == (wasFull, wasHung)) continue;
+                await host.InvokeAsync(loop => loop.Node.OnStateDisk(loop.Now, isFull, isHung, loop), cancellationToken);
+                (wasFull, wasHung) = (isFull, isHung);
             }
         }
         catch (Exception exception) when (exception is OperationCanceledException or RingStoppedException)

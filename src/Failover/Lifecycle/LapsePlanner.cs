@@ -68,10 +68,10 @@ internal sealed class LapsePlanner
             Timed = ownGrace is not null,
         };
         var isAwaited = !isGuarded && _grace > TimeSpan.Zero && _awaitedGroups.Contains(head);
-        var terms = isAwaited ? LapseTerms.Create(LapseKind.Awaited, _grace) : policy.RequiredTerms;
+        if (isAwaited && !policy.Timed) return new LapsePlan(policy, LapseTerms.Create(LapseKind.Awaited, _grace));
 
         // The whole group waits. An address that moved ahead would take its service along, even from a node that is back in time.
-        return new LapsePlan(policy, terms.Union(_timedGroups.GetValueOrDefault(head)));
+        return new LapsePlan(policy, policy.RequiredTerms.Union(_timedGroups.GetValueOrDefault(head)));
     }
 
     /// <summary>Returns the instance's own grace, unless a hold or an exclusive member of its group keeps it running anyway.</summary>

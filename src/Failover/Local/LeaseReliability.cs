@@ -53,6 +53,6 @@ internal sealed class LeaseReliability(ReplicaContext context)
     public IReadOnlyList<NodeAttribute> AddMark(Instant now, IReadOnlyList<NodeAttribute> attributes)
     {
         if (now >= NextDeadline) NextDeadline = Instant.Never;
-        return IsUnreliable ? NodeAttribute.AddRed(attributes, NodeAttribute.LeaseHealthName) : attributes;
+        return IsUnreliable ? NodeAttribute.Add(attributes, NodeAttribute.LeaseHealthName, "red") : attributes;
     }
 }

@@ -34,6 +34,12 @@ internal sealed class VoteHandover(ReplicaContext context)
         if (_isQuorateWithout is null || !context.CanDecide) return;
         var state = context.Table.State;
         var leaving = state.Members.Keys.Where(node => node == context.Self || state.Members[node].IsLeaving).ToList();
+        var restarting = context.Table.RestartLeases.Keys.Where(state.Nodes.IsRestarting).Except(leaving).ToList();
+
+        // A restarting daemon's vote is neither certain nor lost until it is back or its restart lease has ended.
+        MustStay = !EndsQuorum && restarting.Count > 0 && leaving.Count < state.Members.Count
+            && _isQuorateWithout([]) && !_isQuorateWithout([.. leaving, .. restarting]);
+        if (MustStay) return;
         var isNeeded = !_isQuorateWithout(leaving);
         var awaitsWitness = isNeeded && !EndsQuorum && now < witnessDueAt && leaving.Count < state.Members.Count
             && context.Table.Quorum is { WitnessVotes: > 0 } quorum && !quorum.WitnessGrantHolders.Except(leaving).Any();

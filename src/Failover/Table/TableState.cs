@@ -22,6 +22,8 @@ internal sealed record MemberStatus(ulong Digest, bool IsLeaving, IReadOnlyList<
     /// <summary>The member's transient attributes.</summary>
     public IReadOnlyList<NodeAttribute> Attributes { get; init; } = [];
 
+    public bool HasFaultyDisk => Attributes.Any(static each => each.Name == NodeAttribute.DiskHealthName);
+
     /// <summary>The names of the red health attributes, as far as they count for placement.</summary>
     public IReadOnlyList<string> Unhealthy { get; private init; } = [];
 

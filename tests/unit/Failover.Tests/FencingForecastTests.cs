@@ -22,7 +22,7 @@ public sealed class FencingForecastTests
     {
         var cluster = FencingTests.CreateWithFenceDevices(3, "db exclusive prefer=1; web prefer=1");
 
-        cluster[3].Failover.OnStateDisk(isFaulty: true);
+        cluster[3].Failover.OnStateDisk(isFull: false, isHung: true);
         cluster.RunForSeconds(30);
 
         Assert.Equal([new LostService("db", NeedsOperator: false)], ServicesLostWithNode1(cluster));

@@ -144,6 +144,39 @@ public sealed class OrderlyStopTests
         Assert.Equal((false, starts), (hosts[^1].IsRunning, cluster.StartCount));
     }
 
+    [Theory]
+    [InlineData(QuorumSetup.Majority, false)]
+    [InlineData(QuorumSetup.FiftyFiftyWitness, true)]
+    public void Hung_disk_of_the_owner_moves_a_service_only_if_the_other_disks_are_enough(QuorumSetup setup, bool stays)
+    {
+        var cluster = Start(setup);
+        var owner = cluster.GetOwner("database");
+
+        owner.DiskLatency = 1000 * Second;
+        owner.Node?.OnStateDisk(owner.LocalTime, isFull: false, isHung: true, owner);
+        cluster.Wait(30 * Second);
+
+        Assert.Equal(stays, cluster.GetOwner("database") == owner);
+    }
+
+    [Theory]
+    [InlineData(0)]
+    [InlineData(Second)]
+    public void Leaving_node_waits_for_a_restarting_one_and_stops_nothing(long pause)
+    {
+        var cluster = Start(QuorumSetup.Majority);
+        var hosts = ListOwnerLast(cluster);
+        hosts[0].StopForRestart();
+        cluster.Wait(pause);
+
+        hosts[1].StopCleanly();
+        cluster.Wait(15 * Second);
+        hosts[0].Start(hasDisk: true);
+
+        cluster.Settle("the restart");
+        Assert.Equal((false, 1), (hosts[1].IsRunning, cluster.Hosts.Sum(static host => host.CountStarts("database"))));
+    }
+
     private static MaintainedCluster Start(QuorumSetup setup)
     {
         var cluster = new MaintainedCluster(setup, hasFenceDevices: false, trace: null, static options => options with
