@@ -8,7 +8,6 @@ using Membership.Daemon.Ring;
 using Membership.Daemon.Witness.Client;
 using Membership.Dlm;
 using Membership.Failover;
-using Membership.KeeperContract;
 using Membership.Links;
 using Membership.Node;
 using Membership.Node.Distribution;

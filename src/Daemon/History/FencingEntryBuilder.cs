@@ -1,7 +1,6 @@
 using System.Globalization;
 using Membership.Daemon.Configuration;
 using Membership.Daemon.Fencing;
-using Membership.Daemon.Views;
 using Membership.Failover;
 
 namespace Membership.Daemon.History;

@@ -1,5 +1,4 @@
 using Membership.Daemon.Configuration;
-using Membership.Daemon.Views;
 using Membership.Failover;
 using Membership.Links;
 using Membership.Quorum;

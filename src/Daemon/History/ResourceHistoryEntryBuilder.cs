@@ -1,6 +1,5 @@
 using System.Globalization;
 using Membership.Daemon.Configuration;
-using Membership.Daemon.Views;
 using Membership.Failover;
 using Membership.Links;
 

@@ -2,7 +2,6 @@ using System.Collections.Concurrent;
 using Membership.Keeper.Fencing;
 using Membership.Keeper.Resources;
 using Membership.KeeperContract;
-using Membership.Linux;
 
 namespace Membership.Keeper.Runs;
 

@@ -16,10 +16,10 @@ public sealed class StateFileTests
     [Fact]
     public void Every_field_of_release_0_1_0_is_read_and_written_again()
     {
-        var file = Assert.IsType<RunFile>(JsonSerializer.Deserialize(Release010, RunJsonContext.Default.RunFile));
+        var file = Assert.IsType<RunFile>(JsonSerializer.Deserialize(Release010, RunFileJsonContext.Default.RunFile));
         var record = Assert.Single(file.Runs);
 
-        var written = JsonSerializer.SerializeToNode(file, RunJsonContext.Default.RunFile);
+        var written = JsonSerializer.SerializeToNode(file, RunFileJsonContext.Default.RunFile);
 
         Assert.True(JsonNode.DeepEquals(JsonNode.Parse(Release010), written), written?.ToJsonString());
         Assert.Equal(record with { Trace = null, RanBeforeStart = false, CgroupsToFreeze = null }, StoredRun.Create(record, record.Group));

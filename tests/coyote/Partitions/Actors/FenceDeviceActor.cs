@@ -1,4 +1,3 @@
-using Membership.Failover;
 using Membership.KeeperContract;
 
 namespace Membership.Partitions.Actors;

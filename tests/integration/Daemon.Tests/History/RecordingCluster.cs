@@ -3,7 +3,6 @@ using Membership.Daemon.Configuration;
 using Membership.Daemon.Fencing;
 using Membership.Daemon.History;
 using Membership.Daemon.Ring;
-using Membership.Daemon.Views;
 using Membership.Failover.Tests;
 using Membership.Links;
 using Membership.Node;

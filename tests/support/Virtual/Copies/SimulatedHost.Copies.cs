@@ -1,5 +1,4 @@
 using Membership.Failover;
-using Membership.Node;
 
 namespace Membership.Virtual;
 
