@@ -125,7 +125,7 @@ internal sealed class ResourceFormatter(ResourceTable table)
 
         // The list below has one reason for each node, and another obstacle, such as standby, may come first.
         var unmentioned = explanation.Resource.NotReady.Where(notReady => !explanation.Nodes.Any(node =>
-            node.Node == notReady.Node && node.Code == notReady.Code));
+            node.Node == notReady.Node && node.Code == "not-ready"));
         foreach (var finding in DescribeNotReady(unmentioned))
             screen.AddLine(new StyledSpan($" {symbols.Bar} {finding}.", TextStyle.Warning));
         screen.AddLine();

@@ -267,7 +267,7 @@ public sealed class ResourceTests
             Nodes =
             {
                 new NodeChoice { Node = 2, Name = "n2", Reason = "n2 is in standby" },
-                new NodeChoice { Node = 3, Name = "n3", Reason = $"n3 is not ready: {Reason}" },
+                new NodeChoice { Node = 3, Name = "n3", Code = "not-ready", Reason = $"n3 is not ready: {Reason}" },
             },
         };
 
