@@ -521,7 +521,7 @@ public sealed partial class MembershipNode : IDisposable
     {
         _wiring.DrainPeerUpdates();
         foreach (var replica in _replicas) replica.EndInput(_lastInputAt);
-        _totem.Rank = Resources.Rank;
+        _totem.Rank = _quorum.State.TieBreakerNode is null ? Resources.Rank : NodeRank.None;   // quorum may depend on that node
         _totem.WitnessVotes = (_quorum.State.WitnessVotes, _quorum.State.WitnessGranted ? _quorum.State.WitnessVotes : 0);
 
         // The state exchange of a new view may void confirmations, so they count only while the resource table is live.

@@ -63,7 +63,6 @@ internal sealed class MembershipCliqueFinder
     private const int CheapSearchStepsMax = 256;
 
     private readonly ulong[] _votes;
-    private readonly ulong _totalVotes;
     private readonly NodeSet _nodesWithOneVote;
     private NodeSet _bestClique;
     private ulong _bestVotes;
@@ -75,7 +74,6 @@ internal sealed class MembershipCliqueFinder
         for (var i = 0; i < nodes; i++)
         {
             _votes[i] = i < votes.Count ? votes[i] : 1;
-            _totalVotes += _votes[i];
             if (_votes[i] == 1) _nodesWithOneVote = _nodesWithOneVote.With(i);
         }
     }
@@ -192,9 +190,7 @@ internal sealed class MembershipCliqueFinder
     {
         if (votes != _bestVotes) return votes > _bestVotes;
         if (clique.Count != _bestClique.Count) return clique.Count > _bestClique.Count;
-
-        // Without a majority, quorum may depend on the static tie-breaker, whose node a rank must not displace.
-        var lead = votes > _totalVotes - votes ? matrix.SumRanks(clique) - matrix.SumRanks(_bestClique) : 0;
+        var lead = matrix.SumRanks(clique) - matrix.SumRanks(_bestClique);
         if (lead != 0) return lead > 0;
         var difference = new NodeSet(clique.Bits ^ _bestClique.Bits);
         return !difference.IsEmpty && clique.Contains(difference.FirstPosition);

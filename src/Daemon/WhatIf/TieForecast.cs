@@ -36,7 +36,9 @@ internal sealed class TieForecast(
 
         if (paths.Count == 0) return scenario;
         var votes = configuration.Nodes.ToDictionary(static node => node.Id, static node => node.Votes);
-        var ring = MembershipForecast.FindBestRing(votes, connected.ToDictionary(static node => node, GetRank), paths);
+        var hasTieBreaker = configuration.Quorum.TieBreaker != TieBreakerKind.None;
+        var ranks = connected.ToDictionary(static node => node, node => hasTieBreaker ? NodeRank.None : GetRank(node));
+        var ring = MembershipForecast.FindBestRing(votes, ranks, paths);
         var excluded = connected.Except(ring).ToList();
         var notes = excluded.Select(node => $"{configuration.NameOf(node)} is left out, because all members must reach each other.");
         return scenario with { Lost = new SortedSet<NodeId>(scenario.Lost.Union(excluded)), Notes = [.. scenario.Notes, .. notes] };

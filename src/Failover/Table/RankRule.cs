@@ -38,17 +38,25 @@ internal sealed class RankRule(TableState state, uint protocolVersion)
         var canServe = TakesResources(node) && (services.Count == 0 || services.Exists(service => service.TrueForAll(CanStart)));
         return canServe ? NodeRank.Idle : NodeRank.Unable;
 
-        // The network service removes the host's address along with the carrier, and the interface is then no longer found.
-        bool IsUnplugged(InstanceEntry entry) => (entry.Holder ?? node) == node
-            && faults[entry.Name].Any(static cause => cause is NotReadyCause.NoCarrier or NotReadyCause.InterfaceMissing);
+        bool IsUnplugged(InstanceEntry entry) => (entry.Holder ?? node) == node && faults[entry.Name].Any(IsCableFault)
+            && state.Nodes.AllNodes.Any(other => other != node && MayBeBetterOff(entry, other));
 
         bool IsOwned(InstanceEntry entry) =>
             isInKeeper?.Invoke(entry.Name) ?? (entry.Holder == node && entry.Activity.ActiveGrant is { IsStopping: false });
 
+        // Earlier failures do not count, because the node is tried again once no other is left.
         bool CanStart(InstanceEntry entry) =>
-            entry.Instance.MayRunOn(node) && !entry.HasFailedOn(node) && FindRecord(entry)?.HasNode(node) != false
+            entry.Instance.MayRunOn(node) && state.HasCapacityAndCopies(entry, node) && FindRecord(entry)?.HasNode(node) != false
             && faults[entry.Name].All(static cause => cause == NotReadyCause.RouterListening);
     }
+
+    /// <summary>The network service may remove the host's address with the carrier, and the interface is then no longer found.</summary>
+    private static bool IsCableFault(NotReadyCause cause) => cause is NotReadyCause.NoCarrier or NotReadyCause.InterfaceMissing;
+
+    private bool MayBeBetterOff(InstanceEntry address, NodeId node) =>
+        address.Instance.MayRunOn(node) && !state.Standby.Contains(node)
+        && !(state.Members.GetValueOrDefault(node)?.NotReady is { } faults && faults.TryGetValue(address.Name, out var cause)
+            && IsCableFault(cause));
 
     private List<List<InstanceEntry>> ListServices() =>
     [

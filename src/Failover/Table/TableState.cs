@@ -176,10 +176,12 @@ internal sealed class TableState(InstanceCatalog catalog, FencingState fencing) 
         Activity.ActiveGrant.Phase: GrantPhase.Starting, Record.Trouble: null or { Trouble: Trouble.Starting },
     };
 
-    /// <summary>Capacity that others use now does not count, because it may be free by the time the instance can start.</summary>
     private bool IsSuitable(InstanceEntry entry, NodeId node) =>
-        entry.Instance.MayRunOn(node) && !entry.HasFailedOn(node)
-        && entry.Spec.Needs.All(need => need.Amount <= need.Capacities.GetValueOrDefault(node))
+        entry.Instance.MayRunOn(node) && !entry.HasFailedOn(node) && HasCapacityAndCopies(entry, node);
+
+    /// <summary>Capacity that others use now does not count, because it may be free by the time the instance can start.</summary>
+    public bool HasCapacityAndCopies(InstanceEntry entry, NodeId node) =>
+        entry.Spec.Needs.All(need => need.Amount <= need.Capacities.GetValueOrDefault(node))
         && entry.Instance.RequiredClones.TrueForAll(clone =>
             clone.FindCopyOn(node) is { } copy && !catalog[copy].Record.IsStopped && !catalog[copy].HasFailedOn(node));
 

@@ -34,6 +34,17 @@ public sealed class RankTests
         Assert.Equal(NodeRank.Owner, cluster[1].Failover.State.Rank);
     }
 
+    [Fact]
+    public void Owner_keeps_its_rank_if_no_other_node_has_a_carrier_either()
+    {
+        var cluster = FailoverTestCluster.CreateFormed(2, "ip type=ip prefer=2; db prefer=2");
+
+        foreach (var node in cluster.Nodes) node.ReportNotReady([NoCarrier]);
+        cluster.RunForSeconds(1);
+
+        Assert.Equal(NodeRank.Owner, cluster[2].Failover.State.Rank);
+    }
+
     [Theory]
     [InlineData(1, new int[0], 1)]
     [InlineData(2, new int[0], 2)]
