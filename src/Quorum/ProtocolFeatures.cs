@@ -29,8 +29,17 @@ public static class ProtocolVersions
 /// </remarks>
 public static class ProtocolFeatures
 {
+    /// <summary>A group message can carry its sender's trace context.</summary>
+    public const uint TracedMessages = ProtocolVersions.V6;
+
     /// <summary>Starts and stops depend on what the keepers have observed, in addition to the grants.</summary>
     public const uint Observations = ProtocolVersions.V6;
+
+    /// <summary>All resources stop before departures end the quorum, and a departure delays no start of what it released.</summary>
+    public const uint OrderlyStop = ProtocolVersions.V6;
+
+    /// <summary>A resource can have its own grace, for which its successor waits.</summary>
+    public const uint ResourceGrace = ProtocolVersions.V6;
 
     /// <summary>The nodes' ranks decide ties before their ids do.</summary>
     public const uint Ranks = ProtocolVersions.V6;

@@ -20,7 +20,7 @@ internal sealed partial class LockSession : IAsyncDisposable
     private readonly Lock _gate = new();
     private readonly MembershipClientOptions _options;
     private readonly TimeProvider _time;
-    private readonly LockDaemonSelector _daemons;
+    private readonly LockDaemons _daemons;
     private readonly Dictionary<ulong, ClientLockEntry> _locks = [];
     private readonly Dictionary<(string Name, LockMode Mode), ulong> _cachedLocks = [];
     private readonly List<ClientLockEntry> _grantsToResume = [];   // Newly granted requests whose callers must be resumed.
@@ -42,11 +42,12 @@ internal sealed partial class LockSession : IAsyncDisposable
     /// <param name="daemons">The daemons that can host the session.</param>
     /// <param name="options">The client's options.</param>
     /// <param name="guardProcessId">A child process that supervises work under the locks, or 0.</param>
-    public LockSession(LockDaemonSelector daemons, MembershipClientOptions options, int guardProcessId = 0)
+    public LockSession(LockDaemons daemons, MembershipClientOptions options, int guardProcessId = 0)
     {
         (_daemons, _options, _time, _chosenLease) = (daemons, options, options.TimeProvider, new ChosenLeaseTerms(options));
         _hello = new LockHello { Client = options.CreateIdentity(), GuardPid = (uint)guardProcessId, StartTicks = OwnProcess.StartTicks };
-        if (options.LockLease is { } lease) _hello.LeaseMs = (uint)Math.Min(Math.Ceiling(lease.TotalMilliseconds), uint.MaxValue);
+        _hello.ExplicitClose = true;
+        if (options.LockLease is not null) _hello.LeaseMs = options.LeaseMilliseconds;
         _leaseExpiry = new CancellationTokenSource(Timeout.InfiniteTimeSpan, TimerThread.ForBlockingCallbacks(_time));
         _internalErrors = new InternalErrorRetryBudget(options);
         _leaseExpiry.Token.UnsafeRegister(static session => ((LockSession)session!).Terminate(null), this);
@@ -70,7 +71,7 @@ internal sealed partial class LockSession : IAsyncDisposable
     /// <summary>The client's clock.</summary>
     public TimeProvider Clock => _time;
 
-    /// <summary>The index of the daemon on which the session was opened. See <see cref="LockDaemonSelector.CurrentIndex"/>.</summary>
+    /// <summary>The index of the daemon on which the session was opened. See <see cref="LockDaemons.CurrentIndex"/>.</summary>
     public int InitialDaemonIndex { get; }
 
     /// <summary>Whether the daemon has responded on the current call, or has announced its restart.</summary>
@@ -469,6 +470,7 @@ internal sealed partial class LockSession : IAsyncDisposable
     private Task MarkAllLost(MembershipException? failure)
     {
         List<ClientLockEntry> waiting;
+        List<HeldLock> inUse;
         HashSet<CancellationTokenSource> lost;
         lock (_gate)
         {
@@ -478,10 +480,12 @@ internal sealed partial class LockSession : IAsyncDisposable
             waiting = [.. _locks.Values.Where(static entry => !entry.IsGranted)];
             lost = [.. _locks.Values.SelectMany(static entry => entry.ActiveHandle?.LossSignals?.Sources ?? [])];
             _lostCallbacks = CallbackThreads.BeginCancel(lost);
+            inUse = [.. _locks.Values.Select(static entry => entry.ActiveHandle).OfType<HeldLock>()];
         }
 
         CallbackThreads.WaitUntilCancelled(lost);   // Wait outside the lock, because the callbacks take it.
         foreach (var entry in waiting) entry.Reject(null);
+        foreach (var held in inUse) held.EndMeasurement(isLost: !_isClosing);
         return _lostCallbacks;
     }
 }

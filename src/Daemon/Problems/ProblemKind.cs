@@ -77,6 +77,7 @@ internal sealed record ProblemKind(string Name, params ProblemLevel[] Levels)
     /// <summary>The <c>nft</c> tool is missing. Only nodes that run an older version report this kind.</summary>
     public static readonly ProblemKind NftToolMissing = new("packet-filter", Warning);
     public static readonly ProblemKind LinkDown = new("link-down", Warning);
+    public static readonly ProblemKind LinkLossy = new("link-lossy", Warning);
     public static readonly ProblemKind LinkLowMtu = new("link-narrow", Note);
     public static readonly ProblemKind LinkSlow = new("link-slow", Note);
     public static readonly ProblemKind NodeSlow = new("node-slow", Note);
@@ -103,6 +104,7 @@ internal sealed record ProblemKind(string Name, params ProblemLevel[] Levels)
     public static readonly ProblemKind UpgradeIncomplete = new("upgrade", Note, Warning);
     public static readonly ProblemKind MixedVersions = new("versions", Note);
     public static readonly ProblemKind RingThreadStalls = new("stalls", Note);
+    public static readonly ProblemKind LocksBlocked = new("locks-blocked", Warning);
     public static readonly ProblemKind ClientSlow = new("client-slow", Note);
     public static readonly ProblemKind FaultInjection = new("fault-injection", Note);
     public static readonly ProblemKind ReportUnreadable = new("report-unreadable", Warning);
@@ -125,13 +127,13 @@ internal sealed record ProblemKind(string Name, params ProblemLevel[] Levels)
         ResourcePinned, ResourceConflict, ResourceChecksFail, FileSystemUnwritable,
         ResourceNotReady, ServiceStartsAutomatically, AgentCommandRefused, AgentProbeFailed,
         WritesBlocked, CopyDiverged, CopyFailed, CopyBehind, CopyNeedsAttention, RestartPending, ReplicationUnsafe,
-        BalancerEmpty, BalancerServerDown, BalancerServerDrained,
+        BalancerEmpty, BalancerServerDown, BalancerServerDrained, LocksBlocked,
         FenceDeviceFaulty, FencingNotConfigured, FencingInProgress, FencingLimitReached, FenceTimeout, FenceUnsafe, FenceDeviceShared,
         FencingRequested,
         FenceSecretExposed, FenceAfter,
         NodeFencedAndOff, WatchdogUnusable,
         NodeLost, NodeFrozen, NodeReceivesNothing, NodePairDisconnected, NodeNotAdmitted, DuplicateNodeId, WrongKey, Standby, KeeperMissing,
-        NodeUnhealthy, Partition, KeeperVersion, NftToolMissing, LinkDown, LinkLowMtu, NameUnresolved, NameMismatch, Witness,
+        NodeUnhealthy, Partition, KeeperVersion, NftToolMissing, LinkDown, LinkLossy, LinkLowMtu, NameUnresolved, NameMismatch, Witness,
         DiskFull, DiskLow, DiskFailing, ConfigurationFileError, ConfigurationNotApplied, ConfigurationNotInstalled, RestartNeeded,
         JoinUnfinished, ResourcesSectionMismatch, LinkSlow, NodeSlow, Disturbance, NodeFileOutdated,
         NodeRemoved, NodeUnknown, LinkUnbound, ResourceCircle,

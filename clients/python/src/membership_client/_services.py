@@ -73,7 +73,8 @@ async def read_service(transport: Transport, name: str) -> Service:
 
 
 def watch_service(transport: Transport, name: str) -> Subscription[Service]:
-    request, last = _wire.WatchLockRequest(prefix=get_prefix(name)), None
+    request = _wire.WatchLockRequest(prefix=get_prefix(name))
+    last: Service | None = None
 
     async def extract(response: _wire.ListLocksResponse) -> list[Service]:
         nonlocal last
@@ -81,7 +82,14 @@ def watch_service(transport: Transport, name: str) -> Subscription[Service]:
         previous, last = last, service if service.current or last is None else dataclasses.replace(last, current=False)
         return [] if last == previous else [last]
 
-    return Subscription(transport, "LockService/WatchLock", _wire.ListLocksResponse, lambda: request, extract)
+    def mark_stale() -> list[Service]:
+        nonlocal last
+        if not last or not last.current:
+            return []
+        last = dataclasses.replace(last, current=False)
+        return [last]
+
+    return Subscription(transport, "LockService/WatchLock", _wire.ListLocksResponse, lambda: request, extract, mark_stale)
 
 
 async def _list(transport: Transport, prefix: str) -> _wire.ListLocksResponse:
@@ -91,13 +99,15 @@ async def _list(transport: Transport, prefix: str) -> _wire.ListLocksResponse:
         page = await transport.call("LockService/ListLocks", request, _wire.ListLocksResponse)
         locks += page.locks
         if not page.more:
-            return _wire.ListLocksResponse(locks=locks, quorate=page.quorate, unlisted_leases=page.unlisted_leases)
+            return _wire.ListLocksResponse(
+                locks=locks, quorate=page.quorate, unlisted_leases=page.unlisted_leases, recovering=page.recovering
+            )
 
 
 def _is_current(listing: _wire.ListLocksResponse) -> bool:
     """After the loss of the lock table, clients first restore their locks and then write their values again."""
     awaits_value = any(each.in_doubt and not each.value and holder.lease_ms for each in listing.locks for holder in each.holders)
-    return listing.quorate and not listing.unlisted_leases and not awaits_value
+    return listing.quorate and not listing.unlisted_leases and not listing.recovering and not awaits_value
 
 
 def _to_service(name: str, listing: _wire.ListLocksResponse, is_current: bool) -> Service:
