@@ -25,6 +25,7 @@ public sealed class FailoverNode : IInlineReplicatedTable
     private readonly FencingCoordinator _fencing;
     private readonly ShutdownCoordinator _shutdown;
     private readonly VoteHandover _vote;
+    private readonly RankTracker _rank;
     private readonly StateDiskHealth _disk;
     private readonly CommandAcknowledgements _commands;
     private readonly RideThrough _rideThrough;
@@ -56,6 +57,7 @@ public sealed class FailoverNode : IInlineReplicatedTable
         _fencingRequests = new(_context, static requests => new Operation.FencingRequests(requests));
         _copies = new CopyCoordinator(_context, _keeper);
         _shutdown = new ShutdownCoordinator(_context, _keeper, _prober);
+        _rank = new RankTracker(_context, _keeper);
         _vote = new VoteHandover(_context);
         _disk = new StateDiskHealth(_context);
         _commands = new CommandAcknowledgements(_context);
@@ -509,7 +511,7 @@ public sealed class FailoverNode : IInlineReplicatedTable
         _fencingRequests.Settle(effects);
         _copies.Settle(effects);
         _troubles.Settle(effects);
-        _context.Rank = _context.RankRule.GetRank(Self, _readiness.Latest, _context.IsLive ? null : _keeper.Entries.ContainsKey);
+        _rank.Update(_readiness.Latest);
         _fencing.Settle(now, effects);
         _reminders.Set(now, _context.IsLive ? _shutdown.GetTimers().Concat(_fencing.GetTimers()).Concat(GetTimers(instances)) : []);
         if (_context.IsLive) _retries.Observe(now, instances);

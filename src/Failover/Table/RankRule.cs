@@ -39,7 +39,7 @@ internal sealed class RankRule(TableState state, uint protocolVersion)
         return canServe ? NodeRank.Idle : NodeRank.Unable;
 
         bool IsUnplugged(InstanceEntry entry) => (entry.Holder ?? node) == node && faults[entry.Name].Any(IsCableFault)
-            && state.Nodes.AllNodes.Any(other => other != node && MayBeBetterOff(entry, other));
+            && MayAnyBeBetterOff(entry, node);
 
         bool IsOwned(InstanceEntry entry) =>
             isInKeeper?.Invoke(entry.Name) ?? (entry.Holder == node && entry.Activity.ActiveGrant is { IsStopping: false });
@@ -50,8 +50,18 @@ internal sealed class RankRule(TableState state, uint protocolVersion)
             && faults[entry.Name].All(static cause => cause == NotReadyCause.RouterListening);
     }
 
+    /// <summary>Returns those of a node's cable faults that no other node could avoid, or null while a node is absent.</summary>
+    public List<NotReadyResource>? FindSharedFaults(NodeId node, IEnumerable<NotReadyResource> notReady) =>
+        state.Nodes.AllNodes.All(state.Nodes.IsMember)
+            ? [.. notReady.Where(each => IsCableFault(each.Cause) && state.Catalog.Find(each.Name) is { } address
+                && (address.Holder ?? node) == node && !MayAnyBeBetterOff(address, node))]
+            : null;
+
     /// <summary>The network service may remove the host's address with the carrier, and the interface is then no longer found.</summary>
     private static bool IsCableFault(NotReadyCause cause) => cause is NotReadyCause.NoCarrier or NotReadyCause.InterfaceMissing;
+
+    private bool MayAnyBeBetterOff(InstanceEntry address, NodeId node) =>
+        state.Nodes.AllNodes.Any(other => other != node && MayBeBetterOff(address, other));
 
     private bool MayBeBetterOff(InstanceEntry address, NodeId node) =>
         address.Instance.MayRunOn(node) && !state.Standby.Contains(node)

@@ -69,6 +69,19 @@ public sealed class RankTests
     }
 
     [Fact]
+    public void Owner_does_not_give_way_for_a_carrier_that_its_peer_lacked_too()
+    {
+        var cluster = FencingTests.CreateWithFenceDevices(2, "ip type=ip prefer=2; db exclusive prefer=2", quorateAloneCount: 2);
+        foreach (var node in cluster.Nodes) node.ReportNotReady([NoCarrier]);
+        cluster.RunForSeconds(1);
+
+        cluster.FormViews([1], [2]);
+        cluster.RunForSeconds(70);
+
+        Assert.Equal("2 switches 1 off", cluster.FenceDevices.PowerCommands[0]);
+    }
+
+    [Fact]
     public void Turns_are_disjoint_and_never_earlier_than_agreed_whatever_the_nodes_believe()
     {
         var ranks = Enum.GetValues<NodeRank>();
