@@ -36,6 +36,14 @@ internal sealed class FakeDaemon : IAsyncDisposable
         return daemon;
     }
 
+    /// <summary>Starts a daemon that fails all probes, so that a client moves to it only for the cause that the test provides.</summary>
+    public static async Task<FakeDaemon> StartSpareAsync()
+    {
+        var daemon = await StartAsync();
+        daemon.Quorum.FailsQueries = true;
+        return daemon;
+    }
+
     public MembershipClient CreateClient(Func<MembershipClientOptions, MembershipClientOptions>? configure = null)
     {
         var options = new MembershipClientOptions

@@ -12,6 +12,8 @@ internal sealed class FakeQuorumService(string incarnationId) : QuorumService.Qu
 
     public List<WatchQuorumRequest> WatchRequests { get; } = [];
 
+    public bool FailsQueries { get; set; }
+
     public void PublishQuorumState(bool quorate, ulong votes)
     {
         lock (_gate)
@@ -42,6 +44,7 @@ internal sealed class FakeQuorumService(string incarnationId) : QuorumService.Qu
 
     public override Task<GetQuorumResponse> GetQuorum(GetQuorumRequest request, ServerCallContext context)
     {
+        if (FailsQueries) throw new RpcException(new Status(StatusCode.Unavailable, "failed by the test"));
         lock (_gate)
             return Task.FromResult(new GetQuorumResponse { Quorum = _records.LastOrDefault() ?? new V1.Quorum { Reason = "not started" } });
     }

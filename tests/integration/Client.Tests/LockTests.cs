@@ -161,7 +161,7 @@ public sealed class LockTests
     public async Task Held_locks_and_pending_acquires_migrate_to_another_daemon(string cause)
     {
         await using var daemon = await FakeDaemon.StartAsync();
-        await using var other = await FakeDaemon.StartAsync();
+        await using var other = await FakeDaemon.StartSpareAsync();
         (other.Locks.DaemonName, daemon.Locks.LeaseDuration, other.Locks.LeaseDuration) =
             ("b", TimeSpan.FromSeconds(10), TimeSpan.FromSeconds(10));
         await using var client = daemon.CreateClient(options => options with { Endpoint = $"{daemon.SocketPath},{other.SocketPath}" });
@@ -191,7 +191,7 @@ public sealed class LockTests
     public async Task Session_stays_on_a_stopping_daemon_until_another_daemon_responds()
     {
         await using var daemon = await FakeDaemon.StartAsync();
-        await using var other = await FakeDaemon.StartAsync();
+        await using var other = await FakeDaemon.StartSpareAsync();
         await using var client = daemon.CreateClient(options => options with { Endpoint = $"{daemon.SocketPath},{other.SocketPath}" });
         var (call, _, held) = await AcquireAsync(daemon, client);
         await other.StopAsync();
@@ -210,7 +210,7 @@ public sealed class LockTests
     public async Task Lock_granted_without_a_lease_is_requested_again_if_the_next_daemon_does_not_confirm_it()
     {
         await using var daemon = await FakeDaemon.StartAsync();
-        await using var other = await FakeDaemon.StartAsync();
+        await using var other = await FakeDaemon.StartSpareAsync();
         daemon.Locks.LeaseDuration = TimeSpan.Zero;
         await using var client = daemon.CreateClient(options => options with { Endpoint = $"{daemon.SocketPath},{other.SocketPath}" });
         var acquiring = client.Locks.AcquireAsync("orders");
@@ -231,7 +231,7 @@ public sealed class LockTests
     public async Task Lock_is_lost_if_the_next_daemon_does_not_confirm_it_after_migration()
     {
         await using var daemon = await FakeDaemon.StartAsync();
-        await using var other = await FakeDaemon.StartAsync();
+        await using var other = await FakeDaemon.StartSpareAsync();
         await using var client = daemon.CreateClient(options => options with { Endpoint = $"{daemon.SocketPath},{other.SocketPath}" });
         var (_, _, held) = await AcquireAsync(daemon, client);
         await daemon.StopAsync();
