@@ -41,6 +41,9 @@ internal sealed class RingObserver(
     /// <summary>Called with the requesting node and its reason when this daemon is expelled.</summary>
     public Action<NodeId, string>? Expelled { get; init; }
 
+    /// <summary>Called with the requesting node when all daemons are to stop.</summary>
+    public Action<NodeId>? StopRequested { get; init; }
+
     private readonly List<ulong> _completedOperations = [];   // completed operations whose callers have not been notified yet
     private readonly WakeupBatch _wakeups = new();
     private Instant _now;
@@ -134,6 +137,7 @@ internal sealed class RingObserver(
     public void ResourcesChanged(FailoverState state)
     {
         RecordResources?.Invoke(state);
+        witness?.Rank = state.Rank;
         _unpublishedResources = _unpublishedResources is { Applied.Count: > 0 } replaced && resources is not null
             ? state with { Applied = [.. replaced.Applied, .. state.Applied] }
             : state;
@@ -151,6 +155,8 @@ internal sealed class RingObserver(
     public void OnLockEvent(in LockEvent lockEvent) => locks?.NotifyClient(lockEvent, _wakeups);
 
     public void ProblemReportReceived(NodeId from, ReadOnlySpan<byte> report) => problems?.ReceiveReport(from, report.ToArray());
+
+    public void ClusterStopRequested(NodeId from) => StopRequested?.Invoke(from);
 
     public void ExpulsionReceived(NodeId from, Expulsion expulsion)
     {

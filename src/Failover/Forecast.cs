@@ -1,8 +1,11 @@
+using Membership.Failover.Activity;
+using Membership.Failover.Fencing;
 using Membership.Failover.Lifecycle;
 using Membership.Failover.Table;
 using Membership.Links;
 using Membership.Quorum;
 using Membership.Replication;
+using Membership.Totem;
 
 namespace Membership.Failover;
 
@@ -34,6 +37,8 @@ public sealed class Forecast
     /// <summary>For a forecast returned by <see cref="After"/>, the fencing that leads to it; otherwise empty.</summary>
     public IReadOnlyList<FencingForecast> Fenced { get; }
 
+    private RankRule RankRule => new(_table.State, _table.State.Activity.ProtocolVersion);
+
     /// <summary>Creates the forecast for a cluster without resources. Assumes that each keeper answers once it is needed.</summary>
     /// <param name="members">At least one node.</param>
     /// <param name="standby">The nodes in standby.</param>
@@ -64,7 +69,7 @@ public sealed class Forecast
             table.State.Catalog.Entries.Where(IsServed).Select(static entry => entry.Spec.CopyOf).OfType<string>().ToHashSet();
         var lost =
             from entry in table.State.Catalog.Entries
-            let isServed = IsServed(entry) && AcceptsWrites(table, entry)
+            let isServed = IsServed(entry) && AcceptsWrites(table, entry) && !AwaitsFaultyDisk(table, entry, quorum)
             where served.Contains(entry.Name) && (!isServed || untested.Contains(entry.Name))
             where entry.Spec.IsPrimaryRole || (entry.Spec.Replication is null && !servedClones.Contains(entry.Spec.ConfiguredName))
             select new LostService(entry.Spec.ConfiguredName, NeedsOperator(entry)) { NeedsUntestedFencing = isServed };
@@ -97,6 +102,23 @@ public sealed class Forecast
         return (table.Describe(isLive: true) with { Position = _table.Position }, new Forecast(table, fenced));
     }
 
+    /// <summary>Returns the rank that a member would have if these addresses lost their carrier there.</summary>
+    public NodeRank GetRank(NodeId node, IEnumerable<string> withoutCarrier) => RankRule.GetRank(node, withoutCarrier);
+
+    /// <summary>Returns the node of a pair that would fence the other after a partition, or null if neither would.</summary>
+    public NodeId? FindFirstToFence(NodeId one, NodeId other, ILookup<NodeId, string> withoutCarrier)
+    {
+        if (!_table.State.Catalog.Entries.Any(static entry => entry.Activity.Traits.IsExclusive && IsServed(entry))) return null;
+        var contenders =
+            from node in new[] { one, other }
+            let peer = node == one ? other : one
+            where _table.Fencing.GetExecutors(peer).Any(executor => executor.Member == node && executor.Capability.DevicesRespond)
+            where FencingPolicy.HasAttemptsLeft(_table.Fencing.Records.Find(peer))
+            orderby _table.Fencing.GetTurnOfPair(node, peer, RankRule.GetRanks(node, peer), GetRank(node, withoutCarrier[node]))
+            select (NodeId?)node;
+        return contenders.FirstOrDefault();
+    }
+
     private (ResourceTable Table, TableSimulation Simulation) Simulate(QuorumState quorum)
     {
         var table = _table.Copy();
@@ -104,6 +126,19 @@ public sealed class Forecast
         var simulation = new TableSimulation(table, quorum);
         simulation.AnswerProbes();
         return (table, simulation);
+    }
+
+    /// <summary>Returns true if the new grant of an exclusive instance could not be stored on enough working disks.</summary>
+    private static bool AwaitsFaultyDisk(ResourceTable table, InstanceEntry entry, QuorumState quorum)
+    {
+        if (entry is not { Spec.Exclusive: true, Activity.ActiveGrant: { GrantedAt: { } position } grant }) return false;
+        var disks = new DiskAcknowledgements();
+        foreach (var (node, member) in table.State.Members)
+        {
+            if (!member.Unhealthy.Contains(NodeAttribute.DiskHealthName)) disks.OnStored(node, position);
+        }
+
+        return disks.GetAwaitedDisks(table.State.Nodes, quorum, grant.Node, position).Count > 0;
     }
 
     private static bool IsServed(InstanceEntry entry) =>

@@ -72,6 +72,7 @@ internal sealed class WhatIfApi(DaemonContext node, ResourceOutputRouter feed) :
     private Proto.SimulateResponse RunSimulation(
         QuorumInput quorumInput, Forecast? forecast, ResourceSnapshot known, WhatIfScenario scenario)
     {
+        scenario = ResolveTie(quorumInput, forecast, known.State, scenario);
         var pauses = PauseForecast.Create(scenario, node.CurrentConfiguration.Value, quorumInput);
         scenario = pauses.Scenario;
         var currentMembers = quorumInput.Present.Select(static present => present.Node).ToList();
@@ -142,7 +143,8 @@ internal sealed class WhatIfApi(DaemonContext node, ResourceOutputRouter feed) :
             return response;
         }
 
-        var withoutCarrier = FindAddressesWithoutCarrier(known.State, scenario);
+        var withoutCarrier =
+            FindAddressesWithoutCarrier(known.State, [.. scenario.PulledCables.Where(cable => !scenario.Lost.Contains(cable.Node))]);
         response.Notes.Add(withoutCarrier.Select(names =>
             $"{NameListFormatter.Join([.. names])} cannot run on {NameOf(names.Key)} without that cable."));
         if (file is not null && known.State.Resources.Count + node.CurrentConfiguration.Value.Resources.Count == 0)
@@ -153,6 +155,7 @@ internal sealed class WhatIfApi(DaemonContext node, ResourceOutputRouter feed) :
             simulatedInput.IsWitnessGranted, []);
         if (prediction?.State is not { } after) return response;
         after = pauses.RestoreKeptResources(known.State, after);
+        if (pauses.DescribeKills(known.State, node.CurrentConfiguration.Value) is { } kills) response.Notes.Add(kills);
         if (pauses.Paused.Count > 0) response.NextFailure = "";   // it was computed without the nodes that return
         response.Resources = _resources.ToProto(known with { State = after });
         foreach (var shown in response.Resources.Nodes) shown.Present = members.Any(member => member.Value == shown.Node);
@@ -167,7 +170,7 @@ internal sealed class WhatIfApi(DaemonContext node, ResourceOutputRouter feed) :
         var kept = DescribeRefusedStops(known.State, after).Concat(change?.ListNotes(now.ProtocolVersion) ?? []);
         response.ResourceNotes.Add(kept.Select(node.QuorumFormatter.Format));
         response.Notes.Add(response.ResourceNotes);
-        response.Changes.Add(ListPlacementChanges(known.State, after, scenario, fenced, pauses.Paused, change));
+        response.Changes.Add(ListPlacementChanges(known.State, after, scenario, fenced, pauses, change));
         return response;
     }
 
@@ -207,12 +210,26 @@ internal sealed class WhatIfApi(DaemonContext node, ResourceOutputRouter feed) :
         where obstacle.Node == move.Node
         select (NodeText)$"{move.Name} cannot move to node {move.Node}: {obstacle.Reason}.";
 
-    private ILookup<NodeId, string> FindAddressesWithoutCarrier(FailoverState state, WhatIfScenario scenario)
+    private WhatIfScenario ResolveTie(QuorumInput quorumInput, Forecast? forecast, FailoverState state, WhatIfScenario scenario)
     {
         var configuration = node.CurrentConfiguration.Value;
-        var local = scenario.PulledCables.Count == 0 ? [] : LinkSubnetChecker.GetLocalAddresses();
+        var withoutCarrier = FindAddressesWithoutCarrier(state, scenario.PulledCables);
+        return new TieForecast(configuration, quorumInput, forecast, withoutCarrier, ReachesWitness).Resolve(scenario);
+
+        bool ReachesWitness(NodeId member) =>
+            !scenario.PulledCables.Any(cable => cable.Node == member && LeadsToWitness(cable.Link[0] - 'A'));
+
+        bool LeadsToWitness(int link) => configuration.Quorum.Witness is { } witness
+            && node.CurrentConfiguration.ResolvedNames.FindAddress(configuration.FindNode(node.LocalNodeId)?.Links[link]) is { } own
+            && CableAddresses.IsOnRouteTo(witness.Host, witness.Port, own, LinkSubnetChecker.GetLocalAddresses());
+    }
+
+    private ILookup<NodeId, string> FindAddressesWithoutCarrier(FailoverState state, IReadOnlyList<(NodeId Node, string Link)> cables)
+    {
+        var configuration = node.CurrentConfiguration.Value;
+        var local = cables.Count == 0 ? [] : LinkSubnetChecker.GetLocalAddresses();
         var found =
-            from cable in scenario.PulledCables
+            from cable in cables
             let link = cable.Link[0] - 'A'   // GetRemainingLinks has checked the name
             let linkAddress = node.CurrentConfiguration.ResolvedNames.FindAddress(configuration.FindNode(cable.Node)?.Links[link])
             let ownAddress = node.CurrentConfiguration.ResolvedNames.FindAddress(configuration.FindNode(node.LocalNodeId)?.Links[link])
@@ -262,10 +279,11 @@ internal sealed class WhatIfApi(DaemonContext node, ResourceOutputRouter feed) :
         FailoverState after,
         WhatIfScenario scenario,
         List<FencingWait> waits,
-        IReadOnlySet<NodeId> paused,
+        PauseForecast pauses,
         ResourceChange? change)
     {
         var awaitingGrace = PauseForecast.FindAwaitingGrace(before);
+        var graces = pauses.OwnGraces;
         foreach (var resource in after.Resources)
         {
             var earlier = before.Resources.FirstOrDefault(
@@ -277,11 +295,12 @@ internal sealed class WhatIfApi(DaemonContext node, ResourceOutputRouter feed) :
                 : null;
             if (from == resource.Owner && restart is null && !cannotStart && (from is null || !scenario.Lost.Contains(from.Value)))
                 continue;
-            if (from == resource.Owner && from is { } stays && paused.Contains(stays)) continue;
+            if (from == resource.Owner && from is { } stays && pauses.Paused.Contains(stays)) continue;
             var fencing = waits.FindAll(wait => wait.Resources.Contains(resource.Spec.Name));
             var downtime = fencing.Count > 0 ? fencing.Max(static wait => wait.Shortest)
                 : from is { } gone && scenario.Lost.Contains(gone)
-                    ? GetTakeoverTime(gone, awaitingGrace.Contains(resource.Spec.Name), scenario)
+                    ? GetTakeoverTime(
+                        gone, awaitingGrace.Contains(resource.Spec.Name), graces.GetValueOrDefault(resource.Spec.Name).Delay, scenario)
                 : TimeSpan.Zero;
             yield return new Proto.SupposedChange
             {
@@ -305,11 +324,12 @@ internal sealed class WhatIfApi(DaemonContext node, ResourceOutputRouter feed) :
     }
 
     /// <summary>Returns the wait for a resource that needs no fencing. A fence device that reports "off" ends the grace.</summary>
-    private TimeSpan GetTakeoverTime(NodeId lost, bool awaitsGrace, WhatIfScenario scenario)
+    private TimeSpan GetTakeoverTime(NodeId lost, bool awaitsGrace, TimeSpan ownGraceDelay, WhatIfScenario scenario)
     {
         var configuration = node.CurrentConfiguration.Value;
         var expiry = FencingWait.GetTimeUntilLeasesExpire(configuration);
         var isSeenOff = scenario.NodesWithoutPower.Contains(lost) && configuration.FindNode(lost)?.FencingLevels.Count > 0;
+        if (!isSeenOff) expiry += ownGraceDelay;
         return awaitsGrace && !isSeenOff && configuration.Timing.Grace > expiry ? configuration.Timing.Grace : expiry;
     }
 

@@ -5,9 +5,9 @@ namespace Membership.Failover.Activity;
 
 /// <summary>Serializes the activity for the state exchange and for the disk. It decides what survives a restart of all nodes.</summary>
 /// <remarks>
-/// The disk has the grants and doubts of exclusive instances, guarded grants, restart leases and the grants that they extend. Every grant
-/// is read back as a lost grant. Evidence that an absent node is down or has departed is left out, because that node may be started while
-/// this one is down. Neither form has what the start of a view resets.
+/// The disk has the grants and doubts of exclusive instances, guarded and timed grants, restart leases and the grants that they extend.
+/// Every grant is read back as a lost grant. Evidence that an absent node is down or has departed is left out, because that node may be
+/// started while this one is down. Neither form has what the start of a view resets.
 /// </remarks>
 internal static class ActivityCodec
 {
@@ -15,13 +15,14 @@ internal static class ActivityCodec
     private const byte ForgottenFlag = 2;
     private const byte ResolvedClaimsFlag = 4;
     private const byte EarlierDefinitionFlag = 8;
+    private const byte ReleasedFlag = 16;
 
     private static readonly DoubtCause[] OtherCauses = [DoubtCause.Unmanaged, DoubtCause.MayHaveActed, DoubtCause.NotProbed];
 
     /// <summary>Returns the grants and lost grants that must be on disk, all as lost grants, in ascending node order.</summary>
     public static IEnumerable<Doubt> GetDurableGrants(NodeEvidence nodes, InstanceActivity instance) =>
         from doubt in instance.Grants.Select(AsLost).Concat(instance.Doubts.Where(static doubt => doubt.Cause == DoubtCause.LostGrant))
-        where instance.OutlastsLease(doubt) || nodes.RestartLeases.ContainsKey(doubt.Node)
+        where instance.OutlastsLease(doubt) || doubt.Terms.MustBeDurable || nodes.RestartLeases.ContainsKey(doubt.Node)
         orderby doubt.Node
         select doubt;
 
@@ -66,7 +67,7 @@ internal static class ActivityCodec
     /// <summary>Writes an instance without its name and traits, which follow from the configuration.</summary>
     public static void WriteInstance(StateWriter writer, NodeEvidence nodes, InstanceActivity instance, bool isDurable)
     {
-        WriteHoldAndClaims(writer, instance);
+        WriteHoldAndClaims(writer, instance, isDurable);
         writer.WriteBoolean(instance.IsRemoved);
         writer.WriteBoolean(instance.IsNew && (!isDurable || instance.Traits.IsExclusive));
         writer.WriteUInt64(instance.OutdatedThrough);
@@ -126,11 +127,12 @@ internal static class ActivityCodec
     }
 
     /// <summary>Protocol version 4 has only the first flag.</summary>
-    private static void WriteHoldAndClaims(StateWriter writer, InstanceActivity instance)
+    private static void WriteHoldAndClaims(StateWriter writer, InstanceActivity instance, bool isDurable)
     {
         var hold = (instance.IsHeld ? HeldFlag : 0) | (instance.IsForgotten ? ForgottenFlag : 0);
         var claims = (instance.ResolvedClaims.Count > 0 ? ResolvedClaimsFlag : 0) | (instance.Earlier is null ? 0 : EarlierDefinitionFlag);
-        writer.WriteByte((byte)(hold | claims));
+        var isReleased = instance.IsReleasedInView && !isDurable && writer.ProtocolVersion >= ProtocolFeatures.OrderlyStop;
+        writer.WriteByte((byte)(hold | claims | (isReleased ? ReleasedFlag : 0)));
         if (instance.ResolvedClaims.Count > 0) ClaimCodec.Write(writer, instance.ResolvedClaims);
         if (instance.Earlier is not { } earlier) return;
         ClaimCodec.Write(writer, earlier.Claims);
@@ -144,7 +146,8 @@ internal static class ActivityCodec
     private static void ReadHoldAndClaims(ref StateReader reader, InstanceActivity instance)
     {
         var flags = reader.ReadByte();
-        if (flags >= 2 * EarlierDefinitionFlag) reader.MarkFailed();
+        if (flags >= 2 * ReleasedFlag) reader.MarkFailed();
+        instance.IsReleasedInView = (flags & ReleasedFlag) != 0;
         (instance.IsHeld, instance.IsForgotten) = ((flags & HeldFlag) != 0, (flags & ForgottenFlag) != 0);
         if ((flags & ResolvedClaimsFlag) != 0) instance.ResolvedClaims = ClaimCodec.Read(ref reader);
         if ((flags & EarlierDefinitionFlag) == 0) return;

@@ -27,7 +27,7 @@ internal sealed class InstanceActivity(string name, InstanceTraits traits)
     /// <summary>The instance has never been granted with its present type, so it may be another instance under a new name.</summary>
     public bool IsNew { get; set; }
 
-    /// <summary>The last holder gave the instance back in this view, with its lease intact.</summary>
+    /// <summary>The last holder gave the instance back with its lease intact, and only departures have changed the view since.</summary>
     public bool IsReleasedInView { get; set; }
 
     /// <summary>The highest grant number known; 0 if there is none.</summary>

@@ -54,11 +54,28 @@ public sealed class DepartureTests
         Assert.Empty(cluster.FenceDevices.PowerCommands);
     }
 
+    [Theory]
+    [InlineData(true, ResourceState.Running)]
+    [InlineData(false, ResourceState.Blocked)]
+    public void Release_outlasts_a_view_change_only_if_every_lost_member_has_departed(bool hasDeparted, ResourceState state)
+    {
+        var cluster = FailoverTestCluster.CreateFormed(5, "web");
+        cluster.ActOnResource("web", ResourceAction.Stop);
+        cluster[5].Depart();
+        if (hasDeparted) cluster[4].Depart();
+        cluster.FormViews([1, 2, 3]);
+
+        cluster.ActOnResource("web", ResourceAction.Start);
+
+        Assert.Equal(state, cluster.StatusOf("web").State);
+    }
+
     [Fact]
     public void View_of_a_pair_becomes_clear_one_lease_after_the_departure()
     {
         var cluster = CreatePair(Group);
         cluster.ActOnResource("disk", ResourceAction.Stop);
+        cluster.FormViews([1, 2]);   // a release in the view of the departure would allow the start at once
         cluster[1].Depart();
         cluster.FormViews([2]);
         cluster.ActOnResource("disk", ResourceAction.Start);
