@@ -45,7 +45,7 @@ function leaveDaemon(reason) {
 }
 
 /**
- * Makes a unary call. After a failure it returns nothing, and the next call goes to another daemon.
+ * Makes a unary call. After any failure but the loss of the lock, it returns nothing, and the next call goes to another daemon.
  * @param {string} method
  * @param {object} request
  */
@@ -54,6 +54,9 @@ async function call(method, request) {
   try {
     return await promisify(locks[method]).call(locks, request, { deadline: Date.now() + CALL_MS });
   } catch (error) {
+    // The error code is a string in the binary google.rpc.Status.
+    const [details] = /** @type {any} */ (error).metadata?.get("grpc-status-details-bin") ?? [];
+    if (details?.includes("LOCKS_LOST")) return { isLost: true };
     return leaveDaemon(`${method}: ${error}`);
   }
 }
@@ -91,6 +94,7 @@ async function lead({ session, runMs, granted }, requestedAt) {
     await sleep(STEP_MS);
     const sentAt = performance.now();
     const renewed = await call("ExtendLocks", { session });
+    if (renewed?.isLost) break;
     if (renewed) [session, until] = [renewed.session, Math.max(until, sentAt + renewed.runMs)];
   }
   console.log("not leading");
@@ -103,7 +107,7 @@ while (!isStopping) {
   const requestedAt = performance.now();
   const lock = await call("TryLock", { name: "announcer", leaseMs: LEASE_MS });
   if (lock?.granted) await lead(lock, requestedAt);
-  else if (lock && lock.refused.reason !== "LOCK_REFUSAL_BUSY") leaveDaemon(lock.refused.message);
+  else if (lock?.refused && lock.refused.reason !== "LOCK_REFUSAL_BUSY") leaveDaemon(lock.refused.message);
   await sleep(STEP_MS);
 }
 process.exit();

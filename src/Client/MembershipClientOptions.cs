@@ -64,10 +64,15 @@ public sealed record MembershipClientOptions
     /// </summary>
     /// <remarks>
     /// Zero is the ordinary lease of about a second. The default, null, is the same except with <c>membershipd --dev</c>, where it outlasts
-    /// a breakpoint. A client with a longer lease caches no locks. A positive value also applies to the client's groups: if the process
-    /// is frozen for that long, and at least a second, it is removed from them, and rejoins when it runs again.
+    /// a breakpoint. A client with a longer lease caches no locks. This is also the default of <see cref="GroupLease"/>.
     /// </remarks>
     public TimeSpan? LockLease { get; set; }
+
+    /// <summary>
+    /// A process that is frozen for this long, and at least a second, is removed from its groups, and rejoins when it runs again. Zero
+    /// means no lease. The default, null, uses <see cref="LockLease"/>.
+    /// </summary>
+    public TimeSpan? GroupLease { get; set; }
 
     /// <summary>
     /// The timeout for a single call. Default 5 s. A shorter timeout can fail on a loaded host; a longer one detects a frozen daemon later.
@@ -170,6 +175,7 @@ public sealed record MembershipClientOptions
             errors.Add($"{nameof(ProgramName)} is longer than {ProgramNameBytesMax} bytes.");
         if (!IsValidLabel(Label)) errors.Add($"{nameof(Label)} must have at most {LabelBytesMax} bytes and no control characters.");
         if (LockLease < TimeSpan.Zero) errors.Add($"{nameof(LockLease)} is {LockLease}; it must not be negative or infinite.");
+        if (GroupLease < TimeSpan.Zero) errors.Add($"{nameof(GroupLease)} is {GroupLease}; it must not be negative or infinite.");
         if (LockPollMax < TimeSpan.Zero || LockPollMax > LockPollMaxUpperBound)
             errors.Add($"{nameof(LockPollMax)} is {LockPollMax}; it must be from zero to {LockPollMaxUpperBound}.");
         if (GroupOutstandingMax < 1) errors.Add($"{nameof(GroupOutstandingMax)} is {GroupOutstandingMax}; it must be at least 1.");
@@ -189,7 +195,11 @@ public sealed record MembershipClientOptions
         ReconnectDelayMax = Delays.ClampDelay(ReconnectDelayMax),
     };
 
-    internal uint LeaseMilliseconds => (uint)Math.Min(Math.Ceiling(LockLease.GetValueOrDefault().TotalMilliseconds), uint.MaxValue);
+    internal uint LeaseMilliseconds => ToMilliseconds(LockLease);
+
+    internal uint GroupLeaseMilliseconds => ToMilliseconds(GroupLease ?? LockLease);
+
+    private static uint ToMilliseconds(TimeSpan? lease) => (uint)Math.Min(Math.Ceiling(lease?.TotalMilliseconds ?? 0), uint.MaxValue);
 
     /// <summary>Describes this process to the daemon.</summary>
     internal V1.ClientIdentity CreateIdentity() =>

@@ -412,6 +412,9 @@ public sealed record TelemetryConfiguration(
     /// <summary>The keys that the file sets, and that the environment therefore cannot override.</summary>
     public (bool Protocol, bool Interval, bool Traces) IsInFile { get; init; }
 
+    /// <summary>Whether the collector receives metrics. Only the environment turns them off, for a collector that it names.</summary>
+    public bool ExportsMetrics { get; init; } = true;
+
     /// <summary>Returns the protocol for a collector's port. The standard ports are 4318 for HTTP and 4317 for gRPC.</summary>
     public static OtlpProtocol GetDefaultProtocol(Uri? collector) => collector?.Port == 4318 ? OtlpProtocol.Http : OtlpProtocol.Grpc;
 }

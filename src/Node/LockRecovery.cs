@@ -5,16 +5,31 @@ namespace Membership.Node;
 /// <summary>Tracks the time from an outage that has cost clients their locks until they have had one lease to acquire them again.</summary>
 internal struct LockRecovery
 {
+    /// <summary>Covers the start of the API and the SDK's longest default reconnect delay of 2 s.</summary>
+    private static readonly TimeSpan ReconnectTime = TimeSpan.FromSeconds(4);
+
     private Instant? _endsAt;
+    private Instant _clientsReturnBy;
+    private bool _awaitsTable;
 
     public readonly bool IsActive => _endsAt is not null;
 
-    public void Begin() => _endsAt = Instant.Never;
+    public void Begin() => (_endsAt, _awaitsTable) = (Instant.Never, false);
+
+    public void BeginAfterRestart(Instant now) => (_endsAt, _clientsReturnBy, _awaitsTable) = (Instant.Never, now + ReconnectTime, true);
+
+    /// <summary>Ends the recovery of a restarted daemon whose first table shows that the other members have kept granting locks.</summary>
+    public void OnCurrentTable(bool isInUse)
+    {
+        if (_awaitsTable && isInUse) _endsAt = null;
+        _awaitsTable = false;
+    }
 
     public void Advance(Instant now, bool grantsLocks, TimeSpan lease)
     {
         if (_endsAt is not { } end) return;
         if (now >= end) _endsAt = null;
-        else if (grantsLocks && end == Instant.Never) _endsAt = now + lease;
+        else if (!grantsLocks) _endsAt = Instant.Never;
+        else if (end == Instant.Never && now >= _clientsReturnBy) _endsAt = now + lease;
     }
 }

@@ -55,6 +55,9 @@ internal sealed class LockReplica : TableReplica, ILockEffects
         if (Locks.IsLeaseExpired && Locks.HoldsAnyLock) Locks.OnLeaseExpired(this);
     }
 
+    /// <summary>Reports a restarted daemon's first quorum. It cannot know yet whether any member has kept the table.</summary>
+    public void BeginRecovery(Instant now) => _recovery.BeginAfterRestart(now);
+
     public override void OnTick(Instant now)
     {
         base.OnTick(now);
@@ -87,6 +90,8 @@ internal sealed class LockReplica : TableReplica, ILockEffects
 
     private void TrackRecovery(Instant now)
     {
+        if (_recovery.IsActive && Locks.HasCurrentTableInPrimaryView)
+            _recovery.OnCurrentTable(isInUse: Locks.EarlierLeasesExpired && Locks.EntryCount > 0);
         var hasLease = now < Replication.LeaseExpiresAt;
         if (!hasLease && !Locks.IsLeaseExpired && Locks.EntryCount > 0) _recovery.Begin();
         // An empty table is not synchronized until somebody uses it.

@@ -7,6 +7,8 @@ namespace Membership.Node;
 /// <content>Lock requests from the host's sessions. The results arrive through <see cref="INodeObserver.OnLockEvent"/>.</content>
 public sealed partial class MembershipNode
 {
+    private bool _awaitsQuorumAfterRestart;
+
     /// <summary>The lock manager. Callers must only read from it.</summary>
     public LockNode Locks => _locks.Locks;
 
@@ -222,4 +224,11 @@ public sealed partial class MembershipNode
 
     /// <summary>The full duration of an ordinary lease.</summary>
     public TimeSpan LeaseDuration => ReplicationOptions.LeaseDurationFor(_quorum.ShortestLeases.LinkDown);
+
+    private void BeginLockRecoveryAfterRestart()
+    {
+        if (!_awaitsQuorumAfterRestart || !_quorum.State.IsQuorate) return;
+        _awaitsQuorumAfterRestart = false;
+        _locks.BeginRecovery(_lastInputAt);
+    }
 }

@@ -101,6 +101,7 @@ public sealed partial class MembershipNode : IDisposable
         _locks = new LockReplica(
             tables with { SnapshotChunkBytes = start.SnapshotChunkBytes, PendingOperationsMax = start.PendingLockOperationsMax },
             start.Incarnation.ShortId, _resources.Failover, start.Totem.MessageBytesMax, start.PersistedTables?.LockLongLeases);
+        _awaitsQuorumAfterRestart = start.QuorumRecord is not null;
         _replicas = [_resources, _locks];
         _wiring = new LayerEffectRouter(
             start.Totem.Self, _links, _totem, _quorum, _groups, _replicas, start.Totem.Nodes, start.DecisionRecorder,
@@ -523,6 +524,7 @@ public sealed partial class MembershipNode : IDisposable
     private void EndInput()
     {
         _wiring.DrainPeerUpdates();
+        BeginLockRecoveryAfterRestart();
         foreach (var replica in _replicas) replica.EndInput(_lastInputAt);
         _totem.Rank = Resources.Rank;
         _totem.WitnessVotes = (_quorum.State.WitnessVotes, _quorum.State.WitnessGranted ? _quorum.State.WitnessVotes : 0);

@@ -20,8 +20,11 @@ internal enum DaemonHealth
 internal static class DaemonProbe
 {
     private static readonly TimeSpan ResponseTimeout = TimeSpan.FromSeconds(3);
+    private static readonly TimeSpan LeasePollInterval = TimeSpan.FromMilliseconds(250);
 
-    public static async Task<DaemonHealth> ProbeAsync(CallInvoker daemon)
+    /// <param name="daemon">The channel to the daemon.</param>
+    /// <param name="awaitsLease">Whether a daemon that keeps reporting quorum with an expired lease counts as silent.</param>
+    public static async Task<DaemonHealth> ProbeAsync(CallInvoker daemon, bool awaitsLease)
     {
         // An unsampled parent keeps probes out of the traces of the application and of the daemon.
         Activity.Current = null;
@@ -29,11 +32,15 @@ internal static class DaemonProbe
         unsampled.Start();
         try
         {
-            using var call = new QuorumService.QuorumServiceClient(daemon)
-                .GetQuorumAsync(new GetQuorumRequest(), deadline: DateTime.UtcNow + ResponseTimeout);
-            return (await call.ConfigureAwait(false)).Quorum is { Quorate: true } and ({ QuorateUntilNs: 0 } or { QuorateForMs: > 0 })
-                ? DaemonHealth.Quorate
-                : DaemonHealth.Responsive;
+            var deadline = DateTime.UtcNow + ResponseTimeout;
+            while (true)
+            {
+                using var call = new QuorumService.QuorumServiceClient(daemon).GetQuorumAsync(new GetQuorumRequest(), deadline: deadline);
+                if ((await call.ConfigureAwait(false)).Quorum is not { Quorate: true } quorum) return DaemonHealth.Responsive;
+                if (quorum is { QuorateUntilNs: 0 } or { QuorateForMs: > 0 }) return DaemonHealth.Quorate;
+                if (!awaitsLease) return DaemonHealth.Responsive;
+                await Task.Delay(LeasePollInterval, TimeProvider.System).ConfigureAwait(false);
+            }
         }
         catch (RpcException refused) when (refused.StatusCode is StatusCode.PermissionDenied or StatusCode.Unimplemented)
         {

@@ -26,14 +26,15 @@ internal sealed class DaemonSelector : IDisposable
     private int _isMonitoring;
 
     /// <summary>Uses one daemon over a transport that the caller owns. It is never probed.</summary>
-    public DaemonSelector(CallInvoker calls) => (Calls, Locks) = (calls, new LockDaemons([calls], null, StartMonitoring));
+    public DaemonSelector(CallInvoker calls) => (Calls, Locks) = (calls, new LockDaemons([calls], null, StartMonitoring, CheckAsync));
 
     public DaemonSelector(MembershipClientOptions options)
     {
         _endpoints = Endpoint.Parse(options.Endpoint);
         _channels = [.. _endpoints.Select(endpoint => endpoint.OpenChannel(options))];
         CallInvoker[] daemons = [.. _channels.Select(static channel => channel.CreateCallInvoker())];
-        _choice = new DaemonChoice(daemons.Length, daemon => DaemonProbe.ProbeAsync(daemons[daemon]), TimeProvider.System);
+        _choice = new DaemonChoice(
+            daemons.Length, daemon => DaemonProbe.ProbeAsync(daemons[daemon], awaitsLease: daemons.Length == 1), TimeProvider.System);
         if (_endpoints is [var only]) FastPathAddress = FastPathAddress.FromEndpoint(only, options);
         else
         {
@@ -42,7 +43,7 @@ internal sealed class DaemonSelector : IDisposable
             _channels.Add(ClientChannel.Open(address, token => ConnectAsync(options, token), Endpoint.MaxReceiveBytes));
         }
 
-        (Calls, Locks) = (_channels[^1].CreateCallInvoker(), new LockDaemons(daemons, FastPathAddress, StartMonitoring));
+        (Calls, Locks) = (_channels[^1].CreateCallInvoker(), new LockDaemons(daemons, FastPathAddress, StartMonitoring, CheckAsync));
     }
 
     /// <summary>Makes calls to the chosen daemon. They fail with UNAVAILABLE when the client leaves it.</summary>

@@ -7,7 +7,9 @@ namespace Membership.Client;
 /// <param name="daemons">A channel to each daemon.</param>
 /// <param name="fastPath">The only daemon's fast-path address, or null.</param>
 /// <param name="startMonitoring">Makes the <see cref="DaemonSelector"/> check the daemons in use.</param>
-internal sealed class LockDaemons(IReadOnlyList<CallInvoker> daemons, FastPathAddress? fastPath, Action startMonitoring)
+/// <param name="check">Checks one daemon at once, and leaves it if there is a better one.</param>
+internal sealed class LockDaemons(
+    IReadOnlyList<CallInvoker> daemons, FastPathAddress? fastPath, Action startMonitoring, Func<int, Task> check)
 {
     private volatile LockSession? _session;
     private int _currentIndex;
@@ -28,6 +30,13 @@ internal sealed class LockDaemons(IReadOnlyList<CallInvoker> daemons, FastPathAd
     }
 
     public int[] GetDaemonsInUse() => _session is { HasEnded: false } session ? [CurrentIndex, session.DaemonIndex] : [CurrentIndex];
+
+    /// <summary>Checks a daemon without waiting for the next probe. Returns true if the client now uses another.</summary>
+    public async Task<bool> TryLeaveAsync(int daemon, CancellationToken cancellationToken)
+    {
+        if (Count > 1) await check(daemon).WaitAsync(cancellationToken).ConfigureAwait(false);
+        return CurrentIndex != daemon;
+    }
 
     public void Leave(int daemon, int better)
     {

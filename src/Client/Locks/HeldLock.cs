@@ -161,7 +161,10 @@ public sealed class HeldLock : IHeldLock
             NoWait = noWait,
             ParentRequest = Entry.Spec.ParentRequest > 0 ? Entry.Spec.ParentRequest : _requestNumber,
         };
-        return (await LockTelemetry.MeasureAsync([spec], RequestAlsoAsync, cancellationToken).ConfigureAwait(false))?[0];
+        var acquiring = LockTelemetry.IsEnabled
+            ? LockTelemetry.MeasureAsync([spec], RequestAlsoAsync, cancellationToken)
+            : RequestAlsoAsync([spec], cancellationToken);
+        return (await acquiring.ConfigureAwait(false))?[0];
     }
 
     private async Task<IReadOnlyList<HeldLock>?> RequestAlsoAsync(IReadOnlyList<LockRequestSpec> specs, CancellationToken cancellationToken)

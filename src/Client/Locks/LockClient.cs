@@ -445,10 +445,12 @@ public sealed class LockClient : ILockClient, IAsyncDisposable
         cancellationToken.ThrowIfCancellationRequested();
         var started = _options.TimeProvider.GetTimestamp();
         ReconnectPolicy? reconnect = null;
+        var quorumRefusals = 0;
         var unreached = 0;   // Consecutive daemons that could not be reached.
         while (true)
         {
             var session = GetOrOpenSession();
+            var daemon = _daemons.CurrentIndex;
             var outcome = await (specs[0].NoWait
                 ? AcquireWithTimeoutAsync(session, specs, cancellationToken)
                 : session.AcquireAsync(specs, cancellationToken)).ConfigureAwait(false);
@@ -458,6 +460,9 @@ public sealed class LockClient : ILockClient, IAsyncDisposable
                 if (refused.Reason == LockRefusal.Busy && specs[0].NoWait) return null;
                 // The loss of a node split the batch. Request all locks again.
                 if (refused.Reason == LockRefusal.Deadlock && specs.Count > 1) continue;
+                if (refused.Reason == LockRefusal.NotQuorate && ++quorumRefusals < _daemons.Count
+                    && await _daemons.TryLeaveAsync(daemon, cancellationToken).ConfigureAwait(false))
+                    continue;
                 throw CreateRejectionException(FormatNames(specs), refused);
             }
 

@@ -38,9 +38,8 @@ internal sealed partial class LockSession
         {
             if (_hasEnded || _isClosing || _call.DaemonIndex != daemon) return;
             if (TryReclaim(null, better) || TryMigrate(better) || _grantedLockCount > 0) return;
+            Terminate(null);   // Under the gate, so that no grant intervenes. Without locks there are no loss callbacks to wait for.
         }
-
-        Terminate(null);
     }
 
     /// <summary>Handles a daemon's first response, and migrates the session if this is the call that it was waiting for.</summary>

@@ -85,6 +85,7 @@ internal sealed class GroupApi(GroupClientDependencies services, CancellationTok
         using var session = new GroupSession(services, _clientRegistry.NextSessionId(), context.GetUnixPeer());
         using var registration = _clientRegistry.Add(session);
         using var backpressureRegistration = services.Log.Backpressure.TrackReader(session.Cursor);
+        context.OnRequestProgress(session.RenewLease);
         var writing = session.WriteAllAsync(responseStream, callCancellation.Token);
         var reading = session.ReadAllAsync(requestStream, callCancellation.Token, leaving);
         IReadOnlyList<string> groups = [];

@@ -70,6 +70,9 @@ internal sealed partial class GroupSession
         }
     }
 
+    /// <summary>Called for any received bytes, because a client's renewals wait behind a large message on a slow link.</summary>
+    public void RenewLease() => _lease?.Renew();
+
     private async Task<bool> ReadFirstRequestAsync(IAsyncStreamReader<GroupSessionRequest> requests, CancellationToken cancellationToken)
     {
         using var limit = new CancellationTokenSource(OpenTimeout, _services.Time);

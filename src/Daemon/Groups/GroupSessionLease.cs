@@ -1,6 +1,6 @@
 namespace Membership.Daemon.Groups;
 
-/// <summary>Detects a group member that has sent no request for as long as its lease. Thread-safe.</summary>
+/// <summary>Detects a group member that has sent nothing for as long as its lease. Thread-safe.</summary>
 /// <remarks>It counts periodic checks instead of reading the clock, so a pause of the daemon is not charged to its clients.</remarks>
 internal sealed class GroupSessionLease(uint milliseconds)
 {

@@ -22,7 +22,8 @@ internal sealed class LeasedLockService(
 
     /// <summary>How long a call waits for the chosen lease, before it returns the ordinary one.</summary>
     private static readonly TimeSpan CoverageTimeout = TimeSpan.FromSeconds(2);
-    private static readonly TimeSpan CoveragePollInterval = TimeSpan.FromMilliseconds(5);
+    private static readonly TimeSpan ReleaseTimeout = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(5);
 
     private readonly Dictionary<SessionId, LeasedLockClient> _clientsByLease = [];   // used only on the ring thread
 
@@ -74,6 +75,13 @@ internal sealed class LeasedLockService(
         var client = await FindOrReclaimAsync(name, caller).WaitAsync(cancellationToken);
         client.ThrowIfEnded();
         await ReleaseAsync(client);
+        var began = time.GetTimestamp();
+        while (await InvokeAsync(loop => loop.Node.Locks.FindLongLease(client.Lease) is not null))
+        {
+            if (time.GetElapsedTime(began) >= ReleaseTimeout)
+                throw LockErrors.LocksReserved("the cluster has not confirmed the release; try another node");
+            await Task.Delay(PollInterval, time, cancellationToken);
+        }
     }
 
     private static Proto.LockRefused CreateTimeoutRefusal(ulong request, uint waitMs) =>
@@ -136,7 +144,7 @@ internal sealed class LeasedLockService(
 
     private async Task<(Instant Now, TimeSpan Left)> RenewAsync(LeasedLockClient client, CancellationToken cancellationToken)
     {
-        for (var began = time.GetTimestamp(); ; await Task.Delay(CoveragePollInterval, time, cancellationToken))
+        for (var began = time.GetTimestamp(); ; await Task.Delay(PollInterval, time, cancellationToken))
         {
             client.ThrowIfEnded();
             var (now, until, chosen) = await InvokeAsync(loop => (

@@ -223,10 +223,12 @@ internal sealed class LockApi : Proto.LockService.LockServiceBase
         }
         else offer?.Dispose();   // the client stays on the gRPC stream
 
+        var mayHoldLocks = false;
         for (; await next; next = requests.MoveNext(cancellationToken))
         {
             var request = requests.Current;
             if (request.Close is not null) return;
+            mayHoldLocks |= request is { Hello: null, Ask: null };
             if (request.Resume is { } resume) await ResumeSessionAsync(session.Number, client, resume);
             else if (request.Hello is { } hello) await GreetAsync(session, client, observed, hello);
             else if (LockRequests.Validate(request) is { } error)
@@ -237,7 +239,7 @@ internal sealed class LockApi : Proto.LockService.LockServiceBase
         if (fastPath is null)
         {
             if (client.ClosesExplicitly) throw new RpcException(Status.DefaultCancelled);
-            await Task.Delay(ResetTimeout, _time, cancellationToken);
+            if (mayHoldLocks) await Task.Delay(ResetTimeout, _time, cancellationToken);
         }
 
         // Not a clean close: the client may still be using its locks.

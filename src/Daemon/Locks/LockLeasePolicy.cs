@@ -11,10 +11,10 @@ internal sealed class LockLeasePolicy(Func<TimeSpan> readLimit, bool isDevelopme
     private static readonly TimeSpan RemoteDevelopmentLease = TimeSpan.FromSeconds(30);
 
     /// <summary>
-    /// How long a restarted daemon waits for a client that it cannot see running, while that client's lease blocks all locks. Null waits
-    /// for the whole lease, which is the only safe choice.
+    /// Returns how long a restarted daemon waits for a client from its previous PID namespace, whose lease blocks all locks. Null waits
+    /// for the whole lease, and applies to every lease that a client has chosen.
     /// </summary>
-    public TimeSpan? ReturnTimeout => isDevelopment ? TimeSpan.FromSeconds(5) : null;
+    public TimeSpan? GetReturnTimeout(TimeSpan? lease) => isDevelopment && lease == LocalDevelopmentLease ? TimeSpan.FromSeconds(5) : null;
 
     /// <summary>Returns the lease that a client has chosen, or the default.</summary>
     /// <param name="milliseconds">The client's choice, or null if it has none.</param>
@@ -26,6 +26,8 @@ internal sealed class LockLeasePolicy(Func<TimeSpan> readLimit, bool isDevelopme
         if (milliseconds is not { } chosen)
             return !isDevelopment ? TimeSpan.Zero : isWatched ? LocalDevelopmentLease : RemoteDevelopmentLease;
         var (lease, limit) = (TimeSpan.FromMilliseconds(chosen), readLimit());
-        return lease <= limit ? lease : hasResumed ? limit : throw LockErrors.LeaseTooLong(lease, limit);
+        if (lease > limit) lease = hasResumed ? limit : throw LockErrors.LeaseTooLong(lease, limit);
+        // After a restart, only the duration distinguishes a chosen lease from the default.
+        return GetReturnTimeout(lease) is null ? lease : lease + TimeSpan.FromMilliseconds(1);
     }
 }

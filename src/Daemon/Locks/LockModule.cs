@@ -20,7 +20,7 @@ internal sealed class LockModule(
         services.MapGrpcService(new LockApi(node.Host, router, names, leases, TimeProvider.System, fastPaths));
 
     public IEnumerable<Task> Start(CancellationToken cancellationToken) =>
-        [new AbsentClientMonitor(node.Host, node.LocalNodeId, leases.ReturnTimeout, TimeProvider.System).RunAsync(cancellationToken)];
+        [new AbsentClientMonitor(node.Host, node.LocalNodeId, leases, TimeProvider.System).RunAsync(cancellationToken)];
 
     /// <summary>
     /// Waits for clients to migrate to another node, for at most two leases: one to connect and one to complete the migration.

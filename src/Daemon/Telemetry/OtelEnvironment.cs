@@ -22,6 +22,7 @@ internal static class OtelEnvironment
                 _ => TelemetryConfiguration.GetDefaultProtocol(collector),
             };
             settings = settings with { Otlp = collector, Protocol = settings.IsInFile.Protocol ? settings.Protocol : protocol };
+            if (read("OTEL_METRICS_EXPORTER") == "none") settings = settings with { ExportsMetrics = false };
         }
 
         if (!settings.IsInFile.Interval && int.TryParse(read("OTEL_METRIC_EXPORT_INTERVAL"), CultureInfo.InvariantCulture, out var interval)

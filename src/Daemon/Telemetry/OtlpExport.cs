@@ -17,7 +17,7 @@ internal sealed class OtlpExport : IDisposable
     /// <summary>The timeout of one export, in milliseconds.</summary>
     private const int ExportTimeoutMilliseconds = 5000;
 
-    private readonly MeterProvider _metrics;
+    private readonly MeterProvider? _metrics;
     private readonly TracerProvider? _traces;
 
     /// <param name="settings">The collector's address, the protocol and the export interval.</param>
@@ -30,7 +30,7 @@ internal sealed class OtlpExport : IDisposable
             .AddEnvironmentVariableDetector()
             .AddAttributes(
                 OtelResourceAttributes.Create(identity).Select(static pair => new KeyValuePair<string, object>(pair.Key, pair.Value)));
-        _metrics = Sdk.CreateMeterProviderBuilder()
+        _metrics = !settings.ExportsMetrics ? null : Sdk.CreateMeterProviderBuilder()
             .SetResourceBuilder(resource)
             .AddMeter(DaemonVersion.Product, "System.Runtime")
             .AddReader(new PeriodicExportingMetricReader(
@@ -49,7 +49,7 @@ internal sealed class OtlpExport : IDisposable
     public void Dispose()
     {
         _traces?.Dispose();
-        _metrics.Dispose();
+        _metrics?.Dispose();
     }
 
     private static OtlpExporterOptions Configure(OtlpExporterOptions exporter, Uri collector, OtlpProtocol protocol, string path)

@@ -35,6 +35,17 @@ public sealed class DaemonChoiceTests
         Assert.Equal(expected, await choosing);
     }
 
+    [Fact]
+    public async Task Only_daemon_is_silent_if_it_keeps_reporting_quorum_with_an_expired_lease()
+    {
+        await using var daemon = await FakeDaemon.StartAsync();
+        daemon.Quorum.PublishQuorumState(quorate: true, votes: 2);
+        daemon.Quorum.SetLeaseTimes(quorateForMs: 0, exclusiveInMs: 0);
+        using var channel = Grpc.Unix.UnixChannel.Open(daemon.SocketPath);
+
+        Assert.Equal(DaemonHealth.Silent, await DaemonProbe.ProbeAsync(channel.CreateCallInvoker(), awaitsLease: true));
+    }
+
     private static Task<DaemonHealth> Answer(char state) => state switch
     {
         'q' => Task.FromResult(DaemonHealth.Quorate),

@@ -138,6 +138,27 @@ public sealed class LockTests
     }
 
     [Fact]
+    public async Task TryAcquire_that_is_refused_without_quorum_is_repeated_at_a_quorate_daemon()
+    {
+        await using var daemon = await FakeDaemon.StartAsync();
+        await using var other = await FakeDaemon.StartSpareAsync();
+        await using var client = daemon.CreateClient(options => options with { Endpoint = $"{daemon.SocketPath},{other.SocketPath}" });
+        var trying = client.Locks.TryAcquireAsync("orders");
+        var call = await NextCallAsync(daemon);
+        var request = await call.NextRequestAsync();
+        other.Quorum.PublishQuorumState(quorate: true, votes: 2);
+        other.Quorum.FailsQueries = false;
+
+        await call.RejectAsync(request, LockRefusal.NotQuorate);
+
+        var next = await NextCallAsync(other);
+        while ((request = await next.NextRequestAsync()).Acquire is null)
+            if (request.Resume is not null) await next.WriteAsync(new HoldResponse { Resumed = new LockResumed() });
+        await next.GrantAsync(request, 7);
+        Assert.NotNull(await trying.WaitAsync(TestTimeout));
+    }
+
+    [Fact]
     public async Task Aborted_session_loses_its_held_locks_and_retries_pending_acquires_in_a_new_session()
     {
         await using var daemon = await FakeDaemon.StartAsync();

@@ -1,3 +1,5 @@
+using System.Net;
+using System.Net.Sockets;
 using Google.Protobuf;
 using Grpc.Core;
 using Grpc.Net.Client;
@@ -53,6 +55,29 @@ public sealed class PlainGrpcTests(DualTransportCluster cluster) : IClassFixture
 
         var rival = await There.TryLockAsync(new TryLockRequest { Name = name, WaitMs = isReleased ? LeaseMs / 2 : 700 });
         Assert.Equal(isReleased, rival.Granted is not null);
+    }
+
+    [Fact]
+    public async Task Isolated_daemon_confirms_no_unlock()
+    {
+        await using var own = new Namespaces.LoopbackCluster(nodes: 3);
+        await own.StartAllAsync();
+        using var channel = UnixChannel.Open(own.GetSocketPath(1));
+        var locks = new LockService.LockServiceClient(channel);
+        var held = await locks.TryLockAsync(new TryLockRequest { Name = "orders", LeaseMs = LeaseMs, WaitMs = 20_000 });
+
+        own.Kill(2);
+        own.Kill(3);
+
+        Assert.Equal("LOCKS_RESERVED", await GetErrorCodeAsync(locks.UnlockAsync(new UnlockRequest { Session = held.Session })));
+    }
+
+    [Fact]
+    public void Group_lease_follows_the_lock_lease_unless_it_is_set()
+    {
+        var options = new MembershipClientOptions { LockLease = TimeSpan.FromSeconds(2) };
+
+        Assert.Equal((2000U, 0U), (options.GroupLeaseMilliseconds, (options with { GroupLease = TimeSpan.Zero }).GroupLeaseMilliseconds));
     }
 
     [Fact]
@@ -143,6 +168,21 @@ public sealed class PlainGrpcTests(DualTransportCluster cluster) : IClassFixture
         Assert.All(messages, message => Assert.True(message.Payload.Span.SequenceEqual(payload.Span)));
     }
 
+    [Fact]
+    public async Task Request_that_takes_longer_than_the_group_lease_to_arrive_is_answered()
+    {
+        using var socket = new Socket(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified);
+        await socket.ConnectAsync(new UnixDomainSocketEndPoint(cluster.Daemons.GetSocketPath(1)));
+        using var handler = new SocketsHttpHandler { UseProxy = false, ConnectCallback = (_, _) => new(new NetworkStream(socket)) };
+        using var http = new HttpClient(handler) { Timeout = TestTimeout };
+        (http.DefaultRequestVersion, http.DefaultVersionPolicy) = (HttpVersion.Version20, HttpVersionPolicy.RequestVersionExact);
+        using var content = new SlowRequests { Headers = { ContentType = new("application/grpc") } };
+
+        using var response = await http.PostAsync(new Uri("http://localhost/membership.v1.GroupService/Session"), content);
+
+        Assert.Contains("ALREADY_OPEN", await response.Content.ReadAsStringAsync(), StringComparison.Ordinal);
+    }
+
     private static async Task<string?> GetErrorCodeAsync<T>(AsyncUnaryCall<T> call) =>
         await Record.ExceptionAsync(() => call.ResponseAsync.WaitAsync(TestTimeout)) is { } failure
             ? RichError.From(Assert.IsType<RpcException>(failure))?.Reason ?? failure.Message
@@ -154,5 +194,28 @@ public sealed class PlainGrpcTests(DualTransportCluster cluster) : IClassFixture
         await call.RequestStream.WriteAsync(new GroupRequest { Open = new OpenSession { LeaseMs = leaseMs } });
         await call.RequestStream.WriteAsync(new GroupRequest { Join = new JoinGroup { Handle = 1, Group = group, WithoutOwn = true } });
         return call;
+    }
+
+    /// <summary>Opens a group session with a lease of a second, and then takes three seconds to repeat that request.</summary>
+    private sealed class SlowRequests : HttpContent
+    {
+        protected override async Task SerializeToStreamAsync(Stream stream, TransportContext? context)
+        {
+            var open = new GroupRequest { Open = new OpenSession { LeaseMs = 1000, Name = "slow sender" } }.ToByteArray();
+            byte[] frame = [0, 0, 0, 0, (byte)open.Length, .. open];
+            await stream.WriteAsync(frame);
+            foreach (var part in frame.Chunk(1))
+            {
+                await stream.WriteAsync(part);
+                await stream.FlushAsync();
+                await Task.Delay(TimeSpan.FromSeconds(3) / frame.Length, TimeProvider.System);
+            }
+        }
+
+        protected override bool TryComputeLength(out long length)
+        {
+            length = 0;
+            return false;
+        }
     }
 }

@@ -3,12 +3,14 @@ using Xunit;
 
 namespace Membership.Client.Tests;
 
-/// <summary>Tests what a watch reports while its only daemon is frozen, and afterwards.</summary>
+/// <summary>Tests what a watch reports while its only daemon is frozen or dead, and afterwards.</summary>
 [Trait("Depth", "daemons")]
 public sealed class StaleWatchTests
 {
-    [Fact]
-    public async Task Service_is_not_current_until_its_instances_have_had_time_to_return()
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task Service_is_not_current_until_its_instances_have_had_time_to_return(bool isKilled)
     {
         await using var cluster = new LoopbackCluster(nodes: 1);
         await cluster.StartAllAsync();
@@ -19,10 +21,12 @@ public sealed class StaleWatchTests
             .Select(static state => (state.Instances.Count, state.IsCurrent)).GetAsyncEnumerator(limit.Token);
         await states.MoveNextAsync();
 
-        cluster.Daemon(1).Pause();
+        if (isKilled) cluster.Kill(1);
+        else cluster.Daemon(1).Pause();
         await states.MoveNextAsync();
         var frozen = states.Current;
-        cluster.Daemon(1).Resume();
+        if (isKilled) cluster.Start(1);
+        else cluster.Daemon(1).Resume();
         await states.MoveNextAsync();
 
         Assert.Equal(((1, false), (1, true)), (frozen, states.Current));

@@ -1,4 +1,5 @@
 using Membership.Cpg;
+using Membership.Quorum;
 using Membership.Totem;
 using Xunit;
 
@@ -8,6 +9,24 @@ namespace Membership.Node.Tests;
 public sealed class GroupTests
 {
     private static readonly TimeSpan Second = TimeSpan.FromSeconds(1);
+
+    [Theory]
+    [InlineData(ProtocolVersions.V5, false)]
+    [InlineData(ProtocolVersions.V6, true)]
+    public void Traced_message_keeps_its_payload_and_carries_its_context_only_from_protocol_6(uint protocol, bool isTraced)
+    {
+        var context = "00-0123456789abcdef0123456789abcdef-0123456789abcdef-01"u8.ToArray();
+        var cluster = CreateFormedCluster(2, protocol);
+        var slot = cluster.Nodes[0].Join(1, "chat");
+        cluster.Nodes[1].Join(1, "chat");
+        cluster.RunFor(Second);
+
+        cluster.Nodes[0].Send(slot, "hello"u8, traceParent: context);
+        cluster.RunFor(Second);
+
+        Assert.Equal("chat: 1.1 says hello", cluster.Nodes[1].GroupLog[^1]);
+        Assert.Equal(isTraced ? context : null, cluster.Nodes[1].LastTraceParent);
+    }
 
     [Fact]
     public void Joins_messages_and_leaves_are_delivered_in_the_same_order_on_all_member_nodes()
@@ -118,9 +137,9 @@ public sealed class GroupTests
         Assert.Equal("bulk: 1.1 says ".Length + text.Length, cluster.Nodes[1].GroupLog[^1].Length);
     }
 
-    private static TestCluster CreateFormedCluster(int nodes)
+    private static TestCluster CreateFormedCluster(int nodes, uint? protocol = null)
     {
-        var cluster = new TestCluster(nodes);
+        var cluster = new TestCluster(nodes, protocol: protocol);
         cluster.StartAndFormRing();
         return cluster;
     }

@@ -9,16 +9,17 @@ namespace Membership.Node.Tests;
 /// <summary>A cluster of complete nodes that encrypt with real AES-GCM and record their events.</summary>
 internal sealed class TestCluster : IdealCluster<TestHost>
 {
-    public TestCluster(int nodes, TimeSpan? linkDown = null) : base(nodes)
+    public TestCluster(int nodes, TimeSpan? linkDown = null, uint? protocol = null) : base(nodes)
     {
-        for (var i = 0; i < nodes; i++) Nodes.Add(new TestHost(this, i, linkDown ?? TimeSpan.FromMilliseconds(600)));
+        for (var i = 0; i < nodes; i++) Nodes.Add(new TestHost(this, i, linkDown ?? TimeSpan.FromMilliseconds(600), protocol));
     }
 }
 
 /// <summary>The host of one node of a <see cref="TestCluster"/>.</summary>
 internal sealed class TestHost : IdealHost, INodeObserver
 {
-    public TestHost(TestCluster cluster, int position, TimeSpan linkDown) : base(cluster, cluster.Table[position], cluster.Table)
+    public TestHost(TestCluster cluster, int position, TimeSpan linkDown, uint? protocol = null)
+        : base(cluster, cluster.Table[position], cluster.Table)
     {
         Position = position;
         var links = new LinkOptions
@@ -30,7 +31,7 @@ internal sealed class TestHost : IdealHost, INodeObserver
             Keys = [new ClusterKey(1, true, [.. Enumerable.Range(0, 32).Select(i => (byte)i)])],
         };
         BuildProtocolStack(
-            links, new TotemOptions { Nodes = Table, Self = Id, LinkDownTimeout = linkDown }, Table, new AesGcmSuite(), position);
+            links, new TotemOptions { Nodes = Table, Self = Id, LinkDownTimeout = linkDown }, Table, new AesGcmSuite(), position, protocol);
     }
 
     public int Position { get; }
@@ -41,6 +42,8 @@ internal sealed class TestHost : IdealHost, INodeObserver
 
     /// <summary>The group changes and group messages that this node reported, in order.</summary>
     public List<string> GroupLog { get; } = [];
+
+    public byte[]? LastTraceParent { get; private set; }
 
     public long GroupMessageCount { get; private set; }
 
@@ -58,9 +61,9 @@ internal sealed class TestHost : IdealHost, INodeObserver
         return result.Status == GroupRequestStatus.Accepted ? result.Slot : throw new InvalidOperationException($"join: {result.Status}");
     }
 
-    public SendResult Send(uint slot, ReadOnlySpan<byte> payload, DeliveryLevel level = DeliveryLevel.Agreed)
+    public SendResult Send(uint slot, ReadOnlySpan<byte> payload, DeliveryLevel level = DeliveryLevel.Agreed, byte[]? traceParent = null)
     {
-        var result = Core.SendToGroup(Now, slot, payload, level, this);
+        var result = Core.SendToGroup(Now, slot, payload, level, this, traceParent);
         Core.OnSubmitted(Now, this);
         return result;
     }
@@ -87,6 +90,7 @@ internal sealed class TestHost : IdealHost, INodeObserver
     void INodeObserver.GroupMessage(in GroupDelivery message, ReadOnlySpan<byte> payload)
     {
         GroupMessageCount++;
+        LastTraceParent = message.TraceParent;
         if (IsRecording) GroupLog.Add($"{message.Group}: {FormatMembers([message.Sender])} says {Encoding.UTF8.GetString(payload)}");
     }
 

@@ -34,6 +34,7 @@ class Client(ClientBase):
         lease: How long the client keeps its locks without contact to the cluster, up to the cluster's `api.lock_lease_max`. 0 is
             the ordinary lease of about a second. So is None, except with `membershipd --dev`, where it outlasts a breakpoint.
         label: Any text that is shown beside this client's host and process, at most 128 bytes.
+        group_lease: How long the process stays in its groups while it is frozen. 0 sets no limit, and None uses `lease`.
     """
 
     def lock(self, name: str, *, timeout: float | None = None, shared: bool = False, slots: int = 1) -> HeldLock:

@@ -19,6 +19,7 @@ class ClientBase:
         trusted_users: Collection[int] = (),
         lease: float | None = None,
         label: str = "",
+        group_lease: float | None = None,
     ) -> None:
-        self._settings = _core.Settings(endpoint, tls, connect_timeout, call_timeout, trusted_users, lease, label)
+        self._settings = _core.Settings(endpoint, tls, connect_timeout, call_timeout, trusted_users, lease, label, group_lease)
         self.endpoint = self._settings.endpoint

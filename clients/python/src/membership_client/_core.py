@@ -38,11 +38,13 @@ class Settings:
         trusted_users: Collection[int],
         lease: float | None,
         label: str,
+        group_lease: float | None,
     ) -> None:
         if not 0 < call_timeout < math.inf or not (connect_timeout is None or connect_timeout >= 0):
             raise ValueError("call_timeout must be positive and finite, and connect_timeout must be None or at least 0")
-        if lease is not None and not 0 <= lease < math.inf:
-            raise ValueError(f"lease must be None or a finite number of seconds, at least 0, not {lease}")
+        for name, seconds in (("lease", lease), ("group_lease", group_lease)):
+            if seconds is not None and not 0 <= seconds < math.inf:
+                raise ValueError(f"{name} must be None or a finite number of seconds, at least 0, not {seconds}")
         if len(label.encode()) > _LABEL_BYTES_MAX or _services.has_control_characters(label):
             raise ValueError(f"a label must have at most {_LABEL_BYTES_MAX} bytes of UTF-8 and no control characters")
         self.endpoint = _endpoints.discover() if endpoint is None else endpoint
@@ -50,6 +52,7 @@ class Settings:
         self.connect_timeout = connect_timeout
         self.call_timeout = call_timeout
         self.lease = lease
+        self.group_lease = (lease or 0) if group_lease is None else group_lease
         self.label = label
         self.is_closed = False
         self._cores: dict[Engine, Core] = {}
@@ -78,6 +81,8 @@ class Core:
         self._hello.explicit_close = True
         if settings.lease is not None:
             self._hello.lease_ms = min(math.ceil(settings.lease * 1000), _LEASE_MILLISECONDS_MAX)
+        group_lease_ms = min(math.ceil(settings.group_lease * 1000), _LEASE_MILLISECONDS_MAX)
+        self._group_hello = _wire.LockHello(client=self._hello.client, lease_ms=group_lease_ms)
         self._session: LockSession | None = None
         self._children: weakref.WeakSet[GroupSession | Subscription[Any]] = weakref.WeakSet()
         self._registrations: weakref.WeakSet[Registration] = weakref.WeakSet()
@@ -85,17 +90,20 @@ class Core:
     async def acquire(self, request: _wire.LockAcquire, timeout: float | None, *, election: bool = False) -> Grant | None:
         request.no_wait = timeout == 0
         deadline = Deadline(self.transport.call_timeout if request.no_wait else timeout)
-        retry = Retry(self.transport)
+        retry, moves_left = Retry(self.transport), len(self.transport.endpoints) - 1
         while True:
             self.transport.check_open()
             if self._session is None or self._session.failure:
                 self._session = LockSession(self.transport, self._hello)
-            session = self._session
+            session, endpoint = self._session, self.transport.current
             try:
                 entry = await session.acquire(request, deadline, election=election)
                 return Grant(session, entry) if entry else None
             except (UnavailableError, LockLostError) as error:
-                # Only the end of the session is a reason to repeat the request. A rejection is final.
+                if error.code == "NOT_QUORATE" and moves_left and await self.transport.try_leave(endpoint):
+                    moves_left -= 1
+                    continue
+                # The end of the session is a reason to repeat the request. Any other rejection is final.
                 is_lost = isinstance(error, LockLostError)
                 delay = retry.next_delay(reconnects=is_lost or not request.no_wait) if error is session.failure else None
                 if is_lost and deadline.expired:
@@ -125,7 +133,7 @@ class Core:
 
     async def join(self, name: str, *, own_messages: bool, updates: bool, timeout: float | None) -> GroupSession:
         self.transport.check_open()
-        group = GroupSession(self.transport, self._hello, check_name(name), own_messages=own_messages, updates=updates)
+        group = GroupSession(self.transport, self._group_hello, check_name(name), own_messages=own_messages, updates=updates)
         self._children.add(group)
         try:
             await group.wait_until_joined(timeout)

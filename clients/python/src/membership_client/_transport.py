@@ -43,6 +43,8 @@ class Transport:
         self._queries = asyncio.Semaphore(_QUERIES_MAX)
         self._connecting: dict[asyncio.Timeout, Endpoint] = {}
         self._monitor: asyncio.Task[None] | None = None
+        self._first_choice: asyncio.Task[None] | None = None
+        self._lease_waits: dict[Endpoint, Deadline] = {}
 
     def check_open(self) -> None:
         if self.is_closed:
@@ -63,8 +65,16 @@ class Transport:
         if self.current is failed:
             self.current = self.endpoints[(self.endpoints.index(failed) + 1) % len(self.endpoints)]
 
+    async def try_leave(self, endpoint: Endpoint) -> bool:
+        """Checks a daemon without waiting for the next probe. Returns whether the client now uses another."""
+        await self._check(endpoint)
+        return self.current is not endpoint
+
     async def open(self, method: str, response: type[Response]) -> "Stream[Response]":
         """Starts a call to the current daemon. It fails with UnavailableError when the client leaves that daemon."""
+        if len(self.endpoints) > 1:
+            self._first_choice = self._first_choice or self.engine.start(self._check(self.current))
+            await asyncio.shield(self._first_choice)
         endpoint, limit = self.current, asyncio.timeout(None)
         if self._needs_monitor(method) and (not self._monitor or self._monitor.done()):
             self._monitor = self.engine.start(self._monitor_daemons())
@@ -151,7 +161,10 @@ class Transport:
         if isinstance(response, Status):
             return Health.SILENT if response.code == StatusCode.UNAVAILABLE else Health.RESPONSIVE
         quorum = _wire.GetQuorumResponse.FromString(response).quorum
-        return Health.QUORATE if quorum.quorate and (quorum.quorate_for_ms > 0 or not quorum.quorate_until_ns) else Health.RESPONSIVE
+        if quorum.quorate and quorum.quorate_until_ns and quorum.quorate_for_ms <= 0:
+            return Health.SILENT if self._lease_waits.setdefault(endpoint, Deadline(_PROBE_SECONDS)).expired else Health.RESPONSIVE
+        self._lease_waits.pop(endpoint, None)
+        return Health.QUORATE if quorum.quorate else Health.RESPONSIVE
 
 
 class Retry:

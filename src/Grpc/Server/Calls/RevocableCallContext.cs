@@ -4,6 +4,7 @@ using System.Text;
 using Grpc.Core;
 using Membership.Grpc.Server.Connections;
 using Microsoft.AspNetCore.Http;
+using Microsoft.AspNetCore.Http.Features;
 
 namespace Membership.Grpc.Server.Calls;
 
@@ -42,6 +43,8 @@ internal sealed class RevocableCallContext : ServerCallContext, IDisposable
         _cancellation = CancellationTokenSource.CreateLinkedTokenSource(http.RequestAborted, stopping);
         CancellationTokenCore = _cancellation.Token;
         http.Features.Set(this);
+        if (method.Type == MethodType.DuplexStreaming)
+            http.Features.Set<IRequestBodyPipeFeature>(new ObservedRequestBody(http.Request.BodyReader));
         http.Items[HttpContextKey] = http;
     }
 

@@ -23,10 +23,12 @@ public sealed class OtelEnvironmentTests
             ["OTEL_EXPORTER_OTLP_PROTOCOL"] = "http/protobuf",
             ["OTEL_METRIC_EXPORT_INTERVAL"] = "3000",
             ["OTEL_TRACES_EXPORTER"] = "none",
+            ["OTEL_METRICS_EXPORTER"] = "none",
         };
 
         var settings = OtelEnvironment.Apply(configuration.Telemetry, variables.GetValueOrDefault);
 
         Assert.Equal(expected, $"{settings.Otlp} {settings.Protocol} {settings.Interval.Seconds} {settings.Traces}");
+        Assert.Equal(settings.Otlp == configuration.Telemetry.Otlp, settings.ExportsMetrics);
     }
 }
