@@ -51,7 +51,7 @@ public sealed class MaintenanceTests(ITestOutputHelper output)
 
         cluster.Hosts.RunOrFail(owner, "mbr resource hold disk && touch /run/disk.fails");
 
-        Assert.Equal("mbr resource release disk", (await cluster.WaitForProblemAsync(owner, "disk is on hold and")).Command);
+        Assert.Equal("mbr resource release disk", (await cluster.WaitForProblemAsync(owner, "disk: it is on hold and")).Command);
         Assert.Equal("degraded", StatusScreen.Capture(cluster.Hosts, owner).State);
         cluster.Hosts.RunOrFail(owner, "kill -0 $(cat /run/disk) && rm /run/disk.fails");
         await cluster.WaitForFieldsAsync(owner, "disk", "state:running", $"owner:{owner}", "held:true");
@@ -128,7 +128,7 @@ public sealed class MaintenanceTests(ITestOutputHelper output)
     {
         var owner = cluster.OwnerOf("disk");
         cluster.Hosts.RunOrFail(owner, "mbr resource hold disk && disk stop");
-        await cluster.WaitForProblemAsync(owner, "disk is on hold and");
+        await cluster.WaitForProblemAsync(owner, "disk: it is on hold and");
         return cluster.Hosts.Names.First(name => name != owner && name != cluster.OwnerOf("db"));
     }
 
