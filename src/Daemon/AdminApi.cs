@@ -88,8 +88,8 @@ internal sealed class AdminApi(
     }
 
     public override async Task<Proto.PreviewLeaveResponse> PreviewLeave(Proto.PreviewLeaveRequest request, ServerCallContext context) =>
-        (await host.QueryAsync(static ring => LeavePreview.Capture(ring.Node), context.CancellationToken).WithStoppedAsRpcError())
-            .ToProto();
+        (await host.InvokeAsync(static loop => LeavePreview.Capture(loop.Node, loop.Now), context.CancellationToken)
+            .WithStoppedAsRpcError()).ToProto();
 
     public override async Task<Proto.StopClusterResponse> StopCluster(Proto.StopClusterRequest request, ServerCallContext context)
     {
@@ -117,10 +117,12 @@ internal sealed class AdminApi(
         var response = new Proto.StopClusterResponse { Members = { names[true] }, Absent = { names[false] } };
         if (!request.Wait) return response;
         await host.Completion.WaitAsync(context.CancellationToken);
-        response.Remaining.Add(
-            from resource in getResources()?.Resources ?? []
-            where resource is { IsHeld: false, PinnedBy: null } && (resource.Owner ?? resource.LostWith) is not null
-            select resource.Spec.Name);
+        foreach (var resource in getResources()?.Resources ?? [])
+        {
+            if ((resource.Owner ?? resource.LostWith) is null && resource.UnmanagedOn.Count == 0) continue;
+            (resource is { IsHeld: false, PinnedBy: null } ? response.Remaining : response.Held).Add(resource.Spec.Name);
+        }
+
         return response;
     }
 

@@ -7,6 +7,8 @@ namespace Membership.Node;
 /// <content>The steps of a daemon's stop or restart that depend on the quorum.</content>
 public sealed partial class MembershipNode
 {
+    private Instant _witnessDoubtEndsAt;
+
     public NodeId Self => _resources.Failover.Self;
 
     /// <summary>False once waiting for <see cref="IsRestartAcknowledged"/> would only use up the grace.</summary>
@@ -18,6 +20,17 @@ public sealed partial class MembershipNode
     /// <summary>Returns true if the view would keep its quorum after these members have left.</summary>
     public bool IsQuorateWithout(IReadOnlyCollection<NodeId> leaving) =>
         LastQuorumDecisionInput.WithoutMembers(leaving) is { Present.Count: > 0 } remaining && QuorumRule.IsQuorate(remaining);
+
+    /// <summary>Reports that the session with the witness has ended or begun.</summary>
+    /// <param name="doubtEndsAt">
+    /// By this time every member has lost its grant if the witness is gone. The present for a new session.
+    /// </param>
+    public void OnWitnessSessionChanged(Instant doubtEndsAt) => _witnessDoubtEndsAt = doubtEndsAt;
+
+    /// <summary>Returns true if the other members would need a witness that may be gone. A new view does not inherit its grant.</summary>
+    public bool DoOthersNeedDoubtfulWitness(Instant now) =>
+        now < _witnessDoubtEndsAt && IsQuorateWithout([Self])
+        && !QuorumRule.IsQuorate(LastQuorumDecisionInput.WithoutMembers([Self]) with { IsWitnessGranted = false });
 
     /// <summary>Asks the daemons of all members to stop. Returns false if a member may be too old to understand that.</summary>
     public bool StopCluster(Instant now, INodeEffects effects)
@@ -44,7 +57,10 @@ public sealed partial class MembershipNode
 
     /// <inheritdoc cref="FailoverNode.IsVoteNeeded"/>
     /// <remarks>The lease bridges a view change.</remarks>
-    public bool IsVoteNeeded(Instant now) => _resources.Failover.IsVoteNeeded && (Resources.IsPrimary || now < Replication.LeaseExpiresAt);
+    public bool IsVoteNeeded(Instant now) =>
+        (_resources.Failover.IsVoteNeeded
+            || (DoOthersNeedDoubtfulWitness(now) && Resources.Resources.Any(each => each.Owner is { } owner && owner != Self)))
+        && (Resources.IsPrimary || now < Replication.LeaseExpiresAt);
 
     /// <inheritdoc cref="FailoverNode.BeginRestartWithinGrace"/>
     public bool BeginRestartWithinGrace(Instant now, INodeEffects effects)

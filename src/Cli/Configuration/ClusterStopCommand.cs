@@ -37,9 +37,10 @@ internal static class ClusterStopCommand
             await NodeStopCommand.WaitForExitAsync(context, status, context.Socket, null, limit, cancellationToken);
             var absent = response.Absent.Count == 0 ? "" : $"; absent and not reached: {NameListFormatter.Join(response.Absent)}";
             var remaining = response.Remaining.Count == 0 ? "" : $"; {NameListFormatter.Join(response.Remaining)} may still be running";
+            var held = response.Held.Count == 0 ? "" : $"; a hold keeps {NameListFormatter.Join(response.Held)} running";
             context.WriteResult(
-                () => new ClusterStopJson(response.Members, response.Absent, response.Remaining),
-                $"{status.Cluster} was stopped on {NameListFormatter.Join(response.Members)}{absent}{remaining}");
+                () => new ClusterStopJson(response.Members, response.Absent, response.Remaining, response.Held),
+                $"{status.Cluster} was stopped on {NameListFormatter.Join(response.Members)}{absent}{remaining}{held}");
             return response.Remaining.Count == 0 ? ExitCode.Ok : ExitCode.Failed;
         });
     }

@@ -267,7 +267,10 @@ internal sealed class ResourceFormatter(ResourceTable table)
         if (down.Count > DescribedResourcesMax)
             screen.AddLine(new StyledSpan($" {symbols.Bar} {down.Count - DescribedResourcesMax} more are not running."));
         foreach (var node in standby)
-            screen.AddLine(new StyledSpan($" {symbols.Bar} {node.Name} is in standby: it runs no resources."));
+        {
+            var effect = table.Resources.Any(each => each.Held && each.Owner == node.Node) ? "only what a hold keeps" : "no resources";
+            screen.AddLine(new StyledSpan($" {symbols.Bar} {node.Name} is in standby: it runs {effect}."));
+        }
         var noMemberHasActiveSection = table.Nodes.Count(static node => node.SectionDiffers) > 1
             && table.Nodes.All(static node => node.SectionDiffers || !node.Present);
         AddNodeWarning(screen, static node => node.SectionDiffers, (names, has, _) =>

@@ -9,8 +9,8 @@ namespace Membership.Daemon.Nodes;
 /// <summary>Predicts which resources a clean stop of this node takes down. Captured on the ring thread, and evaluated on another.</summary>
 internal sealed record LeavePreview(QuorumState Quorum, bool KeepsQuorum, FailoverState Resources, Forecast? Forecast)
 {
-    public static LeavePreview Capture(MembershipNode node) =>
-        new(node.Quorum, node.IsQuorateWithout([node.Self]), node.Resources, node.FailoverForecast);
+    public static LeavePreview Capture(MembershipNode node, Instant now) => new(
+        node.Quorum, node.IsQuorateWithout([node.Self]) && !node.DoOthersNeedDoubtfulWitness(now), node.Resources, node.FailoverForecast);
 
     public Proto.PreviewLeaveResponse ToProto()
     {

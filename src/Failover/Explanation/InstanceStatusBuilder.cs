@@ -47,7 +47,9 @@ internal sealed class InstanceStatusBuilder(
             activity.IsHeld, record.MovedTo, [.. record.Failures], wish.Obstacles, finding.AwaitedNode, finding.NeedsOperator)
         {
             Code = finding.Reason.Code,
-            UnmanagedOn = finding is { Owner: null, Reason.Code: ReasonCodes.Unmanaged } ? unmanaged : duplicates,
+            UnmanagedOn = finding is { Owner: null, Reason.Code: ReasonCodes.Unmanaged } ? unmanaged
+                : finding.Owner is null && wish.Target is null ? [.. unmanaged.Where(Nodes.IsAnswering)]
+                : duplicates,
             MayRunOutside = mayRunOutside,
             IsRemoved = activity.IsRemoved,
             Servers = record.Servers,

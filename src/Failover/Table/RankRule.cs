@@ -42,7 +42,8 @@ internal sealed class RankRule(TableState state, uint protocolVersion)
             && MayAnyBeBetterOff(entry, node);
 
         bool IsOwned(InstanceEntry entry) =>
-            isInKeeper?.Invoke(entry.Name) ?? (entry.Holder == node && entry.Activity.ActiveGrant is { IsStopping: false });
+            isInKeeper?.Invoke(entry.Name)
+            ?? (entry.Holder == node && (entry.Activity.ActiveGrant is { IsStopping: false } || entry.Wish.Target == node));
 
         // Earlier failures do not count, because the node is tried again once no other is left.
         bool CanStart(InstanceEntry entry) =>

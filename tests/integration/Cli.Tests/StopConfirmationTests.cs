@@ -15,7 +15,7 @@ public sealed class StopConfirmationTests
     [InlineData("node stop --yes", "", true, Warning)]
     [InlineData("cluster stop", null, false, "--yes is required")]
     [InlineData("cluster stop", "y", true, "stopped on n1 and n2; absent and not reached: n3")]
-    [InlineData("cluster stop --yes --json", null, true, """{"members":["n1","n2"],"absent":["n3"],"remaining":[]}""")]
+    [InlineData("cluster stop --yes --json", null, true, """{"members":["n1","n2"],"absent":["n3"],"remaining":[],"held":[]}""")]
     public async Task Stop_that_takes_services_down_asks_on_a_terminal(string command, string? typed, bool stops, string text)
     {
         var daemon = new FakeDaemon

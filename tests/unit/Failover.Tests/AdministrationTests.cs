@@ -72,6 +72,18 @@ public sealed class AdministrationTests
     }
 
     [Fact]
+    public void Unmanaged_copy_of_a_blocked_follower_is_shown()
+    {
+        var cluster = FailoverTestCluster.CreateFormed(3, "data; db unit=db with=data");
+        cluster.ActOnResource("data", ResourceAction.Stop);
+
+        cluster[3].StartByHand("db");
+        cluster.RunForSeconds(12);
+
+        Assert.Equal([new NodeId(3)], cluster.StatusOf("db").UnmanagedOn);
+    }
+
+    [Fact]
     public void Move_outlasts_an_absence_without_a_failover()
     {
         var cluster = FailoverTestCluster.CreateFormed(3, $"{Database} failback=always");

@@ -243,6 +243,13 @@ internal sealed class WitnessClient(
     {
         var now = SuspendAwareClock.Now;
         var reason = _lease.IsConnected ? _lease.Reason : _disconnectReason;
+        if (_snapshot.IsConnected != _lease.IsConnected)
+        {
+            // Another member may have renewed its grant later than this node.
+            var doubt = _lease.IsConnected ? TimeSpan.Zero : 2 * _lease.GetRemainingTime(now);
+            await ring.InvokeAsync(loop => loop.Node.OnWitnessSessionChanged(loop.Now + doubt), cancellationToken);
+        }
+
         Volatile.Write(
             ref _snapshot,
             new Snapshot(

@@ -58,13 +58,16 @@ public sealed class OrderlyStopTests
         cluster.Settle("the other nodes booted");
     }
 
-    [Fact]
-    public void Node_that_replaces_a_lost_witness_stays_until_the_resources_have_stopped()
+    [Theory]
+    [InlineData(0)]
+    [InlineData(20 * Second)]
+    public void Node_that_replaces_a_lost_witness_stays_until_the_resources_have_stopped(long pause)
     {
         var cluster = Start(QuorumSetup.FiftyFiftyWitness);
         var leaver = ListOwnerLast(cluster)[0];
         foreach (var host in cluster.Hosts) cluster.Witness?.SetReachable(host.NodeIndex, false);
-        cluster.Wait(20 * Second);
+        leaver.Node?.OnWitnessSessionChanged(leaver.LocalTime + TimeSpan.FromSeconds(20));
+        cluster.Wait(pause);
 
         cluster.StopDaemon(leaver);
 
