@@ -34,6 +34,17 @@ public sealed class RankTests
         Assert.Equal(NodeRank.Owner, cluster[1].Failover.State.Rank);
     }
 
+    [Fact]
+    public void Owner_keeps_its_rank_if_no_other_node_has_a_carrier_either()
+    {
+        var cluster = FailoverTestCluster.CreateFormed(2, "ip type=ip prefer=2; db prefer=2");
+
+        foreach (var node in cluster.Nodes) node.ReportNotReady([NoCarrier]);
+        cluster.RunForSeconds(1);
+
+        Assert.Equal(NodeRank.Owner, cluster[2].Failover.State.Rank);
+    }
+
     [Theory]
     [InlineData(1, new int[0], 1)]
     [InlineData(2, new int[0], 2)]
@@ -55,6 +66,19 @@ public sealed class RankTests
         cluster.RunForSeconds(70);
 
         Assert.Equal($"{winner} switches {3 - winner} off", cluster.FenceDevices.PowerCommands[0]);
+    }
+
+    [Fact]
+    public void Owner_does_not_give_way_for_a_carrier_that_its_peer_lacked_too()
+    {
+        var cluster = FencingTests.CreateWithFenceDevices(2, "ip type=ip prefer=2; db exclusive prefer=2", quorateAloneCount: 2);
+        foreach (var node in cluster.Nodes) node.ReportNotReady([NoCarrier]);
+        cluster.RunForSeconds(1);
+
+        cluster.FormViews([1], [2]);
+        cluster.RunForSeconds(70);
+
+        Assert.Equal("2 switches 1 off", cluster.FenceDevices.PowerCommands[0]);
     }
 
     [Fact]
