@@ -15,6 +15,9 @@ internal sealed class ChosenLeaseTerms(MembershipClientOptions options)
     /// <summary>The time between the loss signal and the early end of the lease, for work that is slow to stop.</summary>
     private static readonly TimeSpan GiveUpDelay = TimeSpan.FromSeconds(1);
 
+    /// <summary>The real time by which a silent daemon can delay <see cref="EndAtAllDaemonsAsync"/>.</summary>
+    private static readonly TimeSpan EndTimeout = TimeSpan.FromSeconds(1);
+
     private long _startedAt;
     private TimeSpan _duration;
     private bool _isDiscarded;
@@ -60,14 +63,23 @@ internal sealed class ChosenLeaseTerms(MembershipClientOptions options)
     {
         await lossCallbacks.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         await Task.Delay(GiveUpDelay, options.TimeProvider).ConfigureAwait(false);
+        await EndAsync(daemons, daemons.CurrentIndex, options.CallTimeout, options.TimeProvider).ConfigureAwait(false);
+    }
+
+    /// <summary>Ends the lease of a closed session, whose daemon may have failed before it could tell the cluster.</summary>
+    public Task EndAtAllDaemonsAsync(LockDaemons daemons) =>
+        Task.WhenAll(Enumerable.Range(0, daemons.Count).Select(index => EndAsync(daemons, index, EndTimeout, TimeProvider.System)));
+
+    private async Task EndAsync(LockDaemons daemons, int index, TimeSpan timeout, TimeProvider time)
+    {
         try
         {
-            using var limit = new CancellationTokenSource(options.CallTimeout, options.TimeProvider);
-            await daemons.GetService(daemons.CurrentIndex)
+            using var limit = new CancellationTokenSource(timeout, time);
+            await daemons.GetService(index)
                 .EndLeaseAsync(new EndLeaseRequest { Lease = Name }, cancellationToken: limit.Token)
                 .ConfigureAwait(false);
         }
-        catch (Exception unreachable) when (unreachable is RpcException or ObjectDisposedException)
+        catch (Exception unreachable) when (unreachable is RpcException or OperationCanceledException or ObjectDisposedException)
         {
             // The lease ends by itself.
         }

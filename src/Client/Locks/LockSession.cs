@@ -227,20 +227,27 @@ internal sealed partial class LockSession : IAsyncDisposable
         LockSessionCall last;
         TimeSpan left;
         bool isInUse;
+        bool endsLease;
         lock (_gate)
+        {
+            endsLease = !_hasEnded && _daemons.Count > 1 && _chosenLease.MayBlockOthers;
             (last, left, isInUse, _isClosing) =
                 (_call, RemainingLease, _locks.Values.Any(static entry => entry.ActiveHandle is not null), true);
+        }
+
         if (left > Delays.ClampDelay(_options.CallTimeout)) left = Delays.ClampDelay(_options.CallTimeout);
 
         // No other client may get the locks until all local loss callbacks have finished or the lease has expired.
         var lossCallbacks = MarkAllLost(null);
         if (left > TimeSpan.Zero) await lossCallbacks.WaitAsync(left, _time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         if (isInUse && left > ReleaseGracePeriod) await Task.Delay(ReleaseGracePeriod, TimeProvider.System).ConfigureAwait(false);
-        if (lossCallbacks.IsCompleted) last.CloseGracefully();
+        var isGraceful = lossCallbacks.IsCompleted;
+        if (isGraceful) last.CloseGracefully();
         else last.Abort();   // A callback is still running. Abort the call, so that the locks are freed only when the lease expires.
         await last.ReaderCompletion.WaitAsync(_options.CallTimeout, _time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         AbortCalls();
         await last.WriterCompletion.ConfigureAwait(false);
+        if (endsLease && isGraceful) await _chosenLease.EndAtAllDaemonsAsync(_daemons).ConfigureAwait(false);
         if (_warmUp is { } preparing)
             await preparing.WaitAsync(_options.CallTimeout, _time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         _leaseExpiry.Dispose();

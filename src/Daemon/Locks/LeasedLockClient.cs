@@ -28,6 +28,9 @@ internal sealed class LeasedLockClient(uint number, SessionId lease, Action<Leas
     /// <summary>Completes when the cluster asks which lock the lease covers.</summary>
     public Task Unlisted => _unlisted.Task;
 
+    /// <summary>True if the session has ended, but another one can still take over its lock.</summary>
+    public bool IsReclaimable => EndReason is not null && MayReclaim;
+
     public void End() => Close("the lock was released, or its lease has expired");
 
     public void ThrowIfEnded()

@@ -46,7 +46,8 @@ internal sealed class LeasedLockService(
             await WaitForDecisionAsync(client, TimeSpan.FromMilliseconds(request.WaitMs), cancellationToken);
             if (client.Grant is not { } grant)
             {
-                response.Refused = client.Refusal ?? CreateTimeoutRefusal(acquire.Request, request.WaitMs);
+                response.Refused = client.Refusal ?? await InvokeAsync(loop =>
+                    UnaryLockService.CreateTimeoutRefusal(loop, acquire.Request, $"the lock was not free within {request.WaitMs} ms"));
                 return response;
             }
 
@@ -73,8 +74,9 @@ internal sealed class LeasedLockService(
     public async Task UnlockAsync(LeasedLockName name, ClientDescription caller, CancellationToken cancellationToken)
     {
         var client = await FindOrReclaimAsync(name, caller).WaitAsync(cancellationToken);
-        client.ThrowIfEnded();
-        await ReleaseAsync(client);
+        var lossReason = client.EndReason;
+        if (client.IsReclaimable) client.ThrowIfEnded();
+        await ReleaseAsync(client);   // also after a loss, because a revoked lock stays reserved until its lease ends
         var began = time.GetTimestamp();
         while (await InvokeAsync(loop => loop.Node.Locks.FindLongLease(client.Lease) is not null))
         {
@@ -82,10 +84,9 @@ internal sealed class LeasedLockService(
                 throw LockErrors.LocksReserved("the cluster has not confirmed the release; try another node");
             await Task.Delay(PollInterval, time, cancellationToken);
         }
-    }
 
-    private static Proto.LockRefused CreateTimeoutRefusal(ulong request, uint waitMs) =>
-        new() { Request = request, Reason = Proto.LockRefusal.Busy, Message = $"the lock was not free within {waitMs} ms" };
+        if (lossReason is not null) throw LockErrors.LocksLost(lossReason);
+    }
 
     private static void Handle(RingLoop loop, LeasedLockClient client, Proto.HoldRequest request) =>
         LockRequestHandler.HandleRequest(loop.Node, loop.Now, loop, client.Number, client, request);

@@ -48,6 +48,14 @@ internal sealed class UnaryLockService(
         return acquire;
     }
 
+    /// <summary>Refuses a request whose wait has ended. A node without quorum cannot know whether the lock is busy.</summary>
+    public static Proto.LockRefused CreateTimeoutRefusal(RingLoop loop, ulong request, string busyMessage) => new()
+    {
+        Request = request,
+        Reason = loop.Node.Quorum.IsQuorate ? Proto.LockRefusal.Busy : Proto.LockRefusal.NotQuorate,
+        Message = loop.Node.Quorum.IsQuorate ? busyMessage : $"this node cannot grant locks without quorum: {loop.Node.Quorum.Reason}",
+    };
+
     public async Task<Proto.TryLockResponse> TryLockAsync(
         Proto.TryLockRequest request, UnixPeer? peer, CancellationToken cancellationToken)
     {
@@ -76,12 +84,9 @@ internal sealed class UnaryLockService(
             // A client that only polls must not leave sessions behind.
             if (request.Session.Length == 0) await CloseSessionAsync(client, keepsName: true);
             var refused = outcome?.Refused
-                ?? new Proto.LockRefused
-                {
-                    Request = acquire.Request,
-                    Reason = Proto.LockRefusal.Busy,
-                    Message = DescribeLockUnavailable(client, request.WaitMs),
-                };
+                ?? await host.InvokeAsync(
+                    loop => CreateTimeoutRefusal(loop, acquire.Request, DescribeLockUnavailable(client, request.WaitMs)),
+                    CancellationToken.None).WithStoppedAsRpcError();
             return new Proto.TryLockResponse { Session = client.Name, Request = acquire.Request, Refused = refused };
         }
         catch (OperationCanceledException)

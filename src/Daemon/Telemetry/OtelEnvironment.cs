@@ -13,7 +13,8 @@ internal static class OtelEnvironment
     {
         // The protocol variable describes the collector of the endpoint variable, and not that of the file.
         if (settings.Otlp is null && Uri.TryCreate(read("OTEL_EXPORTER_OTLP_ENDPOINT"), UriKind.Absolute, out var collector)
-            && collector is { Scheme: "http" or "https", UserInfo: "" })
+            && collector is { Scheme: "http" or "https", UserInfo: "" }
+            && !string.Equals(read("OTEL_SDK_DISABLED"), "true", StringComparison.OrdinalIgnoreCase))
         {
             var protocol = read("OTEL_EXPORTER_OTLP_PROTOCOL") switch
             {

@@ -58,7 +58,7 @@ public sealed class PlainGrpcTests(DualTransportCluster cluster) : IClassFixture
     }
 
     [Fact]
-    public async Task Isolated_daemon_confirms_no_unlock()
+    public async Task Isolated_daemon_confirms_no_unlock_and_reports_no_lock_as_busy()
     {
         await using var own = new Namespaces.LoopbackCluster(nodes: 3);
         await own.StartAllAsync();
@@ -70,6 +70,12 @@ public sealed class PlainGrpcTests(DualTransportCluster cluster) : IClassFixture
         own.Kill(3);
 
         Assert.Equal("LOCKS_RESERVED", await GetErrorCodeAsync(locks.UnlockAsync(new UnlockRequest { Session = held.Session })));
+        var request = new TryLockRequest { Name = "other", WaitMs = 50 };
+        var quorum = new QuorumService.QuorumServiceClient(channel);
+        await Namespaces.Eventually.HoldsAsync(
+            "the loss of quorum", TestTimeout, async () => !(await quorum.GetQuorumAsync(new GetQuorumRequest())).Quorum.Quorate);
+        Assert.Equal(LockRefusal.NotQuorate, (await locks.TryLockAsync(request)).Refused.Reason);
+        Assert.Equal(LockRefusal.NotQuorate, (await locks.TryLockAsync(new TryLockRequest(request) { LeaseMs = LeaseMs })).Refused.Reason);
     }
 
     [Fact]

@@ -25,6 +25,7 @@ _RECLAIM_SECONDS = 0.1
 _SILENCE_SECONDS = 2  # A client with several daemons then tries the next.
 _COVERAGE_SECONDS = 2  # A grant waits this long for the chosen lease, and is then used under the ordinary one.
 _GIVE_UP_SECONDS = 1  # The time for work to stop after a loss, before the chosen lease is ended early.
+_END_LEASE_SECONDS = 1  # How long a closing client waits for the daemons to end its chosen lease.
 _LISTED_LOCKS_MAX = 1001  # One more than a daemon can restore, so that it refuses an incomplete list.
 
 _Call = Stream[_wire.HoldResponse]
@@ -117,12 +118,17 @@ class LockSession:
             # Unless the next daemon learns of the releases, the locks stay reserved for the whole long lease.
             await self._changes.wait_for(lambda: self.failure or not self._reclaim, timeout)
         # A graceful end frees all locks at once, which is safe only if no thread can still be working under one.
-        if self._current and not self._held and not self.failure:
+        is_graceful = not self._held and not self.failure
+        if self._current and is_graceful:
             self.failure = closed
             self._current.send(_wire.HoldRequest(close=_wire.LockClose()))
             self._current.finish()
             await self._changes.wait_for(lambda: self._current is None, timeout)
         self._end(closed)
+        if is_graceful and self._moves and self._lease.chosen_name:
+            # The session's daemon may have failed before it could tell the cluster.
+            request = _wire.EndLeaseRequest(lease=self._lease.chosen_name)
+            await self._transport.notify_all("LockService/EndLease", request, _wire.EndLeaseResponse, _END_LEASE_SECONDS)
 
     def _release(self, entry: LockEntry) -> None:
         number = entry.request.request

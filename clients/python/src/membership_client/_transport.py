@@ -1,6 +1,7 @@
 """Typed calls, the monitoring of the daemons in use, and the rules for reconnecting. Only the engine uses this module."""
 
 import asyncio
+import contextlib
 import random
 from collections.abc import Callable, Sequence
 from typing import Any, Generic, TypeVar
@@ -105,6 +106,22 @@ class Transport:
                 if (delay := retry.next_delay(reconnects=False)) is None:
                     raise
                 await self.pause(delay)
+
+    async def notify_all(self, method: str, request: _wire.Message, response: type[Response], timeout: float) -> None:
+        """Makes a best-effort unary call on every daemon. It uses connections of its own, so it also works after `close`."""
+
+        async def notify(endpoint: Endpoint) -> None:
+            with contextlib.suppress(TimeoutError, MembershipError):
+                async with asyncio.timeout(timeout):
+                    connection = await endpoint.connect(self.engine)
+                    call = connection.start(f"/membership.v1.{method}")
+                    connection.retire()
+                    with Stream(self, endpoint, method, call, response.FromString) as stream:
+                        stream.send(request)
+                        stream.finish()
+                        await stream.receive_last()
+
+        await asyncio.gather(*map(notify, self.endpoints))
 
     async def _call_once(self, method: str, request: _wire.Message, response: type[Response]) -> Response:
         endpoint = self.current

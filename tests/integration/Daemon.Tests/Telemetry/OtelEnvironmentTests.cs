@@ -12,7 +12,9 @@ public sealed class OtelEnvironmentTests
     [InlineData("", "localhost:1", " Grpc 3 False")]
     [InlineData("otlp: \"http://localhost:2\"", "http://localhost:1", "http://localhost:2/ Grpc 3 False")]
     [InlineData("protocol: grpc, interval: 10s, traces: true", "http://localhost:1", "http://localhost:1/ Grpc 10 True")]
-    public void File_overrides_the_environment(string keys, string endpoint, string expected)
+    [InlineData("", "http://localhost:1", " Grpc 3 False", "TRUE")]
+    [InlineData("otlp: \"http://localhost:2\"", "http://localhost:1", "http://localhost:2/ Grpc 3 False", "true")]
+    public void File_overrides_the_environment(string keys, string endpoint, string expected, string disabled = "false")
     {
         var file = $"cluster: a\nkey_file: k\nnodes: [{{ name: n1, id: 1, links: [\"127.0.0.1:5405\"] }}]\ntelemetry: {{ {keys} }}\n";
         var configuration = ConfigurationReader.Read("/etc/membership/membership.yaml", Encoding.UTF8.GetBytes(file), null).Configuration;
@@ -20,6 +22,7 @@ public sealed class OtelEnvironmentTests
         var variables = new Dictionary<string, string>
         {
             ["OTEL_EXPORTER_OTLP_ENDPOINT"] = endpoint,
+            ["OTEL_SDK_DISABLED"] = disabled,
             ["OTEL_EXPORTER_OTLP_PROTOCOL"] = "http/protobuf",
             ["OTEL_METRIC_EXPORT_INTERVAL"] = "3000",
             ["OTEL_TRACES_EXPORTER"] = "none",
