@@ -25,8 +25,12 @@ public sealed class FencingHistoryTests : IDisposable
         history.Update(State(MissingNode() with { Executor = new NodeId(1), DecidedAt = SampleLogPosition }));
         var started = Assert.Single(history.Records);
         history.Update(State(
-            MissingNode() with { RecentAttempts = [SampleLogPosition],
-                Outcome = $"node {new NodeId(1)} says that it is off", OutcomeCode = "off" }));
+            MissingNode() with
+            {
+                RecentAttempts = [SampleLogPosition],
+                Outcome = $"node {new NodeId(1)} says that it is off",
+                OutcomeCode = "off",
+            }));
 
         Assert.Equal(
             ("n2", "n1", "the node was missing, and db could not start elsewhere until it was fenced", "", 4UL, 17UL),
