@@ -12,6 +12,7 @@ namespace Membership.Client.Tests;
 
 /// <summary>Tests the leases of clients that use the gRPC API without an SDK.</summary>
 [Trait("Depth", "daemons")]
+[Collection(nameof(RunsAlone))]
 public sealed class PlainGrpcTests(DualTransportCluster cluster) : IClassFixture<DualTransportCluster>, IDisposable
 {
     private const uint LeaseMs = 60_000;

@@ -5,6 +5,7 @@ namespace Membership.Client.Tests;
 
 /// <summary>Tests what a watch reports while its only daemon is frozen or dead, and afterwards.</summary>
 [Trait("Depth", "daemons")]
+[Collection(nameof(RunsAlone))]
 public sealed class StaleWatchTests
 {
     [Theory]

@@ -33,8 +33,8 @@ public sealed class OtlpTests
         {
             using var stop = new CancellationTokenSource();
             var running = Task.WhenAll(node.Telemetry!.Start(stop.Token));   // set by StartAsync
-            var metrics = await collector.WaitForBodyAsync(metricsPath, "membership.ring.token.losses");
-            Assert.Contains("membership.view.duration", metrics, StringComparison.Ordinal);
+            var metrics = await collector.WaitForBodyAsync(metricsPath, "membership.view.duration");
+            Assert.Contains("membership.ring.token.losses", metrics, StringComparison.Ordinal);
             Assert.Contains("dotnet.gc.collections", metrics, StringComparison.Ordinal);
             Assert.Contains("membership.cluster.name", metrics, StringComparison.Ordinal);
             Assert.Contains("north", metrics, StringComparison.Ordinal);
