@@ -176,7 +176,7 @@ public class MaintenanceTests
 
         await SetMaintenanceAsync(daemon, false);
 
-        Assert.Contains("during the hold", (await daemon.WaitForStoppedAsync(1)).Reason, StringComparison.Ordinal);
+        Assert.Contains("during maintenance", (await daemon.WaitForStoppedAsync(1)).Reason, StringComparison.Ordinal);
         Assert.False(network.HasAddress(address));
     }
 
