@@ -281,7 +281,7 @@ internal sealed class IpResource : IResource
 
             // An address that was removed during a hold is not restored, because the operator may have moved it to another host.
             if (!isOnHold && _health.IsStopped && !_interfaces.HasAddress(nic, _address))
-                throw new ResourceException($"it was removed from {nic.Name} during hold");
+                throw new ResourceException($"it was removed from {nic.Name} during maintenance");
             var wait = isOnHold ? HoldPollInterval : watcher.Settle() ? Timeout.InfiniteTimeSpan : CarrierLoss.CheckInterval;
             SetHealth(fault ?? HealthCheckResult.Healthy);
             await changed.WaitAsync(wait, _time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);   // a timeout is expected
