@@ -355,7 +355,7 @@ public sealed class FailoverNode : IInlineReplicatedTable
     public void Settle(Instant now, IFailoverEffects effects)
     {
         if (_context.IsLive && OfferedDigest != _lastOfferedDigest) OfferConfiguration(effects);
-        if (_context.HasChanged) ActOnChanges(now, effects);
+        if (_context.HasChanged || _vote.IsCountOutdated) ActOnChanges(now, effects);
         _prober.Advance(now, effects);
         _shutdown.ContinueDeparture(now, effects);
     }

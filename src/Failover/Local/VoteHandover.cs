@@ -12,12 +12,16 @@ internal sealed class VoteHandover(ReplicaContext context)
 
     private Func<IReadOnlyCollection<NodeId>, bool>? _isQuorateWithout;
     private Instant? _viewBeganAt;
+    private (List<NodeId> Leaving, bool IsNeeded)? _lastCount;
 
     /// <summary>The value of the last <see cref="Operation.QuorumEnding"/> that this node has submitted.</summary>
     public bool EndsQuorum { get; private set; }
 
     /// <summary>The members have not learned yet that this node leaves, or resources that depend on its vote are still stopping.</summary>
     public bool MustStay { get; private set; }
+
+    /// <summary>The votes have changed since they were counted. The table is not told when the witness's grant comes or goes.</summary>
+    public bool IsCountOutdated => _lastCount is var (leaving, isNeeded) && _isQuorateWithout?.Invoke(leaving) == isNeeded;
 
     public Instant NextDeadline { get; private set; } = Instant.Never;
 
@@ -30,7 +34,7 @@ internal sealed class VoteHandover(ReplicaContext context)
     public void Settle(Instant now, IFailoverEffects effects)
     {
         var witnessDueAt = (_viewBeganAt ??= now) + WitnessWait;
-        NextDeadline = Instant.Never;
+        (NextDeadline, _lastCount) = (Instant.Never, null);
         if (_isQuorateWithout is null || !context.CanDecide) return;
         var state = context.Table.State;
         var leaving = state.Members.Keys.Where(node => node == context.Self || state.Members[node].IsLeaving).ToList();
@@ -41,6 +45,7 @@ internal sealed class VoteHandover(ReplicaContext context)
             && _isQuorateWithout([]) && !_isQuorateWithout([.. leaving, .. restarting]);
         if (MustStay) return;
         var isNeeded = !_isQuorateWithout(leaving);
+        _lastCount = (leaving, isNeeded);
         var awaitsWitness = isNeeded && !EndsQuorum && now < witnessDueAt && leaving.Count < state.Members.Count
             && context.Table.Quorum is { WitnessVotes: > 0 } quorum && !quorum.WitnessGrantHolders.Except(leaving).Any();
         if (awaitsWitness) NextDeadline = witnessDueAt;
