@@ -16,7 +16,9 @@ internal struct LockRecovery
 
     public void Begin() => (_endsAt, _awaitsTable) = (Instant.Never, false);
 
-    public void BeginAfterRestart(Instant now) => (_endsAt, _clientsReturnBy, _awaitsTable) = (Instant.Never, now + ReconnectTime, true);
+    /// <summary>Without other members, the first table has only the requests of returning clients, and proves nothing.</summary>
+    public void BeginAfterRestart(Instant now, bool hasOtherMembers) =>
+        (_endsAt, _clientsReturnBy, _awaitsTable) = (Instant.Never, now + ReconnectTime, hasOtherMembers);
 
     /// <summary>Ends the recovery of a restarted daemon whose first table shows that the other members have kept granting locks.</summary>
     public void OnCurrentTable(bool isInUse)

@@ -56,7 +56,7 @@ internal sealed class LockReplica : TableReplica, ILockEffects
     }
 
     /// <summary>Reports a restarted daemon's first quorum. It cannot know yet whether any member has kept the table.</summary>
-    public void BeginRecovery(Instant now) => _recovery.BeginAfterRestart(now);
+    public void BeginRecovery(Instant now, bool hasOtherMembers) => _recovery.BeginAfterRestart(now, hasOtherMembers);
 
     public override void OnTick(Instant now)
     {

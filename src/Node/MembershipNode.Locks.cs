@@ -229,6 +229,6 @@ public sealed partial class MembershipNode
     {
         if (!_awaitsQuorumAfterRestart || !_quorum.State.IsQuorate) return;
         _awaitsQuorumAfterRestart = false;
-        _locks.BeginRecovery(_lastInputAt);
+        _locks.BeginRecovery(_lastInputAt, hasOtherMembers: View is { Members.Count: > 1 });
     }
 }
