@@ -2,7 +2,7 @@ using Membership.Quorum;
 
 namespace Membership.Failover;
 
-/// <summary>What ends a lost grant. The values are replicated.</summary>
+/// <summary>The condition that ends a lost grant. The values are replicated.</summary>
 public enum LapseKind : byte
 {
     /// <summary>The end of the lease, unless the instance is exclusive.</summary>

@@ -35,7 +35,7 @@ public sealed record LeaseExpiryPolicy(LeaseExpiryAction Action, long? GraceMs, 
     public override int GetHashCode() => HashCode.Combine(Action, GraceMs, Guarded);
 }
 
-/// <summary>What the keeper does with a run when the lease expires.</summary>
+/// <summary>The action applied to a run when the lease expires.</summary>
 [JsonConverter(typeof(JsonStringEnumConverter<LeaseExpiryAction>))]
 public enum LeaseExpiryAction
 {

@@ -153,7 +153,7 @@ internal sealed class Succession
         return [.. replaced.Union(replaced.Where(newNames.ContainsKey).Select(name => newNames[name]))];
     }
 
-    /// <summary>A service on hold is not restarted, so it goes on using what its new constraints no longer lead to.</summary>
+    /// <summary>A service on hold is not restarted, so it still uses the dependencies that the new file has dropped.</summary>
     private IEnumerable<string> ListDroppedSupports(InstanceEntry entry) => _usedOnHold[entry.Name].Where(name =>
         !entry.Activity.IsRemoved && _catalog.Find(name) is { } support && !DependencyGraph.IsConfiguredOn(entry, support));
 

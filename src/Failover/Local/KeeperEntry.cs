@@ -28,7 +28,7 @@ internal sealed class KeeperEntry(ulong startNumber, bool? isExclusive)
     /// <summary>The keeper has been told that the resource is on hold.</summary>
     public bool IsOnHold { get; set; }
 
-    /// <summary>What the keeper was last told of the checks and timeouts; null for a run that is known from an inventory.</summary>
+    /// <summary>The checks and timeouts last sent to the keeper; null for a run that is known from an inventory.</summary>
     public (string Settings, TimeSpan StopTimeout)? Checks { get; set; }
 
     /// <summary>The exclusivity that the keeper was last told; null if it need not be told or does not report it.</summary>
