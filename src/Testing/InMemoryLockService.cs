@@ -35,7 +35,7 @@ internal sealed class InMemoryLockService(TestNode node, TestApplication? applic
 
     public override Task<ListLocksResponse> ListLocks(ListLocksRequest request, ServerCallContext context)
     {
-        lock (node.World.Gate) return Task.FromResult(List(request, node.World.Now));
+        lock (node.World.Gate) return Task.FromResult(List(node, request, node.World.Now));
     }
 
     public override async Task WatchLock(
@@ -48,7 +48,7 @@ internal sealed class InMemoryLockService(TestNode node, TestApplication? applic
             Task changed;
             lock (node.World.Gate)
             {
-                state = List(new ListLocksRequest { Name = request.Name, Prefix = request.Prefix });
+                state = List(node, new ListLocksRequest { Name = request.Name, Prefix = request.Prefix });
                 changed = node.LockChanges.WaitForChange(node.ProtocolStack);
             }
 
@@ -58,7 +58,7 @@ internal sealed class InMemoryLockService(TestNode node, TestApplication? applic
     }
 
     /// <summary>Omits the recovery period, because a test that waits for a current state does not advance the virtual time.</summary>
-    private ListLocksResponse List(ListLocksRequest request, Instant? now = null)
+    public static ListLocksResponse List(TestNode node, ListLocksRequest request, Instant? now = null)
     {
         var list = LockListing.List(node.ProtocolStack, request, now);
         list.Recovering = false;

@@ -4,13 +4,14 @@ using Microsoft.Extensions.Options;
 
 namespace Membership.Client;
 
-/// <summary>A hosted service that runs an <see cref="IClusterSingleton"/> whenever this client holds its lock.</summary>
-internal sealed partial class ClusterSingletonService<T>(
-    string name, MembershipClient client, IServiceScopeFactory scopes, IOptions<MembershipClientOptions> options, ILogger<T> logger,
-    IHostedWorkScheduler? scheduler = null)
-    : ClusterWorkService(name, options.Value, scheduler)
-    where T : class, IClusterSingleton
+/// <summary>A hosted service that runs work in a new scope whenever this client holds its lock.</summary>
+internal sealed partial class ClusterSingletonService(
+    string name, IServiceProvider services, ILogger logger, Func<IServiceProvider, HeldLock, CancellationToken, Task> work)
+    : ClusterWorkService(
+        name, services.GetRequiredService<IOptions<MembershipClientOptions>>().Value, services.GetService<IHostedWorkScheduler>())
 {
+    private readonly MembershipClient _client = services.GetRequiredService<MembershipClient>();
+
     /// <inheritdoc/>
     public override bool IsConsumer => false;
 
@@ -22,7 +23,7 @@ internal sealed partial class ClusterSingletonService<T>(
         {
             try
             {
-                var held = await client.Locks.AcquireLeadershipAsync(Name, stoppingToken).ConfigureAwait(false);
+                var held = await _client.Locks.AcquireLeadershipAsync(Name, stoppingToken).ConfigureAwait(false);
                 await using (held.ConfigureAwait(false)) await RunAsync(held, stoppingToken).ConfigureAwait(false);
                 if (held.InternalError is { } failure) LogAcquireFailed(logger, failure.Message);
                 lastError = "";
@@ -48,10 +49,9 @@ internal sealed partial class ClusterSingletonService<T>(
         using var linked = CancellationTokenSource.CreateLinkedTokenSource(held.CreateIndependentLostToken(), stoppingToken);
         try
         {
-            var scope = scopes.CreateAsyncScope();
+            var scope = services.CreateAsyncScope();
             await using (scope.ConfigureAwait(false))
-                await TrackAsync(scope.ServiceProvider.GetRequiredService<T>().RunAsync(held, linked.Token), held.FencingToken)
-                    .ConfigureAwait(false);
+                await TrackAsync(work(scope.ServiceProvider, held, linked.Token), held.FencingToken).ConfigureAwait(false);
         }
         catch (Exception failure) when (!linked.IsCancellationRequested)
         {

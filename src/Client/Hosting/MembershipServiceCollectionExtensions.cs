@@ -109,8 +109,9 @@ public static class MembershipServiceCollectionExtensions
     {
         ArgumentException.ThrowIfNullOrEmpty(name);
         services.AddMembership().TryAddScoped<T>();
-        return services.AddSingleton<IHostedService>(
-            provider => ActivatorUtilities.CreateInstance<ClusterSingletonService<T>>(provider, name));
+        return services.AddSingleton<IHostedService>(provider => new ClusterSingletonService(
+            name, provider, provider.GetRequiredService<ILogger<T>>(),
+            static (scope, held, cancellationToken) => scope.GetRequiredService<T>().RunAsync(held, cancellationToken)));
     }
 
     private static void AddInterfaces(IServiceCollection services, MembershipClient? ownedByCaller)

@@ -375,6 +375,9 @@ public sealed class LockClient : ILockClient, IAsyncDisposable
     internal AsyncServerStreamingCall<ListLocksResponse> OpenWatch(string name, CancellationToken cancellationToken) =>
         _service.WatchLock(new WatchLockRequest { Name = name }, cancellationToken: cancellationToken);
 
+    internal IAsyncEnumerable<ListLocksResponse> WatchPrefixAsync(string operation, string prefix, CancellationToken cancellationToken) =>
+        _pages.WatchAsync(operation, prefix, cancellationToken);
+
     /// <summary>Waits until this client is elected leader. Deadlock detection ignores this wait.</summary>
     internal async Task<HeldLock> AcquireLeadershipAsync(string name, CancellationToken cancellationToken) =>
         (await AcquireOrWaitAsync([new LockRequestSpec(name, LockMode.Exclusive) { IsElection = true }], cancellationToken)

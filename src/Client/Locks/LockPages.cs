@@ -1,8 +1,9 @@
+using System.Runtime.CompilerServices;
 using Membership.V1;
 
 namespace Membership.Client;
 
-/// <summary>Reads a list of locks page by page.</summary>
+/// <summary>Reads or watches a list of locks page by page.</summary>
 internal sealed class LockPages(LockService.LockServiceClient service, MembershipClient client)
 {
     /// <summary>Returns all selected locks, with the cluster's state as of the last page.</summary>
@@ -23,6 +24,29 @@ internal sealed class LockPages(LockService.LockServiceClient service, Membershi
             page.Locks.Clear();
             page.Locks.AddRange(earlier);
             return page;
+        }
+    }
+
+    /// <summary>Streams the locks whose names begin with a prefix. A lost connection yields an empty list without quorum.</summary>
+    public async IAsyncEnumerable<ListLocksResponse> WatchAsync(
+        string operation, string prefix, [EnumeratorCancellation] CancellationToken cancellationToken)
+    {
+        var firstPages = client.WatchStateAsync(
+            operation, cancel => service.WatchLock(new WatchLockRequest { Prefix = prefix }, cancellationToken: cancel),
+            static list => list, static _ => new ListLocksResponse(), cancellationToken);
+        await foreach (var first in firstPages.ConfigureAwait(false))
+            yield return first.More ? await TryListAsync(prefix, cancellationToken).ConfigureAwait(false) : first;
+    }
+
+    private async Task<ListLocksResponse> TryListAsync(string prefix, CancellationToken cancellationToken)
+    {
+        try
+        {
+            return await ListAsync(new ListLocksRequest { Prefix = prefix }, cancellationToken).ConfigureAwait(false);
+        }
+        catch (MembershipException failure) when (failure.Reason is MembershipReason.Unavailable)
+        {
+            return new ListLocksResponse();   // The watch has lost its connection too, and reconnects.
         }
     }
 }

@@ -31,14 +31,10 @@ internal sealed class ServiceClient(LockService.LockServiceClient locks, Members
     public async IAsyncEnumerable<ServiceSnapshot> WatchAsync(
         string service, [EnumeratorCancellation] CancellationToken cancellationToken = default)
     {
-        var request = new WatchLockRequest { Prefix = ServiceNames.GetPrefix(service) };
-        var lists = client.WatchStateAsync(
-            "Watching a service", cancel => locks.WatchLock(request, cancellationToken: cancel), static list => list,
-            static _ => new ListLocksResponse(), cancellationToken);
+        var lists = _pages.WatchAsync("Watching a service", ServiceNames.GetPrefix(service), cancellationToken);
         ServiceSnapshot? last = null;
-        await foreach (var first in lists.ConfigureAwait(false))
+        await foreach (var list in lists.ConfigureAwait(false))
         {
-            var list = first.More ? await TryListAsync(request.Prefix, cancellationToken).ConfigureAwait(false) : first;
             var next = ServiceSnapshot.FromProto(service, list);
             if (!next.IsCurrent && last is not null) next = last with { IsCurrent = false };
             if (!next.HasSameState(last)) yield return last = next;
@@ -47,16 +43,4 @@ internal sealed class ServiceClient(LockService.LockServiceClient locks, Members
 
     private Task<ListLocksResponse> ListAsync(string prefix, CancellationToken cancellationToken) =>
         _pages.ListAsync(new ListLocksRequest { Prefix = prefix }, cancellationToken);
-
-    private async Task<ListLocksResponse> TryListAsync(string prefix, CancellationToken cancellationToken)
-    {
-        try
-        {
-            return await ListAsync(prefix, cancellationToken).ConfigureAwait(false);
-        }
-        catch (MembershipException failure) when (failure.Reason is MembershipReason.Unavailable)
-        {
-            return new ListLocksResponse();   // The watch has lost its connection too, and reconnects.
-        }
-    }
 }

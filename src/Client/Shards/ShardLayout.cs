@@ -1,0 +1,52 @@
+using Membership.V1;
+
+namespace Membership.Client;
+
+/// <summary>Names the locks of sharded work, and computes an instance's share from their holders.</summary>
+/// <remarks>
+/// Each instance holds a lock of its own, whose fencing token gives its age. Older instances get the remainder of an uneven division, so a
+/// join never enlarges another instance's share and a departure never reduces it. Only the shards' locks provide mutual exclusion.
+/// </remarks>
+internal sealed class ShardLayout(string name, int count)
+{
+    public string Name => name;
+
+    public int Count => count;
+
+    /// <summary>The common beginning of all lock names.</summary>
+    public string Prefix { get; } = $"@shard/{name}/";
+
+    public string GetShardLock(int index) => $"{Prefix}{index}";
+
+    public string GetInstanceLock(string id) => $"{Prefix}instance-of-{count}/{id}";
+
+    /// <summary>Returns whether an older instance has another shard count, so that its shards overlap with this instance's.</summary>
+    public bool HasCountConflict(ListLocksResponse list, string instanceLock) =>
+        ListInstances(list).SkipWhile(HasSameCount).Any(instance => instance.Name == instanceLock);
+
+    /// <summary>Returns the shards that an instance should run, or null if the list is not current or lacks the instance.</summary>
+    public HashSet<int>? Assign(ListLocksResponse list, string instanceLock)
+    {
+        if (list is not { Quorate: true, Recovering: false, UnlistedLeases: 0 }) return null;
+        var instances = ListInstances(list).TakeWhile(HasSameCount)
+            .Where(static instance => instance.Holders is [{ Lost: false } or { Reserved: true }]).DistinctBy(GetHolder).ToList();
+        var own = instances.FindIndex(instance => instance.Name == instanceLock);
+        if (own < 0) return null;
+
+        var holders = list.Locks.ToDictionary(static status => status.Name, GetHolder);
+        var held = Enumerable.Range(0, count).ToLookup(shard => holders.GetValueOrDefault(GetShardLock(shard)));
+        var sizes = instances.Select((_, age) => (count / instances.Count) + (age < count % instances.Count ? 1 : 0)).ToList();
+        var kept = instances.Select((instance, age) => held[GetHolder(instance)].Take(sizes[age]).ToList()).ToList();
+        var free = Enumerable.Range(0, count).Except(kept.SelectMany(static shards => shards));
+        var takenByOlder = Enumerable.Range(0, own).Sum(age => sizes[age] - kept[age].Count);
+        return [.. kept[own].Concat(free.Skip(takenByOlder)).Take(sizes[own])];
+    }
+
+    private static (uint Node, uint Session)? GetHolder(LockStatus status) => status.Holders is [var one] ? (one.Node, one.Session) : null;
+
+    private bool HasSameCount(LockStatus instance) => instance.Name.StartsWith(GetInstanceLock(""), StringComparison.Ordinal);
+
+    private IOrderedEnumerable<LockStatus> ListInstances(ListLocksResponse list) => list.Locks
+        .Where(status => status.Holders.Count == 1 && status.Name.StartsWith($"{Prefix}instance-of-", StringComparison.Ordinal))
+        .OrderBy(static status => status.Holders[0].Token);
+}

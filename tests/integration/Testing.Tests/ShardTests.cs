@@ -1,0 +1,124 @@
+using System.Collections.Concurrent;
+using Membership.Client;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Hosting;
+using Xunit;
+
+namespace Membership.Testing.Tests;
+
+/// <summary>Tests hosts with sharded work on a test cluster.</summary>
+public sealed class ShardTests
+{
+    private static readonly TimeSpan FiveSeconds = TimeSpan.FromSeconds(5);
+
+    private readonly ConcurrentDictionary<int, (int Node, int Count)> _owners = [];
+    private readonly ConcurrentQueue<int> _startingNodes = [];
+    private readonly ConcurrentQueue<int> _overlaps = [];
+
+    [Theory]
+    [InlineData(1, "1 0 0", 0)]
+    [InlineData(8, "3 3 2", 2)]
+    [InlineData(12, "4 4 4", 4)]
+    public async Task Joining_instance_takes_over_only_its_share(int count, string shares, int moved)
+    {
+        await using var cluster = await TestCluster.StartAsync(3);
+        using var first = await StartHostAsync(cluster, 1, count);
+        using var second = await StartHostAsync(cluster, 2, count);
+        _startingNodes.Clear();
+
+        using var third = await StartHostAsync(cluster, 3, count);
+
+        AssertShares(shares);
+        Assert.Equal(Enumerable.Repeat(3, moved), _startingNodes);
+    }
+
+    [Theory]
+    [InlineData("partition")]
+    [InlineData("crash")]
+    [InlineData("host stop")]
+    public async Task Only_the_shards_of_a_lost_instance_move(string fault)
+    {
+        await using var cluster = await TestCluster.StartAsync(3);
+        using var first = await StartHostAsync(cluster, 1, 8);
+        using var second = await StartHostAsync(cluster, 2, 8);
+        using var third = await StartHostAsync(cluster, 3, 8);
+        _startingNodes.Clear();
+
+        if (fault == "partition") cluster.Partition([1], [2, 3]);
+        else if (fault == "crash") cluster.Crash(1);
+        else await first.StopAsync();
+        await cluster.AdvanceAsync(FiveSeconds);
+
+        AssertShares("0 4 4");
+        Assert.Equal(3, _startingNodes.Count);
+    }
+
+    [Fact]
+    public async Task Instance_gets_a_share_again_after_its_node_has_restarted()
+    {
+        await using var cluster = await TestCluster.StartAsync(3);
+        using var first = await StartHostAsync(cluster, 1, 4);
+        using var second = await StartHostAsync(cluster, 2, 4);
+        cluster.Crash(1);
+        await cluster.AdvanceAsync(FiveSeconds);
+
+        cluster.Start(1);
+        await cluster.AdvanceAsync(FiveSeconds);
+
+        AssertShares("2 2 0");
+    }
+
+    [Fact]
+    public async Task Instance_with_another_count_waits_until_the_older_ones_have_stopped()
+    {
+        await using var cluster = await TestCluster.StartAsync(3);
+        using var first = await StartHostAsync(cluster, 1, 2);
+        using var second = await StartHostAsync(cluster, 2, 6);
+        AssertShares("2 0 0");
+
+        await first.StopAsync();
+        await cluster.AdvanceAsync(FiveSeconds);
+
+        AssertShares("0 6 0");
+    }
+
+    [Theory]
+    [InlineData("", 4)]
+    [InlineData("a/b", 4)]
+    [InlineData("index", 0)]
+    [InlineData("index", Shard.CountMax + 1)]
+    public void Invalid_registration_is_refused(string name, int count) =>
+        Assert.ThrowsAny<ArgumentException>(() => new ServiceCollection().AddClusterShards<Worker>(name, count));
+
+    [Fact]
+    public void Shard_of_a_key_follows_from_its_SHA256() => Assert.Equal(0xba7816bf % 500, (uint)Shard.GetIndex("abc", 500));
+
+    private void AssertShares(string expected)
+    {
+        Assert.Empty(_overlaps);
+        Assert.Equal(expected, string.Join(' ', Enumerable.Range(1, 3).Select(node => _owners.Values.Count(owner => owner.Node == node))));
+    }
+
+    private async Task<IHost> StartHostAsync(TestCluster cluster, int node, int count)
+    {
+        var builder = Host.CreateEmptyApplicationBuilder(null);
+        builder.Services.AddSingleton(new Worker(this, node)).AddClusterShards<Worker>("index", count).UseTestCluster(cluster, node);
+        var host = builder.Build();
+        await host.StartAsync();
+        await cluster.AdvanceAsync(FiveSeconds);
+        return host;
+    }
+
+    private sealed class Worker(ShardTests test, int node) : IShardWorker
+    {
+        public async Task RunAsync(Shard shard, CancellationToken cancellationToken)
+        {
+            test._startingNodes.Enqueue(node);
+            if (!test._owners.TryAdd(shard.Index, (node, shard.Count)) || test._owners.Values.Any(owner => owner.Count != shard.Count))
+                test._overlaps.Enqueue(shard.Index);
+            await Task.Delay(Timeout.Infinite, cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await Task.Delay(20, CancellationToken.None);   // Cleanup that takes longer than the move would in virtual time.
+            test._owners.TryRemove(shard.Index, out _);
+        }
+    }
+}
