@@ -92,7 +92,8 @@ internal sealed class TestLockSession(TestNode node, TestApplication? applicatio
 
         if (request.Acquire is { } acquire && LockProtoConverter.IsElection(acquire.Request))
             _candidacies.TryAdd(acquire.Request, (acquire.Name, null));
-        if (request.Release is { } release) _candidacies.Remove(release.Request);
+        var releasesShard = request.Release is { } release && _candidacies.Remove(release.Request, out var released)
+            && released.Name.StartsWith(Client.ShardLayout.LockPrefix, StringComparison.Ordinal);
         LockAcquire[] requested = request.AcquireAll is { } all ? [.. all.Locks] : request.Acquire is { } one ? [one] : [];
         Lease?.OnRequest(request, requested);
         if (Lease is { IsInterrupted: true }) return;
@@ -100,6 +101,7 @@ internal sealed class TestLockSession(TestNode node, TestApplication? applicatio
 
         // A hosted singleton must not advance time on its own, or it could be elected before the previous leader has stopped.
         if (request.Acquire is { } own && _candidacies.ContainsKey(own.Request) && application?.HasSingleton(own.Name) is true) return;
+        if (releasesShard) return;
         if (requested.Length > 0) node.World.RunUntil(() => requested.All(IsDecided), GrantTimeout);
 
         // A request can be in the table while its shared grant, or the notification of a caching holder, is still on its way.

@@ -7,7 +7,7 @@ namespace Membership.Client;
 /// <summary>One part of sharded work.</summary>
 /// <param name="Index">The shard's number, from 0 to <paramref name="Count"/> - 1.</param>
 /// <param name="Count">The number of shards.</param>
-/// <param name="Lock">The shard's lock, <c>@shard/NAME/INDEX</c>, with its fencing token, loss signal and checkpoint.</param>
+/// <param name="Lock">The shard's lock, <c>@shard/NAME/INDEX-of-COUNT</c>, with its fencing token, loss signal and checkpoint.</param>
 public sealed record Shard(int Index, int Count, HeldLock Lock)
 {
     /// <summary>The maximum number of shards of one name.</summary>

@@ -17,7 +17,7 @@ internal sealed partial class ShardCoordinator(ShardLayout layout, Type worker, 
     public ClusterSingletonService CreateService()
     {
         services.GetService<IHostedWorkScheduler>()?.Add(this);
-        return new ClusterSingletonService(_instanceLock, services, logger, (_, _, cancellationToken) => RunAsync(cancellationToken));
+        return new ClusterSingletonService(_instanceLock, services, logger, (_, held, cancel) => RunAsync(held, cancel));
     }
 
     /// <summary>Returns whether the instance has started and stopped its singletons as the list demands.</summary>
@@ -31,7 +31,7 @@ internal sealed partial class ShardCoordinator(ShardLayout layout, Type worker, 
         }
     }
 
-    private async Task RunAsync(CancellationToken cancellationToken)
+    private async Task RunAsync(HeldLock held, CancellationToken cancellationToken)
     {
         var lists = services.GetRequiredService<MembershipClient>().Locks
             .WatchPrefixAsync("Watching shards", layout.Prefix, cancellationToken);
@@ -49,7 +49,8 @@ internal sealed partial class ShardCoordinator(ShardLayout layout, Type worker, 
         }
         finally
         {
-            // The instance's lock is released only after all of its work has stopped.
+            // Others take each shard as soon as it stops. The lock keeps instances with another count out until all have stopped.
+            held.TryWrite(ShardLayout.EncodeLeaving(held.FencingToken));
             RunOnly([]);
             await Task.WhenAll(_runs.Values.Select(static run => run.Completion)).ConfigureAwait(false);
             lock (_gate) _isCoordinating = false;

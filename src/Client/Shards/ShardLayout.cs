@@ -9,14 +9,20 @@ namespace Membership.Client;
 /// </remarks>
 internal sealed class ShardLayout(string name, int count)
 {
+    public const string LockPrefix = "@shard/";
+
     public string Name => name;
 
     public int Count => count;
 
     /// <summary>The common beginning of all lock names.</summary>
-    public string Prefix { get; } = $"@shard/{name}/";
+    public string Prefix { get; } = $"{LockPrefix}{name}/";
 
-    public string GetShardLock(int index) => $"{Prefix}{index}";
+    /// <summary>Returns the value of an instance's lock with which it gives up its share.</summary>
+    public static byte[] EncodeLeaving(ulong token) => ServiceNames.EncodeValue(token, "leaving");
+
+    /// <summary>The name includes the count, because a checkpoint from another count describes other keys.</summary>
+    public string GetShardLock(int index) => $"{Prefix}{index}-of-{count}";
 
     public string GetInstanceLock(string id) => $"{Prefix}instance-of-{count}/{id}";
 
@@ -28,8 +34,7 @@ internal sealed class ShardLayout(string name, int count)
     public HashSet<int>? Assign(ListLocksResponse list, string instanceLock)
     {
         if (list is not { Quorate: true, Recovering: false, UnlistedLeases: 0 }) return null;
-        var instances = ListInstances(list).TakeWhile(HasSameCount)
-            .Where(static instance => instance.Holders is [{ Lost: false } or { Reserved: true }]).DistinctBy(GetHolder).ToList();
+        var instances = ListInstances(list).TakeWhile(HasSameCount).Where(IsLive).DistinctBy(GetHolder).ToList();
         var own = instances.FindIndex(instance => instance.Name == instanceLock);
         if (own < 0) return null;
 
@@ -42,7 +47,12 @@ internal sealed class ShardLayout(string name, int count)
         return [.. kept[own].Concat(free.Skip(takenByOlder)).Take(sizes[own])];
     }
 
-    private static (uint Node, uint Session)? GetHolder(LockStatus status) => status.Holders is [var one] ? (one.Node, one.Session) : null;
+    private static bool IsLive(LockStatus instance) => instance.Holders is [{ Lost: false } or { Reserved: true }]
+        && !instance.Value.Span.SequenceEqual(EncodeLeaving(instance.Holders[0].Token));
+
+    /// <summary>A restarted daemon can give the number of a lost session to another.</summary>
+    private static (uint Node, uint Session, bool Lost)? GetHolder(LockStatus status) =>
+        status.Holders is [var one] ? (one.Node, one.Session, one.Lost) : null;
 
     private bool HasSameCount(LockStatus instance) => instance.Name.StartsWith(GetInstanceLock(""), StringComparison.Ordinal);
 

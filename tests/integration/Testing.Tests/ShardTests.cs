@@ -14,11 +14,12 @@ public sealed class ShardTests
     private readonly ConcurrentDictionary<int, (int Node, int Count)> _owners = [];
     private readonly ConcurrentQueue<int> _startingNodes = [];
     private readonly ConcurrentQueue<int> _overlaps = [];
+    private Task _cleanupOfFirstShard = Task.CompletedTask;
 
     [Theory]
     [InlineData(1, "1 0 0", 0)]
     [InlineData(8, "3 3 2", 2)]
-    [InlineData(12, "4 4 4", 4)]
+    [InlineData(64, "22 21 21", 21)]
     public async Task Joining_instance_takes_over_only_its_share(int count, string shares, int moved)
     {
         await using var cluster = await TestCluster.StartAsync(3);
@@ -51,6 +52,26 @@ public sealed class ShardTests
 
         AssertShares("0 4 4");
         Assert.Equal(3, _startingNodes.Count);
+    }
+
+    [Fact]
+    public async Task Slow_worker_of_a_stopping_instance_delays_only_its_own_shard()
+    {
+        await using var cluster = await TestCluster.StartAsync(3);
+        using var first = await StartHostAsync(cluster, 1, 8);
+        using var second = await StartHostAsync(cluster, 2, 8);
+        var cleanup = new TaskCompletionSource();
+        _cleanupOfFirstShard = cleanup.Task;
+
+        var stopping = first.StopAsync();
+        await cluster.WaitUntilAsync(() => _owners.Values.Count(owner => owner.Node == 2) == 7);
+        await cluster.AdvanceAsync(FiveSeconds);
+        AssertShares("1 7 0");
+
+        cleanup.SetResult();
+        await stopping;
+        await cluster.AdvanceAsync(FiveSeconds);
+        AssertShares("0 8 0");
     }
 
     [Fact]
@@ -117,7 +138,7 @@ public sealed class ShardTests
             if (!test._owners.TryAdd(shard.Index, (node, shard.Count)) || test._owners.Values.Any(owner => owner.Count != shard.Count))
                 test._overlaps.Enqueue(shard.Index);
             await Task.Delay(Timeout.Infinite, cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-            await Task.Delay(20, CancellationToken.None);   // Cleanup that takes longer than the move would in virtual time.
+            if (shard.Index == 0) await test._cleanupOfFirstShard;
             test._owners.TryRemove(shard.Index, out _);
         }
     }
