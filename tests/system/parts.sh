@@ -10,7 +10,7 @@ system_parts=(owners python-faults client-faults cluster quorum configuration fe
     agents containers databases postgresql-manual balancer balancer-layouts balancer-firewalls
     install upgrade package native network-recipes guests guest-storage guest-nfs guest-drbd guest-drbd-witness
     guest-drbd-procedures guest-drbd-settings guest-gfs2 guest-ocfs2 guest-serial-ipvs rpm distributed-lock host-names scale stand-in
-    debian-13 guest-gfs2-pacemaker year lab ties host-addresses patch-day generative generative-mutant release)
+    debian-13 guest-gfs2-pacemaker year lab shared-state ties host-addresses patch-day generative generative-mutant release)
 
 # A part selects the tests whose full name contains one of these strings.
 declare -A system_filters=(
@@ -23,6 +23,7 @@ declare -A system_filters=(
     [pacemaker]='EndToEnd.PacemakerMigrationTests Daemon.Tests.Pacemaker.'
     [corosync]='EndToEnd.Corosync.'
     [generative]='EndToEnd.Generative.'
+    [shared-state]='EndToEnd.SharedState.'
     [ties]='EndToEnd.Ties.'
     [lab]='EndToEnd.LabTests'
     [host-addresses]='EndToEnd.HostAddresses.'
@@ -124,6 +125,9 @@ system_corosync() {
     tests/system/unpack-packages.sh pacemaker corosync || echo "could not unpack corosync and its clients: their tests are skipped"
     run_system_part corosync '^tests/system/EndToEnd/'
 }
+
+# A leader's cursor, and three ASP.NET processes that count in a replicated dictionary under faults for MEMBERSHIP_FAULT_MINUTES.
+system_shared-state() { run_system_part shared-state '^tests/system/EndToEnd/'; }
 
 # Host names in links, through DNS outages, wrong answers and changed addresses.
 system_host-names() { run_system_part host-names '^tests/system/EndToEnd/'; }

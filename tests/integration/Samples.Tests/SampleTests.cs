@@ -86,6 +86,36 @@ public sealed partial class SampleTests(SampleCluster cluster) : IClassFixture<S
     }
 
     [Fact]
+    public async Task Cursor_sample_continues_where_the_killed_leader_stopped()
+    {
+        await using var first = SampleProcess.Start("Cursor", cluster.Socket(1));
+        await first.WaitForLineAsync("exported 2");
+        await using var second = SampleProcess.Start("Cursor", cluster.Socket(2));
+
+        first.Kill();
+
+        await second.WaitForLineAsync("a row", line => line.StartsWith("exported ", StringComparison.Ordinal));
+        Assert.DoesNotContain(second.Lines.Intersect(first.Lines), line => line.StartsWith("exported ", StringComparison.Ordinal));
+    }
+
+    [Fact]
+    public async Task ShardedWorker_sample_hands_half_of_its_shards_over_with_their_cursors()
+    {
+        await using var first = SampleProcess.Start("ShardedWorker", cluster.Socket(1));
+        for (var shard = 0; shard < 6; shard++) await first.WaitForLineAsync($"shard {shard} indexed batch 1");
+
+        await using var second = SampleProcess.Start("ShardedWorker", cluster.Socket(2));
+        await Task.WhenAll(WaitForShardAsync(3), WaitForShardAsync(4), WaitForShardAsync(5));
+        await first.StopAsync();
+        await Task.WhenAll(WaitForShardAsync(0), WaitForShardAsync(1), WaitForShardAsync(2));
+
+        Assert.DoesNotContain(second.Lines.Intersect(first.Lines), line => line.StartsWith("shard ", StringComparison.Ordinal));
+
+        Task WaitForShardAsync(int shard) =>
+            second.WaitForLineAsync($"shard {shard}", line => line.StartsWith($"shard {shard} ", StringComparison.Ordinal));
+    }
+
+    [Fact]
     public async Task Leader_sample_has_one_leader_and_fails_over_when_it_dies_or_its_daemon_freezes()
     {
         await using var first = SampleProcess.Start("Leader", cluster.Socket(1));

@@ -1,17 +1,19 @@
 using System.Diagnostics;
 
-namespace Membership.Bench.Locks;
+namespace Membership.Bench;
 
-/// <summary>An etcd cluster on the loopback interface, with its data directories in memory (/dev/shm).</summary>
-internal sealed class EtcdCluster : IDisposable
+/// <summary>An etcd cluster on the loopback interface.</summary>
+public sealed class EtcdCluster : IDisposable
 {
     private const int PortMin = 32_100;   // Above the ports of the Membership daemons.
 
-    private readonly string _folder = Path.Combine("/dev/shm", $"bench-etcd-{Environment.ProcessId}");
+    private readonly string _folder;
     private readonly List<Process> _members = [];
 
-    public EtcdCluster(int members)
+    /// <summary>Starts the members. By default, their data directories are in memory.</summary>
+    public EtcdCluster(int members, string parentFolder = "/dev/shm")
     {
+        _folder = Path.Combine(parentFolder, $"bench-etcd-{Environment.ProcessId}");
         var all = string.Join(',', Enumerable.Range(1, members).Select(member => $"e{member}={GetPeerUrl(member)}"));
         foreach (var member in Enumerable.Range(1, members))
         {
@@ -26,8 +28,10 @@ internal sealed class EtcdCluster : IDisposable
         }
     }
 
+    /// <summary>Returns the address of a member's API. Members are numbered from 1.</summary>
     public static string GetClientUrl(int member) => $"http://127.0.0.1:{PortMin + member}";
 
+    /// <inheritdoc/>
     public void Dispose()
     {
         foreach (var member in _members)
