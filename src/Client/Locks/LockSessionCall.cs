@@ -39,7 +39,9 @@ internal sealed class LockSessionCall
             _call.RequestStream, lastRenewalAt => session.GetTimeUntilRenewal(this, lastRenewalAt), canMigrate, options.TimeProvider,
             ReportWriterFailure);
         if (fastPathAddress is null) _writer.Start(null);
-        ReaderCompletion = ReadAsync();
+
+        // On this thread, an immediate response or failure would reach the session before it knows of the call, and be ignored.
+        ReaderCompletion = BackgroundWork.Start(ReadAsync);
     }
 
     /// <summary>The index of the call's daemon in <see cref="LockDaemons"/>.</summary>
