@@ -47,6 +47,7 @@ internal static class DaemonErrorCodes
     {
         "STREAMS_LIMIT" => true,    // Capacity becomes free when other clients disconnect.
         "NOT_JOINED" => false,      // The group must be joined first.
+        "CHECKPOINT_CONFLICT" or "CHECKPOINT_FENCED" => false,
         _ => null,
     };
 }

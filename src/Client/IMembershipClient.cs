@@ -6,6 +6,9 @@ public interface IMembershipClient
     /// <inheritdoc cref="MembershipClient.Locks"/>
     ILockClient Locks { get; }
 
+    /// <inheritdoc cref="MembershipClient.Checkpoints"/>
+    ICheckpointClient Checkpoints => throw new NotSupportedException($"{GetType().Name} does not implement {nameof(Checkpoints)}");
+
     /// <inheritdoc cref="MembershipClient.Services"/>
     IServiceClient Services => throw new NotSupportedException($"{GetType().Name} does not implement {nameof(Services)}");
 

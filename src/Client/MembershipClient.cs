@@ -55,6 +55,7 @@ public sealed class MembershipClient : IMembershipClient, IAsyncDisposable
         Problems = new ProblemClient(new ProblemService.ProblemServiceClient(calls), this);
         var locks = new LockService.LockServiceClient(calls);
         Locks = new LockClient(locks, daemons.Locks, this, options, random);
+        Checkpoints = new CheckpointClient(RawCheckpointService, this, options, random);
         Services = new ServiceClient(locks, this, options.TimeProvider);
         Faults = new FaultInjection(new FaultService.FaultServiceClient(calls), this);
         RawAdminService = new AdminService.AdminServiceClient(calls);
@@ -78,6 +79,9 @@ public sealed class MembershipClient : IMembershipClient, IAsyncDisposable
 
     /// <summary>Acquires and inspects cluster-wide distributed locks.</summary>
     public LockClient Locks { get; }
+
+    /// <summary>Reads and writes checkpoints: small named values on the daemons' disks.</summary>
+    public ICheckpointClient Checkpoints { get; }
 
     /// <summary>Registers this program under the name of a service, and finds the live instances of services.</summary>
     public IServiceClient Services { get; }
@@ -352,6 +356,9 @@ public sealed class MembershipClient : IMembershipClient, IAsyncDisposable
 
     /// <summary>The raw login service, which <c>mbr</c> uses with <see cref="CallAsync"/>.</summary>
     internal LoginService.LoginServiceClient RawLoginService => new(_calls);
+
+    /// <summary>The raw checkpoint service, which <c>mbr</c> uses with <see cref="CallAsync"/>.</summary>
+    internal CheckpointService.CheckpointServiceClient RawCheckpointService => new(_calls);
 
     /// <summary>The raw resource service, which <c>mbr</c> uses with <see cref="CallAsync"/>.</summary>
     internal ResourceService.ResourceServiceClient RawResourceService => new(_calls);

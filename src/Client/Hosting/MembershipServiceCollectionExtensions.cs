@@ -127,6 +127,7 @@ public static class MembershipServiceCollectionExtensions
         services.TryAddSingleton(static provider => provider.GetRequiredService<IMembershipClient>().Resources);
         services.TryAddSingleton(static provider => provider.GetRequiredService<IMembershipClient>().Problems);
         services.TryAddSingleton(static provider => provider.GetRequiredService<IMembershipClient>().Services);
+        services.TryAddSingleton(static provider => provider.GetRequiredService<IMembershipClient>().Checkpoints);
     }
 
     private sealed class OptionsValidator : IValidateOptions<MembershipClientOptions>

@@ -92,6 +92,16 @@ public sealed class HeldLock : IHeldLock
     }
 
     /// <summary>
+    /// Opens the checkpoint that has this lock's name, creating it if needed. From then on, no earlier holder can change it. Unlike
+    /// <see cref="Value"/>, it survives a restart of all nodes. Not allowed on a reader lock.
+    /// </summary>
+    /// <exception cref="CheckpointException">The lock is no longer held, or checkpoints are full or unavailable.</exception>
+    public Task<IHeldCheckpoint> OpenCheckpointAsync(CancellationToken cancellationToken = default) =>
+        Entry.Spec.Mode == V1.LockMode.Exclusive
+            ? HeldCheckpoint.OpenAsync(_session.Checkpoints, this, cancellationToken)
+            : throw new InvalidOperationException($"{Name} is not held exclusively, so its checkpoint cannot be opened");
+
+    /// <summary>
     /// Acquires an additional lock for the same unit of work, with deadlock detection. If the wait would close a cycle, the last requester
     /// gets an exception and should release its locks and retry. If all names are known in advance,
     /// <see cref="LockClient.AcquireAsync(IReadOnlyCollection{string}, CancellationToken)"/> avoids deadlocks altogether.

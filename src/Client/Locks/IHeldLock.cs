@@ -24,6 +24,10 @@ public interface IHeldLock : IAsyncDisposable
     /// <inheritdoc cref="HeldLock.Write"/>
     void Write(ReadOnlyMemory<byte> value);   // Not a span, which mocking libraries cannot intercept.
 
+    /// <inheritdoc cref="HeldLock.OpenCheckpointAsync"/>
+    Task<IHeldCheckpoint> OpenCheckpointAsync(CancellationToken cancellationToken = default) =>
+        throw new NotSupportedException($"{GetType().Name} does not implement {nameof(OpenCheckpointAsync)}");
+
     /// <inheritdoc cref="HeldLock.AcquireAlsoAsync(string, CancellationToken)"/>
     Task<IHeldLock> AcquireAlsoAsync(string name, CancellationToken cancellationToken = default);
 

@@ -510,7 +510,7 @@ public sealed class LockClient : ILockClient, IAsyncDisposable
             ObjectDisposedException.ThrowIf(_isClosed, this);
             if (_session is { HasEnded: false }) return _session;
             _hasEverConnected |= _session is { HasEverConnected: true };
-            _session = new LockSession(_daemons, _options, GuardProcessId);
+            _session = new LockSession(_daemons, _options, GuardProcessId) { Checkpoints = _client.Checkpoints };
             _daemons.Monitor(_session);
             return _session;
         }

@@ -71,6 +71,9 @@ internal sealed partial class LockSession : IAsyncDisposable
     /// <summary>The client's clock.</summary>
     public TimeProvider Clock => _time;
 
+    /// <summary>The checkpoints of the client that owns this session.</summary>
+    public required ICheckpointClient Checkpoints { get; init; }
+
     /// <summary>The index of the daemon on which the session was opened. See <see cref="LockDaemons.CurrentIndex"/>.</summary>
     public int InitialDaemonIndex { get; }
 
