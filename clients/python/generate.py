@@ -16,7 +16,7 @@ from google.protobuf.descriptor_pb2 import FieldDescriptorProto as Field
 from google.protobuf.descriptor_pb2 import FileDescriptorSet
 
 HERE = Path(__file__).resolve().parent
-NAMES = "access", "problems", "membership", "quorum", "group", "locks"
+NAMES = "access", "problems", "membership", "quorum", "group", "locks", "checkpoints"
 FILES = [*(f"membership/v1/{name}.proto" for name in NAMES), "error_details.proto"]
 NON_INTEGERS = {
     Field.TYPE_BOOL: "bool",

@@ -3,6 +3,7 @@ using System.CommandLine.Help;
 using Membership.Cli.Access;
 using Membership.Cli.Balancing;
 using Membership.Cli.Bench;
+using Membership.Cli.Checkpoints;
 using Membership.Cli.Checks;
 using Membership.Cli.Configuration;
 using Membership.Cli.Demo;
@@ -102,6 +103,8 @@ internal static class Mbr
             LockRunCommand.Create(host), LockInspectionCommands.CreateListCommand(host), LockInspectionCommands.CreateShowCommand(host),
             LockInspectionCommands.CreateWaitGraphCommand(host), LockWatchCommand.Create(host), LockReleaseCommand.Create(host),
             LockBenchCommand.Create(host)));
+        root.Subcommands.Add(CreateCommandGroup(
+            "checkpoint", "Read and write small values that survive a restart of all nodes.", CheckpointCommands.CreateAll(host)));
         root.Subcommands.Add(CreateCommandGroup(
             "service", "Register programs under the name of a service, and find its live instances.", ServiceRegisterCommand.Create(host),
             ServiceCommands.CreateListCommand(host), ServiceCommands.CreateWatchCommand(host)));

@@ -55,7 +55,7 @@ public sealed class MembershipClient : IMembershipClient, IAsyncDisposable
         Problems = new ProblemClient(new ProblemService.ProblemServiceClient(calls), this);
         var locks = new LockService.LockServiceClient(calls);
         Locks = new LockClient(locks, daemons.Locks, this, options, random);
-        Checkpoints = new CheckpointClient(RawCheckpointService, this, options, random);
+        Checkpoints = new CheckpointClient(RawCheckpointService, this, options);
         Services = new ServiceClient(locks, this, options.TimeProvider);
         Faults = new FaultInjection(new FaultService.FaultServiceClient(calls), this);
         RawAdminService = new AdminService.AdminServiceClient(calls);

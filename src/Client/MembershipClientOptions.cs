@@ -154,6 +154,9 @@ public sealed record MembershipClientOptions
     /// </remarks>
     public TimeProvider TimeProvider { get; set; } = TimeProvider.System;
 
+    /// <summary>False in a test cluster, where waiting changes nothing.</summary>
+    internal bool RetriesCheckpoints { get; init; } = true;
+
     /// <summary>Validates the options. Returns one sentence for each error, or an empty list if they are valid.</summary>
     public IReadOnlyList<string> Check()
     {

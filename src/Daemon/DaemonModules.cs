@@ -1,4 +1,5 @@
 using Membership.Configuration;
+using Membership.Daemon.Checkpoints;
 using Membership.Daemon.Configuration;
 using Membership.Daemon.Distribution;
 using Membership.Daemon.Fencing;
@@ -72,6 +73,7 @@ internal sealed class DaemonModules
                 new LockLeasePolicy(() => reload.LastValidFile.Api.LockLeaseMax, parts.CommandLine.IsDevelopment), fastPath),
             Resources,
             new FencingModule(node, resources, operations),
+            new CheckpointApi(RingHost, node.QuorumFormatter, TimeProvider.System),
             _membership,
             new QuorumApi(RingHost, records.QuorumStates, node.QuorumFormatter, Incarnation),
             _groups,

@@ -339,6 +339,8 @@ internal sealed class DaemonProcess
             FileOrigin = FileOriginReader.Read(_startupConfiguration, out _),   // the install loop reports any objection
             Grace = _currentConfiguration.Value.Timing.Grace,
             PersistedTables = state.Tables,
+            Checkpoints = state.Checkpoints,
+            AreCheckpointsDamaged = state.AreCheckpointsDamaged,
             DecisionRecorder = _decisions,
         };
         try

@@ -46,7 +46,7 @@ public sealed record RecordVoters(IReadOnlyList<(NodeId Node, ulong Votes)> Vote
 
     public override int GetHashCode() => Votes.Count;
 
-    internal void Write(StateWriter writer)
+    public void Write(StateWriter writer)
     {
         writer.WriteUInt16((ushort)Votes.Count);
         foreach (var (node, votes) in Votes)
@@ -59,7 +59,7 @@ public sealed record RecordVoters(IReadOnlyList<(NodeId Node, ulong Votes)> Vote
         writer.WriteBoolean(IsPair);
     }
 
-    internal static RecordVoters Read(ref StateReader reader)
+    public static RecordVoters Read(ref StateReader reader)
     {
         var votes = new (NodeId, ulong)[reader.ReadCount(sizeof(ushort) + sizeof(ulong))];
         for (var i = 0; i < votes.Length; i++) votes[i] = (reader.ReadNodeId(), reader.ReadUInt64());

@@ -1,4 +1,5 @@
 using Membership.Links;
+using Membership.Node.Checkpoints;
 using Membership.Quorum;
 using Membership.Replication;
 
@@ -30,6 +31,12 @@ public interface INodeEffects
     /// at the next startup.
     /// </summary>
     void PersistTables(PersistedTableState record);
+
+    /// <summary>
+    /// Persists the checkpoints without delaying any other write, and keeps trying after a failure. The host then calls
+    /// <see cref="MembershipNode.OnCheckpointsPersisted"/>. At most one such write is in progress.
+    /// </summary>
+    void PersistCheckpoints(StoredCheckpoints stored);
 
     /// <summary>
     /// Persists a reservation of ring sequence numbers up to <paramref name="upTo"/>, in two checksummed generations. The host then calls

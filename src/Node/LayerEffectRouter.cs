@@ -1,6 +1,7 @@
 using Membership.Cpg;
 using Membership.Failover;
 using Membership.Links;
+using Membership.Node.Checkpoints;
 using Membership.Node.Distribution;
 using Membership.Quorum;
 using Membership.Replication;
@@ -60,6 +61,9 @@ internal sealed class LayerEffectRouter(
 
     /// <summary>The layer that extends the leases while the token is late.</summary>
     public PromiseExchange Promises => field ??= new PromiseExchange(self, links, quorum, replicas, this);
+
+    /// <summary>The layer that keeps the checkpoints. It is created after the router, through which it sends.</summary>
+    public CheckpointNode? Checkpoints { get; set; }
 
     public void BeginInput(Instant now, INodeEffects host)
     {
@@ -164,6 +168,11 @@ internal sealed class LayerEffectRouter(
     public void SubmitExpulsion(Expulsion expulsion) => EnqueueControlMessage(RingServiceId.Expulsions, expulsion.ToBytes());
 
     public void SubmitClusterStop() => EnqueueControlMessage(RingServiceId.ClusterStop, [0]);
+
+    public void SubmitCheckpointMessage(ReadOnlySpan<byte> payload, DeliveryLevel level) =>
+        EnqueueControlMessage(RingServiceId.Quorum, payload, level);
+
+    public void PersistCheckpoints(StoredCheckpoints stored) => _host.PersistCheckpoints(stored);
 
     /// <summary>A request that all daemons stop has been delivered.</summary>
     public bool IsClusterStopping { get; private set; }
@@ -331,6 +340,9 @@ internal sealed class LayerEffectRouter(
                 DeliveredKinds |= replica.DeliveryKind;
                 replica.OnMessage(_now, delivery, payload);
                 break;
+            case RingServiceId.Quorum when payload is [CheckpointMessage.Marker, ..]:
+                Checkpoints?.OnMessage(delivery.Sender, payload);
+                break;
             case RingServiceId.Quorum when payload is [DistributionMessage.Marker, ..]:
                 Distributor.OnMessage(_now, delivery.Sender, payload);
                 break;
@@ -376,6 +388,7 @@ internal sealed class LayerEffectRouter(
         quorum.OnView(_now, view, this);
         foreach (var replica in replicas) replica.OnView(_now, view, quorum.State, totem.GetLastTokenTimeBeforeRing(view.Id.Ring));
         groups.OnView(view, this);
+        Checkpoints?.OnView(view);
     }
 
     void ITotemEffects.RingConfirmed(RingId ring, Instant since)

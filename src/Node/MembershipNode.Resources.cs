@@ -128,6 +128,7 @@ public sealed partial class MembershipNode
     public void Depart(Instant now, INodeEffects effects)
     {
         BeginInput(now, effects);
+        if (CanAnnounceDeparture) Checkpoints.OnDeparting();
         if (CanAnnounceDeparture) _resources.Failover.Depart(now, _resources);
         EndInput();
     }

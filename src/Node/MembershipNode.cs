@@ -2,6 +2,7 @@ using System.Runtime.CompilerServices;
 using Membership.Cpg;
 using Membership.Failover;
 using Membership.Links;
+using Membership.Node.Checkpoints;
 using Membership.Node.Distribution;
 using Membership.Quorum;
 using Membership.Replication;
@@ -59,6 +60,12 @@ public sealed record NodeStartOptions(
     /// The last record that an earlier incarnation persisted through <see cref="INodeEffects.PersistTables"/>, or null on the first start.
     /// </summary>
     public PersistedTableState? PersistedTables { get; init; }
+
+    /// <summary>What an earlier incarnation last persisted through <see cref="INodeEffects.PersistCheckpoints"/>, or null.</summary>
+    public StoredCheckpoints? Checkpoints { get; init; }
+
+    /// <summary>True if an earlier incarnation persisted checkpoints that cannot be read.</summary>
+    public bool AreCheckpointsDamaged { get; init; }
 }
 
 /// <summary>
@@ -107,6 +114,7 @@ public sealed partial class MembershipNode : IDisposable
             start.Totem.Self, _links, _totem, _quorum, _groups, _replicas, start.Totem.Nodes, start.DecisionRecorder,
             start.PersistedTables);
         _links.QuorumMargin = _wiring;
+        _wiring.Checkpoints = Checkpoints = new CheckpointNode(start, _resources, _wiring);
         SetStallThresholds(start.Totem);
     }
 
@@ -117,7 +125,7 @@ public sealed partial class MembershipNode : IDisposable
         {
             var earliest = Min(Min(_links.NextDeadline, _totem.NextDeadline), Min(_quorum.NextDeadline, Distribution.NextDeadline));
             foreach (var replica in _replicas) earliest = Min(earliest, replica.NextDeadline);
-            return Min(earliest, _wiring.Promises.NextDeadline);
+            return Min(Min(earliest, Checkpoints.NextDeadline), _wiring.Promises.NextDeadline);
         }
     }
 
@@ -172,7 +180,7 @@ public sealed partial class MembershipNode : IDisposable
     /// <summary>
     /// The number of malformed quorum messages since startup. A nonzero value indicates a bug or a node with an incompatible version.
     /// </summary>
-    public long MalformedQuorumMessageCount => _quorum.MalformedCount + Distribution.MalformedCount;
+    public long MalformedQuorumMessageCount => _quorum.MalformedCount + Distribution.MalformedCount + Checkpoints.MalformedCount;
 
     /// <summary>An upper bound on all ring sequence numbers that this node has used or seen.</summary>
     public ulong HighestRingSequence => _totem.HighestRingSequence;
@@ -533,6 +541,7 @@ public sealed partial class MembershipNode : IDisposable
         if (_resources.Replication.IsPrimary)
             _quorum.OnConfirmedDown(((IReplicatedTable)_resources.Failover).ConfirmedDown, _resources.Failover.PermanentlyDown, _wiring);
         _wiring.DrainControlMessages();
+        while (Checkpoints.Settle(_lastInputAt)) _wiring.DrainControlMessages();
         _links.Flush(_wiring);
         _expectedWakeup = NextDeadline;
     }

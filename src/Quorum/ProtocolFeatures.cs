@@ -32,6 +32,9 @@ public static class ProtocolFeatures
     /// <summary>A group message can carry its sender's trace context.</summary>
     public const uint TracedMessages = ProtocolVersions.V6;
 
+    /// <summary>The nodes keep checkpoints for their clients.</summary>
+    public const uint Checkpoints = ProtocolVersions.V6;
+
     /// <summary>Starts and stops depend on what the keepers have observed, in addition to the grants.</summary>
     public const uint Observations = ProtocolVersions.V6;
 

@@ -42,7 +42,7 @@ internal enum QuorumMessageKind : byte
     /// </summary>
     LastGrantElsewhere = 10,
 
-    // The value 15 marks the messages that distribute configuration bundles.
+    // The value 14 marks the messages of checkpoints, and 15 those that distribute configuration bundles.
 }
 
 /// <summary>The kind of change that a proposal requests.</summary>

@@ -249,6 +249,7 @@ public sealed class TestCluster : IAsyncDisposable
             ReconnectDelayMin = TimeSpan.FromMilliseconds(1),
             ReconnectDelayMax = TimeSpan.FromMilliseconds(20),
             CallTimeout = TimeSpan.FromSeconds(30),
+            RetriesCheckpoints = false,
             KeepsLocks = configured.KeepsLocks && lease is null,
             ConnectionChanged = configured.ConnectionChanged,
             Warning = configured.Warning,
@@ -271,6 +272,7 @@ public sealed class TestCluster : IAsyncDisposable
             V1.QuorumService.BindService(binder, new InMemoryQuorumService(target));
             V1.MembershipService.BindService(binder, new InMemoryMembershipService(target));
             V1.LockService.BindService(binder, new InMemoryLockService(target, application, lockLease));
+            V1.CheckpointService.BindService(binder, new InMemoryCheckpointService(target));
             V1.ResourceService.BindService(binder, new InMemoryResourceService(target, application));
         })
         { SurvivingMethod = lockLease is null ? null : nameof(InMemoryLockService.Hold) };

@@ -4,6 +4,7 @@ using Membership.Failover;
 using Membership.KeeperContract;
 using Membership.Links;
 using Membership.Node;
+using Membership.Node.Checkpoints;
 using Membership.Quorum;
 using Membership.Replication;
 using Membership.Requests;
@@ -26,6 +27,7 @@ internal sealed class TestNode(TestClusterEnvironment world, NodeTable table, in
     private MembershipNode? _core;
     private QuorumRecord? _persistedQuorumRecord;
     private PersistedTableState? _persistedTables;
+    private StoredCheckpoints? _persistedCheckpoints;
     private Proto.View? _lastRegularView;
     private ulong _reservedRingSequence;
     private ulong _incarnation;
@@ -92,7 +94,7 @@ internal sealed class TestNode(TestClusterEnvironment world, NodeTable table, in
             new NodeStartOptions(
                 links, totem, quorum, _persistedQuorumRecord, new CpgOptions { Self = Id }, boot, from, _reservedRingSequence,
                 seed + position + (int)_incarnation)
-            { PersistedTables = _persistedTables, Resources = world.Resources }, new AesGcmSuite());
+            { PersistedTables = _persistedTables, Checkpoints = _persistedCheckpoints, Resources = world.Resources }, new AesGcmSuite());
         _incarnation = boot.ShortId;
         GroupEventPosition = 0;
         if (world.Resources.Count > 0) Consumers = new TestConsumerHost(this, ReplicationOptions.LeaseDurationFor(links.LinkDownTimeout));
@@ -252,6 +254,12 @@ internal sealed class TestNode(TestClusterEnvironment world, NodeTable table, in
     {
         _persistedTables = record;
         ScheduleDiskWriteCompletion(core => core.OnTablesPersisted(world.Now, record, this));
+    }
+
+    void INodeEffects.PersistCheckpoints(StoredCheckpoints stored)
+    {
+        _persistedCheckpoints = stored;
+        ScheduleDiskWriteCompletion(core => core.OnCheckpointsPersisted(world.Now, this));
     }
 
     void INodeObserver.GroupChanged(GroupChange change)

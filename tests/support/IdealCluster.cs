@@ -2,6 +2,7 @@ using System.Collections.Concurrent;
 using Membership.Cpg;
 using Membership.Links;
 using Membership.Node;
+using Membership.Node.Checkpoints;
 using Membership.Quorum;
 using Membership.Replication;
 using Membership.Testing;
@@ -156,6 +157,8 @@ internal abstract class IdealHost(IIdealNetwork network, NodeId id, NodeTable ta
     public void PersistQuorum(QuorumRecord record) => network.Write(id, () => Core.OnQuorumPersisted(Now, record, this));
 
     public void PersistTables(PersistedTableState record) => network.Write(id, () => Core.OnTablesPersisted(Now, record, this));
+
+    public void PersistCheckpoints(StoredCheckpoints stored) => network.Write(id, () => Core.OnCheckpointsPersisted(Now, this));
 
     public void ReserveRingSequence(ulong upTo) => network.Write(id, () => Core.OnReserved(Now, upTo, this));
 

@@ -30,7 +30,7 @@ simulate_mixes() {
 deep_simulator() { simulate_mixes 5 '--nodes 5' '--nodes 3 --contention'; }
 deep_simulator-resources() { simulate_mixes 3 '--fencing --services' '--owners --placement --readiness' --ride-through --hiccups \
   --edits '--edits --faults' --mounts; }
-deep_simulator-data() { simulate_mixes 3 --copies --applies '--nodes 3 --lock-restarts' '--nodes 3 --chosen-leases'; }
+deep_simulator-data() { simulate_mixes 3 --copies --checkpoints --applies '--nodes 3 --lock-restarts' '--nodes 3 --chosen-leases'; }
 
 # Six virtual hours with faults that nobody repairs.
 deep_soak() { one_test simulate --soak 6h --seeds 20; }

@@ -3,6 +3,7 @@
 import asyncio
 import ctypes
 import gc
+import json
 import os
 import queue
 import re
@@ -16,9 +17,12 @@ from subprocess import DEVNULL, PIPE
 
 from membership_client import (
     AsyncClient,
+    CheckpointFullError,
     Client,
     ClosedError,
+    ConflictError,
     DeniedError,
+    FencedError,
     Interrupted,
     LockLostError,
     MembersChanged,
@@ -43,7 +47,8 @@ def setUpModule():
 
 def load_tests(loader, *_):
     faults = [Faults] if os.environ.get("MEMBERSHIP_TEST_DEPTH") == "system" else []
-    return unittest.TestSuite(map(loader.loadTestsFromTestCase, [Locks, Services, Asyncio, Groups, Views, MutualTls, Manual, *faults]))
+    cases = [Locks, Checkpoints, Services, Asyncio, Groups, Views, MutualTls, Manual, *faults]
+    return unittest.TestSuite(map(loader.loadTestsFromTestCase, cases))
 
 
 class ClusterCase(unittest.TestCase):
@@ -169,6 +174,47 @@ class Locks(ClusterCase):
         with Client(cluster.socket(1), lease=61) as client, self.assertRaisesRegex(MembershipError, "limit of 60 s") as raised:
             client.lock(self.name, timeout=LIMIT)
         self.assertEqual("60000", raised.exception.metadata["limit_ms"])
+
+
+class Checkpoints(ClusterCase):
+    def test_the_next_holder_continues_and_fences_the_former(self) -> None:
+        with self.a.lock(self.name) as held:
+            former = held.open_checkpoint()
+            former.write(b"1")
+        self.assertRaises(LockLostError, held.open_checkpoint)
+
+        async def take_over() -> None:
+            async with AsyncClient(cluster.socket(2)) as client, client.lock(self.name) as successor:
+                cursor = await successor.open_checkpoint()
+                self.assertRaises(FencedError, former.write, b"0")
+                await cursor.write(cursor.value + b"2")
+                self.assertEqual([b"12"], [each.value for each in await client.checkpoints(self.name)])
+                await cursor.delete()
+
+        asyncio.run(take_over())
+        self.assertIsNone(self.c.checkpoint(self.name))
+
+    def test_refusals_change_nothing(self) -> None:
+        written = self.a.put_checkpoint(self.name, b"1", expected_version=0)
+        self.assertRaises(ConflictError, self.b.put_checkpoint, self.name, b"1", expected_version=0)
+        self.assertRaises(ConflictError, self.b.delete_checkpoint, self.name, expected_version=1)
+        self.assertRaises(CheckpointFullError, self.b.put_checkpoint, self.name, bytes(2049), expected_version=written.version)
+        with Client(f"{cluster.url(4)},{cluster.url(3)}", tls=cluster.tls("reader")) as reader:
+            self.assertRaises(DeniedError, reader.delete_checkpoint, self.name, expected_version=written.version)
+            self.assertEqual(written, reader.checkpoint(self.name))
+
+    def test_mbr_shares_the_checkpoints(self) -> None:
+        def mbr(*arguments: str) -> tuple[int, bytes]:
+            command = [MBR, "checkpoint", *arguments, "--socket", cluster.socket(1)]
+            done = subprocess.run(command, input=b"\xff\n", capture_output=True, timeout=LIMIT, check=False)
+            return done.returncode, done.stdout
+
+        version = json.loads(mbr("put", self.name, "-", "--token", "7", "--json")[1])["version"]
+        self.assertEqual(int(version), self.b.checkpoint(self.name).version)
+        self.assertEqual((1, b""), mbr("put", self.name, "fenced"))
+        self.assertEqual((0, b"\xff\n"), mbr("get", self.name))
+        self.assertEqual(0, mbr("delete", self.name, "--token", "7", "--if-version", version)[0])
+        self.assertEqual((4, b""), mbr("get", self.name))
 
 
 class Services(ClusterCase):

@@ -22,6 +22,7 @@ internal static class CommandList
             ("resource", "Add, change, move, stop and list services and addresses"),
             ("balancer", "Show, drain and weight the servers of load balancers"),
             ("lock", "Run a command under a lock, and inspect locks"),
+            ("checkpoint", "Read and write small durable values, such as cursors"),
             ("service", "Register programs by name, and find the live ones"),
         ]),
         ("Set up and change the cluster",

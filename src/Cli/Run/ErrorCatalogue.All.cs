@@ -25,6 +25,7 @@ internal static partial class ErrorCatalogue
         ApplyTimedOut, NoSuchVersion, FileEditedByHand, ChangeNotConfirmed, EditorFailed, RotationStopped,
         MalformedToken, InvitationUnreachable, WrongInvitation, TokenRejected, JoinFailed, InvitationExpired, CannotListenForJoin,
         HostInUse, SetupFailed, LoginDisabled, PageNotServed, CannotServePage,
+        NoSuchCheckpoint, CheckpointConflict, CheckpointFenced, CheckpointsFull, CheckpointsUnavailable, CheckpointOutcomeUnknown,
         NoFreeDemoPort, InternalError,
     ];
 }

@@ -3,7 +3,7 @@ using Membership.V1;
 namespace Membership.Client;
 
 /// <summary>A small named value on the daemons' disks, as it was read or written.</summary>
-/// <param name="Name">The name, 1 to 255 bytes of UTF-8 without control characters.</param>
+/// <param name="Name">The name, 1 to 255 bytes of UTF-8.</param>
 /// <param name="Value">The value, at most <see cref="ValueBytesMax"/> bytes.</param>
 /// <param name="Version">Rises with every write, also across a deletion. Never 0.</param>
 /// <param name="Token">The fencing token of the last write.</param>

@@ -6,14 +6,10 @@ namespace Membership.Client;
 
 /// <summary>Calls the checkpoint service, and repeats a request that a view change or a lost connection has interrupted.</summary>
 internal sealed class CheckpointClient(
-    CheckpointService.CheckpointServiceClient service, MembershipClient client, MembershipClientOptions options, Func<Random> random)
-    : ICheckpointClient
+    CheckpointService.CheckpointServiceClient service, MembershipClient client, MembershipClientOptions options) : ICheckpointClient
 {
     private static readonly TimeSpan RetryDelayMin = TimeSpan.FromMilliseconds(10);
     private static readonly TimeSpan RetryDelayMax = TimeSpan.FromMilliseconds(250);
-
-    private readonly Lock _gate = new();
-    private Random? _writeIds;
 
     public async Task<Checkpoint?> GetAsync(string name, CancellationToken cancellationToken = default)
     {
@@ -51,8 +47,8 @@ internal sealed class CheckpointClient(
             Value = ByteString.CopyFrom(value.Span),
             ExpectedVersion = expectedVersion,
             Token = token,
+            WriteId = (ulong)Random.Shared.NextInt64() + 1,
         };
-        lock (_gate) request.WriteId = (ulong)(_writeIds ??= random()).NextInt64() + 1;
         var response = await CallAsync(
             "Writing a checkpoint", isChange: true, call => service.PutCheckpointAsync(request, call), cancellationToken)
             .ConfigureAwait(false);
@@ -80,8 +76,8 @@ internal sealed class CheckpointClient(
             {
                 // The refusal of a repetition does not show that the first attempt had no effect.
                 isInDoubt |= error == CheckpointError.OutcomeUnknown;
-                var hasTime = options.CallTimeout == Timeout.InfiniteTimeSpan
-                    || options.TimeProvider.GetElapsedTime(startedAt) < options.CallTimeout;
+                var hasTime = options.RetriesCheckpoints && (options.CallTimeout == Timeout.InfiniteTimeSpan
+                    || options.TimeProvider.GetElapsedTime(startedAt) < options.CallTimeout);
                 if (!hasTime || error is not (CheckpointError.Unavailable or CheckpointError.OutcomeUnknown))
                     throw new CheckpointException(isInDoubt ? CheckpointError.OutcomeUnknown : error, failure.Message, failure);
             }

@@ -15,7 +15,7 @@ public interface ICheckpointClient
     Task<IReadOnlyList<Checkpoint>> ListAsync(string prefix = "", CancellationToken cancellationToken = default);
 
     /// <summary>Creates or replaces a checkpoint, and returns it with its new version.</summary>
-    /// <param name="name">The name, 1 to 255 bytes of UTF-8 without control characters.</param>
+    /// <param name="name">The name, 1 to 255 bytes of UTF-8.</param>
     /// <param name="value">The value, at most <see cref="Checkpoint.ValueBytesMax"/> bytes.</param>
     /// <param name="expectedVersion">The current version, or 0 if the checkpoint must not exist.</param>
     /// <param name="token">A fencing token, which must be at least the stored one.</param>

@@ -93,11 +93,11 @@ public sealed class HeldLock : IHeldLock
 
     /// <summary>
     /// Opens the checkpoint that has this lock's name, creating it if needed. From then on, no earlier holder can change it. Unlike
-    /// <see cref="Value"/>, it survives a restart of all nodes. Not allowed on a reader lock.
+    /// <see cref="Value"/>, it survives a restart of all nodes. Not allowed on a reader lock or a semaphore.
     /// </summary>
     /// <exception cref="CheckpointException">The lock is no longer held, or checkpoints are full or unavailable.</exception>
     public Task<IHeldCheckpoint> OpenCheckpointAsync(CancellationToken cancellationToken = default) =>
-        Entry.Spec.Mode == V1.LockMode.Exclusive
+        Entry.Spec is { Mode: V1.LockMode.Exclusive, SemaphoreSlots: <= 1 }
             ? HeldCheckpoint.OpenAsync(_session.Checkpoints, this, cancellationToken)
             : throw new InvalidOperationException($"{Name} is not held exclusively, so its checkpoint cannot be opened");
 

@@ -60,7 +60,7 @@ internal sealed class MethodAccessTable
             AccessReflection.Descriptor, AdminReflection.Descriptor, FencingReflection.Descriptor, GroupReflection.Descriptor,
             HistoryReflection.Descriptor, LocksReflection.Descriptor, MembershipReflection.Descriptor, NodeReflection.Descriptor,
             ProblemsReflection.Descriptor, QuorumReflection.Descriptor, ResourcesReflection.Descriptor, WhatifReflection.Descriptor,
-            WitnessReflection.Descriptor, ConfigurationReflection.Descriptor, LoginReflection.Descriptor,
+            WitnessReflection.Descriptor, ConfigurationReflection.Descriptor, LoginReflection.Descriptor, CheckpointsReflection.Descriptor,
         }
             .SelectMany(static file => file.Services).OrderBy(static service => service.FullName, StringComparer.Ordinal),
     ];

@@ -16,6 +16,7 @@ internal static class ProblemDetectors
         ReplicaProblems.Detect,
         BalancerProblems.Detect,
         LockProblems.Detect,
+        CheckpointProblems.Detect,
         KeeperProblems.Detect,
         FenceProblems.Detect,
         FenceSetupProblems.Detect,

@@ -28,6 +28,9 @@ internal readonly record struct RingQueryContext(
 {
     /// <summary>For the facts that are too costly to copy for every query.</summary>
     public IRingTransport? Transport { get; init; }
+
+    /// <inheritdoc cref="RingThreadMailbox.CheckpointWriteError"/>
+    public string? CheckpointWriteError { get; init; }
 }
 
 /// <summary>
@@ -244,6 +247,10 @@ internal sealed class RingHost : IPersistenceResultSink, IAsyncDisposable
     void IPersistenceResultSink.QuorumPersisted(QuorumRecord record) => _mailbox.NotifyQuorumPersisted(record);
 
     void IPersistenceResultSink.TablesPersisted(PersistedTableState record) => _mailbox.NotifyTablesPersisted(record);
+
+    void IPersistenceResultSink.CheckpointsPersisted() => _mailbox.NotifyCheckpointsPersisted();
+
+    void IPersistenceResultSink.CheckpointWriteFailed(string message) => _mailbox.CheckpointWriteError = message;
 
     void IPersistenceResultSink.ReservationFailed(string message) => _mailbox.NotifyReservationFailed(message);
 

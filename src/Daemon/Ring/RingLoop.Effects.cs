@@ -1,5 +1,6 @@
 using Membership.Links;
 using Membership.Node;
+using Membership.Node.Checkpoints;
 using Membership.Quorum;
 using Membership.Replication;
 
@@ -16,6 +17,8 @@ internal sealed partial class RingLoop : INodeEffects
     void INodeEffects.PersistQuorum(QuorumRecord record) => _reservationStore.Persist(record, _reservationSink);
 
     void INodeEffects.PersistTables(PersistedTableState record) => _reservationStore.Persist(record, _reservationSink);
+
+    void INodeEffects.PersistCheckpoints(StoredCheckpoints stored) => _reservationStore.Persist(stored, _reservationSink);
 
     void INodeEffects.ReserveRingSequence(ulong upTo) => _reservationStore.Request(upTo, _reservationSink);
 

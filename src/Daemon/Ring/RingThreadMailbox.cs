@@ -53,6 +53,7 @@ internal sealed unsafe class RingThreadMailbox
     private string? _reservationFailure;
     private QuorumRecord? _persistedQuorum;
     private PersistedTableState? _persistedTables;
+    private bool _areCheckpointsPersisted;
     private bool _isLeaveRequested;
 
     public RingThreadMailbox(int submitCapacity)
@@ -81,6 +82,13 @@ internal sealed unsafe class RingThreadMailbox
 
     /// <summary>The error from persisting a ring sequence reservation, or null if there was none.</summary>
     public string? ReservationFailure => Volatile.Read(ref _reservationFailure);
+
+    /// <summary>Why the write of the checkpoints that is in progress has failed so far, or null.</summary>
+    public string? CheckpointWriteError
+    {
+        get => Volatile.Read(ref field);
+        set => Volatile.Write(ref field, value);
+    }
 
     /// <summary>The eventfd that becomes readable when the ring loop is woken.</summary>
     public int Descriptor => (int)_eventFd.DangerousGetHandle();
@@ -120,6 +128,14 @@ internal sealed unsafe class RingThreadMailbox
         WakeForUrgent();
     }
 
+    /// <summary>Notifies the ring thread that the checkpoints are durable.</summary>
+    public void NotifyCheckpointsPersisted()
+    {
+        CheckpointWriteError = null;
+        Volatile.Write(ref _areCheckpointsPersisted, true);
+        WakeForUrgent();
+    }
+
     /// <summary>Notifies the ring thread that a ring sequence reservation could not be written to disk.</summary>
     public void NotifyReservationFailed(string message)
     {
@@ -151,6 +167,10 @@ internal sealed unsafe class RingThreadMailbox
     /// </summary>
     public PersistedTableState? TryTakePersistedTables() =>
         Volatile.Read(ref _persistedTables) is null ? null : Interlocked.Exchange(ref _persistedTables, null);
+
+    /// <summary>Returns true if the checkpoints became durable since the last call. Called on the ring thread.</summary>
+    public bool TryTakePersistedCheckpoints() =>
+        Volatile.Read(ref _areCheckpointsPersisted) && Interlocked.Exchange(ref _areCheckpointsPersisted, false);
 
     /// <summary>Blocks the ring thread to simulate a stalled host. Returns true, possibly early, if a stop was requested.</summary>
     public bool BlockForInjectedFreeze(TimeSpan duration) => _stop.Wait(duration);

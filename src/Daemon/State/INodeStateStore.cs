@@ -1,3 +1,4 @@
+using Membership.Node.Checkpoints;
 using Membership.Quorum;
 using Membership.Replication;
 
@@ -19,6 +20,9 @@ internal interface INodeStateStore
     /// Persists the record of the replicated tables, then notifies the sink. If several records are queued, only the newest is written.
     /// </summary>
     void Persist(PersistedTableState record, IPersistenceResultSink sink);
+
+    /// <summary>Persists the checkpoints, then notifies the sink. At most one request may be in progress.</summary>
+    void Persist(StoredCheckpoints stored, IPersistenceResultSink sink);
 }
 
 /// <summary>Receives the results of writes. Called on the persistence thread.</summary>
@@ -32,6 +36,12 @@ internal interface IPersistenceResultSink
 
     /// <summary>Reports that the record of the replicated tables is durable in both copies.</summary>
     void TablesPersisted(PersistedTableState record);
+
+    /// <summary>Reports that the checkpoints are durable.</summary>
+    void CheckpointsPersisted();
+
+    /// <summary>Reports that a write of the checkpoints failed and will be repeated. The node continues.</summary>
+    void CheckpointWriteFailed(string message);
 
     /// <summary>Reports that a write failed, so the node must leave the cluster. The message includes the path and the errno.</summary>
     void ReservationFailed(string message);

@@ -1,4 +1,5 @@
 using System.Buffers.Binary;
+using Membership.Node.Checkpoints;
 using Membership.Quorum;
 using Membership.Replication;
 using Membership.Totem;
@@ -49,6 +50,8 @@ internal sealed class StateDirectory : INodeStateStore, IDisposable
     private readonly Action _onWriteFailed;
     private readonly LatestRecordWriter<QuorumRecord> _quorumRecordWriter;
     private readonly LatestRecordWriter<PersistedTableState> _tableWriter;
+    private readonly CheckpointFile _checkpointFile;
+    private CheckpointWriter? _checkpointWriter;
     private ulong _reservedUpTo;
     private ulong? _highestUsedSequence;
     private bool _isDisposed;
@@ -73,6 +76,8 @@ internal sealed class StateDirectory : INodeStateStore, IDisposable
         PersistReservation(RingSequence);
         QuorumRecord = LoadQuorumRecord(acceptNewIdentity);
         Tables = LoadTables(acceptNewIdentity);
+        _checkpointFile = new CheckpointFile(directory.Path);
+        (Checkpoints, AreCheckpointsDamaged) = LoadCheckpoints();
         _thread = new PersistenceThread(_onWriteFailed);
         (_quorumRecordWriter, _tableWriter) =
             (new LatestRecordWriter<QuorumRecord>(_thread, _quorumRecordFiles),
@@ -87,6 +92,11 @@ internal sealed class StateDirectory : INodeStateStore, IDisposable
 
     /// <summary>The replicated tables of the previous run, for <c>NodeStartOptions.Tables</c>; null on the first start.</summary>
     public PersistedTableState? Tables { get; }
+
+    /// <summary>The checkpoints of the previous run; null if there are none, or if they are damaged.</summary>
+    public StoredCheckpoints? Checkpoints { get; }
+
+    public bool AreCheckpointsDamaged { get; }
 
     /// <summary>A warning for the operator about loading the state, such as an unreadable copy; null if there is none.</summary>
     public string? LoadWarning { get; private set; }
@@ -122,6 +132,9 @@ internal sealed class StateDirectory : INodeStateStore, IDisposable
 
     public void Persist(PersistedTableState record, IPersistenceResultSink sink) => _tableWriter.Write(record, sink.TablesPersisted, sink);
 
+    public void Persist(StoredCheckpoints stored, IPersistenceResultSink sink) =>
+        (_checkpointWriter ??= new CheckpointWriter(_checkpointFile, sink)).Write(stored);
+
     /// <summary>
     /// Returns the unused part of the reservation after the ring has stopped; the next run continues after <paramref name="used"/>. This
     /// keeps restarts from pushing the sequence ahead of the clock, which seeds it if the directory is lost.
@@ -134,6 +147,7 @@ internal sealed class StateDirectory : INodeStateStore, IDisposable
         if (_isDisposed) return;
         _isDisposed = true;
         _thread.Dispose();
+        _checkpointWriter?.Dispose();
         if (_highestUsedSequence < _reservedUpTo) WriteHighestUsedSequence(_highestUsedSequence.Value);
         _directory.Dispose();
     }
@@ -187,6 +201,19 @@ internal sealed class StateDirectory : INodeStateStore, IDisposable
         WarnIfCopyLost(_tables);
         EnsureSupported(newest?.ProtocolVersion ?? 0);
         return newest;
+    }
+
+    private (StoredCheckpoints? Stored, bool IsDamaged) LoadCheckpoints()
+    {
+        try
+        {
+            return (_checkpointFile.Read(), false);
+        }
+        catch (IOException failure)
+        {
+            AddWarning($"{failure.Message}. The node starts without checkpoints, and takes them from the other nodes. Check the disk.");
+            return (null, true);
+        }
     }
 
     private void EnsureSupported(uint protocolVersion)

@@ -121,6 +121,16 @@ internal static class MetricTable
             "membership.lock.expiries", MetricKind.Counter, "{session}", "Number of this node's sessions that expired while holding locks.",
             s => [Sample.Create(s.Ring.Locks.Expiries)]),
 
+        new(
+            "membership.checkpoint.entries", MetricKind.Gauge, "{checkpoint}", "Number of checkpoints on this node.",
+            s => [Sample.Create(s.Ring.Checkpoints?.Count ?? 0)]),
+        new(
+            "membership.checkpoint.size", MetricKind.Gauge, "By", "Size of all checkpoints, which is limited to 128 KiB.",
+            s => [Sample.Create(s.Ring.Checkpoints?.Bytes ?? 0)]),
+        new(
+            "membership.checkpoint.flushes", MetricKind.Counter, "{flush}", "Number of times that this node has stored its checkpoints.",
+            s => [Sample.Create(s.Ring.Checkpoints?.WriteCount ?? 0)]),
+
         new("membership.resource.state", MetricKind.Gauge, "", "1 for the current state of each resource.", ResourceSamples.StateSamples)
         { Labels = ["resource", "state"], NeedsQuorum = true },
         new(

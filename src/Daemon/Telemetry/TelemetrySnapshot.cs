@@ -4,6 +4,7 @@ using Membership.Daemon.Ring;
 using Membership.Daemon.Views;
 using Membership.Dlm;
 using Membership.Links;
+using Membership.Node.Checkpoints;
 using Membership.Quorum;
 using Membership.Totem;
 
@@ -45,6 +46,9 @@ internal sealed record RingTelemetrySnapshot(
     ResourceMetricsSnapshot Resources,
     LockStatistics Locks)
 {
+    /// <summary>The state of the checkpoints, or null if the cluster uses none.</summary>
+    public CheckpointStatus? Checkpoints { get; init; }
+
     /// <summary>Copies the current values. Call only on the ring thread.</summary>
     public static RingTelemetrySnapshot Capture(
         RingQueryContext ring,
@@ -68,5 +72,6 @@ internal sealed record RingTelemetrySnapshot(
         [.. EnumNames.DropReasons.Select(r => (r.Name, ring.Node.Links.GetDropCount(r.Reason)))],
         metrics.TakeSnapshot(ring.Now, exportedGroups),
         metrics.Resources.TakeSnapshot(ring.Now),
-        ring.Node.Locks.Statistics);
+        ring.Node.Locks.Statistics)
+        { Checkpoints = ring.Node.Checkpoints.GetStatus(ring.Now) };
 }

@@ -3,6 +3,7 @@ using Membership.Daemon.Metrics;
 using Membership.Daemon.Ring;
 using Membership.Links;
 using Membership.Node;
+using Membership.Node.Checkpoints;
 using Membership.Quorum;
 using Membership.Totem;
 
@@ -35,6 +36,12 @@ internal sealed record RingSnapshot(
 
     /// <summary>True while long leases with unknown locks block all locks.</summary>
     public bool HasUnlistedLeases { get; init; }
+
+    /// <summary>The state of the checkpoints, or null if the cluster uses none.</summary>
+    public CheckpointStatus? Checkpoints { get; init; }
+
+    /// <inheritdoc cref="RingThreadMailbox.CheckpointWriteError"/>
+    public string? CheckpointWriteError { get; init; }
 
     /// <inheritdoc cref="RingMetrics.LastDisturbance"/>
     public (NodeLogEvent.Disturbance Event, Instant At)? LastDisturbance { get; init; }
@@ -76,6 +83,8 @@ internal sealed record RingSnapshot(
             Distribution = DistributionSnapshot.Capture(ring.Node),
             TimeSinceLastStall = metrics.GetTimeSinceLastStall(ring.Now),
             HasUnlistedLeases = ring.Node.Locks.HasCurrentTableInPrimaryView && ring.Node.Locks.UnlistedLeases.Any(),
+            Checkpoints = ring.Node.Checkpoints.GetStatus(ring.Now),
+            CheckpointWriteError = ring.CheckpointWriteError,
             LastDisturbance = metrics.LastDisturbance,
             UnconfiguredNodes = ring.Transport?.UnconfiguredNodes ?? [],
             DisowningNodes = ring.Transport?.DisowningNodes ?? [],

@@ -299,7 +299,9 @@ public sealed partial class SimulatedCluster
     }
 
     internal MembershipNode CreateNode(SimulatedHost host, ulong ringSequence) =>
-        new(CreateStartOptions(host, ringSequence) with { PersistedTables = host.TablesOnDisk }, _ciphers);
+        new(
+            CreateStartOptions(host, ringSequence) with { PersistedTables = host.TablesOnDisk, Checkpoints = host.CheckpointsOnDisk },
+            _ciphers);
 
     /// <summary>Creates a node with the same configuration but a different cluster key, to simulate an intruder.</summary>
     internal MembershipNode CreateNodeWithWrongKey(NodeId id) =>

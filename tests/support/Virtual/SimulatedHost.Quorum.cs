@@ -132,7 +132,7 @@ public sealed partial class SimulatedHost
         _quorumChangeResults.Clear();
         HighestTableEra = 0;
         HasNoQuorumRecord |= !hasDisk;
-        if (!hasDisk) (_quorumOnDisk, TablesOnDisk) = (null, null);
+        if (!hasDisk) (_quorumOnDisk, TablesOnDisk, CheckpointsOnDisk) = (null, null, null);
     }
 
     /// <summary>Writes a record to the disk, retrying while the disk fails, and then notifies the node.</summary>

@@ -1,5 +1,6 @@
 using Membership.Links;
 using Membership.Node;
+using Membership.Node.Checkpoints;
 using Membership.Quorum;
 using Membership.Replication;
 using Membership.Totem;
@@ -376,6 +377,10 @@ internal sealed class PlanStepRunner
                 var one = datagrams.Slice(start, Math.Min(segmentBytes, datagrams.Length - start));
                 foreach (var target in targets) world.Network.Inject(world, position, link.Index, target, one);
             }
+        }
+
+        public void PersistCheckpoints(StoredCheckpoints stored)
+        {
         }
 
         public void PersistTables(PersistedTableState record)

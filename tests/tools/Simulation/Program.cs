@@ -19,7 +19,7 @@ internal static class CommandLine
     [
         "trace", "table", "speed", "contention", "no-contention", "owners", "no-owners", "fencing", "no-fencing", "services", "no-services",
         "readiness", "no-readiness", "placement", "copies", "applies", "lock-restarts", "ride-through", "grace", "no-grace", "hiccups",
-        "edits", "faults", "chosen-leases", "mounts",
+        "edits", "faults", "chosen-leases", "mounts", "checkpoints",
     ];
 
     private const string Help = """
@@ -42,6 +42,7 @@ internal static class CommandLine
         --hiccups                                                                with --seeds or --seed: disturbances shorter than the grace must do no harm
         --edits [--faults]                                                       with --seeds or --seed: commands and file edits; every stop needs a cause
         --mounts                                                                 with --seeds or --seed: mounts and services changed by hand
+        --checkpoints                                                            with --seeds or --seed: a checkpoint in every quorum mode
         --grace, --no-grace                                                      in all runs with --owners or in none: keepers suspend resources, and fencing waits for the grace
         --soak TIME [--seeds N] [--first S] [--base B] [--jobs J] [--budget MILLIONS]
                                                                                  soak runs of TIME (30m, 6h, 7d) with persistent faults and settings from their whole range;
@@ -74,7 +75,8 @@ internal static class CommandLine
             ParseToggle(options, "fencing"), ParseToggle(options, "services"), ParseToggle(options, "readiness"),
             ParseToggle(options, "placement") == true, options.Has("copies"), options.Has("applies"), options.Has("lock-restarts"),
             options.Has("ride-through"), ParseToggle(options, "grace"), options.Has("hiccups"),
-            options.Has("edits") ? options.Has("faults") : null, options.Has("chosen-leases"), options.Has("mounts"));
+            options.Has("edits") ? options.Has("faults") : null, options.Has("chosen-leases"), options.Has("mounts"),
+            options.Has("checkpoints"));
         if (options.Has("shrink")) return Shrink(options.GetUInt64("shrink", 0), runOptions);
         return options.Has("seed") ? RunSingleSeed(options, runOptions) : RunCampaign(options, runOptions);
     }

@@ -21,6 +21,7 @@ namespace Membership.Simulation;
 /// <param name="Edits">If not null, the run is one of <see cref="Edits.EditSimulator"/>; if true, one with faults.</param>
 /// <param name="ChosenLeases">Whether the run has <see cref="ChosenLeaseFaults"/> as well as lock restarts.</param>
 /// <param name="Mounts">Whether the run is one of <see cref="Mounts.MountSimulator"/>, which ignores the rest.</param>
+/// <param name="Checkpoints">Whether the run is one of <see cref="Checkpoints.CheckpointSimulator"/>, which ignores the rest.</param>
 public sealed record SimulationRunOptions(
     int Nodes = 5,
     bool? LockContention = null,
@@ -37,7 +38,8 @@ public sealed record SimulationRunOptions(
     bool Hiccups = false,
     bool? Edits = null,
     bool ChosenLeases = false,
-    bool Mounts = false)
+    bool Mounts = false,
+    bool Checkpoints = false)
 {
     /// <summary>These settings as command-line arguments.</summary>
     public string CommandLineArguments =>
@@ -46,6 +48,7 @@ public sealed record SimulationRunOptions(
         + (Placement ? " --placement" : "") + (Copies ? " --copies" : "") + (Applies ? " --applies" : "")
         + (LockRestarts ? " --lock-restarts" : "") + (RideThrough ? " --ride-through" : "") + FormatToggle(Grace, "grace")
         + (Hiccups ? " --hiccups" : "") + (ChosenLeases ? " --chosen-leases" : "") + (Mounts ? " --mounts" : "")
+        + (Checkpoints ? " --checkpoints" : "")
         + Edits switch { true => " --edits --faults", false => " --edits", null => "" };
 
     private static string FormatToggle(bool? isEnabled, string name) =>

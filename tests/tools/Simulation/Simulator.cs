@@ -94,6 +94,7 @@ public static class Simulator
         if (options is { Applies: true }) return ApplySimulator.Run(seed, trace);
         if (options is { RideThrough: true }) return RideThroughSimulator.Run(seed, trace);
         if (options is { Mounts: true }) return Mounts.MountSimulator.Run(seed, trace);
+        if (options is { Checkpoints: true }) return Checkpoints.CheckpointSimulator.Run(seed, trace);
         if (options is { Edits: { } hasFaults }) return Edits.EditSimulator.Run(seed, hasFaults, trace);
         if (options is { Hiccups: true }) return HiccupSimulator.Run(seed, trace);
         if (options is { ChosenLeases: true }) options = options with { LockRestarts = true };

@@ -2,11 +2,25 @@
 
 from ._async_client import AsyncClient
 from ._async_handles import AsyncGroup, AsyncHeldLock, AsyncLossSignal, AsyncWatch
+from ._checkpoint_calls import Checkpoint
 from ._client import Client
 from ._endpoints import Tls
-from ._errors import ClosedError, DeniedError, LockLostError, MembershipError, SendError, TimedOutError, UnavailableError
+from ._errors import (
+    CheckpointFullError,
+    ClosedError,
+    ConflictError,
+    DeniedError,
+    FencedError,
+    LockLostError,
+    MembershipError,
+    OutcomeUnknownError,
+    SendError,
+    TimedOutError,
+    UnavailableError,
+)
 from ._group import Group
 from ._group_updates import GroupUpdate, Interrupted, Member, MembersChanged, Message, Position
+from ._held_checkpoint import AsyncHeldCheckpoint, HeldCheckpoint
 from ._held_lock import HeldLock, LossSignal
 from ._lock_state import LockParty, LockState
 from ._process import Process
@@ -18,14 +32,20 @@ from ._watch import Watch
 __all__ = [
     "AsyncClient",
     "AsyncGroup",
+    "AsyncHeldCheckpoint",
     "AsyncHeldLock",
     "AsyncLossSignal",
     "AsyncWatch",
+    "Checkpoint",
+    "CheckpointFullError",
     "Client",
     "ClosedError",
+    "ConflictError",
     "DeniedError",
+    "FencedError",
     "Group",
     "GroupUpdate",
+    "HeldCheckpoint",
     "HeldLock",
     "Instance",
     "Interrupted",
@@ -38,6 +58,7 @@ __all__ = [
     "MembershipError",
     "Message",
     "Node",
+    "OutcomeUnknownError",
     "Position",
     "Process",
     "Quorum",

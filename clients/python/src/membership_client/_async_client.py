@@ -4,8 +4,9 @@ import logging
 from collections.abc import Awaitable, Callable
 from typing import Self
 
-from . import _core, _lock_state, _services, _views, _wire
+from . import _checkpoint_calls, _core, _lock_state, _services, _views, _wire
 from ._async_handles import AsyncGroup, AsyncHeldLock, AsyncWatch, Pending
+from ._checkpoint_calls import Checkpoint
 from ._client_base import ClientBase
 from ._errors import ClosedError, LockLostError
 from ._group_updates import Member
@@ -66,6 +67,26 @@ class AsyncClient(ClientBase):
     def watch_lock(self, name: str) -> AsyncWatch[LockState]:
         """Yields the state of a lock now and after changes. Changes in quick succession may be combined."""
         return AsyncWatch(self._settings.get_core().subscribe(lambda transport: _lock_state.watch_lock(transport, _core.check_name(name))))
+
+    async def checkpoint(self, name: str) -> Checkpoint | None:
+        """Reads a checkpoint, or returns None if it does not exist."""
+        core = self._settings.get_core()
+        return await core.engine.call_async(lambda: _checkpoint_calls.get(core.transport, name))
+
+    async def checkpoints(self, prefix: str = "") -> list[Checkpoint]:
+        """Reads all checkpoints whose names start with the prefix."""
+        core = self._settings.get_core()
+        return await core.engine.call_async(lambda: _checkpoint_calls.get_all(core.transport, prefix))
+
+    async def put_checkpoint(self, name: str, value: bytes, *, expected_version: int, token: int = 0) -> Checkpoint:
+        """Stores a value durably. Needs the current version, or 0 for a new checkpoint, and at least the stored token."""
+        core = self._settings.get_core()
+        return await core.engine.call_async(lambda: _checkpoint_calls.put(core.transport, name, value, expected_version, token))
+
+    async def delete_checkpoint(self, name: str, *, expected_version: int, token: int = 0) -> None:
+        """Deletes a checkpoint with its token, if it exists. Needs the current version and at least the stored token."""
+        core = self._settings.get_core()
+        await core.engine.call_async(lambda: _checkpoint_calls.delete(core.transport, name, expected_version, token))
 
     async def register(self, service: str, value: str, *, instance_id: str | None = None, timeout: float | None = None) -> Registration:
         """Registers this process as an instance of a service, as `Client.register` does."""

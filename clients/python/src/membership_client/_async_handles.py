@@ -6,12 +6,13 @@ from contextlib import AbstractAsyncContextManager
 from types import TracebackType
 from typing import Any, Self, TypeVar
 
-from . import _engine
+from . import _checkpoint_calls, _engine
 from ._deadline import Deadline
 from ._errors import ClosedError
 from ._grant import Grant
 from ._group_session import GroupSession
 from ._group_updates import GroupUpdate, Position
+from ._held_checkpoint import AsyncHeldCheckpoint
 from ._held_lock import HeldLockBase
 from ._subscription import Item
 from ._watch import WatchBase
@@ -79,6 +80,10 @@ class AsyncHeldLock(HeldLockBase):
         self._task: asyncio.Task[Any] | None = None
         self._earlier_cancellations = 0
         self._has_cancelled = False
+
+    async def open_checkpoint(self) -> AsyncHeldCheckpoint:
+        """Opens the checkpoint that has this exclusive lock's name, creating it if needed. It survives a restart of all nodes."""
+        return AsyncHeldCheckpoint(await self._grant.engine.call_async(lambda: _checkpoint_calls.open_checkpoint(self._grant)))
 
     async def __aenter__(self) -> Self:
         self._task = asyncio.current_task()

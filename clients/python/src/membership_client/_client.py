@@ -5,7 +5,8 @@ import logging
 from collections.abc import Callable
 from typing import Self
 
-from . import _core, _lock_state, _services, _views, _wire
+from . import _checkpoint_calls, _core, _lock_state, _services, _views, _wire
+from ._checkpoint_calls import Checkpoint
 from ._client_base import ClientBase
 from ._errors import ClosedError, LockLostError
 from ._group import Group
@@ -79,6 +80,26 @@ class Client(ClientBase):
     def watch_lock(self, name: str) -> Watch[LockState]:
         """Yields the state of a lock now and after changes. Changes in quick succession may be combined."""
         return Watch(self._settings.get_core().subscribe(lambda transport: _lock_state.watch_lock(transport, _core.check_name(name))))
+
+    def checkpoint(self, name: str) -> Checkpoint | None:
+        """Reads a checkpoint, or returns None if it does not exist."""
+        core = self._settings.get_core()
+        return core.engine.call(lambda: _checkpoint_calls.get(core.transport, name))
+
+    def checkpoints(self, prefix: str = "") -> list[Checkpoint]:
+        """Reads all checkpoints whose names start with the prefix."""
+        core = self._settings.get_core()
+        return core.engine.call(lambda: _checkpoint_calls.get_all(core.transport, prefix))
+
+    def put_checkpoint(self, name: str, value: bytes, *, expected_version: int, token: int = 0) -> Checkpoint:
+        """Stores a value durably. Needs the current version, or 0 for a new checkpoint, and at least the stored token."""
+        core = self._settings.get_core()
+        return core.engine.call(lambda: _checkpoint_calls.put(core.transport, name, value, expected_version, token))
+
+    def delete_checkpoint(self, name: str, *, expected_version: int, token: int = 0) -> None:
+        """Deletes a checkpoint with its token, if it exists. Needs the current version and at least the stored token."""
+        core = self._settings.get_core()
+        core.engine.call(lambda: _checkpoint_calls.delete(core.transport, name, expected_version, token))
 
     def register(self, service: str, value: str, *, instance_id: str | None = None, timeout: float | None = None) -> Registration:
         """Registers this process as an instance of a service, with a value such as its address. Returns when the instance is listed.

@@ -35,6 +35,22 @@ class LockLostError(MembershipError):
     """A lock was lost before its release. Another client may hold it."""
 
 
+class ConflictError(MembershipError):
+    """A checkpoint does not have the expected version. Nothing was changed."""
+
+
+class FencedError(MembershipError):
+    """A checkpoint has a higher token, because a later holder of the lock has opened it. Nothing was changed."""
+
+
+class CheckpointFullError(MembershipError):
+    """The value is too large, or all checkpoints together would be. Nothing was changed."""
+
+
+class OutcomeUnknownError(MembershipError):
+    """The change of a checkpoint may have taken effect, or may still do so."""
+
+
 class SendError(MembershipError):
     """A group message has no receipt. If `in_doubt` is false, no member has received it or ever will."""
 
@@ -58,6 +74,11 @@ _BY_CODE: dict[str, type[MembershipError]] = {
     "WATCH_CUT": UnavailableError,
     "LOCKS_LOST": LockLostError,
     "LOCKS_RESERVED": LockLostError,
+    "CHECKPOINT_CONFLICT": ConflictError,
+    "CHECKPOINT_FENCED": FencedError,
+    "CHECKPOINT_OUTCOME_UNKNOWN": OutcomeUnknownError,
+    "CHECKPOINTS_FULL": CheckpointFullError,
+    "CHECKPOINTS_UNAVAILABLE": UnavailableError,
 }
 
 

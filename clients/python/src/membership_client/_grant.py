@@ -16,6 +16,8 @@ class Grant:
     def __init__(self, session: LockSession, entry: LockEntry) -> None:
         assert entry.grant is not None
         self.engine = session.engine
+        self.transport = session.transport
+        self.is_exclusive = entry.request.mode == _wire.LOCK_MODE_EXCLUSIVE and entry.request.slots <= 1
         self.name = entry.request.name
         self.granted = entry.grant
         self._session = session
@@ -42,10 +44,9 @@ class Grant:
         raise LockLostError(f"lock {self.name!r} is no longer held: {reason}")
 
     def write(self, value: bytes) -> None:
-        request = self._entry.request
         if not isinstance(value, bytes):
             raise TypeError(f"a lock value must be bytes, not {type(value).__name__}")
-        if len(value) > VALUE_BYTES_MAX or request.mode != _wire.LOCK_MODE_EXCLUSIVE or request.slots > 1:
+        if len(value) > VALUE_BYTES_MAX or not self.is_exclusive:
             raise ValueError(f"a lock value needs an exclusive lock, and has at most {VALUE_BYTES_MAX} bytes")
         self.check()
         self.engine.post(self._session.write, self._entry, value)

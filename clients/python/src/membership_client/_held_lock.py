@@ -4,8 +4,9 @@ import threading
 from collections.abc import Callable
 from typing import Self
 
-from . import _green
+from . import _checkpoint_calls, _green
 from ._grant import Grant
+from ._held_checkpoint import HeldCheckpoint
 
 
 class LossSignal:
@@ -86,6 +87,10 @@ class HeldLock(HeldLockBase):
     def __init__(self, grant: Grant) -> None:
         super().__init__(grant)
         self.lost = LossSignal(grant)
+
+    def open_checkpoint(self) -> HeldCheckpoint:
+        """Opens the checkpoint that has this exclusive lock's name, creating it if needed. It survives a restart of all nodes."""
+        return HeldCheckpoint(self._grant.engine.call(lambda: _checkpoint_calls.open_checkpoint(self._grant)))
 
     def __enter__(self) -> Self:
         return self

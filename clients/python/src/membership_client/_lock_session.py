@@ -46,7 +46,7 @@ class LockSession:
     def __init__(self, transport: Transport, hello: _wire.LockHello) -> None:
         self.failure: MembershipError | None = None  # Set when the session has ended.
         self.engine = transport.engine
-        self._transport = transport
+        self.transport = transport
         self._hello = hello
         self._moves = len(transport.endpoints) > 1
         self._changes = Changes()
@@ -85,7 +85,7 @@ class LockSession:
             return entry
         self._release(entry)
         if entry.refusal is None and request.no_wait:
-            raise TimedOutError(f"lock {request.name!r}: no response within {self._transport.call_timeout} s")
+            raise TimedOutError(f"lock {request.name!r}: no response within {self.transport.call_timeout} s")
         if entry.refusal is None or entry.refusal.reason == _wire.LOCK_REFUSAL_BUSY:
             return None
         message = f"lock {request.name!r}: {entry.refusal.message}"
@@ -113,7 +113,7 @@ class LockSession:
         self._send_value(entry)
 
     async def close(self) -> None:
-        closed, timeout = ClosedError("the client is closed"), self._transport.call_timeout
+        closed, timeout = ClosedError("the client is closed"), self.transport.call_timeout
         if self._reclaim and self._reclaim.covered and not self._held:
             # Unless the next daemon learns of the releases, the locks stay reserved for the whole long lease.
             await self._changes.wait_for(lambda: self.failure or not self._reclaim, timeout)
@@ -128,7 +128,7 @@ class LockSession:
         if is_graceful and self._moves and self._lease.chosen_name:
             # The session's daemon may have failed before it could tell the cluster.
             request = _wire.EndLeaseRequest(lease=self._lease.chosen_name)
-            await self._transport.notify_all("LockService/EndLease", request, _wire.EndLeaseResponse, _END_LEASE_SECONDS)
+            await self.transport.notify_all("LockService/EndLease", request, _wire.EndLeaseResponse, _END_LEASE_SECONDS)
 
     def _release(self, entry: LockEntry) -> None:
         number = entry.request.request
@@ -153,7 +153,7 @@ class LockSession:
     async def _give_up(self, lease: str) -> None:
         await asyncio.sleep(_GIVE_UP_SECONDS)
         with contextlib.suppress(MembershipError):  # The lease then ends by itself.
-            await self._transport.call("LockService/EndLease", _wire.EndLeaseRequest(lease=lease), _wire.EndLeaseResponse)
+            await self.transport.call("LockService/EndLease", _wire.EndLeaseRequest(lease=lease), _wire.EndLeaseResponse)
 
     def _check_lease(self) -> None:
         if self._has_expired or ((self._held or self._reclaim) and self._lease.remaining == 0):
@@ -196,7 +196,7 @@ class LockSession:
     def _move(self) -> None:
         """Opens a call to the next daemon. The current one serves the session until that daemon responds."""
         if self._moves and self._current and self._resumed is None and not self._is_connecting:
-            self._transport.skip(self._current.endpoint)
+            self.transport.skip(self._current.endpoint)
             self._connect()
 
     def _connect(self, delay: float = 0) -> None:
@@ -207,7 +207,7 @@ class LockSession:
         await asyncio.sleep(delay)
         call, name = None, ""
         try:
-            with await self._transport.open("LockService/Hold", _wire.HoldResponse) as call:
+            with await self.transport.open("LockService/Hold", _wire.HoldResponse) as call:
                 self._calls.add(call)
                 if self.failure:
                     call.cancel()
@@ -235,7 +235,7 @@ class LockSession:
                     return await call.receive()
             except TimeoutError:
                 if call is not self._current or self._reclaim:
-                    self._transport.skip(call.endpoint)
+                    self.transport.skip(call.endpoint)
                     raise UnavailableError(f"{call.endpoint}: no response within {_SILENCE_SECONDS} s") from None
 
     def _switch_to(self, call: _Call, opened: _wire.LockOpened) -> str:
@@ -273,7 +273,7 @@ class LockSession:
         elif call is self._current:
             self._current = None
             if call and error.code == "LOCKS_RESERVED":
-                self._transport.skip(call.endpoint)
+                self.transport.skip(call.endpoint)
         else:
             return
         if self.failure:

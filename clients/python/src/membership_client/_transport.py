@@ -101,7 +101,7 @@ class Transport:
         while True:
             self.check_open()
             try:
-                return await self._call_once(method, request, response)
+                return await self.call_once(method, request, response)
             except (UnavailableError, TimedOutError):
                 if (delay := retry.next_delay(reconnects=False)) is None:
                     raise
@@ -123,7 +123,7 @@ class Transport:
 
         await asyncio.gather(*map(notify, self.endpoints))
 
-    async def _call_once(self, method: str, request: _wire.Message, response: type[Response]) -> Response:
+    async def call_once(self, method: str, request: _wire.Message, response: type[Response]) -> Response:
         endpoint = self.current
         try:
             async with asyncio.timeout(self.call_timeout), self._queries:

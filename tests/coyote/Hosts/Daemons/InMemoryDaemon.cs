@@ -10,6 +10,7 @@ using Membership.Daemon.Views;
 using Membership.Exploration.Hosts.Steering;
 using Membership.Links;
 using Membership.Node;
+using Membership.Node.Checkpoints;
 using Membership.Quorum;
 using Membership.Replication;
 
@@ -163,6 +164,12 @@ internal sealed class InMemoryDaemon
         public void Persist(QuorumRecord record, IPersistenceResultSink sink) => world.StartActor("disk", () =>
         {
             sink.QuorumPersisted(record);
+            return Task.CompletedTask;
+        });
+
+        public void Persist(StoredCheckpoints stored, IPersistenceResultSink sink) => world.StartActor("disk", () =>
+        {
+            sink.CheckpointsPersisted();
             return Task.CompletedTask;
         });
 

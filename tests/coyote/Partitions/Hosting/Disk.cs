@@ -8,4 +8,6 @@ internal sealed class Disk
     public byte[]? Quorum { get; set; }
 
     public byte[]? Tables { get; set; }
+
+    public byte[]? Checkpoints { get; set; }
 }

@@ -3,6 +3,7 @@ using Membership.Dlm;
 using Membership.Failover;
 using Membership.KeeperContract;
 using Membership.Node;
+using Membership.Node.Checkpoints;
 using Membership.Partitions.Actors;
 using Membership.Partitions.Monitors;
 using Membership.Quorum;
@@ -128,6 +129,12 @@ internal sealed class NodeDriver : INodeEffects, INodeObserver, IKeeperLink, IDi
     {
         _host.Disk.Tables = record.Encode();
         Node.OnTablesPersisted(Now, record, this);
+    });
+
+    public void PersistCheckpoints(StoredCheckpoints stored) => Write(() =>
+    {
+        _host.Disk.Checkpoints = stored.Encode();
+        Node.OnCheckpointsPersisted(Now, this);
     });
 
     public void ReserveRingSequence(ulong upTo) => Write(() => Node.OnReserved(Now, _host.Disk.RingSequence = upTo, this));

@@ -1,6 +1,7 @@
 using Membership.Cpg;
 using Membership.Failover;
 using Membership.Node;
+using Membership.Node.Checkpoints;
 using Membership.Quorum;
 using Membership.Replication;
 using Membership.Totem;
@@ -65,6 +66,7 @@ internal static class NodeSettings
         {
             Resources = Resources,
             PersistedTables = disk.Tables is null ? null : PersistedTableState.Decode(disk.Tables),
+            Checkpoints = disk.Checkpoints is null ? null : StoredCheckpoints.Decode(disk.Checkpoints),
         };
     }
 }

@@ -8,6 +8,7 @@ using Membership.Links;
 using Membership.Linux;
 using Membership.Namespaces;
 using Membership.Node;
+using Membership.Node.Checkpoints;
 using Membership.Quorum;
 using Membership.Replication;
 using Membership.Totem;
@@ -437,6 +438,8 @@ public sealed class RingHostTests(ITestOutputHelper output)
         public void Persist(QuorumRecord record, IPersistenceResultSink sink) => sink.QuorumPersisted(record);
 
         public void Persist(PersistedTableState record, IPersistenceResultSink sink) => sink.TablesPersisted(record);
+
+        public void Persist(StoredCheckpoints stored, IPersistenceResultSink sink) => sink.CheckpointsPersisted();
     }
 
     private sealed class RecordingObserver : IRingObserver

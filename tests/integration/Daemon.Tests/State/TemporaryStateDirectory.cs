@@ -69,5 +69,13 @@ internal sealed class RecordingReservationSink : IPersistenceResultSink
 
     void IPersistenceResultSink.TablesPersisted(PersistedTableState record) => PersistedTables = record;
 
+    public TaskCompletionSource CheckpointsStored { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
+
+    public TaskCompletionSource<string> CheckpointFailure { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
+
+    void IPersistenceResultSink.CheckpointsPersisted() => CheckpointsStored.TrySetResult();
+
+    void IPersistenceResultSink.CheckpointWriteFailed(string message) => CheckpointFailure.TrySetResult(message);
+
     void IPersistenceResultSink.ReservationFailed(string message) => _failed.TrySetResult(message);
 }

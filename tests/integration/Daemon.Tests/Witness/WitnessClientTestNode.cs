@@ -9,6 +9,7 @@ using Membership.Daemon.Witness.Client;
 using Membership.Links;
 using Membership.Namespaces;
 using Membership.Node;
+using Membership.Node.Checkpoints;
 using Membership.Quorum;
 using Membership.Replication;
 using Membership.Totem;
@@ -103,6 +104,8 @@ internal sealed class WitnessClientTestNode : IRingObserver, INodeStateStore, IA
     }
 
     public void Persist(PersistedTableState record, IPersistenceResultSink sink) => sink.TablesPersisted(record);
+
+    public void Persist(StoredCheckpoints stored, IPersistenceResultSink sink) => sink.CheckpointsPersisted();
 
     public async ValueTask DisposeAsync()
     {

@@ -1,0 +1,31 @@
+using Membership.Node.Checkpoints;
+using Membership.Requests;
+
+namespace Membership.Daemon.Problems;
+
+/// <summary>Reports that checkpoints are unavailable despite quorum, or that this node cannot store them.</summary>
+internal static class CheckpointProblems
+{
+    /// <summary>A view waits briefly for the witness's answer in any case.</summary>
+    private static readonly TimeSpan ListedAfter = TimeSpan.FromSeconds(2);
+
+    public static IEnumerable<Problem> Detect(ProblemFacts facts)
+    {
+        if (facts.Ring is not { Checkpoints: { } status } ring) yield break;
+        if (status.Wait is { Reason: not CheckpointWaitReason.Quorum } wait)
+        {
+            var (cause, remedy) = CheckpointSentences.Describe(wait, facts.NameOf);
+            yield return new Problem(
+                ProblemKind.CheckpointsUnavailable, facts.Configuration.ClusterName, $"Checkpoints are unavailable, because {cause}.",
+                remedy)
+            { ListedAfter = ListedAfter };
+        }
+
+        if (!status.IsDiskLate) yield break;
+        yield return new Problem(
+            ProblemKind.CheckpointsNotStored, facts.Self.Name,
+            $"{facts.Self.Name} cannot store checkpoints: {ring.CheckpointWriteError?.TrimEnd('.') ?? "a write does not complete"}.",
+            "Check df and dmesg there. The daemon keeps trying.")
+        { IsObservedLocally = true };
+    }
+}

@@ -1,0 +1,47 @@
+using Membership.Failover;
+using Membership.Quorum;
+
+namespace Membership.Node.Checkpoints;
+
+/// <summary>A table without its entries: how new it is, and whose disks count.</summary>
+/// <param name="Branch">Rises when an operator accepts a loss (C7).</param>
+/// <param name="Era">The ring sequence number of the view that adopted the table.</param>
+/// <param name="Author">The incarnation that began the era. It tells apart rival views with equal numbers.</param>
+/// <param name="Step">The number of changes in this era.</param>
+/// <param name="Voters">One set, or the old and the new one (C5). Empty until the first table is on enough disks to be used.</param>
+/// <param name="Grant">The witness's grant to the view that adopted the table, or an earlier one.</param>
+/// <param name="LastVersion">The highest version that an entry has had.</param>
+internal sealed record CheckpointHeader(
+    ulong Branch, ulong Era, ulong Author, ulong Step, IReadOnlyList<RecordVoters> Voters, WitnessGrantId Grant, ulong LastVersion)
+{
+    /// <summary>Orders tables. Those with equal positions are equal.</summary>
+    public (ulong Branch, ulong Era, ulong Author, ulong Step) Position => (Branch, Era, Author, Step);
+
+    public void Write(StateWriter writer)
+    {
+        writer.WriteUInt64(Branch);
+        writer.WriteUInt64(Era);
+        writer.WriteUInt64(Author);
+        writer.WriteUInt64(Step);
+        WriteVoters(writer, Voters);
+        Grant.Write(writer);
+        writer.WriteUInt64(LastVersion);
+    }
+
+    public static CheckpointHeader Read(ref StateReader reader) => new(
+        reader.ReadUInt64(), reader.ReadUInt64(), reader.ReadUInt64(), reader.ReadUInt64(), ReadVoters(ref reader),
+        WitnessGrantId.Read(ref reader), reader.ReadUInt64());
+
+    public static void WriteVoters(StateWriter writer, IReadOnlyList<RecordVoters> all)
+    {
+        writer.WriteUInt16((ushort)all.Count);
+        foreach (var voters in all) voters.Write(writer);
+    }
+
+    public static RecordVoters[] ReadVoters(ref StateReader reader)
+    {
+        var all = new RecordVoters[reader.ReadCount(sizeof(ulong))];
+        for (var i = 0; i < all.Length; i++) all[i] = RecordVoters.Read(ref reader);
+        return all;
+    }
+}

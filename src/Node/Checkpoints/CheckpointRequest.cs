@@ -1,0 +1,45 @@
+using Membership.Quorum;
+
+namespace Membership.Node.Checkpoints;
+
+public enum CheckpointAction : byte
+{
+    Get,
+    List,
+    Put,
+    Delete,
+    AcceptLoss,
+}
+
+/// <summary>A client's request. The host has checked the sizes of the name and the value.</summary>
+/// <param name="Name">The checkpoint's name, or the prefix of a listing.</param>
+public sealed record CheckpointRequest(CheckpointAction Action, string Name)
+{
+    public byte[] Value { get; init; } = [];
+
+    /// <summary>The version to replace or delete; 0 if the checkpoint must not exist.</summary>
+    public ulong ExpectedVersion { get; init; }
+
+    public ulong Token { get; init; }
+
+    /// <summary>The same in all attempts of one write; 0 if the client does not repeat it.</summary>
+    public ulong WriteId { get; init; }
+
+    internal void Write(StateWriter writer)
+    {
+        writer.WriteByte((byte)Action);
+        writer.WriteString(Name);
+        writer.WriteBlob(Value);
+        writer.WriteUInt64(ExpectedVersion);
+        writer.WriteUInt64(Token);
+        writer.WriteUInt64(WriteId);
+    }
+
+    internal static CheckpointRequest Read(ref StateReader reader) => new((CheckpointAction)reader.ReadByte(), reader.ReadString())
+    {
+        Value = reader.ReadBlob().ToArray(),
+        ExpectedVersion = reader.ReadUInt64(),
+        Token = reader.ReadUInt64(),
+        WriteId = reader.ReadUInt64(),
+    };
+}

@@ -1,0 +1,103 @@
+using Membership.Failover;
+using Membership.Links;
+using Membership.Quorum;
+
+namespace Membership.Node.Checkpoints;
+
+/// <summary>The requests of this node's clients, from their arrival until the disks allow an answer (C2).</summary>
+internal sealed class PendingCheckpointRequests
+{
+    private const int CountMax = 4096;
+
+    /// <summary>Bounds what checkpoints put ahead of a lock in the send queue, to about 40 KiB.</summary>
+    private const int UndeliveredMax = 16;
+
+    private readonly Queue<Pending> _unsent = new();
+    private readonly Queue<Pending> _sent = new();
+    private readonly Queue<(Pending Pending, CheckpointResult Result, ulong? Step)> _applied = new();
+    private ulong _lastNumber;
+    private int _undeliveredCount;   // includes requests that have expired
+
+    public int Count => _unsent.Count + _sent.Count + _applied.Count;
+
+    public Instant NextDeadline => _applied.TryPeek(out var applied) ? applied.Pending.Deadline
+        : _sent.TryPeek(out var oldest) || _unsent.TryPeek(out oldest) ? oldest.Deadline
+        : Instant.Never;
+
+    public void Add(Instant now, CheckpointRequest request, Action<CheckpointResult> done)
+    {
+        var pending = new Pending(++_lastNumber, request, now + CheckpointNode.Patience, done);
+        if (Count < CountMax) _unsent.Enqueue(pending);
+        else pending.Fail(new CheckpointWait(CheckpointWaitReason.TooManyRequests, []));
+    }
+
+    /// <summary>Sends or refuses the waiting requests in order, as far as the view allows.</summary>
+    public void Send(CheckpointView view, QuorumState quorum, CheckpointWait? wait)
+    {
+        var isUndecided = view.IsUndecided(quorum);
+        while (_unsent.TryPeek(out var next))
+        {
+            var acceptsLoss = isUndecided && wait is not null && next.Request.Action == CheckpointAction.AcceptLoss;
+            var isUnused = isUndecided && view.Evidence.IsUnused;
+            if ((acceptsLoss ? view.Evidence.FindWriteObstacle([RecordVoters.From(quorum)], quorum) : wait) is { } obstacle)
+            {
+                _unsent.Dequeue().Fail(obstacle);
+                continue;
+            }
+
+            if (acceptsLoss || (isUnused && next.Request.Action == CheckpointAction.Put))
+            {
+                if (!next.HasAskedToStart) view.Send(new CheckpointMessage.Start(acceptsLoss));
+                (next.HasAskedToStart, next.MayHaveEffect) = (true, next.MayHaveEffect || acceptsLoss);
+                return;
+            }
+
+            if (!(view.IsServing || isUnused) || _undeliveredCount == UndeliveredMax) return;
+            next.MayHaveEffect |= next.Request.Action is CheckpointAction.Put or CheckpointAction.Delete;
+            _undeliveredCount++;
+            _sent.Enqueue(_unsent.Dequeue());
+            view.Send(new CheckpointMessage.Request(next.Number, next.Request));
+        }
+    }
+
+    public void OnApplied(ulong number, CheckpointResult result, ulong? step)
+    {
+        _undeliveredCount--;
+        if (_sent.TryPeek(out var oldest) && oldest.Number == number) _applied.Enqueue((_sent.Dequeue(), result, step));
+    }
+
+    public void Answer(CheckpointView view, QuorumState quorum)
+    {
+        while (_applied.TryPeek(out var next) && (next.Step is not { } step || view.IsDurable(step, quorum)))
+        {
+            _applied.Dequeue();
+            next.Pending.Done(next.Result with { IsLossAccepted = next.Pending.HasAskedToStart && view.HasAcceptedLoss });
+        }
+    }
+
+    /// <summary>Fails the requests that have caused a message in the view. The others wait for the next view.</summary>
+    public void OnViewEnded()
+    {
+        _undeliveredCount = 0;
+        while (Count > _unsent.Count || (_unsent.TryPeek(out var next) && next.HasAskedToStart))
+            TakeOldest().Fail(new CheckpointWait(CheckpointWaitReason.ViewChange, []));
+    }
+
+    /// <summary>Fails the requests whose deadline is at or before the given time.</summary>
+    public void FailUntil(Instant deadline, CheckpointWait wait)
+    {
+        while (Count > 0 && NextDeadline <= deadline) TakeOldest().Fail(wait);
+    }
+
+    private Pending TakeOldest() => _applied.Count > 0 ? _applied.Dequeue().Pending : (_sent.Count > 0 ? _sent : _unsent).Dequeue();
+
+    private sealed record Pending(ulong Number, CheckpointRequest Request, Instant Deadline, Action<CheckpointResult> Done)
+    {
+        public bool HasAskedToStart { get; set; }
+
+        public bool MayHaveEffect { get; set; }
+
+        public void Fail(CheckpointWait wait) =>
+            Done(new CheckpointResult(MayHaveEffect ? CheckpointOutcome.Unknown : CheckpointOutcome.Unavailable, []) { Wait = wait });
+    }
+}

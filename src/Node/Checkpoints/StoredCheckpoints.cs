@@ -1,0 +1,24 @@
+using Membership.Quorum;
+
+namespace Membership.Node.Checkpoints;
+
+/// <summary>What a node keeps on its disk.</summary>
+/// <param name="IsMarked">The node stored the table in a view of its own, and has reported to no other node since (C6).</param>
+public sealed record StoredCheckpoints(CheckpointTable Table, bool IsMarked)
+{
+    public byte[] Encode()
+    {
+        var writer = new StateWriter();
+        Table.Write(writer);
+        writer.WriteBoolean(IsMarked);
+        return writer.ToArray();
+    }
+
+    /// <summary>Returns null if the bytes are malformed.</summary>
+    public static StoredCheckpoints? Decode(ReadOnlySpan<byte> bytes)
+    {
+        var reader = new StateReader(bytes);
+        var stored = new StoredCheckpoints(CheckpointTable.Read(ref reader), reader.ReadBoolean());
+        return reader.IsComplete ? stored : null;
+    }
+}

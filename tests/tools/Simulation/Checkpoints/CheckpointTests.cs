@@ -1,0 +1,222 @@
+using Membership.Node.Checkpoints;
+using Membership.Quorum;
+using Membership.Tests;
+using Membership.Virtual;
+using Xunit;
+
+namespace Membership.Simulation.Checkpoints;
+
+/// <summary>Tests in which situations checkpoints continue, and in which they wait.</summary>
+public sealed class CheckpointTests
+{
+    private const long Second = CheckpointCluster.Second;
+
+    private static readonly QuorumOptions Three = CopySimulator.Majority(3);
+    private static readonly QuorumOptions Pair = CopySimulator.Majority(2) with { Mode = QuorumMode.TwoNode, WaitForAll = true };
+    private static readonly QuorumOptions Witnessed =
+        CopySimulator.Majority(2) with { Witness = WitnessAlgorithm.FiftyFiftySplit, WitnessVotes = 1 };
+
+    private CheckpointCluster _cluster = null!;   // set by Start
+
+    private IReadOnlyList<SimulatedHost> Hosts => _cluster.Hosts;
+
+    [Fact]
+    public void Random_seeds_violate_no_invariant()
+    {
+        var baseSeed = (ulong)TestSeedSource.Next() << 10;
+        var runs = Enumerable.Range(0, SeedCount.Choose(brief: 12, deep: 100))
+            .Select(number => CheckpointSimulator.Run(baseSeed + (ulong)number, trace: null));
+
+        Assert.Empty(runs.Where(static run => run.Outcome == RunOutcome.Failed).Select(static run => $"{run.Seed}: {run.Violations[0]}"));
+    }
+
+    [Fact]
+    public void Reading_creates_nothing_and_the_first_write_needs_all_nodes()
+    {
+        Start(Three);
+        Assert.Equal(CheckpointOutcome.Done, Get(0).Outcome);
+        Assert.False(AcceptLoss(0).IsLossAccepted);
+        Then(Hosts[2].LosePower);
+
+        AssertWaits(Put(0, 1), CheckpointWaitReason.FirstTable, 2);
+        Assert.All(Hosts, static host => Assert.Null(host.CheckpointsOnDisk));
+        Assert.All(Hosts, static host => Assert.Null(host.Node?.Checkpoints.GetStatus(host.LocalTime)));
+    }
+
+    [Fact]
+    public void Checkpoints_wait_for_the_end_of_a_rolling_upgrade()
+    {
+        _cluster = new CheckpointCluster(new SimulatedClusterOptions { NodeCount = 3 });
+        Hosts[2].SupportedProtocolVersion = ProtocolVersions.V5;
+        Then(_cluster.StartAll);
+        AssertWaits(Put(0, 1), CheckpointWaitReason.Upgrade, 2);
+
+        Hosts[2].Crash();
+        Hosts[2].SupportedProtocolVersion = ProtocolVersions.V6;
+        Then(_cluster.StartAll);
+        Write(0, 1);
+    }
+
+    [Theory]
+    [InlineData(0)]
+    [InlineData(1)]
+    public void The_survivor_of_a_pair_with_a_witness_continues_and_can_restart(int survivor)
+    {
+        Start(Witnessed);
+        Write(0, 1);
+        Then(Hosts[1 - survivor].LosePower);
+        Write(survivor, 2);
+        _cluster.CutPower();
+        _cluster.Witness?.Restart();
+        Then(() => Hosts[survivor].Start(hasDisk: true));
+
+        Assert.Equal(2, Read(survivor));
+    }
+
+    [Fact]
+    public void Two_node_mode_continues_after_a_clean_stop_or_a_confirmation()
+    {
+        Start(Pair);
+        Write(0, 1);
+        Then(Hosts[0].StopCleanly);
+        Write(1, 2);
+        Then(_cluster.StartAll);
+        Then(Hosts[1].LosePower);
+        AssertWaits(Get(0), CheckpointWaitReason.PeerOff, 1);
+        AssertWaits(AcceptLoss(0), CheckpointWaitReason.PeerOff, 1);
+
+        Then(() => CheckpointCluster.ConfirmDown(Hosts[0]));
+        Assert.Equal(2, Read(0));
+    }
+
+    [Fact]
+    public void A_node_that_missed_writes_waits_and_an_accepted_loss_outranks_the_returning_disk()
+    {
+        Start(Witnessed);
+        Write(0, 1);
+        Then(Hosts[1].LosePower);
+        for (var era = 0; era < 5; era++)
+        {
+            Hosts[0].Crash();
+            Then(() => Hosts[0].Start(hasDisk: true));
+        }
+
+        var lost = Put(0, 2).Entries[0];
+        Hosts[0].LosePower();
+        Then(() => Hosts[1].Start(hasDisk: true));
+        AssertWaits(Get(1), CheckpointWaitReason.ReadQuorum, 0);
+
+        Assert.True(AcceptLoss(1).IsLossAccepted);
+        Assert.True(Get(1).Entries is [{ Value: [1], Token: 0, MayBeStale: true } kept] && kept.Version > lost.Version);
+        Write(1, 3);
+        Then(_cluster.StartAll);
+        Assert.False(AcceptLoss(0).IsLossAccepted);
+        Assert.True(Get(0).Entries is [{ Value: [3], MayBeStale: false }]);
+    }
+
+    [Fact]
+    public void A_full_table_refills_each_replaced_disk_through_the_smallest_queue()
+    {
+        _cluster = new CheckpointCluster(new SimulatedClusterOptions { NodeCount = 3, MessageBytesMax = 1024, QueueBytesMax = 64 * 1024 });
+        Then(_cluster.StartAll);
+        var outcomes = Enumerable.Range(0, 63).Select(number =>
+            _cluster.Ask(Hosts[0], new CheckpointRequest(CheckpointAction.Put, $"{number}") { Value = new byte[2048] }).Outcome).ToList();
+        Assert.Equal([.. Enumerable.Repeat(CheckpointOutcome.Done, 62), CheckpointOutcome.Full], outcomes);
+
+        foreach (var host in Hosts) Then(() => _cluster.ReplaceDisk(host));
+        Assert.All(Hosts, static host => Assert.Equal(62, host.CheckpointsOnDisk?.Table.Entries.Count));
+    }
+
+    [Fact]
+    public void Hung_files_are_named_and_delay_no_change_of_the_cluster()
+    {
+        Start(Three);
+        Write(0, 1);
+        Hosts[1].CheckpointFileHangsUntil = _cluster.World.Now + (100 * Second);
+        Write(1, 2);
+        Then(Hosts[2].LosePower);
+        AssertWaits(Get(0), CheckpointWaitReason.Disks, 1);
+
+        Then(() => Reload(CopySimulator.Majority(2)));
+        Assert.True(Hosts[1].Node?.Quorum is { IsQuorate: true, Members.Count: 2 });
+        _cluster.Advance(100 * Second);
+        Assert.Equal(2, Read(0));
+    }
+
+    [Fact]
+    public void The_table_follows_the_cluster_from_one_node_to_another()
+    {
+        _cluster = new CheckpointCluster(new SimulatedClusterOptions { NodeCount = 2, Quorum = CopySimulator.Majority(1) });
+        Then(() => Hosts[0].Start(hasDisk: true));
+        Write(0, 1);
+        var both = CopySimulator.Majority(2);
+        Reload(both);
+        Then(_cluster.StartAll);
+
+        Reload(both with { Voters = [both.Voters[1]] });
+        _cluster.Advance(30 * Second, () => Hosts[0].Node is { Quorum.Members.Count: 1, Checkpoints.AreVotersChanging: false });
+        _cluster.CutPower();
+        Then(() => Hosts[1].Start(hasDisk: true));
+        Assert.Equal(1, Read(1));
+    }
+
+    [Fact]
+    public void Concurrent_writes_share_a_flush_and_a_repetition_succeeds()
+    {
+        Start(Three);
+        Write(0, 1);
+        Hosts[0].DiskLatency = Second / 2;
+        var before = CountFlushes();
+        var requests = Enumerable.Range(1, 100).Select(static id => new CheckpointRequest(CheckpointAction.Put, $"{id}") { WriteId = 7 });
+        List<CheckpointResult> results = [];
+        foreach (var request in requests) Hosts[0].RequestCheckpoint(request, results.Add);
+        _cluster.Advance(2 * Second);
+
+        Assert.Equal(100, results.Count(static result => result.Outcome == CheckpointOutcome.Done));
+        Assert.True(CountFlushes() - before <= 3);
+        var first = new CheckpointRequest(CheckpointAction.Put, "1");
+        Assert.Equal(CheckpointOutcome.Done, _cluster.Ask(Hosts[1], first with { WriteId = 7 }).Outcome);
+        Assert.Equal(CheckpointOutcome.Conflict, _cluster.Ask(Hosts[1], first with { WriteId = 8 }).Outcome);
+
+        long? CountFlushes() => Hosts[0].Node?.Checkpoints.GetStatus(Hosts[0].LocalTime)?.WriteCount;
+    }
+
+    private void Start(QuorumOptions quorum)
+    {
+        _cluster = new CheckpointCluster(new SimulatedClusterOptions { NodeCount = quorum.Voters.Count, Quorum = quorum });
+        Then(_cluster.StartAll);
+    }
+
+    private void Then(Action action)
+    {
+        action();
+        _cluster.Advance(30 * Second);
+    }
+
+    private void Reload(QuorumOptions file)
+    {
+        foreach (var host in Hosts) host.ReloadConfiguration(host.ConfigurationFile with { Voters = file.Voters });
+    }
+
+    private CheckpointResult Get(int host) => _cluster.Ask(Hosts[host], new CheckpointRequest(CheckpointAction.Get, "a"));
+
+    private CheckpointResult AcceptLoss(int host) => _cluster.Ask(Hosts[host], new CheckpointRequest(CheckpointAction.AcceptLoss, ""));
+
+    private CheckpointResult Put(int host, byte value) => _cluster.Ask(Hosts[host], new CheckpointRequest(CheckpointAction.Put, "a")
+    {
+        Value = [value],
+        ExpectedVersion = Get(host).Entries.SingleOrDefault()?.Version ?? 0,
+        Token = 5,
+    });
+
+    private int Read(int host) => Assert.Single(Get(host).Entries).Value[0];
+
+    private void Write(int host, byte value) => Assert.Equal(CheckpointOutcome.Done, Put(host, value).Outcome);
+
+    private void AssertWaits(CheckpointResult result, CheckpointWaitReason reason, int host)
+    {
+        Assert.NotNull(result.Wait);
+        Assert.Equal((CheckpointOutcome.Unavailable, reason), (result.Outcome, result.Wait.Reason));
+        Assert.Equal([Hosts[host].Id], result.Wait.Nodes);
+    }
+}
