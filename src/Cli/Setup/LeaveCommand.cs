@@ -47,6 +47,7 @@ internal static class LeaveCommand
                 return;
             }
 
+            if (client is not null) await RequireCheckpointsMovedAsync(client, cancellationToken);
             if (!isConfirmed) await Prompt.RequireConfirmationAsync(context, Question, cancellationToken);
             if (usesSystemd) await cleanup.StopUnitsAsync(cancellationToken);
             else if (client is not null) await NodeStopCommand.StopAsync(context, client.Daemon, cancellationToken);
@@ -66,6 +67,20 @@ internal static class LeaveCommand
         if (status is { Quorate: true, View.Members.Count: > 1 }
             && ClusterFile.Read(state.File).FindNode(status.NodeName) is { Votes: not 0 })
             throw SetupReports.Fail($"{status.NodeName} is a voting member, which the others would miss", "omit --force");
+    }
+
+    /// <summary>The state directory may hold the only durable copy of the checkpoints.</summary>
+    private static async Task RequireCheckpointsMovedAsync(ManagedConfigurationClient client, CancellationToken cancellationToken)
+    {
+        var status = await client.PollAsync(
+            token => client.Context.ReadStatusAsync(client.Daemon, token), AreMoved, client.Context.Timeout, cancellationToken);
+        if (!AreMoved(status))
+            throw SetupReports.Fail(
+                $"{status.NodeName} was removed, but the remaining nodes have not stored the checkpoints yet",
+                "see mbr status and repeat the command; to risk their loss, stop this daemon and add --force");
+
+        static bool AreMoved(GetStatusResponse each) =>
+            each.Problems.All(problem => problem.Id != $"checkpoints-not-moved:{each.NodeName}");
     }
 
     /// <summary>Returns true if the operator has confirmed the command meanwhile.</summary>

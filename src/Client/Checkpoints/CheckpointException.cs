@@ -29,6 +29,9 @@ public sealed class CheckpointException : MembershipException
     /// <summary>Why the operation failed.</summary>
     public CheckpointError Error { get; }
 
+    /// <summary>Differs from <see cref="Error"/> if the outcome of an earlier attempt is unknown.</summary>
+    internal CheckpointError LastAttemptError => FindError((InnerException as MembershipException)?.ErrorCode) ?? Error;
+
     internal static CheckpointError? FindError(string? errorCode) =>
         Enum.GetValues<CheckpointError>().Where(error => Describe(error).Code == errorCode).ToArray() is [var found] ? found : null;
 

@@ -22,7 +22,7 @@ internal sealed class HeldCheckpoint(ICheckpointClient client, Checkpoint opened
                     .ConfigureAwait(false);
                 if (held.IsHeld) return new HeldCheckpoint(client, own);
             }
-            catch (CheckpointException failure) when (failure.Error == CheckpointError.Conflict)
+            catch (CheckpointException failure) when (failure.LastAttemptError == CheckpointError.Conflict)
             {
                 // An earlier holder wrote after the read, so its value must be read.
             }

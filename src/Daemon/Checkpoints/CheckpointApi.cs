@@ -45,11 +45,18 @@ internal sealed class CheckpointApi(RingHost ring, QuorumProtoMapper names, Time
 
     private sealed class SubmitCommand(CheckpointRequest request) : RingCommand
     {
+        private const int HeaderBytes = 128;   // of the request and its confirmations
+
         private readonly TaskCompletionSource<CheckpointResult> _result = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
         public Task<CheckpointResult> Result => _result.Task;
 
-        public override void Run(RingLoop loop) => loop.Node.RequestCheckpoint(loop.Now, request, _result.SetResult, loop);
+        public override void Run(RingLoop loop)
+        {
+            if (loop.TryChargeLinkBudget(HeaderBytes + request.Name.Length + request.Value.Length))
+                loop.Node.RequestCheckpoint(loop.Now, request, _result.SetResult, loop);
+            else _result.SetResult(new(CheckpointOutcome.Unavailable, []) { Wait = new(CheckpointWaitReason.SerialLink, []) });
+        }
 
         public override void Abandon(RingStoppedException reason) => _result.SetException(reason);
     }

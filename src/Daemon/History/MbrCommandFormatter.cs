@@ -31,6 +31,7 @@ internal static class MbrCommandFormatter
         SetBalancerServerRequest server => FindBalancerCommand(server, $"{Escape(server.Name)} {Escape(server.Server)}"),
         SetNodeStandbyRequest node => $"node {(node.Standby ? "standby" : "online")} {nameOf(node.Node)}",
         ConfirmNodeDownRequest node => $"node confirm-down {nameOf(node.Node)}",
+        AcceptCheckpointLossRequest => "checkpoint accept-loss",
         LeaveRequest leave => leave.Force ? "node stop --force" : "node stop",
         StopClusterRequest stop => stop.Force ? "cluster stop --force" : "cluster stop",
         SwitchMachineRequest power => $"fence {(power.On ? "on" : "off")} {nameOf(power.Node)}",

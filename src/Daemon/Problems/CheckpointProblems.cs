@@ -6,9 +6,6 @@ namespace Membership.Daemon.Problems;
 /// <summary>Reports that checkpoints are unavailable despite quorum, or that this node cannot store them.</summary>
 internal static class CheckpointProblems
 {
-    /// <summary>A view waits briefly for the witness's answer in any case.</summary>
-    private static readonly TimeSpan ListedAfter = TimeSpan.FromSeconds(2);
-
     public static IEnumerable<Problem> Detect(ProblemFacts facts)
     {
         if (facts.Ring is not { Checkpoints: { } status } ring) yield break;
@@ -17,8 +14,15 @@ internal static class CheckpointProblems
             var (cause, remedy) = CheckpointSentences.Describe(wait, facts.NameOf);
             yield return new Problem(
                 ProblemKind.CheckpointsUnavailable, facts.Configuration.ClusterName, $"Checkpoints are unavailable, because {cause}.",
-                remedy)
-            { ListedAfter = ListedAfter };
+                remedy);
+        }
+
+        if (status.IsNeededAfterRemoval)
+        {
+            yield return new Problem(
+                ProblemKind.CheckpointsNotMoved, facts.Self.Name, $"{facts.Self.Name} was removed, but checkpoints still need its disk.",
+                "Keep it running until the remaining nodes are present and their disks work.")
+            { IsObservedLocally = true };
         }
 
         if (!status.IsDiskLate) yield break;

@@ -95,6 +95,7 @@ internal sealed record ProblemKind(string Name, params ProblemLevel[] Levels)
     public static readonly ProblemKind DiskFailing = new("disk-failing", Warning);
     public static readonly ProblemKind CheckpointsUnavailable = new("checkpoints-unavailable", Critical);
     public static readonly ProblemKind CheckpointsNotStored = new("checkpoints-not-stored", Warning);
+    public static readonly ProblemKind CheckpointsNotMoved = new("checkpoints-not-moved", Warning);
     public static readonly ProblemKind ConfigurationFileError = new("file-mistake", Warning);
     public static readonly ProblemKind ConfigurationNotApplied = new("configuration", Note);
     public static readonly ProblemKind ConfigurationNotInstalled = new("not-installed", Warning);
@@ -136,7 +137,7 @@ internal sealed record ProblemKind(string Name, params ProblemLevel[] Levels)
         NodeFencedAndOff, WatchdogUnusable,
         NodeLost, NodeFrozen, NodeReceivesNothing, NodePairDisconnected, NodeNotAdmitted, DuplicateNodeId, WrongKey, Standby, KeeperMissing,
         NodeUnhealthy, Partition, KeeperVersion, NftToolMissing, LinkDown, LinkLossy, LinkLowMtu, NameUnresolved, NameMismatch, Witness,
-        DiskFull, DiskLow, DiskFailing, CheckpointsUnavailable, CheckpointsNotStored,
+        DiskFull, DiskLow, DiskFailing, CheckpointsUnavailable, CheckpointsNotStored, CheckpointsNotMoved,
         ConfigurationFileError, ConfigurationNotApplied, ConfigurationNotInstalled, RestartNeeded,
         JoinUnfinished, ResourcesSectionMismatch, LinkSlow, NodeSlow, Disturbance, NodeFileOutdated,
         NodeRemoved, NodeUnknown, LinkUnbound, ResourceCircle,

@@ -10,6 +10,9 @@ internal sealed partial class RingLoop
 {
     private readonly SerialLinkBudget _serialLinkBudget = new();
 
+    /// <summary>Returns false if a client's request must be refused, because only a serial link could carry it.</summary>
+    public bool TryChargeLinkBudget(int bytes) => !IsOnSerialLink() || _serialLinkBudget.TryCharge(_now, bytes);
+
     /// <summary>
     /// Submits queued messages to the node, up to the count and byte limits of one iteration. If a limit is reached or the node's send
     /// queue is full, the rest of the current submission is held and later ones stay in the channel.

@@ -29,20 +29,18 @@ internal sealed class CheckpointFile(string directory)
     public string Path { get; } = System.IO.Path.Join(directory, "checkpoints");
 
     /// <summary>Returns the newest table, or null if there is no file.</summary>
-    /// <exception cref="IOException">The file is unreadable. The next write renames it to <c>checkpoints.unreadable</c>.</exception>
+    /// <exception cref="IOException">The file is unreadable. The next write replaces it.</exception>
     public StoredCheckpoints? Read()
     {
         using var file = Open();
         if (file is null) return null;
-        var bytes = new byte[SlotCount * SlotBytes];
-        if (RandomAccess.Read(file, bytes, 0) != bytes.Length) throw new IOException($"{Path} is truncated");
-        Sync(file);   // the previous daemon may have died before it could flush what was just read
+        Sync(file);   // the previous daemon may have died before it could flush its last write
+        var slots = Enumerable.Range(0, SlotCount).Select(index => ReadSlot(file, index)).ToArray();
+        if (slots is [null, _, null, _] or [_, null, _, null]) throw new IOException($"{Path} is truncated or unreadable");
         StoredCheckpoints? newest = null;
-        for (var index = 0; index < SlotCount; index++)
+        foreach (var slot in slots)
         {
-            var slot = bytes.AsSpan(index * SlotBytes, SlotBytes);
-            var length = (int)Math.Min(BinaryPrimitives.ReadUInt32LittleEndian(slot), SlotBytes - sizeof(uint));
-            if (Format.TryDecode(slot.Slice(sizeof(uint), length), out var generation, out var stored) && generation > _generation)
+            if (Format.TryDecode(slot, out var generation, out var stored) && generation > _generation)
                 (_generation, newest) = (generation, stored);
         }
 
@@ -69,6 +67,22 @@ internal sealed class CheckpointFile(string directory)
         _generation++;
     }
 
+    /// <summary>Returns null if the disk does not deliver the slot, which its other copy makes up for.</summary>
+    private static byte[]? ReadSlot(SafeFileHandle file, long index)
+    {
+        try
+        {
+            Span<byte> length = stackalloc byte[sizeof(uint)];
+            if (RandomAccess.Read(file, length, index * SlotBytes) != length.Length) return null;
+            var content = new byte[Math.Min(BinaryPrimitives.ReadUInt32LittleEndian(length), SlotBytes - sizeof(uint))];
+            return RandomAccess.Read(file, content, (index * SlotBytes) + length.Length) == content.Length ? content : null;
+        }
+        catch (IOException)
+        {
+            return null;
+        }
+    }
+
     private void Create(byte[] slot)
     {
         if (DiskSpace.GetFreeBytes(directory) < FreeBytesToCreateMin) throw new IOException($"too little space to create {Path}");
@@ -80,7 +94,6 @@ internal sealed class CheckpointFile(string directory)
             var page = new byte[PageBytes];
             for (var written = 0; written < SlotCount * SlotBytes; written += PageBytes) file.Write(page);
             WritePair(file.SafeFileHandle, slot);
-            if (File.Exists(Path)) File.Move(Path, $"{Path}.unreadable", overwrite: true);
         }
     }
 

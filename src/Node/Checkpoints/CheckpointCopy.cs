@@ -12,6 +12,9 @@ internal sealed class CheckpointCopy(StoredCheckpoints? stored, bool isFileDamag
     /// <summary>Whether the disk should carry the mark of a lone survivor (C6).</summary>
     public bool WantsMark { get; set; } = stored is { IsMarked: true };
 
+    /// <summary>The mark has been on the disk since the last report to another node.</summary>
+    public bool WasMarked { get; set; } = stored is { IsMarked: true };
+
     /// <summary>This run of the daemon has adopted a table.</summary>
     public bool HasAdopted { get; set; }
 
@@ -40,6 +43,7 @@ internal sealed class CheckpointCopy(StoredCheckpoints? stored, bool isFileDamag
     {
         Invariant.Holds(_writing is not null, "CHECKPOINT-1", $"after {WriteCount} writes");
         (OnDisk, _writing, WritingSince) = (_writing, null, null);
+        WasMarked |= MayBeMarked;
         WriteCount++;
     }
 }

@@ -17,8 +17,8 @@ internal sealed class CheckpointEvidence(View view)
 
     public SortedDictionary<NodeId, ulong> StoredSteps { get; } = [];
 
-    /// <summary>The absent nodes that were fenced, confirmed down or cleanly stopped.</summary>
-    public IReadOnlyCollection<NodeId> Off { get; set; } = [];
+    /// <summary>The absent nodes that were fenced, confirmed down or cleanly stopped at some time in this view.</summary>
+    public SortedSet<NodeId> Off { get; } = [];
 
     /// <summary>The lowest member with the newest table. Valid once all have reported.</summary>
     public NodeId Donor { get; private set; }
@@ -69,8 +69,12 @@ internal sealed class CheckpointEvidence(View view)
 
     private bool IsWriteQuorum(IReadOnlyList<RecordVoters> all, QuorumState quorum, Func<NodeId, bool> hasStored)
     {
+        // A grant counts even after it has ended, such as with the witness's removal, because the absent nodes have missed it for good.
+        var wasGranted = quorum.WitnessGranted || MissedGrants.Count > 0
+            || (Members is [var only] && Reports.GetValueOrDefault(only) is { IsMarked: true });
+
         // The witness only knows which nodes were in a ring, so each of them must have the table.
-        var countsWitness = quorum.WitnessGranted && Members.All(hasStored);
+        var countsWitness = wasGranted && Members.All(hasStored);
         return all.All(voters => voters.IsWriteQuorum(hasStored, node => Off.Contains(node) && !Members.Contains(node), countsWitness));
     }
 

@@ -42,11 +42,15 @@ public sealed class CheckpointNode
 
     private bool IsUsed => _copy.Table is { Header.Voters.Count: > 0 } || _copy.IsDamaged;
 
+    private bool IsNeededAfterRemoval => Quorum.Members.All(member => member.Node != _self.Node) && _copy.Table is { } table
+        && (AreVotersChanging || table.Header.Voters.Any(voters => voters.Votes.Any(voter => voter.Node == _self.Node)));
+
     /// <summary>Returns null if no checkpoint is known to have been written.</summary>
     public CheckpointStatus? GetStatus(Instant now) => IsUsed || _view is { Evidence.IsUnused: false }
         ? new CheckpointStatus(
             _copy.Table?.Entries.Count ?? 0, _copy.Table?.Bytes ?? 0, FindClusterWait() ?? _view?.FindWait(now, Quorum),
             _copy.WritingSince is { } since && now - since >= Patience, _copy.WriteCount)
+        { IsNeededAfterRemoval = IsNeededAfterRemoval }
         : null;
 
     internal void Request(Instant now, CheckpointRequest request, Action<CheckpointResult> done)
@@ -107,7 +111,7 @@ public sealed class CheckpointNode
         var resources = _resources.Replication;
         if (!resources.IsPrimary && resources.Position != default) return;
         _view ??= new CheckpointView(_self, view, _copy, _router);
-        _view.Evidence.Off = resources.IsPrimary ? ((IReplicatedTable)_resources.Failover).ConfirmedDown : [];
+        if (resources.IsPrimary) _view.Evidence.Off.UnionWith(((IReplicatedTable)_resources.Failover).ConfirmedDown);
         _view.Advance(now, Quorum);
         _requests.Answer(_view, Quorum);
         if (_requests.Count > 0) _requests.Send(_view, Quorum, _view.FindWait(now, Quorum));

@@ -79,7 +79,7 @@ public sealed class CheckpointTable
     private static bool AsksForChange(CheckpointRequest request, CheckpointEntry? current) => request.Action switch
     {
         CheckpointAction.Put => current is null || !IsRepetition(request, current),
-        CheckpointAction.Delete => current is not null,
+        CheckpointAction.Delete => current is not null || request.ExpectedVersion != 0,
         _ => false,
     };
 

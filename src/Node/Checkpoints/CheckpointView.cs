@@ -13,7 +13,6 @@ internal sealed class CheckpointView(ViewMember self, View view, CheckpointCopy 
 {
     private readonly CheckpointTransfer _transfer = new();
     private bool _hasReported;
-    private bool _hasSeenMark;
     private bool _isAdopted;
     private bool _isProposingVoters;
     private ulong _votersChangedAt;
@@ -65,7 +64,7 @@ internal sealed class CheckpointView(ViewMember self, View view, CheckpointCopy 
     /// <summary>Executes a request, and returns the step that must be durable before the answer. Null if no table is in use.</summary>
     public (CheckpointResult Result, ulong? Step) Apply(CheckpointRequest request)
     {
-        if (Table is not { Header.Voters.Count: > 0 } table) return (new CheckpointResult(CheckpointOutcome.Done, []), null);
+        if (Table is not { Header.Voters.Count: > 0 } table) return (CheckpointTable.CreateEmpty(0).Apply(request).Result, null);
         (copy.Table, var result) = table.Apply(request);
         return (result, copy.Table.Header.Step);
     }
@@ -122,7 +121,6 @@ internal sealed class CheckpointView(ViewMember self, View view, CheckpointCopy 
     /// <summary>Reports this node's table. Other nodes hear of the mark only once it has left the disk (C6).</summary>
     private void Report()
     {
-        _hasSeenMark |= copy.OnDisk is { IsMarked: true };
         if (view.Members.Count > 1)
         {
             copy.WantsMark = false;
@@ -130,7 +128,8 @@ internal sealed class CheckpointView(ViewMember self, View view, CheckpointCopy 
         }
 
         _hasReported = true;
-        Send(new CheckpointMessage.Report(copy.Table?.Header, copy.HasAdopted && !copy.IsDeparting, _hasSeenMark, copy.IsDamaged));
+        Send(new CheckpointMessage.Report(copy.Table?.Header, copy.HasAdopted && !copy.IsDeparting, copy.WasMarked, copy.IsDamaged));
+        if (view.Members.Count > 1) copy.WasMarked = false;
     }
 
     private void Decide(QuorumState quorum)

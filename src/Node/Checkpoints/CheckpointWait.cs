@@ -8,6 +8,7 @@ public enum CheckpointWaitReason
     Quorum,
     Upgrade,
     TooManyRequests,
+    SerialLink,
 
     /// <summary>No member has a table, and an absent node may have one.</summary>
     FirstTable,

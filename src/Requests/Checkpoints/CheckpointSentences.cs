@@ -20,6 +20,7 @@ public static class CheckpointSentences
             CheckpointWaitReason.Quorum => ("this node has no quorum", "See mbr status."),
             CheckpointWaitReason.Upgrade => ("the cluster does not use protocol version 6 yet", "Upgrade and start all nodes."),
             CheckpointWaitReason.TooManyRequests => ("too many requests are waiting on this node", "Send fewer at once."),
+            CheckpointWaitReason.SerialLink => ("the request exceeds the budget of the serial link", "Repair the network, or send less."),
             CheckpointWaitReason.FirstTable =>
                 ($"no node that is present has any, and {nodes} may have some", $"Start {nodes}, or begin without them: {AcceptLoss}."),
             CheckpointWaitReason.ReadQuorum =>

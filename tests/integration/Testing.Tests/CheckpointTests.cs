@@ -47,7 +47,7 @@ public sealed class CheckpointTests
         Assert.Equal(MembershipReason.Invalid, invalid.Reason);
 
         await checkpoints.DeleteAsync("a/2", first.Version);
-        await checkpoints.DeleteAsync("a/2", first.Version);
+        await AssertFailsAsync(CheckpointError.Conflict, checkpoints.DeleteAsync("a/2", first.Version));
         foreach (var name in (string[])["a/2", "b", "a/1"]) Assert.True((await checkpoints.PutAsync(name, Two, 0)).Version > first.Version);
         Assert.Equal(["a/1", "a/2"], (await checkpoints.ListAsync("a/")).Select(static each => each.Name));
     }

@@ -102,6 +102,10 @@ async def open_checkpoint(grant: Grant) -> OpenCheckpoint:
             opened = await put(grant.transport, grant.name, found.value, found.version, grant.granted.token)
         except ConflictError:
             continue  # An earlier holder wrote after the read.
+        except OutcomeUnknownError as error:
+            if isinstance(error.__cause__, ConflictError):
+                continue
+            raise
         grant.check()
         return OpenCheckpoint(grant.transport, opened)
 

@@ -35,14 +35,13 @@ public sealed class CheckpointFileTests : IDisposable
     [Theory]
     [InlineData(0)]
     [InlineData(4 * CheckpointFile.SlotBytes)]
-    public void An_unreadable_file_does_not_stop_the_daemon_and_is_kept(int length)
+    public void An_unreadable_file_does_not_stop_the_daemon_and_is_replaced(int length)
     {
         File.WriteAllBytes(FilePath, Enumerable.Repeat((byte)0xff, length).ToArray());
         using (var state = _directory.Open()) Assert.True(state is { AreCheckpointsDamaged: true, LoadWarning: not null });
 
         Store(Newer);
         Assert.True(new CheckpointFile(_directory.Path).Read()?.IsMarked);
-        Assert.Equal(length, new FileInfo($"{FilePath}.unreadable").Length);
     }
 
     [Fact]

@@ -115,6 +115,21 @@ public sealed class CheckpointTests
     }
 
     [Fact]
+    public void Forced_quorum_serves_checkpoints_only_after_an_accepted_loss()
+    {
+        Start(Three);
+        Write(0, 1);
+        Hosts[1].LosePower();
+        Then(Hosts[2].LosePower);
+        Assert.Equal(CheckpointWaitReason.Quorum, AcceptLoss(0).Wait?.Reason);
+        Then(() => _cluster.ForceQuorum(Hosts[0]));
+        Assert.Equal(CheckpointWaitReason.ReadQuorum, Get(0).Wait?.Reason);
+
+        Assert.True(AcceptLoss(0).IsLossAccepted);
+        Assert.Equal(1, Read(0));
+    }
+
+    [Fact]
     public void A_full_table_refills_each_replaced_disk_through_the_smallest_queue()
     {
         _cluster = new CheckpointCluster(new SimulatedClusterOptions { NodeCount = 3, MessageBytesMax = 1024, QueueBytesMax = 64 * 1024 });
@@ -151,13 +166,35 @@ public sealed class CheckpointTests
         Write(0, 1);
         var both = CopySimulator.Majority(2);
         Reload(both);
+        Hosts[1].CheckpointFileHangsUntil = _cluster.World.Now + (70 * Second);
         Then(_cluster.StartAll);
 
-        Reload(both with { Voters = [both.Voters[1]] });
-        _cluster.Advance(30 * Second, () => Hosts[0].Node is { Quorum.Members.Count: 1, Checkpoints.AreVotersChanging: false });
+        Then(() => Reload(both with { Voters = [both.Voters[1]] }));
+        Assert.True(Hosts[0].Node?.Checkpoints.GetStatus(Hosts[0].LocalTime)?.IsNeededAfterRemoval);
+        _cluster.Advance(30 * Second, () => Hosts[0].Node?.Checkpoints.GetStatus(Hosts[0].LocalTime) is { IsNeededAfterRemoval: false });
         _cluster.CutPower();
         Then(() => Hosts[1].Start(hasDisk: true));
         Assert.Equal(1, Read(1));
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void The_survivor_of_a_pair_can_become_a_cluster_of_its_own(bool hasWitness)
+    {
+        Start(hasWitness ? Witnessed : Pair);
+        Write(0, 1);
+        Then(Hosts[1].LosePower);
+        Then(() => CheckpointCluster.ConfirmDown(Hosts[0]));
+        var file = Hosts[0].ConfigurationFile;
+        Then(() => Hosts[0].ReloadConfiguration(
+            CopySimulator.Majority(1) with { LeaseDuration = file.LeaseDuration, LinkDownTimeout = file.LinkDownTimeout }));
+        Assert.Equal(1UL, Hosts[0].Node?.Quorum.Expected);
+        Write(0, 2);
+
+        Hosts[0].LosePower();
+        Then(() => Hosts[0].Start(hasDisk: true));
+        Assert.Equal(2, Read(0));
     }
 
     [Fact]
