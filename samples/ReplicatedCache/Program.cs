@@ -1,37 +1,36 @@
-// A dictionary replicated to every group member. Changes are totally ordered messages, and a joining member receives a snapshot.
-using System.Text.Json;
+// A dictionary that is identical in every process. The SDK orders the changes and transfers the state to a new process.
 using Membership.Client;
 using var stop = new UntilStopped();
-await using var client = MembershipClient.Create();
-await using var group = await client.JoinAsync(args.Length > 0 ? args[0] : "cache", cancellationToken: stop.Token);
-var replica = new Replica();
-var commands = ReadCommandsAsync();
-
+await using var client = MembershipClient.Create(new MembershipClientOptions { Warning = Console.Error.WriteLine });
 try
 {
-    await foreach (var update in group.ReadAllAsync(stop.Token))
-    {
-        var snapshot = replica.Apply(update);
-        Console.WriteLine(replica.HasFullState ? $"state {replica}" : "waiting for the state");
-        if (snapshot is not null) await SendAsync(snapshot);
-    }
+    Console.WriteLine("waiting for the state");
+    await using var cache = await client.ReplicateDictionaryAsync(args.FirstOrDefault("cache"), ValueCodec.Text, null, stop.Token);
+    await Task.WhenAll(PrintChangesAsync(cache), RunCommandsAsync(cache));
 }
 catch (OperationCanceledException)
 {
     Console.WriteLine("stopped");
 }
-await commands;
 
-async Task ReadCommandsAsync()
+async Task PrintChangesAsync(ReplicatedDictionary<string> cache)
 {
-    await Task.Yield();
-    while (!stop.Token.IsCancellationRequested && await Task.Run(Console.ReadLine) is { Length: > 0 } line)
-    {
-        string[] parts = line.Split('=', 2);
-        await SendAsync(parts.Length == 2 ? new Operation(parts[0], parts[1], null, null) : new Operation(parts[0], null, null, null));
-    }
+    await foreach (var _ in cache.WatchAsync(stop.Token))
+        Console.WriteLine($"state {string.Join(' ', cache.OrderBy(entry => entry.Key).Select(entry => $"{entry.Key}={entry.Value}"))}");
 }
 
-// There is no need to await the receipt: the change takes effect when the message is delivered back in the total order.
-async Task SendAsync(Operation operation) =>
-    await group.PostAsync(JsonSerializer.SerializeToUtf8Bytes(operation), cancellationToken: stop.Token);
+async Task RunCommandsAsync(ReplicatedDictionary<string> cache)
+{
+    while (await Task.Run(Console.ReadLine).WaitAsync(stop.Token) is { Length: > 0 } line)
+    {
+        try
+        {
+            if (line.Split('=', 2) is [var key, var value]) await cache.SetAsync(key, value, stop.Token);
+            else await cache.RemoveAsync(line, stop.Token);
+        }
+        catch (ReplicatedWriteException failure)
+        {
+            await Console.Error.WriteLineAsync(failure.Message);
+        }
+    }
+}

@@ -331,10 +331,11 @@ public sealed class MembershipClient : IMembershipClient, IAsyncDisposable
         throw new MembershipException(MembershipReason.Internal, "Multicast: the daemon ended the stream without a receipt.");
     }
 
-    /// <summary>Leaves all groups, releases all locks and closes this client's streams.</summary>
+    /// <summary>Releases all locks, stops all replicas, leaves all groups and closes this client's streams.</summary>
     public async ValueTask DisposeAsync()
     {
         await Locks.DisposeAsync().ConfigureAwait(false);
+        await ReplicaDrivers.StopAsync().ConfigureAwait(false);
         await _groups.DisposeAsync().ConfigureAwait(false);
         _daemons.Dispose();
     }
@@ -374,6 +375,13 @@ public sealed class MembershipClient : IMembershipClient, IAsyncDisposable
 
     /// <summary>The size in bytes of the group events that were received but not yet read.</summary>
     internal long GroupBytesUnread => _groups.BytesUnread;
+
+    internal MembershipClientOptions Options => _options;
+
+    internal Replicas.ReplicaDriverSet ReplicaDrivers { get; } = new();
+
+    /// <summary>Creates a further group session, which the caller disposes.</summary>
+    internal GroupStream CreateGroupStream(string label) => new(_calls, _daemons.FastPathAddress, _options with { Label = label }, _random);
 
     /// <summary>Creates a client with the given random number source. Used by tests.</summary>
     internal static MembershipClient Create(MembershipClientOptions options, Func<Random> random)

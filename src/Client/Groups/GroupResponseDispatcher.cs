@@ -22,6 +22,7 @@ internal sealed class GroupResponseDispatcher(GroupStream session, Outbox outbox
     private Member _self;
     private int _connection;
     private ProcessGroup? _lastMessageGroup;   // The group of the last message, cached.
+    private IResumableWaiter? _afterMessages;
     private long _handlerDeadline;
     private long _bytesReadInPlace;      // The bytes of events that were read in place.
 
@@ -44,7 +45,7 @@ internal sealed class GroupResponseDispatcher(GroupStream session, Outbox outbox
     /// </summary>
     public (IResumableWaiter? Sender, IResumableWaiter? Reader) ResumeWaiters()
     {
-        IResumableWaiter? reader = null;
+        (var reader, _afterMessages) = (_afterMessages, null);
         foreach (var group in _groupsToWake)
         {
             reader?.Resume(inline: false);
@@ -121,6 +122,7 @@ internal sealed class GroupResponseDispatcher(GroupStream session, Outbox outbox
         {
             FlushUpdates();   // Queue earlier updates first, so that they are not overtaken.
             handler.Dispatch(ref run, _handlerDeadline);
+            _afterMessages = _lastMessageGroup.AfterMessages;
         }
         if (run.UndispatchedCount == 0) _bytesReadInPlace += sessionEvent.Encoded.Length;
         else

@@ -37,6 +37,8 @@ internal sealed class GroupStream(CallInvoker calls, FastPathAddress? fastPath, 
 
     public long BytesUnread => _receiveWindow.UnreadBytes;
 
+    public long MessageBytesMax => Volatile.Read(ref _messageBytesMax);
+
     public async Task<ProcessGroup> JoinAsync(string name, GroupOptions group, CancellationToken cancellationToken)
     {
         cancellationToken.ThrowIfCancellationRequested();
@@ -73,7 +75,7 @@ internal sealed class GroupStream(CallInvoker calls, FastPathAddress? fastPath, 
     public void Send(ProcessGroup group, PendingSend send)
     {
         ThrowIfEnded(group);
-        long max = Volatile.Read(ref _messageBytesMax);
+        long max = MessageBytesMax;
         if (send.PayloadBytes > max)
         {
             throw new GroupSendException(

@@ -110,32 +110,22 @@ public sealed partial class SampleTests(SampleCluster cluster) : IClassFixture<S
     }
 
     [Fact]
-    public async Task Work_queue_runs_every_task_once_and_distributes_tasks_among_workers()
+    public async Task Work_queue_runs_every_task_once_and_outlasts_a_worker()
     {
         await using var first = SampleProcess.Start("WorkQueue", cluster.Socket(1));
         await using var second = SampleProcess.Start("WorkQueue", cluster.Socket(2));
-        await using var watcher = SampleProcess.Start("Chat", cluster.Socket(3), "watcher", "work");
-        await watcher.WaitForLineAsync("that all three members have joined", line => line.StartsWith("* 3 here", StringComparison.Ordinal));
-        await watcher.StopAsync();
+        await first.WaitForLineAsync("ready");
+        await second.WaitForLineAsync("ready");
 
-        // The watcher's leave is ordered before the tasks, so no task is assigned to it.
-        await using var submitter = SampleProcess.Start("WorkQueue", cluster.Socket(3));
-        await submitter.WriteLineAsync("first");
-        await WaitForLinesAsync(["did first"]);
-        for (int number = 0; number < 30; number++) await submitter.WriteLineAsync($"task {number}");
-        string[] expected = [.. Enumerable.Range(0, 30).Select(number => $"did task {number}"), "did first"];
-        await WaitForLinesAsync(expected);
+        for (int number = 0; number < 30; number++) await first.WriteLineAsync($"task {number}");
+        await Eventually.HoldsAsync("30 tasks", TimeSpan.FromSeconds(30), () => GetAllCompleted().Count() >= 30);
+        await first.StopAsync();
+        await second.WriteLineAsync("task 30");
+        await second.WaitForLineAsync("did task 30");
 
-        string[] done = [.. GetCompletedTasks(first), .. GetCompletedTasks(second), .. GetCompletedTasks(submitter)];
-        Assert.Equal(expected.Order(), done.Order());
-        Assert.All([first, second, submitter], run => Assert.NotEmpty(GetCompletedTasks(run)));
+        Assert.Equal(Enumerable.Range(0, 31).Select(number => $"did task {number}").Order(), GetAllCompleted().Order());
 
-        async Task WaitForLinesAsync(string[] lines)
-        {
-            foreach (string line in lines)
-                await Eventually.HoldsAsync(
-                    line, TimeSpan.FromSeconds(30), () => new[] { first, second, submitter }.Any(run => run.Lines.Contains(line)));
-        }
+        IEnumerable<string> GetAllCompleted() => GetCompletedTasks(first).Concat(GetCompletedTasks(second));
     }
 
     [Fact]

@@ -169,44 +169,6 @@ public sealed class TestClusterTests
         Assert.True(unreachable.IsTransient);
     }
 
-    /// <summary>An example of a user's own test. It runs the sample's replicated cache through a network partition.</summary>
-    [Fact]
-    public async Task Replicas_of_the_sample_converge_after_a_partition_heals()
-    {
-        await using var cluster = await TestCluster.StartAsync(3);
-        var members = new List<(ProcessGroup Group, Replica Replica)>();
-        foreach (int node in cluster.Nodes) members.Add((await cluster.Client(node).JoinAsync("cache"), new Replica()));
-        await SetAsync(members[0].Group, "a", "1");
-        foreach (var member in members) await ApplyUntilAsync(member, "a=1");
-
-        cluster.Partition([1], [2, 3]);
-        await cluster.SettleAsync();
-        await SetAsync(members[0].Group, "b", "alone");
-        await SetAsync(members[2].Group, "c", "3");
-        await ApplyUntilAsync(members[0], "a=1 b=alone");
-        await ApplyUntilAsync(members[1], "a=1 c=3");
-        await ApplyUntilAsync(members[2], "a=1 c=3");
-        cluster.Heal();
-        await cluster.SettleAsync();
-
-        // After the merge, the state of the partition with the first member wins.
-        await Task.WhenAll(members.Select(member => ApplyUntilAsync(member, "a=1 b=alone", members: 3))).WaitAsync(TestTimeout);
-    }
-
-    private static async Task ApplyUntilAsync((ProcessGroup Group, Replica Replica) member, string state, int members = 0)
-    {
-        using var limit = new CancellationTokenSource(TestTimeout);
-        await foreach (var update in member.Group.ReadAllAsync(limit.Token))
-        {
-            if (member.Replica.Apply(update) is { } snapshot)
-                await (await member.Group.PostAsync(System.Text.Json.JsonSerializer.SerializeToUtf8Bytes(snapshot)));
-            if (member.Replica.HasFullState && member.Replica.ToString() == state && member.Group.Members.Count >= members) return;
-        }
-    }
-
-    private static Task<GroupReceipt> SetAsync(ProcessGroup group, string key, string value) =>
-        group.SendAsync(System.Text.Json.JsonSerializer.SerializeToUtf8Bytes(new Operation(key, value, null, null)));
-
     private static byte[] Bytes(string text) => Encoding.UTF8.GetBytes(text);
 
     private static List<string> Messages(IEnumerable<GroupUpdate> updates) =>

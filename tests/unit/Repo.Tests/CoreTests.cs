@@ -10,7 +10,10 @@ namespace Membership.Repo.Tests;
 public partial class CoreTests
 {
     private static readonly string[] ProtocolCores =
-        ["Links", "Totem", "Quorum", "Cpg", "Replication", "Dlm", "Failover", "Node", "Witness", "ResourceTypes", "Supervision"];
+    [
+        "Links", "Totem", "Quorum", "Cpg", "Replication", "Dlm", "Failover", "Node", "Witness", "ResourceTypes", "Supervision",
+        "Client/Replicas/Core",
+    ];
 
     public static TheoryData<string> CoreFiles => [.. ProtocolCores.SelectMany(core => Repository.Files($"src/{core}", ".cs"))];
 

@@ -1,0 +1,39 @@
+using Microsoft.Extensions.Diagnostics.HealthChecks;
+using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Logging;
+
+namespace Membership.Client;
+
+/// <summary>Ties a running replica to its host's log, readiness and shutdown.</summary>
+internal sealed partial class ReplicaService(IReplica replica) : IHostedLifecycleService, IHealthCheck
+{
+    public static ReplicaOptions WithLogging(ReplicaOptions options, ILogger? logger) => logger is null
+        ? options
+        : options with { OnStatusChanged = (status => LogStatus(logger, status.Description)) + options.OnStatusChanged };
+
+    public Task<HealthCheckResult> CheckHealthAsync(HealthCheckContext context, CancellationToken cancellationToken = default)
+    {
+        // Too few replicas only degrade the check, because an orchestrator may start the next one only when this one is ready.
+        var status = replica.Status;
+        var health = status.Phase == ReplicaPhase.Active ? HealthStatus.Healthy
+            : status.IsListed ? HealthStatus.Degraded
+            : context.Registration.FailureStatus;
+        return Task.FromResult(new HealthCheckResult(health, status.Description));
+    }
+
+    public Task StartingAsync(CancellationToken cancellationToken) => Task.CompletedTask;
+
+    public Task StartAsync(CancellationToken cancellationToken) => Task.CompletedTask;
+
+    public Task StartedAsync(CancellationToken cancellationToken) => Task.CompletedTask;
+
+    public Task StoppingAsync(CancellationToken cancellationToken) => Task.CompletedTask;
+
+    public Task StopAsync(CancellationToken cancellationToken) => Task.CompletedTask;
+
+    /// <summary>Runs after the last request and the other services, which may still write.</summary>
+    public Task StoppedAsync(CancellationToken cancellationToken) => replica.DisposeAsync().AsTask();
+
+    [LoggerMessage(EventId = 5141, Level = LogLevel.Information, Message = "{Status}")]
+    private static partial void LogStatus(ILogger logger, string status);
+}

@@ -1,0 +1,29 @@
+namespace Membership.Client.Replicas;
+
+/// <summary>The outputs of a <see cref="ReplicaCore"/>. None of them may call the core before it returns.</summary>
+internal interface IReplicaEffects
+{
+    /// <summary>Sends to the group in call order. A failure goes to <see cref="ReplicaCore.OnSendFailed"/>.</summary>
+    void Multicast(ReplicaMessage message);
+
+    /// <summary>Answered by <see cref="ReplicaCore.OnRecordRead"/> or <see cref="ReplicaCore.OnCheckpointFailed"/>.</summary>
+    void ReadRecord();
+
+    /// <summary>
+    /// Answered by <see cref="ReplicaCore.OnSwapped"/>, <see cref="ReplicaCore.OnConflict"/> or
+    /// <see cref="ReplicaCore.OnCheckpointFailed"/>.
+    /// </summary>
+    void SwapRecord(ReplicaRecord record, ulong expectedVersion);
+
+    /// <summary>Applies a committed command, and acknowledges it if it is this replica's own. Returns false if it threw.</summary>
+    bool Apply(ReadOnlySpan<byte> command, IReplicaWrite? own);
+
+    /// <summary>Captures the state now, and passes it to <see cref="ReplicaCore.SendChunk"/> later.</summary>
+    void Save(OutgoingTransfer transfer, int format);
+
+    /// <summary>Builds a second state from <see cref="ReplicaCore.ReadChunk"/>, for <see cref="ReplicaCore.OnLoaded"/>.</summary>
+    void Load(IncomingTransfer transfer, int format);
+
+    /// <summary>Reports that a generation has replaced an earlier one, whose writes may be lost.</summary>
+    void StateLost(long generation);
+}

@@ -1,0 +1,171 @@
+namespace Membership.Client.Replicas;
+
+// Decides when the list of replicas changes, and starts epochs and generations (R3, R4, R7, R8, R10).
+internal sealed partial class ReplicaCore
+{
+    private ulong? _version;   // of the checkpoint that holds the known record; null if it must be read again
+    private ReplicaEpoch _knownAtRequest;
+    private ReplicaEpoch _silentThrough;
+    private ReplicaId[] _exited = [];
+    private LogTail? _proposal;
+    private bool _isAwaitingCheckpoint;
+    private bool _hasCheckpointFailed;
+    private bool _isWaitingForTick;
+    private int _graceRounds;
+    private long _proposalRounds;
+    private long _orphanedRounds;
+
+    /// <summary>The latest record that this replica has read, stored or seen begin.</summary>
+    public ReplicaRecord Known { get; private set; } = ReplicaRecord.None;
+
+    /// <summary>The listed replicas that are absent or late, and that may still be alive.</summary>
+    public IEnumerable<ReplicaEntry> Awaited => Known.Replicas.Where(replica => !IsPresent(replica) && !IsGone(replica.Id));
+
+    private (long Generation, long Epoch, long Count) Age => (_log.Epoch.Generation.Number, _log.Epoch.Number, _log.Count);
+
+    private ReplicaId[] Gone => _orphanedRounds > 0 && ReplicaLimits.Tick * (_orphanedRounds - 1) >= abandonAfter
+        ? [.. Known.Replicas.Select(static replica => replica.Id)]
+        : _exited;
+
+    private bool IsOrphaned => _roster.IsComplete && !Known.Replicas.Any(IsPresent);
+
+    private bool IsSettled => IsListed && !NeedsEpoch && _roster.Responsive.All(peer => Known.Lists(peer.Sender.Id));
+
+    private bool NeedsEpoch =>
+        !MayConfirm || Known.Epoch != _log.Epoch || _stalledRounds > ReplicaLimits.LateRounds || _log.Diverged.Count > 0
+        || !Known.Replicas.All(IsPresent) || (Known.Replicas.Length < ReplicaLimits.ReplicasMax && Newcomers.Any());
+
+    /// <summary>The unlisted replicas that have loaded the state, and have confirmed in the epoch of this replica's copy.</summary>
+    private IEnumerable<ReplicaEntry> Newcomers => _roster.Responsive.Select(static peer => peer.Sender)
+        .Where(peer => !Known.Lists(peer.Id) && !_log.Record.Lists(peer.Id) && !_log.Diverged.Contains(peer.Id))
+        .Where(peer => _log.GetConfirmed(peer.Id) is not null && _log.Epoch.Generation == Known.Epoch.Generation)
+        .Where(peer => peer.Format >= Known.Format)
+        .DistinctBy(static peer => peer.Id);
+
+    /// <summary>Takes the checkpoint's record and version, with those of its replicas whose exit this host can prove.</summary>
+    public void OnRecordRead(ReplicaRecord record, ulong version, ReplicaId[] exited)
+    {
+        EndCheckpointRequest();
+        if (Known.Epoch != _knownAtRequest) return;   // A Begin has overtaken the answer.
+
+        // A restored state directory can list this replica in an epoch that it has left behind.
+        bool isOwnHistory = _log.Epoch.Number <= record.Epoch.Number
+            && (record.Epoch.Generation == _log.Epoch.Generation || record.Epoch.Generation.Founder == Self.Id);
+        Learn(record.Lists(Self.Id) && !isOwnHistory ? record.Emptied() : record);
+        (_version, _exited) = (version, exited);
+        if (IsOnline && IsOrphaned) SendHeartbeat(wantsAnswer: false);
+    }
+
+    public void OnSwapped()
+    {
+        var proposal = _proposal ?? throw new InvalidOperationException("no record was proposed");
+        EndCheckpointRequest();
+        if (!proposal.Record.Epoch.IsAtMost(Known.Epoch)) Learn(proposal.Record);
+        effects.Multicast(new ReplicaMessage.Begin(proposal));
+    }
+
+    public void OnConflict() => EndCheckpointRequest();
+
+    public void OnCheckpointFailed()
+    {
+        EndCheckpointRequest();
+        (_hasCheckpointFailed, _isWaitingForTick, _orphanedRounds) = (true, true, 0);
+    }
+
+    private void EndCheckpointRequest() =>
+        (_isAwaitingCheckpoint, _hasCheckpointFailed, _proposal, _version, _isReviewDue) = (false, false, null, null, true);
+
+    private void Learn(ReplicaRecord record)
+    {
+        if (record.Epoch != Known.Epoch)
+        {
+            _proposalRounds = _orphanedRounds = 0;
+
+            // The list passed over this newcomer and took no other, so it has diverged or is too slow. It must not reload in a tight loop.
+            if (_isFollowing && !_log.Record.Lists(Self.Id) && record.Replicas.SequenceEqual(_log.Record.Replicas))
+                _reloadDelayRounds = ReplicaLimits.ReloadDelayRounds;
+            if (!record.Lists(Self.Id) || _incoming is not null) StopFollowing();
+        }
+        Known = record;
+    }
+
+    private void OnBegin(LogTail tail)
+    {
+        var epoch = tail.Record.Epoch;
+        (_version, _isReviewDue) = (null, true);
+        if (epoch.IsAtMost(_log.Epoch)) return;
+
+        // Only the checkpoint shows which generation is current. An abandoned replica must commit nothing until it has read that.
+        bool isOfKnownGeneration = epoch.Generation == Known.Epoch.Generation;
+        if (isOfKnownGeneration && epoch.Number > Known.Epoch.Number) Learn(tail.Record);
+        StopFollowing();
+        if (!isOfKnownGeneration || !tail.Record.Lists(Self.Id)) return;
+        CommitThrough(tail.Committed);
+        var batches = tail.Batches[(int)(_log.Committed - tail.Committed)..];
+        Follow(new LogTail(tail.Record, _log.Committed, batches), _exceptions.Capture());
+        _graceRounds = _reloadDelayRounds = 0;
+    }
+
+    private void Review()
+    {
+        _isReviewDue = false;
+        if (!IsOnline || _isAwaitingCheckpoint || _isWaitingForTick || IsSettled) return;
+        if (_version is not { } version)
+        {
+            (_isAwaitingCheckpoint, _knownAtRequest) = (true, Known.Epoch);
+            effects.ReadRecord();
+        }
+        else if (Known.Lists(Self.Id)) ProposeEpoch(version);
+        else if (IsOrphaned) ProposeGeneration(version);
+        else if (Known.Replicas.Length > 0 && Known.Replicas.All(IsPresent)) AskForState();
+    }
+
+    private void ProposeEpoch(ulong version)
+    {
+        if (!NeedsEpoch || (Awaited.Any() && (_graceRounds > 0 || !_roster.IsComplete))) return;
+        var kept = Known.Replicas.Where(replica => replica.Id == Self.Id || (IsPresent(replica) && !_log.Diverged.Contains(replica.Id)))
+            .ToList();
+
+        // Any listed replica may propose. Taking turns only avoids needless epochs.
+        int turn = Math.Min(kept.FindIndex(replica => replica.Id == Self.Id), 2) + (Known.Epoch == _log.Epoch ? 0 : 1);
+        if (_proposalRounds < turn * ReplicaLimits.TurnRounds) return;
+
+        // Commits end with this replica's confirmations, which also lets the newcomers catch up.
+        _silentThrough = Known.Epoch;
+        if (_isFollowing && _proposalRounds < ReplicaLimits.LateRounds && !Newcomers.All(HasCaughtUp)) return;
+        ReplicaEntry[] list = [.. kept.Concat(Newcomers.Where(HasCaughtUp)).Take(ReplicaLimits.ReplicasMax)];
+        var epoch = Known.Epoch with { Number = Known.Epoch.Number + 1 };
+        Swap(new ReplicaRecord(epoch, list.Min(static replica => replica.Format), list), version);
+    }
+
+    private void ProposeGeneration(ulong version)
+    {
+        if (Awaited.Any()) return;
+        if (_graceRounds > 0 && Known.Epoch != default) return;   // An unlisted replica with a newer copy may be reconnecting.
+
+        // A replica that knows another record may still add to its copy.
+        if (_roster.Responsive.Any(peer => peer.Sender.Id != Self.Id && (peer.Known != Known.Epoch || HasNewerCopy(peer)))) return;
+        StopFollowing();
+        _silentThrough = Known.Epoch;
+        var generation = new StateGeneration(Math.Max(Known.Epoch.Generation.Number, _log.Epoch.Generation.Number) + 1, Self.Id);
+        var epoch = new ReplicaEpoch(generation, Math.Max(Known.Epoch.Number, _log.Epoch.Number) + 1);
+        Swap(new ReplicaRecord(epoch, Self.Format, [Self]), version);
+    }
+
+    private void Swap(ReplicaRecord record, ulong version)
+    {
+        (_proposal, _isAwaitingCheckpoint) = (_log.Capture(record), true);
+        effects.SwapRecord(record, version);
+    }
+
+    private bool HasCaughtUp(ReplicaEntry newcomer) => _log.GetConfirmed(newcomer.Id) >= _log.Promised;
+
+    // Among equal copies the lowest format wins, so that every program present can join.
+    private bool HasNewerCopy(ReplicaMessage.Heartbeat peer) =>
+        (peer.Age, -peer.Sender.Format, peer.Sender.Id.Value).CompareTo((Age, -Self.Format, Self.Id.Value)) > 0;
+
+    private bool IsPresent(ReplicaEntry replica) => replica.Id == Self.Id || _roster.IsResponsive(replica.Id);
+
+    private bool IsGone(ReplicaId id) =>
+        Gone.Contains(id) || _roster.Responsive.Any(peer => peer.Known == Known.Epoch && peer.Gone.Contains(id));
+}

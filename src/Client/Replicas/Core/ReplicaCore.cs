@@ -1,0 +1,208 @@
+namespace Membership.Client.Replicas;
+
+/// <summary>One replica's protocol, without I/O. The rules R1 to R10 are in docs/internals/protocol/replicated-state.md.</summary>
+/// <remarks>
+/// Single-threaded. Call <see cref="Flush"/> after each input or run of inputs. This file orders and commits writes; the other two
+/// change the epoch and transfer the state. An exception from an input ends the replica.
+/// </remarks>
+internal sealed partial class ReplicaCore(ReplicaEntry self, TimeSpan? abandonAfter, IReplicaEffects effects)
+{
+    private readonly ReplicaRoster _roster = new();
+    private ReplicaLog _log = new(new LogTail(ReplicaRecord.None, 0, []));
+    private ExceptionLedger _exceptions = new(new ExceptionReport(0, 0, 0, []));
+    private bool _isConnected;
+    private bool _isQuorate;
+    private bool _isFollowing;
+
+    // With one message in flight, writes and confirmations are batched, and a failed send leaves no gap in a writer's order.
+    private bool _isProgressInFlight;
+    private bool _isRoundInFlight;
+    private bool _owesAnswer;
+    private bool _isReviewDue;
+    private long _ticks;
+    private long _committedAtTick;
+    private long _stalledRounds;
+
+    /// <summary>This replica. Its process may be replaced until it has joined the group.</summary>
+    public ReplicaEntry Self { get; set; } = self;
+
+    public WriteQueue Writes { get; } = new(self.Id);
+
+    /// <summary>The record of the epoch to which this replica's copy belongs.</summary>
+    public ReplicaRecord Followed => _log.Record;
+
+    public bool HasState => _log.Epoch != default;
+
+    public bool IsListed => Known.Lists(Self.Id) && _log.Record.Lists(Self.Id);
+
+    public bool IsOnline => _isConnected && _isQuorate;
+
+    public ReplicaPhase Phase =>
+        !_isConnected ? ReplicaPhase.Connecting
+        : !_isQuorate ? ReplicaPhase.AwaitingQuorum
+        : IsEstablished ? (_log.HasEnoughReplicas ? ReplicaPhase.Active : ReplicaPhase.TooFewReplicas)
+        : _hasCheckpointFailed ? ReplicaPhase.AwaitingCheckpoints
+        : Known.Lists(Self.Id) ? ReplicaPhase.Recovering
+        : IsOrphaned && Awaited.Any() ? ReplicaPhase.AwaitingReplicas
+        : Known.Replicas.Length == ReplicaLimits.ReplicasMax ? ReplicaPhase.TooManyReplicas
+        : ReplicaPhase.Loading;
+
+    private bool MayConfirm => _isFollowing && !_log.Epoch.IsAtMost(_silentThrough);
+
+    /// <summary>Whether this replica is listed in an epoch that all listed replicas have begun.</summary>
+    private bool IsEstablished => MayConfirm && IsListed && _log.ConfirmedByAll is not null;
+
+    private bool AwaitsConfirmation => _log.ConfirmedByAll is null || (_log.HasEnoughReplicas && _log.Committed < _log.Count);
+
+    public void OnMembersChanged(Member own, IReadOnlyList<Member> members, IReadOnlyList<Member> left)
+    {
+        (_isConnected, _isReviewDue, _version) = (true, true, null);
+        foreach (var member in left)
+        {
+            // A member that has not introduced itself may be a listed replica.
+            var followed = _incoming is null ? _log.Record : _incoming.Offer?.Tail.Record;
+            if (_roster.Remove(member) is not { } id || followed is null || followed.Lists(id)) StopFollowing();
+            else _outgoing.RemoveAll(transfer => transfer.Id.Newcomer == id);
+        }
+        foreach (var member in members.Where(member => member != own)) _roster.Add(member);
+        SendHeartbeat(wantsAnswer: false);
+    }
+
+    public void OnMessage(Member sender, ReplicaId from, ReplicaMessage message)
+    {
+        _roster.OnHeard(sender, message);
+        switch (message)
+        {
+            case ReplicaMessage.Progress progress when _incoming is null: OnProgress(from, progress); break;
+            case ReplicaMessage.Heartbeat heartbeat: OnHeartbeat(from, heartbeat); break;
+            case ReplicaMessage.Begin begin: OnBegin(begin.Tail); break;
+            default: OnTransferMessage(from, message); break;
+        }
+    }
+
+    public void OnInterrupted()
+    {
+        _isConnected = _isRoundInFlight = false;
+        _roster.Clear();
+        OnPaused();
+        StopFollowing();
+    }
+
+    public void OnSendFailed()
+    {
+        _isRoundInFlight = false;
+        _isWaitingForTick = true;
+        StopFollowing();
+    }
+
+    public void OnQuorum(bool isQuorate)
+    {
+        if (_isQuorate == isQuorate) return;
+        (_isQuorate, _isReviewDue) = (isQuorate, true);
+        if (isQuorate) return;
+        OnPaused();
+        StopFollowing();
+    }
+
+    /// <summary>Notes that this replica was out of touch. The others may have been too, and get time to return (R8).</summary>
+    public void OnPaused() => (_graceRounds, _orphanedRounds, _version) = (ReplicaLimits.GraceRounds, 0, null);
+
+    /// <summary>Call this every <see cref="ReplicaLimits.Tick"/>. A replica with nothing to wait for sends nothing.</summary>
+    public void OnTick()
+    {
+        bool isStalled = AwaitsConfirmation && _log.Committed == _committedAtTick;
+        (_committedAtTick, _isWaitingForTick, _isReviewDue) = (_log.Committed, false, true);
+        if (++_ticks % ReplicaLimits.TicksPerReading == 0) _version = null;
+        if (!IsOnline || _isRoundInFlight) return;
+        _isRoundInFlight = isStalled || !IsSettled || _graceRounds > 0;
+        if (_isRoundInFlight || _owesAnswer) SendHeartbeat(wantsAnswer: _isRoundInFlight);
+    }
+
+    /// <summary>Acts on the inputs since the last call, and sends the writes and the confirmation that are due.</summary>
+    public void Flush()
+    {
+        if (_isReviewDue) Review();
+        SendProgress();
+    }
+
+    /// <summary>The part of <see cref="Flush"/> that a new write needs.</summary>
+    public void SendProgress()
+    {
+        if (_isProgressInFlight || !MayConfirm) return;
+        var batch = IsEstablished && _log.HasEnoughReplicas ? Writes.TakeNext() : null;
+        if (batch is null && _log.GetConfirmed(Self.Id) == _log.Count && !_exceptions.HasNews) return;
+        (_isProgressInFlight, _log.Promised) = (true, _log.Count);
+        effects.Multicast(new ReplicaMessage.Progress(_log.Epoch, _log.Count, _exceptions.TakeReport(), batch));
+    }
+
+    private void OnProgress(ReplicaId from, ReplicaMessage.Progress progress)
+    {
+        if (!_isFollowing || progress.Epoch != _log.Epoch) return;
+        if (from == Self.Id) _isProgressInFlight = false;
+        if (progress.Writes is { } batch) _log.Append(batch);
+        bool isFromNewcomer = !_log.Record.Lists(from);
+        _isReviewDue |= isFromNewcomer;
+        _log.Confirm(from, progress.Count);
+        if (_log.ConfirmedByAll is { } count && _log.HasEnoughReplicas) CommitThrough(count);
+
+        var divergence = _exceptions.Compare(from, progress.Exceptions);
+        if (divergence == Divergence.None) _exceptions.ForgetAgreed(_log.Record.Replicas);
+        else if (IsListed && (isFromNewcomer || divergence == Divergence.Other)) _isReviewDue |= _log.Diverged.Add(from);
+    }
+
+    private void OnHeartbeat(ReplicaId from, ReplicaMessage.Heartbeat heartbeat)
+    {
+        _isReviewDue = true;
+        if (!heartbeat.WantsAnswer) return;
+        if (from == Self.Id) OnRound();
+        else _owesAnswer = true;
+    }
+
+    private void OnRound()
+    {
+        _isRoundInFlight = false;
+        if (!IsOnline) return;
+        _roster.OnRound();
+        _stalledRounds = AwaitsConfirmation ? _stalledRounds + 1 : 0;
+        _orphanedRounds = IsOrphaned ? _orphanedRounds + 1 : 0;
+        _proposalRounds = NeedsEpoch ? _proposalRounds + 1 : 0;
+        _graceRounds = Math.Max(0, _graceRounds - 1);
+        ExpireTransfers();
+    }
+
+    private void CommitThrough(long count)
+    {
+        while (_log.Committed < count)
+        {
+            var batch = _log.CommitNext();
+            var own = Writes.OnCommitted(batch);
+            var commands = new ReplicaDecoder(batch.Commands);
+            for (int index = 0; !commands.IsAtEnd; index++) _exceptions.OnApplied(!effects.Apply(commands.Bytes(), own?[index]));
+            _stalledRounds = 0;
+        }
+    }
+
+    private void Follow(LogTail tail, ExceptionReport exceptions)
+    {
+        var (former, generation) = (_log.Record, tail.Record.Epoch.Generation);
+        bool replacesAnother = HasState || (generation.Founder == Self.Id && generation.Number > 1);
+        (_log, _exceptions) = (new ReplicaLog(tail), new ExceptionLedger(exceptions));
+        (_isFollowing, _isProgressInFlight, _stalledRounds, _proposalRounds) = (true, false, 0, 0);
+        Writes.OnNewEpoch();
+        if (tail.Record.Format < former.Format) Writes.FailUnsent(MembershipReason.NotPossibleNow, "A new generation has an older format.");
+        if (generation != former.Epoch.Generation && replacesAnother) effects.StateLost(generation.Number);
+    }
+
+    /// <summary>Keeps the state and the tail, but adds nothing to them until a new epoch or a reload (R2).</summary>
+    private void StopFollowing()
+    {
+        (_isFollowing, _incoming, _isReviewDue) = (false, null, true);
+        _outgoing.Clear();
+    }
+
+    private void SendHeartbeat(bool wantsAnswer)
+    {
+        _owesAnswer = false;
+        effects.Multicast(new ReplicaMessage.Heartbeat(Self, wantsAnswer, Known.Epoch, Age, Gone));
+    }
+}

@@ -1,0 +1,46 @@
+namespace Membership.Client.Replicas;
+
+/// <summary>A write and the task that its caller awaits.</summary>
+/// <param name="isLone">True if no earlier write is outstanding, so the caller may be resumed on the session's reader thread.</param>
+internal sealed class PendingWrite<TResult>(byte[] command, long startedAt, bool isLone, ReplicaReporter reporter)
+    : TaskCompletionSource<TResult>(isLone ? TaskCreationOptions.None : TaskCreationOptions.RunContinuationsAsynchronously),
+        IReplicaWrite, IResumableWaiter, IThreadPoolWorkItem
+{
+    private CancellationTokenRegistration _cancellation;
+    private TResult _result = default!;   // SetOutcome precedes its use.
+    private Exception? _failure;
+
+    public byte[] Command => command;
+
+    public long StartedAt => startedAt;
+
+    public bool IsLone { get; } = isLone;
+
+    public bool IsAbandoned => _failure is not null || Task.IsCompleted;
+
+    public void CancelWith(CancellationToken cancellationToken) => _cancellation = cancellationToken.UnsafeRegister(
+        static (write, token) => ((PendingWrite<TResult>)write!).TrySetCanceled(token), this);   // The state is this write.
+
+    public void SetOutcome(TResult result, Exception? thrown) => (_result, _failure) = (result, _failure ?? thrown);
+
+    public void Fail(ReplicatedWriteException failure)
+    {
+        if (IsAbandoned) return;
+        _failure = failure;
+        reporter.OnWriteFailed(failure);
+        Resume(inline: false);
+    }
+
+    public void Resume(bool inline)
+    {
+        if (inline || !IsLone) Execute();
+        else ThreadPool.UnsafeQueueUserWorkItem(this, preferLocal: false);
+    }
+
+    public void Execute()
+    {
+        _cancellation.Unregister();
+        if (_failure is null) TrySetResult(_result);
+        else TrySetException(_failure);
+    }
+}

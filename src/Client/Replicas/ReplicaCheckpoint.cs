@@ -1,0 +1,72 @@
+namespace Membership.Client.Replicas;
+
+/// <summary>Performs a replica's requests on the checkpoint that lists the replicas, and feeds the answers to its core.</summary>
+internal sealed class ReplicaCheckpoint(ReplicaDriver driver, ICheckpointClient checkpoints, string name)
+{
+    public Task ReadAsync(CancellationToken cancellationToken) => RequestAsync(async () =>
+    {
+        var (record, version) = await GetAsync(cancellationToken).ConfigureAwait(false);
+        ReplicaId[] exited =
+        [
+            .. record.Replicas.Where(replica => ProcessEvidence.HasExited(replica.Process, driver.Core.Self.Process))
+                .Select(static replica => replica.Id),
+        ];
+        driver.Feed(core => core.OnRecordRead(record, version, exited));
+    });
+
+    public Task SwapAsync(ReplicaRecord record, ulong version, CancellationToken cancellationToken) => RequestAsync(async () =>
+    {
+        if (await TryPutAsync(record, version, cancellationToken).ConfigureAwait(false)) driver.Feed(static core => core.OnSwapped());
+        else driver.Feed(static core => core.OnConflict());
+    });
+
+    /// <summary>Removes a stopped replica (R7). It writes even if it is not listed, to defeat a swap that would add it.</summary>
+    public async Task RetireAsync(ReplicaId id, CancellationToken cancellationToken)
+    {
+        while (true)
+        {
+            var (record, version) = await GetAsync(cancellationToken).ConfigureAwait(false);
+            if (await TryPutAsync(record.Without(id), version, cancellationToken).ConfigureAwait(false)) return;
+        }
+    }
+
+    private async Task RequestAsync(Func<Task> request)
+    {
+        try
+        {
+            await request().ConfigureAwait(false);
+        }
+        catch (MembershipException failure) when (failure is CheckpointException || driver.CanOutlast(failure))
+        {
+            driver.NoteObstacle(ReplicaPhase.AwaitingCheckpoints, failure.Message);
+            driver.Feed(static core => core.OnCheckpointFailed());
+        }
+    }
+
+    private async Task<(ReplicaRecord Record, ulong Version)> GetAsync(CancellationToken cancellationToken)
+    {
+        var checkpoint = await checkpoints.GetAsync(name, cancellationToken).ConfigureAwait(false);
+        try
+        {
+            return (ReplicaRecord.From(checkpoint), checkpoint?.Version ?? 0);
+        }
+        catch (InvalidDataException malformed)
+        {
+            throw new MembershipException(
+                MembershipReason.Invalid, $"Checkpoint {name} is not a list of replicas. Remove it with mbr checkpoint delete.", malformed);
+        }
+    }
+
+    private async Task<bool> TryPutAsync(ReplicaRecord record, ulong version, CancellationToken cancellationToken)
+    {
+        try
+        {
+            await checkpoints.PutAsync(name, record.ToBytes(), version, token: 0, cancellationToken).ConfigureAwait(false);
+            return true;
+        }
+        catch (CheckpointException failure) when (failure.Error == CheckpointError.Conflict)
+        {
+            return false;
+        }
+    }
+}

@@ -1,0 +1,37 @@
+using Membership.Client.Replicas;
+
+namespace Membership.Client;
+
+/// <summary>The settings of one replica of a replicated state or dictionary.</summary>
+public sealed record ReplicaOptions
+{
+    /// <summary>The highest format of commands and snapshots that this program reads. Default 1.</summary>
+    /// <remarks>The state uses the lowest format among its listed replicas, and refuses a newcomer with a lower one.</remarks>
+    public int Format { get; init; } = 1;
+
+    /// <summary>Writes wait while fewer replicas are listed. Default 1, at most 16. The highest value among the listed applies.</summary>
+    public int MinimumReplicas { get; init; } = 1;
+
+    /// <summary>
+    /// How long to wait, with quorum, while all listed replicas are absent and their exit cannot be proved, as in containers. A new
+    /// generation then starts without their state. The default, null, waits until an operator runs <c>mbr state reset</c>.
+    /// </summary>
+    public TimeSpan? AbandonAfter { get; init; }
+
+    /// <summary>
+    /// Called on the thread pool with the number of a new generation, which may lack acknowledged writes. The replica that starts the
+    /// generation is notified, and so is each replica that held an earlier one.
+    /// </summary>
+    public Action<long>? OnStateLost { get; init; }
+
+    /// <summary>Called with a changed status, at most four times a second. It must not block.</summary>
+    public Action<ReplicaStatus>? OnStatusChanged { get; init; }
+
+    internal void Validate()
+    {
+        ArgumentOutOfRangeException.ThrowIfLessThan(Format, 1);
+        ArgumentOutOfRangeException.ThrowIfLessThan(MinimumReplicas, 1);
+        ArgumentOutOfRangeException.ThrowIfGreaterThan(MinimumReplicas, ReplicaLimits.ReplicasMax);
+        ArgumentOutOfRangeException.ThrowIfLessThan(AbandonAfter.GetValueOrDefault(), TimeSpan.Zero);
+    }
+}

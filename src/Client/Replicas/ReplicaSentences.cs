@@ -1,0 +1,26 @@
+namespace Membership.Client.Replicas;
+
+/// <summary>Describes the phases of a replica, alike for logs, health checks, exceptions and <c>mbr state</c>.</summary>
+internal static class ReplicaSentences
+{
+    public static string Describe(string name, ReplicaPhase phase, ReplicaRecord record, IEnumerable<ReplicaEntry> awaited) =>
+        $"State {name} " + phase switch
+        {
+            ReplicaPhase.Connecting => "waits for a connection to the daemon; see mbr status.",
+            ReplicaPhase.AwaitingQuorum => "waits for quorum; see mbr quorum status.",
+            ReplicaPhase.AwaitingCheckpoints => "waits for the checkpoint that lists its replicas; see mbr problem list.",
+            ReplicaPhase.AwaitingReplicas => $"waits for a replica that holds it: {Join(awaited)}. If these processes have ended for good, "
+                + $"run mbr state reset {name} to continue without their data.",
+            ReplicaPhase.Loading when record.Replicas is [var donor, ..] => $"is being loaded from {donor.Process}.",
+            ReplicaPhase.Loading => "has no listed replica. The newest copy present, or else an empty one, starts the next generation.",
+            ReplicaPhase.TooManyReplicas => $"already has {ReplicaLimits.ReplicasMax} replicas. Another one can join when one has stopped.",
+            ReplicaPhase.Recovering when awaited.Any() => $"waits a few seconds for {Join(awaited)}, then continues without.",
+            ReplicaPhase.Recovering => "is changing its list of replicas.",
+            ReplicaPhase.TooFewReplicas => $"has {record.Replicas.Length} of the {record.Minimum} replicas that MinimumReplicas demands. "
+                + "Writes wait until more are started.",
+            ReplicaPhase.Active => $"is active in generation {record.Epoch.Generation.Number}; replicas: {record.Replicas.Length}.",
+            _ => "is no longer replicated in this process.",
+        };
+
+    private static string Join(IEnumerable<ReplicaEntry> replicas) => string.Join(", ", replicas.Select(static replica => replica.Process));
+}

@@ -1,0 +1,152 @@
+namespace Membership.Client.Replicas;
+
+/// <summary>The part of a replica's driver that calls the application's state.</summary>
+internal sealed class StateDriver<TState, TResult>(MembershipClient client, string name, ReplicaOptions? options, bool awaitsDaemon)
+    : ReplicaDriver(client, name, options ?? new ReplicaOptions(), awaitsDaemon)
+    where TState : class, IReplicatedState<TState, TResult>, new()
+{
+    private TState _state = new();
+    private volatile TState? _published;
+    private PendingWrite<TResult>? _latestWrite;
+    private bool _isApplying;
+
+    /// <summary>Called under the lock when readers get a state, at first and after each reload. Set it before the start.</summary>
+    public Action<TState>? OnPublished { get; set; }
+
+    public bool IsReadable => StopCause is null && _published is not null;
+
+    /// <summary>The state for a reader that synchronizes with <c>Apply</c> by itself.</summary>
+    public TState Published => StopCause is null && _published is { } state
+        ? state
+        : throw new MembershipException(StopCause?.Reason ?? MembershipReason.NotPossibleNow, Status.Description, StopCause);
+
+    public T Read<T>(Func<TState, T> read)
+    {
+        lock (Gate) return read(Published);
+    }
+
+    public Task WaitUntilAsync(Func<TState, bool> condition, CancellationToken cancellationToken) =>
+        WhenAsync(() => _published is { } state && condition(state), cancellationToken);
+
+    public Task<TResult> WriteAsync(byte[] command, CancellationToken cancellationToken)
+    {
+        if (cancellationToken.IsCancellationRequested) return Task.FromCanceled<TResult>(cancellationToken);
+        var write = new PendingWrite<TResult>(command, Time.GetTimestamp(), isLone: _latestWrite?.Task.IsCompleted ?? true, Reporter);
+        write.CancelWith(cancellationToken);
+        lock (Gate)
+        {
+            _latestWrite = write;
+            if (_isApplying) Refuse(MembershipReason.Invalid, "Apply must not write, because it runs in every replica.");
+            else if (StopCause is not null) Refuse(StopCause.Reason, StopCause.Message);
+            else if (Core.Writes.TryAdd(write)) Core.SendProgress();
+            else Refuse(MembershipReason.LimitReached, $"{ReplicaLimits.QueuedBytesMax >> 20} MiB are queued. Await earlier writes first.");
+        }
+        SendQueued();
+        return write.Task;
+
+        void Refuse(MembershipReason reason, string cause) => write.Fail(ReplicatedWriteException.NotApplied(reason, cause));
+    }
+
+    public async Task SynchronizeAsync(CancellationToken cancellationToken)
+    {
+        while (true)
+        {
+            try
+            {
+                await WriteAsync([], cancellationToken).ConfigureAwait(false);
+                return;
+            }
+            catch (ReplicatedWriteException failure) when (failure is { IsIndeterminate: true, Reason: MembershipReason.NotPossibleNow })
+            {
+                // The replica has reloaded. An empty write is safe to repeat.
+            }
+        }
+    }
+
+    public override bool Apply(ReadOnlySpan<byte> command, IReplicaWrite? own)
+    {
+        TResult result = default!;   // No caller sees the result of an empty or failed command.
+        Exception? thrown = null;
+        _isApplying = true;
+        try
+        {
+            if (!command.IsEmpty) result = _state.Apply(command);
+        }
+        catch (Exception failure)
+        {
+            thrown = failure;
+            Reporter.OnApplyThrew(failure);
+        }
+        _isApplying = false;
+        if (own is not PendingWrite<TResult> write) return thrown is null;
+
+        write.SetOutcome(result, thrown);
+        Reporter.OnWritten(write.StartedAt);
+        if (write.IsLone && LoneWrite is null) LoneWrite = write;
+        else write.Resume(inline: false);
+        return thrown is null;
+    }
+
+    public override void Save(OutgoingTransfer transfer, int format)
+    {
+        Func<Stream, Task> write;
+        try
+        {
+            write = _state.Save(format);
+        }
+        catch (Exception failure)
+        {
+            write = _ => Task.FromException(failure);
+        }
+        RunTransfer(nameof(Save), transfer.Id, () => Core.IsCurrent(transfer), async () =>
+        {
+            using var target = new SnapshotWriteStream(this, transfer);
+            await write(target).ConfigureAwait(false);
+            await target.CompleteAsync().ConfigureAwait(false);
+        });
+    }
+
+    public override void Load(IncomingTransfer transfer, int format) =>
+        RunTransfer("LoadAsync", transfer.Id, () => Core.IsCurrent(transfer), async () =>
+        {
+            using var source = new SnapshotReadStream(this, transfer);
+            var loaded = await TState.LoadAsync(source, format).ConfigureAwait(false) ?? throw new InvalidDataException("It returned null.");
+            await source.CopyToAsync(Stream.Null).ConfigureAwait(false);   // Only the end shows that the donor's Save has succeeded.
+            Feed(core =>
+            {
+                if (!core.IsCurrent(transfer)) return;
+                _state = loaded;
+                core.OnLoaded(transfer);
+            });
+        });
+
+    protected override void Publish()
+    {
+        if (_published == _state) return;
+        _published = _state;
+        OnPublished?.Invoke(_state);
+    }
+
+    protected override long GetStartTimestamp(IReplicaWrite write) => ((PendingWrite<TResult>)write).StartedAt;
+
+    // The application's method starts on a thread of its own, so it may use the stream's blocking methods.
+    private void RunTransfer(string method, TransferId id, Func<bool> isCurrent, Func<Task> run) => RunInBackground(async _ =>
+    {
+        try
+        {
+            await Task.Factory.StartNew(run, CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default).Unwrap()
+                .ConfigureAwait(false);
+        }
+        catch (Exception thrown)
+        {
+            Feed(core =>
+            {
+                if (!isCurrent()) return;   // The stream threw, because the transfer was interrupted.
+                var failure = new MembershipException(MembershipReason.Invalid, $"{method} failed: {thrown.Message}", thrown);
+                if (!CanOutlast(failure)) throw failure;
+                Reporter.OnFailure($"The transfer of state {Name} will be repeated. {failure.Message}", thrown);
+                core.Abort(id);
+            });
+        }
+    });
+}

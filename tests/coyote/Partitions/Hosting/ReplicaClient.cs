@@ -1,0 +1,148 @@
+using Membership.Client;
+using Membership.Client.Replicas;
+using Membership.Cpg;
+using Membership.Node.Checkpoints;
+using Membership.Partitions.Actors;
+using Membership.Partitions.Monitors;
+using Membership.Partitions.Replicas;
+using Membership.Totem;
+
+namespace Membership.Partitions.Hosting;
+
+/// <summary>Connects a replica to its node's real groups and checkpoints. Its process outlasts a crash of the daemon.</summary>
+internal sealed class ReplicaClient(NodeActor host)
+{
+    public const string Name = "@state/test";
+    private const int IdsPerHost = 100;
+
+    private readonly Queue<Action<ModelReplica>> _answers = new();
+    private ModelReplica? _replica;
+    private RecordRequest? _request;
+    private GroupMember? _self;
+    private uint _slot;
+    private uint _lastSession = 1000;   // above those of the other clients
+    private int _processCount;
+    private bool _isJoined;
+    private Instant _tickAt;
+    private Instant _frozenUntil;
+
+    /// <summary>Whether the replica is listed and has had a write acknowledged since the last fault or the healing.</summary>
+    public bool IsWriting => _replica is { Core.Phase: ReplicaPhase.Active } && _replica.Acknowledged > AcknowledgedAtFault;
+
+    private int AcknowledgedAtFault { get; set; }
+
+    private bool HasSeenHealing { get; set; }
+
+    public void Kill()
+    {
+        if (_replica is { } dead) Report(history => history.OnDeath(dead.Id));
+        (_replica, _request, AcknowledgedAtFault) = (null, null, 0);
+        _answers.Clear();
+    }
+
+    public void Disconnect()
+    {
+        if (_request is not null) _answers.Enqueue(static replica => replica.Feed(static core => core.OnCheckpointFailed()));
+        (_self, _isJoined, _request) = (null, false, null);
+        _replica?.Interrupt();
+    }
+
+    public void OnChange(GroupChange change)
+    {
+        if (_self is not { } self || !change.Members.Contains(self)) return;
+        _isJoined = true;
+        Member[] members = [.. change.Members.Select(ToMember)], left = [.. change.Left.Select(ToMember)];
+        _replica?.Inbox.Enqueue(core => core.OnMembersChanged(ToMember(self), members, left));
+    }
+
+    public void OnMessage(GroupMember sender, ReadOnlySpan<byte> payload)
+    {
+        if (_isJoined) _replica?.Receive(ToMember(sender), payload);
+    }
+
+    public void OnSendFailed() => _replica?.Inbox.Enqueue(static core => core.OnSendFailed());
+
+    /// <summary>Runs the process. When a fault strikes the cluster, the process writes, and may suffer one of its own.</summary>
+    public void Step(NodeDriver daemon, bool isFault)
+    {
+        if (isFault && !host.IsHealed) ChooseFault(daemon);
+        var replica = _replica ??= new ModelReplica(
+            new ReplicaEntry(new ReplicaId(((host.Host + 1) * IdsPerHost) + ++_processCount), 1, 1, new(host.Name, 0)), null, Report);
+        if (host.IsHealed && !HasSeenHealing) (HasSeenHealing, AcknowledgedAtFault, _frozenUntil) = (true, replica.Acknowledged, host.Now);
+        if (host.Now < _frozenUntil) return;
+        if (_self is null) Join(daemon);
+
+        var before = (replica.Core.Phase, replica.Core.Followed.Epoch.Number);
+        if (isFault) replica.Write();
+        if (_tickAt <= host.Now)
+        {
+            _tickAt = host.Now + (ReplicaLimits.Tick / 2);   // The daemon steps at least this often, rounded up to its clients' interval.
+            replica.Feed(core => core.OnQuorum(daemon.Node.Quorum.IsQuorate));
+            replica.Feed(static core => core.OnTick());
+            if (replica.Outstanding < 3 && host.Choose(true, false, false)) replica.Write();
+        }
+
+        while (Exchange(daemon, replica)) continue;
+        if ((replica.Core.Phase, replica.Core.Followed.Epoch.Number) is var after && after != before)
+            host.Log($"has replica {replica.Id.Value} {after.Phase} in epoch {after.Number} with {replica.Applied.Count} writes");
+    }
+
+    private static Member ToMember(GroupMember member) => new(member.Node.Value, member.Pid, member.Session);
+
+    private void Report(Action<ReplicaHistory> report) => host.Notify<ReplicaMonitor>(new ReplicaMonitor.Reported(report));
+
+    private void ChooseFault(NodeDriver daemon)
+    {
+        if (host.Choose(null, null, null, null, null, "freezes", "freezes", "disconnects", "kills") is not { } fault) return;
+        host.Log($"{fault} its replica");
+        _frozenUntil = host.Now + TimeSpan.FromMilliseconds(host.Choose(0, 300, 1500, 4000));
+        if (fault == "freezes") return;
+        if (_self is { } self) daemon.Node.EndSession(host.Now, self.Session, daemon);
+        Disconnect();
+        if (fault == "kills") Kill();
+    }
+
+    private void Join(NodeDriver daemon)
+    {
+        _self = new GroupMember(Topology.IdOf(host.Host), daemon.Incarnation, ++_lastSession);
+        _slot = daemon.Node.JoinGroup(host.Now, _lastSession, daemon.Incarnation, Name, daemon).Slot;
+    }
+
+    private bool Exchange(NodeDriver daemon, ModelReplica replica)
+    {
+        if (_isJoined && replica.Outbox.TryDequeue(out var payload))
+        {
+            var sent = daemon.Node.SendToGroup(host.Now, _slot, payload, DeliveryLevel.Agreed, daemon);
+            if (sent.Status != GroupRequestStatus.Accepted) OnSendFailed();
+            daemon.Node.OnSubmitted(host.Now, daemon);
+        }
+        else if (replica.Inbox.Count > 0) replica.ReadInbox(int.MaxValue);
+        else if (_answers.TryDequeue(out var answer)) answer(replica);
+        else if (replica.Requests.TryDequeue(out var request)) Request(daemon, request);
+        else return replica.Transfer();
+        return true;
+    }
+
+    private void Request(NodeDriver daemon, RecordRequest request)
+    {
+        _request = request;
+        var call = request.Record is { } record
+            ? new CheckpointRequest(CheckpointAction.Put, Name) { Value = record.ToBytes().ToArray(), ExpectedVersion = request.ExpectedVersion }
+            : new CheckpointRequest(CheckpointAction.Get, Name);
+        daemon.Node.RequestCheckpoint(host.Now, call, OnResult, daemon);
+
+        void OnResult(CheckpointResult result)
+        {
+            if (!ReferenceEquals(_request, request)) return;
+            _request = null;
+            _answers.Enqueue(result.Outcome switch
+            {
+                CheckpointOutcome.Done when request.Record is null => replica =>
+                    replica.OnRecordRead(result.Entries is [var entry] ? new Checkpoint(Name, entry.Value, entry.Version, 0) : null),
+                CheckpointOutcome.Done => static replica => replica.Feed(static core => core.OnSwapped()),
+                CheckpointOutcome.Conflict => static replica => replica.Feed(static core => core.OnConflict()),
+                _ => static replica => replica.Feed(static core => core.OnCheckpointFailed()),
+            });
+        }
+    }
+}

@@ -1,0 +1,20 @@
+using Membership.Partitions.Replicas;
+
+namespace Membership.Partitions.Monitors;
+
+/// <summary>I106 to I109: replicas agree, and no acknowledged write is lost or doubled while a listed replica lives.</summary>
+internal sealed class ReplicaMonitor : SafetyMonitor
+{
+    public sealed class Reported(Action<ReplicaHistory> report) : Event
+    {
+        public Action<ReplicaHistory> Report => report;
+    }
+
+    private ReplicaHistory? _history;
+
+    [Start]
+    [OnEventDoAction(typeof(Reported), nameof(OnReported))]
+    private sealed class Watching : State;
+
+    private void OnReported(Event e) => ((Reported)e).Report(_history ??= new ReplicaHistory(Fail));
+}

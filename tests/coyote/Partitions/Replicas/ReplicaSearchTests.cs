@@ -1,0 +1,104 @@
+using Membership.Tests;
+using Xunit;
+
+namespace Membership.Partitions.Replicas;
+
+/// <summary>Searches random schedules of a <see cref="ReplicaWorld"/>, which are far cheaper than those of real nodes.</summary>
+public sealed class ReplicaSearchTests
+{
+    [Fact]
+    public void Replicas_agree_under_any_schedule_and_resume_after_healing()
+    {
+        var seeds = new Random(TestSeedSource.Next());
+        for (var run = 1; run <= SeedCount.Choose(brief: 300, deep: 8_000); run++)
+        {
+            var seed = seeds.Next();
+            if (Record.Exception(() => Search(new Random(seed))) is { } bug) Assert.Fail($"Bug in run {run}, seed {seed}: {bug}");
+        }
+    }
+
+    private static void Search(Random random)
+    {
+        var world = new ReplicaWorld(random.Next(3, 6), random.Next(4) == 0 ? TimeSpan.FromSeconds(0.5) : null, random.Next(4) == 0 ? 2 : 1);
+        if (random.Next(4) > 0) world.Settle();
+        for (var round = 0; round < 3; round++)
+        {
+            var steps = ListSteps(world, random).Concat(ListFaults(world, random))
+                .SelectMany(static step => Enumerable.Repeat(step.Take, step.Weight)).ToArray();
+            for (var left = random.Next(100, 3000); left > 0; left--) steps[random.Next(steps.Length)](random.Next(world.Nodes.Length));
+            world.Settle();
+        }
+    }
+
+    private static (int Weight, Action<int> Take)[] ListSteps(ReplicaWorld world, Random random)
+    {
+        return
+        [
+            (random.Next(50, 300), node => Repeat(() => world.Group.OrderNext(node))),
+            (300, node => Repeat(() => world.Group.DeliverNext(node))),
+            (random.Next(50, 300), Awake(replica => replica.ReadInbox(random.Next(1, 16)))),
+            (random.Next(10, 200), Awake(static replica => replica.Feed(static core => core.OnTick()))),
+            (random.Next(5, 60), Awake(static replica => replica.Write())),
+            (random.Next(20, 200), Awake(static replica => replica.Transfer())),
+            (random.Next(2, 60), world.ReportQuorum),
+            (150, node => world.SendRequest(node, timesOut: random.Next(10) == 0)),
+            (random.Next(10, 150), _ => Arrive()),
+            (random.Next(2) * random.Next(4), _ => world.Run(random.Next(10))),
+        ];
+
+        Action<int> Awake(Action<ModelReplica> step) => node =>
+        {
+            if (!world.Frozen.Contains(node)) step(world.Replicas[node]);
+        };
+
+        void Repeat(Func<bool> step)
+        {
+            for (var left = random.Next(1, 16); left > 0 && step();) left--;
+        }
+
+        void Arrive()
+        {
+            if (world.InTransit.Count > 0) world.Arrive(random.Next(world.InTransit.Count));
+        }
+    }
+
+    private static (int Weight, Action<int> Take)[] ListFaults(ReplicaWorld world, Random random)
+    {
+        return
+        [
+            (random.Next(8), _ => world.Group.Form(world.Nodes, random.Next(4))),
+            (random.Next(6), node => world.Group.Form([.. world.Nodes.Where(each => each == node || random.Next(2) == 0)], random.Next(4))),
+            (random.Next(3), node => Interrupt(node, world.Group.Rejoin)),
+            (Rarely(), node => Interrupt(node, world.Group.RestartDaemon)),
+            (random.Next(3), node => world.Replace(node)),
+            (Rarely(), Retire),
+            (4 * Rarely(), LoseMessage),
+            (2 * Rarely(), node => world.Frozen.Add(node)),
+            (8, node => world.Frozen.Remove(node)),
+            (2 * Rarely(), node => world.Replicas[node].IsFlaky = true),
+            (Rarely() * Rarely(), _ => world.Store(world.Record.Emptied())),
+        ];
+
+        int Rarely() => random.Next(3) == 0 ? 1 : 0;
+
+        void Interrupt(int node, Action<int> reconnect)
+        {
+            world.Replicas[node].Interrupt();
+            reconnect(node);
+        }
+
+        void Retire(int node)
+        {
+            var id = world.Replicas[node].Id;
+            world.Replace(node);
+            world.InTransit.Add(() => world.Store(world.Record.Without(id)));
+        }
+
+        // The sender learns of the loss late, so its next messages can be delivered.
+        void LoseMessage(int node)
+        {
+            var replica = world.Replicas[node];
+            if (replica.Outbox.TryDequeue(out _)) world.InTransit.Add(() => replica.Feed(static core => core.OnSendFailed()));
+        }
+    }
+}

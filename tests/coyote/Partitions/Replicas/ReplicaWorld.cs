@@ -1,0 +1,142 @@
+using Membership.Client;
+using Membership.Client.Replicas;
+using Xunit;
+
+namespace Membership.Partitions.Replicas;
+
+/// <summary>Real replica cores on a modelled group and a modelled checkpoint. The caller chooses every step.</summary>
+internal sealed class ReplicaWorld
+{
+    private const int SettleTicksMax = 400;
+
+    private readonly ReplicaHistory _history = new(Assert.Fail);
+    private readonly TimeSpan? _abandonAfter;
+    private readonly int _minimum;
+    private Checkpoint? _checkpoint;
+    private int _lastId;
+
+    public ReplicaWorld(int nodeCount, TimeSpan? abandonAfter = null, int minimum = 1)
+    {
+        (_abandonAfter, _minimum, Nodes) = (abandonAfter, minimum, [.. Enumerable.Range(0, nodeCount)]);
+        Replicas = [.. Nodes.Select(node => CreateReplica($"n{node}", format: 1))];
+        Group = new ModelGroup(nodeCount, node => Replicas[node]);
+        foreach (var node in Nodes) Group.Rejoin(node);
+    }
+
+    public int[] Nodes { get; }
+
+    public ModelReplica[] Replicas { get; }
+
+    public ModelGroup Group { get; }
+
+    public HashSet<int> Frozen { get; } = [];
+
+    /// <summary>Requests on their way to the checkpoint, and answers on their way back.</summary>
+    public List<Action> InTransit { get; } = [];
+
+    public ReplicaRecord Record => ReplicaRecord.From(_checkpoint);
+
+    /// <summary>Kills a process and starts another. With another host name, the new one cannot prove the exit.</summary>
+    public void Replace(int node, string? host = null, int format = 1)
+    {
+        _history.OnDeath(Replicas[node].Id);
+        Replicas[node] = CreateReplica(host ?? $"n{node}", format);
+        Group.Rejoin(node);
+    }
+
+    public void Store(ReplicaRecord record) => _checkpoint = new Checkpoint("", record.ToBytes(), (_checkpoint?.Version ?? 0) + 1, 0);
+
+    /// <summary>Loses all writes of the checkpoint after the given one, as <c>mbr checkpoint accept-loss</c> does.</summary>
+    public void AcceptLoss(ReplicaRecord survivor)
+    {
+        Store(survivor);
+        _checkpoint = _checkpoint! with { MayBeStale = true };   // just stored
+    }
+
+    public void ReportQuorum(int node) => Replicas[node].Feed(core => core.OnQuorum(Group.IsQuorate(node)));
+
+    /// <summary>Sends a replica's checkpoint request. One that times out still takes effect, at any later time.</summary>
+    public bool SendRequest(int node, bool timesOut = false)
+    {
+        var replica = Replicas[node];
+        if (!replica.Requests.TryDequeue(out var request)) return false;
+        if (timesOut || !Group.IsQuorate(node)) replica.Feed(static core => core.OnCheckpointFailed());
+        if (!Group.IsQuorate(node)) return true;
+        InTransit.Add(() =>
+        {
+            var answer = Serve(replica, request);
+            if (!timesOut) InTransit.Add(answer);
+        });
+        return true;
+    }
+
+    public void Arrive(int index)
+    {
+        var arrive = InTransit[index];
+        InTransit.RemoveAt(index);
+        arrive();
+    }
+
+    /// <summary>Does everything that needs no time.</summary>
+    public void Drain()
+    {
+        for (var (isBusy, passes) = (true, 0); isBusy; passes++)
+        {
+            Assert.True(passes < 10_000, "the replicas loop without letting time pass");
+            isBusy = InTransit.Count > 0;
+            if (isBusy) Arrive(0);
+            foreach (var node in Nodes.Except(Frozen))
+            {
+                ReportQuorum(node);
+                while (Group.OrderNext(node) || Group.DeliverNext(node) || SendRequest(node) || Replicas[node].Transfer()) isBusy = true;
+                isBusy |= Replicas[node].Inbox.Count > 0;
+                Replicas[node].ReadInbox(int.MaxValue);
+            }
+        }
+    }
+
+    public void Run(int ticks)
+    {
+        for (Drain(); ticks-- > 0; Drain())
+        {
+            foreach (var node in Nodes.Except(Frozen)) Replicas[node].Feed(static core => core.OnTick());
+        }
+    }
+
+    /// <summary>Heals everything, and checks I110: all replicas become listed, have a write acknowledged, and agree.</summary>
+    public ReplicaWorld Settle()
+    {
+        Frozen.Clear();
+        Group.Form(Nodes);
+        Drain();
+        var before = Array.ConvertAll(Replicas, static replica => replica.Acknowledged);
+        for (var ticks = 0; !Nodes.All(IsHealthy); ticks++)
+        {
+            if (ticks == SettleTicksMax) Assert.Fail($"I110: no progress: {string.Join("; ", Replicas.Select(Describe))}");
+            foreach (var node in Nodes.Where(node => Replicas[node].Outstanding == 0 && Replicas[node].Acknowledged == before[node]))
+                Replicas[node].Write();
+            Run(1);
+        }
+
+        return this;
+
+        bool IsHealthy(int node) => Replicas[node] is { Core.Phase: ReplicaPhase.Active, Outstanding: 0 } replica
+            && replica.Acknowledged > before[node] && replica.Applied.SequenceEqual(Replicas[0].Applied);
+    }
+
+    private static string Describe(ModelReplica replica) =>
+        $"{replica.Id.Value} is {replica.Core.Phase} in epoch {replica.Core.Followed.Epoch.Number} with {replica.Applied.Count} writes";
+
+    private Action Serve(ModelReplica replica, RecordRequest request)
+    {
+        var found = _checkpoint;
+        if (request.Record is null) return () => replica.OnRecordRead(found);
+        if (request.ExpectedVersion != (found?.Version ?? 0)) return () => replica.Feed(static core => core.OnConflict());
+        Store(request.Record);
+        return () => replica.Feed(static core => core.OnSwapped());
+    }
+
+    private ModelReplica CreateReplica(string host, int format) => new(
+        new ReplicaEntry(new ReplicaId(++_lastId), format, _minimum, new ReplicaProcess(host, _lastId)), _abandonAfter,
+        report => report(_history));
+}
