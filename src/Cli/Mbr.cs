@@ -18,6 +18,7 @@ using Membership.Cli.Resources;
 using Membership.Cli.Ring;
 using Membership.Cli.Services;
 using Membership.Cli.Setup;
+using Membership.Cli.States;
 using Membership.Cli.Status;
 using Membership.Cli.Web;
 using Membership.Cli.WhatIf;
@@ -105,6 +106,8 @@ internal static class Mbr
             LockBenchCommand.Create(host)));
         root.Subcommands.Add(CreateCommandGroup(
             "checkpoint", "Read and write small values that survive a restart of all nodes.", CheckpointCommands.CreateAll(host)));
+        root.Subcommands.Add(CreateCommandGroup(
+            "state", "Inspect the state that applications replicate in their memory.", StateCommands.CreateAll(host)));
         root.Subcommands.Add(CreateCommandGroup(
             "service", "Register programs under the name of a service, and find its live instances.", ServiceRegisterCommand.Create(host),
             ServiceCommands.CreateListCommand(host), ServiceCommands.CreateWatchCommand(host)));

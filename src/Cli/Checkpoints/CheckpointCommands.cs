@@ -89,7 +89,8 @@ internal static class CheckpointCommands
             });
     }
 
-    private static Command WithClient(
+    /// <summary>Runs a command that uses checkpoints, and translates their errors.</summary>
+    public static Command WithClient(
         this Command command, CliHost host, Func<CommandContext, ParseResult, MembershipClient, CancellationToken, Task> run) =>
         command.WithDaemon(host, async (context, parse, cancellationToken) =>
         {

@@ -23,6 +23,7 @@ internal static class CommandList
             ("balancer", "Show, drain and weight the servers of load balancers"),
             ("lock", "Run a command under a lock, and inspect locks"),
             ("checkpoint", "Read and write small durable values, such as cursors"),
+            ("state", "Inspect the replicated state of applications"),
             ("service", "Register programs by name, and find the live ones"),
         ]),
         ("Set up and change the cluster",

@@ -52,7 +52,8 @@ public sealed class Replica<TState, TResult> : IReplica where TState : class, IR
         return _driver.Read(read);
     }
 
-    /// <summary>Waits until the local copy satisfies a condition, which runs like a <see cref="Read"/> after each run of writes.</summary>
+    /// <summary>Waits until the local copy satisfies a condition.</summary>
+    /// <remarks>The condition runs like a <see cref="Read"/>: after each run of writes, and at least four times a second.</remarks>
     public Task WaitUntilAsync(Func<TState, bool> condition, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(condition);

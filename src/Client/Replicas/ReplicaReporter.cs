@@ -1,6 +1,5 @@
 using System.Collections.Concurrent;
 using System.Diagnostics.Metrics;
-using System.Text.Json;
 
 namespace Membership.Client.Replicas;
 
@@ -68,7 +67,7 @@ internal sealed class ReplicaReporter(string name, ReplicaOptions options, Membe
         ClientTelemetry.Meter.CreateObservableGauge(
             "membership.state.replicas",
             () => running.Select(static each => new Measurement<int>(
-                each.Value.Replicas, each.Key._tag, new("phase", JsonNamingPolicy.SnakeCaseLower.ConvertName($"{each.Value.Phase}")))),
+                each.Value.Replicas, each.Key._tag, new("phase", ReplicaSentences.GetCode(each.Value.Phase)))),
             "{replica}", "Listed replicas of a replicated state, by the phase of the local one.");
         return running;
     }

@@ -1,17 +1,23 @@
+using System.Text.Json;
+
 namespace Membership.Client.Replicas;
 
 /// <summary>Describes the phases of a replica, alike for logs, health checks, exceptions and <c>mbr state</c>.</summary>
 internal static class ReplicaSentences
 {
+    public static string GetCode(ReplicaPhase phase) => JsonNamingPolicy.SnakeCaseLower.ConvertName(phase.ToString());
+
     public static string Describe(string name, ReplicaPhase phase, ReplicaRecord record, IEnumerable<ReplicaEntry> awaited) =>
         $"State {name} " + phase switch
         {
             ReplicaPhase.Connecting => "waits for a connection to the daemon; see mbr status.",
             ReplicaPhase.AwaitingQuorum => "waits for quorum; see mbr quorum status.",
-            ReplicaPhase.AwaitingCheckpoints => "waits for the checkpoint that lists its replicas; see mbr problem list.",
+            ReplicaPhase.AwaitingCheckpoints => "waits for the checkpoint that lists its replicas; see mbr status. A cluster's first "
+                + "checkpoint needs all nodes.",
             ReplicaPhase.AwaitingReplicas => $"waits for a replica that holds it: {Join(awaited)}. If these processes have ended for good, "
                 + $"run mbr state reset {name} to continue without their data.",
-            ReplicaPhase.Loading when record.Replicas is [var donor, ..] => $"is being loaded from {donor.Process}.",
+            ReplicaPhase.Loading when record.Replicas is [var donor, ..] =>
+                $"is being loaded from {donor.Process}. If this lasts, check that both processes run, and read their logs.",
             ReplicaPhase.Loading => "has no listed replica. The newest copy present, or else an empty one, starts the next generation.",
             ReplicaPhase.TooManyReplicas => $"already has {ReplicaLimits.ReplicasMax} replicas. Another one can join when one has stopped.",
             ReplicaPhase.Recovering when awaited.Any() => $"waits a few seconds for {Join(awaited)}, then continues without.",

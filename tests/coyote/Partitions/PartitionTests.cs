@@ -35,6 +35,17 @@ public sealed class PartitionTests(ITestOutputHelper output)
     public void Pair_with_fencing() => _coyote.Verify(new Topology(NodeCount: 2) { IsFencedPair = true }, iterations: 30);
 
     [Fact]
+    public void Replicas_on_three_nodes() => _coyote.Verify(new Topology(NodeCount: 3) { HasReplicas = true }, iterations: 10);
+
+    [Fact]
+    public void Replicas_with_a_witness() =>
+        _coyote.Verify(new Topology(NodeCount: 2) { HasWitness = true, HasReplicas = true }, iterations: 4);
+
+    [Fact]
+    public void Replicas_with_fencing() =>
+        _coyote.Verify(new Topology(NodeCount: 2) { IsFencedPair = true, HasReplicas = true }, iterations: 4);
+
+    [Fact]
     public void One_failure_among_three() => _coyote.Verify(new Topology(NodeCount: 3) { HasSingleFailure = true }, iterations: 10);
 
     [Fact]

@@ -60,6 +60,8 @@ internal sealed class TestCluster : Event
         _runtime.RegisterMonitor<OneViewMonitor>();
         _runtime.RegisterMonitor<LockGrantedMonitor>();
         _runtime.RegisterMonitor<ResourcesRunMonitor>();
+        _runtime.RegisterMonitor<ReplicaMonitor>();
+        _runtime.RegisterMonitor<ReplicasWriteMonitor>();
         if (Topology.HasSingleFailure) _runtime.RegisterMonitor<ServingSideMonitor>();
         foreach (var (id, type) in _actors) _runtime.CreateActor(id, type, this);
         _runtime.SendEvent(Clock, new Tick());

@@ -18,6 +18,9 @@ internal sealed record Topology(int NodeCount)
     /// <summary>One failure strikes a settled cluster that has reliable fence devices, and lasts until the tie is decided.</summary>
     public bool HasSingleFailure { get; init; }
 
+    /// <summary>Each node also runs an application with a replica of one state.</summary>
+    public bool HasReplicas { get; init; }
+
     public bool HasFenceDevices => IsFencedPair || HasSingleFailure;
 
     public int HostCount => NodeCount + (HasWitness ? 1 : 0);

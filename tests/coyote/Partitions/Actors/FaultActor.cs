@@ -137,8 +137,9 @@ internal class FaultActor : ClusterActor
         Monitor<OneViewMonitor>(health);
         Monitor<LockGrantedMonitor>(health);
         Monitor<ResourcesRunMonitor>(health);
+        Monitor<ReplicasWriteMonitor>(health);
         _nextStepAt = Now + PollInterval;
-        if (health is not { HasOneView: true, EveryWaiterGotTheLock: true, AllResourcesRun: true })
+        if (health is not { HasOneView: true, EveryWaiterGotTheLock: true, AllResourcesRun: true, AllReplicasWrite: true })
         {
             _unhealthyAt = Now;
             if (Now - _healedAt > RecoveryTimeMax) End();   // Coyote reports the monitor that is still hot

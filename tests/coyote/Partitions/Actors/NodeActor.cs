@@ -13,6 +13,8 @@ internal sealed class NodeActor : HostActor
 
     public KeeperDriver Keeper { get => field ??= new KeeperDriver(this); private set; }
 
+    public ReplicaClient? Replica => field ??= Topology.HasReplicas ? new ReplicaClient(this) : null;
+
     /// <summary>The running daemon, if any.</summary>
     public NodeDriver? Daemon { get; private set; }
 
@@ -30,8 +32,10 @@ internal sealed class NodeActor : HostActor
     {
         Daemon?.Dispose();
         Daemon = null;
+        Replica?.Disconnect();
         if (losesPower)
         {
+            Replica?.Kill();
             Keeper = new KeeperDriver(this);
             Notify<LockHolderMonitor>(new ExclusionMonitor.PoweredOff(Name));
             Notify<ResourceOwnerMonitor>(new ExclusionMonitor.PoweredOff(Name));

@@ -46,10 +46,14 @@ internal sealed class NodeDriver : INodeEffects, INodeObserver, IKeeperLink, IDi
 
     public uint Incarnation { get; }
 
-    public Instant Deadline => VirtualTime.Earlier(Node.NextDeadline, VirtualTime.Earlier(_clientsDueAt, NextWriteAt));
+    public Instant Deadline => VirtualTime.Earlier(
+        VirtualTime.Earlier(Node.NextDeadline, NextWriteAt), VirtualTime.Earlier(_clientsDueAt, _host.Replica?.Deadline ?? Instant.Never));
 
     public NodeStatus Status =>
-        new(Node.RingState, Node.View?.Id, HasLease, _group.HeardCount, _lock.LastGrantAt, _host.Keeper.RunningCount);
+        new(Node.RingState, Node.View?.Id, HasLease, _group.HeardCount, _lock.LastGrantAt, _host.Keeper.RunningCount)
+        {
+            IsReplicaWaiting = _host.Replica is { IsWriting: false },
+        };
 
     public INodeObserver Observer => this;
 
@@ -95,6 +99,7 @@ internal sealed class NodeDriver : INodeEffects, INodeObserver, IKeeperLink, IDi
             _lock.Step();
         }
 
+        _host.Replica?.Step(this, isFault: received.Any(e => e is Burst));
         _witness?.Step();
         for (var count = 0; _inputs.TryDequeue(out var input); count++)
         {
@@ -162,9 +167,19 @@ internal sealed class NodeDriver : INodeEffects, INodeObserver, IKeeperLink, IDi
         if (current != _quorumLease) _host.Notify<SplitBrainMonitor>(new SplitBrainMonitor.Renewed(_quorumLease = current));
     }
 
-    public void GroupChanged(GroupChange change) => _group.OnChange(change);
+    public void GroupChanged(GroupChange change)
+    {
+        if (change.Group == ReplicaClient.Name) _host.Replica?.OnChange(change);
+        else _group.OnChange(change);
+    }
 
-    public void GroupMessage(in GroupDelivery message, ReadOnlySpan<byte> payload) => _group.OnMessage(message.Sender, payload);
+    public void GroupMessage(in GroupDelivery message, ReadOnlySpan<byte> payload)
+    {
+        if (message.Group == ReplicaClient.Name) _host.Replica?.OnMessage(message.Sender, payload);
+        else _group.OnMessage(message.Sender, payload);
+    }
+
+    public void GroupMessageDropped(ulong counter) => _host.Replica?.OnSendFailed();
 
     public void OnLockEvent(in LockEvent lockEvent) => _lock.OnEvent(lockEvent);
 

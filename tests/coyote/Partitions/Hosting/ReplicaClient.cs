@@ -22,21 +22,21 @@ internal sealed class ReplicaClient(NodeActor host)
     private uint _slot;
     private uint _lastSession = 1000;   // above those of the other clients
     private int _processCount;
+    private int _earlierWrites;
+    private bool _isHealed;
     private bool _isJoined;
     private Instant _tickAt;
     private Instant _frozenUntil;
 
-    /// <summary>Whether the replica is listed and has had a write acknowledged since the last fault or the healing.</summary>
-    public bool IsWriting => _replica is { Core.Phase: ReplicaPhase.Active } && _replica.Acknowledged > AcknowledgedAtFault;
+    /// <summary>Whether the replica is listed and has had a write acknowledged since its start or the healing.</summary>
+    public bool IsWriting => _replica is { Core.Phase: ReplicaPhase.Active } && _replica.Acknowledged > _earlierWrites;
 
-    private int AcknowledgedAtFault { get; set; }
-
-    private bool HasSeenHealing { get; set; }
+    public Instant Deadline => _tickAt < _frozenUntil ? _frozenUntil : _tickAt;
 
     public void Kill()
     {
         if (_replica is { } dead) Report(history => history.OnDeath(dead.Id));
-        (_replica, _request, AcknowledgedAtFault) = (null, null, 0);
+        (_replica, _request, _earlierWrites) = (null, null, 0);
         _answers.Clear();
     }
 
@@ -68,7 +68,7 @@ internal sealed class ReplicaClient(NodeActor host)
         if (isFault && !host.IsHealed) ChooseFault(daemon);
         var replica = _replica ??= new ModelReplica(
             new ReplicaEntry(new ReplicaId(((host.Host + 1) * IdsPerHost) + ++_processCount), 1, 1, new(host.Name, 0)), null, Report);
-        if (host.IsHealed && !HasSeenHealing) (HasSeenHealing, AcknowledgedAtFault, _frozenUntil) = (true, replica.Acknowledged, host.Now);
+        if (host.IsHealed && !_isHealed) (_isHealed, _earlierWrites, _frozenUntil) = (true, replica.Acknowledged, host.Now);
         if (host.Now < _frozenUntil) return;
         if (_self is null) Join(daemon);
 
@@ -76,7 +76,7 @@ internal sealed class ReplicaClient(NodeActor host)
         if (isFault) replica.Write();
         if (_tickAt <= host.Now)
         {
-            _tickAt = host.Now + (ReplicaLimits.Tick / 2);   // The daemon steps at least this often, rounded up to its clients' interval.
+            _tickAt = host.Now + ReplicaLimits.Tick;
             replica.Feed(core => core.OnQuorum(daemon.Node.Quorum.IsQuorate));
             replica.Feed(static core => core.OnTick());
             if (replica.Outstanding < 3 && host.Choose(true, false, false)) replica.Write();
@@ -127,7 +127,11 @@ internal sealed class ReplicaClient(NodeActor host)
     {
         _request = request;
         var call = request.Record is { } record
-            ? new CheckpointRequest(CheckpointAction.Put, Name) { Value = record.ToBytes().ToArray(), ExpectedVersion = request.ExpectedVersion }
+            ? new CheckpointRequest(CheckpointAction.Put, Name)
+            {
+                Value = record.ToBytes().ToArray(),
+                ExpectedVersion = request.ExpectedVersion,
+            }
             : new CheckpointRequest(CheckpointAction.Get, Name);
         daemon.Node.RequestCheckpoint(host.Now, call, OnResult, daemon);
 

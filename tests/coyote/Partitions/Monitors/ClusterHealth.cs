@@ -9,6 +9,8 @@ internal sealed record NodeStatus(TotemState? Ring, ViewId? View, bool HasLease,
 {
     public static readonly NodeStatus Down = new(null, null, false, 0, null, 0);
 
+    public bool IsReplicaWaiting { get; init; }
+
     public override string ToString() => Ring is null
         ? "down"
         : $"{Ring} in view {View}; lease: {HasLease}, group members heard: {MembersHeard}, resources: {Resources}, "
@@ -23,6 +25,8 @@ internal sealed class ClusterHealth(IReadOnlyList<NodeStatus> nodes, int nodeCou
         && HoldsForAll(node => node.View == nodes[0].View && node.MembersHeard == nodeCount);
 
     public bool EveryWaiterGotTheLock => HoldsForAll(node => node.LastGrantAt > healedAt);
+
+    public bool AllReplicasWrite => HoldsForAll(node => !node.IsReplicaWaiting);
 
     // A count suffices, because ResourceOwnerMonitor ensures that no resource runs twice.
     public bool AllResourcesRun => nodes.Sum(node => node.Resources) == NodeSettings.Resources.Count;

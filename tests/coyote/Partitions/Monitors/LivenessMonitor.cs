@@ -9,6 +9,9 @@ internal sealed class LockGrantedMonitor() : LivenessMonitor(health => health.Ev
 /// <summary>I52: after healing, every resource runs.</summary>
 internal sealed class ResourcesRunMonitor() : LivenessMonitor(health => health.AllResourcesRun);
 
+/// <summary>I110: after healing, every replica is listed and has a write acknowledged.</summary>
+internal sealed class ReplicasWriteMonitor() : LivenessMonitor(health => health.AllReplicasWrite);
+
 /// <summary>Hot while a cluster without faults misses a goal. Coyote fails an iteration that ends with a hot monitor.</summary>
 internal abstract class LivenessMonitor(Func<ClusterHealth, bool> goal) : Monitor
 {

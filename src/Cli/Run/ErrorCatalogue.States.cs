@@ -1,0 +1,20 @@
+namespace Membership.Cli.Run;
+
+/// <content>The errors of <c>mbr state</c>.</content>
+internal static partial class ErrorCatalogue
+{
+    public static readonly ErrorEntry NoSuchState = new("MB1891", ExitCode.NotFound,
+        "state {name} does not exist",
+        "its name is wrong, or no application has replicated it yet",
+        "see mbr state list");
+
+    public static readonly ErrorEntry StateInUse = new("MB1892", ExitCode.Failed,
+        "state {name} was not reset: process {process} still holds it",
+        "a listed replica is connected, so the state is not lost",
+        "if that process is frozen, let it continue; to give up its data, stop it and run the command again");
+
+    public static readonly ErrorEntry StateUnreadable = new("MB1893", ExitCode.BadData,
+        "checkpoint {checkpoint} is not a list of replicas",
+        "another program or a newer release has written it",
+        "upgrade mbr, or remove it with mbr checkpoint delete {checkpoint}");
+}

@@ -1,0 +1,131 @@
+using System.CommandLine;
+using Membership.Cli.Checkpoints;
+using Membership.Cli.Services;
+using Membership.Client;
+using Membership.Client.Replicas;
+using Membership.Text;
+
+namespace Membership.Cli.States;
+
+/// <summary><c>mbr state</c>: shows the replicas of applications' replicated state, and gives up those that have ended.</summary>
+internal static class StateCommands
+{
+    private const int ShownCharactersMax = 2000;
+
+    public static Command[] CreateAll(CliHost host) => [CreateList(host), CreateShow(host), CreateReset(host)];
+
+    private static Command CreateList(CliHost host) =>
+        new Command("list", "List the replicated states, and what they wait for.").WithClient(host, async (context, _, daemon, token) =>
+        {
+            var checkpoints = (await daemon.Checkpoints.ListAsync(ReplicaNames.Prefix, token)).ToDictionary(static each => each.Name);
+            var groups = (await daemon.GetGroupsAsync(token)).Keys
+                .Where(static name => name.StartsWith(ReplicaNames.Prefix, StringComparison.Ordinal));
+            var states = new List<ReplicatedStateJson>();
+            foreach (var name in checkpoints.Keys.Union(groups).Order(StringComparer.Ordinal))
+                states.Add(await DescribeAsync(daemon, name[ReplicaNames.Prefix.Length..], checkpoints.GetValueOrDefault(name), token));
+            context.WriteResult(() => new ReplicatedStateListJson(states), () => DrawList(states, host.Terminal));
+        });
+
+    private static Command CreateShow(CliHost host)
+    {
+        var name = CreateNameArgument();
+        return new Command("show", "Show the replicas of a state, and what they wait for. Exits 4 if it does not exist.") { name }
+            .WithClient(host, async (context, parse, daemon, cancellationToken) =>
+            {
+                var (state, _) = await RequireAsync(daemon, parse.GetRequiredValue(name), cancellationToken);
+                context.WriteResult(() => state, () => DrawReplicas(state, host.Terminal));
+            });
+    }
+
+    private static Command CreateReset(CliHost host)
+    {
+        var (name, yes) = (CreateNameArgument(), new Option<bool>("--yes") { Description = "Do not ask for confirmation." });
+        return new Command(
+            "reset",
+            "Give up the listed replicas of a state when all are absent. Writes that only they hold are lost, and the newest copy "
+            + "present starts a new generation.") { name, yes }
+            .WithClient(host, async (context, parse, daemon, cancellationToken) =>
+            {
+                var (state, checkpoint) = await RequireAsync(daemon, parse.GetRequiredValue(name), cancellationToken);
+                if (state.Replicas.FirstOrDefault(static replica => replica is { Listed: true, Connected: true }) is { } live)
+                    throw new CliException(ErrorCatalogue.StateInUse, ("name", state.Name), ("process", $"{live.Pid} on {live.Host}"));
+                var record = Parse(checkpoint);
+                if (checkpoint is not null && record.Replicas.Length > 0)
+                {
+                    if (!parse.GetValue(yes))
+                        await Prompt.RequireConfirmationAsync(context, $"Give up the data of state {state.Name}?", cancellationToken);
+
+                    // A replica that has returned in the meantime has changed the version.
+                    await daemon.Checkpoints.PutAsync(checkpoint.Name, record.Emptied().ToBytes(), checkpoint.Version, 0, cancellationToken);
+                }
+
+                context.WriteResult(
+                    () => new ReplicatedStateResetJson(state.Name, record.Replicas.Length),
+                    $"{state.Name} lists no replica now; the next one starts a new generation");
+            });
+    }
+
+    private static Argument<string> CreateNameArgument()
+    {
+        var name = new Argument<string>("NAME") { Description = "The name of the state." };
+        name.Validators.Add(static result => ServiceCommands.Validate(result, ReplicaNames.Check));
+        return name;
+    }
+
+    private static async Task<(ReplicatedStateJson State, Checkpoint? Checkpoint)> RequireAsync(
+        MembershipClient daemon, string name, CancellationToken cancellationToken)
+    {
+        var checkpoint = await daemon.Checkpoints.GetAsync(ReplicaNames.Prefix + name, cancellationToken);
+        var state = await DescribeAsync(daemon, name, checkpoint, cancellationToken);
+        return checkpoint is null && state.Replicas.Count == 0
+            ? throw new CliException(ErrorCatalogue.NoSuchState, ("name", name))
+            : (state, checkpoint);
+    }
+
+    private static async Task<ReplicatedStateJson> DescribeAsync(
+        MembershipClient daemon, string name, Checkpoint? checkpoint, CancellationToken cancellationToken)
+    {
+        var members = await daemon.GetMemberProcessesAsync(ReplicaNames.Prefix + name, cancellationToken);
+        return ReplicatedStateJson.From(name, Parse(checkpoint), [.. members.Values.OfType<ClientProcess>()]);
+    }
+
+    private static ReplicaRecord Parse(Checkpoint? checkpoint)
+    {
+        try
+        {
+            return ReplicaRecord.From(checkpoint);
+        }
+        catch (InvalidDataException malformed) when (checkpoint is not null)
+        {
+            throw new CliException(ErrorCatalogue.StateUnreadable, malformed, ("checkpoint", checkpoint.Name));
+        }
+    }
+
+    private static Screen DrawList(List<ReplicatedStateJson> states, Terminal terminal)
+    {
+        var table = new Table("NAME", "STATUS", "GENERATION", "LISTED", "CONNECTED");
+        foreach (var state in states)
+            table.AddRow(
+                Escape(state.Name), new StyledSpan(state.Status), new StyledSpan($"{state.Generation}"),
+                new StyledSpan($"{state.Replicas.Count(static replica => replica.Listed)}"),
+                new StyledSpan($"{state.Replicas.Count(static replica => replica.Connected)}"));
+        var screen = table.ToScreen(terminal);
+        foreach (var wait in states.SelectMany(static state => state.Waits)) screen.AddLine(Escape(wait));
+        return screen;
+    }
+
+    private static Screen DrawReplicas(ReplicatedStateJson state, Terminal terminal)
+    {
+        var table = new Table("HOST", "PID", "LISTED", "CONNECTED");
+        foreach (var replica in state.Replicas)
+            table.AddRow(
+                Escape(replica.Host), new StyledSpan($"{replica.Pid}"), new StyledSpan(replica.Listed ? "yes" : "no"),
+                new StyledSpan(replica.Connected ? "yes" : "no"));
+        var screen = table.ToScreen(terminal);
+        screen.AddLine(Escape($"{state.Name}: {state.Status}, generation {state.Generation}, format {state.Format}"));
+        foreach (var wait in state.Waits) screen.AddLine(Escape(wait));
+        return screen;
+    }
+
+    private static StyledSpan Escape(string text) => new(Printable.Escape(text, ShownCharactersMax));
+}
