@@ -56,7 +56,8 @@ internal static class StateCommands
                         await Prompt.RequireConfirmationAsync(context, $"Give up the data of state {state.Name}?", cancellationToken);
 
                     // A replica that has returned in the meantime has changed the version.
-                    await daemon.Checkpoints.PutAsync(checkpoint.Name, record.Emptied().ToBytes(), checkpoint.Version, 0, cancellationToken);
+                    await daemon.Checkpoints.PutAsync(
+                        checkpoint.Name, record.Emptied().ToBytes(), checkpoint.Version, 0, cancellationToken);
                 }
 
                 context.WriteResult(

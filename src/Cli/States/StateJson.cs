@@ -36,12 +36,12 @@ internal sealed record ReplicatedStateJson(
         if (unlisted.Count > 0 && phase is ReplicaPhase.Active or ReplicaPhase.TooFewReplicas)
             waits.Add(record.Replicas.Length == ReplicaLimits.ReplicasMax ? ReplicaPhase.TooManyReplicas : ReplicaPhase.Loading);
         return new ReplicatedStateJson(
-            name, ReplicaSentences.GetCode(phase), record.Epoch.Generation.Number, record.Format,
+            name, ReplicaPhaseText.GetCode(phase), record.Epoch.Generation.Number, record.Format,
             [
                 .. record.Replicas.Select(each => new StateReplicaJson(each.Process.Host, each.Process.Id, true, !absent.Contains(each))),
                 .. unlisted.Select(static member => new StateReplicaJson(member.Host, member.ProcessId, false, true)),
             ],
-            waits.Select(wait => ReplicaSentences.Describe(name, wait, record, absent)));
+            waits.Select(wait => ReplicaPhaseText.Describe(name, wait, record, absent)));
     }
 }
 

@@ -27,7 +27,7 @@ public sealed class Replica<TState, TResult> : IReplica where TState : class, IR
     /// <inheritdoc/>
     public ReplicaStatus Status => _driver.Status;
 
-    /// <summary>Waits until all listed replicas hold a command, and returns the result or the exception of the local <c>Apply</c>.</summary>
+    /// <summary>Waits until all listed replicas hold a command, and returns the result or exception of the local <c>Apply</c>.</summary>
     /// <remarks>Writes are applied at most once and in call order. Those that are not awaited one by one are batched.</remarks>
     /// <param name="command">1 byte to 64 KiB, which are copied before this method returns.</param>
     /// <param name="cancellationToken">Cancels the wait. The write may still be applied.</param>

@@ -52,7 +52,7 @@ internal abstract class ReplicaDriver : IReplicaEffects, IResumableWaiter, IAsyn
                 string detail = _obstacle is { } obstacle && obstacle.Phase == phase ? $" {obstacle.Text}" : "";
                 return new ReplicaStatus(
                     phase, StopCause is null && Core.IsListed, Core.Followed.Epoch.Generation.Number, Core.Known.Replicas.Length,
-                    Core.Followed.Format, StopCause?.Message ?? ReplicaSentences.Describe(Name, phase, Core.Known, Core.Awaited) + detail);
+                    Core.Followed.Format, StopCause?.Message ?? ReplicaPhaseText.Describe(Name, phase, Core.Known, Core.Awaited) + detail);
             }
         }
     }

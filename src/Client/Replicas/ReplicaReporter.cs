@@ -67,7 +67,7 @@ internal sealed class ReplicaReporter(string name, ReplicaOptions options, Membe
         ClientTelemetry.Meter.CreateObservableGauge(
             "membership.state.replicas",
             () => running.Select(static each => new Measurement<int>(
-                each.Value.Replicas, each.Key._tag, new("phase", ReplicaSentences.GetCode(each.Value.Phase)))),
+                each.Value.Replicas, each.Key._tag, new("phase", ReplicaPhaseText.GetCode(each.Value.Phase)))),
             "{replica}", "Listed replicas of a replicated state, by the phase of the local one.");
         return running;
     }

@@ -110,7 +110,8 @@ internal sealed class StateDriver<TState, TResult>(MembershipClient client, stri
         RunTransfer("LoadAsync", transfer.Id, () => Core.IsCurrent(transfer), async () =>
         {
             using var source = new SnapshotReadStream(this, transfer);
-            var loaded = await TState.LoadAsync(source, format).ConfigureAwait(false) ?? throw new InvalidDataException("It returned null.");
+            var loaded = await TState.LoadAsync(source, format).ConfigureAwait(false)
+                ?? throw new InvalidDataException("It returned null.");
             await source.CopyToAsync(Stream.Null).ConfigureAwait(false);   // Only the end shows that the donor's Save has succeeded.
             Feed(core =>
             {

@@ -27,7 +27,8 @@ internal sealed partial class ReplicaCore
     {
         var data = transfer.Unread.Dequeue();
         long count = transfer.Received - transfer.Unread.Count;
-        if (count % ReplicaLimits.ChunksPerAcknowledgement == 0) effects.Multicast(new ReplicaMessage.ChunksRead(transfer.Id.Number, count));
+        if (count % ReplicaLimits.ChunksPerAcknowledgement == 0)
+            effects.Multicast(new ReplicaMessage.ChunksRead(transfer.Id.Number, count));
         return data;
     }
 

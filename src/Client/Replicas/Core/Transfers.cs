@@ -47,7 +47,8 @@ internal sealed class IncomingTransfer(TransferId id, ReplicaEpoch epoch)
     public bool TryBuffer(ReplicaId from, ReplicaMessage.Progress progress)
     {
         Backlog.Add((from, progress));
-        _backlogBytes += MessageOverheadBytes + (progress.Writes?.Commands.Length ?? 0) + (progress.Exceptions.Thrown.Length * sizeof(long));
+        _backlogBytes += MessageOverheadBytes + (progress.Writes?.Commands.Length ?? 0)
+            + (progress.Exceptions.Thrown.Length * sizeof(long));
         return _backlogBytes <= ReplicaLimits.BacklogBytesMax + (Received * ReplicaLimits.ChunkBytes);
     }
 }

@@ -35,7 +35,7 @@ internal sealed class WriteQueue(ReplicaId self)
         return true;
     }
 
-    /// <summary>Returns the next batch to send. Call it only once the epoch's initial tail is committed: the rest is missing (R6).</summary>
+    /// <summary>Returns the next batch to send. Call it once the epoch's initial tail is committed: the rest is missing (R6).</summary>
     public WriteBatch? TakeNext() => _sentInEpoch < _batches.Count || TryAddBatch() ? _batches[_sentInEpoch++].Batch : null;
 
     public void OnNewEpoch() => _sentInEpoch = 0;
@@ -52,7 +52,8 @@ internal sealed class WriteQueue(ReplicaId self)
 
     public void FailSent(MembershipReason reason, string cause)
     {
-        foreach (var write in _batches.SelectMany(static batch => batch.Writes)) write.Fail(ReplicatedWriteException.InDoubt(reason, cause));
+        foreach (var write in _batches.SelectMany(static batch => batch.Writes))
+            write.Fail(ReplicatedWriteException.InDoubt(reason, cause));
         _batches.Clear();
         _batchBytes = _sentInEpoch = 0;
     }

@@ -7,7 +7,7 @@ namespace Membership.Partitions.Replicas;
 /// <summary>A read of the checkpoint, or a swap if it has a record.</summary>
 internal sealed record RecordRequest(ReplicaRecord? Record, ulong ExpectedVersion);
 
-/// <summary>An application process around the real <see cref="ReplicaCore"/>. Its state is the list of the writes that it applied.</summary>
+/// <summary>An application process around the real <see cref="ReplicaCore"/>. Its state is the list of its applied writes.</summary>
 internal sealed class ModelReplica : IReplicaEffects
 {
     /// <summary>A write is the replica's id times this, plus a serial number.</summary>

@@ -19,7 +19,8 @@ public sealed class ReplicaSearchTests
 
     private static void Search(Random random)
     {
-        var world = new ReplicaWorld(random.Next(3, 6), random.Next(4) == 0 ? TimeSpan.FromSeconds(0.5) : null, random.Next(4) == 0 ? 2 : 1);
+        var world = new ReplicaWorld(
+            random.Next(3, 6), random.Next(4) == 0 ? TimeSpan.FromSeconds(0.5) : null, minimum: random.Next(4) == 0 ? 2 : 1);
         if (random.Next(4) > 0) world.Settle();
         for (var round = 0; round < 3; round++)
         {

@@ -3,7 +3,7 @@ using System.Text.Json;
 namespace Membership.Client.Replicas;
 
 /// <summary>Describes the phases of a replica, alike for logs, health checks, exceptions and <c>mbr state</c>.</summary>
-internal static class ReplicaSentences
+internal static class ReplicaPhaseText
 {
     public static string GetCode(ReplicaPhase phase) => JsonNamingPolicy.SnakeCaseLower.ConvertName(phase.ToString());
 
