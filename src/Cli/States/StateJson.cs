@@ -29,8 +29,8 @@ internal sealed record ReplicatedStateJson(
             .ToList();
         var phase = record.Replicas.Length == 0 ? (members.Count == 0 ? ReplicaPhase.Stopped : ReplicaPhase.AwaitingCheckpoints)
             : absent.Count == record.Replicas.Length ? ReplicaPhase.AwaitingReplicas
+            : record.Replicas.Length - absent.Count < record.Minimum ? ReplicaPhase.TooFewReplicas
             : absent.Count > 0 ? ReplicaPhase.Recovering
-            : record.Replicas.Length < record.Minimum ? ReplicaPhase.TooFewReplicas
             : ReplicaPhase.Active;
         List<ReplicaPhase> waits = phase is ReplicaPhase.Active or ReplicaPhase.Stopped ? [] : [phase];
         if (unlisted.Count > 0 && phase is ReplicaPhase.Active or ReplicaPhase.TooFewReplicas)

@@ -7,7 +7,10 @@ namespace Membership.Client;
 public interface IReplicatedState<TSelf, out TResult> where TSelf : class, IReplicatedState<TSelf, TResult>, new()
 {
     /// <summary>Applies a committed command. It must be quick and deterministic: no clock, random numbers or I/O.</summary>
-    /// <remarks>Never runs concurrently with a read or with <see cref="Save"/>. An exception goes to the command's writer.</remarks>
+    /// <remarks>
+    /// Never runs concurrently with a read or with <see cref="Save"/>. An exception goes to the command's writer. If only some replicas
+    /// throw, as when out of memory, they reload from the others, and the command has taken effect after all.
+    /// </remarks>
     TResult Apply(ReadOnlySpan<byte> command);
 
     /// <summary>Quickly captures the state, and returns a function that writes that capture while <see cref="Apply"/> continues.</summary>

@@ -28,6 +28,7 @@ internal static class ProcessEvidence
         if (own.Boot == 0 || other.Boot == 0) return false;
         if (own.Boot != other.Boot) return own.Machine != 0 && own.Machine == other.Machine;
         if (own.Namespace == 0 || own.Namespace != other.Namespace) return false;
+        if (own.Machine != 0 && other.Machine != 0 && own.Machine != other.Machine) return false;   // Clones of one memory snapshot.
         if (!Exists(other.Id)) return true;
 
         // The id has been reused, or the process is a zombie. /proc shows that only if it belongs to this process namespace.

@@ -1,14 +1,20 @@
+using System.Collections.Concurrent;
+
 namespace Membership.Client.Replicas;
 
 /// <summary>Performs a replica's requests on the checkpoint that lists the replicas, and feeds the answers to its core.</summary>
 internal sealed class ReplicaCheckpoint(ReplicaDriver driver, ICheckpointClient checkpoints, string name)
 {
+    /// <summary>The stopped replicas of this process that could not remove themselves. Its other replicas vouch for their end.</summary>
+    private static readonly ConcurrentDictionary<ReplicaId, bool> Unretired = new();
+
     public Task ReadAsync(CancellationToken cancellationToken) => RequestAsync(async () =>
     {
         var (record, version) = await GetAsync(cancellationToken).ConfigureAwait(false);
         ReplicaId[] exited =
         [
-            .. record.Replicas.Where(replica => ProcessEvidence.HasExited(replica.Process, driver.Core.Self.Process))
+            .. record.Replicas
+                .Where(replica => Unretired.ContainsKey(replica.Id) || ProcessEvidence.HasExited(replica.Process, driver.Core.Self.Process))
                 .Select(static replica => replica.Id),
         ];
         driver.Feed(core => core.OnRecordRead(record, version, exited));
@@ -23,11 +29,14 @@ internal sealed class ReplicaCheckpoint(ReplicaDriver driver, ICheckpointClient 
     /// <summary>Removes a stopped replica (R7). It writes even if it is not listed, to defeat a swap that would add it.</summary>
     public async Task RetireAsync(ReplicaId id, CancellationToken cancellationToken)
     {
+        Unretired[id] = true;
+        if (!driver.Core.IsOnline) throw new MembershipException(MembershipReason.NotPossibleNow, "It has no daemon with quorum.");
         while (true)
         {
             var (record, version) = await GetAsync(cancellationToken).ConfigureAwait(false);
-            if (await TryPutAsync(record.Without(id), version, cancellationToken).ConfigureAwait(false)) return;
+            if (await TryPutAsync(record.Without(id), version, cancellationToken).ConfigureAwait(false)) break;
         }
+        Unretired.TryRemove(id, out _);
     }
 
     private async Task RequestAsync(Func<Task> request)

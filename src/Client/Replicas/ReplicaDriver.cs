@@ -18,6 +18,7 @@ internal abstract class ReplicaDriver : IReplicaEffects, IResumableWaiter, IAsyn
     private long _tickedAt;
     private Task? _shutdown;
     private bool _mayBeListed;
+    private long? _newGeneration;   // reported once the application can read it
     private (ReplicaPhase Phase, string Text)? _obstacle;
 
     protected ReplicaDriver(MembershipClient client, string name, ReplicaOptions options, bool awaitsDaemon)
@@ -137,7 +138,7 @@ internal abstract class ReplicaDriver : IReplicaEffects, IResumableWaiter, IAsyn
         RunInBackground(cancellationToken => _checkpoint.SwapAsync(record, expectedVersion, cancellationToken));
     }
 
-    public void StateLost(long generation) => Reporter.OnStateLost(generation);
+    public void StateLost(long generation) => _newGeneration = generation;
 
     /// <summary>Lets readers see the current state. Called under the lock.</summary>
     protected abstract void Publish();
@@ -184,6 +185,8 @@ internal abstract class ReplicaDriver : IReplicaEffects, IResumableWaiter, IAsyn
             input?.Invoke(Core);
             Core.Flush();
             if (Core.HasState) Publish();
+            if (_newGeneration is { } generation) Reporter.OnStateLost(generation);
+            _newGeneration = null;
             _waiters.Evaluate();
         }
         catch (Exception failure)
@@ -240,7 +243,7 @@ internal abstract class ReplicaDriver : IReplicaEffects, IResumableWaiter, IAsyn
         {
             await _stopping.CancelAsync().ConfigureAwait(false);
             await _session.DisposeAsync().ConfigureAwait(false);
-            if (!Core.IsOnline || !(_mayBeListed || Core.HasState)) return;
+            if (!_mayBeListed && !Core.HasState) return;
             using var limit = new CancellationTokenSource(_client.Options.CallTimeout, Time);
             await _checkpoint.RetireAsync(Core.Self.Id, limit.Token).ConfigureAwait(false);
         }

@@ -19,11 +19,12 @@ internal static class ReplicaPhaseText
             ReplicaPhase.Loading when record.Replicas is [var donor, ..] =>
                 $"is being loaded from {donor.Process}. If this lasts, check that both processes run, and read their logs.",
             ReplicaPhase.Loading => "has no listed replica. The newest copy present, or else an empty one, starts the next generation.",
+            ReplicaPhase.Outdated => $"now has format {record.Format}, which this program does not read. Run a newer version.",
             ReplicaPhase.TooManyReplicas => $"already has {ReplicaLimits.ReplicasMax} replicas. Another one can join when one has stopped.",
             ReplicaPhase.Recovering when awaited.Any() => $"waits a few seconds for {Join(awaited)}, then continues without.",
             ReplicaPhase.Recovering => "is changing its list of replicas.",
-            ReplicaPhase.TooFewReplicas => $"has {record.Replicas.Length} of the {record.Minimum} replicas that MinimumReplicas demands. "
-                + "Writes wait until more are started.",
+            ReplicaPhase.TooFewReplicas => $"has {record.Replicas.Length - awaited.Count()} of the {record.Minimum} replicas that "
+                + "MinimumReplicas demands. Writes wait until more return or are started.",
             ReplicaPhase.Active => $"is active in generation {record.Epoch.Generation.Number}; replicas: {record.Replicas.Length}.",
             _ => "is no longer replicated in this process.",
         };

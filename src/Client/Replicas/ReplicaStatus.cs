@@ -18,13 +18,16 @@ public enum ReplicaPhase
     /// <summary>The replica is not listed yet, and gets the state from one that is.</summary>
     Loading,
 
+    /// <summary>The replica was dropped, and the state now has a format that this program does not read.</summary>
+    Outdated,
+
     /// <summary>The list already has 16 other replicas.</summary>
     TooManyReplicas,
 
     /// <summary>The replica is listed, and the list is changing.</summary>
     Recovering,
 
-    /// <summary>Fewer than <see cref="ReplicaOptions.MinimumReplicas"/> are listed.</summary>
+    /// <summary>Fewer than <see cref="ReplicaOptions.MinimumReplicas"/> are listed and present.</summary>
     TooFewReplicas,
 
     /// <summary>The replica is listed and commits writes.</summary>

@@ -92,6 +92,17 @@ public sealed class ReplicatedStateTests : IAsyncLifetime
     }
 
     [Fact(Timeout = Limit)]
+    public async Task Process_can_reopen_a_state_that_it_disposed_without_quorum()
+    {
+        var first = await OpenAsync(1);
+        _cluster.Partition([1], [2, 3]);
+        await _cluster.SettleAsync();
+        await first.DisposeAsync();
+
+        Assert.Equal(2, (await OpenAsync(2)).Status.Generation);
+    }
+
+    [Fact(Timeout = Limit)]
     public async Task Oversized_entries_and_foreign_messages_change_nothing()
     {
         var cache = await OpenAsync(1);

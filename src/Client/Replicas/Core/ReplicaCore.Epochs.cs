@@ -4,16 +4,18 @@ namespace Membership.Client.Replicas;
 internal sealed partial class ReplicaCore
 {
     private ulong? _version;   // of the checkpoint that holds the known record; null if it must be read again
-    private ReplicaEpoch _knownAtRequest;
+    private ReplicaEpoch? _knownAtRequest;
     private ReplicaEpoch _silentThrough;
     private ReplicaId[] _exited = [];
     private LogTail? _proposal;
     private bool _isAwaitingCheckpoint;
     private bool _hasCheckpointFailed;
     private bool _isWaitingForTick;
+    private bool _isGenerationInDoubt;
     private int _graceRounds;
     private long _proposalRounds;
     private long _orphanedRounds;
+    private long _formatRounds;
 
     /// <summary>The latest record that this replica has read, stored or seen begin.</summary>
     public ReplicaRecord Known { get; private set; } = ReplicaRecord.None;
@@ -29,17 +31,25 @@ internal sealed partial class ReplicaCore
 
     private bool IsOrphaned => _roster.IsComplete && !Known.Replicas.Any(IsPresent);
 
-    private bool IsSettled => IsListed && !NeedsEpoch && _roster.Responsive.All(peer => Known.Lists(peer.Sender.Id));
+    private bool HasUnlistedPeer => _roster.Responsive.Any(peer => !Known.Lists(peer.Sender.Id));
+
+    private bool IsSettled => IsListed && !NeedsEpoch && !HasUnlistedPeer && !CanRaiseFormat;
+
+    private bool CanRaiseFormat => Known.Replicas.All(replica => replica.Format > Known.Format)
+        && _roster.Responsive.All(peer => peer.Sender.Format != Known.Format);
+
+    /// <summary>Whether a list without the awaited replicas could commit nothing, so that dropping them would only cost copies.</summary>
+    private bool LacksReplicas => IsListed && Awaited.Any() && Known.Replicas.Count(IsPresent) < Known.Minimum;
 
     private bool NeedsEpoch =>
         !MayConfirm || Known.Epoch != _log.Epoch || _stalledRounds > ReplicaLimits.LateRounds || _log.Diverged.Count > 0
-        || !Known.Replicas.All(IsPresent) || (Known.Replicas.Length < ReplicaLimits.ReplicasMax && Newcomers.Any());
+        || !Known.Replicas.All(IsPresent) || (Known.Replicas.Length < ReplicaLimits.ReplicasMax && Newcomers.Any())
+        || _formatRounds >= ReplicaLimits.FormatRounds;
 
     /// <summary>The unlisted replicas that have loaded the state, and have confirmed in the epoch of this replica's copy.</summary>
     private IEnumerable<ReplicaEntry> Newcomers => _roster.Responsive.Select(static peer => peer.Sender)
-        .Where(peer => !Known.Lists(peer.Id) && !_log.Record.Lists(peer.Id) && !_log.Diverged.Contains(peer.Id))
-        .Where(peer => _log.GetConfirmed(peer.Id) is not null && _log.Epoch.Generation == Known.Epoch.Generation)
-        .Where(peer => peer.Format >= Known.Format)
+        .Where(peer => _log.Candidates.Contains(peer.Id) && !Known.Lists(peer.Id) && !_log.Diverged.Contains(peer.Id))
+        .Where(peer => _log.Epoch.Generation == Known.Epoch.Generation && peer.Format >= Known.Format)
         .DistinctBy(static peer => peer.Id);
 
     /// <summary>Takes the checkpoint's record and version, with those of its replicas whose exit this host can prove.</summary>
@@ -52,7 +62,7 @@ internal sealed partial class ReplicaCore
         bool isOwnHistory = _log.Epoch.Number <= record.Epoch.Number
             && (record.Epoch.Generation == _log.Epoch.Generation || record.Epoch.Generation.Founder == Self.Id);
         Learn(record.Lists(Self.Id) && !isOwnHistory ? record.Emptied() : record);
-        (_version, _exited) = (version, exited);
+        (_version, _exited, _isGenerationInDoubt) = (version, exited, false);
         if (IsOnline && IsOrphaned) SendHeartbeat(wantsAnswer: false);
     }
 
@@ -86,6 +96,7 @@ internal sealed partial class ReplicaCore
                 _reloadDelayRounds = ReplicaLimits.ReloadDelayRounds;
             if (!record.Lists(Self.Id) || _incoming is not null) StopFollowing();
         }
+        if (record.Format != Known.Format) _formatRounds = 0;
         Known = record;
     }
 
@@ -96,10 +107,10 @@ internal sealed partial class ReplicaCore
         if (epoch.IsAtMost(_log.Epoch)) return;
 
         // Only the checkpoint shows which generation is current. An abandoned replica must commit nothing until it has read that.
-        bool isOfKnownGeneration = epoch.Generation == Known.Epoch.Generation;
-        if (isOfKnownGeneration && epoch.Number > Known.Epoch.Number) Learn(tail.Record);
+        if (epoch.Generation != Known.Epoch.Generation) (_isGenerationInDoubt, _knownAtRequest) = (true, null);
+        else if (epoch.Number > Known.Epoch.Number) Learn(tail.Record);
         StopFollowing();
-        if (!isOfKnownGeneration || !tail.Record.Lists(Self.Id)) return;
+        if (_isGenerationInDoubt || !tail.Record.Lists(Self.Id)) return;
         CommitThrough(tail.Committed);
         var batches = tail.Batches[(int)(_log.Committed - tail.Committed)..];
         Follow(new LogTail(tail.Record, _log.Committed, batches), _exceptions.Capture());
@@ -123,6 +134,7 @@ internal sealed partial class ReplicaCore
     private void ProposeEpoch(ulong version)
     {
         if (!NeedsEpoch || (Awaited.Any() && (_graceRounds > 0 || !_roster.IsComplete))) return;
+        if (LacksReplicas && !HasUnlistedPeer) return;
         var kept = Known.Replicas.Where(replica => replica.Id == Self.Id || (IsPresent(replica) && !_log.Diverged.Contains(replica.Id)))
             .ToList();
 
@@ -135,7 +147,8 @@ internal sealed partial class ReplicaCore
         if (_isFollowing && _proposalRounds < ReplicaLimits.LateRounds && !Newcomers.All(HasCaughtUp)) return;
         ReplicaEntry[] list = [.. kept.Concat(Newcomers.Where(HasCaughtUp)).Take(ReplicaLimits.ReplicasMax)];
         var epoch = Known.Epoch with { Number = Known.Epoch.Number + 1 };
-        Swap(new ReplicaRecord(epoch, list.Min(static replica => replica.Format), list), version);
+        int format = _formatRounds >= ReplicaLimits.FormatRounds ? list.Min(static replica => replica.Format) : Known.Format;
+        Swap(new ReplicaRecord(epoch, format, list), version);
     }
 
     private void ProposeGeneration(ulong version)

@@ -37,7 +37,7 @@ internal sealed partial class ReplicaCore
     {
         var offer = transfer.Offer ?? throw new InvalidOperationException("no snapshot was offered");
         long formerCount = _log.Epoch.Generation == transfer.Epoch.Generation ? _log.Committed : 0;
-        _incoming = null;
+        (_incoming, _silentThrough) = (null, default);   // Only a failed attempt to start a generation can have silenced a newcomer.
         Writes.FailSent(MembershipReason.NotPossibleNow, "This replica was dropped from the list, and has reloaded the state.");
         Follow(offer.Tail, offer.Exceptions);
         CommitThrough(formerCount);
@@ -55,6 +55,7 @@ internal sealed partial class ReplicaCore
     {
         if (Self.Format < Known.Format)
         {
+            if (HasState) return;   // The copy may yet be the newest, if the newer programs are rolled back.
             throw new MembershipException(
                 MembershipReason.Unsupported,
                 $"The state has format {Known.Format}, and this program reads formats up to {Self.Format}. Run a newer version.");
@@ -80,6 +81,7 @@ internal sealed partial class ReplicaCore
                 effects.Load(loading, offer.Tail.Record.Format);
                 break;
             case ReplicaMessage.Chunk chunk when _incoming is { } loading && loading.Id == chunk.Transfer:
+                (loading.IdleRounds, loading.IsComplete) = (0, chunk.Data.IsEmpty);
                 if (chunk.Index == loading.Received++) loading.Unread.Enqueue(chunk.Data);
                 else StopFollowing();
                 break;
@@ -116,9 +118,8 @@ internal sealed partial class ReplicaCore
     private void ExpireTransfers()
     {
         _reloadDelayRounds = Math.Max(0, _reloadDelayRounds - 1);
-        if (_incoming is { Offer: null } unanswered && ++unanswered.RoundsWithoutOffer > ReplicaLimits.LateRounds
-            && Known.Replicas.All(IsPresent))
-            StopFollowing();
+        if (_incoming is not { IsComplete: false, Unread.Count: 0 } waiting) return;
+        if (++waiting.IdleRounds > (waiting.Offer is null ? ReplicaLimits.LateRounds : ReplicaLimits.IdleTransferRounds)) StopFollowing();
     }
 
     private OutgoingTransfer? FindOutgoing(TransferId id) => _outgoing.Find(transfer => transfer.Id == id);

@@ -40,10 +40,12 @@ internal sealed partial class ReplicaCore(ReplicaEntry self, TimeSpan? abandonAf
     public ReplicaPhase Phase =>
         !_isConnected ? ReplicaPhase.Connecting
         : !_isQuorate ? ReplicaPhase.AwaitingQuorum
+        : LacksReplicas ? ReplicaPhase.TooFewReplicas
         : IsEstablished ? (_log.HasEnoughReplicas ? ReplicaPhase.Active : ReplicaPhase.TooFewReplicas)
         : _hasCheckpointFailed ? ReplicaPhase.AwaitingCheckpoints
         : Known.Lists(Self.Id) ? ReplicaPhase.Recovering
         : IsOrphaned && Awaited.Any() ? ReplicaPhase.AwaitingReplicas
+        : Self.Format < Known.Format ? ReplicaPhase.Outdated
         : Known.Replicas.Length == ReplicaLimits.ReplicasMax ? ReplicaPhase.TooManyReplicas
         : ReplicaPhase.Loading;
 
@@ -61,7 +63,7 @@ internal sealed partial class ReplicaCore(ReplicaEntry self, TimeSpan? abandonAf
         {
             // A member that has not introduced itself may be a listed replica.
             var followed = _incoming is null ? _log.Record : _incoming.Offer?.Tail.Record;
-            if (_roster.Remove(member) is not { } id || followed is null || followed.Lists(id)) StopFollowing();
+            if (_roster.Remove(member) is not { } id || id == Self.Id || followed is null || followed.Lists(id)) StopFollowing();
             else _outgoing.RemoveAll(transfer => transfer.Id.Newcomer == id);
         }
         foreach (var member in members.Where(member => member != own)) _roster.Add(member);
@@ -112,7 +114,7 @@ internal sealed partial class ReplicaCore(ReplicaEntry self, TimeSpan? abandonAf
     {
         bool isStalled = AwaitsConfirmation && _log.Committed == _committedAtTick;
         (_committedAtTick, _isWaitingForTick, _isReviewDue) = (_log.Committed, false, true);
-        if (++_ticks % ReplicaLimits.TicksPerReading == 0) _version = null;
+        if (++_ticks % ReplicaLimits.TicksPerReading == 0) (_version, _log.RecentCount) = (null, _log.Count);
         if (!IsOnline || _isRoundInFlight) return;
         _isRoundInFlight = isStalled || !IsSettled || _graceRounds > 0;
         if (_isRoundInFlight || _owesAnswer) SendHeartbeat(wantsAnswer: _isRoundInFlight);
@@ -142,6 +144,7 @@ internal sealed partial class ReplicaCore(ReplicaEntry self, TimeSpan? abandonAf
         if (progress.Writes is { } batch) _log.Append(batch);
         bool isFromNewcomer = !_log.Record.Lists(from);
         _isReviewDue |= isFromNewcomer;
+        if (isFromNewcomer && progress.Count >= _log.RecentCount) _log.Candidates.Add(from);
         _log.Confirm(from, progress.Count);
         if (_log.ConfirmedByAll is { } count && _log.HasEnoughReplicas) CommitThrough(count);
 
@@ -165,6 +168,7 @@ internal sealed partial class ReplicaCore(ReplicaEntry self, TimeSpan? abandonAf
         _roster.OnRound();
         _stalledRounds = AwaitsConfirmation ? _stalledRounds + 1 : 0;
         _orphanedRounds = IsOrphaned ? _orphanedRounds + 1 : 0;
+        _formatRounds = IsListed && CanRaiseFormat ? _formatRounds + 1 : 0;
         _proposalRounds = NeedsEpoch ? _proposalRounds + 1 : 0;
         _graceRounds = Math.Max(0, _graceRounds - 1);
         ExpireTransfers();

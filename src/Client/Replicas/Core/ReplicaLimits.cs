@@ -32,6 +32,10 @@ internal static class ReplicaLimits
     /// <summary>The wait for another replica's proposal, or for its <see cref="ReplicaMessage.Begin"/>.</summary>
     public const int TurnRounds = 2;
     public const int ReloadDelayRounds = 20;
+    public const int IdleTransferRounds = 240;
+
+    /// <summary>The time for which an older program may return, as after a restart of its daemon, before the format rises.</summary>
+    public const int FormatRounds = 120;
     public const int TicksPerReading = 4;
 
     public static readonly TimeSpan Tick = TimeSpan.FromMilliseconds(250);

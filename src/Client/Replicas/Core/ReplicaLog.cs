@@ -44,6 +44,12 @@ internal sealed class ReplicaLog(LogTail start)
     /// <summary>The replicas whose <c>Apply</c> has had other outcomes (R9).</summary>
     public HashSet<ReplicaId> Diverged { get; } = [];
 
+    /// <summary>The count as it was up to a second ago.</summary>
+    public long RecentCount { get; set; }
+
+    /// <summary>The unlisted replicas that have confirmed a recent count, so that a short pause of the writes lets them catch up.</summary>
+    public HashSet<ReplicaId> Candidates { get; } = [];
+
     public long? GetConfirmed(ReplicaId id) => _confirmed.TryGetValue(id, out long count) ? count : null;
 
     public void Append(WriteBatch batch) => _tail.Enqueue(batch);

@@ -34,7 +34,10 @@ internal sealed class IncomingTransfer(TransferId id, ReplicaEpoch epoch)
     /// <summary>Whether the request has been delivered. The snapshot is of that point in the total order.</summary>
     public bool IsAsked { get; set; }
 
-    public int RoundsWithoutOffer { get; set; }
+    /// <summary>The rounds for which this replica has waited for the donor.</summary>
+    public long IdleRounds { get; set; }
+
+    public bool IsComplete { get; set; }
 
     public ReplicaMessage.Offer? Offer { get; set; }
 

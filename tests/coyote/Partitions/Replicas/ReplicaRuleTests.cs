@@ -148,10 +148,34 @@ public sealed class ReplicaRuleTests
     {
         var world = new ReplicaWorld(3, minimum: 3).Settle();
 
-        DropByFreezing(world, 0);
+        world.Frozen.Add(0);
+        world.Replicas[2].Write();
+        world.Run(40);
+        Assert.Equal((ReplicaPhase.TooFewReplicas, 3), (world.Replicas[2].Core.Phase, world.Record.Replicas.Length));
 
-        Assert.Equal((ReplicaPhase.TooFewReplicas, 1), (world.Replicas[2].Core.Phase, world.Replicas[2].Outstanding));
+        world.Replace(1);
+        world.Run(40);
+
+        Assert.Equal((2, 1), (world.Record.Replicas.Length, world.Replicas[2].Outstanding));
         world.Settle();
+    }
+
+    [Fact]
+    public void Replica_that_failed_to_start_a_generation_joins_the_one_that_returns()
+    {
+        var world = new ReplicaWorld(3, abandonAfter: TimeSpan.FromSeconds(1)).Settle();
+        DropByFreezing(world, 0);
+        DropByFreezing(world, 1);
+        world.Frozen.SymmetricExceptWith([1, 2]);
+        world.RefusesSwaps = true;
+        world.Run(40);
+
+        world.Frozen.Remove(2);
+        world.Run(2);
+        world.RefusesSwaps = false;
+        world.Run(20);
+
+        Assert.Equal((ReplicaPhase.Active, 1), (world.Replicas[1].Core.Phase, world.Record.Epoch.Generation.Number));
     }
 
     [Fact]
@@ -165,6 +189,9 @@ public sealed class ReplicaRuleTests
             world.Settle();
         }
 
+        world.Run(ReplicaLimits.FormatRounds / 2);
+        Assert.Equal(1, world.Record.Format);
+        world.Run(ReplicaLimits.FormatRounds);
         world.Replace(0, format: 1);
 
         Assert.Equal(MembershipReason.Unsupported, Assert.Throws<MembershipException>(() => world.Run(10)).Reason);

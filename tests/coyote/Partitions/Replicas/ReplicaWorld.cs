@@ -31,6 +31,8 @@ internal sealed class ReplicaWorld
 
     public HashSet<int> Frozen { get; } = [];
 
+    public bool RefusesSwaps { get; set; }
+
     /// <summary>Requests on their way to the checkpoint, and answers on their way back.</summary>
     public List<Action> InTransit { get; } = [];
 
@@ -131,6 +133,7 @@ internal sealed class ReplicaWorld
     {
         var found = _checkpoint;
         if (request.Record is null) return () => replica.OnRecordRead(found);
+        if (RefusesSwaps) return () => replica.Feed(static core => core.OnCheckpointFailed());
         if (request.ExpectedVersion != (found?.Version ?? 0)) return () => replica.Feed(static core => core.OnConflict());
         Store(request.Record);
         return () => replica.Feed(static core => core.OnSwapped());
