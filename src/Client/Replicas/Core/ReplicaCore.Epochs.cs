@@ -58,18 +58,25 @@ internal sealed partial class ReplicaCore
         EndCheckpointRequest();
         if (Known.Epoch != _knownAtRequest) return;   // A Begin has overtaken the answer.
 
-        // A restored state directory can list this replica in an epoch that it has left behind.
+        // A restored state directory can list this replica in an epoch that it has left behind. Such a list proves nothing.
         bool isOwnHistory = _log.Epoch.Number <= record.Epoch.Number
             && (record.Epoch.Generation == _log.Epoch.Generation || record.Epoch.Generation.Founder == Self.Id);
-        Learn(record.Lists(Self.Id) && !isOwnHistory ? record.Emptied() : record);
+        if (record.Lists(Self.Id) && !isOwnHistory)
+        {
+            _isAwaitingCheckpoint = true;
+            effects.SwapRecord(record.Emptied(), version);
+            return;
+        }
+        Learn(record);
         (_version, _exited, _isGenerationInDoubt) = (version, exited, false);
         if (IsOnline && IsOrphaned) SendHeartbeat(wantsAnswer: false);
     }
 
     public void OnSwapped()
     {
-        var proposal = _proposal ?? throw new InvalidOperationException("no record was proposed");
+        var proposal = _proposal;
         EndCheckpointRequest();
+        if (proposal is null) return;   // The swap has only emptied the list.
         if (!proposal.Record.Epoch.IsAtMost(Known.Epoch)) Learn(proposal.Record);
         effects.Multicast(new ReplicaMessage.Begin(proposal));
     }

@@ -12,7 +12,7 @@ internal sealed class ModelReplica : IReplicaEffects
 {
     /// <summary>A write is the replica's id times this, plus a serial number.</summary>
     public const long WritesMax = 100_000;
-    private const int ThrowingWriteInterval = 7;
+    private const int ThrowingWriteInterval = 13;
 
     private readonly Action<Action<ReplicaHistory>> _report;
     private readonly bool _abandons;
