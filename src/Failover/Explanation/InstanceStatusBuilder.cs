@@ -96,6 +96,13 @@ internal sealed class InstanceStatusBuilder(
             return entry.Record.LastStop is { } stop && stop.StartNumber == grant.Number && entry.Wish.Target == node
                 ? placed with { Reason = placed.Reason with { Text = stop.Text } }
                 : placed;
+        if (grant.Phase == GrantPhase.Starting && entry.Activity.IsHeld && (entry.Activity.IsRemoved || entry.Activity.IsOutdated(grant)))
+        {
+            // The node does not begin such a start, and the hold keeps the cluster from replacing it.
+            NodeText text = $"it is on hold, and its configuration changed before it had started on node {node}; release it to continue";
+            return placed with { Reason = placed.Reason with { Text = text }, NeedsOperator = true };
+        }
+
         if (_stops.Pins.GetValueOrDefault(entry) is { } held)
         {
             var isRefused = entry.Record.IsStopped || entry.Activity.IsRemoved || entry.IsRestartDue(grant);
