@@ -7,14 +7,14 @@ using Membership.Requests;
 namespace Membership.Testing;
 
 /// <summary>The checkpoint service of one test node. It repeats an interrupted request in virtual time, in place of the client.</summary>
-internal sealed class InMemoryCheckpointService(TestNode node) : CheckpointRequestHandler
+internal sealed class InMemoryCheckpointService(TestNode host) : CheckpointRequestHandler
 {
     protected override Task<CheckpointResult> SubmitAsync(CheckpointRequest request, CancellationToken cancellationToken)
     {
-        lock (node.World.Gate)
+        lock (host.World.Gate)
         {
-            node.World.RunUntil(
-                () => !node.IsUp || node.ProtocolStack.Quorum is not { IsQuorate: true, ProtocolVersion: < ProtocolFeatures.Checkpoints },
+            host.World.RunUntil(
+                () => !host.IsUp || host.ProtocolStack.Quorum is not { IsQuorate: true, ProtocolVersion: < ProtocolFeatures.Checkpoints },
                 CheckpointNode.Patience);
             var first = Run(request);
             if (first.Wait?.Reason != CheckpointWaitReason.ViewChange) return Task.FromResult(first);
@@ -24,13 +24,13 @@ internal sealed class InMemoryCheckpointService(TestNode node) : CheckpointReque
         }
     }
 
-    protected override string NameOf(NodeId id) => $"node {id}";
+    protected override string NameOf(NodeId node) => $"node {node}";
 
     private CheckpointResult Run(CheckpointRequest request)
     {
         CheckpointResult? result = null;
-        if (node.IsUp) node.ProtocolStack.RequestCheckpoint(node.World.Now, request, done => result = done, node);
-        node.World.RunUntil(() => result is not null || !node.IsUp, TestCluster.SettleLimit);
-        return result ?? throw new RpcException(new Status(StatusCode.Unavailable, $"node {node.Id} is not running"));
+        if (host.IsUp) host.ProtocolStack.RequestCheckpoint(host.World.Now, request, done => result = done, host);
+        host.World.RunUntil(() => result is not null || !host.IsUp, TestCluster.SettleLimit);
+        return result ?? throw new RpcException(new Status(StatusCode.Unavailable, $"node {host.Id} is not running"));
     }
 }

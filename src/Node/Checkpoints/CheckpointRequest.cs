@@ -2,6 +2,7 @@ using Membership.Quorum;
 
 namespace Membership.Node.Checkpoints;
 
+/// <summary>What a request asks for. The values are part of the wire format.</summary>
 public enum CheckpointAction : byte
 {
     Get,

@@ -1,5 +1,6 @@
 namespace Membership.Node.Checkpoints;
 
+/// <summary>How a request has ended.</summary>
 public enum CheckpointOutcome
 {
     Done,
@@ -14,6 +15,7 @@ public enum CheckpointOutcome
     Unknown,
 }
 
+/// <summary>The answer to a request.</summary>
 /// <param name="Entries">What was read or written, or the entry that caused a refusal.</param>
 public sealed record CheckpointResult(CheckpointOutcome Outcome, IReadOnlyList<CheckpointEntry> Entries)
 {

@@ -2,6 +2,7 @@ using Membership.Links;
 
 namespace Membership.Node.Checkpoints;
 
+/// <summary>What keeps a node from answering.</summary>
 public enum CheckpointWaitReason
 {
     ViewChange,
