@@ -4,6 +4,7 @@ using var stop = new UntilStopped();
 await using var client = MembershipClient.Create(new MembershipClientOptions { Warning = Console.Error.WriteLine });
 try
 {
+    await client.GetClusterAsync(stop.Token);   // Without a daemon, fail before announcing a wait.
     Console.WriteLine("waiting for the state");
     await using var cache = await client.ReplicateDictionaryAsync(args.FirstOrDefault("cache"), ValueCodec.Text, null, stop.Token);
     await Task.WhenAll(PrintChangesAsync(cache), RunCommandsAsync(cache));

@@ -31,6 +31,9 @@ internal sealed partial class ReplicaCore(ReplicaEntry self, TimeSpan? abandonAf
     /// <summary>The record of the epoch to which this replica's copy belongs.</summary>
     public ReplicaRecord Followed => _log.Record;
 
+    /// <summary>The numbers of batches that this replica has committed and that it holds.</summary>
+    public (long Committed, long Held) Counts => (_log.Committed, _log.Count);
+
     public bool HasState => _log.Epoch != default;
 
     public bool IsListed => Known.Lists(Self.Id) && _log.Record.Lists(Self.Id);

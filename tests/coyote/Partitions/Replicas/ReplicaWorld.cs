@@ -136,7 +136,15 @@ internal sealed class ReplicaWorld
         if (RefusesSwaps) return () => replica.Feed(static core => core.OnCheckpointFailed());
         if (request.ExpectedVersion != (found?.Version ?? 0)) return () => replica.Feed(static core => core.OnConflict());
         Store(request.Record);
+        CheckListedReplicas(request.Record);
         return () => replica.Feed(static core => core.OnSwapped());
+    }
+
+    private void CheckListedReplicas(ReplicaRecord record)
+    {
+        var cores = Replicas.Select(static each => each.Core).Where(core => core.Followed.Epoch.Generation == record.Epoch.Generation);
+        foreach (var listed in cores.Where(core => record.Lists(core.Self.Id)))
+            Assert.True(listed.Counts.Held >= cores.Max(static core => core.Counts.Committed), "I107: a listed replica lacks a write");
     }
 
     private ModelReplica CreateReplica(string host, int format) => new(
