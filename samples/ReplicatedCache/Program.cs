@@ -1,10 +1,10 @@
 // A dictionary that is identical in every process. The SDK orders the changes and transfers the state to a new process.
 using Membership.Client;
 using var stop = new UntilStopped();
-await using var client = MembershipClient.Create(new MembershipClientOptions { Warning = Console.Error.WriteLine });
+var options = new MembershipClientOptions { ConnectFor = Timeout.InfiniteTimeSpan, Warning = Console.Error.WriteLine };
+await using var client = MembershipClient.Create(options);   // After a reboot, this program may start before the daemon.
 try
 {
-    await client.GetClusterAsync(stop.Token);   // Without a daemon, fail before announcing a wait.
     Console.WriteLine("waiting for the state");
     await using var cache = await client.ReplicateDictionaryAsync(args.FirstOrDefault("cache"), ValueCodec.Text, null, stop.Token);
     await Task.WhenAll(PrintChangesAsync(cache), RunCommandsAsync(cache));
