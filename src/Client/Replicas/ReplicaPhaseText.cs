@@ -18,7 +18,7 @@ internal static class ReplicaPhaseText
                 + $"run mbr state reset {name} to continue without their data.",
             ReplicaPhase.Loading when record.Replicas is [var donor, ..] =>
                 $"is being loaded from {donor.Process}. If this lasts, check that both processes run, and read their logs.",
-            ReplicaPhase.Loading => "has no listed replica. The newest copy present, or else an empty one, starts the next generation.",
+            ReplicaPhase.Loading => "is looking for its replicas. If none is listed, the newest copy present starts a generation.",
             ReplicaPhase.Outdated => $"now has format {record.Format}, which this program does not read. Run a newer version.",
             ReplicaPhase.TooManyReplicas => $"already has {ReplicaLimits.ReplicasMax} replicas. Another one can join when one has stopped.",
             ReplicaPhase.Recovering when awaited.Any() => $"waits a few seconds for {Join(awaited)}, then continues without.",
