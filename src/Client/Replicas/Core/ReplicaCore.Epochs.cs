@@ -33,7 +33,9 @@ internal sealed partial class ReplicaCore
 
     private bool HasUnlistedPeer => _roster.Responsive.Any(peer => !Known.Lists(peer.Sender.Id));
 
-    private bool IsSettled => IsListed && !NeedsEpoch && !HasUnlistedPeer && !CanRaiseFormat;
+    // A list that was emptied is announced by no Begin, only by the heartbeats of a replica that has read it.
+    private bool IsSettled => IsListed && !NeedsEpoch && !HasUnlistedPeer && !CanRaiseFormat
+        && !_roster.Responsive.Any(peer => peer.WantsAnswer && peer.Known != Known.Epoch);
 
     private bool CanRaiseFormat => Known.Replicas.All(replica => replica.Format > Known.Format)
         && _roster.Responsive.All(peer => peer.Sender.Format != Known.Format);

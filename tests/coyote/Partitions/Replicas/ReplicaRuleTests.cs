@@ -91,6 +91,19 @@ public sealed class ReplicaRuleTests
     }
 
     [Fact]
+    public void Idle_replicas_learn_of_an_emptied_list_from_the_one_that_has_read_it()
+    {
+        var world = new ReplicaWorld(3).Settle();
+        world.Run(10);
+        world.AcceptLoss(world.Record);
+
+        world.Replicas[0].Feed(static core => core.OnSendFailed());
+        world.Run(40);
+
+        Assert.Equal((2, 3), (world.Record.Epoch.Generation.Number, world.Record.Replicas.Length));
+    }
+
+    [Fact]
     public void Time_without_quorum_does_not_count_towards_abandoning()
     {
         var world = new ReplicaWorld(3, abandonAfter: TimeSpan.FromSeconds(10)).Settle();
