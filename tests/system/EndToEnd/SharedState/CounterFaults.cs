@@ -41,8 +41,8 @@ internal sealed class CounterFaults(NamespaceCluster cluster, StateApplicationPr
             Kind.RestartDaemon => RestartAsync(node.Daemon, StartDaemons),
             Kind.KillAllDaemons => HoldAsync(() => Parallel.ForEach(cluster.Nodes, static each => each.Daemon.Stop()), StartDaemons),
             Kind.Partition => HoldAsync(
-                () => cluster.Network.Partition([node.Id], [.. Enumerable.Range(1, 3).Except([node.Id])]), cluster.Network.Heal),
-            _ => HoldAsync(SilenceSwitch, cluster.Network.Heal),
+                () => cluster.Network.Partition([node.Id], [.. Enumerable.Range(1, 3).Except([node.Id])]), Heal),
+            _ => HoldAsync(() => cluster.Network.Partition([1], [2], [3], [VirtualNetwork.FirstExternalHost]), Heal),
         };
 
         async Task HoldAsync(Action inject, Action repair)
@@ -69,13 +69,14 @@ internal sealed class CounterFaults(NamespaceCluster cluster, StateApplicationPr
         }
     }
 
+    private void Heal()
+    {
+        cluster.Network.Heal();
+        cluster.Network.RemoveFaultRules(VirtualNetwork.FirstExternalHost);
+    }
+
     private void StartDaemons()
     {
         foreach (var node in cluster.Nodes.Where(static node => !node.IsRunning)) node.Start();
-    }
-
-    private void SilenceSwitch()
-    {
-        foreach (var node in cluster.Nodes) cluster.Network.AddPacketLoss(node.Id, 100);
     }
 }
