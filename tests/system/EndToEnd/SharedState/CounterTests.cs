@@ -17,7 +17,7 @@ public sealed class CounterTests(ITestOutputHelper output)
     private readonly ConcurrentDictionary<long, int> _acknowledgedTotals = [];
     private readonly long[] _counts = new long[3];
 
-    [RootFact]
+    [RootFact(Timeout = 1_200_000)]
     public async Task No_acknowledged_increment_is_lost_or_doubled()
     {
         var duration = TimeSpan.FromMinutes(TestVariables.ReadNumber("MEMBERSHIP_FAULT_MINUTES") ?? 2);

@@ -8,14 +8,14 @@ namespace Membership.EndToEnd.SharedState;
 [Trait("Depth", "system")]
 public sealed class CursorTests
 {
-    [RootFact]
+    [RootFact(Timeout = 300_000)]
     public async Task Cursor_survives_in_three_nodes()
     {
         await using var cluster = NamespaceCluster.CreateWithoutStarting();
         await RunFaultsAsync(cluster, null);
     }
 
-    [RootFact]
+    [RootFact(Timeout = 300_000)]
     public async Task Cursor_survives_in_a_pair_with_a_witness()
     {
         await using var cluster = NamespaceCluster.CreateWithoutStarting(
