@@ -33,15 +33,16 @@ internal sealed partial class ShardCoordinator(ShardLayout layout, Type worker, 
 
     private async Task RunAsync(HeldLock held, CancellationToken cancellationToken)
     {
-        var lists = services.GetRequiredService<MembershipClient>().Locks
-            .WatchPrefixAsync("Watching shards", layout.Prefix, cancellationToken);
+        var client = services.GetRequiredService<MembershipClient>();
+        var lists = client.Locks.WatchPrefixAsync("Watching shards", layout.Prefix, cancellationToken);
+        var availability = new ShardAvailability(held, client.Options.TimeProvider);
         var hasWarned = false;
         lock (_gate) _isCoordinating = true;
         try
         {
             await foreach (var list in lists.ConfigureAwait(false))
             {
-                if (layout.Assign(list, _instanceLock) is { } share) RunOnly(share);
+                if (layout.Assign(list, _instanceLock) is { } share) RunOnly(share, availability);
                 if (hasWarned || !layout.HasCountConflict(list, _instanceLock)) continue;
                 LogCountConflict(logger, layout.Name, layout.Count, layout.Prefix);
                 hasWarned = true;
@@ -50,27 +51,44 @@ internal sealed partial class ShardCoordinator(ShardLayout layout, Type worker, 
         finally
         {
             // Others take each shard as soon as it stops. The lock keeps instances with another count out until all have stopped.
-            held.TryWrite(ShardLayout.EncodeLeaving(held.FencingToken));
-            RunOnly([]);
+            availability.Dispose();
+            RunOnly([], availability);
             await Task.WhenAll(_runs.Values.Select(static run => run.Completion)).ConfigureAwait(false);
             lock (_gate) _isCoordinating = false;
         }
     }
 
-    private void RunOnly(HashSet<int> share)
+    private void RunOnly(HashSet<int> share, ShardAvailability availability)
     {
+        availability.Share = share;
         foreach (var shard in _runs.Keys.Except(share)) _runs[shard].Stop();
         foreach (var shard in share)
         {
             var previous = _runs.GetValueOrDefault(shard);
             if (previous is { IsStopRequested: false }) continue;
-            var run = new ShardRun(CreateSingleton(shard), previous?.Completion ?? Task.CompletedTask);
+            var run = new ShardRun(CreateSingleton(shard, availability), previous?.Completion ?? Task.CompletedTask);
             lock (_gate) _runs[shard] = run;
         }
     }
 
-    private ClusterSingletonService CreateSingleton(int shard) => new(layout.GetShardLock(shard), services, logger, (scope, held, cancel) =>
-        ((IShardWorker)scope.GetRequiredService(worker)).RunAsync(new Shard(shard, layout.Count, held), cancel));
+    private ClusterSingletonService CreateSingleton(int shard, ShardAvailability availability) =>
+        new(layout.GetShardLock(shard), services, logger, async (scope, held, cancellationToken) =>
+        {
+            try
+            {
+                await ((IShardWorker)scope.GetRequiredService(worker)).RunAsync(new Shard(shard, layout.Count, held), cancellationToken)
+                    .ConfigureAwait(false);
+            }
+            catch (Exception) when (!cancellationToken.IsCancellationRequested)
+            {
+                if (availability.OnFailure(shard)) LogStandingAside(logger, layout.Name);
+                throw;
+            }
+        });
+
+    [LoggerMessage(EventId = 5116, Level = LogLevel.Warning, Message =
+        "All shards of {Name} in this process keep failing. For one minute, it leaves them to any process that is not failing.")]
+    private static partial void LogStandingAside(ILogger logger, string name);
 
     [LoggerMessage(EventId = 5115, Level = LogLevel.Warning, Message =
         "{Name} has {Count} shards in this process, but another count in an older one. This process runs no shard until that one has "

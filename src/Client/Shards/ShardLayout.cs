@@ -18,9 +18,6 @@ internal sealed class ShardLayout(string name, int count)
     /// <summary>The common beginning of all lock names.</summary>
     public string Prefix { get; } = $"{LockPrefix}{name}/";
 
-    /// <summary>Returns the value of an instance's lock with which it gives up its share.</summary>
-    public static byte[] EncodeLeaving(ulong token) => ServiceNames.EncodeValue(token, "leaving");
-
     /// <summary>The name includes the count, because a checkpoint from another count describes other keys.</summary>
     public string GetShardLock(int index) => $"{Prefix}{index}-of-{count}";
 
@@ -35,8 +32,10 @@ internal sealed class ShardLayout(string name, int count)
     {
         if (list is not { Quorate: true, Recovering: false, UnlistedLeases: 0 }) return null;
         var instances = ListInstances(list).TakeWhile(HasSameCount).Where(IsLive).DistinctBy(GetHolder).ToList();
+        if (!instances.Exists(instance => instance.Name == instanceLock)) return null;
+        if (!instances.TrueForAll(IsFailing)) instances.RemoveAll(IsFailing);
         var own = instances.FindIndex(instance => instance.Name == instanceLock);
-        if (own < 0) return null;
+        if (own < 0) return [];
 
         var holders = list.Locks.ToDictionary(static status => status.Name, GetHolder);
         var held = Enumerable.Range(0, count).ToLookup(shard => holders.GetValueOrDefault(GetShardLock(shard)));
@@ -48,7 +47,12 @@ internal sealed class ShardLayout(string name, int count)
     }
 
     private static bool IsLive(LockStatus instance) => instance.Holders is [{ Lost: false } or { Reserved: true }]
-        && !instance.Value.Span.SequenceEqual(EncodeLeaving(instance.Holders[0].Token));
+        && !HasAnnounced(instance, ShardAvailability.Leaving);
+
+    private static bool IsFailing(LockStatus instance) => HasAnnounced(instance, ShardAvailability.Failing);
+
+    private static bool HasAnnounced(LockStatus instance, string state) =>
+        ServiceNames.DecodeValue(instance.Holders[0].Token, instance.Value.Span) == state;
 
     /// <summary>A restarted daemon can give the number of a lost session to another.</summary>
     private static (uint Node, uint Session, bool Lost)? GetHolder(LockStatus status) =>

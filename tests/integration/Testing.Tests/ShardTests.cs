@@ -15,6 +15,7 @@ public sealed class ShardTests
     private readonly ConcurrentQueue<int> _startingNodes = [];
     private readonly ConcurrentQueue<int> _overlaps = [];
     private Task _cleanupOfFirstShard = Task.CompletedTask;
+    private int[] _failingNodes = [];
 
     [Theory]
     [InlineData(1, "1 0 0", 0)]
@@ -72,6 +73,23 @@ public sealed class ShardTests
         await stopping;
         await cluster.AdvanceAsync(FiveSeconds);
         AssertShares("0 8 0");
+    }
+
+    [Theory]
+    [InlineData(new[] { 2 }, "4 0 0")]
+    [InlineData(new[] { 1, 2 }, "2 2 0")]
+    public async Task Failing_instance_leaves_its_shards_to_a_healthy_one(int[] failing, string shares)
+    {
+        _failingNodes = failing;
+        await using var cluster = await TestCluster.StartAsync(3);
+        using var first = await StartHostAsync(cluster, 1, 4);
+        using var second = await StartHostAsync(cluster, 2, 4);
+        await cluster.AdvanceAsync(2 * FiveSeconds);
+
+        _failingNodes = [];
+        await cluster.AdvanceAsync(FiveSeconds);
+
+        AssertShares(shares);
     }
 
     [Fact]
@@ -134,6 +152,7 @@ public sealed class ShardTests
     {
         public async Task RunAsync(Shard shard, CancellationToken cancellationToken)
         {
+            if (test._failingNodes.Contains(node)) throw new IOException("the database is unreachable");
             test._startingNodes.Enqueue(node);
             if (!test._owners.TryAdd(shard.Index, (node, shard.Count)) || test._owners.Values.Any(owner => owner.Count != shard.Count))
                 test._overlaps.Enqueue(shard.Index);
