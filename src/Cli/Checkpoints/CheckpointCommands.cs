@@ -1,6 +1,7 @@
 using System.CommandLine;
 using System.Text;
 using Membership.Cli.Services;
+using Membership.Cli.States;
 using Membership.Client;
 using Membership.Text;
 using Membership.V1;
@@ -42,12 +43,16 @@ internal static class CheckpointCommands
     {
         var (name, version, token) = (CreateNameArgument(), CreateVersionOption(), CreateTokenOption());
         var value = new Argument<string>("VALUE") { Description = "The value, at most 2 KiB. With -, it is read from standard input." };
+        value.Validators.Add(static result => ServiceCommands.Validate(result, static text =>
+            text.StartsWith("--", StringComparison.Ordinal) ? $"{text} is not an option; pass such a value on standard input" : null));
         return new Command("put", "Create or replace a checkpoint.") { name, value, version, token }
             .WithClient(host, async (context, parse, daemon, cancellationToken) =>
             {
                 var key = parse.GetRequiredValue(name);
                 var bytes = await ReadValueAsync(host, parse.GetRequiredValue(value), cancellationToken);
-                var expected = parse.GetValue(version) ?? (await daemon.Checkpoints.GetAsync(key, cancellationToken))?.Version ?? 0;
+                var found = await daemon.Checkpoints.GetAsync(key, cancellationToken);
+                StateCommands.ThrowIfReplicasAreListed(found);
+                var expected = parse.GetValue(version) ?? found?.Version ?? 0;
                 var written = await daemon.Checkpoints.PutAsync(key, bytes, expected, parse.GetValue(token), cancellationToken);
                 context.WriteResult(() => CheckpointJson.From(written), $"stored {key} as version {written.Version}");
             });
@@ -60,6 +65,7 @@ internal static class CheckpointCommands
             .WithClient(host, async (context, parse, daemon, cancellationToken) =>
             {
                 var found = await RequireAsync(daemon, parse.GetRequiredValue(name), cancellationToken);
+                StateCommands.ThrowIfReplicasAreListed(found);
                 await daemon.Checkpoints.DeleteAsync(
                     found.Name, parse.GetValue(version) ?? found.Version, parse.GetValue(token), cancellationToken);
                 context.WriteResult(() => new CheckpointDeletionJson(found.Name), $"deleted {found.Name}");

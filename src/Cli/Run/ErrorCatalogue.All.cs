@@ -26,7 +26,7 @@ internal static partial class ErrorCatalogue
         MalformedToken, InvitationUnreachable, WrongInvitation, TokenRejected, JoinFailed, InvitationExpired, CannotListenForJoin,
         HostInUse, SetupFailed, LoginDisabled, PageNotServed, CannotServePage,
         NoSuchCheckpoint, CheckpointConflict, CheckpointFenced, CheckpointsFull, CheckpointsUnavailable, CheckpointOutcomeUnknown,
-        NoSuchState, StateInUse, StateUnreadable,
+        NoSuchState, StateInUse, StateUnreadable, StateListsReplicas,
         NoFreeDemoPort, InternalError,
     ];
 }

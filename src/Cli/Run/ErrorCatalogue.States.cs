@@ -17,4 +17,9 @@ internal static partial class ErrorCatalogue
         "checkpoint {checkpoint} is not a list of replicas",
         "another program or a newer release has written it",
         "upgrade mbr, or remove it with mbr checkpoint delete {checkpoint}");
+
+    public static readonly ErrorEntry StateListsReplicas = new("MB1894", ExitCode.Failed,
+        "the checkpoint was not changed: it lists the replicas of state {name}",
+        "without that list, an empty replica could replace their data",
+        "stop the replicas; if they have crashed, run mbr state reset {name}");
 }

@@ -14,6 +14,14 @@ internal static class StateCommands
 
     public static Command[] CreateAll(CliHost host) => [CreateList(host), CreateShow(host), CreateReset(host)];
 
+    /// <summary>Keeps <c>mbr checkpoint</c> from replacing a list of replicas, after which an empty one could win.</summary>
+    public static void ThrowIfReplicasAreListed(Checkpoint? checkpoint)
+    {
+        if (checkpoint?.Name.StartsWith(ReplicaNames.Prefix, StringComparison.Ordinal) is true
+            && TryParse(checkpoint) is { Replicas.Length: > 0 })
+            throw new CliException(ErrorCatalogue.StateListsReplicas, ("name", checkpoint.Name[ReplicaNames.Prefix.Length..]));
+    }
+
     private static Command CreateList(CliHost host) =>
         new Command("list", "List the replicated states, and what they wait for.").WithClient(host, async (context, _, daemon, token) =>
         {
@@ -90,15 +98,18 @@ internal static class StateCommands
         return ReplicatedStateJson.From(name, Parse(checkpoint), [.. members.Values.OfType<ClientProcess>()]);
     }
 
-    private static ReplicaRecord Parse(Checkpoint? checkpoint)
+    private static ReplicaRecord Parse(Checkpoint? checkpoint) =>
+        TryParse(checkpoint) ?? throw new CliException(ErrorCatalogue.StateUnreadable, ("checkpoint", $"{checkpoint?.Name}"));
+
+    private static ReplicaRecord? TryParse(Checkpoint? checkpoint)
     {
         try
         {
             return ReplicaRecord.From(checkpoint);
         }
-        catch (InvalidDataException malformed) when (checkpoint is not null)
+        catch (InvalidDataException)
         {
-            throw new CliException(ErrorCatalogue.StateUnreadable, malformed, ("checkpoint", checkpoint.Name));
+            return null;
         }
     }
 

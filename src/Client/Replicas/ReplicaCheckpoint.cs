@@ -39,6 +39,15 @@ internal sealed class ReplicaCheckpoint(ReplicaDriver driver, ICheckpointClient 
         Unretired.TryRemove(id, out _);
     }
 
+    /// <summary>Reserves room for a full list. A proposer stops all commits, so a full table must not refuse its longer list.</summary>
+    private static ReadOnlyMemory<byte> Pad(ReplicaRecord record)
+    {
+        if (record.Replicas.Length == 0) return record.ToBytes();
+        var padded = new byte[Checkpoint.ValueBytesMax];
+        record.ToBytes().CopyTo(padded);
+        return padded;
+    }
+
     private async Task RequestAsync(Func<Task> request)
     {
         try
@@ -70,7 +79,7 @@ internal sealed class ReplicaCheckpoint(ReplicaDriver driver, ICheckpointClient 
     {
         try
         {
-            await checkpoints.PutAsync(name, record.ToBytes(), version, token: 0, cancellationToken).ConfigureAwait(false);
+            await checkpoints.PutAsync(name, Pad(record), version, token: 0, cancellationToken).ConfigureAwait(false);
             return true;
         }
         catch (CheckpointException failure) when (failure.Error == CheckpointError.Conflict)

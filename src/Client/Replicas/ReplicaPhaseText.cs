@@ -12,8 +12,7 @@ internal static class ReplicaPhaseText
         {
             ReplicaPhase.Connecting => "waits for a connection to the daemon; see mbr status.",
             ReplicaPhase.AwaitingQuorum => "waits for quorum; see mbr quorum status.",
-            ReplicaPhase.AwaitingCheckpoints => "waits for the checkpoint that lists its replicas; see mbr status. A cluster's first "
-                + "checkpoint needs all nodes.",
+            ReplicaPhase.AwaitingCheckpoints => "waits for the checkpoint that lists its replicas.",
             ReplicaPhase.AwaitingReplicas => $"waits for a replica that holds it: {Join(awaited)}. If these processes have ended for good, "
                 + $"run mbr state reset {name} to continue without their data.",
             ReplicaPhase.Loading when record.Replicas is [var donor, ..] =>

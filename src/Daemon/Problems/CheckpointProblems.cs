@@ -3,9 +3,11 @@ using Membership.Requests;
 
 namespace Membership.Daemon.Problems;
 
-/// <summary>Reports that checkpoints are unavailable despite quorum, or that this node cannot store them.</summary>
+/// <summary>Reports that checkpoints are unavailable despite quorum or almost full, or that this node cannot store them.</summary>
 internal static class CheckpointProblems
 {
+    private const int AlmostFullBytes = CheckpointTable.BytesMax * 9 / 10;
+
     public static IEnumerable<Problem> Detect(ProblemFacts facts)
     {
         if (facts.Ring is not { Checkpoints: { } status } ring) yield break;
@@ -15,6 +17,14 @@ internal static class CheckpointProblems
             yield return new Problem(
                 ProblemKind.CheckpointsUnavailable, facts.Configuration.ClusterName, $"Checkpoints are unavailable, because {cause}.",
                 remedy);
+        }
+
+        if (status.Bytes >= AlmostFullBytes)
+        {
+            yield return new Problem(
+                ProblemKind.CheckpointsAlmostFull, facts.Configuration.ClusterName,
+                $"Checkpoints use over 90 % of their {CheckpointTable.BytesMax / 1024} KiB, beyond which writes are refused.",
+                "Delete those that no application needs, such as the cursors of an earlier shard count.");
         }
 
         if (status.IsNeededAfterRemoval)

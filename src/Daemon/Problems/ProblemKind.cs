@@ -96,6 +96,7 @@ internal sealed record ProblemKind(string Name, params ProblemLevel[] Levels)
     public static readonly ProblemKind CheckpointsUnavailable = new("checkpoints-unavailable", Critical);
     public static readonly ProblemKind CheckpointsNotStored = new("checkpoints-not-stored", Warning);
     public static readonly ProblemKind CheckpointsNotMoved = new("checkpoints-not-moved", Warning);
+    public static readonly ProblemKind CheckpointsAlmostFull = new("checkpoints-almost-full", Warning);
     public static readonly ProblemKind ConfigurationFileError = new("file-mistake", Warning);
     public static readonly ProblemKind ConfigurationNotApplied = new("configuration", Note);
     public static readonly ProblemKind ConfigurationNotInstalled = new("not-installed", Warning);
@@ -137,7 +138,7 @@ internal sealed record ProblemKind(string Name, params ProblemLevel[] Levels)
         NodeFencedAndOff, WatchdogUnusable,
         NodeLost, NodeFrozen, NodeReceivesNothing, NodePairDisconnected, NodeNotAdmitted, DuplicateNodeId, WrongKey, Standby, KeeperMissing,
         NodeUnhealthy, Partition, KeeperVersion, NftToolMissing, LinkDown, LinkLossy, LinkLowMtu, NameUnresolved, NameMismatch, Witness,
-        DiskFull, DiskLow, DiskFailing, CheckpointsUnavailable, CheckpointsNotStored, CheckpointsNotMoved,
+        DiskFull, DiskLow, DiskFailing, CheckpointsUnavailable, CheckpointsNotStored, CheckpointsNotMoved, CheckpointsAlmostFull,
         ConfigurationFileError, ConfigurationNotApplied, ConfigurationNotInstalled, RestartNeeded,
         JoinUnfinished, ResourcesSectionMismatch, LinkSlow, NodeSlow, Disturbance, NodeFileOutdated,
         NodeRemoved, NodeUnknown, LinkUnbound, ResourceCircle,

@@ -45,11 +45,11 @@ public sealed class CheckpointNode
     private bool IsNeededAfterRemoval => Quorum.Members.All(member => member.Node != _self.Node) && _copy.Table is { } table
         && (AreVotersChanging || table.Header.Voters.Any(voters => voters.Votes.Any(voter => voter.Node == _self.Node)));
 
-    /// <summary>Returns null if no checkpoint is known to have been written.</summary>
-    public CheckpointStatus? GetStatus(Instant now) => IsUsed || _view is { Evidence.IsUnused: false }
+    /// <summary>Returns null if no checkpoint is known to have been written, unless this disk holds up the first one.</summary>
+    public CheckpointStatus? GetStatus(Instant now) => IsUsed || _view is { Evidence.IsUnused: false } || IsDiskLate(now)
         ? new CheckpointStatus(
             _copy.Table?.Entries.Count ?? 0, _copy.Table?.Bytes ?? 0, FindClusterWait() ?? _view?.FindWait(now, Quorum),
-            _copy.WritingSince is { } since && now - since >= Patience, _copy.WriteCount)
+            IsDiskLate(now), _copy.WriteCount)
         { IsNeededAfterRemoval = IsNeededAfterRemoval }
         : null;
 
@@ -116,6 +116,8 @@ public sealed class CheckpointNode
         _requests.Answer(_view, Quorum);
         if (_requests.Count > 0) _requests.Send(_view, Quorum, _view.FindWait(now, Quorum));
     }
+
+    private bool IsDiskLate(Instant now) => _copy.WritingSince is { } since && now - since >= Patience;
 
     private CheckpointWait? FindClusterWait() => Quorum switch
     {

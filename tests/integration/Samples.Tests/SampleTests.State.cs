@@ -17,6 +17,9 @@ public sealed partial class SampleTests
         await sample.WaitForLineAsync("state ");
         Assert.Matches("doomed +active +1 +1 +1", (await RunStateCommandAsync("list")).Output);
         Assert.Contains("MB1892", (await RunStateCommandAsync("reset", "doomed", "--yes")).Output, StringComparison.Ordinal);
+        var deletion = ExternalCommand.Execute(
+            ExecutablesUnderTest.CliPath, "checkpoint", "delete", "@state/doomed", "--socket", cluster.Socket(1), "--timeout", "30s");
+        Assert.Contains("MB1894", deletion.Error, StringComparison.Ordinal);
 
         sample.Kill();
         await Eventually.HoldsAsync("the way out", TimeSpan.FromSeconds(60), async () =>

@@ -39,6 +39,32 @@ public sealed class ReplicatedStateTests : IAsyncLifetime
     }
 
     [Fact(Timeout = Limit)]
+    public async Task Replica_joins_although_the_checkpoints_are_full()
+    {
+        var (first, checkpoints) = (await OpenAsync(1), _cluster.Client(3).Checkpoints);
+        for (int size = Checkpoint.ValueBytesMax, name = 0; size > 0; name++)
+        {
+            if (await Record.ExceptionAsync(() => checkpoints.PutAsync($"{name}", new byte[size], 0)) is not { } refusal) continue;
+            Assert.Equal(CheckpointError.Full, Assert.IsType<CheckpointException>(refusal).Error);
+            size /= 2;
+        }
+
+        await OpenAsync(2);
+
+        Assert.True(await first.TryAddAsync("a", "1"));
+    }
+
+    [Fact(Timeout = Limit)]
+    public async Task Default_codec_keeps_the_fields_of_a_tuple()
+    {
+        var routes = await _cluster.Client(1).ReplicateDictionaryAsync<(string, int)>("routes");
+
+        await routes.SetAsync("web", ("host", 80));
+
+        Assert.Equal(("host", 80), routes["web"]);
+    }
+
+    [Fact(Timeout = Limit)]
     public async Task Newcomer_loads_more_than_a_window_while_writes_continue()
     {
         var first = await OpenAsync(1);

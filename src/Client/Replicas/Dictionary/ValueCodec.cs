@@ -34,8 +34,12 @@ public static class ValueCodec
         new JsonCodec<TValue>(typeInfo ?? throw new ArgumentNullException(nameof(typeInfo)));
 
     [RequiresUnreferencedCode(ReflectionWarning), RequiresDynamicCode(ReflectionWarning)]
-    internal static IValueCodec<TValue> JsonByReflection<TValue>() =>
-        Json((JsonTypeInfo<TValue>)JsonSerializerOptions.Default.GetTypeInfo(typeof(TValue)));
+    internal static IValueCodec<TValue> JsonByReflection<TValue>()
+    {
+        var options = new JsonSerializerOptions(JsonSerializerOptions.Default) { IncludeFields = true };   // A tuple has only fields.
+        options.MakeReadOnly();
+        return Json((JsonTypeInfo<TValue>)options.GetTypeInfo(typeof(TValue)));
+    }
 
     private sealed class BytesCodec : IValueCodec<byte[]>
     {
