@@ -1,7 +1,6 @@
 using System.CommandLine;
 using System.Text;
 using Membership.Cli.Services;
-using Membership.Cli.States;
 using Membership.Client;
 using Membership.Text;
 using Membership.V1;
@@ -51,7 +50,7 @@ internal static class CheckpointCommands
                 var key = parse.GetRequiredValue(name);
                 var bytes = await ReadValueAsync(host, parse.GetRequiredValue(value), cancellationToken);
                 var found = await daemon.Checkpoints.GetAsync(key, cancellationToken);
-                StateCommands.ThrowIfReplicasAreListed(found);
+                ReplicaLists.ThrowIfReplicasAreListed(found);
                 var expected = parse.GetValue(version) ?? found?.Version ?? 0;
                 var written = await daemon.Checkpoints.PutAsync(key, bytes, expected, parse.GetValue(token), cancellationToken);
                 context.WriteResult(() => CheckpointJson.From(written), $"stored {key} as version {written.Version}");
@@ -65,7 +64,7 @@ internal static class CheckpointCommands
             .WithClient(host, async (context, parse, daemon, cancellationToken) =>
             {
                 var found = await RequireAsync(daemon, parse.GetRequiredValue(name), cancellationToken);
-                StateCommands.ThrowIfReplicasAreListed(found);
+                ReplicaLists.ThrowIfReplicasAreListed(found);
                 await daemon.Checkpoints.DeleteAsync(
                     found.Name, parse.GetValue(version) ?? found.Version, parse.GetValue(token), cancellationToken);
                 context.WriteResult(() => new CheckpointDeletionJson(found.Name), $"deleted {found.Name}");

@@ -14,14 +14,6 @@ internal static class StateCommands
 
     public static Command[] CreateAll(CliHost host) => [CreateList(host), CreateShow(host), CreateReset(host)];
 
-    /// <summary>Keeps <c>mbr checkpoint</c> from replacing a list of replicas, after which an empty one could win.</summary>
-    public static void ThrowIfReplicasAreListed(Checkpoint? checkpoint)
-    {
-        if (checkpoint?.Name.StartsWith(ReplicaNames.Prefix, StringComparison.Ordinal) is true
-            && TryParse(checkpoint) is { Replicas.Length: > 0 })
-            throw new CliException(ErrorCatalogue.StateListsReplicas, ("name", checkpoint.Name[ReplicaNames.Prefix.Length..]));
-    }
-
     private static Command CreateList(CliHost host) =>
         new Command("list", "List the replicated states, and what they wait for.").WithClient(host, async (context, _, daemon, token) =>
         {
@@ -99,19 +91,7 @@ internal static class StateCommands
     }
 
     private static ReplicaRecord Parse(Checkpoint? checkpoint) =>
-        TryParse(checkpoint) ?? throw new CliException(ErrorCatalogue.StateUnreadable, ("checkpoint", $"{checkpoint?.Name}"));
-
-    private static ReplicaRecord? TryParse(Checkpoint? checkpoint)
-    {
-        try
-        {
-            return ReplicaRecord.From(checkpoint);
-        }
-        catch (InvalidDataException)
-        {
-            return null;
-        }
-    }
+        ReplicaLists.TryParse(checkpoint) ?? throw new CliException(ErrorCatalogue.StateUnreadable, ("checkpoint", $"{checkpoint?.Name}"));
 
     private static Screen DrawList(List<ReplicatedStateJson> states, Terminal terminal)
     {
