@@ -4,7 +4,7 @@ namespace Membership.Client.Replicas;
 /// <param name="isLone">True if no earlier write is outstanding, so the caller may be resumed on the session's reader thread.</param>
 internal sealed class PendingWrite<TResult>(byte[] command, long startedAt, bool isLone, ReplicaReporter reporter)
     : TaskCompletionSource<TResult>(isLone ? TaskCreationOptions.None : TaskCreationOptions.RunContinuationsAsynchronously),
-        IReplicaWrite, IResumableWaiter, IThreadPoolWorkItem
+        IReplicaWrite, IResumableWaiter
 {
     private CancellationTokenRegistration _cancellation;
     private TResult _result = default!;   // SetOutcome precedes its use.
@@ -33,11 +33,11 @@ internal sealed class PendingWrite<TResult>(byte[] command, long startedAt, bool
 
     public void Resume(bool inline)
     {
-        if (inline || !IsLone) Execute();
-        else ThreadPool.UnsafeQueueUserWorkItem(this, preferLocal: false);
+        if (inline || !IsLone) Complete();
+        else ThreadPool.UnsafeQueueUserWorkItem(static write => write.Complete(), this, preferLocal: false);
     }
 
-    public void Execute()
+    private void Complete()
     {
         _cancellation.Unregister();
         if (_failure is null) TrySetResult(_result);
