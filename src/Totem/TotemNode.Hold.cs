@@ -6,12 +6,16 @@ namespace Membership.Totem;
 // nodes request it with HoldCancel.
 public sealed partial class TotemNode
 {
+    // Where members answer each other, a lingering token delays every answer. Two sends in a row are still such a conversation.
+    private const int SendsOfSoleSender = 3;
+
     private static readonly TimeSpan TokenLingerIdleTimeout = TimeSpan.FromMicroseconds(500);
     private static readonly TimeSpan TokenLingerMax = TimeSpan.FromMilliseconds(3);
 
     private bool _isHoldingToken;
     private Instant _lingerEnd;
     private int _lingerBytes;
+    private int _sendsUntilSoleSender;
     private bool _hasRequestedToken;
     private bool _sentWithoutHolding;   // on its last visit, this node sent new frames and passed the token on at once
     private bool _isTokenRequested;   // another node has requested the token since its last visit
@@ -20,11 +24,12 @@ public sealed partial class TotemNode
     private ulong _lastRemotelyAwaitedCounter;
 
     /// <summary>
-    /// Returns true if this node should briefly keep the token. It sent the ring's last message and one quiet rotation followed, so it will
-    /// probably send the next one, which can then be ordered without delay.
+    /// Returns true if this node should briefly keep the token. It sent the ring's last messages and one quiet rotation followed, so it
+    /// will probably send the next one, which can then be ordered without delay.
     /// </summary>
     private bool MayKeepTokenBriefly() =>
         State == TotemState.Operational && _sendQueue.IsEmpty && _token.LastSender == _options.Self && _token.IdleRotations == 1
+        && _sendsUntilSoleSender == 0
         && _token.Seq != Seq.None && _lastOwnSeq == _token.Seq && (!HasUndeliveredSafeMessage() || IsUndeliveredAwaitedOnlyLocally());
 
     /// <summary>
@@ -37,7 +42,7 @@ public sealed partial class TotemNode
     /// </remarks>
     private bool IsSteadySoleSender() =>
         _sentWithoutHolding && _token.Seq != Seq.None && _lastOwnSeq == _token.Seq && !_isTokenRequested && _token.BacklogBytes == 0
-        && !_sendQueue.IsEmpty && _sendQueue.QueuedBytes <= _frameBytes && !HasUndeliveredSafeMessage();
+        && _sendsUntilSoleSender <= 1 && !_sendQueue.IsEmpty && _sendQueue.QueuedBytes <= _frameBytes && !HasUndeliveredSafeMessage();
 
     /// <summary>
     /// Returns true if all undelivered messages are stable, were sent by this node, and are not awaited by any other node.
@@ -94,14 +99,20 @@ public sealed partial class TotemNode
         var budget = Math.Min(_options.BytesPerTokenVisitMax, _options.FlowControlWindowBytes / 2) - _lingerBytes;
         if (MaySendNewFrames()) _lingerBytes += SendNewFrames(budget, ref tail, effects);
         if (tail != Seq.None) SendPostTokenFrames(tail, effects);
-        _token.LastSender = _options.Self;
-        _token.IdleRotations = 0;
+        BecomeLastSender();
         if (!mayLinger || !_sendQueue.IsEmpty || _lingerBytes > _options.BytesPerTokenVisitMax / 2 || _blocksSafeDelivery
             || HasUndeliveredSafeMessage())
             PassHeldToken(now, effects);
         else KeepTokenBriefly(now);
         effects.Flush();
         DeliverReadyFrames(effects);
+    }
+
+    private void BecomeLastSender()
+    {
+        _token.LastSender = _options.Self;
+        _token.IdleRotations = 0;
+        if (_sendsUntilSoleSender > 0) _sendsUntilSoleSender--;
     }
 
     /// <summary>Orders and delivers all queued messages in a singleton ring, where every message is stable immediately.</summary>

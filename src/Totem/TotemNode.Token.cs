@@ -136,6 +136,7 @@ public sealed partial class TotemNode
     {
         var isQuiet = sent == 0 && _token.RetransmitRequestCount == 0 && _window.Aru == _token.Seq && _token.Aru == _token.Seq;
         ShareExclusionsViaToken(now);
+        if (_token.LastSender != _options.Self && _token.Seq != Seq.None) _sendsUntilSoleSender = SendsOfSoleSender;
         if (isQuiet && IsSteadySoleSender())
         {
             HoldToken(now, now + IdleTokenHoldTime);
@@ -152,11 +153,7 @@ public sealed partial class TotemNode
         }
 
         _sentWithoutHolding = newBytes > 0;
-        if (newBytes > 0)
-        {
-            _token.LastSender = _options.Self;
-            _token.IdleRotations = 0;
-        }
+        if (newBytes > 0) BecomeLastSender();
         else if (!isQuiet || _isTokenRequested) _token.IdleRotations = 0;
         else if (_token.LastSender == _options.Self && _token.IdleRotations < byte.MaxValue) _token.IdleRotations++;
 

@@ -49,6 +49,23 @@ public sealed class SoleSenderTests
         }
     }
 
+    [Theory]
+    [InlineData(1)]
+    [InlineData(2)]
+    public void Members_that_answer_each_other_do_not_wait_for_a_lingering_token(int sendsPerTurn)
+    {
+        _ring.RunFor(TimeSpan.FromSeconds(1));
+        for (var send = 0; send < 24; send++)
+        {
+            var text = $"answer {send}";
+
+            _ring[2 + (send / sendsPerTurn % 2)].Submit(text);
+            _ring.RunFor(HopLatency * (2 * NodeCount));
+
+            Assert.All(_ring.Nodes, node => Assert.Contains(node.DeliveredMessages, message => message.Text == text));
+        }
+    }
+
     [Fact]
     public void Lost_frame_is_retransmitted_after_at_most_one_linger_period()
     {
