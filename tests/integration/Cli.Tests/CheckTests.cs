@@ -3,6 +3,7 @@ using Membership.Cli.Checks;
 using Membership.Cli.Problems;
 using Membership.Cli.Run;
 using Membership.Client;
+using Membership.Namespaces;
 using Membership.V1;
 using Microsoft.Extensions.Time.Testing;
 
@@ -314,8 +315,9 @@ public sealed class CheckTests : IDisposable
     public async Task Doctor_works_without_a_daemon_and_suggests_starting_it()
     {
         await MbrRun.RunWithDaemonsAsync(new FakeConnector(), "key", "generate", "--out", _scratch["web.key"]);
+        var link = $"127.0.0.1:{FreePorts.AllocatePair()}";
 
-        var run = await RunDoctor(new FakeConnector(), CreateConfiguration("127.0.0.1:5999"), "--node", "n1", "--json");
+        var run = await RunDoctor(new FakeConnector(), CreateConfiguration(link), "--node", "n1", "--json");
 
         var findings = run.Json.GetProperty("findings")
             .EnumerateArray()
@@ -323,7 +325,7 @@ public sealed class CheckTests : IDisposable
         Assert.Equal(2, run.ExitCode); // The daemon is not running.
         Assert.Equal("ok", findings["configuration"].GetProperty("state").GetString());
         Assert.Equal("ok", findings["key"].GetProperty("state").GetString());
-        Assert.Equal("link A 127.0.0.1:5999 is free", findings["port"].GetProperty("text").GetString());
+        Assert.Equal($"link A {link} is free", findings["port"].GetProperty("text").GetString());
         Assert.Equal("ok", findings["state"].GetProperty("state").GetString());
         Assert.Equal("critical", findings["daemon"].GetProperty("state").GetString());
         Assert.Contains("systemctl start membershipd", findings["daemon"].GetProperty("fix").GetString(), StringComparison.Ordinal);

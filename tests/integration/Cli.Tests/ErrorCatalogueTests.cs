@@ -3,6 +3,7 @@ using System.Net.Sockets;
 using System.Runtime.InteropServices;
 using Membership.Cli.Run;
 using Membership.Client;
+using Membership.Namespaces;
 using Membership.V1;
 
 namespace Membership.Cli.Tests;
@@ -44,7 +45,7 @@ public sealed class ErrorCatalogueTests : IDisposable
         var broken = await RunRemoteStatus(port);
         listener.Stop();
         await resetting;
-        var refused = await RunRemoteStatus(port);
+        var refused = await RunRemoteStatus(FreePorts.AllocatePair());
 
         AssertFailed(broken, 3, "MB1207", $"cannot reach the daemon at https://127.0.0.1:{port}/: ");
         AssertFailed(refused, 3, "MB1207", "refused");

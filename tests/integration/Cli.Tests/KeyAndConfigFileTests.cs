@@ -1,6 +1,7 @@
 namespace Membership.Cli.Tests;
 
 /// <summary>Tests the commands that write and check key and configuration files, including that they never overwrite a file.</summary>
+[Collection(NonParallelCollection.Name)]   // writes scripts and runs them
 public sealed class KeyAndConfigFileTests : IDisposable
 {
     private readonly ScratchDirectory _scratch = new();

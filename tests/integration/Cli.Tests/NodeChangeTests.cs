@@ -1,6 +1,7 @@
 namespace Membership.Cli.Tests;
 
 /// <summary>Tests <c>mbr node add</c> and <c>mbr node remove</c> on real files, validated by the daemon's configuration check.</summary>
+[Collection(NonParallelCollection.Name)]   // writes scripts and runs them
 public sealed class NodeChangeTests : IDisposable
 {
     private const string ThreeNodeConfig = """

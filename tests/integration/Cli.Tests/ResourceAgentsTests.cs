@@ -6,6 +6,7 @@ namespace Membership.Cli.Tests;
 
 /// <summary>Tests <c>mbr resource agents</c>.</summary>
 [SupportedOSPlatform("linux")]
+[Collection(NonParallelCollection.Name)]   // writes scripts and runs them
 public sealed class ResourceAgentsTests : IDisposable
 {
     private const string Metadata = """

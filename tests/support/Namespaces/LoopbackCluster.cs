@@ -1,6 +1,4 @@
 using System.Globalization;
-using System.Net;
-using System.Net.Sockets;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using System.Text;
@@ -13,14 +11,10 @@ namespace Membership.Namespaces;
 /// <remarks>Any number of these clusters can run concurrently. <see cref="DisposeAsync"/> removes all processes and files.</remarks>
 public sealed class LoopbackCluster : IAsyncDisposable
 {
-    // These ports are below the kernel's ephemeral range, so that no outgoing connection can take one later.
-    private const int PortMin = 20_000;
-    private const int PortMax = 32_000;
     private static readonly TimeSpan FormationTimeout = TimeSpan.FromSeconds(90);
 
     private readonly int _nodes;
     private readonly int _port;
-    private readonly Socket _portReservation = new(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified);
     private readonly string _configurationHeader;
     private readonly string _extraConfiguration;
     private readonly DaemonProcess?[] _daemons;
@@ -41,7 +35,7 @@ public sealed class LoopbackCluster : IAsyncDisposable
     /// <param name="quorumMode">The value of <c>quorum.mode</c>.</param>
     public LoopbackCluster(int nodes = 3, string extraConfiguration = "", string timing = "lan", string quorumMode = "majority")
     {
-        (_nodes, _port) = (nodes, ReservePort(nodes));
+        (_nodes, _port) = (nodes, FreePorts.AllocatePair());
         _daemons = new DaemonProcess?[nodes + 1];
         _apis = new NodeApiClient?[nodes + 1];
         Folder = Directory.CreateTempSubdirectory("membership-loopback-").FullName;
@@ -189,7 +183,6 @@ public sealed class LoopbackCluster : IAsyncDisposable
         }
         finally
         {
-            _portReservation.Dispose();
             if (Directory.Exists(Folder)) Directory.Delete(Folder, recursive: true);   // The check makes a second disposal harmless.
         }
 
@@ -229,41 +222,4 @@ public sealed class LoopbackCluster : IAsyncDisposable
     }
 
     private static string Address(int node) => $"127.0.2.{10 + node}";
-
-    /// <summary>Returns an even port that is free, as is the next one.</summary>
-    /// <remarks>An abstract socket with its number keeps all other clusters from choosing it while no daemon has it bound.</remarks>
-    private int ReservePort(int nodes)
-    {
-        while (true)
-        {
-            var port = 2 * RandomNumberGenerator.GetInt32(PortMin / 2, PortMax / 2);
-            if (!Enumerable.Range(1, nodes).All(node => IsFree(node, port) && IsFree(node, port + 1))) continue;
-            try
-            {
-                _portReservation.Bind(new UnixDomainSocketEndPoint($"\0membership-loopback-{port}"));
-                return port;
-            }
-            catch (SocketException taken) when (taken.SocketErrorCode == SocketError.AddressAlreadyInUse)
-            {
-                // Another cluster has it.
-            }
-        }
-    }
-
-    private static bool IsFree(int node, int port)
-    {
-        var address = new IPEndPoint(IPAddress.Parse(Address(node)), port);
-        using var ring = new Socket(AddressFamily.InterNetwork, SocketType.Dgram, ProtocolType.Udp);
-        using var tripwire = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
-        try
-        {
-            ring.Bind(address);
-            tripwire.Bind(address);
-            return true;
-        }
-        catch (SocketException)
-        {
-            return false;
-        }
-    }
 }

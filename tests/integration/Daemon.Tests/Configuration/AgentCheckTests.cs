@@ -5,6 +5,7 @@ using Membership.Daemon.Infrastructure;
 namespace Membership.Daemon.Tests.Configuration;
 
 /// <summary>Tests how <c>--check-config</c> validates the locally installed fence agents and their secret files.</summary>
+[Collection(NonParallelCollection.Name)]   // writes scripts and runs them
 public sealed class AgentCheckTests : IDisposable
 {
     private static readonly string FakeAgent = Path.GetFullPath("../../../support/StandIns/fence_standin", GetSourceDirectory());

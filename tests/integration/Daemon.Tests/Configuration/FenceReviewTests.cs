@@ -12,6 +12,7 @@ namespace Membership.Daemon.Tests.Configuration;
 /// <summary>
 /// Tests what <c>config check</c> and the status report about risky fence devices that do not prevent the daemon from starting.
 /// </summary>
+[Collection(NonParallelCollection.Name)]   // writes scripts and runs them
 public sealed partial class FenceReviewTests : IDisposable
 {
     private const string TwoNodeQuorum = "quorum: { mode: two-node }\n";

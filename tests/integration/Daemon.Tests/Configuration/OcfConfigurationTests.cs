@@ -3,6 +3,7 @@ using Membership.Configuration;
 namespace Membership.Daemon.Tests.Configuration;
 
 /// <summary>Tests the keys of <c>type: ocf</c>, and how <c>--check-config</c> compares them with the agent's metadata.</summary>
+[Collection(NonParallelCollection.Name)]   // writes scripts and runs them
 public sealed class OcfConfigurationTests : IDisposable
 {
     private const string Agent = """

@@ -13,6 +13,7 @@ namespace Membership.Daemon.Tests.Pacemaker;
 /// </summary>
 /// <remarks>Set MEMBERSHIP_CIB_DIR to a folder with <c>*.xml</c> files to compare your own clusters too.</remarks>
 [Trait("Depth", "system")]
+[Collection(NonParallelCollection.Name)]   // starts processes
 public sealed partial class PlacementComparisonTests(ITestOutputHelper output)
 {
     private static readonly string OwnFolder =

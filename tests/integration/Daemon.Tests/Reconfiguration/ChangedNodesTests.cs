@@ -8,6 +8,7 @@ using Membership.Daemon.Tests.Access;
 using Membership.Daemon.Tests.Telemetry;
 using Membership.Daemon.Views;
 using Membership.Links;
+using Membership.Namespaces;
 using Membership.Node;
 using Membership.Quorum;
 using Membership.Totem;

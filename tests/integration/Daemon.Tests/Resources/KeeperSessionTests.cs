@@ -107,10 +107,7 @@ public sealed class KeeperSessionTests : IDisposable
 
     private async Task<RingHost> StartNodeAsync(ResourceOutputRouter feed, StateDirectory state)
     {
-        using var free = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
-        free.Bind(new IPEndPoint(IPAddress.Loopback, 0));
-        var link = $"{free.LocalEndPoint}";
-        free.Close();
+        var link = FreePorts.AllocateEndpoint(IPAddress.Loopback);
         var file = Path.Combine(_directory.FullName, "m.yaml");
         await File.WriteAllTextAsync(
             file, $"cluster: web\nkey_file: k\ntiming: wan\nnodes:\n  - {{ name: n1, id: 1, links: [\"{link}\"] }}\n");

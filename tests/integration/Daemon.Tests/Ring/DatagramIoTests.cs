@@ -2,6 +2,7 @@ using System.Net;
 using System.Net.Sockets;
 using Membership.Daemon.Ring;
 using Membership.Links;
+using Membership.Namespaces;
 using Membership.Tests;
 using Xunit.Abstractions;
 

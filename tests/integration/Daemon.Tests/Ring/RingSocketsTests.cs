@@ -2,6 +2,7 @@ using System.Net;
 using Membership.Daemon.Ring;
 using Membership.Links;
 using Membership.Linux;
+using Membership.Namespaces;
 
 namespace Membership.Daemon.Tests.Ring;
 

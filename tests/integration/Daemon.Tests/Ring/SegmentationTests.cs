@@ -11,6 +11,7 @@ namespace Membership.Daemon.Tests.Ring;
 /// Tests the code paths that loopback's 64 KiB MTU never reaches. Each test runs in a temporary network namespace created by its own
 /// thread.
 /// </summary>
+[Collection(NonParallelCollection.Name)]   // starts processes
 public sealed partial class SegmentationTests
 {
     private const int CloneNewNet = 0x4000_0000;

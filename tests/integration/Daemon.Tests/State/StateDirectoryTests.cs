@@ -6,6 +6,7 @@ using Membership.Daemon.State;
 namespace Membership.Daemon.Tests.State;
 
 /// <summary>Tests that ring sequence numbers are never reused, however the state files are damaged.</summary>
+[Collection(NonParallelCollection.Name)]   // starts processes
 public sealed class StateDirectoryTests
 {
     private const ulong SafetyMargin = StateDirectory.SequencesSkippedOnLostCopy;

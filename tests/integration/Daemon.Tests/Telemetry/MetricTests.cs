@@ -10,6 +10,7 @@ using Membership.Totem;
 namespace Membership.Daemon.Tests.Telemetry;
 
 /// <summary>Tests the table of metrics and its two export formats: Prometheus text and a .NET meter.</summary>
+[Collection(NonParallelCollection.Name)]   // listens to all instruments of the process
 public sealed partial class MetricTests
 {
     // Dashboards depend on these metrics, so their names, kinds and units must not change.
@@ -150,12 +151,14 @@ public sealed partial class MetricTests
         histogram.Add(80_000);
         bridge.RecordNewMeasurements(snapshot!);
         listener.RecordObservableInstruments();
+        string[] names;
+        lock (seen) names = [.. seen];
 
         Assert.Equal([40e-6, 65e-6, 65e-6, 3e-3, 20, 80e-6], recorded.Select(value => Math.Round(value, 9)));
         Assert.Empty(
             MetricTable.All.Where(m => m is { IsProvidedByRuntime: false, Kind: not MetricKind.Histogram } && m.Read(snapshot!).Any())
                 .Select(m => m.Name)
-                .Except(seen));
+                .Except(names));
     }
 
     [Fact]

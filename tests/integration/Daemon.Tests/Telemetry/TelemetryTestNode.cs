@@ -16,6 +16,7 @@ using Membership.Daemon.Tests.Access;
 using Membership.Daemon.Views;
 using Membership.KeeperContract;
 using Membership.Links;
+using Membership.Namespaces;
 using Membership.Node;
 using Microsoft.Extensions.Time.Testing;
 

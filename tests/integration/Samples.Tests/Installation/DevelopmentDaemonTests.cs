@@ -1,6 +1,5 @@
 using System.Globalization;
 using System.Net;
-using System.Net.Sockets;
 using Grpc.Core;
 using Grpc.Net.Client;
 using Membership.Client;
@@ -78,7 +77,7 @@ public sealed class DevelopmentDaemonTests : IDisposable
     [Fact]
     public async Task Tcp_is_off_by_default_and_grants_only_the_role_app()
     {
-        var address = FindFreeAddress();
+        var address = FreePorts.AllocateEndpoint(IPAddress.Loopback);
         using var closed = await _host.StartDaemonAsync();
         using var open = await _host.StartDaemonAsync($"membershipd --dev --state-dir open --listen {address}");
         await using var client = MembershipClient.Create($"http://{address}");
@@ -100,11 +99,4 @@ public sealed class DevelopmentDaemonTests : IDisposable
         "no socket at /run/membership/api.sock",
         _host.Run($"unshare --mount sh -ec 'mount -t tmpfs none /run; {preparation}; mbr status'", expectedCode: 3),
         StringComparison.Ordinal);
-
-    private static EndPoint FindFreeAddress()
-    {
-        using var listener = new TcpListener(IPAddress.Loopback, 0);
-        listener.Start();
-        return listener.LocalEndpoint;
-    }
 }

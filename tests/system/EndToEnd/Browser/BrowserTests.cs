@@ -27,7 +27,7 @@ public sealed class BrowserTests
     [BrowserFact]
     public async Task Headline_shows_the_current_cluster_state_within_two_seconds()
     {
-        var port = FreePort();
+        var port = FreePorts.AllocatePair();
         await using var cluster = new LoopbackCluster(3, Configuration)
         {
             ExtraArguments = node => node switch { 1 => ["--allow-fault-injection"], 2 => ["--page", $"127.0.0.1:{port}"], _ => [] },
@@ -108,7 +108,7 @@ public sealed class BrowserTests
     [BrowserFact]
     public async Task Page_of_sixteen_nodes_is_readable()
     {
-        var port = FreePort();
+        var port = FreePorts.AllocatePair();
         await using var cluster = new LoopbackCluster(16, Configuration, timing: "wan")
         {
             ExtraArguments = node => node == 1 ? ["--page", $"127.0.0.1:{port}"] : [],
@@ -132,7 +132,7 @@ public sealed class BrowserTests
     [BrowserFact]
     public async Task Long_names_many_problems_and_markup_from_programs_are_readable_text()
     {
-        var port = FreePort();
+        var port = FreePorts.AllocatePair();
         await using var cluster = new LoopbackCluster(1, "api: { page_shows: reasons }\n")
         {
             ExtraArguments = _ => ["--page", $"127.0.0.1:{port}"],
@@ -142,13 +142,6 @@ public sealed class BrowserTests
 
         await browser.CheckAsync("samples");
         await browser.CheckAsync("fill");
-    }
-
-    private static int FreePort()
-    {
-        using var listener = new System.Net.Sockets.TcpListener(System.Net.IPAddress.Loopback, 0);
-        listener.Start();
-        return ((System.Net.IPEndPoint)listener.LocalEndpoint).Port;
     }
 }
 

@@ -8,6 +8,7 @@ using Membership.Namespaces;
 namespace Membership.Daemon.Tests.Configuration.Schema;
 
 /// <summary>Validates files against the JSON Schema with an independent validator, Python's jsonschema.</summary>
+[Collection(NonParallelCollection.Name)]   // starts processes
 public sealed partial class SchemaValidationTests
 {
     private const string Python = "/usr/bin/python3";
