@@ -279,11 +279,16 @@ system_install() { run_system_part install '^tests/integration/(Samples|Packages
 # The rpm packages have the files of the Debian packages, and their scriptlets act alike.
 system_rpm() { packaging/debian/build.sh && tests/system/Packages/rpm.sh .build/debian; }
 
-# One command builds each package of the release once, and the checksums cover them all. Counts as one test.
+# One command builds each package of the release once, the checksums cover them all, and apt upgrades 0.1.0 from its repository.
+# Counts as one test.
 system_release() { one_test check_release; }
 
 check_release() (
-    packaging/release.sh && cd .build/release && sha256sum --check --strict --quiet SHA256SUMS || exit 1
+    GNUPGHOME=$(mktemp -d) && export GNUPGHOME || exit 1
+    trap 'gpgconf --kill all; rm -rf "$GNUPGHOME"' EXIT
+    gpg --batch --quiet --passphrase '' --quick-generate-key 'Test key' ed25519 sign 1d || exit 1
+    packaging/release.sh --sign 'Test key' && tests/system/Packages/apt-upgrade.sh .build/release/apt 4b542a6b || exit 1
+    cd .build/release && sha256sum --check --strict --quiet SHA256SUMS || exit 1
     diff <(cut -c 67- SHA256SUMS | sed -E 's/[-_.][0-9].*\.(deb|rpm|gz|nupkg|whl)$/ \1/' | LC_ALL=C sort) - <<END
 Membership.Client nupkg
 Membership.DistributedLock nupkg

@@ -9,7 +9,7 @@ daemons_needs=(node:nodejs npm:npm ip:iproute2 tc:iproute2 nft:nftables tcpdump:
 system_needs=("${daemons_needs[@]}" gcc:gcc debootstrap:debootstrap chromium:chromium rpmbuild:rpm qemu-system-x86_64:qemu-system-x86
     mmdebstrap:mmdebstrap socat:socat debugfs:e2fsprogs xz:xz-utils python=ensurepip:python3-venv python=pip:python3-pip
     python=wheel:python3-wheel python=gevent:python3-gevent python=eventlet:python3-eventlet python=gunicorn:python3-gunicorn
-    python=celery:python3-celery)
+    python=celery:python3-celery gpg-agent:gnupg dpkg-scanpackages:dpkg-dev)
 deep_needs=(spin:spin gcc:gcc patch:patch)
 
 # Prints the missing packages among these entries, on one line.

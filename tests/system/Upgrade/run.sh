@@ -17,21 +17,8 @@ for release in f49aff1 cafea3b; do
     done
 done
 
-# Prints the folder with the programs of a release. Returns 2 if the clone lacks the commit.
-find_build() {
-    local variable=MEMBERSHIP_BUILD_$1 clone=$PWD/.build/earlier/$1
-    if [[ -n ${!variable:-} ]]; then
-        realpath -e "${!variable}"
-        return
-    fi
-    if [[ ! -e $clone/.build/current ]]; then
-        git cat-file -e "$1^{commit}" 2>/dev/null || return 2
-        rm -rf "$clone"
-        git clone -q --shared --no-checkout . "$clone" && git -C "$clone" checkout -q "$1" &&
-            (cd "$clone" && scripts/launch.sh --build-only >&2) || return 1
-    fi
-    echo "$clone/.build/current"
-}
+# shellcheck source=builds.sh
+. "$here/builds.sh"
 
 if ((EUID != 0)) || ! command -v nft >/dev/null; then
     echo "skipped: this test needs root and nft"
