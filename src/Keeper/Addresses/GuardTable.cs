@@ -41,7 +41,8 @@ internal sealed class GuardTable
     private const string TicketSetName = "tickets";
     private const string RenewalChainName = "renew";
     private const int GuardPriority = -300;
-    private const int PostroutingHook = 4, AfterSourceNatPriority = 300;
+    private const int OwnedTableFlag = 2;
+    private const int InputHook = 1, PostroutingHook = 4, AfterSourceNatPriority = 300;
     private const int RenewalPriority = -500;   // A firewall might drop renewal frames because of their addresses.
     private const int MetaProtocol = 1;
     private const int MetaMark = 3;
@@ -149,6 +150,16 @@ internal sealed class GuardTable
     /// <summary>Builds messages that recreate the table empty, with no guarded addresses and no lease element.</summary>
     public IEnumerable<byte[]> BuildCreate() =>
         [.. BuildDelete(), BuildMessage(NewTable, Netlink.CreateFlag), .. Mac is { } mac ? BuildMacFilter(mac) : BuildAddressFilter()];
+
+    /// <summary>Builds a table that keeps an address's packets from local sockets, until the sender closes its netlink socket.</summary>
+    public IEnumerable<byte[]> BuildInputBlock(IPAddress address) =>
+    [
+        BuildMessage(NewTable, Netlink.CreateFlag, BuildInt32Attribute(2, OwnedTableFlag)),
+        BuildBaseChain("in", InputHook, AfterSourceNatPriority),
+        BuildRule(
+            "in", BuildPayloadExpression(_layout.TargetOffset), BuildCompareExpression(0, address.GetAddressBytes()),
+            BuildVerdictExpression(DropVerdict)),
+    ];
 
     private IEnumerable<byte[]> BuildMacFilter(GuardedMac mac)
     {

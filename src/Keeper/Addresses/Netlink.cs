@@ -11,6 +11,7 @@ namespace Membership.Keeper.Addresses;
 internal sealed class Netlink(int protocol) : IDisposable
 {
     public const int RouteProtocol = 0;
+    public const int SocketDiagnosticsProtocol = 4;
     public const int NetfilterProtocol = 12;
 
     public const int RequestFlag = 1;

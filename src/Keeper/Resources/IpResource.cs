@@ -187,7 +187,12 @@ internal sealed class IpResource : IResource
         await _stopping.CancelAsync();
         await _monitoringTask;
         if (_assignment is { } assignment)
+        {
+            // A frame from a virtual MAC address that another router has taken would mislead the switch.
+            using var reset = new ConnectionReset(_address, _log);
+            if (_guard.RemainingLeaseMs > 0 && !(_usesMacDevice && HasYielded)) reset.Run(assignment.Interface);
             await _time.PollUntilAsync(() => assignment.Remove() == 0, RemovalRetryInterval, CancellationToken.None);
+        }
 
         // An operator may have added the address again with another prefix length, or on another interface.
         while (_wasLeftToOperator && !_address.IsIPv6LinkLocal && _interfaces.FindAssignment(_address) is var (other, prefixLength))

@@ -43,6 +43,14 @@ internal sealed partial class TwoHostNetwork : IDisposable
     /// <summary>Runs code in the network namespace of the keeper's host.</summary>
     public void RunOnKeeperHost(Action action) => _network.RunInNamespace(1, action);
 
+    public Socket ConnectFromNeighbour(IPAddress address, int port)
+    {
+        var socket =
+            new NetworkNamespace(_network.GetNamespaceName(2)).OpenSocket(SocketType.Stream, ProtocolType.Tcp, address.AddressFamily);
+        socket.Connect(address, port);
+        return socket;
+    }
+
     /// <summary>Creates an object on the keeper's host. The sockets that it opens there stay in that network namespace.</summary>
     public T CreateOnKeeperHost<T>(Func<T> create)
         where T : class

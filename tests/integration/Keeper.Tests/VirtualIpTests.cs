@@ -1,3 +1,5 @@
+using System.Net;
+using System.Net.Sockets;
 using Membership.KeeperContract;
 using Membership.Namespaces;
 
@@ -29,6 +31,37 @@ public class VirtualIpTests
 
         Assert.False(network.IsReachable(address));
         Assert.DoesNotContain("membership_", network.RunProgramOnKeeperHost("nft", "list", "ruleset"), StringComparison.Ordinal);
+    }
+
+    [NetworkTheory]
+    [InlineData(IPv4, false)]
+    [InlineData(IPv4, true)]
+    [InlineData(IPv6, true)]
+    public async Task Stop_resets_the_connections_to_the_virtual_ip_and_no_others(string address, bool isDualStack)
+    {
+        const int Port = 5432;
+        using var network = new TwoHostNetwork();
+        await using var keeper = await KeeperHarness.StartAsync(network.KeeperNamespace);
+        await using var daemon = await keeper.ConnectDaemonAsync();
+        await daemon.StartVirtualIpAsync(1, address);
+        await daemon.WaitForRunningAsync(1);
+        using var server = network.CreateOnKeeperHost(() => isDualStack ? TcpListener.Create(Port) : new TcpListener(IPAddress.Any, Port));
+        server.Start();
+        using var client = network.ConnectFromNeighbour(IPAddress.Parse(address.Split('/')[0]), Port);
+        using var accepted = await server.AcceptSocketAsync();
+        using var other = network.ConnectFromNeighbour(IPAddress.Parse("10.98.0.1"), Port);
+        using var otherAccepted = await server.AcceptSocketAsync();
+
+        await daemon.StopResourceAsync("web-ip", 1);
+        await daemon.WaitForStoppedAsync(1);
+
+        var error = await Assert.ThrowsAsync<SocketException>(() => client.ReceiveAsync(new byte[1]).WaitAsync(WaitTimeout));
+        Assert.Equal(SocketError.ConnectionReset, error.SocketErrorCode);
+        await otherAccepted.SendAsync(new byte[1]);
+        Assert.Equal(1, await other.ReceiveAsync(new byte[1]).WaitAsync(WaitTimeout));
+        await Eventually.HoldsAsync(
+            "no table is left", WaitTimeout,
+            () => !network.RunProgramOnKeeperHost("nft", "list", "tables").Contains("membership_", StringComparison.Ordinal));
     }
 
     [NetworkTheory]
