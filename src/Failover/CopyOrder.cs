@@ -29,6 +29,9 @@ public abstract record CopyOrder
     /// <summary>Proves that commits really wait for a member of the wait set, and then that it has flushed all earlier commits.</summary>
     public sealed record Verify(ulong RoleStart, CopyId Copy) : CopyOrder;
 
+    /// <summary>Has the primary do the slow part of its shutdown while it still serves.</summary>
+    public sealed record Prepare(ulong RoleStart) : CopyOrder;
+
     /// <summary>Makes the copy replicate from an open primary.</summary>
     /// <param name="RoleStart">The start number of that primary.</param>
     public sealed record Follow(NodeId Primary, ulong RoleStart, ulong Branch, FollowPermission Permission) : CopyOrder;

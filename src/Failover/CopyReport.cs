@@ -21,7 +21,7 @@ public enum CopyConditions : byte
     /// <summary>The primary has seen that commits do not complete.</summary>
     CommitsWait = 0x40,
 
-    /// <summary>The copy has neither caught up with a primary nor been one since it started, so its data may have been restored.</summary>
+    /// <summary>The server has neither caught up with a primary nor been one since it started, so its log may have shrunk.</summary>
     Cold = 0x80,
 }
 
@@ -43,7 +43,7 @@ public readonly record struct CopyLag(NodeId Node, ulong Bytes);
 /// <param name="StartNumber">The start of the copy to which the report applies.</param>
 public sealed record CopyReport(string Name, ulong StartNumber, CopyState State)
 {
-    private const byte StateMask = 0x07;
+    private const byte StateMask = 0x07, UsableFlag = 1, SwitchoverFlag = 2;
 
     /// <summary>Identifies the content of the copy. It changes before the copy is rewound or overwritten; 0 if there is none.</summary>
     public ulong Identity { get; init; }
@@ -55,11 +55,13 @@ public sealed record CopyReport(string Name, ulong StartNumber, CopyState State)
     public bool IsUsable { get; init; }
 
     /// <summary>
-    /// Of an idle copy, the end of its log, once it has replayed all of it. Of a primary, a position that its whole wait set has.
+    /// Of an idle copy, the end of its log, once that is known. Of a primary, a position that its whole wait set has.
     /// </summary>
     public CopyPosition? Position { get; init; }
 
     public CopyConditions Conditions { get; init; }
+
+    public SwitchoverFacts Switchover { get; init; } = SwitchoverFacts.None;
 
     public bool IsCold => Conditions.HasFlag(CopyConditions.Cold);
 
@@ -80,7 +82,7 @@ public sealed record CopyReport(string Name, ulong StartNumber, CopyState State)
         && (Name, StartNumber, State, Identity, Branch, IsUsable, Position, Progress, Score, Detail)
             == (other.Name, other.StartNumber, other.State, other.Identity, other.Branch, other.IsUsable, other.Position, other.Progress,
                 other.Score, other.Detail)
-        && Conditions == other.Conditions && Lags.SequenceEqual(other.Lags);
+        && Conditions == other.Conditions && Switchover == other.Switchover && Lags.SequenceEqual(other.Lags);
 
     public override int GetHashCode() => HashCode.Combine(StartNumber, State, Identity);
 
@@ -104,7 +106,8 @@ public sealed record CopyReport(string Name, ulong StartNumber, CopyState State)
         writer.WriteByte((byte)((byte)State | (byte)Conditions));
         writer.WriteUInt64(Identity);
         writer.WriteUInt64(Branch);
-        writer.WriteBoolean(IsUsable);
+        writer.WriteByte((byte)((IsUsable ? UsableFlag : 0) | (Switchover == SwitchoverFacts.None ? 0 : SwitchoverFlag)));
+        if (Switchover != SwitchoverFacts.None) Switchover.Write(writer);
         writer.WriteBoolean(Position is not null);
         if (Position is { } position)
         {
@@ -130,12 +133,14 @@ public sealed record CopyReport(string Name, ulong StartNumber, CopyState State)
     private static CopyReport Read(ref StateReader reader)
     {
         var (name, startNumber, state) = (reader.ReadString(), reader.ReadUInt64(), reader.ReadByte());
+        var (identity, branch, flags) = (reader.ReadUInt64(), reader.ReadUInt64(), reader.ReadByte());
         var report = new CopyReport(name, startNumber, (CopyState)(state & StateMask))
         {
             Conditions = (CopyConditions)(state & ~StateMask),
-            Identity = reader.ReadUInt64(),
-            Branch = reader.ReadUInt64(),
-            IsUsable = reader.ReadBoolean(),
+            Identity = identity,
+            Branch = branch,
+            IsUsable = (flags & UsableFlag) != 0,
+            Switchover = (flags & SwitchoverFlag) != 0 ? SwitchoverFacts.Read(ref reader) : SwitchoverFacts.None,
             Position = reader.ReadBoolean()
                 ? new CopyPosition(reader.ReadUInt64(), reader.ReadUInt32(), reader.ReadUInt64(), reader.ReadBoolean())
                 : null,
@@ -143,7 +148,7 @@ public sealed record CopyReport(string Name, ulong StartNumber, CopyState State)
             Score = reader.ReadBoolean() ? (int)reader.ReadUInt32() : null,
             Detail = reader.ReadString(),
         };
-        if (report.State > CopyState.Failed) reader.MarkFailed();
+        if (report.State > CopyState.Failed || flags > (UsableFlag | SwitchoverFlag)) reader.MarkFailed();
         var lags = new CopyLag[reader.ReadCount(sizeof(ushort) + sizeof(ulong))];
         for (var i = 0; i < lags.Length; i++) lags[i] = new CopyLag(reader.ReadNodeId(), reader.ReadUInt64());
         return report with { Lags = lags };

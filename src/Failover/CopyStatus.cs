@@ -40,6 +40,9 @@ public sealed record CopyStatus(CopyReport Report, ulong LastOrder, bool IsBusy)
     /// <summary>The start number of the primary role that the copy was last ordered to follow; 0 if there is none.</summary>
     public ulong FollowedStart { get; init; }
 
+    /// <summary>The work that <see cref="CopyOrder.Prepare"/> has begun is in progress. Other orders do not wait for it.</summary>
+    public bool IsPreparing { get; init; }
+
     /// <summary>The data that a full copy replaced is still on the disk.</summary>
     public bool HasReplacedData { get; init; }
 }

@@ -88,6 +88,7 @@ public static class ReasonCodes
     public const string DataNotUsable = "data-not-usable";
     public const string CopyRecovering = "copy-recovering";
     public const string DataBehind = "data-behind";
+    public const string CopyNotReady = "copy-not-ready";
     public const string RecordMayBeStale = "record-may-be-stale";
     public const string NoScore = "no-score";
     public const string LowerScore = "lower-score";

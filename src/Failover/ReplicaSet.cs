@@ -35,11 +35,17 @@ public enum PromotionObstacle
     /// <summary>The copy has restarted, and it or another in-sync copy is still replaying its log.</summary>
     Recovering,
 
-    /// <summary>The copy is behind another in-sync copy or the recorded position, so it was probably restored from a backup.</summary>
+    /// <summary>The copy is behind another in-sync copy or the recorded position, so its log is damaged or was restored.</summary>
     Behind,
 
     /// <summary>The copy of an OCF agent has failed lately, while another kept running.</summary>
     FailedLately,
+
+    /// <inheritdoc cref="TakeoverReadiness.Lagging"/>
+    Lagging,
+
+    /// <inheritdoc cref="TakeoverReadiness.AwaitsSlots"/>
+    AwaitsSlots,
 }
 
 /// <summary>How a copy relates to the acknowledged writes.</summary>
@@ -104,6 +110,12 @@ public sealed record ReplicaSet(ResourceSpec Spec, IReadOnlyList<ReplicaCopy> Co
 
     /// <summary>The positions that the primary's node has reported, also those of other resources.</summary>
     internal IReadOnlyList<ReplayPosition> Positions { get; init; } = [];
+
+    /// <inheritdoc cref="Quorum.ProtocolFeatures.CheckedPromotions"/>
+    internal bool ChecksPromotions { get; init; }
+
+    /// <summary>A planned stop of the primary waits for <see cref="CopyOrder.Prepare"/>. No replicated decision reads this.</summary>
+    internal bool AwaitsPreparation { get; init; }
 
     public BranchRequest? Request { get; init; }
 
@@ -188,24 +200,57 @@ public sealed record ReplicaSet(ResourceSpec Spec, IReadOnlyList<ReplicaCopy> Co
         if (!record.InSync.Contains(new CopyId(node, report.Identity))) return PromotionObstacle.Replaced;
 
         // A primary that keeps its role is safe without a current record, because it still waits for every copy that could be promoted.
-        if (isHolder) return null;
+        if (isHolder) return ChecksPromotions && Primary is { IsRunning: false } ? CheckOwnLog(node, report, record) : null;
         if (FindCopy(node) is { IsGoingDown: true }) return PromotionObstacle.NotReported;
         if (IsRecovering(report)) return PromotionObstacle.Recovering;
         if (!report.IsUsable) return PromotionObstacle.NotUsable;
         if (!IsCurrent) return PromotionObstacle.RecordMayBeStale;
-        return report.IsCold ? ComparePositions(node, report, record) : null;
+        return CheckLog(node, report, record);
     }
 
-    private static bool IsRecovering(CopyReport report) =>
-        report is { IsCold: true, Position: null, State: CopyState.Idle or CopyState.Following };
-
-    /// <summary>A restored snapshot has the identity that the record names, so only its position can give it away.</summary>
-    private PromotionObstacle? ComparePositions(NodeId node, CopyReport report, InSyncRecord record)
+    /// <summary>Returns why a working primary should not give way to the copy on a node now, or null.</summary>
+    public PromotionObstacle? FindSwitchoverObstacle(NodeId node) => FindObstacle(node) ?? GetReadiness(node) switch
     {
-        var offset = report.Position?.Offset ?? 0;
-        var others = Copies.Where(copy => copy.Node != node && copy is { IsReachable: true, IsStarted: true, IsStopping: false }
-            && GetSyncState(copy) == SyncState.InSync).ToList();
-        if (offset < record.LogOffset || others.Exists(copy => copy.Report?.Position?.Offset > offset)) return PromotionObstacle.Behind;
-        return others.Exists(static copy => copy.Report is not { } other || IsRecovering(other)) ? PromotionObstacle.Recovering : null;
+        TakeoverReadiness.Lagging => PromotionObstacle.Lagging,
+        TakeoverReadiness.AwaitsSlots => PromotionObstacle.AwaitsSlots,
+        _ => null,
+    };
+
+    /// <summary>The one test of a successor. Without a primary, the slots are those that have reached any in-sync copy.</summary>
+    public TakeoverReadiness GetReadiness(NodeId node)
+    {
+        if (FindCopy(node)?.Report?.Switchover is not { } own || (Primary is { IsStopping: false } && Primary.Node == node))
+            return TakeoverReadiness.Ready;
+        if (own.IsLagging) return TakeoverReadiness.Lagging;
+        var slots = Copies.Where(copy => OpenPrimary is { } primary ? copy.Node == primary.Node : GetSyncState(copy) == SyncState.InSync)
+            .SelectMany(static copy => copy.Report?.Switchover.Slots ?? []).ToList();
+        if (slots.Exists(slot => slot.FollowsPrimary && !own.Slots.Contains(slot))) return TakeoverReadiness.AwaitsSlots;
+        return slots.TrueForAll(static slot => slot.FollowsPrimary) ? TakeoverReadiness.Ready : TakeoverReadiness.LeavesSlots;
     }
+
+    /// <summary>Returns null if the log of a copy reaches every position that is known to be confirmed (invariant I112).</summary>
+    /// <remarks>
+    /// A server that has kept running knows what it has confirmed, and its keeper promotes it only when its replay gets there. A cold one
+    /// has forgotten that, so it is compared with the record and with the other in-sync copies.
+    /// </remarks>
+    internal PromotionObstacle? CheckLog(NodeId node, CopyReport report, InSyncRecord record) =>
+        CheckOwnLog(node, report, record) ?? (report.IsCold && ListPeers(node).Any(OwesPosition) ? PromotionObstacle.Recovering : null);
+
+    private PromotionObstacle? CheckOwnLog(NodeId node, CopyReport report, InSyncRecord record)
+    {
+        if (!report.IsCold) return null;
+        if (IsRecovering(report)) return PromotionObstacle.Recovering;
+        var confirmed = ListPeers(node).Select(static copy => copy.Report?.Position?.Offset ?? 0).Append(record.LogOffset).Max();
+        return (report.Position?.Offset ?? 0) < confirmed ? PromotionObstacle.Behind : null;
+    }
+
+    private IEnumerable<ReplicaCopy> ListPeers(NodeId node) => Copies.Where(copy =>
+        copy.Node != node && copy is { IsReachable: true, IsStarted: true, IsStopping: false } && GetSyncState(copy) == SyncState.InSync);
+
+    private bool OwesPosition(ReplicaCopy peer) =>
+        peer.Report is not { } report || (LacksPosition(report) && (report.IsCold || ChecksPromotions));
+
+    private static bool IsRecovering(CopyReport report) => report.IsCold && LacksPosition(report);
+
+    private static bool LacksPosition(CopyReport report) => report is { Position: null, State: CopyState.Idle or CopyState.Following };
 }

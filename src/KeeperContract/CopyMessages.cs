@@ -41,6 +41,10 @@ public enum CopyAction
     /// <summary>Runs the <c>notify</c> action of an OCF agent.</summary>
     [JsonStringEnumMemberName("notify")]
     Notify,
+
+    /// <summary>Begins the slow part of a primary's shutdown. Sent only for <see cref="CopyObservation.NeedsPreparation"/>.</summary>
+    [JsonStringEnumMemberName("prepare")]
+    Prepare,
 }
 
 /// <summary>The copy on a node, with the identity of its content.</summary>
@@ -62,6 +66,10 @@ public sealed record CopyLogPosition(ulong Database, uint Timeline, ulong Offset
 /// <summary>How far a primary has written its log, or one of its secondaries has replayed it.</summary>
 /// <param name="LagBytes">How far the replay is behind the primary; 0 while it keeps up.</param>
 public sealed record CopyReplay(uint Node, uint Timeline, ulong Offset, ulong LagBytes);
+
+/// <summary>A replication slot of a client that is no copy.</summary>
+/// <param name="FollowsPrimary">The database synchronizes the slot from the primary to the secondaries.</param>
+public sealed record CopySlot(string Name, bool FollowsPrimary);
 
 /// <summary>The state of a copy's data.</summary>
 /// <param name="Identity">Changes before the data is rewound or overwritten; 0 if the data has none.</param>
@@ -99,7 +107,19 @@ public sealed record CopyObservation(
     /// <summary>On the primary: commits do not complete, and <see cref="Detail"/> says why.</summary>
     public bool DoCommitsWait { get; init; }
 
-    /// <summary>The copy has neither caught up with a primary nor been one since it started.</summary>
+    /// <summary>The secondary is not known to have replayed what it received some seconds ago.</summary>
+    public bool IsLagging { get; init; }
+
+    /// <summary>A planned stop of the primary should wait for <see cref="CopyAction.Prepare"/>.</summary>
+    public bool NeedsPreparation { get; init; }
+
+    /// <summary>The work that <see cref="CopyAction.Prepare"/> has begun is in progress.</summary>
+    public bool IsPreparing { get; init; }
+
+    /// <summary>On the primary, the slots of its clients. On a secondary, those that it has synchronized or that nobody uses.</summary>
+    public IReadOnlyList<CopySlot>? Slots { get; init; }
+
+    /// <summary>The server has neither caught up with a primary nor been one since it started.</summary>
     public bool IsCold { get; init; }
 
     /// <summary>On the primary, the copies of the wait set that may lack an acknowledged write nevertheless.</summary>

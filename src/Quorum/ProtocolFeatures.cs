@@ -47,6 +47,9 @@ public static class ProtocolFeatures
     /// <summary>A copy that kept running is promoted before one that failed, and a failed follower may move its group again.</summary>
     public const uint RetriesOnAllNodes = ProtocolVersions.V6;
 
+    /// <summary>No holder of a primary role is exempt from the comparison of logs, and a switchover is checked and prepared.</summary>
+    public const uint CheckedPromotions = ProtocolVersions.V6;
+
     /// <summary>The failure of a resource has a kind beside its sentence.</summary>
     public const uint FailureKinds = ProtocolVersions.V6;
 

@@ -69,7 +69,8 @@ internal static class ReplicaProblems
                 $"The copy of {name} on {node} {(report.IsUsable ? "needs attention" : "cannot take over")}{cause}.",
                 $"Repair this on {node}. The cluster notices the repair by itself.")
             { SuggestedCommand = $"mbr resource show {name}", ListedAfter = BehindListedAfter };
-        if (set.OpenPrimary is not { } primary || sync is SyncState.InSync or SyncState.Async) return null;
+        if (set.OpenPrimary is not { } primary) return null;
+        if (sync is SyncState.InSync or SyncState.Async) return primary.Node == copy.Node ? null : DetectAbandonedSlots(name, node, report);
         var primaryDetail = facts.Formatter.Format(set.FindCopy(primary.Node)?.Report?.Detail ?? "").TrimEnd('.');
         var text = sync == SyncState.CatchingUp
             ? $"The copy of {name} on {node} is catching up{cause}{FormatProgress(report, set.FindLag(copy.Node))}."
@@ -79,6 +80,16 @@ internal static class ReplicaProblems
             sync == SyncState.CatchingUp
                 ? "Wait. Until the copy is in sync, it cannot take over."
                 : $"Check the replication link between {node} and {facts.NameOf(primary.Node)}. Until the copy is in sync, it cannot take over.")
+        { SuggestedCommand = $"mbr resource show {name}", ListedAfter = BehindListedAfter };
+    }
+
+    private static Problem? DetectAbandonedSlots(string name, string node, CopyReport secondary)
+    {
+        var slots = secondary.Switchover.Slots.Where(static slot => !slot.FollowsPrimary).Select(static slot => slot.Name).ToList();
+        return slots.Count == 0 ? null : new Problem(
+            ProblemKind.CopyNeedsAttention, $"{name}@{node}",
+            $"Replication slots of {name} were left behind on {node}, where they retain WAL: {string.Join(", ", slots)}.",
+            $"Move {name} back to {node}, or drop them there with pg_drop_replication_slot() and set their clients up again.")
         { SuggestedCommand = $"mbr resource show {name}", ListedAfter = BehindListedAfter };
     }
 

@@ -22,6 +22,7 @@ internal static class KeeperCopyMessages
                 name, hold, number, CopyAction.WaitFor, wait.RoleStart,
                 WaitSet: new([.. wait.Copies.Select(Convert)], wait.MayAcknowledgeAlone)),
             CopyOrder.Verify verify => new(name, hold, number, CopyAction.Verify, verify.RoleStart, Convert(verify.Copy)),
+            CopyOrder.Prepare prepare => new(name, hold, number, CopyAction.Prepare, prepare.RoleStart),
             CopyOrder.Follow follow => new(
                 name, hold, number, ToAction(follow.Permission), follow.RoleStart, new(follow.Primary.Value, 0), follow.Branch),
             CopyOrder.DiscardReplacedData => new(name, hold, number, CopyAction.DiscardReplaced),
@@ -44,6 +45,7 @@ internal static class KeeperCopyMessages
             Conditions = (data.NeedsAttention ? CopyConditions.NeedsAttention : 0) | (data.DoCommitsWait ? CopyConditions.CommitsWait : 0)
                 | (data.IsCold ? CopyConditions.Cold : 0) | (data.IsRestartPending ? CopyConditions.PendingRestart : 0)
                 | (data.CannotConnect ? CopyConditions.CannotConnect : 0),
+            Switchover = new(data.IsLagging, data.NeedsPreparation, data.Slots ?? []),
             Progress = data.Progress,
             Score = data.Score,
             Detail = Printable.Escape(data.Detail, DetailLengthMax),
@@ -65,6 +67,7 @@ internal static class KeeperCopyMessages
                    select new ReplayPosition(observed.Name, ToNode(each.Node), each.Timeline, each.Offset, each.LagBytes),
             ],
             FollowedStart = observed.FollowedStart,
+            IsPreparing = data.IsPreparing,
             HasReplacedData = data.HasReplacedData,
         };
     }

@@ -21,6 +21,7 @@ internal static class ReplicaSentences
         PromotionObstacle.FailedLately => ReasonCodes.FailedLately,
         PromotionObstacle.Recovering => ReasonCodes.CopyRecovering,
         PromotionObstacle.Behind => ReasonCodes.DataBehind,
+        PromotionObstacle.Lagging or PromotionObstacle.AwaitsSlots => ReasonCodes.CopyNotReady,
         _ => throw new UnreachableException($"promotion obstacle {cause}"),
     };
 
@@ -30,11 +31,14 @@ internal static class ReplicaSentences
         PromotionObstacle.BranchPending => $"the copy on node {node} waits for an operator's promotion to complete",
         PromotionObstacle.NotInSync => $"the copy on node {node} is not in sync",
         PromotionObstacle.NotReported => $"the copy on node {node} is not running",
-        PromotionObstacle.Replaced => $"the data on node {node} was erased or replaced after it was in sync",
+        PromotionObstacle.Replaced => $"the data on node {node} was erased, damaged or replaced after it was in sync",
         PromotionObstacle.NotUsable => $"the data on node {node} is incomplete or cannot be opened",
         PromotionObstacle.Recovering => $"the copy on node {node} is compared with the others when they all have replayed their logs",
         PromotionObstacle.Behind =>
-            $"the data on node {node} is behind another in-sync copy or the recorded position, as after a restore from a backup",
+            $"the data on node {node} is behind another in-sync copy or the recorded position, as after damage or a restore",
+        PromotionObstacle.Lagging => $"the copy on node {node} is not ready, because its replay lags or it does not answer",
+        PromotionObstacle.AwaitsSlots =>
+            $"the copy on node {node} lacks a failover slot of the primary; let the slot's consumer advance, or drop the slot",
         PromotionObstacle.RecordMayBeStale =>
             $"the copy on node {node} may lack writes that {WaitSentences.ListNodes(refusal.Unheard)} acknowledged alone",
         PromotionObstacle.NoScore => $"the agent on node {node} has set no positive promotion score",
@@ -64,12 +68,18 @@ internal static class ReplicaSentences
         if (present.Find(static copy => copy.Report is null) is { } starting)
             return (new(
                 ReasonCodes.CopyNotExamined, $"it waits for the in-sync copy on node {starting.Node}, which is not running"), false);
+        if (present.Find(CannotBeChecked) is { Report.Detail: var error } silent)
+            return (new(ReasonCodes.CopyRecovering, $"it waits for the position of the copy on node {silent.Node}: {error}"), false);
         if (present.Exists(copy => set.FindObstacle(copy.Node) == PromotionObstacle.Recovering))
             return (new(ReasonCodes.CopyRecovering, "it waits until the in-sync copies have replayed their logs"), false);
         var causes = record.InSync.Select(copy => present.Exists(each => each.Node == copy.Node) && set.FindObstacle(copy.Node) is { } cause
             ? Describe(copy.Node, new PromotionRefusal(cause, []))
             : $"the in-sync copy is on node {copy.Node}, which is absent");
         return (new(ReasonCodes.NotInSync, $"no in-sync copy is available: {NodeText.Join("; ", causes)}; {force}"), true);
+
+        bool CannotBeChecked(ReplicaCopy copy) =>
+            copy.Report is { Position: null } report && report.Conditions.HasFlag(CopyConditions.NeedsAttention)
+            && set.FindObstacle(copy.Node) == PromotionObstacle.Recovering;
     }
 
     /// <summary>Explains why the primary acknowledges no writes.</summary>

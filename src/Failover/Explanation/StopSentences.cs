@@ -25,6 +25,8 @@ internal readonly struct StopSentences(InstanceCatalog catalog, StopRule stops, 
     {
         var verdict = stops.Judge(entry);
         if (verdict is { IsAllowed: true } || entry.Activity.IsHeld) return null;
+        if (verdict is { Refusal: StopRefusal.Preparing })
+            return new(ReasonCodes.ChangeDeferred, $"it stops when the primary on node {entry.Holder} has finished a checkpoint");
         var change = entry.Wish.DeferredTarget is { } target
             ? Name(StopReason.OperatorMove, target)
             : Name(verdict?.Reason, entry.Wish.Target);

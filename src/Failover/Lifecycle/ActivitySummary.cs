@@ -38,6 +38,7 @@ internal static class ActivitySummary
             RestartingOn = FindRestartingNode(catalog.Activity.Nodes, activity),
             IsBlocked = grant is null && IsBlocked(catalog, entry, adoptableOn),
             Replicas = ReplicaSets.Describe(catalog, entry),
+            RestartingCopy = Switchover.FindRestartingCopy(catalog, entry)?.Instance,
             FollowedCopies = entry.Spec.WithSecondary is { } name ? ReplicaSets.Describe(catalog, catalog.Find(name)) : null,
         };
     }

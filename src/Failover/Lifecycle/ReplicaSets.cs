@@ -23,6 +23,7 @@ internal static class ReplicaSets
                 ? new PrimaryGrant(grant.Node, grant.Number, role.IsRunning, grant.IsStopping)
                 : null,
             Positions = role.Holder is { } holder ? table.Positions.GetValueOrDefault(holder, []) : [],
+            ChecksPromotions = catalog.Activity.ProtocolVersion >= ProtocolFeatures.CheckedPromotions,
             Request = table.Requests.GetValueOrDefault(role.Name),
             Transition = table.Transitions.GetValueOrDefault(role.Name),
             Unheard = entry is { IsCurrent: false }

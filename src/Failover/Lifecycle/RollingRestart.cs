@@ -4,7 +4,7 @@ namespace Membership.Failover.Lifecycle;
 
 /// <summary>
 /// Orders the restarts of the copies of replicated data (I82): the secondaries one at a time, and the primary last. The primary role
-/// then fails over to a secondary that has restarted. If a copy does not come back, the others keep running with their old settings.
+/// then goes where <see cref="Switchover"/> decides. If a copy does not come back, the others keep running with their old settings.
 /// </summary>
 internal static class RollingRestart
 {
@@ -51,7 +51,7 @@ internal static class RollingRestart
         set.FindCopy(entry.Spec.Only[0]) is { IsStopping: false, Report: { IsUsable: true } report } copy
         && ((set.IsReplicating(copy) && !report.IsCold) || report.Conditions.HasFlag(CopyConditions.CannotConnect));
 
-    private static bool IsDue(InstanceEntry entry) =>
+    public static bool IsDue(InstanceEntry entry) =>
         entry.Activity is { IsHeld: false, ActiveGrant: { IsStopping: false } grant } && entry.IsRestartDue(grant);
 
     private static (InstanceEntry Role, ReplicaSet Set)? FindSet(InstanceCatalog catalog, InstanceEntry entry) =>

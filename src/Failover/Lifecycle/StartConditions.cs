@@ -58,6 +58,8 @@ internal static class StartConditions
         if (entry.Instance.Dependencies.Find(other => !IsUp(catalog, other)) is { } dependency)
             return new StartWait(WaitKind.Dependency, Other: dependency.Name);
         if (FindCloneWait(catalog, entry.Instance, target) is { } wait) return wait;
+        if (Switchover.FindRestartingCopy(catalog, entry)?.Spec.Only[0] == target)
+            return new StartWait(WaitKind.Copy, Node: target, Other: entry.Name);
         if (FindInactiveMount(catalog, entry, target) is { } mount) return new StartWait(WaitKind.Leader, Node: target, Other: mount.Name);
         if (FindDependentWait(catalog, entry, target) is { } stopFirst) return stopFirst;
         var apart = entry.Instance.ApartFrom.Find(other => IsActiveOn(catalog[other], target));

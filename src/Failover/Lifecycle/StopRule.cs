@@ -20,6 +20,9 @@ internal enum StopRefusal : byte
 
     /// <summary>The service keeps running under a new name.</summary>
     Renamed,
+
+    /// <summary>A primary first does the slow part of its shutdown.</summary>
+    Preparing,
 }
 
 /// <summary>A reason to stop an instance now, and whether the stop rule accepts it.</summary>
@@ -66,6 +69,8 @@ internal sealed class StopRule(InstanceCatalog catalog)
         foreach (var demand in ListReasons(entry, grant))
         {
             var verdict = ApplyClauses(entry, grant, demand);
+            if (verdict.IsAllowed && CanWait(demand.Reason) && Switchover.AwaitsPreparation(catalog, entry))
+                verdict = verdict with { Refusal = StopRefusal.Preparing };
             if (verdict.IsAllowed) return _verdicts[entry] = verdict;
             refused ??= verdict;
         }
@@ -96,6 +101,10 @@ internal sealed class StopRule(InstanceCatalog catalog)
 
     /// <summary>Discards the verdicts after a grant that may have taken away a reason.</summary>
     public void Reconsider() => _verdicts.Clear();
+
+    private static bool CanWait(StopReason reason) =>
+        reason is StopReason.OperatorMove or StopReason.Failback or StopReason.Standby or StopReason.NewSettings
+            or StopReason.OperatorRestart;
 
     /// <summary>A stop would leave an unmanaged copy running if it reached the keeper before the adoption.</summary>
     private bool IsBeingTakenOverToStop(InstanceEntry entry, in Grant grant) =>

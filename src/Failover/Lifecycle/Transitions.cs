@@ -162,10 +162,12 @@ internal sealed class Transitions
         else if (entry is { Holder: null, Wish.Target: { } target }) Start(entry, target);
     }
 
-    private static void Stop(InstanceEntry entry, in Grant grant, StopVerdict verdict)
+    private void Stop(InstanceEntry entry, in Grant grant, StopVerdict verdict)
     {
         // The stop rule has judged the start with the new settings on this node, so it must not go to a preferred one.
         if (verdict.Reason == StopReason.NewSettings && entry.Spec.Replication is null)
+            entry.Record.Restart = (grant.Node, 0);
+        if (verdict.Reason is StopReason.NewSettings or StopReason.OperatorRestart && Switchover.ShouldRestartInPlace(_catalog, entry))
             entry.Record.Restart = (grant.Node, 0);
         Revoke(entry, grant, verdict);
     }

@@ -11,6 +11,7 @@ internal sealed class CopyCoordinator(ReplicaContext context, KeeperTracker keep
     private readonly SortedDictionary<string, LocalCopy> _copies = new(StringComparer.Ordinal);
     private readonly SortedDictionary<string, (RecordWriter Writer, DurableAttributes Attributes)> _records = new(StringComparer.Ordinal);
     private WitnessGrantId? _reportedWitnessHistory;
+    private uint _reportedVersion;
 
     public IReadOnlyList<CopyReport> Reports => _reports.Latest;
 
@@ -74,6 +75,7 @@ internal sealed class CopyCoordinator(ReplicaContext context, KeeperTracker keep
 
     public void Settle(IFailoverEffects effects)
     {
+        if (_copies.Count > 0 && _reportedVersion != context.ProtocolVersion) UpdateReports();
         _reports.Settle(effects);
         _positions.Settle(effects);
         if (!context.CanDecide || context.IsDeparting) return;
@@ -97,7 +99,10 @@ internal sealed class CopyCoordinator(ReplicaContext context, KeeperTracker keep
 
     private void UpdateReports()
     {
-        _reports.OnChanged([.. _copies.Values.Select(static copy => copy.Channel.Status.Report)]);
+        _reportedVersion = context.ProtocolVersion;
+        _reports.OnChanged([.. _copies.Values.Select(copy => context.ProtocolVersion >= ProtocolFeatures.CheckedPromotions
+            ? copy.Channel.Status.Report
+            : copy.Channel.Status.Report with { Switchover = SwitchoverFacts.None })]);
         _positions.OnChanged([.. _copies.Values.SelectMany(static copy => copy.Channel.Status.Positions)]);
     }
 

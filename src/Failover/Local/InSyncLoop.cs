@@ -17,8 +17,17 @@ internal sealed class InSyncLoop(NodeId self, RecordWriter writer, CopyChannel c
     {
         if (!channel.IsIdle || writer.IsProposing) return;
         if (role.IsStopping || Status.RoleStart != role.StartNumber || set.Request is not null) return;
+
+        // A primary that has crashed may come back with a shorter log, so it drops no other copy.
+        if (Status is { IsPromoted: true, Report.IsCold: true }) return;
+        if (set.AwaitsPreparation && Status is { IsPreparing: false, Report.Switchover.NeedsPreparation: true })
+        {
+            channel.Send(new CopyOrder.Prepare(role.StartNumber), effects);
+            return;
+        }
+
         if (set is not { IsCurrent: true, Record: { } record } || !record.InSync.Contains(Own)) return;
-        if (!Status.IsPromoted) channel.Send(new CopyOrder.Promote(role.StartNumber, Own.Identity), effects);
+        if (!Status.IsPromoted) Promote(set, role, record, effects);
 
         // The other copies do not follow this primary yet. It stays closed until they can no longer be promoted.
         else if (record.RoleStart != role.StartNumber)
@@ -26,6 +35,13 @@ internal sealed class InSyncLoop(NodeId self, RecordWriter writer, CopyChannel c
         else if (SelectCopiesToKeep(set, record) is var kept && (kept.Count < record.InSync.Count || !writer.IsOwn(record)))
             writer.Propose(record with { InSync = kept }, effects);
         else if (writer.IsDurable) ActOnDurableRecord(set, record, effects);
+    }
+
+    /// <summary>The role may have been granted on a report from before a crash, so the keeper's latest one is checked again.</summary>
+    private void Promote(ReplicaSet set, PrimaryGrant role, InSyncRecord record, IFailoverEffects effects)
+    {
+        if (set.ChecksPromotions && set.CheckLog(self, Status.Report, record) is not null) return;
+        channel.Send(new CopyOrder.Promote(role.StartNumber, Own.Identity), effects);
     }
 
     private void ActOnDurableRecord(ReplicaSet set, InSyncRecord record, IFailoverEffects effects)

@@ -156,6 +156,21 @@ internal sealed class NodeFilter(
         }
     }
 
+    /// <summary>Drops the members whose copies are not ready to take over, if a better one or the primary itself is eligible.</summary>
+    public void DropLessReady(Instance role, List<int> eligible, List<Obstacle> obstacles)
+    {
+        if (facts[role.Index] is not { Replicas: { } replicas } own) return;
+        var best = eligible.Min(member => replicas.GetReadiness(members[member].Node));
+        foreach (var member in eligible.ToList())
+        {
+            var node = members[member].Node;
+            var isUnderWay = (own.Holder is null || own.IsStopping) && (node == own.MovedTo || node == own.ReturnsTo);
+            if (isUnderWay || replicas.GetReadiness(node) == best || replicas.FindSwitchoverObstacle(node) is not { } cause) continue;
+            eligible.Remove(member);
+            obstacles.Add(new Obstacle(node, ObstacleKind.NotPromotable, role.Name, new PromotionRefusal(cause, [])));
+        }
+    }
+
     /// <summary>Keeps only the members whose copies have the highest promotion score. A score never displaces a primary.</summary>
     public void DropLowerScores(Instance role, List<int> eligible, List<Obstacle> obstacles)
     {

@@ -97,6 +97,7 @@ internal sealed class PlacementPlanner(IReadOnlyList<PlacementFacts> facts, Cand
         var own = facts[head.Index];
         if (FindFixedWish(own) is { } wish) return wish;
         if (own.RestartingOn is { } restarting) return new Wish(restarting, PlacementCause.DaemonRestarting, []);
+        if (own.RestartingCopy is { } copy && PlaceCopy(copy).Target is { } same) return new Wish(same, PlacementCause.AlreadyRunning, []);
         if (group.Count == 1 ? Filter.AcceptsEveryMember(head) : group.TrueForAll(Filter.AcceptsEveryMember))
             return CreateWish(head, group, _allMembers, [], couldStay: own.Holder is { } present && IndexOf(present) >= 0);
 
@@ -109,6 +110,7 @@ internal sealed class PlacementPlanner(IReadOnlyList<PlacementFacts> facts, Cand
         if (couldStay) Filter.DropWithoutRunningCopies(group, own.Holder, eligible, obstacles);
         if (eligible.Count > 1) Filter.DropFailedCopies(head, eligible, obstacles);
         if (eligible.Count > 1) Filter.DropWorseConnected(group, eligible, obstacles);
+        if (eligible.Count > 1) Filter.DropLessReady(head, eligible, obstacles);
         if (eligible.Count > 1) Filter.DropLowerScores(head, eligible, obstacles);
         if (eligible.Count > 1) Filter.DropWithoutReadableCopy(head, eligible, obstacles);
         return CreateWish(head, group, eligible, obstacles, couldStay);

@@ -8,7 +8,7 @@ internal static class ReplicaSimulation
     /// <summary>A copy may stop and start, and each of the two has three phases.</summary>
     public const int RoundsPerCopy = 6;
 
-    /// <summary>Completes the notifications, and lets each restarted copy report what it did before. Returns true on any change.</summary>
+    /// <summary>Completes notifications and preparations, and lets restarted copies report as before. Returns true on a change.</summary>
     public static bool CompleteOneRound(InstanceCatalog catalog)
     {
         var (table, hasChanged) = (catalog.Replicas, false);
@@ -20,8 +20,9 @@ internal static class ReplicaSimulation
             var node = copy.Spec.Only[0];
             var reports = table.Reports.GetValueOrDefault(node, []);
             var earlier = reports.FirstOrDefault(report => report.Name == copy.Spec.CopyOf);
-            if (earlier?.StartNumber == copy.StartNumber) continue;
+            if (earlier is { Switchover.NeedsPreparation: false } && earlier.StartNumber == copy.StartNumber) continue;
             var report = (earlier ?? AssumeReport(catalog, copy)) with { StartNumber = copy.StartNumber };
+            report = report with { Switchover = report.Switchover with { NeedsPreparation = false } };
             (table.Reports[node], hasChanged) = ([.. reports.Where(other => other.Name != report.Name), report], true);
         }
 

@@ -255,7 +255,10 @@ internal sealed class ResourceTable(TableState state, Dictionary<ulong, IReadOnl
     public IReadOnlyList<RememberedRecord> RememberRecords(NodeId node) => Catalog.Replicas.Remember(node);
 
     /// <summary>Returns the copies of a resource with roles, or null if the table has no such resource.</summary>
-    public ReplicaSet? FindReplicaSet(string name) => ReplicaSets.Describe(Catalog, Catalog.Find(name), Quorum);
+    public ReplicaSet? FindReplicaSet(string name) =>
+        Catalog.Find(name) is { } role && ReplicaSets.Describe(Catalog, role, Quorum) is { } set
+            ? set with { AwaitsPreparation = Switchover.AwaitsPreparation(Catalog, role) }
+            : null;
 
     /// <summary>True if an absent node may have a newer record of some resource.</summary>
     public bool IsAnyRecordInDoubt => Catalog.Replicas.Records.Values.Any(static entry => !entry.IsCurrent);

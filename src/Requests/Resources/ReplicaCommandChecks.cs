@@ -47,7 +47,8 @@ public sealed class ReplicaCommandChecks(Func<NodeId, string> getNodeName)
     /// <exception cref="RpcException">The copy on the target cannot be promoted now.</exception>
     public static void CheckMove(ResourceStatus head, NodeId target, Func<NodeText, string> format)
     {
-        if (head is not { Spec.IsPrimaryRole: true, Replicas: { } set } || set.FindCopy(target) is null || set.FindObstacle(target) is null)
+        if (head is not { Spec.IsPrimaryRole: true, Replicas: { } set } || set.FindCopy(target) is null
+            || (set.OpenPrimary is null ? set.FindObstacle(target) : set.FindSwitchoverObstacle(target)) is null)
             return;
         var reason = head.Obstacles.Where(each => each.Node == target).Select(static each => each.Reason).FirstOrDefault();
         throw Refuse(
@@ -63,13 +64,14 @@ public sealed class ReplicaCommandChecks(Func<NodeId, string> getNodeName)
         {
             if (resource is not { Spec: { IsPrimaryRole: true, Capabilities.KeepsInSyncSet: true }, Replicas: { } set }
                 || resource.IsHeld || resource.IsStopped || resource.Owner != node
-                || set.Copies.Any(copy => copy.Node != node && !state.Standby.Contains(copy.Node) && set.FindObstacle(copy.Node) is null))
+                || set.Copies.Any(copy =>
+                    copy.Node != node && !state.Standby.Contains(copy.Node) && set.FindSwitchoverObstacle(copy.Node) is null))
                 continue;
             var name = resource.Spec.Name;
             throw Refuse(
                 "COPY_NOT_IN_SYNC", name,
-                $"{getNodeName(node)} has the primary of {name}, and no other copy is in sync. Wait until one is, or run "
-                + $"`mbr resource stop {name}` first.");
+                $"{getNodeName(node)} has the primary of {name}, and no other copy is in sync and ready; see `mbr why {name}`. "
+                + $"Wait until one is, or run `mbr resource stop {name}` first.");
         }
     }
 

@@ -44,6 +44,9 @@ internal static class CopySimulator
             if (random.Chance(0.6)) scenario.RaceWithRecord();
             for (var i = 0; i < FaultCount; i++) scenario.Disturb();
             scenario.Recover();
+            if (scenario.IsDestructive) return;
+            scenario.DamageLog();
+            scenario.Recover();
         });
         return result with { Sends = scenario.Database.AcknowledgedCount };
 

@@ -1,4 +1,5 @@
 using Membership.Failover;
+using Membership.KeeperContract;
 using Membership.Links;
 using Membership.Quorum;
 using Membership.Virtual;
@@ -7,7 +8,7 @@ using Xunit;
 
 namespace Membership.Simulation;
 
-/// <summary>Tests the restart of a replicated database, and an address that follows its secondary, in a cluster of three nodes.</summary>
+/// <summary>Tests restarts and switchovers of a replicated database, and an address that follows its secondary, on three nodes.</summary>
 public class RollingRestartTests
 {
     private const long Second = 1_000_000_000;
@@ -78,6 +79,74 @@ public class RollingRestartTests
         Assert.Equal((new NodeId(1), before.StartNumber, ResourceState.Running), (after.Owner, after.StartNumber, after.State));
     }
 
+    [Theory]
+    [InlineData("a slot that cannot follow")]
+    [InlineData("a slot that has not followed yet")]
+    [InlineData("a lagging secondary")]
+    [InlineData("a move")]
+    public void Primary_restarts_in_place_because_of(string cause)
+    {
+        var (world, scenario) = Boot(2);
+        var (primary, secondary, before) = (scenario.Database.Copies[0], scenario.Database.Copies[1], GetStatus(world, Name));
+        if (cause == "a move") Move(world, 1);
+        else if (cause == "a lagging secondary") secondary.IsLagging = true;
+        else primary.Slots = [new CopySlot("feed", FollowsPrimary: cause != "a slot that cannot follow")];
+
+        Restart(world);
+        world.RunTo(world.Now + (30 * Second), () => secondary.IsPrimary);
+
+        Assert.True(primary.IsPrimary);
+        Assert.NotEqual(before.StartNumber, GetStatus(world, Name).StartNumber);
+    }
+
+    [Fact]
+    public void Secondary_takes_over_if_the_node_fails_during_a_restart_in_place()
+    {
+        var (world, scenario) = Boot(2);
+        Move(world, 1);
+        Restart(world);
+        world.RunTo(world.Now + (30 * Second), () => scenario.Database.Copies[0].StartNumber == 0);
+
+        world.Hosts[0].LosePower();
+        Wait(world);
+
+        Assert.True(scenario.Database.Copies[1].IsPrimary);
+    }
+
+    [Theory]
+    [InlineData(1, 2)]
+    [InlineData(2, 1)]
+    public void Standby_prepares_the_primary_before_its_address_stops_and_avoids_a_lagging_copy(int lagging, int ready)
+    {
+        var (world, scenario) = Boot(3);
+        scenario.Database.Copies[lagging].IsLagging = true;
+        Wait(world);
+
+        world.Hosts[0].SubmitOperatorCommand(new Operation.Standby(new NodeId(1), IsOn: true));
+        world.RunTo(world.Now + (30 * Second), () => GetStatus(world, "address").State != ResourceState.Running);
+        Assert.True(scenario.Database.Copies[0].IsPrepared);
+        Wait(world);
+
+        Assert.True(scenario.Database.Copies[ready].IsPrimary);
+    }
+
+    [Fact]
+    public void Move_waits_until_a_failover_slot_has_reached_the_secondary()
+    {
+        var (world, scenario) = Boot(2);
+        var (primary, secondary) = (scenario.Database.Copies[0], scenario.Database.Copies[1]);
+        primary.Slots = [new CopySlot("feed", FollowsPrimary: true)];
+        Wait(world);
+
+        Move(world, 2);
+        Wait(world);
+        Assert.True(primary.IsPrimary);
+
+        secondary.Slots = primary.Slots;
+        Wait(world);
+        Assert.True(secondary.IsPrimary);
+    }
+
     [Fact]
     public void Address_runs_with_the_secondary_while_that_replicates_and_otherwise_with_the_primary()
     {
@@ -122,6 +191,9 @@ public class RollingRestartTests
         world.Hosts[0].SubmitOperatorCommand(new Operation.ResourceCommand(Name, ResourceAction.Restart, default));
         world.RunTo(world.Now + Second, () => GetStatus(world, $"{Name}@n2").State != before.State);
     }
+
+    private static void Move(SimulatedCluster world, ushort node) =>
+        world.Hosts[0].SubmitOperatorCommand(new Operation.ResourceCommand(Name, ResourceAction.Move, new NodeId(node)));
 
     private static void Wait(SimulatedCluster world) => world.RunTo(world.Now + (30 * Second), static () => false);
 

@@ -19,6 +19,8 @@ internal static class CopySuites
             Play(run, isDestructive: false, static scenario => scenario.ExpectFailover())),
         new("in-sync-restart", "I82: a restart stops one copy at a time, the primary last", Liveness, CreateState, run =>
             Play(run, isDestructive: false, static scenario => scenario.ExpectRollingRestart())),
+        new("in-sync-damage", "I112: a copy whose log comes back shorter does not open", Liveness, CreateState, run =>
+            Play(run, isDestructive: false, static scenario => scenario.DamageLog())),
         new("in-sync-faults", Safety, Liveness, CreateState, run => Play(run, run.Choose(), scenario =>
         {
             for (var i = 0; i < FaultCount; i++)

@@ -33,6 +33,9 @@ public sealed class ReplicatedDatabase
     /// <summary>The nodes for which an operator has typed <c>--lose-writes</c>. A branch that begins there promises nothing old.</summary>
     public HashSet<NodeId> MayLoseWritesOn { get; } = [];
 
+    /// <summary>A log has been damaged, so a lost write violates invariant I112.</summary>
+    internal bool HasDamagedLog { get; set; }
+
     internal IReadOnlyList<VirtualCopy> Copies { get; }
 
     /// <summary>Returns the primary role, its copies on the first nodes, and an address that runs with it.</summary>
@@ -79,7 +82,8 @@ public sealed class ReplicatedDatabase
         var acknowledged = _acknowledgedByBranch[primary.Data.Branch];
         if (primary.Data.Includes(acknowledged)) return;
         var lost = acknowledged.Except(primary.Data.Log).Count();
-        throw new InvariantViolationException("I63", $"node {primary.Host.Id} {action} as primary without {lost} acknowledged writes");
+        throw new InvariantViolationException(
+            HasDamagedLog ? "I112" : "I63", $"node {primary.Host.Id} {action} as primary without {lost} acknowledged writes");
     }
 
     /// <summary>Records that a primary has acknowledged the first writes of its log.</summary>

@@ -49,6 +49,9 @@ internal sealed class VirtualCopy(ReplicatedDatabase database, SimulatedCluster 
         /// <summary>A length of the log that the whole wait set has, and when it was taken.</summary>
         public (int Length, long At) Secured { get; set; }
 
+        /// <summary>The start of the primary role that has prepared its stop.</summary>
+        public ulong PreparedStart { get; set; }
+
         public CopyId[] Unproved { get; set; } = [];
     }
 
@@ -58,6 +61,13 @@ internal sealed class VirtualCopy(ReplicatedDatabase database, SimulatedCluster 
 
     /// <summary>The replication connections of this host fail until this time, although the ring may work.</summary>
     public long DisconnectedUntil { get; set; }
+
+    public bool IsLagging { get; set; }
+
+    public IReadOnlyList<CopySlot> Slots { get; set; } = [];
+
+    /// <summary>The copy is a primary that has prepared its stop.</summary>
+    public bool IsPrepared => IsPrimary && _memory.PreparedStart == _promotedUnder;
 
     public bool IsPrimary => IsRunning && _promotedUnder != 0 && host.Keeper.Processes.Contains(_promotedUnder);
 
@@ -121,6 +131,12 @@ internal sealed class VirtualCopy(ReplicatedDatabase database, SimulatedCluster 
                 (Data.Branch, Data.Identity, _upstream) = (claim.Branch, database.NextIdentity(), null);
                 break;
             case CopyOrder.Promote promote when promote.RoleStart == RoleStart && promote.Identity == Data.Identity && !IsPrimary:
+                if (!Data.Replay())
+                {
+                    Data.Identity = database.NextIdentity();
+                    break;
+                }
+
                 (_promotedUnder, _upstream, _writtenWaitSet, _effectiveWaitSet, _memory.WaitSet) =
                     (promote.RoleStart, null, null, null, null);
                 _flushed.Clear();
@@ -128,6 +144,9 @@ internal sealed class VirtualCopy(ReplicatedDatabase database, SimulatedCluster 
                 break;
             case CopyOrder.WaitFor wait when wait.RoleStart == RoleStart && IsPrimary:
                 ApplyWaitSet(wait);
+                break;
+            case CopyOrder.Prepare prepare:
+                _memory.PreparedStart = prepare.RoleStart;
                 break;
             case CopyOrder.Verify verify when IsPrimary:
                 Verify(verify.Copy, flushedThrough: null);
@@ -245,7 +264,13 @@ internal sealed class VirtualCopy(ReplicatedDatabase database, SimulatedCluster 
     private void NoticeRestarts()
     {
         var start = host.Keeper.Processes.Find(ReplicatedDatabase.GetCopyName(host.Id))?.StartNumber ?? 0;
-        if (start != _copyStart) (_promotedUnder, _upstream) = (0, null);
+        if (start != _copyStart || (_promotedUnder != 0 && !IsPrimary))
+        {
+            // A demotion restarts the database too.
+            (_promotedUnder, _upstream, _memory.IsCold) = (0, null, true);
+            Data.Replay();
+        }
+
         if (start != _copyStart || _keeperGeneration != host.Keeper.Generation) (_memory, _lastSent) = (new KeeperMemory(), default);
         (_copyStart, _keeperGeneration) = (start, host.Keeper.Generation);
     }
@@ -266,6 +291,7 @@ internal sealed class VirtualCopy(ReplicatedDatabase database, SimulatedCluster 
             Branch = Data.Branch,
             IsUsable = Data.Branch != 0,
             Conditions = _memory.IsCold ? CopyConditions.Cold : CopyConditions.None,
+            Switchover = new(IsLagging, NeedsPreparation: IsPrimary && !IsPrepared, Slots),
             Position = length is { } offset ? new CopyPosition(1, 1, (ulong)offset, WasReplica: false) : null,
         };
         ConnectedCopy[] connected = IsPrimary

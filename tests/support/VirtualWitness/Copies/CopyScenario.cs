@@ -1,5 +1,6 @@
 using Membership.Failover;
 using Membership.KeeperContract;
+using Membership.Links;
 using Membership.Quorum;
 
 namespace Membership.Virtual.Witness;
@@ -110,6 +111,34 @@ public sealed class CopyScenario(SimulatedCluster world, Func<int, int> choose, 
             host.Node is not { } node || (node.View?.Members.Count < Hosts.Count && host.LastTimeWithoutQuorum > 0 && !node.Quorum.IsQuorate
                 && _witness is null)
             || GetSet(host) is { Replication.MinInSync: 2, Copies.Count: 2, OpenPrimary: not null, AreWritesBlocked: true };
+    }
+
+    /// <summary>Damages the log of one copy while the others are intact, and tries to make that copy the next primary (I112).</summary>
+    public void DamageLog()
+    {
+        const int LostWritesMax = 50;
+        var copy = ChooseCopy();
+        if (copy.IsPrimary) act(() => Command(ReplicatedDatabase.Name, ResourceAction.Move, copy.Host.Id));
+        advance(Second, static () => false);
+        if (!IsHealthy()) return;
+        var primary = Database.Copies.Single(static each => each.IsPrimary);
+        (copy.Data.DamagedAt, Database.HasDamagedLog) = (Math.Max(0, copy.Data.Log.Count - 1 - choose(LostWritesMax)), true);
+
+        // The intact secondaries report their positions late.
+        var delay = choose(3) * Second;
+        foreach (var other in Database.Copies.Except([copy, primary]).Where(_ => delay > 0)) act(() => other.Host.FreezeKeeper(delay));
+        Action[] triggers =
+        [
+            primary.Crash,
+            () => Command(ReplicatedDatabase.GetCopyName(primary.Host.Id), ResourceAction.Restart, default),
+            () => Command(ReplicatedDatabase.Name, ResourceAction.Move, copy.Host.Id),
+        ];
+        act(triggers[choose(copy == primary ? 2 : 3)]);
+        advance(6 * Second, static () => false);
+        copy.Data.DamagedAt = null;
+
+        void Command(string name, ResourceAction action, NodeId node) =>
+            Hosts[0].SubmitOperatorCommand(new Operation.ResourceCommand(name, action, node));
     }
 
     /// <summary>Restarts the resource, and checks that its copies restart one at a time, the primary last (I82).</summary>
