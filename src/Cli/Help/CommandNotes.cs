@@ -33,7 +33,7 @@ internal static class CommandNotes
         ("resource",
             "The exit code is 1 if the resource ended up on another node, failed, waits for an operator, or may still be running after "
             + "a stop. It is 6 if the wait timed out, and 65 if the daemon refused the command and nothing changed."),
-        ("resource restart", "PostgreSQL and DRBD restart one copy at a time, with a switchover."),
+        ("resource restart", "PostgreSQL and DRBD restart one copy at a time. A moved primary restarts in place."),
         ("resource agents", "This command needs no daemon."),
         ("cluster join", "With `--no-start`, the command waits up to 60 s for you to start the daemon."),
         ("node add",

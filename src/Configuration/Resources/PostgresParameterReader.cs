@@ -11,7 +11,6 @@ internal static class PostgresParameterReader
         "config_file", "fsync", "full_page_writes", "hot_standby", "wal_log_hints", "synchronous_standby_names",
         "synchronized_standby_slots", "primary_conninfo", "primary_slot_name", "recovery_min_apply_delay", "recovery_target",
         "recovery_target_lsn", "recovery_target_name", "recovery_target_time", "recovery_target_timeline", "recovery_target_xid",
-        "wal_retrieve_retry_interval", "wal_receiver_status_interval", "wal_receiver_timeout", "wal_sender_timeout",
     ];
 
     /// <summary>Returns the values by their lower-case names, in the order of those, or null if there are none.</summary>

@@ -98,7 +98,7 @@ internal sealed class PostgresReader() : ResourceReader(Table)
         },
         new("max_retained_wal", Size(32 * MiB, 1024 * GiB))
         {
-            Meaning = "The most WAL that the primary keeps for an absent secondary.",
+            Meaning = "The WAL that every copy keeps for rewinds and absent secondaries.",
             Default = PostgresSettings.DefaultMaxRetainedWalMb * MiB,
         },
         new("check_timeout", Duration(FromSeconds(1), FromHours(1)))

@@ -20,6 +20,7 @@ internal sealed class DataDirectory(string path, OwnedFiles files, ulong stateId
     private const int StateOffset = 16;
     private const string MarkerName = "membership.json";
     private const string StateIdName = "membership.state";
+    private const string WrittenTimelineName = $"{UncopiedPrefix}membership.timeline";
     private const string StandbySignal = "standby.signal";
 
     /// <summary>Distinguishes the keeper's <c>standby.signal</c> from the empty one of a standby that someone else set up.</summary>
@@ -55,6 +56,7 @@ internal sealed class DataDirectory(string path, OwnedFiles files, ulong stateId
 
     public IEnumerable<string> Segments => files.List(GetPath("pg_wal")).Where(LogPositions.IsSegment);
 
+    /// <summary>The size of the newest segment, which no checkpoint recycles meanwhile.</summary>
     /// <exception cref="IOException">There is no segment.</exception>
     public ulong SegmentBytes
     {
@@ -68,6 +70,9 @@ internal sealed class DataDirectory(string path, OwnedFiles files, ulong stateId
     /// <summary>The highest timeline of which the directory has WAL.</summary>
     public uint Timeline => Segments.Select(LogPositions.GetTimeline).DefaultIfEmpty().Max();
 
+    /// <summary>The last timeline that this data has written as the primary, or 0. A rewind forgets it.</summary>
+    public uint WrittenTimeline => (uint)LogPositions.Parse(files.Read(GetPath(WrittenTimelineName)));
+
     /// <summary>A text that changes while WAL arrives or is replayed.</summary>
     public string WalProgress => files.Run(() => new DirectoryInfo(GetPath("pg_wal")).EnumerateFiles()
         .Append(new(GetPath("global/pg_control"))).Max(static file => file.LastWriteTimeUtc).ToString("O", CultureInfo.InvariantCulture));
@@ -78,8 +83,13 @@ internal sealed class DataDirectory(string path, OwnedFiles files, ulong stateId
 
     /// <summary>Returns a timeline and those of its ancestors that its history file names, newest first.</summary>
     public IEnumerable<uint> ListAncestry(uint timeline) =>
-        (files.Read(GetPath(string.Create(CultureInfo.InvariantCulture, $"pg_wal/{timeline:X8}.history"))) ?? "").Split('\n')
+        (files.Read(GetPath($"pg_wal/{LogPositions.GetHistoryFile(timeline)}")) ?? "").Split('\n')
         .Select(static line => (uint)LogPositions.Parse(line.Split('\t')[0])).Where(static each => each > 0).Append(timeline).Reverse();
+
+    /// <summary>Returns the name of the segment that has a position of this data's history, or null if there is no such file.</summary>
+    public string? FindSegment(ulong position) => ListAncestry(Timeline)
+        .Select(timeline => LogPositions.GetSegment(timeline, position, SegmentBytes))
+        .FirstOrDefault(name => files.Exists(GetPath($"pg_wal/{name}")));
 
     /// <summary>Returns the data directory at another path, with the same owner.</summary>
     public DataDirectory At(string otherPath) => new(otherPath, files, stateId);
@@ -122,8 +132,7 @@ internal sealed class DataDirectory(string path, OwnedFiles files, ulong stateId
         if (files.Read(GetPath(StandbySignal)) is null) files.Write(GetPath(StandbySignal), SignalText);
     }
 
-    /// <summary>Lets a primary stay one when it restarts itself, as it does after one of its processes has been killed.</summary>
-    public void AllowPrimary() => files.Delete(GetPath(StandbySignal));
+    public void RecordWrittenTimeline() => files.Write(GetPath(WrittenTimelineName), Timeline.ToString(CultureInfo.InvariantCulture));
 
     /// <summary>Removes what must not outlast a stopped server.</summary>
     /// <remarks>
@@ -132,7 +141,7 @@ internal sealed class DataDirectory(string path, OwnedFiles files, ulong stateId
     /// </remarks>
     public void PrepareForStart(bool asPrimary)
     {
-        if (asPrimary) AllowPrimary();
+        if (asPrimary) files.Delete(GetPath(StandbySignal));
         else RequireStandby();
         var timeline = Timeline;
         var strayHistory = files.List(GetPath("pg_wal"))

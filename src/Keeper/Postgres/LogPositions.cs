@@ -13,6 +13,11 @@ internal static class LogPositions
     /// <summary>Parses the form <c>0/3000148</c>.</summary>
     public static ulong ParseLsn(string text) => text.Split('/') is [var high, var low] ? (ParseHex(high) << 32) | ParseHex(low) : 0;
 
+    public static string Format(ulong position) =>
+        string.Create(CultureInfo.InvariantCulture, $"{position >> 32:X}/{position & uint.MaxValue:X}");
+
+    public static string GetHistoryFile(uint timeline) => string.Create(CultureInfo.InvariantCulture, $"{timeline:X8}.history");
+
     public static bool IsSegment(string name) => name.Length == 3 * FieldDigits && name.All(char.IsAsciiHexDigitUpper);
 
     /// <summary>Returns the timeline in the name of a segment or history file, or 0.</summary>

@@ -14,13 +14,17 @@ internal sealed class ManagedSettings(
     private const string PasswordFileName = $"{DataDirectory.UncopiedPrefix}membership.pgpass";
     private const string EarlierPasswordFile = "membership.pgpass";
 
-    private static readonly string[] Keys = ["synchronous_standby_names", "primary_conninfo", "primary_slot_name"];
+    private static readonly string[] Keys = ["synchronous_standby_names", "primary_conninfo", "primary_slot_name", "restart_after_crash"];
+
+    /// <summary>They would also govern the subscriptions of a primary, so only a standby has them.</summary>
+    private static readonly string[] Receiver =
+        ["wal_retrieve_retry_interval = 500ms", "wal_receiver_status_interval = 1s", "wal_receiver_timeout = 10s"];
 
     /// <summary>They precede the administrator's file, which may therefore switch them off.</summary>
     private static readonly string[] SlotSynchronization = ["sync_replication_slots = on", "hot_standby_feedback = on"];
 
     private string[]? _lines;   // null until this keeper has written them
-    private IReadOnlyList<CopyReference> _awaited = [];
+    private IReadOnlyList<CopyReference>? _awaited;   // null unless the copy is an open primary
 
     /// <summary>The server can copy logical slots from its primary. It takes effect with the next <see cref="Repair"/>.</summary>
     public bool SynchronizesSlots { get; set; }
@@ -34,7 +38,7 @@ internal sealed class ManagedSettings(
     }
 
     /// <summary>Makes the copy follow nobody. If it is promoted, it acknowledges nothing.</summary>
-    public void Close() => SetWaitSet(ReplicationNames.Closed);
+    public void Close() => WriteStandby("", "");
 
     public void SetUpstream(IReadOnlyList<string> addresses, CopyReference own)
     {
@@ -46,8 +50,7 @@ internal sealed class ManagedSettings(
             CultureInfo.InvariantCulture,
             $"host={string.Join(',', addresses)} port={settings.Port} user={settings.ReplicationUser} passfile={PasswordFileName} "
             + $"application_name={ReplicationNames.GetApplicationName(own)} connect_timeout=3 dbname=postgres");
-        _awaited = [];
-        Write(ReplicationNames.FormatWaitSet(ReplicationNames.Closed), connection, ReplicationNames.GetSlot(own.Node));
+        WriteStandby($"{connection} options=-cwal_sender_timeout=10s", ReplicationNames.GetSlot(own.Node));
     }
 
     /// <summary>Returns the wait set that a keeper has last written, or null if there is none.</summary>
@@ -61,9 +64,16 @@ internal sealed class ManagedSettings(
         if (WriteFiles()) server.Signal(ProcessCalls.SignalHangUp);
     }
 
-    private void Write(params string[] values)
+    private void WriteStandby(string connection, string slot)
     {
-        _lines = [.. Keys.Zip(values, FormatLine)];
+        _awaited = null;
+        Write(ReplicationNames.FormatWaitSet(ReplicationNames.Closed), connection, slot);
+    }
+
+    private void Write(string standbyNames, string connection, string slot)
+    {
+        // A server that recovered from a crash by itself would reopen with whatever WAL it found.
+        _lines = [.. Keys.Zip([standbyNames, connection, slot, "off"], FormatLine)];
         WriteFiles();
         files.Delete(data.GetPath(EarlierPasswordFile));
 
@@ -87,11 +97,12 @@ internal sealed class ManagedSettings(
     private IEnumerable<string> ListManagedLines(string[] lines)
     {
         // A logical consumer must not get a change that a copy which may be promoted lacks.
-        var slots = string.Join(',', _awaited.Select(static copy => ReplicationNames.GetSlot(copy.Node)).Distinct());
+        var slots = string.Join(',', (_awaited ?? []).Select(static copy => ReplicationNames.GetSlot(copy.Node)).Distinct());
         string[] all =
         [
-            Header, .. SynchronizesSlots ? SlotSynchronization : [], $"include {Quote(settings.MainFile)}",
-            $"include_if_exists {Quote(DataDirectory.ParametersFile)}", .. lines,
+            Header, string.Create(CultureInfo.InvariantCulture, $"wal_keep_size = {settings.MaxRetainedWalMb}MB"),
+            .. SynchronizesSlots ? SlotSynchronization : [], $"include {Quote(settings.MainFile)}",
+            $"include_if_exists {Quote(DataDirectory.ParametersFile)}", .. _awaited is null ? Receiver : [], .. lines,
         ];
         return SynchronizesSlots ? all.Append(FormatLine("synchronized_standby_slots", slots)) : all;
     }

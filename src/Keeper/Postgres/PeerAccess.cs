@@ -14,7 +14,7 @@ internal sealed class PeerAccess(PostgresSettings settings, OwnedFiles files, Po
 {
     private const string BlockStart = "# Begin of the lines that membership-keeper maintains.";
     private const string BlockEnd = "# End of the lines that membership-keeper maintains.";
-    private const string OwnSlots = $"from pg_replication_slots where starts_with(slot_name, '{ReplicationNames.Prefix}')";
+    private const string OwnSlots = $"from pg_get_replication_slots() where starts_with(slot_name, '{ReplicationNames.Prefix}')";
 
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(30);
     private static readonly TimeSpan RetryDelay = TimeSpan.FromSeconds(2);
@@ -39,15 +39,19 @@ internal sealed class PeerAccess(PostgresSettings settings, OwnedFiles files, Po
     public async Task MaintainAsync(IReadOnlyList<ClusterNodeState> peers, CancellationToken cancellationToken)
     {
         if (peers.Count == 0 || !_granting.IsCompleted) return;
-        var rows = await server.Connection.QueryAsync([FormatReading(peers)], cancellationToken);
-        if (rows is not [[var verifier, var hasSlots, var isOverLimit, .. var path]]) return;
-        if (isOverLimit == "t") await RenewOverlongSlotsAsync(cancellationToken);
         try
         {
+            var rows = await server.Connection.QueryAsync([FormatReading(peers)], cancellationToken);
+            if (rows is not [[var verifier, var foreignVerifier, var hasSlots, var isOverLimit, var ssl, .. var path]]) return;
+            if (isOverLimit == "t") await RenewOverlongSlotsAsync(cancellationToken);
             var password = SecretFile.Read(settings.SecretFile);
+            if (foreignVerifier.Length > 0 && !ScramVerifier.Matches(foreignVerifier, password))
+                throw new ResourceException(
+                    $"the role {settings.ReplicationUser} exists with another password, which its clients may need; "
+                    + "name another user under replication, or give the role the password in secret_file");
             var isGranted = hasSlots == "t" && _hasCheckpoint && _granted == (password, verifier);
             if (!isGranted) _granting = GrantAsync(peers, password);
-            WriteAccessRules(string.Join('|', path), peers);
+            WriteAccessRules(string.Join('|', path), ssl == "on" ? "hostssl" : "host", peers);
             if (isGranted) Problem = "";
         }
         catch (Exception e) when (e is ResourceException or IOException or UnauthorizedAccessException)
@@ -70,11 +74,14 @@ internal sealed class PeerAccess(PostgresSettings settings, OwnedFiles files, Po
         CultureInfo.InvariantCulture,
         $"{OwnSlots} and (wal_status = 'lost' or pg_current_wal_lsn() - restart_lsn > {settings.MaxRetainedWalMb << 20})");
 
+    /// <summary>A role that lacks the rights for a rewind has not been the cluster's so far.</summary>
     private string FormatReading(IReadOnlyList<ClusterNodeState> peers) => $"""
         select (select rolpassword from pg_authid where rolname = '{settings.ReplicationUser}' and rolcanlogin and rolreplication),
+          (select rolpassword from pg_authid where rolname = '{settings.ReplicationUser}' and oid not in
+            (select grantee from pg_proc, aclexplode(proacl) where pg_proc.oid = '{RewindFunctions[0]}'::regprocedure)),
           (select names @> {FormatSlots(peers)} and unused <@ {FormatSlots(peers)}
             from (select array(select slot_name::text {OwnSlots}) names, array(select slot_name::text {OwnSlots} and not active) unused) s),
-          exists (select {FormatOverlongSlots()}), current_setting('hba_file')
+          exists (select {FormatOverlongSlots()}), current_setting('ssl'), current_setting('hba_file')
         """;
 
     /// <summary>A new slot reserves nothing until its secondary connects.</summary>
@@ -127,14 +134,14 @@ internal sealed class PeerAccess(PostgresSettings settings, OwnedFiles files, Po
         Problem = problem;
     }
 
-    private void WriteAccessRules(string path, IReadOnlyList<ClusterNodeState> peers)
+    private void WriteAccessRules(string path, string connectionType, IReadOnlyList<ClusterNodeState> peers)
     {
         var rules =
             from address in peers.SelectMany(static peer => peer.Addresses ?? [])
             let bits = address.Contains(':', StringComparison.Ordinal) ? 128 : 32
             select string.Create(
                 CultureInfo.InvariantCulture,
-                $"host replication,postgres \"{settings.ReplicationUser}\" {address.Split('%')[0]}/{bits} scram-sha-256");
+                $"{connectionType} replication,postgres \"{settings.ReplicationUser}\" {address.Split('%')[0]}/{bits} scram-sha-256");
         // An editor or cp may have emptied the file for a moment.
         if (files.Read(path) is not [_, ..] text) return;
         var lines = text.Split('\n').ToList();

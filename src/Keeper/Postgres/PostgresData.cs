@@ -1,4 +1,3 @@
-using Membership.Keeper.Processes;
 using Membership.Keeper.Replicas;
 using Membership.Keeper.Resources;
 using Membership.KeeperContract;
@@ -7,22 +6,16 @@ namespace Membership.Keeper.Postgres;
 
 /// <summary>One node's copy of a <c>postgresql</c> resource. It starts as a standby that would acknowledge nothing.</summary>
 /// <exception cref="ResourceException">The settings are invalid.</exception>
-internal sealed class PostgresData(RunContext run, ChildProcesses children, Func<KeeperCommand.SetClusterState> getCluster)
-    : IReplicatedData
+internal sealed class PostgresData(RunContext run, KeeperServices services) : IReplicatedData
 {
     /// <summary>No shutdown checkpoint is longer, even if it crosses into another segment. Nothing follows it.</summary>
     private const int CheckpointBytesMax = 256;
 
     private static readonly TimeSpan SteadyInterval = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan ChangingInterval = TimeSpan.FromMilliseconds(200);
-    private static readonly TimeSpan LimitsInterval = TimeSpan.FromSeconds(3);
-    private static readonly TimeSpan StartRetryDelay = TimeSpan.FromSeconds(5);
 
-    private readonly PostgresParts _parts = new(run, children);
-    private (string Error, long At)? _failedStart;
-    private long _limitsComparedAt;
+    private readonly PostgresParts _parts = new(run, services.Children);
     private long? _archivingSince;   // a demoted server has shut down, except for its archiver
-    private bool _isStarting;   // launched by an observation, and not yet seen to be ready
 
     /// <summary>The end of a database that stays shut down until it is promoted, so that it keeps its unlogged tables.</summary>
     private CopyLogPosition? _unopened;
@@ -33,7 +26,7 @@ internal sealed class PostgresData(RunContext run, ChildProcesses children, Func
 
     private PostgresObserver Observer => _parts.Observer;
 
-    private TimeSpan StopTimeout => TimeSpan.FromMilliseconds(run.Record.StopTimeoutMs);
+    private TimeSpan StopTimeout => _parts.StopTimeout;
 
     private PostgresPrimary? Primary { get; set; }
 
@@ -62,7 +55,7 @@ internal sealed class PostgresData(RunContext run, ChildProcesses children, Func
 
     public async Task<CopyObservation> ObserveAsync(CancellationToken cancellationToken)
     {
-        if (Server.IsKilled) throw new ResourceException("PostgreSQL has been killed, because it did not answer or the lease expired");
+        if (Server.IsKilled) throw new ResourceException("PostgreSQL has been killed, because it hung, lost WAL or its lease expired");
         if (_archivingSince is { } since && Server.IsRunning && run.Time.GetElapsedTime(since) < StopTimeout)
             return Observer.Describe(CopyState.Idle, "the former primary is archiving its last WAL") with { IsUsable = true };
         await EndArchivingAsync();
@@ -75,23 +68,24 @@ internal sealed class PostgresData(RunContext run, ChildProcesses children, Func
         }
 
         if (_unopened is { } end) return Observer.Describe(CopyState.Idle) with { IsUsable = true, Position = end };
-        if (Primary is null && await MustRestartForLimitsAsync(cancellationToken)) await _parts.StopServerAsync(StopTimeout);
-        if (!Server.IsExpected) await TryStartAsync(cancellationToken);
-        if (Server.IsReady) (_isStarting, _failedStart) = (false, null);
-
-        // A start that fails again and again stays failed while it is retried.
-        if (_failedStart is var (error, at) && (!Server.IsExpected || run.Time.GetElapsedTime(at) < 2 * StartRetryDelay))
+        if (Primary is null && await _parts.Starter.EnsureStartedAsync(cancellationToken) is { } error)
             return Observer.Describe(CopyState.Failed, error);
         var observation = await Observer.ObserveServerAsync(() => Primary ??= CreatePrimary(), cancellationToken);
-        await _parts.Slots.MaintainAsync(observation, cancellationToken);
+        if (observation is { Activity: CopyState.Primary or CopyState.Following, IsCold: false, DoCommitsWait: false })
+        {
+            await _parts.Audit.RunIfDueAsync(cancellationToken);
+            _parts.Backlog.Continue(isPrimary: Primary is not null);
+        }
+
         if (Primary is null) _parts.Managed.Repair();
-        _parts.KeptWal.ArchiveInBackground();
+        else observation = observation with { IsPreparing = Primary.Checkpoint.IsRunning, NeedsPreparation = !Primary.Checkpoint.IsFresh };
         return AddProblems(observation);
     }
 
     public async Task WaitForChangeAsync(CancellationToken cancellationToken)
     {
-        var pause = Task.Delay(Observer.IsChanging ? ChangingInterval : SteadyInterval, run.Time, cancellationToken);
+        var isChanging = Observer.IsChanging || Primary is { Checkpoint.IsRunning: true };
+        var pause = Task.Delay(isChanging ? ChangingInterval : SteadyInterval, run.Time, cancellationToken);
         await (Server.Exited.IsCompleted ? pause : await Task.WhenAny(pause, Server.Exited));
     }
 
@@ -121,9 +115,10 @@ internal sealed class PostgresData(RunContext run, ChildProcesses children, Func
         if (Data.ReadMarker() is not { IsIncomplete: false } marker || (marker.Node, marker.Identity) != (_parts.Settings.NodeId, identity))
             throw new ResourceException("the data is no longer the one that was in sync");
         await EndArchivingAsync();
+        await _parts.Backlog.InterruptAsync();
         var (promoter, isUnopened) = (new PostgresPromoter(_parts, report), _unopened is not null);
-        (_unopened, _isStarting, _failedStart) = (null, false, null);
-        await (isUnopened ? promoter.OpenAsync(cancellationToken) : promoter.PromoteAsync(marker, StopTimeout, cancellationToken));
+        _unopened = null;
+        await (isUnopened ? promoter.OpenAsync(cancellationToken) : promoter.PromoteAsync(marker, cancellationToken));
         Observer.OnPromoted();
     }
 
@@ -131,8 +126,14 @@ internal sealed class PostgresData(RunContext run, ChildProcesses children, Func
     {
         await (Primary ??= CreatePrimary()).WaitForAsync(waitSet, cancellationToken);
         if (Data.ReadMarker() is { IsPromoting: true } marker) Data.WriteMarker(marker with { IsPromoting = false });
-        Data.AllowPrimary();
+        Data.RecordWrittenTimeline();
     }
+
+    public void Prepare() => Primary?.Checkpoint.Begin();
+
+    /// <summary>The server has to start again, and how far its WAL reaches is not known until then.</summary>
+    public CopyObservation Withdraw(CopyObservation observation) =>
+        new(CopyState.Idle, observation.Identity, observation.Branch, Connected: observation.Connected) { IsCold = true };
 
     public Task VerifyAsync(CopyWaitSet waitSet, CopyReference copy, CancellationToken cancellationToken) =>
         (Primary ??= CreatePrimary()).VerifyAsync(waitSet, copy, cancellationToken);
@@ -140,12 +141,12 @@ internal sealed class PostgresData(RunContext run, ChildProcesses children, Func
     public Task FollowAsync(
         CopyAction action, uint primary, ulong branch, Action<CopyObservation> report, CancellationToken cancellationToken)
     {
-        if (getCluster().Nodes.FirstOrDefault(node => node.Id == primary)?.Addresses is not { Count: > 0 } addresses)
+        if (services.Node.Cluster.Nodes.FirstOrDefault(node => node.Id == primary)?.Addresses is not { Count: > 0 } addresses)
             throw new ResourceException($"the address of node {run.GetNodeName(primary)} is not known");
         if (_archivingSince is not null) throw new ResourceException("the former primary is archiving its last WAL");
-        (_unopened, _failedStart, _isStarting) = (null, null, !Server.IsReady);
-        return new PostgresFollower(_parts, new Upstream(_parts.Settings, addresses, _parts.Programs, run.Time), report)
-            .FollowAsync(action, branch, cancellationToken);
+        _unopened = null;
+        return new PostgresFollower(_parts, new Upstream(_parts.Settings, addresses, _parts.Programs, run.Time), branch, report)
+            .FollowAsync(action, cancellationToken);
     }
 
     public Task DiscardReplacedAsync(CancellationToken cancellationToken) =>
@@ -155,8 +156,8 @@ internal sealed class PostgresData(RunContext run, ChildProcesses children, Func
     public async Task DemoteAsync(TimeSpan timeout)
     {
         if (Primary is { } primary) await primary.EndAsync();
-        var wasPrimary = Primary is not null;
-        Primary = null;
+        var (wasPrimary, ownSenders) = (Primary is not null, Primary?.OwnSenders ?? []);
+        (Primary, Observer.IsCold) = (null, true);
         if (Observer.HasGivenUp)
         {
             // A killed process acknowledges nothing, even if a hung disk keeps it from ending. The stop of the copy waits for that.
@@ -166,7 +167,7 @@ internal sealed class PostgresData(RunContext run, ChildProcesses children, Func
 
         // The next primary must not wait for a slow archive.
         var began = run.Time.GetTimestamp();
-        if (wasPrimary && await Server.ShutDownExceptArchiverAsync(timeout)) _archivingSince = began;
+        if (wasPrimary && await Server.ShutDownExceptArchiverAsync(ownSenders, timeout)) _archivingSince = began;
         else if (_archivingSince is null) await _parts.StopServerAsync(wasPrimary ? TimeSpan.Zero : timeout);
         try
         {
@@ -180,7 +181,6 @@ internal sealed class PostgresData(RunContext run, ChildProcesses children, Func
 
     public async Task StopAsync(TimeSpan timeout)
     {
-        await _parts.KeptWal.EndAsync();
         await DemoteAsync(timeout);
         await _parts.StopServerAsync(Observer.HasGivenUp ? TimeSpan.Zero : timeout);
         Server.Log.Close();
@@ -197,14 +197,14 @@ internal sealed class PostgresData(RunContext run, ChildProcesses children, Func
     }
 
     private IReadOnlyDictionary<string, string>? FindParameters() =>
-        getCluster().Parameters?.GetValueOrDefault(CopyRegistry.GetResourceName(run.Record.Name));
+        services.Node.Cluster.Parameters?.GetValueOrDefault(CopyRegistry.GetResourceName(run.Record.Name));
 
     /// <summary>Adds the findings that do not come from the server.</summary>
     private CopyObservation AddProblems(CopyObservation observation)
     {
         if (_parts.Parameters.Values is { Count: > 0 } && !Server.ReadsManagedFile)
             observation = observation with { IsRestartPending = true };
-        string[] problems = [_parts.Parameters.Problem, _parts.KeptWal.Problem, Server.Log.Problem];
+        string[] problems = [_parts.Parameters.Problem, _parts.Audit.Problem, _parts.Backlog.Problem, Server.Log.Problem];
         return observation is { NeedsAttention: false, DoCommitsWait: false }
             && Array.Find(problems, static each => each.Length > 0) is { } problem
                 ? observation with { NeedsAttention = true, Detail = problem }
@@ -217,50 +217,12 @@ internal sealed class PostgresData(RunContext run, ChildProcesses children, Func
     {
         if (!Server.IsExpected || Server.IsRunning) return;
         Observer.IsCold = true;
-        if (Server.Find()) return;
-        if (!_isStarting) throw new ResourceException($"PostgreSQL has exited{Server.Log.ErrorSuffix}");
+
+        // A primary that somebody else has restarted was not compared with the other copies. Only a hold leaves that to the operator.
+        if ((Primary is null || run.Hold.IsSet) && Server.Find()) return;
+        if (Primary is not null || Observer.HasAnswered) throw new ResourceException($"PostgreSQL has exited{Server.Log.ErrorSuffix}");
         await _parts.StopServerAsync(TimeSpan.Zero);
-        OnStartFailed($"PostgreSQL does not start{Server.Log.ErrorSuffix}");
-    }
-
-    private async Task TryStartAsync(CancellationToken cancellationToken)
-    {
-        if (_failedStart is var (_, at) && run.Time.GetElapsedTime(at) < StartRetryDelay) return;
-        try
-        {
-            _isStarting = true;
-            _parts.Managed.Close();
-            await Server.LaunchAsync(asPrimary: false, cancellationToken);
-        }
-        catch (ResourceException e)
-        {
-            OnStartFailed($"PostgreSQL does not start: {e.Message}");
-        }
-    }
-
-    private void OnStartFailed(string error)
-    {
-        if (error != _failedStart?.Error) run.Log(error);
-        (_failedStart, Observer.IsCold) = ((error, run.Time.GetTimestamp()), true);
-    }
-
-    private async Task<bool> MustRestartForLimitsAsync(CancellationToken cancellationToken)
-    {
-        if (!Observer.IsPaused && run.Time.GetElapsedTime(_limitsComparedAt) < LimitsInterval) return false;
-        var limits = _parts.Limits;
-        _limitsComparedAt = run.Time.GetTimestamp();
-        try
-        {
-            var mustRestart = Observer.IsPaused
-                ? await limits.AreExceededAsync(Server.Connection, cancellationToken)
-                : Server is { RaisedLimits: [_, ..] raised, IsReady: true } && await limits.AreLoweredAsync(raised, cancellationToken);
-            if (mustRestart) run.Log("restarting the standby, because the primary has changed a limit that a standby must match");
-            return mustRestart;
-        }
-        catch (ResourceException)
-        {
-            return false;   // The observation that follows reports a server that cannot be asked.
-        }
+        _parts.Starter.OnFailed($"PostgreSQL does not start{Server.Log.ErrorSuffix}");
     }
 
     private async Task FindUnopenedDataAsync(CancellationToken cancellationToken)
@@ -274,5 +236,6 @@ internal sealed class PostgresData(RunContext run, ChildProcesses children, Func
 
     private PostgresPrimary CreatePrimary() => new(
         _parts.Settings, Server, _parts.Managed, new PeerAccess(_parts.Settings, _parts.Files, Server, run.Log, run.Time),
-        () => CopyRegistry.ListPeers(getCluster(), run.Record.Name), run.Log, run.GetNodeName, run.Time);
+        () => CopyRegistry.ListPeers(services.Node.Cluster, run.Record.Name), () => services.Lease.Read().HasLease, run.Log,
+        run.GetNodeName, run.Time);
 }

@@ -5,17 +5,19 @@ using Membership.KeeperContract;
 namespace Membership.Keeper.Postgres;
 
 /// <summary>Makes a copy stream from one primary: as it is, after a rewind, or after a full copy.</summary>
+/// <param name="branch">The primary's branch.</param>
 /// <param name="report">Reports the progress of a rewind or a full copy.</param>
-internal sealed partial class PostgresFollower(PostgresParts parts, Upstream upstream, Action<CopyObservation> report)
+internal sealed partial class PostgresFollower(PostgresParts parts, Upstream upstream, ulong branch, Action<CopyObservation> report)
 {
     private static readonly TimeSpan ShutdownTimeout = TimeSpan.FromMinutes(5);
-    private static readonly TimeSpan RecoveryPollInterval = TimeSpan.FromMilliseconds(200);
 
     private DataDirectory Data => parts.Data;
 
     private PostgresServer Server => parts.Server;
 
-    public async Task FollowAsync(CopyAction action, ulong branch, CancellationToken cancellationToken)
+    private ReplayFinisher Replay => field ??= new(parts, wait => report(parts.Observer.Describe(CopyState.Idle, wait)));
+
+    public async Task FollowAsync(CopyAction action, CancellationToken cancellationToken)
     {
         var marker = Data.ReadMarker();
         if (action != CopyAction.Rebuild && !Data.IsEmpty && marker?.Branch != branch)
@@ -26,8 +28,8 @@ internal sealed partial class PostgresFollower(PostgresParts parts, Upstream ups
         if (isOwn && marker is { IsIncomplete: false, IsPromoting: false })
         {
             if (!Server.IsRunning) throw new ResourceException($"PostgreSQL does not start{Server.Log.ErrorSuffix}");
-            var evidence = Data.Timeline == primary.Timeline ? await StreamAsync(marker, cancellationToken)
-                : action == CopyAction.Follow ? await RewindAsync(marker, primary, cancellationToken)
+            var evidence = Data.Timeline == primary.Timeline ? await ResumeAsync(marker, cancellationToken)
+                : action == CopyAction.Follow ? await ChangeTimelineAsync(marker, primary, cancellationToken)
                 : "it is on another timeline";
             if (evidence is null) return;
             if (action == CopyAction.Resume) throw new ResourceException($"cannot stream from the primary: {evidence}");
@@ -39,7 +41,7 @@ internal sealed partial class PostgresFollower(PostgresParts parts, Upstream ups
 
         if (action == CopyAction.Resume) throw new ResourceException($"cannot stream from the primary{Server.Log.ErrorSuffix}");
         if (isOwn && Data.ReadMarker() is { IsIncomplete: false }) parts.KeptWal.KeepUnarchived();
-        await CopyAsync(branch, keepsOldData: action == CopyAction.Rebuild, cancellationToken);
+        await CopyAsync(keepsOldData: action == CopyAction.Rebuild, cancellationToken);
     }
 
     private async Task<UpstreamLog> ConnectAsync(CancellationToken cancellationToken)
@@ -60,29 +62,47 @@ internal sealed partial class PostgresFollower(PostgresParts parts, Upstream ups
     private Task<string?> StreamAsync(CopyMarker marker, CancellationToken cancellationToken) =>
         new StreamingStarter(parts, upstream, wait => Report(wait, null)).RunAsync(marker, cancellationToken);
 
-    /// <summary>Returns null when the copy streams. Otherwise returns the evidence that it needs a full copy.</summary>
-    private async Task<string?> RewindAsync(CopyMarker marker, UpstreamLog primary, CancellationToken cancellationToken)
+    /// <summary>A copy that is ahead on the primary's own timeline may have acknowledged commits that the primary has lost.</summary>
+    private async Task<string?> ResumeAsync(CopyMarker marker, CancellationToken cancellationToken)
     {
-        // pg_rewind needs data whose crash recovery is complete.
-        while (!Server.IsReady)
-        {
-            var recovery = parts.Observer.ObserveRecovery();
-            if (recovery.Activity == CopyState.Failed) return recovery.Detail;
-            if (!Server.IsRunning) throw new ResourceException($"PostgreSQL does not start{Server.Log.ErrorSuffix}");
-            report(recovery);
-            await Task.Delay(RecoveryPollInterval, parts.Run.Time, cancellationToken);
-        }
+        // The copy may be streaming, so only a later reading of the primary can show that.
+        if (!Server.IsReady || await Replay.ReadAsync(cancellationToken) is not { Received: var end } || end <= parts.Observer.CatchUpGoal
+            || end <= (await upstream.ReadLogAsync(cancellationToken)).Flushed)
+            return await StreamAsync(marker, cancellationToken);
+        parts.Managed.Close();
+        Data.WriteMarker(marker with { Branch = 0 });
+        throw new ResourceException($"its WAL reaches {LogPositions.Format(end)}, beyond the primary's, so only a rebuild overwrites it");
+    }
 
-        var standby = StandbySnapshot.Parse(await Server.Connection.QueryAsync([StandbySnapshot.Query], cancellationToken));
-        if (await upstream.FindForkAsync(primary, Data.Timeline, cancellationToken) is { } fork)
-        {
-            // A standby whose WAL ends before the fork follows the new timeline by itself, and keeps serving its readers.
-            if (standby?.Received <= fork && await HasStreamedAsync(cancellationToken))
-                return await StreamAsync(marker, cancellationToken);
-            parts.KeptWal.KeepDiverged(fork, standby?.Received ?? 0, primary.SegmentBytes);
-        }
+    /// <summary>Returns null when the copy streams. Otherwise returns the evidence that it needs a full copy.</summary>
+    private async Task<string?> ChangeTimelineAsync(CopyMarker marker, UpstreamLog primary, CancellationToken cancellationToken)
+    {
+        if (await Replay.WaitUntilReadyAsync(cancellationToken) is { } failure) return failure;
+        var timeline = Math.Max(Data.Timeline, Data.WrittenTimeline);
+        var fork = await upstream.FindForkAsync(primary, timeline, cancellationToken);
 
+        // A standby that is known to end before the fork keeps serving its readers. pg_rewind would overlook WAL that is not replayed.
+        var standby = await Replay.ReadAsync(cancellationToken);
+        if (standby is not { HasRequestedWal: true } || !(standby.Received <= fork))
+            standby = await Replay.RunAsync(cancellationToken);
+        if (timeline == Data.WrittenTimeline && standby?.Replayed < fork)
+            return "it has lost WAL that it wrote as the primary, so its files may have changes that no rewind would find";
+        await parts.Backlog.InterruptAsync();
         parts.KeptWal.KeepUnarchived();
+        await ClientSlots.DropSupersededAsync(parts, upstream, cancellationToken);
+        if (standby?.Received <= fork) return await StreamAsync(marker, cancellationToken);
+        if (fork is { } at) parts.KeptWal.KeepDiverged(at, standby?.Received ?? 0, primary.SegmentBytes);
+        return await RewindAsync(marker, cancellationToken);
+    }
+
+    private async Task<string?> RewindAsync(CopyMarker marker, CancellationToken cancellationToken)
+    {
+        if (ClientSlots.Parse(await Server.Connection.QueryAsync([ClientSlots.Query], cancellationToken))
+            .FindAll(static slot => !slot.FollowsPrimary) is [_, ..] lost)
+            parts.Run.Log($"the rewind removes the replication slots {string.Join(", ", lost.Select(static slot => slot.Name))}");
+
+        // Only a shutdown that needs no restartpoint writes the end of the replay to the control file, where pg_rewind looks for it.
+        await Server.Connection.QuerySeparatelyAsync(["checkpoint"], [], ShutdownTimeout, cancellationToken);
         string[] restore = Data.MajorVersion >= 15 && await parts.Archive.ReadRestoreCommandAsync(cancellationToken) is not null
             ? ["--restore-target-wal", $"--config-file={parts.Programs.ConfigurationFile}"]
             : [];
@@ -102,18 +122,15 @@ internal sealed partial class PostgresFollower(PostgresParts parts, Upstream ups
             return $"the rewind has failed: {e.Message}";
         }
 
-        // The rewind has brought the primary's marker.
+        // The rewind has brought the primary's marker, and its list of the files that it has to archive.
         Data.WriteMarker(marker);
+        parts.Archive.ListReady().ForEach(parts.Archive.MarkDone);
         var evidence = await StreamAsync(marker, cancellationToken);
         if (evidence is null) Data.WriteMarker(marker with { IsIncomplete = false });
         return evidence;
     }
 
-    /// <summary>Only a server that has begun to stream is known to have read all of its own WAL. A former primary has not.</summary>
-    private async Task<bool> HasStreamedAsync(CancellationToken cancellationToken) =>
-        await Server.Connection.QueryAsync(["select pg_last_wal_receive_lsn() is not null"], cancellationToken) is [["t"]];
-
-    private async Task CopyAsync(ulong branch, bool keepsOldData, CancellationToken cancellationToken)
+    private async Task CopyAsync(bool keepsOldData, CancellationToken cancellationToken)
     {
         var (settings, tablespaces) = (parts.Settings, await upstream.ListTablespacesAsync(cancellationToken));
         var replacement = new DataReplacement(Data, parts.Files, tablespaces);
@@ -148,7 +165,7 @@ internal sealed partial class PostgresFollower(PostgresParts parts, Upstream ups
     }
 
     private void Report(string activity, byte? progress) =>
-        report(parts.Observer.Describe(CopyState.Copying, activity) with { Progress = progress });
+        report(parts.Observer.Describe(CopyState.Copying, activity) with { Branch = branch, Progress = progress });
 
     [GeneratedRegex(@"kB \((100|[0-9]{1,2})%\)")]
     private static partial Regex Percentage();

@@ -4,13 +4,17 @@ namespace Membership.Keeper.Postgres;
 
 /// <summary>Describes a PostgreSQL copy, from its files and from its server's answers.</summary>
 internal sealed class PostgresObserver(
-    PostgresSettings settings, DataDirectory data, OwnedFiles files, PostgresServer server, TimeProvider time)
+    PostgresSettings settings, DataDirectory data, OwnedFiles files, PostgresServer server, WalTail tail, TimeProvider time)
 {
     private static readonly TimeSpan PostmasterCheckInterval = TimeSpan.FromSeconds(3);
 
     /// <summary>A recovery that has waited this long for a segment that the copy lacks will not end by itself.</summary>
     private static readonly TimeSpan MissingSegmentWait = TimeSpan.FromSeconds(5);
 
+    /// <summary>A standby lags if it has not replayed a position this long after it has received it.</summary>
+    private static readonly TimeSpan ReplayDelayMax = TimeSpan.FromSeconds(3);
+
+    private readonly Queue<(ulong Position, long At)> _received = new();
     private CopyObservation? _lastAnswer;
     private long? _silentSince;
     private long? _postmasterAnsweredAt;
@@ -28,6 +32,9 @@ internal sealed class PostgresObserver(
 
     /// <inheritdoc cref="CopyObservation.CannotConnect"/>
     public bool CannotConnect { get; set; }
+
+    /// <summary>The server has worked since it was started.</summary>
+    public bool HasAnswered => _lastAnswer is not null;
 
     /// <summary>The server is a standby whose replay is paused.</summary>
     public bool IsPaused { get; private set; }
@@ -95,14 +102,14 @@ internal sealed class PostgresObserver(
         var silence = await FindSilenceAsync(mustCheck: error is not null, cancellationToken);
         _silentSince = silence is null ? null : _silentSince ?? time.GetTimestamp();
         if (HasGivenUp) throw new ResourceException($"PostgreSQL does not answer: {silence}");
-        if (_lastAnswer is null || (silence is not null && !wasPrimary)) return Describe(CopyState.Idle, silence ?? error ?? "");
+        if (_lastAnswer is null || (silence is not null && !wasPrimary))
+            return Describe(CopyState.Idle, $"it cannot be checked: {silence ?? error}") with { NeedsAttention = true };
         if (silence is null && error is null) return _lastAnswer;
 
         // No answer does not mean that the primary is lost, or that its secondaries are.
-        var blockage = silence ?? (wasPrimary && server.FindReplayedSegment() is not null ? "PostgreSQL is recovering from a crash" : null);
-        return blockage is not null
-            ? _lastAnswer with { DoCommitsWait = true, Detail = blockage }
-            : _lastAnswer with { NeedsAttention = true, Detail = $"it cannot be checked: {error}" };
+        return silence is not null
+            ? _lastAnswer with { DoCommitsWait = true, Detail = silence }
+            : _lastAnswer with { NeedsAttention = true, IsLagging = !wasPrimary, Detail = $"it cannot be checked: {error}" };
     }
 
     public void OnPromoted()
@@ -112,7 +119,11 @@ internal sealed class PostgresObserver(
     }
 
     /// <summary>Forgets the answers of a server that has been stopped.</summary>
-    public void OnStopped() => (_lastAnswer, _silentSince, _recovery, _replayedAllAt, IsPaused) = (null, null, null, null, false);
+    public void OnStopped()
+    {
+        (_lastAnswer, _silentSince, _recovery, _replayedAllAt, IsPaused, IsCold) = (null, null, null, null, false, true);
+        _received.Clear();
+    }
 
     private async Task<string?> FindSilenceAsync(bool mustCheck, CancellationToken cancellationToken)
     {
@@ -125,12 +136,12 @@ internal sealed class PostgresObserver(
 
     private async Task<CopyObservation> AskAsync(Func<PostgresPrimary> getPrimary, CancellationToken cancellationToken)
     {
-        var rows = await server.Connection.QueryAsync([SenderSnapshot.Query, StandbySnapshot.Query], cancellationToken);
+        var rows = await server.Connection.QueryAsync([SenderSnapshot.Query, StandbySnapshot.Query, ClientSlots.Query], cancellationToken);
         var observation = StandbySnapshot.Parse(rows) is { } standby
             ? DescribeStandby(standby)
             : await DescribePrimaryAsync(getPrimary(), rows, cancellationToken);
         var (error, pending) = await ServerFiles.ReadAsync(server.Connection, cancellationToken);
-        if (pending.Count > 0) observation = observation with { IsRestartPending = true };
+        observation = observation with { IsRestartPending = pending.Count > 0, Slots = ClientSlots.Parse(rows) };
         if (error is null)
             return pending.Count == 0 || observation.Detail.Length > 0
                 ? observation
@@ -162,16 +173,26 @@ internal sealed class PostgresObserver(
         IsPaused = standby.IsPaused;
 
         // A standby that tries to reconnect shows only between its attempts that it has replayed everything.
-        if (standby.HasReplayedAll) _replayedAllAt = standby.Replayed;
-        var isAtEnd = !standby.IsStreaming && _replayedAllAt == standby.Replayed;
-        IsChanging = (standby.IsStreaming ? IsCold : !isAtEnd) && !IsPaused;
+        if (standby.IsWaitingForWal) _replayedAllAt = standby.Replayed;
+        var isEndKnown = !standby.IsStreaming && (standby.HasRequestedWal || _replayedAllAt == standby.Replayed);
+        var end = tail.HasReplayedAll(standby.Replayed, standby.Received) ? standby.Replayed : standby.Received;
+        IsChanging = (standby.IsStreaming ? IsCold : !isEndKnown) && !IsPaused;
         var detail = IsPaused ? "its replay is paused, so it serves old data and takes over slowly; run pg_wal_replay_resume()" : "";
         return Describe(standby.IsStreaming ? CopyState.Following : CopyState.Idle, detail) with
         {
             IsUsable = true,
             NeedsAttention = IsPaused,
             CannotConnect = CannotConnect &= !standby.IsStreaming,
-            Position = isAtEnd ? new CopyLogPosition(data.Database, data.Timeline, standby.Replayed, data.WasReplica) : null,
+            IsLagging = IsLagging(standby.Replayed, end),
+            Position = isEndKnown ? new CopyLogPosition(data.Database, data.Timeline, end, data.WasReplica) : null,
         };
+    }
+
+    private bool IsLagging(ulong replayed, ulong received)
+    {
+        _received.Enqueue((received, time.GetTimestamp()));
+        while (_received.Count > 1 && time.GetElapsedTime(_received.ElementAt(1).At) >= ReplayDelayMax) _received.Dequeue();
+        var (position, at) = _received.Peek();
+        return replayed < position && time.GetElapsedTime(at) >= ReplayDelayMax;
     }
 }

@@ -12,15 +12,16 @@ internal sealed class PostgresParts
         (Run, Settings) = (run, PostgresSettings.Parse(run.Record.Settings));
         Files = new OwnedFiles(Settings.User);
         Data = new DataDirectory(Settings.Data, Files, Settings.StateId);
-        Programs = new PostgresPrograms(Settings, Data, run, children);
+        Programs = new PostgresPrograms(Settings, Data, Files, run, children);
         Server = new PostgresServer(Settings, Data, Files, Programs, run, children);
         Limits = new StandbyLimits(Programs);
         Parameters = new ClusterParameters(Programs, run.Log, run.Time);
         Managed = new ManagedSettings(Settings, Data, Files, Server, Parameters);
-        Slots = new LogicalSlots(Data, Server, Managed, run.Log);
+        Tail = new WalTail(Data, Files);
         Archive = new WalArchive(Data, Files, Programs);
-        Observer = new PostgresObserver(Settings, Data, Files, Server, run.Time);
+        Observer = new PostgresObserver(Settings, Data, Files, Server, Tail, run.Time);
         KeptWal = new KeptWal(run.Record.Name, Data, Files, Archive, run.Log, run.Time);
+        (Backlog, Audit, Starter) = (new ArchiveBacklog(this), new ServerAudit(this), new StandbyStarter(this));
     }
 
     public RunContext Run { get; }
@@ -43,15 +44,25 @@ internal sealed class PostgresParts
 
     public ClusterParameters Parameters { get; }
 
-    public LogicalSlots Slots { get; }
+    public WalTail Tail { get; }
+
+    public ArchiveBacklog Backlog { get; }
+
+    public ServerAudit Audit { get; }
+
+    public StandbyStarter Starter { get; }
 
     public WalArchive Archive { get; }
 
     public KeptWal KeptWal { get; }
 
+    public TimeSpan StopTimeout => TimeSpan.FromMilliseconds(Run.Record.StopTimeoutMs);
+
     public async Task StopServerAsync(TimeSpan timeout)
     {
+        await Backlog.InterruptAsync();
         await Server.StopAsync(timeout);
         Observer.OnStopped();
+        Audit.OnStopped();
     }
 }

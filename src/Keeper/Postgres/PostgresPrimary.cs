@@ -7,7 +7,7 @@ namespace Membership.Keeper.Postgres;
 /// <param name="getPeers">Returns the other nodes that have a copy.</param>
 internal sealed class PostgresPrimary(
     PostgresSettings settings, PostgresServer server, ManagedSettings managed, PeerAccess access,
-    Func<IReadOnlyList<ClusterNodeState>> getPeers, Action<string> log, Func<uint, string> nameOf, TimeProvider time)
+    Func<IReadOnlyList<ClusterNodeState>> getPeers, Func<bool> hasLease, Action<string> log, Func<uint, string> nameOf, TimeProvider time)
 {
     private static readonly TimeSpan ReloadTimeout = TimeSpan.FromSeconds(5);
 
@@ -16,6 +16,12 @@ internal sealed class PostgresPrimary(
     private readonly ProofMonitor _proofs = new(log, nameOf, time);
     private readonly ReplayMonitor _replay = new(settings.NodeId, time);
     private CopyWaitSet? _waitSet;   // null until this keeper has set it
+    private SenderSnapshot? _last;
+
+    public SwitchoverCheckpoint Checkpoint { get; } = new(server.Connection, log, time);
+
+    /// <inheritdoc cref="SenderSnapshot.Senders"/>
+    public IReadOnlyList<int> OwnSenders => _last?.Senders ?? [];
 
     /// <summary>A position that every in-sync copy has; 0 if none is known yet.</summary>
     public ulong Secured => _commits.Secured;
@@ -34,6 +40,7 @@ internal sealed class PostgresPrimary(
                 _commits.OnCommitted(LogPositions.Parse(end));
         }
 
+        if (!hasLease()) _senders.Excuse();
         var connected = _senders.Judge(snapshot, _waitSet?.Copies ?? []);
         string[] problems =
         [
@@ -59,6 +66,14 @@ internal sealed class PostgresPrimary(
     public SenderSnapshot? Examine(string[][] rows)
     {
         var snapshot = SenderSnapshot.Parse(rows, getPeers());
+        if (snapshot?.Flushed < _last?.Flushed)
+        {
+            log("PostgreSQL was restarted outside the cluster and has lost WAL, so it is killed");
+            server.Kill();
+            throw new ResourceException("the primary has lost WAL");
+        }
+
+        _last = snapshot;
         if (snapshot is null || _waitSet is not { } waitSet) return snapshot;
         if (!IsInEffect(snapshot, waitSet)) _proofs.Doubt(waitSet.Copies, "synchronous_standby_names was changed outside the cluster");
         _proofs.Observe(snapshot, waitSet.Copies);
@@ -67,9 +82,8 @@ internal sealed class PostgresPrimary(
 
     public async Task WaitForAsync(CopyWaitSet waitSet, CancellationToken cancellationToken)
     {
-        var before = await ReadAsync([], cancellationToken);
-        if (_waitSet is null && before.StandbyNames != managed.ReadWaitSet())
-            _proofs.Doubt(waitSet.Copies, "synchronous_standby_names was changed while no keeper was running");
+        // The reading concerns only the copies that stay. A waiting commit may hold a lock that any query needs.
+        if (waitSet.Copies.Count > 0) await CheckEarlierWaitSetAsync(waitSet.Copies, cancellationToken);
         await ApplyAsync(waitSet, cancellationToken);
         _waitSet = waitSet;
         _proofs.OnWaitSetApplied(waitSet.Copies);
@@ -106,6 +120,20 @@ internal sealed class PostgresPrimary(
     private static bool IsInEffect(SenderSnapshot snapshot, CopyWaitSet waitSet) =>
         snapshot.StandbyNames == ReplicationNames.FormatWaitSet(waitSet)
         || snapshot.StandbyNames == ReplicationNames.FormatWaitSet(waitSet, holdsCommits: true);
+
+    private async Task CheckEarlierWaitSetAsync(IReadOnlyList<CopyReference> staying, CancellationToken cancellationToken)
+    {
+        try
+        {
+            var before = await ReadAsync([], cancellationToken);
+            if (_waitSet is null && before.StandbyNames != managed.ReadWaitSet())
+                _proofs.Doubt(staying, "synchronous_standby_names was changed while no keeper was running");
+        }
+        catch (ResourceException e)
+        {
+            _proofs.Doubt(staying, $"the primary cannot be checked: {e.Message}");
+        }
+    }
 
     private async Task<SenderSnapshot> ReadAsync(string[] first, CancellationToken cancellationToken) =>
         Examine(await server.Connection.QueryAsync([.. first, SenderSnapshot.Query], cancellationToken))

@@ -6,7 +6,8 @@ using Membership.Linux;
 namespace Membership.Keeper.Postgres;
 
 /// <summary>Finds PostgreSQL's programs, and runs them under the database's account in the copy's cgroup. Thread-safe.</summary>
-internal sealed class PostgresPrograms(PostgresSettings settings, DataDirectory data, RunContext run, ChildProcesses children)
+internal sealed class PostgresPrograms(
+    PostgresSettings settings, DataDirectory data, OwnedFiles files, RunContext run, ChildProcesses children)
 {
     private const string DebianRoot = "/usr/lib/postgresql";
 
@@ -29,13 +30,12 @@ internal sealed class PostgresPrograms(PostgresSettings settings, DataDirectory 
 
     /// <summary>Returns the request that runs the server.</summary>
     /// <param name="log">The file to which the server appends its output, or null. Only the database's account opens it.</param>
-    public SpawnRequest CreateServerRequest(string[] arguments, string? log) => log is null
-        ? CreateRequest("postgres", arguments)
-        : CreateShellRequest(["exec \"$@\" >>\"$0\" 2>&1", log, Find("postgres"), .. arguments]);
+    public SpawnRequest CreateServerRequest(string[] arguments, string? log) =>
+        CreateShellRequest(log is null ? "exec \"$@\"" : "exec \"$@\" >>\"$0\" 2>&1", [log ?? "sh", Find("postgres"), .. arguments]);
 
     /// <summary>Returns the request for a <c>psql</c> that reads statements from its input, and continues after an error.</summary>
     public SpawnRequest CreateSessionRequest(Dictionary<string, string> connection) => CreateRequest(
-        "psql", ["-XAtqw"], new(AddSessionOptions(connection, "-c lock_timeout=2s -c log_statement=none")) { ["LC_ALL"] = "C" });
+        "psql", ["-XAtqw"], new(AddSessionOptions(connection, "-c lock_timeout=500ms -c log_statement=none")) { ["LC_ALL"] = "C" });
 
     /// <summary>Runs a program to its end and returns its output.</summary>
     /// <exception cref="ResourceException">The program has failed or timed out. The message quotes its error.</exception>
@@ -47,14 +47,14 @@ internal sealed class PostgresPrograms(PostgresSettings settings, DataDirectory 
     /// <summary>Runs a shell command in the data directory, as the server runs its <c>archive_command</c>.</summary>
     /// <exception cref="ResourceException">The command has failed or timed out.</exception>
     public Task<string> RunShellCommandAsync(string name, string command, TimeSpan timeout, CancellationToken cancellationToken) =>
-        RunAsync(name, CreateShellRequest([command]) with { Directory = data.Path }, timeout, null, cancellationToken);
+        RunAsync(name, CreateShellRequest(command, []) with { Directory = data.Path }, timeout, null, cancellationToken);
 
     /// <summary>Runs a <c>restore_command</c>. Returns false if its exit code means, by PostgreSQL's rule, "no such file".</summary>
     /// <exception cref="ResourceException">The command timed out, was killed or could not be run, which proves nothing.</exception>
     public async Task<bool> TryRestoreAsync(string command, TimeSpan timeout, CancellationToken cancellationToken)
     {
         const string Name = "restore_command";
-        var request = CreateShellRequest([command]) with { Directory = data.Path };
+        var request = CreateShellRequest(command, []) with { Directory = data.Path };
         var (exit, output) = await RunToEndAsync(Name, request, timeout, null, cancellationToken);
         return exit is { ExitCode: <= OrdinaryExitCodeMax and var code } ? code == 0 : throw CreateError(Name, exit, output, timeout);
     }
@@ -103,7 +103,8 @@ internal sealed class PostgresPrograms(PostgresSettings settings, DataDirectory 
     {
         var lines = output.Split('\n', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries);
         var error = Array.Find(lines, static line => line.Contains("error:", StringComparison.OrdinalIgnoreCase))
-            ?? Array.Find(lines, static line => line.Contains("FATAL:", StringComparison.Ordinal)) ?? lines.LastOrDefault();
+            ?? Array.Find(lines, static line => line.Contains("FATAL:", StringComparison.Ordinal))
+            ?? lines.LastOrDefault(static line => line.Any(char.IsLetter));
         return new ResourceException(exit is null
             ? string.Create(CultureInfo.InvariantCulture, $"{program} did not finish within {timeout.TotalSeconds:0.#} s")
             : $"{program} {exit}: {ProgramOutput.Quote(error ?? "no output")}");
@@ -137,13 +138,22 @@ internal sealed class PostgresPrograms(PostgresSettings settings, DataDirectory 
                 $"PostgreSQL's {program} is not installed in {places[0]}. Install the package postgresql, or set bin to its directory");
     }
 
-    private SpawnRequest CreateShellRequest(string[] arguments) =>
-        CreateRequest("postgres", []) with { Command = _account.Wrap(["/bin/sh", "-c", .. arguments]) };
+    /// <summary>The database's account may write Debian's variables, so they take effect only after the change of user.</summary>
+    private SpawnRequest CreateShellRequest(string script, string[] arguments)
+    {
+        var path = Path.Join(Path.GetDirectoryName(settings.MainFile), "environment");
+        var exports = DebianEnvironment.FormatExports(files.Run(() => File.Exists(path) ? File.ReadAllText(path) : ""));
+        return CreateRequest("postgres", [], new() { ["MEMBERSHIP_EXPORTS"] = exports }) with
+        {
+            Command = _account.Wrap(["/bin/sh", "-c", $"eval \"$MEMBERSHIP_EXPORTS\"; unset MEMBERSHIP_EXPORTS; {script}", .. arguments]),
+        };
+    }
 
     private static Dictionary<string, string> AddSessionOptions(Dictionary<string, string> connection, string options) => new(connection)
     {
         ["PGDATABASE"] = "postgres",
-        ["PGOPTIONS"] = "-c client_min_messages=error -c statement_timeout=0 -c search_path=pg_catalog "
+        ["PGOPTIONS"] = "-c client_min_messages=error -c statement_timeout=0 -c search_path=pg_catalog -c idle_session_timeout=0 "
+            + @"-c default_transaction_isolation=read\ committed -c default_transaction_read_only=off "
             + $"{options} {connection.GetValueOrDefault("PGOPTIONS")}",
     };
 

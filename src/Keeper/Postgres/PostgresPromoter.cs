@@ -3,107 +3,95 @@ using Membership.Linux;
 
 namespace Membership.Keeper.Postgres;
 
-/// <summary>Makes a standby a closed primary, after it has checked that this can succeed.</summary>
+/// <summary>Makes a standby a closed primary, if its replay reaches all that it has confirmed (invariant I112).</summary>
 /// <param name="report">Reports why the promotion takes long.</param>
 internal sealed class PostgresPromoter(PostgresParts parts, Action<CopyObservation> report)
 {
     private const string PromoteSignal = "promote";
 
-    /// <summary>Ends the queries that hold the replay up, which <c>max_standby_streaming_delay</c> may allow for ever.</summary>
-    private const string EndQueries = """
-        select pg_terminate_backend(pid) from pg_stat_activity
-        where backend_type = 'client backend' and xact_start is not null and pid <> pg_backend_pid()
-        """;
-
-    private static readonly TimeSpan ReportInterval = TimeSpan.FromSeconds(1);
+    /// <summary>A failover waits no longer for an archive that does not answer.</summary>
+    private static readonly TimeSpan ArchiveTimeout = TimeSpan.FromSeconds(3);
 
     private PostgresServer Server => parts.Server;
 
-    private TimeProvider Time => parts.Run.Time;
+    /// <summary>The cluster has compared a cold copy with the others before it ordered the promotion.</summary>
+    private ReplayFinisher Replay => field ??= new(
+        parts, wait => report(parts.Observer.Describe(CopyState.Idle, $"being promoted: {wait}") with { IsUsable = true, IsCold = false }));
 
     /// <summary>Opens a database that no cluster has opened yet. It keeps its timeline and its unlogged tables.</summary>
-    public async Task OpenAsync(CancellationToken cancellationToken)
-    {
-        parts.Managed.Close();
-        await Server.LaunchAsync(asPrimary: true, cancellationToken);
-        await WaitUntilReadyAsync(cancellationToken);
-    }
+    public Task OpenAsync(CancellationToken cancellationToken) => StartAsync(asPrimary: true, cancellationToken);
 
-    /// <param name="stopTimeout">The limit for the shutdown that returns the server to its configured limits.</param>
-    public async Task PromoteAsync(CopyMarker marker, TimeSpan stopTimeout, CancellationToken cancellationToken)
+    public async Task PromoteAsync(CopyMarker marker, CancellationToken cancellationToken)
     {
-        if (!Server.IsExpected)
-        {
-            parts.Managed.Close();
-            await Server.LaunchAsync(asPrimary: false, cancellationToken);
-        }
-
-        await WaitUntilReadyAsync(cancellationToken);
+        await StartAsync(asPrimary: false, cancellationToken);
         if (await ServerFiles.ReadAsync(Server.Connection, cancellationToken) is { Error: { BlocksReload: true } error })
             throw new ResourceException(error.Text);
-        parts.Data.WriteMarker(marker with { IsPromoting = true });
-        parts.Managed.Close();
-        await EndRecoveryAsync(cancellationToken);
-        if (await Server.Connection.QueryAsync(["select pg_last_wal_replay_lsn()"], cancellationToken) is [[var end]])
+        if (await Replay.RunAsync(cancellationToken) is { } end)
         {
-            parts.Run.Log($"promoted at {end}");
-            parts.KeptWal.OnPromoted(LogPositions.ParseLsn(end));
+            if (!parts.Tail.HasReplayedAll(end.Replayed, end.Received))
+            {
+                // The in-sync record then no longer names this data, also after a restart.
+                parts.Data.WriteMarker(marker with { Identity = CopyMarker.CreateIdentity() });
+                throw new ResourceException(
+                    $"its WAL is damaged: the replay ends at {LogPositions.Format(end.Replayed)}, "
+                    + $"but it has confirmed {LogPositions.Format(end.Received)}");
+            }
+
+            await EndRecoveryAsync(marker, cancellationToken);
+            parts.Run.Log($"promoted at {LogPositions.Format(end.Replayed)}");
+            parts.Backlog.OnPromoted(end.Replayed);
         }
 
         // Only a primary can lower the limits.
         if (Server.RaisedLimits.Count == 0) return;
-        await Server.StopAsync(stopTimeout);
+        await Server.StopAsync(parts.StopTimeout);
+        if (!parts.Data.IsShutDown) throw new ResourceException("PostgreSQL did not shut down within stop_timeout to lower its limits");
         await OpenAsync(cancellationToken);
     }
 
-    private async Task WaitUntilReadyAsync(CancellationToken cancellationToken)
+    private async Task StartAsync(bool asPrimary, CancellationToken cancellationToken)
     {
-        for (var reportedAt = Time.GetTimestamp(); !Server.IsReady; await PauseAsync(cancellationToken))
+        if (!Server.IsExpected)
         {
-            if (Time.GetElapsedTime(reportedAt) < ReportInterval) continue;
-            var recovery = parts.Observer.ObserveRecovery();
-            if (recovery.Activity == CopyState.Failed) throw new ResourceException(recovery.Detail);
-            report(recovery);
-            reportedAt = Time.GetTimestamp();
-        }
-    }
-
-    /// <summary>The server replays all of its WAL first, however long that takes.</summary>
-    private async Task EndRecoveryAsync(CancellationToken cancellationToken)
-    {
-        RequestPromotion();
-        for (var requestedAt = Time.GetTimestamp(); ; await PauseAsync(cancellationToken))
-        {
-            string progress;
-            try
-            {
-                var rows = await Server.Connection.QueryAsync([StandbySnapshot.Query], cancellationToken);
-                if (StandbySnapshot.Parse(rows) is not { } standby) break;
-                if (standby.IsHeldUp) await Server.Connection.QueryAsync([EndQueries], cancellationToken);
-                progress = $"{(standby.Received - standby.Replayed) >> 20} MiB of WAL are left to replay";
-            }
-            catch (ResourceException e)
-            {
-                progress = e.Message;
-            }
-
-            if (Time.GetElapsedTime(requestedAt) < ReportInterval) continue;
-            report(parts.Observer.Describe(CopyState.Idle, $"being promoted: {progress}") with { IsUsable = true });
-            RequestPromotion();
-            requestedAt = Time.GetTimestamp();
+            parts.Managed.Close();
+            await Server.LaunchAsync(asPrimary, cancellationToken);
         }
 
-        parts.Files.Delete(parts.Data.GetPath(PromoteSignal));
+        if (await Replay.WaitUntilReadyAsync(cancellationToken) is { } failure) throw new ResourceException(failure);
     }
 
-    /// <summary>It is repeated, because a standby that restarts itself after a crash forgets it.</summary>
-    private void RequestPromotion()
+    /// <summary>PostgreSQL takes the first timeline without a history file. It cannot follow one whose file is empty.</summary>
+    private async Task EndRecoveryAsync(CopyMarker marker, CancellationToken cancellationToken)
     {
+        var archived = await ReadArchivedHistoriesAsync(cancellationToken);
+        parts.Data.WriteMarker(marker with { IsPromoting = true });
+        foreach (var path in archived.Keys) parts.Files.Write(path, "");
         parts.Files.Run(() => File.WriteAllBytes(parts.Data.GetPath(PromoteSignal), []));
         Server.Signal(ProcessCalls.SignalUser1);
+        while (await Replay.ReadAsync(cancellationToken) is not null) await Server.PauseAsync(cancellationToken);
+        foreach (var (path, history) in archived) parts.Files.Write(path, history);
     }
 
-    private Task PauseAsync(CancellationToken cancellationToken) => Server.IsRunning
-        ? Task.Delay(PostgresServer.PollInterval, Time, cancellationToken)
-        : throw new ResourceException($"PostgreSQL has exited{Server.Log.ErrorSuffix}");
+    /// <summary>Returns the history files of the later timelines in the archive, by their paths in the data directory.</summary>
+    private async Task<Dictionary<string, string>> ReadArchivedHistoriesAsync(CancellationToken cancellationToken)
+    {
+        Dictionary<string, string> histories = [];
+        try
+        {
+            if (await parts.Archive.ReadRestoreCommandAsync(cancellationToken) is not { } command) return histories;
+            for (var timeline = parts.Data.Timeline + 1; ; timeline++)
+            {
+                var name = LogPositions.GetHistoryFile(timeline);
+                if (parts.Files.Exists(parts.Data.GetPath($"pg_wal/{name}"))) continue;
+                if (await parts.Archive.ReadFileAsync(command, name, ArchiveTimeout, cancellationToken) is not [_, ..] history) break;
+                histories[parts.Data.GetPath($"pg_wal/{name}")] = history;
+            }
+        }
+        catch (ResourceException e)
+        {
+            parts.Run.Log($"the new timeline is chosen without the archive: {e.Message}");
+        }
+
+        return histories;
+    }
 }

@@ -11,6 +11,9 @@ internal sealed class PostgresServer(
 {
     public static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(15);
 
+    /// <summary>How long a shutdown waits for replication clients that are no streaming copies.</summary>
+    private static readonly TimeSpan ForeignSenderWait = TimeSpan.FromSeconds(1);
+
     private const int SocketDirectoryLine = 4;
     private const int StatusLine = 7;
 
@@ -85,20 +88,35 @@ internal sealed class PostgresServer(
     }
 
     /// <summary>Returns the WAL segment that the server replays or waits for. Null if it does not recover, or does not show that.</summary>
-    public string? FindReplayedSegment() => ListTitles("startup").SelectMany(static words => words).FirstOrDefault(LogPositions.IsSegment);
+    public string? FindReplayedSegment() =>
+        ListChildren("startup").SelectMany(static child => child.Title).FirstOrDefault(LogPositions.IsSegment);
 
     public void Signal(int signal) => ProcessFamily.Signal(_process is { } process ? [process] : [], signal);
 
+    /// <summary>Waits between two polls.</summary>
+    /// <exception cref="ResourceException">The server has exited.</exception>
+    public Task PauseAsync(CancellationToken cancellationToken) => IsRunning
+        ? Task.Delay(PollInterval, run.Time, cancellationToken)
+        : throw new ResourceException($"PostgreSQL has exited{Log.ErrorSuffix}");
+
     /// <summary>Begins the shutdown of a primary, and waits until its secondaries have its last WAL.</summary>
+    /// <param name="ownSenders">The process ids of the senders that serve those secondaries.</param>
     /// <returns>True if it still runs for its archiver, which may take long. Otherwise it has exited, or the time is up.</returns>
-    public async Task<bool> ShutDownExceptArchiverAsync(TimeSpan timeout)
+    public async Task<bool> ShutDownExceptArchiverAsync(IReadOnlyList<int> ownSenders, TimeSpan timeout)
     {
         Connection.Close();
         Signal(ProcessCalls.SignalInterrupt);
-        await run.Time.PollUntilAsync(() => !IsRunning || HasOnlyArchiver(), PollInterval, timeout, CancellationToken.None);
+        var patience = timeout < ForeignSenderWait ? timeout : ForeignSenderWait;
+        await WaitAsync(patience);
+        var foreign = ListChildren("walsender").Select(static child => child.Key).Where(sender => !ownSenders.Contains(sender.Id));
+        if (IsRunning) ProcessFamily.Signal([.. foreign], ProcessCalls.SignalTerminate);
+        await WaitAsync(timeout - patience);
         return IsRunning && HasOnlyArchiver();
 
-        bool HasOnlyArchiver() => data.IsShutDown && ListTitles("archiver").Any() && !ListTitles("walsender").Any();
+        Task WaitAsync(TimeSpan limit) =>
+            run.Time.PollUntilAsync(() => !IsRunning || HasOnlyArchiver(), PollInterval, limit, CancellationToken.None);
+
+        bool HasOnlyArchiver() => data.IsShutDown && ListChildren("archiver").Any() && !ListChildren("walsender").Any();
     }
 
     /// <summary>Shuts the server down, and kills what is left of it after the timeout.</summary>
@@ -140,9 +158,13 @@ internal sealed class PostgresServer(
         if (directory is ['/', ..]) files.CreateDirectory(directory);
     }
 
-    /// <summary>Returns the words in the titles of the server's processes of one kind.</summary>
-    private IEnumerable<string[]> ListTitles(string kind) => ProcessEntry.EnumerateAll().Where(entry => entry.Parent == _process?.Id)
-        .Select(static entry => ReadTitle(entry.Key.Id).Split([' ', '\0'])).Where(words => words.Contains(kind));
+    /// <summary>Returns the server's processes of one kind, with the words in their titles.</summary>
+    private IEnumerable<(ProcessKey Key, string[] Title)> ListChildren(string kind) =>
+        from entry in ProcessEntry.EnumerateAll()
+        where entry.Parent == _process?.Id
+        let title = ReadTitle(entry.Key.Id).Split([' ', '\0'])
+        where title.Contains(kind)
+        select (entry.Key, title);
 
     private static string ReadTitle(int process)
     {
@@ -166,7 +188,6 @@ internal sealed class PostgresServer(
         // Each of these could end the replay before the last acknowledged write, or lead it to a timeline of the archive.
         "restore_command=", "recovery_target=", "recovery_target_lsn=", "recovery_target_name=", "recovery_target_time=",
         "recovery_target_xid=", "recovery_target_timeline=latest", "recovery_min_apply_delay=0",
-        "wal_retrieve_retry_interval=500ms", "wal_receiver_status_interval=1s", "wal_receiver_timeout=10s", "wal_sender_timeout=10s",
     ];
 
     private string[]? ReadLockFile() => files.Read(data.GetPath("postmaster.pid"))?.Split('\n');

@@ -10,7 +10,6 @@ internal sealed class PostgresType(KeeperServices services) : IResourceType
     public ResourceDescriptor Descriptor => ResourceDescriptor.For<PostgresSettings>();
 
     public IResource Create(RunContext run) => CopyRegistry.IsCopy(run.Record.Name)
-        ? new ReplicatedCopy(
-            run, new PostgresData(run, services.Children, () => services.Node.Cluster), services.Copies)
+        ? new ReplicatedCopy(run, new PostgresData(run, services), services.Copies)
         : new RoleRun(run, services.Copies);
 }

@@ -1,3 +1,4 @@
+using System.Buffers.Text;
 using System.Globalization;
 using System.Security.Cryptography;
 using System.Text;
@@ -17,12 +18,22 @@ internal static class ScramVerifier
     {
         if (password.Length == 0 || password.AsSpan().ContainsAnyExceptInRange(' ', '~'))
             throw new ResourceException("the replication password must consist of printable ASCII characters");
-        var salt = RandomNumberGenerator.GetBytes(SaltBytes);
+        return Create(password, RandomNumberGenerator.GetBytes(SaltBytes), Iterations);
+    }
+
+    /// <summary>Returns false also for a password that is stored in another form.</summary>
+    public static bool Matches(string verifier, string password) =>
+        verifier.Split('$', ':') is ["SCRAM-SHA-256", var count, var salt, _, _] && Base64.IsValid(salt)
+        && int.TryParse(count, CultureInfo.InvariantCulture, out var iterations) && iterations > 0
+        && Create(password, Convert.FromBase64String(salt), iterations) == verifier;
+
+    private static string Create(string password, byte[] salt, int iterations)
+    {
         var key = Rfc2898DeriveBytes.Pbkdf2(
-            Encoding.ASCII.GetBytes(password), salt, Iterations, HashAlgorithmName.SHA256, SHA256.HashSizeInBytes);
+            Encoding.ASCII.GetBytes(password), salt, iterations, HashAlgorithmName.SHA256, SHA256.HashSizeInBytes);
         var (stored, server) = (SHA256.HashData(HMACSHA256.HashData(key, "Client Key"u8)), HMACSHA256.HashData(key, "Server Key"u8));
         return string.Create(
             CultureInfo.InvariantCulture,
-            $"SCRAM-SHA-256${Iterations}:{Convert.ToBase64String(salt)}${Convert.ToBase64String(stored)}:{Convert.ToBase64String(server)}");
+            $"SCRAM-SHA-256${iterations}:{Convert.ToBase64String(salt)}${Convert.ToBase64String(stored)}:{Convert.ToBase64String(server)}");
     }
 }

@@ -7,10 +7,10 @@ namespace Membership.Keeper.Postgres;
 /// <param name="Secondaries">The end of the flushed WAL of each streaming secondary.</param>
 internal sealed record SenderSnapshot(ulong Flushed, Dictionary<CopyReference, ulong> Secondaries)
 {
-    /// <summary>Returns no rows on a standby.</summary>
+    /// <summary>Returns no rows on a standby. It uses functions, because their views wait for locks on the shared catalogs.</summary>
     public const string Query = $"""
         select * from (
-          select 'waiting', application_name, 0, '' from pg_stat_activity
+          select 'waiting', application_name, 0, '' from pg_stat_get_activity(null)
             where wait_event = 'SyncRep' and starts_with(application_name, '{ReplicationNames.Prefix}')
           union all select 'primary', current_setting('synchronous_standby_names'),
             case when pg_is_in_recovery() then 0 else pg_current_wal_flush_lsn() - '0/0' end, current_setting('synchronous_commit')
@@ -18,10 +18,11 @@ internal sealed record SenderSnapshot(ulong Flushed, Dictionary<CopyReference, u
           union all select 'unarchived', last_failed_wal, 0, '' from pg_stat_archiver
             where failed_count >= 3 and current_setting('archive_mode') <> 'off'
               and (pg_stat_file('pg_wal/archive_status/' || last_failed_wal || '.ready', true)).size is not null
-          union all select 'sender', application_name, case when state = 'streaming' then flush_lsn - '0/0' end,
-              concat(slot_name, ' ', host(client_addr), ' ', replay_lsn - '0/0')
-            from pg_stat_replication left join pg_replication_slots on active_pid = pid
-            where state in ('catchup', 'streaming') and flush_lsn is not null
+          union all select 'sender', application_name, case when sender.state = 'streaming' then flush_lsn - '0/0' end,
+              concat(slot_name, ' ', host(client_addr), ' ', replay_lsn - '0/0', ' ', pid)
+            from pg_stat_get_wal_senders() sender join pg_stat_get_activity(null) using (pid)
+              left join pg_get_replication_slots() on active_pid = pid
+            where sender.state in ('catchup', 'streaming') and flush_lsn is not null
         ) facts where not pg_is_in_recovery()
         """;
 
@@ -32,6 +33,9 @@ internal sealed record SenderSnapshot(ulong Flushed, Dictionary<CopyReference, u
 
     /// <summary>The end of the replayed WAL of each secondary, by its node.</summary>
     public Dictionary<uint, ulong> Replayed { get; } = [];
+
+    /// <summary>The process ids of the senders of the streaming secondaries.</summary>
+    public List<int> Senders { get; } = [];
 
     /// <summary>The value of <c>synchronous_standby_names</c> that is in effect.</summary>
     public string StandbyNames { get; init; } = "";
@@ -70,7 +74,8 @@ internal sealed record SenderSnapshot(ulong Flushed, Dictionary<CopyReference, u
             }
 
             if (row[2].Length > 0) snapshot.Secondaries[copy] = LogPositions.Parse(row[2]);
-            if (rest is [[_, ..] replayed]) snapshot.Replayed[copy.Node] = LogPositions.Parse(replayed);
+            if (row[2].Length > 0 && rest is [_, var process]) snapshot.Senders.Add((int)LogPositions.Parse(process));
+            if (rest is [[_, ..] replayed, ..]) snapshot.Replayed[copy.Node] = LogPositions.Parse(replayed);
         }
 
         return snapshot;

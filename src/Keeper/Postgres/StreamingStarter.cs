@@ -37,13 +37,13 @@ internal sealed class StreamingStarter(PostgresParts parts, Upstream upstream, A
                 if (await DoesStreamSoonAsync(cancellationToken)) return null;
                 if (_standby is { IsPaused: true } && await parts.Limits.AreExceededAsync(Server.Connection, cancellationToken))
                 {
-                    await parts.StopServerAsync(TimeSpan.FromMilliseconds(parts.Run.Record.StopTimeoutMs));
+                    await parts.StopServerAsync(parts.StopTimeout);
                     launchesLeft++;
                     continue;
                 }
 
                 var primary = await upstream.ReadLogAsync(cancellationToken);
-                if (_standby?.Replayed > primary.Flushed) return "it is ahead of the primary";
+                if (_standby?.Replayed > primary.Flushed && marker.IsIncomplete) return "the rewind has left it ahead of the primary";
                 if (FindAwaitedPosition(primary) is { } awaited && awaited < primary.Oldest)
                 {
                     if (!await _archive.RestoreAsync(awaited, primary, cancellationToken))
@@ -59,7 +59,7 @@ internal sealed class StreamingStarter(PostgresParts parts, Upstream upstream, A
 
             // An intact copy may be in sync, so its order ends and it is observed again. A rewound one has to become consistent first.
             if (Server.IsReady && !marker.IsIncomplete && !_archive.HasBegun) throw new ResourceException(_wait);
-            report(_wait);
+            if (Server.IsRunning) report(_wait);
         }
 
         var exit = $"PostgreSQL has exited{Server.Log.ErrorSuffix}";
@@ -74,7 +74,7 @@ internal sealed class StreamingStarter(PostgresParts parts, Upstream upstream, A
             if (Server.IsReady)
                 _standby = StandbySnapshot.Parse(await Server.Connection.QueryAsync([StandbySnapshot.Query], cancellationToken));
             if (_standby is { IsStreaming: true }) return true;
-            if (_standby is { HasReplayedAll: true }) _replayedAllAt = _standby.Replayed;
+            if (_standby is { IsWaitingForWal: true }) _replayedAllAt = _standby.Replayed;
             await Task.Delay(PollInterval, Time, cancellationToken);
         }
 

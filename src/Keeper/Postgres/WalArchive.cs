@@ -11,16 +11,38 @@ internal sealed class WalArchive(DataDirectory data, OwnedFiles files, PostgresP
     /// <summary>Returns the <c>archive_command</c>, or null if archiving is off or uses a library.</summary>
     public Task<string?> ReadArchiveCommandAsync(CancellationToken cancellationToken) => ReadAsync("archive_command", cancellationToken);
 
+    /// <summary>Archives a file of <c>pg_wal</c>, as the server would.</summary>
     /// <exception cref="ResourceException">The command has failed.</exception>
-    public Task StoreAsync(string command, string path, CancellationToken cancellationToken) =>
-        programs.RunShellCommandAsync("archive_command", Expand(command, Path.GetFileName(path), path), Timeout, cancellationToken);
+    public Task StoreAsync(string command, string name, CancellationToken cancellationToken) =>
+        programs.RunShellCommandAsync("archive_command", Expand(command, name, $"pg_wal/{name}"), Timeout, cancellationToken);
+
+    /// <summary>Returns the files of <c>pg_wal</c> that wait for the archiver, oldest first.</summary>
+    public List<string> ListReady() =>
+    [
+        .. files.List(data.GetPath("pg_wal/archive_status")).Where(static name => Path.GetExtension(name) == ".ready")
+            .Select(static name => Path.GetFileNameWithoutExtension(name)).Where(name => files.Exists(data.GetPath($"pg_wal/{name}")))
+            .Order(StringComparer.Ordinal),
+    ];
+
+    public void MarkReady(string name) => Mark(name, "done", "ready");
+
+    public void MarkDone(string name) => Mark(name, "ready", "done");
+
+    /// <summary>Returns the text of an archived file, or null if the archive lacks it.</summary>
+    /// <exception cref="ResourceException">The command gave no answer.</exception>
+    public async Task<string?> ReadFileAsync(string command, string name, TimeSpan timeout, CancellationToken cancellationToken)
+    {
+        string? text = null;
+        await FetchAsync(command, name, path => text = files.Read(path), timeout, cancellationToken);
+        return text;
+    }
 
     /// <summary>Returns true if the file is known to be in the archive.</summary>
     public async Task<bool> ContainsAsync(string command, string name, CancellationToken cancellationToken)
     {
         try
         {
-            return await FetchAsync(command, name, files.Delete, cancellationToken);
+            return await FetchAsync(command, name, files.Delete, Timeout, cancellationToken);
         }
         catch (ResourceException)
         {
@@ -32,16 +54,23 @@ internal sealed class WalArchive(DataDirectory data, OwnedFiles files, PostgresP
     /// <exception cref="ResourceException">The command gave no answer.</exception>
     public Task<bool> RestoreAsync(string command, string name, CancellationToken cancellationToken) => FetchAsync(command, name, path =>
     {
-        files.Write(data.GetPath($"pg_wal/archive_status/{name}.done"), "");
+        MarkDone(name);
         files.Install(path, data.GetPath($"pg_wal/{name}"));
-    }, cancellationToken);
+    }, Timeout, cancellationToken);
 
-    private async Task<bool> FetchAsync(string command, string name, Action<string> use, CancellationToken cancellationToken)
+    private void Mark(string name, string from, string to)
+    {
+        files.Delete(data.GetPath($"pg_wal/archive_status/{name}.{from}"));
+        files.Write(data.GetPath($"pg_wal/archive_status/{name}.{to}"), "");
+    }
+
+    private async Task<bool> FetchAsync(
+        string command, string name, Action<string> use, TimeSpan timeout, CancellationToken cancellationToken)
     {
         var target = $"pg_wal/{DataDirectory.UncopiedPrefix}{name}";
         try
         {
-            var isRestored = await programs.TryRestoreAsync(Expand(command, name, target), Timeout, cancellationToken);
+            var isRestored = await programs.TryRestoreAsync(Expand(command, name, target), timeout, cancellationToken);
             if (!isRestored || !files.Exists(data.GetPath(target))) return false;
             use(data.GetPath(target));
             return true;

@@ -37,6 +37,14 @@ internal interface IReplicatedData
     /// <inheritdoc cref="CopyAction.Verify"/>
     Task VerifyAsync(CopyWaitSet waitSet, CopyReference copy, CancellationToken cancellationToken);
 
+    /// <inheritdoc cref="CopyAction.Prepare"/>
+    void Prepare()
+    {
+    }
+
+    /// <summary>Returns what remains true of an observation once the copy has failed or is being demoted.</summary>
+    CopyObservation Withdraw(CopyObservation observation) => observation;
+
     /// <summary>Carries out an order to resume, follow or rebuild.</summary>
     /// <param name="report">Reports a change of the state while the order is in progress.</param>
     Task FollowAsync(CopyAction action, uint primary, ulong branch, Action<CopyObservation> report, CancellationToken cancellationToken);

@@ -33,7 +33,6 @@ internal sealed class ReplicatedCopy : IResource, IRoleCopy
     private TimeSpan _retryDelay = FirstRetryDelay;
     private (CopyAction, ulong) _failingOrder;
     private bool _isDemoted;   // and has not led since
-    private bool _isStopped;
 
     public ReplicatedCopy(RunContext run, IReplicatedData data, CopyRegistry registry)
     {
@@ -86,7 +85,7 @@ internal sealed class ReplicatedCopy : IResource, IRoleCopy
             if (_status.Current.RoleStart != 0) await DemoteAsync(timeout);
             if (_isDemoted) _demotedForGood.TrySetResult();
             await _data.StopAsync(timeout);
-            _isStopped = true;
+            _demotedForGood.TrySetResult();
         });
         _registry.Remove(_name, this);
     }
@@ -136,12 +135,19 @@ internal sealed class ReplicatedCopy : IResource, IRoleCopy
         var demoting = InTurnAsync(async () =>
         {
             _status.Update(static status => status with { RoleStart = 0, IsPromoted = false, WaitSet = null, Verified = null });
-            if (!_isStopped && !_demotedForGood.Task.IsCompleted) await DemoteAsync(timeout);
+            WithdrawObservation();
+            if (!_demotedForGood.Task.IsCompleted) await DemoteAsync(timeout);
         });
 
         // On a hung disk, the stop of the copy keeps the turn for ever.
         await await Task.WhenAny(demoting, _demotedForGood.Task);
         Interrupt();
+    }
+
+    /// <summary>The cluster chooses the next primary when the role ends, so it must no longer have the report of a working one.</summary>
+    private void WithdrawObservation()
+    {
+        if (_status.Published?.Data is { } last && _data.Withdraw(last) is var rest && rest != last) _status.Publish(rest);
     }
 
     private async Task DemoteAsync(TimeSpan timeout)
@@ -179,6 +185,7 @@ internal sealed class ReplicatedCopy : IResource, IRoleCopy
             }
             catch (Exception e) when (e is ResourceException or IOException or UnauthorizedAccessException)
             {
+                WithdrawObservation();
                 _condition.Set(e.Message);
                 role?.Fail(e.Message);
                 if (order is not null) _status.OnEnded(order.Number);
@@ -219,7 +226,7 @@ internal sealed class ReplicatedCopy : IResource, IRoleCopy
         _status.Update(static status => status with { Verified = null });
         try
         {
-            if (order.Action is CopyAction.Promote or CopyAction.WaitFor or CopyAction.Verify)
+            if (order.Action is CopyAction.Promote or CopyAction.WaitFor or CopyAction.Verify or CopyAction.Prepare)
             {
                 if (role?.Id == order.RoleStart) await LeadAsync(order, role, cancellationToken);
             }
@@ -280,6 +287,7 @@ internal sealed class ReplicatedCopy : IResource, IRoleCopy
                 await _data.VerifyAsync(waitSet, copy, cancellationToken);
                 _status.Update(status => status with { WaitSet = waitSet, Verified = copy });
                 break;
+            case { Action: CopyAction.Prepare }: _data.Prepare(); break;
             default: throw new ResourceException($"cannot carry out the order {order.Action} in the primary's current state");
         }
     }

@@ -11,7 +11,7 @@ namespace Membership.ResourceTypes;
 /// <param name="Bin">The directory of PostgreSQL's programs, or null to find it by the version of the data.</param>
 /// <param name="ConfiguredUser">The system account that runs PostgreSQL. The database superuser has the same name.</param>
 /// <param name="ConfiguredMaxStallMs">A secondary that holds commits up for this long leaves the in-sync set.</param>
-/// <param name="ConfiguredMaxRetainedWalMb">The most WAL that the primary keeps for an absent secondary.</param>
+/// <param name="ConfiguredMaxRetainedWalMb">The WAL that every copy keeps for rewinds and absent secondaries.</param>
 /// <param name="ConfiguredCheckTimeoutMs">The copy has failed if it answers no query for this long.</param>
 /// <param name="MaxCopyRateKb">The most kibibytes per second of a full copy; 0 for no limit.</param>
 /// <param name="StateId">The id of the daemon's state directory, which the daemon adds; 0 if it is not known.</param>

@@ -138,8 +138,25 @@ public class SenderMonitorTests
     }
 
     [Fact]
-    public void Stalled_secondary_is_dropped_and_is_not_waited_for_again_at_once()
+    public void Wait_while_the_primary_has_no_lease_is_no_stall()
     {
+        Read(primary: 1000, secondary: 900, Second);
+        _clock.Advance(MaxStall);
+
+        _monitor.Excuse();
+
+        Assert.Single(Read(primary: 1000, secondary: 900, Second));
+    }
+
+    [Fact]
+    public void Stalled_secondary_is_dropped_and_may_return_at_once_only_the_first_time()
+    {
+        Read(primary: 900, secondary: 800, Second);
+        _clock.Advance(MaxStall);
+        Assert.Empty(Read(primary: 900, secondary: 800, Second));
+        Assert.Empty(Read(primary: 900, secondary: 800, Second));
+        Assert.True(Assert.Single(Read(primary: 900, secondary: 900)).IsCaughtUp);
+
         Assert.Single(Read(primary: 1000, secondary: 900, Second));
 
         _clock.Advance(MaxStall);
