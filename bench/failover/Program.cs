@@ -32,7 +32,7 @@ if (NamespaceTestRequirements.DescribeMissing("unshare", "nsenter", "setpriv") i
 }
 
 var requiredFiles = options.IsPostgres
-    ? DatabaseBenchmark.Systems.SelectMany(system => system.RequiredFiles)
+    ? DatabaseBenchmark.Systems.SelectMany(system => system.RequiredFiles).Append(PoolBenchmark.RequiredFile)
     : options.Systems.SelectMany(system => options.Failures.SelectMany(row => system.ForSetup(row.Setup)?.RequiredFiles ?? []));
 var packages = requiredFiles.Where(need => !File.Exists(need.File)).Select(need => need.Package).Distinct().ToArray();
 if (packages.Length > 0)

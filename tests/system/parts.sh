@@ -7,7 +7,7 @@
 # the part "cluster" runs every test with [Trait("Depth", "system")] that no other part selects, so no such test is left out.
 
 system_parts=(owners python-faults client-faults cluster quorum configuration fencing diagnosis migration routers pacemaker corosync browser
-    agents containers databases postgresql-manual balancer balancer-layouts balancer-firewalls
+    agents containers databases postgresql-manual postgresql-pool balancer balancer-layouts balancer-firewalls
     install upgrade package native network-recipes guests guest-storage guest-nfs guest-drbd guest-drbd-witness
     guest-drbd-procedures guest-drbd-settings guest-gfs2 guest-ocfs2 guest-serial-ipvs rpm distributed-lock host-names scale stand-in
     debian-13 guest-gfs2-pacemaker year lab ties host-addresses patch-day generative generative-mutant release)
@@ -35,6 +35,7 @@ declare -A system_filters=(
     [containers]='EndToEnd.Containers.'
     [databases]='EndToEnd.Databases.PostgresTests EndToEnd.Databases.RedisTests'
     [postgresql-manual]='EndToEnd.Databases.PostgresManualTests'
+    [postgresql-pool]='EndToEnd.Databases.ConnectionPoolTests'
     [distributed-lock]='DistributedLock.Tests.'
     [upgrade]='EndToEnd.RollingUpgradeTests'
     [package]='Packages.Tests.Debian.DebianPackageTests'
@@ -209,6 +210,9 @@ system_postgresql-manual() {
     tests/system/unpack-postgresql.sh 14 newest || echo "could not install the other versions of PostgreSQL: their tests are skipped"
     run_system_part postgresql-manual '^tests/system/EndToEnd/'
 }
+
+# pgbench through PgBouncer across switchovers and restarts.
+system_postgresql-pool() { run_lab_part postgresql-pool; }
 
 # DistributedLock's documented behaviour on real daemons and, as a control, on its own provider with Debian's Redis.
 system_distributed-lock() {

@@ -21,6 +21,7 @@ internal sealed class DatabaseBenchmark(FailoverBenchmarkOptions options, Cancel
 
     private readonly List<DatabaseRound> _rounds = [];
     private (double[] Own, double[] Plain) _rates = ([], []);
+    private (double[] Own, double[] Peer) _pool = ([], []);
 
     public static IReadOnlyList<DatabaseSystem> Systems { get; } = [Default, WithoutGrace, Peer];
 
@@ -29,6 +30,8 @@ internal sealed class DatabaseBenchmark(FailoverBenchmarkOptions options, Cancel
     {
         try
         {
+            _pool.Own = await PoolBenchmark.RunAsync(Default, options.Rounds, cancellationToken);
+            _pool.Peer = await PoolBenchmark.RunAsync(Peer, options.Rounds, cancellationToken);
             _rates = await WriteRateBenchmark.RunAsync(Default, cancellationToken);
             foreach (var system in Systems) await MeasureAsync(system);
         }
@@ -74,9 +77,9 @@ internal sealed class DatabaseBenchmark(FailoverBenchmarkOptions options, Cancel
         yield return "";
         yield return $"| | {Default.Name} | {Peer.Name} | ratio |";
         yield return "| --- | --- | --- | --- |";
-        foreach (var (system, what, _, title) in Rows)
+        var rows = Rows.Select(row => (row.Title, ListPauses(row.Own, row.Event), ListPauses(Peer, row.Event)));
+        foreach (var (title, own, peer) in rows.Append(("The same for pgbench through PgBouncer", _pool.Own, _pool.Peer)))
         {
-            var (own, peer) = (ListPauses(system, what), ListPauses(Peer, what));
             yield return string.Create(
                 CultureInfo.InvariantCulture,
                 $"| {title} | {FormatMedianAndRange(own, "0.00")} | {FormatMedianAndRange(peer, "0.00")} "
@@ -106,6 +109,7 @@ internal sealed class DatabaseBenchmark(FailoverBenchmarkOptions options, Cancel
                 rows_lost = CountLostRows(system),
                 promotions_after_pause = CountNeedlessPromotions(system),
             }),
+            pool_pause_s = new { membership = _pool.Own, patroni = _pool.Peer },
             commits_per_s = new { membership = _rates.Own, plain = _rates.Plain },
         },
         IndentedJsonOptions);

@@ -77,7 +77,7 @@ internal sealed class DatabaseRoundRunner(DatabaseSystem system, FailoverTestBed
         foreach (var process in processes) LinuxSystemCalls.Signal(process, LinuxSystemCalls.SignalContinue);
     }
 
-    private async Task<EmulatedMachine> WaitForSettledPrimaryAsync()
+    public async Task<EmulatedMachine> WaitForSettledPrimaryAsync()
     {
         await WaitUntilAsync(
             "the uptime", () => Servers.All(static machine => Stopwatch.GetElapsedTime(machine.PoweredOnAt) > MinimumUptime));
@@ -95,6 +95,6 @@ internal sealed class DatabaseRoundRunner(DatabaseSystem system, FailoverTestBed
                 >= CommitsAfterPause);
     }
 
-    private Task WaitUntilAsync(string description, Func<bool> condition) =>
+    public Task WaitUntilAsync(string description, Func<bool> condition) =>
         FailoverTestBed.WaitUntilAsync(description, Timeout, condition, cancellationToken, FailoverTestBed.SlowPollInterval);
 }

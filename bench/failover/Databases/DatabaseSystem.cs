@@ -1,5 +1,3 @@
-using Membership.Namespaces;
-
 namespace Membership.Bench.Failover.Databases;
 
 /// <summary>A manager of synchronous PostgreSQL replication. The machines n1 and n2 have the database, and n3 only votes.</summary>
@@ -9,17 +7,20 @@ internal abstract record DatabaseSystem(string Name, string Title)
 {
     public const int MachineCount = 3, ServerCount = 2;
 
-    protected const string Programs = "/usr/lib/postgresql/15/bin", Home = "/var/lib/postgresql", DataDirectory = $"{Home}/data";
-    protected const string AsPostgres = "setpriv --reuid postgres --regid postgres --init-groups";
+    public const string Programs = "/usr/lib/postgresql/15/bin", Home = "/var/lib/postgresql", DataDirectory = $"{Home}/data";
+    public const string AsPostgres = "setpriv --reuid postgres --regid postgres --init-groups";
 
-    /// <summary>The line of <c>pg_hba.conf</c> that admits the client.</summary>
-    protected static string ClientAccess => $"host postgres postgres {VirtualNetwork.Address(FailoverTestBed.ClientHost)}/32 trust";
+    /// <summary>The line of <c>pg_hba.conf</c> that admits the clients.</summary>
+    protected const string ClientAccess = "host postgres postgres samenet trust";
 
     /// <summary>The shell commands that create a database which admits the client.</summary>
     protected static string CreateDatabase => $"""
         {AsPostgres} {Programs}/initdb --data-checksums --auth-host=scram-sha-256 {DataDirectory}
         echo '{ClientAccess}' >>{DataDirectory}/pg_hba.conf
         """;
+
+    /// <summary>The test bed's virtual IP follows the primary.</summary>
+    public bool HasVirtualIp { get; init; }
 
     /// <summary>The files that the system requires, each with the Debian package that provides it.</summary>
     public virtual IReadOnlyList<(string File, string Package)> RequiredFiles => [($"{Programs}/postgres", "postgresql-15")];

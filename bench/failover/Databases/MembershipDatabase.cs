@@ -13,6 +13,7 @@ internal sealed record MembershipDatabase(bool HasGrace) : DatabaseSystem(
         var nodes = bed.Machines.Select(
             static node =>
                 $"  - {{ name: {node.Name}, id: {node.HostNumber}, links: [\"{VirtualNetwork.Address(node.HostNumber)}:5405\"] }}");
+        var address = HasVirtualIp ? $"- {{ name: db-ip, type: ip, address: {bed.VirtualIps[0]}/24, with: db }}" : "";
         machine.WriteFile("/membership.yaml", $$"""
             cluster: bench
             key_file: cluster.key
@@ -21,6 +22,7 @@ internal sealed record MembershipDatabase(bool HasGrace) : DatabaseSystem(
             {{string.Join('\n', nodes)}}
             resources:
               - { name: db, type: postgresql, copies: [n1, n2], data: {{DataDirectory}}, replication: { secret_file: db.secret } }
+              {{address}}
 
             """);
         machine.WriteFile("/cluster.key", $"1 active {Convert.ToBase64String(SHA256.HashData("bench"u8))}\n");

@@ -12,7 +12,7 @@ internal sealed record PatroniDatabase()
     public override IReadOnlyList<(string File, string Package)> RequiredFiles =>
     [
         .. base.RequiredFiles, ("/usr/bin/patroni", "patroni"), ("/usr/bin/etcd", "etcd-server"), ("/usr/bin/curl", "curl"),
-        ("/usr/lib/python3/dist-packages/etcd/client.py", "python3-etcd"),
+        ("/usr/lib/python3/dist-packages/etcd/client.py", "python3-etcd"), ("/usr/bin/arping", "iputils-arping"),
     ];
 
     public override void WriteConfiguration(FailoverTestBed bed, EmulatedMachine machine) => machine.WriteFile(
@@ -33,6 +33,7 @@ internal sealed record PatroniDatabase()
           data_dir: {{DataDirectory}}
           bin_dir: {{Programs}}
           pgpass: {{Home}}/pgpass
+          callbacks: { {{(HasVirtualIp ? "on_start: /run/callback, on_role_change: /run/callback" : "")}} }
           basebackup: [checkpoint: fast]
           authentication: { superuser: { username: postgres }, replication: { username: postgres } }
 
@@ -61,6 +62,14 @@ internal sealed record PatroniDatabase()
             --initial-cluster {string.Join(',', bed.Machines.Select(static each => $"{each.Name}=http://{GetAddress(each)}:2380"))} \
             >>/var/log/etcd.log 2>&1 &
         if [ {machine.HostNumber} -le {ServerCount} ]; then
+            # Patroni has no virtual IP. Its callback passes each role to a loop with the rights to move one.
+            printf '#!/bin/sh\necho $2 >/run/roles\n' >/run/callback; chmod 755 /run/callback; mkfifo -m 666 /run/roles
+            while read -r role; do
+                case $role in
+                    master | primary) ip address replace {bed.VirtualIps[0]}/24 dev l0; arping -qU -c 1 -I l0 {bed.VirtualIps[0]} ;;
+                    *) ip address flush dev l0 to {bed.VirtualIps[0]}/32 ;;
+                esac
+            done <>/run/roles &
             {AsPostgres} env -i HOME={Home} PATH=/usr/bin:/bin LANG=C.UTF-8 patroni {ConfigurationFile} >>/var/log/patroni.log 2>&1 &
         fi
         """;

@@ -37,6 +37,14 @@ internal sealed class PostgresFaults(PostgresCluster cluster)
         ("restored snapshot after a power cut", node => RestoreAsync(node, isPowerCut: true)),
         ("long query on the secondary", _ => HoldUpReplayAsync()),
         ("changed max_connections", ChangeLimitAsync),
+        .. DamagedWal,
+    ];
+
+    /// <summary>The faults that damage the WAL of one copy, while the other is intact and stays reachable.</summary>
+    public IReadOnlyList<(string Name, Func<string, Task> Run)> DamagedWal =>
+    [
+        ("deleted WAL segment", node => DamageWalAsync(node, "rm $segment")),
+        ("changed bytes in the WAL", node => DamageWalAsync(node, "printf XXXXXXXX | dd of=$segment bs=1 seek=64 conv=notrunc")),
     ];
 
     private DocumentationTestHosts Hosts => cluster.Hosts;
@@ -95,6 +103,29 @@ internal sealed class PostgresFaults(PostgresCluster cluster)
         await cluster.PowerOnAsync(node);
         await Hosts.RunAsync(node, "(mbr resource list || true) | grep '^ *db .* blocked'", isRepeated: true);
         await cluster.PowerOnAsync(GetPeer(node));
+    }
+
+    /// <summary>Damages a segment with acknowledged commits that the node has yet to replay, and crashes the primary.</summary>
+    private async Task DamageWalAsync(string node, string damage)
+    {
+        const string Switch = $"{Psql} 'select pg_walfile_name(pg_switch_wal())'";
+        var primary = await cluster.WaitForSyncAsync();
+        var checkpointer =
+            await Hosts.RunAsync(primary, $"{Psql} \"select pid from pg_stat_activity where backend_type = 'checkpointer'\"");
+        await Hosts.RunAsync(node, $"{Psql} '{(node == primary ? "checkpoint" : "select pg_wal_replay_pause()")}'");
+        var segment = "";
+
+        // A paused replay has read ahead, so the damage is in the third segment.
+        for (var count = 0; count < 3; count++)
+        {
+            segment = (await Hosts.RunAsync(primary, Switch)).Trim();
+            await cluster.WaitForWritesAsync();
+        }
+
+        await Hosts.RunAsync(node, $"segment={DataDirectory}/pg_wal/{segment}; {damage}");
+        await Hosts.RunAsync(primary, $"kill -KILL {checkpointer}");
+        await cluster.WaitForWritesAsync(GetPeer(node));
+        Assert.Equal(GetPeer(node), await cluster.WaitForSyncAsync());
     }
 
     private async Task ChangeWaitSetAsync()

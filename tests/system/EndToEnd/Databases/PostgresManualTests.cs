@@ -60,6 +60,8 @@ public sealed class PostgresManualTests(ITestOutputHelper output)
         await cluster.WaitForSyncAsync();
 
         // The primary drops WAL that the absent secondary needs.
+        await ApplyAsync(hosts, "$a \\      wal_keep_size: 0");
+        await ExpectSettingAsync(hosts, "wal_keep_size", "0");
         var marker = await hosts.RunAsync("n2", $"cat {DataDirectory}/membership.json");
         await hosts.RunAsync("n1", "mbr resource stop db@n2");
         await hosts.RunAsync("n1", $"{Switch}; {Switch}; {Psql} -c \"select pg_drop_replication_slot('membership_2')\" -c checkpoint");
@@ -118,6 +120,64 @@ public sealed class PostgresManualTests(ITestOutputHelper output)
         await hosts.RunAsync("n1", $"mountpoint {DataDirectory}; test $(readlink {DataDirectory}/pg_wal) = /srv/wal/main");
     });
 
+    [PackagedHostFact("databases")]
+    public Task Status_warns_of_what_would_prevent_a_start_or_lose_commits() => RunAsync(null, async (_, hosts) =>
+    {
+        const string Rules = "/etc/postgresql/15/main/pg_hba.conf", Reload = $"kill -HUP $(head -n 1 {DataDirectory}/postmaster.pid)";
+        const string Subscribe = "create subscription s connection 'host=/nowhere' publication p with (connect = false)";
+        (string Fault, string Warning, string Repair)[] cases =
+        [
+            ($"echo 'host all all 10.0.0.7 trust' >>{Rules}", "would not start again.*pg_hba", $"sed -i '$d' {Rules}"),
+            ($"sed -i '/^local/s/peer/md5/' {Rules}; {Reload}", "Unix socket", $"sed -i '/^local/s/md5/peer/' {Rules}; {Reload}"),
+            ($"{Psql} -c 'alter role postgres set synchronous_commit = off'", "role postgres",
+                $"{Psql} -c 'alter role postgres reset all'"),
+            ($"{Psql} -c \"{Subscribe}\" -c 'alter subscription s enable'", "subscription s", $"{Psql} -c 'alter subscription s disable'"),
+            ("fallocate -l 32M /srv/space/filler", "is full", "rm /srv/space/filler"),
+        ];
+        foreach (var node in Nodes)
+            await hosts.RunAsync(node, "mkdir /srv/space; mount -t tmpfs -o size=32M tmpfs /srv/space; chown postgres /srv/space");
+        await hosts.RunAsync("n2", $"{Psql} -c \"create tablespace space location '/srv/space'\"");
+
+        foreach (var (fault, warning, repair) in cases)
+        {
+            await hosts.RunAsync("n2", fault);
+            await hosts.RunAsync("n1", $"(mbr status || true) | grep '{warning}'", isRepeated: true);
+            await hosts.RunAsync("n2", repair);
+            await hosts.RunAsync("n1", "mbr status", isRepeated: true);
+        }
+    });
+
+    [PackagedHostFact("databases")]
+    public Task Timeouts_variables_TLS_and_roles_of_the_administrator_stay_in_effect() => RunAsync(null, async (cluster, hosts) =>
+    {
+        const string ShowPassword = $"{Psql} -c \"select rolpassword from pg_authid where rolname = 'backup'\"";
+        foreach (var node in Nodes)
+            await hosts.RunAsync(node, """
+                cd /etc/postgresql/15/main
+                runuser -u postgres -- openssl req -x509 -newkey rsa:2048 -nodes -subj /CN=db -keyout db.key -out db.pem
+                printf '%s\n' 'ssl = on' "ssl_cert_file = '$PWD/db.pem'" "ssl_key_file = '$PWD/db.key'" >>postgresql.conf
+                printf '%s\n' 'wal_sender_timeout = 7min' 'wal_receiver_timeout = 8min' >>postgresql.conf
+                echo "BUCKET = 'two words'" >>environment
+                """);
+        await hosts.RunAsync("n1", "mbr resource move db n2; mbr resource restart db");
+
+        Assert.Equal("n2", await cluster.WaitForSyncAsync());
+        Assert.Equal("7min\n8min\n", await cluster.QueryAsync("n2", "show wal_sender_timeout; show wal_receiver_timeout"));
+        await hosts.RunAsync("n2", $"{Psql} -c \"copy (select where false) to program 'env | grep -qx BUCKET=two.words'\"");
+        await hosts.RunAsync("n1", """
+            export PGPASSWORD=$(cat /etc/membership/replication.secret) PGHOST=n2 PGUSER=replicator PGDATABASE=postgres
+            PGSSLMODE=require psql -c select
+            if PGSSLMODE=disable psql -c select; then exit 1; fi
+            """);
+
+        var password = await hosts.RunAsync("n2", $"{Psql} -c \"create role backup login replication password 'own'\"; {ShowPassword}");
+        await ApplyAsync(hosts, "s/user: replicator/user: backup/");
+        await hosts.RunAsync("n1", "(mbr status || true) | grep 'backup exists with another password'", isRepeated: true);
+        Assert.Equal(password, await hosts.RunAsync("n2", ShowPassword));
+        await hosts.RunAsync("n2", $"{Psql} -c \"alter role backup password '$(cat /etc/membership/replication.secret)'\"");
+        await cluster.WaitForSyncAsync();
+    });
+
     [PackagedHostFact("databases", "postgresql-14")]
     public Task Oldest_version_survives_a_power_loss_and_is_upgraded() => RunAsync("postgresql-14", async (cluster, hosts) =>
     {
@@ -146,7 +206,7 @@ public sealed class PostgresManualTests(ITestOutputHelper output)
 
         await CyclePowerOfPrimaryAsync(cluster);
         await WaitForSlotAsync("n2");
-        await hosts.RunAsync("n1", "mbr resource move db n1");
+        await hosts.RunAsync("n1", "mbr resource move db n1", isRepeated: true);
         await cluster.WaitForSyncAsync();
         await WaitForSlotAsync("n1");
 

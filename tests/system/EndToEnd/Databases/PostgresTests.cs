@@ -46,6 +46,30 @@ public sealed class PostgresTests(ITestOutputHelper output)
     }
 
     [PackagedHostFact("databases")]
+    public async Task Copy_with_damaged_WAL_does_not_become_the_primary()
+    {
+        using var cluster = new PostgresCluster(output.WriteLine);
+        await cluster.SetUpAsync();
+        try
+        {
+            foreach (var (name, run) in new PostgresFaults(cluster).DamagedWal)
+            {
+                // The damage hits the same node as the primary, and then as the secondary.
+                foreach (var node in Enumerable.Repeat(await cluster.WaitForSyncAsync(), 2))
+                {
+                    output.WriteLine($"== {name}, on {node}");
+                    await run(node);
+                    await cluster.AssertNothingLostAsync();
+                }
+            }
+        }
+        finally
+        {
+            await cluster.ShowStatusAsync();
+        }
+    }
+
+    [PackagedHostFact("databases")]
     public async Task Outdated_copy_is_promoted_only_with_lose_writes_and_the_diverged_copy_is_kept_until_it_is_rebuilt()
     {
         using var cluster = new PostgresCluster(output.WriteLine);
