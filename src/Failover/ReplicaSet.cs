@@ -200,7 +200,9 @@ public sealed record ReplicaSet(ResourceSpec Spec, IReadOnlyList<ReplicaCopy> Co
         if (!record.InSync.Contains(new CopyId(node, report.Identity))) return PromotionObstacle.Replaced;
 
         // A primary that keeps its role is safe without a current record, because it still waits for every copy that could be promoted.
-        if (isHolder) return ChecksPromotions && Primary is { IsRunning: false } ? CheckOwnLog(node, report, record) : null;
+        // A usable copy reports no position during its promotion.
+        var isUnopened = ChecksPromotions && Primary is { IsRunning: false } && report is not { IsUsable: true, Position: null };
+        if (isHolder) return isUnopened ? CheckOwnLog(node, report, record) : null;
         if (FindCopy(node) is { IsGoingDown: true }) return PromotionObstacle.NotReported;
         if (IsRecovering(report)) return PromotionObstacle.Recovering;
         if (!report.IsUsable) return PromotionObstacle.NotUsable;

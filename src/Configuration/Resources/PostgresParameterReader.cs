@@ -29,6 +29,8 @@ internal static class PostgresParameterReader
             else if (!values.TryAdd(name, value)) map.Errors.Add(key, path, "is listed twice. Delete one of the lines.");
         }
 
+        if (values.ContainsKey("restart_after_crash"))
+            map.AddWarning("parameters", "has restart_after_crash, which the cluster keeps off. Delete the line.");
         return values.Count == 0 ? null : values;
     }
 

@@ -10,6 +10,9 @@ internal static class ReplicaProblems
     /// <summary>After a failover or a move, a secondary normally needs a moment to be in sync again.</summary>
     private static readonly TimeSpan BehindListedAfter = TimeSpan.FromSeconds(2);
 
+    /// <summary>PostgreSQL looks for new slots every 30 s, and keeps one only after its consumer has advanced.</summary>
+    private static readonly TimeSpan SlotListedAfter = TimeSpan.FromMinutes(2);
+
     public static IEnumerable<Problem> Detect(ProblemFacts facts)
     {
         foreach (var resource in facts.Resources?.State is { IsPrimary: true } state ? state.Resources : [])
@@ -70,6 +73,11 @@ internal static class ReplicaProblems
                 $"Repair this on {node}. The cluster notices the repair by itself.")
             { SuggestedCommand = $"mbr resource show {name}", ListedAfter = BehindListedAfter };
         if (set.OpenPrimary is not { } primary) return null;
+        if (set.FindSwitchoverObstacle(copy.Node) == PromotionObstacle.AwaitsSlots)
+            return new Problem(
+                ProblemKind.CopyNeedsAttention, subject, $"A failover slot of {name} has not reached {node}, so a failover would lose it.",
+                $"Let the slot's consumer advance, or drop the slot. PostgreSQL's log on {node} has the reason.")
+            { SuggestedCommand = $"mbr resource show {name}", ListedAfter = SlotListedAfter };
         if (sync is SyncState.InSync or SyncState.Async) return primary.Node == copy.Node ? null : DetectAbandonedSlots(name, node, report);
         var primaryDetail = facts.Formatter.Format(set.FindCopy(primary.Node)?.Report?.Detail ?? "").TrimEnd('.');
         var text = sync == SyncState.CatchingUp

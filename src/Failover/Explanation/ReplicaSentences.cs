@@ -33,7 +33,8 @@ internal static class ReplicaSentences
         PromotionObstacle.NotReported => $"the copy on node {node} is not running",
         PromotionObstacle.Replaced => $"the data on node {node} was erased, damaged or replaced after it was in sync",
         PromotionObstacle.NotUsable => $"the data on node {node} is incomplete or cannot be opened",
-        PromotionObstacle.Recovering => $"the copy on node {node} is compared with the others when they all have replayed their logs",
+        PromotionObstacle.Recovering =>
+            $"the copy on node {node} is compared with the others when they all have replayed their logs; stop a copy to go on without it",
         PromotionObstacle.Behind =>
             $"the data on node {node} is behind another in-sync copy or the recorded position, as after damage or a restore",
         PromotionObstacle.Lagging => $"the copy on node {node} is not ready, because its replay lags or it does not answer",
@@ -69,7 +70,8 @@ internal static class ReplicaSentences
             return (new(
                 ReasonCodes.CopyNotExamined, $"it waits for the in-sync copy on node {starting.Node}, which is not running"), false);
         if (present.Find(CannotBeChecked) is { Report.Detail: var error } silent)
-            return (new(ReasonCodes.CopyRecovering, $"it waits for the position of the copy on node {silent.Node}: {error}"), false);
+            return (new(
+                ReasonCodes.CopyRecovering, $"it waits until the copy on node {silent.Node} answers or is stopped: {error}"), false);
         if (present.Exists(copy => set.FindObstacle(copy.Node) == PromotionObstacle.Recovering))
             return (new(ReasonCodes.CopyRecovering, "it waits until the in-sync copies have replayed their logs"), false);
         var causes = record.InSync.Select(copy => present.Exists(each => each.Node == copy.Node) && set.FindObstacle(copy.Node) is { } cause

@@ -74,9 +74,22 @@ internal sealed class NodeFilter(
                 return new Obstacle(node, ObstacleKind.NoCopy, name, clone.Name);
         }
 
-        if (facts[instance.Index].Replicas is { } replicas && replicas.FindObstacle(node) is { } cause)
+        if (facts[instance.Index].Replicas is { } replicas
+            && (replicas.FindObstacle(node) ?? FindWaitForPeer(instance, replicas, node)) is { } cause)
             return new Obstacle(node, ObstacleKind.NotPromotable, name, new PromotionRefusal(cause, replicas.Unheard));
         return taken?.GetValueOrDefault(node) is { } other ? new Obstacle(node, ObstacleKind.Apart, name, other) : null;
+    }
+
+    /// <summary>A cold copy is also compared with an in-sync copy that is about to start, such as after its mount.</summary>
+    private PromotionObstacle? FindWaitForPeer(Instance role, ReplicaSet set, NodeId node)
+    {
+        if (!set.ChecksPromotions || set.Primary?.Node == node || set.FindCopy(node)?.Report is not { IsCold: true }) return null;
+        var peers = set.Copies.Where(peer => !peer.IsStarted && set.GetSyncState(peer) == SyncState.InSync)
+            .Select(peer => role.RequiredClones.Find(clone => clone.Name == role.Name)?.FindCopyOn(peer.Node)).OfType<Instance>();
+        return peers.Select(placeCopy)
+            .Any(static wish => wish is { Target: not null } or { Obstacles: [{ Kind: ObstacleKind.KeeperStarts }] })
+            ? PromotionObstacle.Recovering
+            : null;
     }
 
     /// <summary>Instances that are all on the node already stay there, even if its capacity has been lowered since.</summary>
@@ -160,11 +173,14 @@ internal sealed class NodeFilter(
     public void DropLessReady(Instance role, List<int> eligible, List<Obstacle> obstacles)
     {
         if (facts[role.Index] is not { Replicas: { } replicas } own) return;
+        var isLeaving = own.Holder is not { } holder || own.IsStopping
+            || (replicas.FindCopy(holder)?.Report is { Switchover.NeedsPreparation: false }
+                && role.CollectGroup().Exists(each => facts[each.Index] is { IsWanted: true, IsRunning: false }));
         var best = eligible.Min(member => replicas.GetReadiness(members[member].Node));
         foreach (var member in eligible.ToList())
         {
             var node = members[member].Node;
-            var isUnderWay = (own.Holder is null || own.IsStopping) && (node == own.MovedTo || node == own.ReturnsTo);
+            var isUnderWay = isLeaving && (node == own.MovedTo || node == own.ReturnsTo);
             if (isUnderWay || replicas.GetReadiness(node) == best || replicas.FindSwitchoverObstacle(node) is not { } cause) continue;
             eligible.Remove(member);
             obstacles.Add(new Obstacle(node, ObstacleKind.NotPromotable, role.Name, new PromotionRefusal(cause, [])));

@@ -35,8 +35,9 @@ internal sealed class ConnectionReset(IPAddress address, Action<string> log) : I
             _block = new NftablesConnection();
             if (_block.Commit(GuardTable.BuildTransaction(table.BuildInputBlock(address))) is not 0 and var errno)
                 log($"cannot hold off new connections while {address} is removed: {Libc.Describe(errno)}");
-            foreach (var (family, id) in List(kernel, nic))
-                Check(kernel.SendAndReceive(BuildRequest(DestroySocket, Netlink.AcknowledgeFlag, family, id)));
+            var results = List(kernel, nic)
+                .ConvertAll(each => kernel.SendAndReceive(BuildRequest(DestroySocket, Netlink.AcknowledgeFlag, each.Family, each.Id)));
+            results.ForEach(Check);
         }
         catch (ResourceException e)
         {

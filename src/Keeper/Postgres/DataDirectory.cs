@@ -67,6 +67,11 @@ internal sealed class DataDirectory(string path, OwnedFiles files, ulong stateId
         }
     }
 
+    /// <summary>The bytes that the WAL uses, and those that are free on its file system.</summary>
+    public ulong WalCapacity => Segments.Count() is > 0 and var count
+        ? ((ulong)count * SegmentBytes) + (ulong)files.Run(() => new DriveInfo(GetPath("pg_wal")).AvailableFreeSpace)
+        : 0;
+
     /// <summary>The highest timeline of which the directory has WAL.</summary>
     public uint Timeline => Segments.Select(LogPositions.GetTimeline).DefaultIfEmpty().Max();
 

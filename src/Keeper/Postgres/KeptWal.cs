@@ -7,6 +7,7 @@ internal sealed class KeptWal(
     string copyName, DataDirectory data, OwnedFiles files, WalArchive archive, Action<string> log, TimeProvider time)
 {
     private const string UnarchivedName = "unarchived";
+    private const string LostSlotsName = "lost-slots";
     private const string RewoundPrefix = "rewound-";
     private const int RewindsKept = 3;
 
@@ -16,6 +17,18 @@ internal sealed class KeptWal(
     private string InAccountHome => Path.Join(files.Home, $"membership-wal-{copyName}");
 
     public string Unarchived => Path.Join(Home, UnarchivedName);
+
+    /// <summary>Names the replication slots that a failover has removed, until the operator has taken note. Otherwise null.</summary>
+    public string? LostSlots => files.List(Path.Join(Home, LostSlotsName)) is [_, ..] names
+        ? $"a failover has removed the replication slots {string.Join(", ", names.Order(StringComparer.Ordinal))}; "
+            + $"set their clients up again, and delete {Path.Join(Home, LostSlotsName)}"
+        : null;
+
+    public void KeepSlotNames(List<string> names)
+    {
+        CreateDirectory(LostSlotsName);
+        foreach (var name in names) files.Write(Path.Join(Home, LostSlotsName, name), "");
+    }
 
     /// <summary>A standby archives nothing, so these segments would leave a gap in the archive.</summary>
     public void KeepUnarchived() => Keep(archive.ListReady(), UnarchivedName);
@@ -48,6 +61,12 @@ internal sealed class KeptWal(
     private void Keep(List<string> names, string target)
     {
         if (names.Count == 0) return;
+        CreateDirectory(target);
+        foreach (var name in names) files.Copy(data.GetPath($"pg_wal/{name}"), Path.Join(Home, target, name));
+    }
+
+    private void CreateDirectory(string target)
+    {
         try
         {
             files.CreateDirectory(Path.Join(Home, target));
@@ -56,7 +75,5 @@ internal sealed class KeptWal(
         {
             files.CreateDirectory(Path.Join(InAccountHome, target));
         }
-
-        foreach (var name in names) files.Copy(data.GetPath($"pg_wal/{name}"), Path.Join(Home, target, name));
     }
 }

@@ -1,4 +1,5 @@
 using System.Globalization;
+using System.Numerics;
 using Membership.Keeper.Fencing;
 using Membership.KeeperContract;
 using Membership.Linux;
@@ -23,11 +24,19 @@ internal sealed class ManagedSettings(
     /// <summary>They precede the administrator's file, which may therefore switch them off.</summary>
     private static readonly string[] SlotSynchronization = ["sync_replication_slots = on", "hot_standby_feedback = on"];
 
+    private bool? _synchronizesSlots;   // null until this keeper has asked the server
     private string[]? _lines;   // null until this keeper has written them
     private IReadOnlyList<CopyReference>? _awaited;   // null unless the copy is an open primary
 
     /// <summary>The server can copy logical slots from its primary. It takes effect with the next <see cref="Repair"/>.</summary>
-    public bool SynchronizesSlots { get; set; }
+    public bool SynchronizesSlots
+    {
+        get => _synchronizesSlots ?? (server.IsRunning && ReadLines(DataDirectory.ManagedFile).Contains(SlotSynchronization[0]));
+        set => _synchronizesSlots = value;
+    }
+
+    /// <summary>The default of <c>wal_keep_size</c>. Its limit is at most a quarter of the room, in steps that change rarely.</summary>
+    public long KeptWalMb => Math.Min(settings.MaxRetainedWalMb, 1L << BitOperations.Log2((data.WalCapacity >> 20) / 4));
 
     /// <summary>Sets the wait set of a primary, which has no upstream.</summary>
     /// <param name="holdsCommits">No commit is acknowledged.</param>
@@ -100,7 +109,7 @@ internal sealed class ManagedSettings(
         var slots = string.Join(',', (_awaited ?? []).Select(static copy => ReplicationNames.GetSlot(copy.Node)).Distinct());
         string[] all =
         [
-            Header, string.Create(CultureInfo.InvariantCulture, $"wal_keep_size = {settings.MaxRetainedWalMb}MB"),
+            Header, string.Create(CultureInfo.InvariantCulture, $"wal_keep_size = {KeptWalMb}MB"),
             .. SynchronizesSlots ? SlotSynchronization : [], $"include {Quote(settings.MainFile)}",
             $"include_if_exists {Quote(DataDirectory.ParametersFile)}", .. _awaited is null ? Receiver : [], .. lines,
         ];

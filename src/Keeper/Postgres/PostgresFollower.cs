@@ -41,6 +41,7 @@ internal sealed partial class PostgresFollower(PostgresParts parts, Upstream ups
 
         if (action == CopyAction.Resume) throw new ResourceException($"cannot stream from the primary{Server.Log.ErrorSuffix}");
         if (isOwn && Data.ReadMarker() is { IsIncomplete: false }) parts.KeptWal.KeepUnarchived();
+        if (isOwn) await ClientSlots.RecordLossAsync(parts, upstream, cancellationToken);
         await CopyAsync(keepsOldData: action == CopyAction.Rebuild, cancellationToken);
     }
 
@@ -85,7 +86,7 @@ internal sealed partial class PostgresFollower(PostgresParts parts, Upstream ups
         var standby = await Replay.ReadAsync(cancellationToken);
         if (standby is not { HasRequestedWal: true } || !(standby.Received <= fork))
             standby = await Replay.RunAsync(cancellationToken);
-        if (timeline == Data.WrittenTimeline && standby?.Replayed < fork)
+        if (timeline == Data.WrittenTimeline && standby is { Replayed: var end } && (end < fork || parts.Tail.HasRecordsAfter(end)))
             return "it has lost WAL that it wrote as the primary, so its files may have changes that no rewind would find";
         await parts.Backlog.InterruptAsync();
         parts.KeptWal.KeepUnarchived();
@@ -97,9 +98,7 @@ internal sealed partial class PostgresFollower(PostgresParts parts, Upstream ups
 
     private async Task<string?> RewindAsync(CopyMarker marker, CancellationToken cancellationToken)
     {
-        if (ClientSlots.Parse(await Server.Connection.QueryAsync([ClientSlots.Query], cancellationToken))
-            .FindAll(static slot => !slot.FollowsPrimary) is [_, ..] lost)
-            parts.Run.Log($"the rewind removes the replication slots {string.Join(", ", lost.Select(static slot => slot.Name))}");
+        await ClientSlots.RecordLossAsync(parts, upstream, cancellationToken);
 
         // Only a shutdown that needs no restartpoint writes the end of the replay to the control file, where pg_rewind looks for it.
         await Server.Connection.QuerySeparatelyAsync(["checkpoint"], [], ShutdownTimeout, cancellationToken);

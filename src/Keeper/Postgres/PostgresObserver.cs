@@ -6,10 +6,11 @@ namespace Membership.Keeper.Postgres;
 internal sealed class PostgresObserver(
     PostgresSettings settings, DataDirectory data, OwnedFiles files, PostgresServer server, WalTail tail, TimeProvider time)
 {
+    private static readonly TimeSpan FastPollDuration = TimeSpan.FromSeconds(2);
     private static readonly TimeSpan PostmasterCheckInterval = TimeSpan.FromSeconds(3);
 
-    /// <summary>A recovery that has waited this long for a segment that the copy lacks will not end by itself.</summary>
-    private static readonly TimeSpan MissingSegmentWait = TimeSpan.FromSeconds(5);
+    /// <summary>A recovery that has waited this long for WAL that is missing or damaged will not end by itself.</summary>
+    private static readonly TimeSpan MissingSegmentWait = TimeSpan.FromSeconds(10);
 
     /// <summary>A standby lags if it has not replayed a position this long after it has received it.</summary>
     private static readonly TimeSpan ReplayDelayMax = TimeSpan.FromSeconds(3);
@@ -18,7 +19,7 @@ internal sealed class PostgresObserver(
     private CopyObservation? _lastAnswer;
     private long? _silentSince;
     private long? _postmasterAnsweredAt;
-    private (string? Segment, long Since)? _recovery;
+    private (string Progress, long Since)? _recovery;
     private ulong? _replayedAllAt;
 
     /// <summary>The next observation is likely to differ in a way that the daemon is waiting for.</summary>
@@ -73,12 +74,14 @@ internal sealed class PostgresObserver(
     public CopyObservation ObserveRecovery()
     {
         var segment = server.FindReplayedSegment();
-        if (_recovery is not var (known, since) || known != segment) _recovery = (segment, since = time.GetTimestamp());
-        IsChanging = time.GetElapsedTime(since) < MissingSegmentWait;
+        var progress = segment is null ? "" : $"{segment} {data.WalProgress}";
+        var isBusy = segment is not null && data.Segments.Contains(segment) && !server.IsReplayAsleep();
+        if (_recovery is not var (known, since) || known != progress || isBusy) _recovery = (progress, since = time.GetTimestamp());
+        IsChanging = time.GetElapsedTime(since) < FastPollDuration;
         return segment is null ? Describe(CopyState.Idle, "PostgreSQL is starting")
-            : IsChanging || data.Segments.Contains(segment)
+            : time.GetElapsedTime(since) < MissingSegmentWait
                 ? Describe(CopyState.Idle, $"PostgreSQL is replaying the WAL segment {segment}")
-            : Describe(CopyState.Failed, $"PostgreSQL waits for the WAL segment {segment}, which this copy lacks");
+            : Describe(CopyState.Failed, $"PostgreSQL waits for the WAL segment {segment}, which is missing or damaged");
     }
 
     /// <summary>A failed check is reported. Only a server that stays silent has failed.</summary>

@@ -14,9 +14,8 @@ internal sealed class PostgresPromoter(PostgresParts parts, Action<CopyObservati
 
     private PostgresServer Server => parts.Server;
 
-    /// <summary>The cluster has compared a cold copy with the others before it ordered the promotion.</summary>
     private ReplayFinisher Replay => field ??= new(
-        parts, wait => report(parts.Observer.Describe(CopyState.Idle, $"being promoted: {wait}") with { IsUsable = true, IsCold = false }));
+        parts, wait => report(parts.Observer.Describe(CopyState.Idle, $"being promoted: {wait}") with { IsUsable = true }));
 
     /// <summary>Opens a database that no cluster has opened yet. It keeps its timeline and its unlogged tables.</summary>
     public Task OpenAsync(CancellationToken cancellationToken) => StartAsync(asPrimary: true, cancellationToken);

@@ -91,6 +91,10 @@ internal sealed class PostgresServer(
     public string? FindReplayedSegment() =>
         ListChildren("startup").SelectMany(static child => child.Title).FirstOrDefault(LogPositions.IsSegment);
 
+    /// <summary>Returns true if the replay uses neither a processor nor a disk at this moment.</summary>
+    public bool IsReplayAsleep() =>
+        ListChildren("startup").Any(static child => ReadProcessFile(child.Key.Id, "stat").Contains(") S ", StringComparison.Ordinal));
+
     public void Signal(int signal) => ProcessFamily.Signal(_process is { } process ? [process] : [], signal);
 
     /// <summary>Waits between two polls.</summary>
@@ -162,15 +166,15 @@ internal sealed class PostgresServer(
     private IEnumerable<(ProcessKey Key, string[] Title)> ListChildren(string kind) =>
         from entry in ProcessEntry.EnumerateAll()
         where entry.Parent == _process?.Id
-        let title = ReadTitle(entry.Key.Id).Split([' ', '\0'])
+        let title = ReadProcessFile(entry.Key.Id, "cmdline").Split([' ', '\0'])
         where title.Contains(kind)
         select (entry.Key, title);
 
-    private static string ReadTitle(int process)
+    private static string ReadProcessFile(int process, string name)
     {
         try
         {
-            return File.ReadAllText($"/proc/{Format(process)}/cmdline");
+            return File.ReadAllText($"/proc/{Format(process)}/{name}");
         }
         catch (IOException)
         {

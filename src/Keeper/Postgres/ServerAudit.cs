@@ -8,7 +8,10 @@ internal sealed class ServerAudit(PostgresParts parts)
 
     private const string SafeLevels = "('on', 'remote_apply', 'true', 'yes', '1')";
 
-    private const string Settings = "select pg_conf_load_time(), current_setting('wal_level')";
+    private const string Settings = $"""
+        select pg_conf_load_time(), current_setting('wal_level'), setting, strpos(sourcefile, '{DataDirectory.UncopiedPrefix}') = 0
+        from pg_settings where name = 'wal_keep_size'
+        """;
 
     private const string Findings = $"""
         select format('it would not start again, because of an error in %s:%s: %s', current_setting('hba_file'), line_number, error)
@@ -40,8 +43,8 @@ internal sealed class ServerAudit(PostgresParts parts)
         _auditedAt = parts.Run.Time.GetTimestamp();
         try
         {
-            var rows = await parts.Server.Connection.QueryAsync([Settings, Findings], cancellationToken);
-            if (rows is not [[var loadTime, var walLevel], .. var findings]) return;
+            var rows = await parts.Server.Connection.QueryAsync([Settings], cancellationToken);
+            if (rows is not [[var loadTime, var walLevel, var keptMb, var isOverridden]]) return;
             parts.Managed.SynchronizesSlots = walLevel == "logical" && parts.Data.MajorVersion >= ClientSlots.FirstSynchronizingVersion;
             if (_login.Result.IsCompleted)
             {
@@ -49,7 +52,13 @@ internal sealed class ServerAudit(PostgresParts parts)
                 if (_loginError is not null || loadTime != _login.LoadTime) _login = (loadTime, TryLoginAsync());
             }
 
-            Problem = FindFullDisk() ?? _loginError ?? string.Join('|', findings.FirstOrDefault([]));
+            var finding = await parts.Server.Connection.QueryAsync([Findings], cancellationToken) is [var first, ..]
+                ? string.Join('|', first)
+                : null;
+            var retention = isOverridden == "t" && (long)LogPositions.Parse(keptMb) < parts.Managed.KeptWalMb
+                ? "wal_keep_size is below max_retained_wal, so a failover may need a full copy; remove it, or set it under parameters"
+                : "";
+            Problem = FindFullDisk() ?? _loginError ?? finding ?? parts.KeptWal.LostSlots ?? retention;
         }
         catch (Exception e) when (e is ResourceException or IOException or UnauthorizedAccessException)
         {

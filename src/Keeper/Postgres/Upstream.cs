@@ -68,8 +68,8 @@ internal sealed class Upstream(PostgresSettings settings, IReadOnlyList<string> 
         (await QueryAsync("select oid, pg_tablespace_location(oid) from pg_tablespace", cancellationToken))
         .Where(static row => row is [_, ['/', ..], ..]).ToDictionary(static row => row[0], static row => string.Join('|', row[1..]));
 
-    public async Task<IEnumerable<string>> ListFailoverSlotsAsync(CancellationToken cancellationToken) =>
-        (await QueryAsync("select slot_name from pg_replication_slots where failover", cancellationToken)).Select(static row => row[0]);
+    public async Task<IEnumerable<string>> ListSlotsAsync(CancellationToken cancellationToken) =>
+        (await QueryAsync("select slot_name from pg_replication_slots", cancellationToken)).Select(static row => row[0]);
 
     private async Task<string[][]> QueryAsync(string query, CancellationToken cancellationToken)
     {

@@ -73,7 +73,8 @@ public sealed class ColdCopyTests
     [InlineData(true, 200, null)]
     public void Role_that_was_granted_before_a_crash_was_reported_is_no_exemption(bool isVersion6, int? own, PromotionObstacle? expected)
     {
-        var set = CreateSet(Report(First, own), Started(Report(Second, 200))) with { ChecksPromotions = isVersion6 };
+        var report = Report(First, own) with { IsUsable = own is not null };
+        var set = CreateSet(report, Started(Report(Second, 200))) with { ChecksPromotions = isVersion6 };
 
         Assert.Equal(expected, (set with { Primary = new(First, 7, IsRunning: false, IsStopping: false) }).FindObstacle(First));
     }

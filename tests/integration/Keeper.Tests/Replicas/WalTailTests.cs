@@ -22,13 +22,22 @@ public sealed class WalTailTests : IDisposable
     [InlineData(0, Page, 40, Page, true)]
     [InlineData(Page, 2 * Page, Page + 24, Page, true)]
     [InlineData(Segment + 800, Segment + Page, 800, Page, false)]
-    public void Only_an_incomplete_last_record_may_be_left(uint replayed, uint received, int recordAt, int recordLength, bool expected)
+    public void Only_an_incomplete_last_record_may_be_left(uint replayed, uint received, int recordAt, int recordLength, bool expected) =>
+        Assert.Equal(expected, CreateTail((recordAt, recordLength)).HasReplayedAll(replayed, received));
+
+    [Theory]
+    [InlineData(100, Page, true)]
+    [InlineData(100, Segment + Page, false)]
+    [InlineData(3 * Page, Page, false)]
+    public void Page_of_the_same_log_beyond_the_last_record_shows_damage(int recordLength, int pageAddress, bool expected) =>
+        Assert.Equal(expected, CreateTail((800, recordLength), (Page + 8, pageAddress)).HasRecordsAfter(800));
+
+    private WalTail CreateTail(params (int Offset, int Value)[] contents)
     {
         var (segment, files) = (new byte[Segment], new OwnedFiles(Environment.UserName));
-        BitConverter.GetBytes(recordLength).CopyTo(segment, recordAt);
+        foreach (var (offset, value) in contents) BitConverter.GetBytes(value).CopyTo(segment, offset);
         Directory.CreateDirectory($"{_root}/pg_wal");
         File.WriteAllBytes($"{_root}/pg_wal/000000010000000000000000", segment);
-
-        Assert.Equal(expected, new WalTail(new DataDirectory(_root, files, stateId: 1), files).HasReplayedAll(replayed, received));
+        return new WalTail(new DataDirectory(_root, files, stateId: 1), files);
     }
 }
