@@ -2,7 +2,7 @@ namespace Membership.Keeper.Postgres;
 
 /// <summary>Gives a standby the segments from the archive that its primary no longer has, which spares it a full copy.</summary>
 /// <remarks>The server's own <c>restore_command</c> stays off, because it would also follow the timeline of a restored backup.</remarks>
-internal sealed class ArchiveCatchUp(DataDirectory data, WalArchive archive)
+internal sealed class ArchiveCatchUp(DataDirectory data, WalArchive archive, Upstream upstream)
 {
     /// <summary>Limits the WAL that lies on the disk unreplayed.</summary>
     private const int SegmentsPerBatch = 32;
@@ -22,7 +22,7 @@ internal sealed class ArchiveCatchUp(DataDirectory data, WalArchive archive)
         var attempt = _last.Position == position ? _last.Attempts + 1 : 1;
         if (attempt > AttemptsMax || await archive.ReadRestoreCommandAsync(cancellationToken) is not { } command) return false;
         var (count, timelines) = (0, data.ListAncestry(primary.Timeline).ToList());
-        for (var next = position - (position % primary.SegmentBytes); next < primary.Oldest; next += primary.SegmentBytes)
+        for (var next = position; await upstream.HasRemovedAsync(primary, next, cancellationToken); next += primary.SegmentBytes)
         {
             var names = timelines.Select(timeline => LogPositions.GetSegment(timeline, next, primary.SegmentBytes));
             if (count == SegmentsPerBatch || !await RestoreFirstAsync(command, names, cancellationToken)) break;

@@ -12,7 +12,7 @@ internal sealed class StreamingStarter(PostgresParts parts, Upstream upstream, A
     /// <summary>A server that answers no query yet is stuck if it has not moved for this long. It exceeds the senders' timeout.</summary>
     private static readonly TimeSpan StuckAfter = TimeSpan.FromSeconds(15);
 
-    private readonly ArchiveCatchUp _archive = new(parts.Data, parts.Archive);
+    private readonly ArchiveCatchUp _archive = new(parts.Data, parts.Archive, upstream);
     private (string Progress, long Since) _recovery = ("", 0);
     private StandbySnapshot? _standby;
     private ulong? _replayedAllAt;
@@ -44,7 +44,7 @@ internal sealed class StreamingStarter(PostgresParts parts, Upstream upstream, A
 
                 var primary = await upstream.ReadLogAsync(cancellationToken);
                 if (_standby?.Replayed > primary.Flushed && marker.IsIncomplete) return "the rewind has left it ahead of the primary";
-                if (FindAwaitedPosition(primary) is { } awaited && awaited < primary.Oldest)
+                if (FindAwaitedPosition(primary) is { } awaited && await upstream.HasRemovedAsync(primary, awaited, cancellationToken))
                 {
                     if (!await _archive.RestoreAsync(awaited, primary, cancellationToken))
                         return "neither the primary nor an archive has the WAL that it needs";

@@ -4,8 +4,7 @@ using Membership.Keeper.Fencing;
 namespace Membership.Keeper.Postgres;
 
 /// <summary>The WAL that a primary has.</summary>
-/// <param name="Oldest">The position from which it can send WAL.</param>
-internal sealed record UpstreamLog(uint Timeline, ulong Flushed, ulong Oldest, ulong SegmentBytes);
+internal sealed record UpstreamLog(uint Timeline, ulong Flushed, ulong SegmentBytes);
 
 /// <summary>The primary, as a copy on another node sees it through the replication role.</summary>
 internal sealed class Upstream(PostgresSettings settings, IReadOnlyList<string> addresses, PostgresPrograms programs, TimeProvider time)
@@ -30,37 +29,37 @@ internal sealed class Upstream(PostgresSettings settings, IReadOnlyList<string> 
     /// <exception cref="ResourceException">The primary cannot be reached.</exception>
     public async Task<UpstreamLog> ReadLogAsync(CancellationToken cancellationToken)
     {
-        var query = $$"""
+        var query = $"""
             select pg_walfile_name(pg_current_wal_lsn()), timeline_id, pg_current_wal_flush_lsn() - '0/0',
-              (select name from pg_ls_dir('pg_wal', true, false) name where name ~ '^[0-9A-F]{24}$'
-                order by substr(name, 9) collate "C" limit 1),
               pg_size_bytes(current_setting('wal_segment_size'))
             from pg_control_checkpoint()
-            where exists (select from pg_replication_slots where slot_name = '{{ReplicationNames.GetSlot(settings.NodeId)}}')
+            where exists (select from pg_replication_slots where slot_name = '{ReplicationNames.GetSlot(settings.NodeId)}')
             """;
         while (true)
         {
-            if (await QueryAsync(query, cancellationToken) is [[var current, var checkpointed, var flushed, var oldest, var size]]
+            if (await QueryAsync(query, cancellationToken) is [[var current, var checkpointed, var flushed, var size]]
                 && LogPositions.GetTimeline(current) is var timeline && timeline == LogPositions.Parse(checkpointed))
-            {
-                var bytes = LogPositions.Parse(size);
-                return new UpstreamLog(timeline, LogPositions.Parse(flushed), LogPositions.GetStart(oldest, bytes), bytes);
-            }
-
+                return new UpstreamLog(timeline, LogPositions.Parse(flushed), LogPositions.Parse(size));
             await Task.Delay(PollInterval, time, cancellationToken);
         }
     }
 
     /// <summary>Returns the position at which the primary's history leaves a timeline, or null if it never was on it.</summary>
-    public async Task<ulong?> FindForkAsync(UpstreamLog log, uint timeline, CancellationToken cancellationToken)
+    public async Task<ulong?> FindForkAsync(UpstreamLog log, uint timeline, CancellationToken cancellationToken) =>
+        (await ReadForksAsync(log, cancellationToken)).Where(each => each.Timeline == timeline)
+        .Select(static each => (ulong?)each.End).FirstOrDefault();
+
+    /// <summary>Returns true if the primary has removed the segment with a position. It may still have older ones.</summary>
+    public async Task<bool> HasRemovedAsync(UpstreamLog log, ulong position, CancellationToken cancellationToken)
     {
-        var query = string.Create(
-            CultureInfo.InvariantCulture,
-            $"select encode(pg_read_binary_file('pg_wal/{log.Timeline:X8}.history', 0, 1000000, true), 'escape')");
-        var lines = (await QueryAsync(query, cancellationToken)).Select(static row => row[0].Split('\t'));
-        return lines.FirstOrDefault(line => line.Length > 1 && LogPositions.Parse(line[0]) == timeline) is { } found
-            ? LogPositions.ParseLsn(found[1])
-            : null;
+        if (position >= log.Flushed) return false;
+
+        // The segment in which a timeline ends belongs to the next one.
+        var timeline = (await ReadForksAsync(log, cancellationToken))
+            .Where(each => each.End / log.SegmentBytes > position / log.SegmentBytes)
+            .Select(static each => each.Timeline).FirstOrDefault(log.Timeline);
+        var name = LogPositions.GetSegment(timeline, position, log.SegmentBytes);
+        return await QueryAsync($"select (pg_stat_file('pg_wal/{name}', true)).size is null", cancellationToken) is [["t"]];
     }
 
     /// <summary>Returns the locations of the tablespaces outside the data directory, by their ids.</summary>
@@ -70,6 +69,14 @@ internal sealed class Upstream(PostgresSettings settings, IReadOnlyList<string> 
 
     public async Task<IEnumerable<string>> ListSlotsAsync(CancellationToken cancellationToken) =>
         (await QueryAsync("select slot_name from pg_replication_slots", cancellationToken)).Select(static row => row[0]);
+
+    /// <summary>Returns the earlier timelines of the primary, oldest first.</summary>
+    private async Task<IEnumerable<(uint Timeline, ulong End)>> ReadForksAsync(UpstreamLog log, CancellationToken cancellationToken)
+    {
+        var query = $"select encode(pg_read_binary_file('pg_wal/{LogPositions.GetHistoryFile(log.Timeline)}', 0, 1000000, true), 'escape')";
+        return (await QueryAsync(query, cancellationToken)).Select(static row => row[0].Split('\t')).Where(static line => line.Length > 1)
+            .Select(static line => ((uint)LogPositions.Parse(line[0]), LogPositions.ParseLsn(line[1])));
+    }
 
     private async Task<string[][]> QueryAsync(string query, CancellationToken cancellationToken)
     {
