@@ -3,6 +3,7 @@ using System.CommandLine.Help;
 using Membership.Cli.Access;
 using Membership.Cli.Balancing;
 using Membership.Cli.Bench;
+using Membership.Cli.Checkpoints;
 using Membership.Cli.Checks;
 using Membership.Cli.Configuration;
 using Membership.Cli.Demo;
@@ -17,6 +18,7 @@ using Membership.Cli.Resources;
 using Membership.Cli.Ring;
 using Membership.Cli.Services;
 using Membership.Cli.Setup;
+using Membership.Cli.States;
 using Membership.Cli.Status;
 using Membership.Cli.Web;
 using Membership.Cli.WhatIf;
@@ -102,6 +104,10 @@ internal static class Mbr
             LockRunCommand.Create(host), LockInspectionCommands.CreateListCommand(host), LockInspectionCommands.CreateShowCommand(host),
             LockInspectionCommands.CreateWaitGraphCommand(host), LockWatchCommand.Create(host), LockReleaseCommand.Create(host),
             LockBenchCommand.Create(host)));
+        root.Subcommands.Add(CreateCommandGroup(
+            "checkpoint", "Read and write small values that survive a restart of all nodes.", CheckpointCommands.CreateAll(host)));
+        root.Subcommands.Add(CreateCommandGroup(
+            "state", "Inspect the state that applications replicate in their memory.", StateCommands.CreateAll(host)));
         root.Subcommands.Add(CreateCommandGroup(
             "service", "Register programs under the name of a service, and find its live instances.", ServiceRegisterCommand.Create(host),
             ServiceCommands.CreateListCommand(host), ServiceCommands.CreateWatchCommand(host)));

@@ -55,6 +55,7 @@ public sealed class MembershipClient : IMembershipClient, IAsyncDisposable
         Problems = new ProblemClient(new ProblemService.ProblemServiceClient(calls), this);
         var locks = new LockService.LockServiceClient(calls);
         Locks = new LockClient(locks, daemons.Locks, this, options, random);
+        Checkpoints = new CheckpointClient(RawCheckpointService, this, options);
         Services = new ServiceClient(locks, this, options.TimeProvider);
         Faults = new FaultInjection(new FaultService.FaultServiceClient(calls), this);
         RawAdminService = new AdminService.AdminServiceClient(calls);
@@ -78,6 +79,9 @@ public sealed class MembershipClient : IMembershipClient, IAsyncDisposable
 
     /// <summary>Acquires and inspects cluster-wide distributed locks.</summary>
     public LockClient Locks { get; }
+
+    /// <summary>Reads and writes checkpoints: small named values on the daemons' disks.</summary>
+    public ICheckpointClient Checkpoints { get; }
 
     /// <summary>Registers this program under the name of a service, and finds the live instances of services.</summary>
     public IServiceClient Services { get; }
@@ -327,10 +331,11 @@ public sealed class MembershipClient : IMembershipClient, IAsyncDisposable
         throw new MembershipException(MembershipReason.Internal, "Multicast: the daemon ended the stream without a receipt.");
     }
 
-    /// <summary>Leaves all groups, releases all locks and closes this client's streams.</summary>
+    /// <summary>Releases all locks, stops all replicas, leaves all groups and closes this client's streams.</summary>
     public async ValueTask DisposeAsync()
     {
         await Locks.DisposeAsync().ConfigureAwait(false);
+        await ReplicaDrivers.StopAsync().ConfigureAwait(false);
         await _groups.DisposeAsync().ConfigureAwait(false);
         _daemons.Dispose();
     }
@@ -353,6 +358,9 @@ public sealed class MembershipClient : IMembershipClient, IAsyncDisposable
     /// <summary>The raw login service, which <c>mbr</c> uses with <see cref="CallAsync"/>.</summary>
     internal LoginService.LoginServiceClient RawLoginService => new(_calls);
 
+    /// <summary>The raw checkpoint service, which <c>mbr</c> uses with <see cref="CallAsync"/>.</summary>
+    internal CheckpointService.CheckpointServiceClient RawCheckpointService => new(_calls);
+
     /// <summary>The raw resource service, which <c>mbr</c> uses with <see cref="CallAsync"/>.</summary>
     internal ResourceService.ResourceServiceClient RawResourceService => new(_calls);
 
@@ -367,6 +375,13 @@ public sealed class MembershipClient : IMembershipClient, IAsyncDisposable
 
     /// <summary>The size in bytes of the group events that were received but not yet read.</summary>
     internal long GroupBytesUnread => _groups.BytesUnread;
+
+    internal MembershipClientOptions Options => _options;
+
+    internal Replicas.ReplicaDriverSet ReplicaDrivers { get; } = new();
+
+    /// <summary>Creates a further group session, which the caller disposes.</summary>
+    internal GroupStream CreateGroupStream(string label) => new(_calls, _daemons.FastPathAddress, _options with { Label = label }, _random);
 
     /// <summary>Creates a client with the given random number source. Used by tests.</summary>
     internal static MembershipClient Create(MembershipClientOptions options, Func<Random> random)

@@ -109,8 +109,9 @@ public static class MembershipServiceCollectionExtensions
     {
         ArgumentException.ThrowIfNullOrEmpty(name);
         services.AddMembership().TryAddScoped<T>();
-        return services.AddSingleton<IHostedService>(
-            provider => ActivatorUtilities.CreateInstance<ClusterSingletonService<T>>(provider, name));
+        return services.AddSingleton<IHostedService>(provider => new ClusterSingletonService(
+            name, provider, provider.GetRequiredService<ILogger<T>>(),
+            static (scope, held, cancellationToken) => scope.GetRequiredService<T>().RunAsync(held, cancellationToken)));
     }
 
     private static void AddInterfaces(IServiceCollection services, MembershipClient? ownedByCaller)
@@ -127,6 +128,7 @@ public static class MembershipServiceCollectionExtensions
         services.TryAddSingleton(static provider => provider.GetRequiredService<IMembershipClient>().Resources);
         services.TryAddSingleton(static provider => provider.GetRequiredService<IMembershipClient>().Problems);
         services.TryAddSingleton(static provider => provider.GetRequiredService<IMembershipClient>().Services);
+        services.TryAddSingleton(static provider => provider.GetRequiredService<IMembershipClient>().Checkpoints);
     }
 
     private sealed class OptionsValidator : IValidateOptions<MembershipClientOptions>

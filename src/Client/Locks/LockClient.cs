@@ -375,6 +375,9 @@ public sealed class LockClient : ILockClient, IAsyncDisposable
     internal AsyncServerStreamingCall<ListLocksResponse> OpenWatch(string name, CancellationToken cancellationToken) =>
         _service.WatchLock(new WatchLockRequest { Name = name }, cancellationToken: cancellationToken);
 
+    internal IAsyncEnumerable<ListLocksResponse> WatchPrefixAsync(string operation, string prefix, CancellationToken cancellationToken) =>
+        _pages.WatchAsync(operation, prefix, cancellationToken);
+
     /// <summary>Waits until this client is elected leader. Deadlock detection ignores this wait.</summary>
     internal async Task<HeldLock> AcquireLeadershipAsync(string name, CancellationToken cancellationToken) =>
         (await AcquireOrWaitAsync([new LockRequestSpec(name, LockMode.Exclusive) { IsElection = true }], cancellationToken)
@@ -510,7 +513,7 @@ public sealed class LockClient : ILockClient, IAsyncDisposable
             ObjectDisposedException.ThrowIf(_isClosed, this);
             if (_session is { HasEnded: false }) return _session;
             _hasEverConnected |= _session is { HasEverConnected: true };
-            _session = new LockSession(_daemons, _options, GuardProcessId);
+            _session = new LockSession(_daemons, _options, GuardProcessId) { Checkpoints = _client.Checkpoints };
             _daemons.Monitor(_session);
             return _session;
         }

@@ -86,6 +86,36 @@ public sealed partial class SampleTests(SampleCluster cluster) : IClassFixture<S
     }
 
     [Fact]
+    public async Task Cursor_sample_continues_where_the_killed_leader_stopped()
+    {
+        await using var first = SampleProcess.Start("Cursor", cluster.Socket(1));
+        await first.WaitForLineAsync("exported 2");
+        await using var second = SampleProcess.Start("Cursor", cluster.Socket(2));
+
+        first.Kill();
+
+        await second.WaitForLineAsync("a row", line => line.StartsWith("exported ", StringComparison.Ordinal));
+        Assert.DoesNotContain(second.Lines.Intersect(first.Lines), line => line.StartsWith("exported ", StringComparison.Ordinal));
+    }
+
+    [Fact]
+    public async Task ShardedWorker_sample_hands_half_of_its_shards_over_with_their_cursors()
+    {
+        await using var first = SampleProcess.Start("ShardedWorker", cluster.Socket(1));
+        for (var shard = 0; shard < 6; shard++) await first.WaitForLineAsync($"shard {shard} indexed batch 1");
+
+        await using var second = SampleProcess.Start("ShardedWorker", cluster.Socket(2));
+        await Task.WhenAll(WaitForShardAsync(3), WaitForShardAsync(4), WaitForShardAsync(5));
+        await first.StopAsync();
+        await Task.WhenAll(WaitForShardAsync(0), WaitForShardAsync(1), WaitForShardAsync(2));
+
+        Assert.DoesNotContain(second.Lines.Intersect(first.Lines), line => line.StartsWith("shard ", StringComparison.Ordinal));
+
+        Task WaitForShardAsync(int shard) =>
+            second.WaitForLineAsync($"shard {shard}", line => line.StartsWith($"shard {shard} ", StringComparison.Ordinal));
+    }
+
+    [Fact]
     public async Task Leader_sample_has_one_leader_and_fails_over_when_it_dies_or_its_daemon_freezes()
     {
         await using var first = SampleProcess.Start("Leader", cluster.Socket(1));
@@ -110,32 +140,22 @@ public sealed partial class SampleTests(SampleCluster cluster) : IClassFixture<S
     }
 
     [Fact]
-    public async Task Work_queue_runs_every_task_once_and_distributes_tasks_among_workers()
+    public async Task Work_queue_runs_every_task_once_and_outlasts_a_worker()
     {
         await using var first = SampleProcess.Start("WorkQueue", cluster.Socket(1));
         await using var second = SampleProcess.Start("WorkQueue", cluster.Socket(2));
-        await using var watcher = SampleProcess.Start("Chat", cluster.Socket(3), "watcher", "work");
-        await watcher.WaitForLineAsync("that all three members have joined", line => line.StartsWith("* 3 here", StringComparison.Ordinal));
-        await watcher.StopAsync();
+        await first.WaitForLineAsync("ready");
+        await second.WaitForLineAsync("ready");
 
-        // The watcher's leave is ordered before the tasks, so no task is assigned to it.
-        await using var submitter = SampleProcess.Start("WorkQueue", cluster.Socket(3));
-        await submitter.WriteLineAsync("first");
-        await WaitForLinesAsync(["did first"]);
-        for (int number = 0; number < 30; number++) await submitter.WriteLineAsync($"task {number}");
-        string[] expected = [.. Enumerable.Range(0, 30).Select(number => $"did task {number}"), "did first"];
-        await WaitForLinesAsync(expected);
+        for (int number = 0; number < 30; number++) await first.WriteLineAsync($"task {number}");
+        await Eventually.HoldsAsync("30 tasks", TimeSpan.FromSeconds(30), () => GetAllCompleted().Count() >= 30);
+        await first.StopAsync();
+        await second.WriteLineAsync("task 30");
+        await second.WaitForLineAsync("did task 30");
 
-        string[] done = [.. GetCompletedTasks(first), .. GetCompletedTasks(second), .. GetCompletedTasks(submitter)];
-        Assert.Equal(expected.Order(), done.Order());
-        Assert.All([first, second, submitter], run => Assert.NotEmpty(GetCompletedTasks(run)));
+        Assert.Equal(Enumerable.Range(0, 31).Select(number => $"did task {number}").Order(), GetAllCompleted().Order());
 
-        async Task WaitForLinesAsync(string[] lines)
-        {
-            foreach (string line in lines)
-                await Eventually.HoldsAsync(
-                    line, TimeSpan.FromSeconds(30), () => new[] { first, second, submitter }.Any(run => run.Lines.Contains(line)));
-        }
+        IEnumerable<string> GetAllCompleted() => GetCompletedTasks(first).Concat(GetCompletedTasks(second));
     }
 
     [Fact]
