@@ -90,17 +90,8 @@ internal static class StateCommands
         return ReplicatedStateJson.From(name, Parse(checkpoint), [.. members.Values.OfType<ClientProcess>()]);
     }
 
-    private static ReplicaRecord Parse(Checkpoint? checkpoint)
-    {
-        try
-        {
-            return ReplicaRecord.From(checkpoint);
-        }
-        catch (InvalidDataException malformed) when (checkpoint is not null)
-        {
-            throw new CliException(ErrorCatalogue.StateUnreadable, malformed, ("checkpoint", checkpoint.Name));
-        }
-    }
+    private static ReplicaRecord Parse(Checkpoint? checkpoint) =>
+        ReplicaLists.TryParse(checkpoint) ?? throw new CliException(ErrorCatalogue.StateUnreadable, ("checkpoint", $"{checkpoint?.Name}"));
 
     private static Screen DrawList(List<ReplicatedStateJson> states, Terminal terminal)
     {
