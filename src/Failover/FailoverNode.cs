@@ -124,7 +124,7 @@ public sealed class FailoverNode : IInlineReplicatedTable
 
     IReadOnlyCollection<NodeId> IReplicatedTable.ConfirmedDown => Table.AccountedFor;
 
-    private ResourceTable Table => _context.Table;
+    internal ResourceTable Table => _context.Table;
 
     private ulong OfferedDigest =>
         FileStatus is not { IsLocalFileCurrent: false } || ((IReplicatedTable)this).IsUnused ? _digest : MemberReport.WithheldDigest;

@@ -1,5 +1,7 @@
+using Membership.Failover.Table;
 using Membership.Links;
 using Membership.Quorum;
+using Membership.Replication;
 
 namespace Membership.Failover;
 
@@ -17,7 +19,9 @@ public sealed class DecisionLog
 
     private readonly LinkedList<(List<DecisionStep> Steps, long Bytes)> _views = new([([], 0)]);
     private readonly Dictionary<string, string> _decided = new(StringComparer.Ordinal);
+    private readonly PositionUpdates _updates = new();   // become steps when another step follows
     private bool _hasInput;
+    private bool _hasUpdate;
 
     /// <summary>The time of the current input.</summary>
     public Instant Now { get; set; }
@@ -57,13 +61,15 @@ public sealed class DecisionLog
     public void RecordOutcome(FailoverState state)
     {
         ArgumentNullException.ThrowIfNull(state);
-        if (!_hasInput) return;
-        _hasInput = false;
-        Add(DecisionInput.Settled, [], DecisionText.TakeChanges(_decided, state));
+        if (!_hasInput && !_hasUpdate) return;
+        var changes = DecisionText.TakeChanges(_decided, state);
+        if (_hasInput || changes.Count > 0) Add(DecisionInput.Settled, [], changes);
+        (_hasInput, _hasUpdate) = (false, false);
     }
 
     internal void RecordView(RecordedView view)
     {
+        _updates.Take().ForEach(Append);
         (IsTruncated, _hasInput) = (false, true);
         _decided.Clear();
         _views.AddLast(([], 0));
@@ -76,13 +82,34 @@ public sealed class DecisionLog
         Add(input, bytes);
     }
 
+    internal void RecordOperation(ResourceTable table, LogPosition position, NodeId sender, ReadOnlySpan<byte> operation)
+    {
+        if (_updates.TryAdd(table, Now, position, sender, operation)) _hasUpdate = true;
+        else RecordInput(DecisionInput.Operation, Encode(position, sender, operation));
+    }
+
+    internal static byte[] Encode(LogPosition position, NodeId sender, ReadOnlySpan<byte> operation)
+    {
+        var writer = new StateWriter();
+        writer.WritePosition(position);
+        writer.WriteNodeId(sender);
+        writer.WriteBlob(operation);
+        return writer.ToArray();
+    }
+
     private void Add(DecisionInput input, byte[] bytes, IReadOnlyList<KeyValuePair<string, string>>? decided = null)
+    {
+        _updates.Take().ForEach(Append);
+        Append(new DecisionStep(Now, input, bytes, decided ?? []));
+    }
+
+    private void Append(DecisionStep step)
     {
         if (IsTruncated) return;
         var (steps, size) = _views.Last!.Value;   // the list is never empty
-        steps.Add(new DecisionStep(Now, input, bytes, decided ?? []));
+        steps.Add(step);
         _views.Last.Value =
-            (steps, size + bytes.Length + StepOverheadBytes + (decided?.Sum(static each => each.Key.Length + each.Value.Length) ?? 0));
+            (steps, size + step.Bytes.Length + StepOverheadBytes + step.Decided.Sum(static each => each.Key.Length + each.Value.Length));
         while (_views.Sum(static view => view.Bytes) > BytesMax && _views.Count > 1) _views.RemoveFirst();
         if (_views.Last.Value.Bytes <= BytesMax) return;
         _views.Last.Value = ([], 0);

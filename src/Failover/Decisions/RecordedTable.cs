@@ -10,6 +10,7 @@ namespace Membership.Failover;
 public sealed class RecordedTable(FailoverNode table, DecisionLog log) : IInlineReplicatedTable
 {
     private readonly IInlineReplicatedTable _table = table;
+    private readonly FailoverNode _node = table;
     private QuorumState? _quorum;
     private uint _protocolVersion;
 
@@ -41,14 +42,9 @@ public sealed class RecordedTable(FailoverNode table, DecisionLog log) : IInline
     /// <inheritdoc/>
     public void Apply(LogPosition position, NodeId sender, ReadOnlySpan<byte> operation)
     {
-        var writer = new StateWriter();
-        writer.WritePosition(position);
-        writer.WriteNodeId(sender);
-        writer.WriteBlob(operation);
-
         // Connection counts and replay positions arrive every few seconds, and would fill the log.
         if (operation is not [ActivityOperationCodec.ServerReportKind or ReplicaOperationCodec.ReplayReportKind, ..])
-            log.RecordInput(DecisionInput.Operation, writer.ToArray());
+            log.RecordOperation(_node.Table, position, sender, operation);
         _table.Apply(position, sender, operation);
     }
 
