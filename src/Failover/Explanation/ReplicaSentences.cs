@@ -71,7 +71,9 @@ internal static class ReplicaSentences
                 ReasonCodes.CopyNotExamined, $"it waits for the in-sync copy on node {starting.Node}, which is not running"), false);
         if (present.Find(CannotBeChecked) is { Report.Detail: var error } silent)
             return (new(
-                ReasonCodes.CopyRecovering, $"it waits until the copy on node {silent.Node} answers or is stopped: {error}"), false);
+                ReasonCodes.CopyRecovering,
+                $"it waits for the position of the copy on node {silent.Node} ({error}); repair that copy, or go on without it with "
+                + $"mbr resource stop {name}@{silent.Node}"), false);
         if (present.Exists(copy => set.FindObstacle(copy.Node) == PromotionObstacle.Recovering))
             return (new(ReasonCodes.CopyRecovering, "it waits until the in-sync copies have replayed their logs"), false);
         var causes = record.InSync.Select(copy => present.Exists(each => each.Node == copy.Node) && set.FindObstacle(copy.Node) is { } cause

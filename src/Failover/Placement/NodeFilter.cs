@@ -80,11 +80,11 @@ internal sealed class NodeFilter(
         return taken?.GetValueOrDefault(node) is { } other ? new Obstacle(node, ObstacleKind.Apart, name, other) : null;
     }
 
-    /// <summary>A cold copy is also compared with an in-sync copy that is about to start, such as after its mount.</summary>
+    /// <summary>A cold copy is also compared with an in-sync copy that is about to start, after its mount or in a restart.</summary>
     private PromotionObstacle? FindWaitForPeer(Instance role, ReplicaSet set, NodeId node)
     {
         if (!set.ChecksPromotions || set.Primary?.Node == node || set.FindCopy(node)?.Report is not { IsCold: true }) return null;
-        var peers = set.Copies.Where(peer => !peer.IsStarted && set.GetSyncState(peer) == SyncState.InSync)
+        var peers = set.Copies.Where(peer => (!peer.IsStarted || peer.IsStopping) && set.GetSyncState(peer) == SyncState.InSync)
             .Select(peer => role.RequiredClones.Find(clone => clone.Name == role.Name)?.FindCopyOn(peer.Node)).OfType<Instance>();
         return peers.Select(placeCopy)
             .Any(static wish => wish is { Target: not null } or { Obstacles: [{ Kind: ObstacleKind.KeeperStarts }] })

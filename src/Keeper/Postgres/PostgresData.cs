@@ -68,8 +68,7 @@ internal sealed class PostgresData(RunContext run, KeeperServices services) : IR
         }
 
         if (_unopened is { } end) return Observer.Describe(CopyState.Idle) with { IsUsable = true, Position = end };
-        if (Primary is null && await _parts.Starter.EnsureStartedAsync(cancellationToken) is { } error)
-            return Observer.Describe(CopyState.Failed, error);
+        if (Primary is null && await _parts.Starter.EnsureStartedAsync(cancellationToken) is { } failure) return failure;
         var observation = await Observer.ObserveServerAsync(() => Primary ??= CreatePrimary(), cancellationToken);
         if (observation is { Activity: CopyState.Primary or CopyState.Following, IsCold: false, DoCommitsWait: false })
         {

@@ -9,8 +9,8 @@ internal sealed class PostgresObserver(
     private static readonly TimeSpan FastPollDuration = TimeSpan.FromSeconds(2);
     private static readonly TimeSpan PostmasterCheckInterval = TimeSpan.FromSeconds(3);
 
-    /// <summary>A recovery that has waited this long for WAL that is missing or damaged will not end by itself.</summary>
-    private static readonly TimeSpan MissingSegmentWait = TimeSpan.FromSeconds(10);
+    /// <summary>A recovery that has waited this long for WAL will not end by itself. It exceeds the senders' timeout.</summary>
+    private static readonly TimeSpan MissingSegmentWait = TimeSpan.FromSeconds(15);
 
     /// <summary>A standby lags if it has not replayed a position this long after it has received it.</summary>
     private static readonly TimeSpan ReplayDelayMax = TimeSpan.FromSeconds(3);

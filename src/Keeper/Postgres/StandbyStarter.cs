@@ -1,3 +1,5 @@
+using Membership.KeeperContract;
+
 namespace Membership.Keeper.Postgres;
 
 /// <summary>Starts a copy's server as a standby, and again after a failed start or when the primary's limits have changed.</summary>
@@ -6,31 +8,34 @@ internal sealed class StandbyStarter(PostgresParts parts)
     private static readonly TimeSpan LimitsInterval = TimeSpan.FromSeconds(3);
     private static readonly TimeSpan RetryDelay = TimeSpan.FromSeconds(5);
 
-    private (string Error, long At)? _failure;
+    private (string Error, long At, CopyState State)? _failure;
     private long _limitsComparedAt;
 
     private PostgresServer Server => parts.Server;
 
     private TimeProvider Time => parts.Run.Time;
 
-    /// <summary>Returns why the server does not start, or null. A start that keeps failing stays failed while it is retried.</summary>
-    public async Task<string?> EnsureStartedAsync(CancellationToken cancellationToken)
+    /// <summary>Describes a server that does not start, also while that is retried. Returns null for any other.</summary>
+    public async Task<CopyObservation?> EnsureStartedAsync(CancellationToken cancellationToken)
     {
         if (await MustRestartForLimitsAsync(cancellationToken)) await parts.StopServerAsync(parts.StopTimeout);
         if (!Server.IsExpected) await TryStartAsync(cancellationToken);
         if (Server.IsReady) _failure = null;
-        return _failure is var (error, at) && (!Server.IsExpected || Time.GetElapsedTime(at) < 2 * RetryDelay) ? error : null;
+        return _failure is var (error, at, state) && (!Server.IsExpected || Time.GetElapsedTime(at) < 2 * RetryDelay)
+            ? parts.Observer.Describe(state, error) with { NeedsAttention = true }
+            : null;
     }
 
+    /// <summary>A failed copy is not asked for its position before a promotion, so one failed attempt does not make it that.</summary>
     public void OnFailed(string error)
     {
         if (error != _failure?.Error) parts.Run.Log(error);
-        _failure = (error, Time.GetTimestamp());
+        _failure = (error, Time.GetTimestamp(), _failure is null ? CopyState.Idle : CopyState.Failed);
     }
 
     private async Task TryStartAsync(CancellationToken cancellationToken)
     {
-        if (_failure is var (_, at) && Time.GetElapsedTime(at) < RetryDelay) return;
+        if (_failure is var (_, at, _) && Time.GetElapsedTime(at) < RetryDelay) return;
         try
         {
             parts.Managed.Close();

@@ -9,11 +9,7 @@ internal sealed class StreamingStarter(PostgresParts parts, Upstream upstream, A
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(100);
     private static readonly TimeSpan EvidenceInterval = TimeSpan.FromSeconds(2);
 
-    /// <summary>A server that answers no query yet is stuck if it has not moved for this long. It exceeds the senders' timeout.</summary>
-    private static readonly TimeSpan StuckAfter = TimeSpan.FromSeconds(15);
-
     private readonly ArchiveCatchUp _archive = new(parts.Data, parts.Archive, upstream);
-    private (string Progress, long Since) _recovery = ("", 0);
     private StandbySnapshot? _standby;
     private ulong? _replayedAllAt;
     private string _wait = "";
@@ -94,11 +90,10 @@ internal sealed class StreamingStarter(PostgresParts parts, Upstream upstream, A
             return isAtEnd ? standby.Replayed : null;
         }
 
-        var segment = Server.FindReplayedSegment();
-        _wait = segment is null ? "PostgreSQL is starting" : $"PostgreSQL is replaying the WAL segment {segment}";
-        var progress = $"{segment} {parts.Data.WalProgress}";
-        if (progress != _recovery.Progress) _recovery = (progress, Time.GetTimestamp());
-        var isStuck = Time.GetElapsedTime(_recovery.Since) >= StuckAfter;
-        return isStuck && segment is not null ? LogPositions.GetStart(segment, primary.SegmentBytes) : null;
+        var recovery = parts.Observer.ObserveRecovery();
+        _wait = recovery.Detail;
+        return recovery.Activity == CopyState.Failed && Server.FindReplayedSegment() is { } segment
+            ? LogPositions.GetStart(segment, primary.SegmentBytes)
+            : null;
     }
 }

@@ -130,6 +130,42 @@ public class RollingRestartTests
         Assert.True(scenario.Database.Copies[ready].IsPrimary);
     }
 
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void Primary_with_a_damaged_log_waits_for_a_secondary_that_is_restarting(bool hasSecondaryCrashed)
+    {
+        var (world, scenario) = Boot(2, minInSync: 2);
+        var (primary, secondary) = (scenario.Database.Copies[0], scenario.Database.Copies[1]);
+        world.RunTo(world.Now + (3 * Second / 2), static () => false);
+        secondary.Host.FreezeKeeper(2 * Second);
+        if (hasSecondaryCrashed) secondary.Crash();
+        else Restart(world);
+
+        primary.Data.DamagedAt = secondary.Data.Log.Count - 1;
+        primary.Crash();
+        Wait(world);
+
+        Assert.True(secondary.IsPrimary);
+    }
+
+    [Fact]
+    public void Recorded_positions_do_not_fill_the_decision_log_and_it_still_replays()
+    {
+        var (world, _) = Boot(2);
+        Wait(world);
+        var log = Assert.IsType<DecisionLog>(world.Hosts[0].Decisions);
+        var (steps, offset) = (log.Steps.Count, GetStatus(world, Name).Replicas?.Record?.LogOffset);
+
+        Wait(world);
+
+        Assert.True(GetStatus(world, Name).Replicas?.Record?.LogOffset > offset);
+        Assert.Equal(steps, log.Steps.Count);
+        Move(world, 2);
+        Wait(world);
+        world.Hosts[0].CheckDecisionReplay();
+    }
+
     [Fact]
     public void Move_waits_until_a_failover_slot_has_reached_the_secondary()
     {

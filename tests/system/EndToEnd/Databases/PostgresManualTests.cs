@@ -148,6 +148,23 @@ public sealed class PostgresManualTests(ITestOutputHelper output)
     });
 
     [PackagedHostFact("databases")]
+    public Task Status_names_the_way_around_a_secondary_that_cannot_be_compared() => RunAsync(null, async (cluster, hosts) =>
+    {
+        const string Rules = "/etc/postgresql/15/main/pg_hba.conf", Postmaster = $"$(head -n 1 {DataDirectory}/postmaster.pid)";
+        await hosts.RunAsync("n1", $"sed -i '/^local/s/peer/md5/' {Rules}; kill -HUP {Postmaster}");
+        await hosts.RunAsync(
+            "n1", $"pkill -P {Postmaster} -f '[[]local]' || true; (mbr status || true) | grep 'checked.*password'", isRepeated: true);
+        await hosts.RunAsync("n2", $"kill -KILL {Postmaster}");
+
+        await hosts.RunAsync("n2", "(mbr status || true) | grep 'mbr resource stop db@n1'", isRepeated: true);
+        await hosts.RunAsync("n2", "mbr resource stop db@n1");
+
+        await cluster.WaitForWritesAsync("n2");
+        await hosts.RunAsync("n1", $"sed -i '/^local/s/md5/peer/' {Rules}; mbr resource start db@n1");
+        await cluster.WaitForSyncAsync();
+    });
+
+    [PackagedHostFact("databases")]
     public Task Timeouts_variables_TLS_and_roles_of_the_administrator_stay_in_effect() => RunAsync(null, async (cluster, hosts) =>
     {
         const string ShowPassword = $"{Psql} -c \"select rolpassword from pg_authid where rolname = 'backup'\"";
