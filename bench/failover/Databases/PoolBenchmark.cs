@@ -26,7 +26,7 @@ internal static class PoolBenchmark
             {AsPostgres} {RequiredFile.File} pool.ini &
             echo 'insert into records select :client, clock_timestamp() from pg_sleep(0.01)' >script
             for client in $(seq {Clients}); do
-                while sleep 0.05; do {Programs}/pgbench -n -T 3600 -D client=$client -f script {Connection}; done &
+                while sleep 0.05; do {Programs}/pgbench -n -T 3600 -D client=$client -f script {Connection} postgres; done &
             done
             """);
         await runner.WaitUntilAsync("the pool", () => Query("create table records (client int, at timestamptz); select 1") == "1");

@@ -23,7 +23,7 @@ public sealed class ConnectionPoolTests(ITestOutputHelper output)
         insert into records select $1, extract(epoch from clock_timestamp()) * 1e6 from pg_sleep(0.1) returning n \\gset
         \\shell echo $1 :n >>/lab/acknowledged
         END
-        while sleep 0.05; do /usr/lib/postgresql/15/bin/pgbench -n -T 3600 -f "/run/script$1" -h 127.0.0.1 -p 6432 -U postgres; done
+        while sleep 0.05; do /usr/lib/postgresql/15/bin/pgbench -n -T 3600 -f "/run/script$1" -h 127.0.0.1 -p 6432 postgres; done
         """;
 
     [LabFact]
