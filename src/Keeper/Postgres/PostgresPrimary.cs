@@ -45,9 +45,6 @@ internal sealed class PostgresPrimary(
         string[] problems =
         [
             _proofs.Problem, access.Problem,
-            snapshot.CommitLevel is "on" or "remote_apply"
-                ? ""
-                : $"synchronous_commit is {snapshot.CommitLevel}, so a failover can lose acknowledged commits",
             snapshot.Unarchived is { } segment ? $"archive_command fails for {segment}, so WAL piles up; see the server's log" : "",
         ];
         var problem = Array.Find(problems, static each => each.Length > 0);

@@ -13,7 +13,7 @@ internal sealed record SenderSnapshot(ulong Flushed, Dictionary<CopyReference, u
           select 'waiting', application_name, 0, '' from pg_stat_get_activity(null)
             where wait_event = 'SyncRep' and starts_with(application_name, '{ReplicationNames.Prefix}')
           union all select 'primary', current_setting('synchronous_standby_names'),
-            case when pg_is_in_recovery() then 0 else pg_current_wal_flush_lsn() - '0/0' end, current_setting('synchronous_commit')
+            case when pg_is_in_recovery() then 0 else pg_current_wal_flush_lsn() - '0/0' end, ''
           union all select 'segment', case when not pg_is_in_recovery() then pg_walfile_name(pg_current_wal_lsn()) end, 0, ''
           union all select 'unarchived', last_failed_wal, 0, '' from pg_stat_archiver
             where failed_count >= 3 and current_setting('archive_mode') <> 'off'
@@ -40,9 +40,6 @@ internal sealed record SenderSnapshot(ulong Flushed, Dictionary<CopyReference, u
     /// <summary>The value of <c>synchronous_standby_names</c> that is in effect.</summary>
     public string StandbyNames { get; init; } = "";
 
-    /// <summary>The value of <c>synchronous_commit</c> that a new session gets.</summary>
-    public string CommitLevel { get; init; } = "on";
-
     /// <summary>The application names of the keeper's own sessions that wait for secondaries.</summary>
     public HashSet<string> WaitingSessions { get; init; } = [];
 
@@ -57,7 +54,6 @@ internal sealed record SenderSnapshot(ulong Flushed, Dictionary<CopyReference, u
         var snapshot = new SenderSnapshot(LogPositions.Parse(primary[2]), [])
         {
             StandbyNames = primary[1],
-            CommitLevel = primary[3],
             Unarchived = Array.Find(rows, static row => row is ["unarchived", _, _, _])?[1],
             Timeline = LogPositions.GetTimeline(Array.Find(rows, static row => row is ["segment", _, _, _])?[1] ?? ""),
             WaitingSessions = [.. rows.Where(static row => row is ["waiting", _, _, _]).Select(static row => row[1])],

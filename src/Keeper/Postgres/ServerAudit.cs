@@ -9,13 +9,16 @@ internal sealed class ServerAudit(PostgresParts parts)
     private const string SafeLevels = "('on', 'remote_apply', 'true', 'yes', '1')";
 
     private const string Settings = $"""
-        select pg_conf_load_time(), current_setting('wal_level'), setting, strpos(sourcefile, '{DataDirectory.UncopiedPrefix}') = 0
+        select pg_conf_load_time(), current_setting('wal_level'), setting, strpos(sourcefile, '{DataDirectory.UncopiedPrefix}') = 0,
+          case when current_setting('ssl') = 'on' then current_setting('ssl_key_file') end
         from pg_settings where name = 'wal_keep_size'
         """;
 
-    private const string Findings = $"""
+    private string Findings => $"""
         select format('it would not start again, because of an error in %s:%s: %s', current_setting('hba_file'), line_number, error)
           from pg_hba_file_rules where type is null
+        union all select format('synchronous_commit is %s, so a failover can lose acknowledged commits', level)
+          from current_setting('synchronous_commit') level where level not in {SafeLevels}
         union all select * from (
           select format('the subscription %s has synchronous_commit = %s, so it skips rows after a failover; set that option to on',
               subname, subsynccommit)
@@ -24,7 +27,9 @@ internal sealed class ServerAudit(PostgresParts parts)
               coalesce('the role ' || nullif(setrole, 0)::regrole, 'all roles'), (select datname from pg_database where oid = setdatabase)))
             from pg_db_role_setting, unnest(setconfig) setting
             where starts_with(setting, 'synchronous_commit=') and lower(split_part(setting, '=', 2)) not in {SafeLevels}
-        ) commits where not pg_is_in_recovery()
+          union all select format('the password of the role %s has expired, so no copy can reconnect; change its VALID UNTIL', rolname)
+            from pg_authid where rolname = '{parts.Settings.ReplicationUser}' and rolvaliduntil < now()
+        ) catalogs where not pg_is_in_recovery()
         """;
 
     private static readonly TimeSpan Interval = TimeSpan.FromSeconds(2);
@@ -44,7 +49,7 @@ internal sealed class ServerAudit(PostgresParts parts)
         try
         {
             var rows = await parts.Server.Connection.QueryAsync([Settings], cancellationToken);
-            if (rows is not [[var loadTime, var walLevel, var keptMb, var isOverridden]]) return;
+            if (rows is not [[var loadTime, var walLevel, var keptMb, var isOverridden, .. var keyFile]]) return;
             parts.Managed.SynchronizesSlots = walLevel == "logical" && parts.Data.MajorVersion >= ClientSlots.FirstSynchronizingVersion;
             if (_login.Result.IsCompleted)
             {
@@ -54,7 +59,7 @@ internal sealed class ServerAudit(PostgresParts parts)
 
             var finding = await parts.Server.Connection.QueryAsync([Findings], cancellationToken) is [var first, ..]
                 ? string.Join('|', first)
-                : null;
+                : new FileAudit(parts.Data, parts.Files).Run(string.Join('|', keyFile));
             var retention = isOverridden == "t" && (long)LogPositions.Parse(keptMb) < parts.Managed.KeptWalMb
                 ? "wal_keep_size is below max_retained_wal, so a failover may need a full copy; remove it, or set it under parameters"
                 : "";

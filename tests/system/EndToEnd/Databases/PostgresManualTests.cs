@@ -132,6 +132,12 @@ public sealed class PostgresManualTests(ITestOutputHelper output)
             ($"{Psql} -c 'alter role postgres set synchronous_commit = off'", "role postgres",
                 $"{Psql} -c 'alter role postgres reset all'"),
             ($"{Psql} -c \"{Subscribe}\" -c 'alter subscription s enable'", "subscription s", $"{Psql} -c 'alter subscription s disable'"),
+            ($"{Psql} -c 'alter system set synchronous_commit = off'; {Reload}", "synchronous_commit is off",
+                $"{Psql} -c 'alter system reset synchronous_commit'; {Reload}"),
+            ($"{Psql} -c \"alter role replicator valid until 'epoch'\"", "has expired",
+                $"{Psql} -c \"alter role replicator valid until 'infinity'\""),
+            ($"chmod 755 {DataDirectory}", "needs mode 0700", $"chmod 700 {DataDirectory}"),
+            ($"touch {DataDirectory}/notes", "a rewind would fail", $"rm {DataDirectory}/notes"),
             ("fallocate -l 32M /srv/space/filler", "is full", "rm /srv/space/filler"),
         ];
         foreach (var node in Nodes)
