@@ -15,6 +15,7 @@ internal sealed class PostgresData(RunContext run, KeeperServices services) : IR
     private static readonly TimeSpan ChangingInterval = TimeSpan.FromMilliseconds(200);
 
     private readonly PostgresParts _parts = new(run, services.Children);
+    private bool _isClaimed;   // by an operator, and not promoted since
     private long? _archivingSince;   // a demoted server has shut down, except for its archiver
 
     /// <summary>The end of a database that stays shut down until it is promoted, so that it keeps its unlogged tables.</summary>
@@ -107,6 +108,7 @@ internal sealed class PostgresData(RunContext run, KeeperServices services) : IR
             _parts.Settings.NodeId, target.Database, branch, CopyMarker.CreateIdentity(), target.ReadMarker() is { IsPromoting: true }));
         replacement?.Commit(keepsForGood: false, run.Time.GetUtcNow());
         _parts.Managed.Close();
+        _isClaimed = true;
     }
 
     public async Task PromoteAsync(ulong identity, Action<CopyObservation> report, CancellationToken cancellationToken)
@@ -115,10 +117,11 @@ internal sealed class PostgresData(RunContext run, KeeperServices services) : IR
             throw new ResourceException("the data is no longer the one that was in sync");
         await EndArchivingAsync();
         await _parts.Backlog.InterruptAsync();
-        var (promoter, isUnopened) = (new PostgresPromoter(_parts, report), _unopened is not null);
+        var (promoter, isUnopened) = (new PostgresPromoter(_parts, report) { IsClaimed = _isClaimed }, _unopened is not null);
         _unopened = null;
         await (isUnopened ? promoter.OpenAsync(cancellationToken) : promoter.PromoteAsync(marker, cancellationToken));
         Observer.OnPromoted();
+        _isClaimed = false;
     }
 
     public async Task WaitForAsync(CopyWaitSet waitSet, CancellationToken cancellationToken)
@@ -143,7 +146,7 @@ internal sealed class PostgresData(RunContext run, KeeperServices services) : IR
         if (services.Node.Cluster.Nodes.FirstOrDefault(node => node.Id == primary)?.Addresses is not { Count: > 0 } addresses)
             throw new ResourceException($"the address of node {run.GetNodeName(primary)} is not known");
         if (_archivingSince is not null) throw new ResourceException("the former primary is archiving its last WAL");
-        _unopened = null;
+        (_unopened, _isClaimed) = (null, false);
         return new PostgresFollower(_parts, new Upstream(_parts.Settings, addresses, _parts.Programs, run.Time), branch, report)
             .FollowAsync(action, cancellationToken);
     }

@@ -83,25 +83,41 @@ internal sealed partial class PostgresFollower(PostgresParts parts, Upstream ups
         var fork = await upstream.FindForkAsync(primary, timeline, cancellationToken);
 
         // A standby that is known to end before the fork keeps serving its readers. pg_rewind would overlook WAL that is not replayed.
-        var standby = await Replay.ReadAsync(cancellationToken);
+        var isOpen = Server.IsReady;
+        var standby = isOpen ? await Replay.ReadAsync(cancellationToken) : null;
         if (standby is not { HasRequestedWal: true } || !(standby.Received <= fork))
             standby = await Replay.RunAsync(cancellationToken);
         if (timeline == Data.WrittenTimeline && standby is { Replayed: var end } && (end < fork || parts.Tail.HasRecordsAfter(end)))
             return "it has lost WAL that it wrote as the primary, so its files may have changes that no rewind would find";
         await parts.Backlog.InterruptAsync();
         parts.KeptWal.KeepUnarchived();
-        await ClientSlots.DropSupersededAsync(parts, upstream, cancellationToken);
-        if (standby?.Received <= fork) return await StreamAsync(marker, cancellationToken);
+        if (isOpen) await ClientSlots.DropSupersededAsync(parts, upstream, cancellationToken);
+        if (standby is { Replayed: var replayed } && replayed == fork && parts.Tail.FillsSegment(replayed))
+        {
+            // The server would ask for the rest of an incomplete record, in a segment that the new timeline has not reached.
+            await parts.StopServerAsync(ShutdownTimeout);
+            parts.Tail.EraseFrom(replayed);
+            standby = standby with { Received = replayed };
+        }
+
+        if (standby?.Received <= fork)
+        {
+            var evidence = await StreamAsync(marker, cancellationToken);
+            if (evidence is null && !isOpen) await ClientSlots.DropSupersededAsync(parts, upstream, cancellationToken);
+            return evidence;
+        }
+
         if (fork is { } at) parts.KeptWal.KeepDiverged(at, standby?.Received ?? 0, primary.SegmentBytes);
+
+        // Only a shutdown that needs no restartpoint writes the end of the replay to the control file, where pg_rewind looks for it.
+        if (isOpen) await Server.Connection.QuerySeparatelyAsync(["checkpoint"], [], ShutdownTimeout, cancellationToken);
+        else if (await parts.Closed.ReadRecordedEndAsync(cancellationToken) <= fork) return "a rewind would overlook the end of its WAL";
         return await RewindAsync(marker, cancellationToken);
     }
 
     private async Task<string?> RewindAsync(CopyMarker marker, CancellationToken cancellationToken)
     {
         await ClientSlots.RecordLossAsync(parts, upstream, cancellationToken);
-
-        // Only a shutdown that needs no restartpoint writes the end of the replay to the control file, where pg_rewind looks for it.
-        await Server.Connection.QuerySeparatelyAsync(["checkpoint"], [], ShutdownTimeout, cancellationToken);
         string[] restore = Data.MajorVersion >= 15 && await parts.Archive.ReadRestoreCommandAsync(cancellationToken) is not null
             ? ["--restore-target-wal", $"--config-file={parts.Programs.ConfigurationFile}"]
             : [];

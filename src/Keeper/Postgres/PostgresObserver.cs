@@ -4,7 +4,8 @@ namespace Membership.Keeper.Postgres;
 
 /// <summary>Describes a PostgreSQL copy, from its files and from its server's answers.</summary>
 internal sealed class PostgresObserver(
-    PostgresSettings settings, DataDirectory data, OwnedFiles files, PostgresServer server, WalTail tail, TimeProvider time)
+    PostgresSettings settings, DataDirectory data, OwnedFiles files, PostgresServer server, WalTail tail, ClosedStandby closed,
+    TimeProvider time)
 {
     private static readonly TimeSpan FastPollDuration = TimeSpan.FromSeconds(2);
     private static readonly TimeSpan PostmasterCheckInterval = TimeSpan.FromSeconds(3);
@@ -76,12 +77,26 @@ internal sealed class PostgresObserver(
         var segment = server.FindReplayedSegment();
         var progress = segment is null ? "" : $"{segment} {data.WalProgress}";
         var isBusy = segment is not null && data.Segments.Contains(segment) && !server.IsReplayAsleep();
-        if (_recovery is not var (known, since) || known != progress || isBusy) _recovery = (progress, since = time.GetTimestamp());
+        if (_recovery is not var (known, since) || known != progress || (isBusy && time.GetElapsedTime(since) < MissingSegmentWait))
+            _recovery = (progress, since = time.GetTimestamp());
         IsChanging = time.GetElapsedTime(since) < FastPollDuration;
         return segment is null ? Describe(CopyState.Idle, "PostgreSQL is starting")
             : time.GetElapsedTime(since) < MissingSegmentWait
                 ? Describe(CopyState.Idle, $"PostgreSQL is replaying the WAL segment {segment}")
             : Describe(CopyState.Failed, $"PostgreSQL waits for the WAL segment {segment}, which is missing or damaged");
+    }
+
+    /// <summary>Like <see cref="ObserveRecovery"/>, but an intact <see cref="ClosedStandby"/> is usable and has a position.</summary>
+    public async Task<CopyObservation> ObserveClosedAsync(CancellationToken cancellationToken)
+    {
+        (IsCold, _silentSince) = (true, null);
+        var recovery = ObserveRecovery();
+        if (recovery.Activity != CopyState.Failed || await closed.FindEndAsync(cancellationToken) is not { } end) return recovery;
+        return Describe(CopyState.Idle, "an unfinished transaction keeps it closed to readers until there is a primary") with
+        {
+            IsUsable = true,
+            Position = new CopyLogPosition(data.Database, data.Timeline, end, data.WasReplica),
+        };
     }
 
     /// <summary>A failed check is reported. Only a server that stays silent has failed.</summary>
@@ -91,11 +106,11 @@ internal sealed class PostgresObserver(
         var wasPrimary = _lastAnswer is { Activity: CopyState.Primary };
 
         // A cold copy without a position is waited for. Any other that cannot be promoted calls for an operator.
-        if (!server.IsReady && !wasPrimary && !server.IsShuttingDown) return ObserveRecovery() with { IsCold = true };
+        if (!server.IsReady && !wasPrimary && !server.IsShuttingDown) return await ObserveClosedAsync(cancellationToken);
         string? error = null;
         try
         {
-            _lastAnswer = await AskAsync(getPrimary, cancellationToken);
+            (_lastAnswer, _recovery) = (await AskAsync(getPrimary, cancellationToken), null);
         }
         catch (ResourceException e)
         {

@@ -19,7 +19,8 @@ internal sealed class PostgresParts
         Managed = new ManagedSettings(Settings, Data, Files, Server, Parameters);
         Tail = new WalTail(Data, Files);
         Archive = new WalArchive(Data, Files, Programs);
-        Observer = new PostgresObserver(Settings, Data, Files, Server, Tail, run.Time);
+        Closed = new ClosedStandby(Data, Files, Programs);
+        Observer = new PostgresObserver(Settings, Data, Files, Server, Tail, Closed, run.Time);
         KeptWal = new KeptWal(run.Record.Name, Data, Files, Archive, run.Log, run.Time);
         (Backlog, Audit, Starter) = (new ArchiveBacklog(this), new ServerAudit(this), new StandbyStarter(this));
     }
@@ -45,6 +46,8 @@ internal sealed class PostgresParts
     public ClusterParameters Parameters { get; }
 
     public WalTail Tail { get; }
+
+    public ClosedStandby Closed { get; }
 
     public ArchiveBacklog Backlog { get; }
 

@@ -12,6 +12,9 @@ internal sealed class PostgresPromoter(PostgresParts parts, Action<CopyObservati
     /// <summary>A failover waits no longer for an archive that does not answer.</summary>
     private static readonly TimeSpan ArchiveTimeout = TimeSpan.FromSeconds(3);
 
+    /// <summary>An operator has chosen this data, whatever it lacks.</summary>
+    public bool IsClaimed { get; init; }
+
     private PostgresServer Server => parts.Server;
 
     private ReplayFinisher Replay => field ??= new(
@@ -23,20 +26,20 @@ internal sealed class PostgresPromoter(PostgresParts parts, Action<CopyObservati
     public async Task PromoteAsync(CopyMarker marker, CancellationToken cancellationToken)
     {
         await StartAsync(asPrimary: false, cancellationToken);
-        if (await ServerFiles.ReadAsync(Server.Connection, cancellationToken) is { Error: { BlocksReload: true } error })
+        if (Server.IsReady && await ServerFiles.ReadAsync(Server.Connection, cancellationToken) is { Error: { BlocksReload: true } error })
             throw new ResourceException(error.Text);
         if (await Replay.RunAsync(cancellationToken) is { } end)
         {
             if (!parts.Tail.HasReplayedAll(end.Replayed, end.Received))
-            {
-                // The in-sync record then no longer names this data, also after a restart.
-                parts.Data.WriteMarker(marker with { Identity = CopyMarker.CreateIdentity() });
-                throw new ResourceException(
-                    $"its WAL is damaged: the replay ends at {LogPositions.Format(end.Replayed)}, "
-                    + $"but it has confirmed {LogPositions.Format(end.Received)}");
-            }
-
+                throw Disqualify(marker, end.Replayed, $"it has confirmed {LogPositions.Format(end.Received)}");
+            if (parts.Observer.IsCold && !IsClaimed && parts.Tail.HasSegmentsAfter(end.Replayed))
+                throw Disqualify(marker, end.Replayed, "it has written later segments");
             await EndRecoveryAsync(marker, cancellationToken);
+
+            // The end of a closed standby's WAL was only read from its files.
+            if (await Server.Connection.QueryAsync(["select pg_last_wal_replay_lsn() - '0/0'"], cancellationToken) is [[var replayed]]
+                && LogPositions.Parse(replayed) < end.Replayed)
+                throw Disqualify(marker with { IsPromoting = true }, LogPositions.Parse(replayed), "its files have later records");
             parts.Run.Log($"promoted at {LogPositions.Format(end.Replayed)}");
             parts.Backlog.OnPromoted(end.Replayed);
         }
@@ -46,6 +49,13 @@ internal sealed class PostgresPromoter(PostgresParts parts, Action<CopyObservati
         await Server.StopAsync(parts.StopTimeout);
         if (!parts.Data.IsShutDown) throw new ResourceException("PostgreSQL did not shut down within stop_timeout to lower its limits");
         await OpenAsync(cancellationToken);
+    }
+
+    /// <summary>The in-sync record then no longer names this data, also after a restart.</summary>
+    private ResourceException Disqualify(CopyMarker marker, ulong replayed, string evidence)
+    {
+        parts.Data.WriteMarker(marker with { Identity = CopyMarker.CreateIdentity() });
+        return new ResourceException($"its WAL is damaged: the replay ends at {LogPositions.Format(replayed)}, but {evidence}");
     }
 
     private async Task StartAsync(bool asPrimary, CancellationToken cancellationToken)
@@ -67,7 +77,7 @@ internal sealed class PostgresPromoter(PostgresParts parts, Action<CopyObservati
         foreach (var path in archived.Keys) parts.Files.Write(path, "");
         parts.Files.Run(() => File.WriteAllBytes(parts.Data.GetPath(PromoteSignal), []));
         Server.Signal(ProcessCalls.SignalUser1);
-        while (await Replay.ReadAsync(cancellationToken) is not null) await Server.PauseAsync(cancellationToken);
+        while (!Server.IsReady || await Replay.ReadAsync(cancellationToken) is not null) await Server.PauseAsync(cancellationToken);
         foreach (var (path, history) in archived) parts.Files.Write(path, history);
     }
 

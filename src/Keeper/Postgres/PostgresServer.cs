@@ -42,11 +42,15 @@ internal sealed class PostgresServer(
     public bool IsRunning => _process is { } process && ProcessEntry.Read(process.Id) is { IsZombie: false } entry && entry.Key == process;
 
     /// <summary>The postmaster accepts connections, so its data is consistent.</summary>
-    public bool IsReady => Status == "ready";
+    public bool IsReady => Status == "ready" && !(Connection.IsSilent && IsLoginLockedOut);
 
     public bool IsKilled => _isKilled;
 
     public bool IsShuttingDown => Status == "stopping";
+
+    private bool IsLoginLockedOut => ListChildren("[local]")
+        .Any(static child => child.Title.SkipWhile(static word => word != "[local]").ToList()
+            is [_, "authentication" or "startup", "waiting", ..]);
 
     private string Status =>
         IsRunning && ReadLockFile() is { Length: > StatusLine } lines && lines[0] == Format(_process?.Id) ? lines[StatusLine].Trim() : "";
@@ -188,6 +192,9 @@ internal sealed class PostgresServer(
         $"config_file={data.GetPath(DataDirectory.ManagedFile)}",
         $"data_directory={data.Path}", $"port={Format(settings.Port)}", $"listen_addresses={settings.Listen}",
         "fsync=on", "full_page_writes=on", "wal_log_hints=on", "hot_standby=on",
+
+        // Only the titles show what a server that admits no client is doing.
+        "update_process_title=on",
 
         // Each of these could end the replay before the last acknowledged write, or lead it to a timeline of the archive.
         "restore_command=", "recovery_target=", "recovery_target_lsn=", "recovery_target_name=", "recovery_target_time=",

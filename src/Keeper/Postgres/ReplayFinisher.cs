@@ -22,13 +22,14 @@ internal sealed class ReplayFinisher(PostgresParts parts, Action<string> report)
 
     private TimeProvider Time => parts.Run.Time;
 
-    /// <summary>Waits until the server accepts connections. Returns null then, or else the evidence that it never will.</summary>
+    /// <summary>Waits until the server accepts connections or has run out of WAL. Returns the evidence of damage, or null.</summary>
     public async Task<string?> WaitUntilReadyAsync(CancellationToken cancellationToken)
     {
         for (var reportedAt = Time.GetTimestamp(); !Server.IsReady; await Server.PauseAsync(cancellationToken))
         {
             if (Time.GetElapsedTime(reportedAt) < ReportInterval) continue;
-            var recovery = parts.Observer.ObserveRecovery();
+            var recovery = await parts.Observer.ObserveClosedAsync(cancellationToken);
+            if (recovery.IsUsable) break;
             if (recovery.Activity == CopyState.Failed) return recovery.Detail;
             report(recovery.Detail);
             reportedAt = Time.GetTimestamp();
@@ -44,6 +45,9 @@ internal sealed class ReplayFinisher(PostgresParts parts, Action<string> report)
         var (received, wokenAt, wakeUps) = (0UL, 0UL, 0);
         for (var reportedAt = Time.GetTimestamp(); ; await Server.PauseAsync(cancellationToken))
         {
+            if (Server is { IsRunning: true, IsReady: false, IsShuttingDown: false }
+                && await parts.Closed.FindEndAsync(cancellationToken) is { } end)
+                return new(IsStreaming: false, IsWaitingForWal: true, end, Math.Max(received, end), IsPaused: false, IsHeldUp: false);
             if (await ReadAsync(cancellationToken) is not { } standby) return null;
             received = Math.Max(received, standby.Received);
             if (standby.Replayed != wokenAt) wakeUps = 0;

@@ -49,6 +49,8 @@ internal sealed class StreamingStarter(PostgresParts parts, Upstream upstream, A
             }
             catch (ResourceException e)
             {
+                // The primary may be gone, and a closed standby then has to report its position.
+                if (!marker.IsIncomplete && !Server.IsReady && (await parts.Observer.ObserveClosedAsync(cancellationToken)).IsUsable) throw;
                 _wait = e.Message;
                 await Task.Delay(EvidenceInterval, Time, cancellationToken);
             }

@@ -26,11 +26,38 @@ public sealed class WalTailTests : IDisposable
         Assert.Equal(expected, CreateTail((recordAt, recordLength)).HasReplayedAll(replayed, received));
 
     [Theory]
-    [InlineData(100, Page, true)]
-    [InlineData(100, Segment + Page, false)]
-    [InlineData(3 * Page, Page, false)]
-    public void Page_of_the_same_log_beyond_the_last_record_shows_damage(int recordLength, int pageAddress, bool expected) =>
-        Assert.Equal(expected, CreateTail((800, recordLength), (Page + 8, pageAddress)).HasRecordsAfter(800));
+    [InlineData(100, Page, 1, true)]
+    [InlineData(100, Page, 0, false)]
+    [InlineData(100, Segment + Page, 1, false)]
+    [InlineData(3 * Page, Page, 1, false)]
+    public void Page_of_the_same_log_beyond_the_last_record_shows_damage(int recordLength, int pageAddress, int timeline, bool expected) =>
+        Assert.Equal(expected, CreateTail((800, recordLength), (Page + 4, timeline), (Page + 8, pageAddress)).HasRecordsAfter(800));
+
+    [Theory]
+    [InlineData(100, Segment, true)]
+    [InlineData(100, 0, false)]
+    [InlineData(Segment, Segment, false)]
+    public void Only_a_later_segment_rules_out_a_power_cut(int recordLength, int nextAddress, bool expected)
+    {
+        var tail = CreateTail((800, recordLength), (Page + 4, 1), (Page + 8, Page));
+        byte[] next = [0, 0, 0, 0, 1, 0, 0, 0, .. BitConverter.GetBytes(nextAddress), .. new byte[Segment - 12]];
+        File.WriteAllBytes($"{_root}/pg_wal/000000010000000000000001", next);
+
+        Assert.Equal(expected, tail.HasSegmentsAfter(800));
+    }
+
+    [Fact]
+    public void Incomplete_record_is_erased_with_its_later_segments()
+    {
+        var tail = CreateTail((796, -1), (800, 3 * Segment), (Segment - Page + 8, Segment - Page));
+        File.WriteAllBytes($"{_root}/pg_wal/000000010000000000000001", new byte[Segment]);
+        Assert.True(tail.FillsSegment(800));
+
+        tail.EraseFrom(800);
+
+        Assert.False(tail.FillsSegment(800));
+        Assert.Equal(799, File.ReadAllBytes(Assert.Single(Directory.GetFiles($"{_root}/pg_wal"))).AsSpan().LastIndexOfAnyExcept((byte)0));
+    }
 
     private WalTail CreateTail(params (int Offset, int Value)[] contents)
     {

@@ -70,6 +70,37 @@ public sealed class PostgresTests(ITestOutputHelper output)
     }
 
     [PackagedHostFact("databases")]
+    public async Task Transaction_that_keeps_the_standbys_closed_after_a_power_cut_does_not_prevent_a_promotion()
+    {
+        const string Subtransactions = "create table s (); for i in 1..100 loop begin insert into s default values; "
+            + "exception when unique_violation then null; end; end loop";
+        using var cluster = new PostgresCluster(output.WriteLine);
+        await cluster.SetUpAsync();
+        foreach (var (work, flush) in new[] { (Subtransactions, "checkpoint"), ("lock pg_authid", "select pg_switch_wal()") })
+        {
+            var primary = await cluster.WaitForSyncAsync();
+            await cluster.Hosts.RunAsync(primary, $"""
+                rm -f /run/postgresql/open
+                {Psql} -v ON_ERROR_STOP=1 -c begin -c 'do $$ begin {work}; end $$' -c '{flush}' -c '\! touch /run/postgresql/open' \
+                    -c 'select pg_sleep(600)' &>/dev/null </dev/null &
+                """);
+            await cluster.Hosts.RunAsync(primary, "test -e /run/postgresql/open", isRepeated: true);
+            if (work == Subtransactions)
+            {
+                await cluster.WaitForWritesAsync();
+                await cluster.Hosts.RunAsync(GetPeer(primary), $"{Psql} -c checkpoint");
+            }
+
+            foreach (var node in Nodes) cluster.Hosts.PowerOff(node);
+            foreach (var node in Nodes) await cluster.PowerOnAsync(node);
+
+            await cluster.WaitForWritesAsync();
+            await cluster.WaitForSyncAsync();
+            await cluster.AssertNothingLostAsync();
+        }
+    }
+
+    [PackagedHostFact("databases")]
     public async Task Outdated_copy_is_promoted_only_with_lose_writes_and_the_diverged_copy_is_kept_until_it_is_rebuilt()
     {
         using var cluster = new PostgresCluster(output.WriteLine);

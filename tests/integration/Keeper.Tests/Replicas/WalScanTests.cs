@@ -1,0 +1,42 @@
+using System.Numerics;
+using Membership.Keeper.Postgres;
+
+namespace Membership.Keeper.Tests.Replicas;
+
+/// <summary>Tests where the WAL ends, with three records of which the second has its header on two pages.</summary>
+public sealed class WalScanTests : IDisposable
+{
+    private const int Page = 8192, Segment = 1 << 20, First = 40, Second = Page - 8, Third = Page + 120, End = Third + 24;
+
+    private readonly string _root = Directory.CreateTempSubdirectory("membership-wal-").FullName;
+
+    public void Dispose() => Directory.Delete(_root, recursive: true);
+
+    [Theory]
+    [InlineData(Segment - 1, Second, 0, End)]
+    [InlineData(Segment - 1, Second, 0x40, Segment)]
+    [InlineData(Segment - 1, First, 0, Third)]
+    [InlineData(Page + 60, Second, 0, Second)]
+    [InlineData(Page + 8, Second, 0, Second)]
+    [InlineData(First + 3, Second, 0, First)]
+    public void Log_ends_before_the_first_invalid_record(int damagedByte, int lastLink, byte lastKind, uint expected)
+    {
+        byte[] log = [.. new byte[First], .. Encode(Second - First, 0, 0), .. Encode(100, First, 0), .. Encode(24, lastLink, lastKind)];
+        byte[] segment = [.. log[..Page], .. new byte[24], .. log[Page..], .. new byte[Segment - End]];
+        BitConverter.GetBytes(Page).CopyTo(segment, Page + 8);
+        segment[damagedByte] ^= 0xFF;
+        Directory.CreateDirectory($"{_root}/pg_wal");
+        File.WriteAllBytes($"{_root}/pg_wal/000000010000000000000000", segment);
+        var files = new OwnedFiles(Environment.UserName);
+
+        Assert.Equal(expected, new WalScan(new DataDirectory(_root, files, stateId: 1), files).FindEnd(First, CancellationToken.None));
+    }
+
+    private static byte[] Encode(int length, long previous, byte kind)
+    {
+        byte[] header = [.. BitConverter.GetBytes((long)length), .. BitConverter.GetBytes(previous), kind, 0, 0, 0];
+        var body = new byte[length - 24];
+        var checksum = body.Concat(header).Aggregate(uint.MaxValue, static (sum, each) => BitOperations.Crc32C(sum, each));
+        return [.. header, .. BitConverter.GetBytes(~checksum), .. body, .. new byte[-length & 7]];
+    }
+}
