@@ -4,17 +4,23 @@ namespace Membership.Keeper.Postgres;
 
 /// <summary>Describes a PostgreSQL copy, from its files and from its server's answers.</summary>
 internal sealed class PostgresObserver(
-    PostgresSettings settings, DataDirectory data, OwnedFiles files, PostgresServer server, TimeProvider time)
+    PostgresSettings settings, DataDirectory data, OwnedFiles files, PostgresServer server, WalTail tail, ClosedStandby closed,
+    TimeProvider time)
 {
+    private static readonly TimeSpan FastPollDuration = TimeSpan.FromSeconds(2);
     private static readonly TimeSpan PostmasterCheckInterval = TimeSpan.FromSeconds(3);
 
-    /// <summary>A recovery that has waited this long for a segment that the copy lacks will not end by itself.</summary>
-    private static readonly TimeSpan MissingSegmentWait = TimeSpan.FromSeconds(5);
+    /// <summary>A recovery that has waited this long for WAL will not end by itself. It exceeds the senders' timeout.</summary>
+    private static readonly TimeSpan MissingSegmentWait = TimeSpan.FromSeconds(15);
 
+    /// <summary>A standby lags if it has not replayed a position this long after it has received it.</summary>
+    private static readonly TimeSpan ReplayDelayMax = TimeSpan.FromSeconds(3);
+
+    private readonly Queue<(ulong Position, long At)> _received = new();
     private CopyObservation? _lastAnswer;
     private long? _silentSince;
     private long? _postmasterAnsweredAt;
-    private (string? Segment, long Since)? _recovery;
+    private (string Progress, long Since)? _recovery;
     private ulong? _replayedAllAt;
 
     /// <summary>The next observation is likely to differ in a way that the daemon is waiting for.</summary>
@@ -28,6 +34,9 @@ internal sealed class PostgresObserver(
 
     /// <inheritdoc cref="CopyObservation.CannotConnect"/>
     public bool CannotConnect { get; set; }
+
+    /// <summary>The server has worked since it was started.</summary>
+    public bool HasAnswered => _lastAnswer is not null;
 
     /// <summary>The server is a standby whose replay is paused.</summary>
     public bool IsPaused { get; private set; }
@@ -66,12 +75,28 @@ internal sealed class PostgresObserver(
     public CopyObservation ObserveRecovery()
     {
         var segment = server.FindReplayedSegment();
-        if (_recovery is not var (known, since) || known != segment) _recovery = (segment, since = time.GetTimestamp());
-        IsChanging = time.GetElapsedTime(since) < MissingSegmentWait;
+        var progress = segment is null ? "" : $"{segment} {data.WalProgress}";
+        var isBusy = segment is not null && data.Segments.Contains(segment) && !server.IsReplayAsleep();
+        if (_recovery is not var (known, since) || known != progress || (isBusy && time.GetElapsedTime(since) < MissingSegmentWait))
+            _recovery = (progress, since = time.GetTimestamp());
+        IsChanging = time.GetElapsedTime(since) < FastPollDuration;
         return segment is null ? Describe(CopyState.Idle, "PostgreSQL is starting")
-            : IsChanging || data.Segments.Contains(segment)
+            : time.GetElapsedTime(since) < MissingSegmentWait
                 ? Describe(CopyState.Idle, $"PostgreSQL is replaying the WAL segment {segment}")
-            : Describe(CopyState.Failed, $"PostgreSQL waits for the WAL segment {segment}, which this copy lacks");
+            : Describe(CopyState.Failed, $"PostgreSQL waits for the WAL segment {segment}, which is missing or damaged");
+    }
+
+    /// <summary>Like <see cref="ObserveRecovery"/>, but an intact <see cref="ClosedStandby"/> is usable and has a position.</summary>
+    public async Task<CopyObservation> ObserveClosedAsync(CancellationToken cancellationToken)
+    {
+        (IsCold, _silentSince) = (true, null);
+        var recovery = ObserveRecovery();
+        if (recovery.Activity != CopyState.Failed || await closed.FindEndAsync(cancellationToken) is not { } end) return recovery;
+        return Describe(CopyState.Idle, "an unfinished transaction keeps it closed to readers until there is a primary") with
+        {
+            IsUsable = true,
+            Position = new CopyLogPosition(data.Database, data.Timeline, end, data.WasReplica),
+        };
     }
 
     /// <summary>A failed check is reported. Only a server that stays silent has failed.</summary>
@@ -81,11 +106,11 @@ internal sealed class PostgresObserver(
         var wasPrimary = _lastAnswer is { Activity: CopyState.Primary };
 
         // A cold copy without a position is waited for. Any other that cannot be promoted calls for an operator.
-        if (!server.IsReady && !wasPrimary && !server.IsShuttingDown) return ObserveRecovery() with { IsCold = true };
+        if (!server.IsReady && !wasPrimary && !server.IsShuttingDown) return await ObserveClosedAsync(cancellationToken);
         string? error = null;
         try
         {
-            _lastAnswer = await AskAsync(getPrimary, cancellationToken);
+            (_lastAnswer, _recovery) = (await AskAsync(getPrimary, cancellationToken), null);
         }
         catch (ResourceException e)
         {
@@ -95,14 +120,14 @@ internal sealed class PostgresObserver(
         var silence = await FindSilenceAsync(mustCheck: error is not null, cancellationToken);
         _silentSince = silence is null ? null : _silentSince ?? time.GetTimestamp();
         if (HasGivenUp) throw new ResourceException($"PostgreSQL does not answer: {silence}");
-        if (_lastAnswer is null || (silence is not null && !wasPrimary)) return Describe(CopyState.Idle, silence ?? error ?? "");
+        if (_lastAnswer is null || (silence is not null && !wasPrimary))
+            return Describe(CopyState.Idle, $"it cannot be checked: {silence ?? error}") with { NeedsAttention = true };
         if (silence is null && error is null) return _lastAnswer;
 
         // No answer does not mean that the primary is lost, or that its secondaries are.
-        var blockage = silence ?? (wasPrimary && server.FindReplayedSegment() is not null ? "PostgreSQL is recovering from a crash" : null);
-        return blockage is not null
-            ? _lastAnswer with { DoCommitsWait = true, Detail = blockage }
-            : _lastAnswer with { NeedsAttention = true, Detail = $"it cannot be checked: {error}" };
+        return silence is not null
+            ? _lastAnswer with { DoCommitsWait = true, Detail = silence }
+            : _lastAnswer with { NeedsAttention = true, IsLagging = !wasPrimary, Detail = $"it cannot be checked: {error}" };
     }
 
     public void OnPromoted()
@@ -112,7 +137,11 @@ internal sealed class PostgresObserver(
     }
 
     /// <summary>Forgets the answers of a server that has been stopped.</summary>
-    public void OnStopped() => (_lastAnswer, _silentSince, _recovery, _replayedAllAt, IsPaused) = (null, null, null, null, false);
+    public void OnStopped()
+    {
+        (_lastAnswer, _silentSince, _recovery, _replayedAllAt, IsPaused, IsCold) = (null, null, null, null, false, true);
+        _received.Clear();
+    }
 
     private async Task<string?> FindSilenceAsync(bool mustCheck, CancellationToken cancellationToken)
     {
@@ -125,12 +154,12 @@ internal sealed class PostgresObserver(
 
     private async Task<CopyObservation> AskAsync(Func<PostgresPrimary> getPrimary, CancellationToken cancellationToken)
     {
-        var rows = await server.Connection.QueryAsync([SenderSnapshot.Query, StandbySnapshot.Query], cancellationToken);
+        var rows = await server.Connection.QueryAsync([SenderSnapshot.Query, StandbySnapshot.Query, ClientSlots.Query], cancellationToken);
         var observation = StandbySnapshot.Parse(rows) is { } standby
             ? DescribeStandby(standby)
             : await DescribePrimaryAsync(getPrimary(), rows, cancellationToken);
         var (error, pending) = await ServerFiles.ReadAsync(server.Connection, cancellationToken);
-        if (pending.Count > 0) observation = observation with { IsRestartPending = true };
+        observation = observation with { IsRestartPending = pending.Count > 0, Slots = ClientSlots.Parse(rows) };
         if (error is null)
             return pending.Count == 0 || observation.Detail.Length > 0
                 ? observation
@@ -162,16 +191,26 @@ internal sealed class PostgresObserver(
         IsPaused = standby.IsPaused;
 
         // A standby that tries to reconnect shows only between its attempts that it has replayed everything.
-        if (standby.HasReplayedAll) _replayedAllAt = standby.Replayed;
-        var isAtEnd = !standby.IsStreaming && _replayedAllAt == standby.Replayed;
-        IsChanging = (standby.IsStreaming ? IsCold : !isAtEnd) && !IsPaused;
+        if (standby.IsWaitingForWal) _replayedAllAt = standby.Replayed;
+        var isEndKnown = !standby.IsStreaming && (standby.HasRequestedWal || _replayedAllAt == standby.Replayed);
+        var end = tail.HasReplayedAll(standby.Replayed, standby.Received) ? standby.Replayed : standby.Received;
+        IsChanging = (standby.IsStreaming ? IsCold : !isEndKnown) && !IsPaused;
         var detail = IsPaused ? "its replay is paused, so it serves old data and takes over slowly; run pg_wal_replay_resume()" : "";
         return Describe(standby.IsStreaming ? CopyState.Following : CopyState.Idle, detail) with
         {
             IsUsable = true,
             NeedsAttention = IsPaused,
             CannotConnect = CannotConnect &= !standby.IsStreaming,
-            Position = isAtEnd ? new CopyLogPosition(data.Database, data.Timeline, standby.Replayed, data.WasReplica) : null,
+            IsLagging = IsLagging(standby.Replayed, end),
+            Position = isEndKnown ? new CopyLogPosition(data.Database, data.Timeline, end, data.WasReplica) : null,
         };
+    }
+
+    private bool IsLagging(ulong replayed, ulong received)
+    {
+        _received.Enqueue((received, time.GetTimestamp()));
+        while (_received.Count > 1 && time.GetElapsedTime(_received.ElementAt(1).At) >= ReplayDelayMax) _received.Dequeue();
+        var (position, at) = _received.Peek();
+        return replayed < position && time.GetElapsedTime(at) >= ReplayDelayMax;
     }
 }

@@ -9,11 +9,7 @@ internal sealed class StreamingStarter(PostgresParts parts, Upstream upstream, A
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(100);
     private static readonly TimeSpan EvidenceInterval = TimeSpan.FromSeconds(2);
 
-    /// <summary>A server that answers no query yet is stuck if it has not moved for this long. It exceeds the senders' timeout.</summary>
-    private static readonly TimeSpan StuckAfter = TimeSpan.FromSeconds(15);
-
-    private readonly ArchiveCatchUp _archive = new(parts.Data, parts.Archive);
-    private (string Progress, long Since) _recovery = ("", 0);
+    private readonly ArchiveCatchUp _archive = new(parts.Data, parts.Archive, upstream);
     private StandbySnapshot? _standby;
     private ulong? _replayedAllAt;
     private string _wait = "";
@@ -37,14 +33,14 @@ internal sealed class StreamingStarter(PostgresParts parts, Upstream upstream, A
                 if (await DoesStreamSoonAsync(cancellationToken)) return null;
                 if (_standby is { IsPaused: true } && await parts.Limits.AreExceededAsync(Server.Connection, cancellationToken))
                 {
-                    await parts.StopServerAsync(TimeSpan.FromMilliseconds(parts.Run.Record.StopTimeoutMs));
+                    await parts.StopServerAsync(parts.StopTimeout);
                     launchesLeft++;
                     continue;
                 }
 
                 var primary = await upstream.ReadLogAsync(cancellationToken);
-                if (_standby?.Replayed > primary.Flushed) return "it is ahead of the primary";
-                if (FindAwaitedPosition(primary) is { } awaited && awaited < primary.Oldest)
+                if (_standby?.Replayed > primary.Flushed && marker.IsIncomplete) return "the rewind has left it ahead of the primary";
+                if (FindAwaitedPosition(primary) is { } awaited && await upstream.HasRemovedAsync(primary, awaited, cancellationToken))
                 {
                     if (!await _archive.RestoreAsync(awaited, primary, cancellationToken))
                         return "neither the primary nor an archive has the WAL that it needs";
@@ -53,13 +49,15 @@ internal sealed class StreamingStarter(PostgresParts parts, Upstream upstream, A
             }
             catch (ResourceException e)
             {
+                // The primary may be gone, and a closed standby then has to report its position.
+                if (!marker.IsIncomplete && !Server.IsReady && (await parts.Observer.ObserveClosedAsync(cancellationToken)).IsUsable) throw;
                 _wait = e.Message;
                 await Task.Delay(EvidenceInterval, Time, cancellationToken);
             }
 
             // An intact copy may be in sync, so its order ends and it is observed again. A rewound one has to become consistent first.
             if (Server.IsReady && !marker.IsIncomplete && !_archive.HasBegun) throw new ResourceException(_wait);
-            report(_wait);
+            if (Server.IsRunning) report(_wait);
         }
 
         var exit = $"PostgreSQL has exited{Server.Log.ErrorSuffix}";
@@ -74,7 +72,7 @@ internal sealed class StreamingStarter(PostgresParts parts, Upstream upstream, A
             if (Server.IsReady)
                 _standby = StandbySnapshot.Parse(await Server.Connection.QueryAsync([StandbySnapshot.Query], cancellationToken));
             if (_standby is { IsStreaming: true }) return true;
-            if (_standby is { HasReplayedAll: true }) _replayedAllAt = _standby.Replayed;
+            if (_standby is { IsWaitingForWal: true }) _replayedAllAt = _standby.Replayed;
             await Task.Delay(PollInterval, Time, cancellationToken);
         }
 
@@ -94,11 +92,10 @@ internal sealed class StreamingStarter(PostgresParts parts, Upstream upstream, A
             return isAtEnd ? standby.Replayed : null;
         }
 
-        var segment = Server.FindReplayedSegment();
-        _wait = segment is null ? "PostgreSQL is starting" : $"PostgreSQL is replaying the WAL segment {segment}";
-        var progress = $"{segment} {parts.Data.WalProgress}";
-        if (progress != _recovery.Progress) _recovery = (progress, Time.GetTimestamp());
-        var isStuck = Time.GetElapsedTime(_recovery.Since) >= StuckAfter;
-        return isStuck && segment is not null ? LogPositions.GetStart(segment, primary.SegmentBytes) : null;
+        var recovery = parts.Observer.ObserveRecovery();
+        _wait = recovery.Detail;
+        return recovery.Activity == CopyState.Failed && Server.FindReplayedSegment() is { } segment
+            ? LogPositions.GetStart(segment, primary.SegmentBytes)
+            : null;
     }
 }
