@@ -28,7 +28,7 @@ internal sealed record PatroniDatabase()
           initdb: [data-checksums]
           pg_hba: ["{{ClientAccess}}", "host all,replication postgres samenet trust"]
         postgresql:
-          listen: "{{GetAddress(machine)}}:5432"
+          listen: "0.0.0.0:5432"
           connect_address: "{{GetAddress(machine)}}:5432"
           data_dir: {{DataDirectory}}
           bin_dir: {{Programs}}
