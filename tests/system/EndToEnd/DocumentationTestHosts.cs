@@ -303,7 +303,9 @@ internal sealed partial class DocumentationTestHosts : IDisposable
             + string.Concat(PerHostDirectories.Select(folder => $"mount --bind {_rootDirectory}/{machine}/{folder} /{folder}\n"));
         return ExternalCommand.Execute(
             "ip", CommandTimeout, "netns", "exec", Network.GetNamespaceName(GetHostNumber(machine)), "env",
-            $"DOTNET_ROOT={ExecutablesUnderTest.DotnetRoot}", "unshare", "--uts", "bash", "-euo", "pipefail", "-c",
+            $"DOTNET_ROOT={ExecutablesUnderTest.DotnetRoot}",
+            "setpriv", "--bounding-set", "-sys_boot",   // heartbeat runs reboot -f after a failed stop
+            "unshare", "--uts", "bash", "-euo", "pipefail", "-c",
             $"hostname {machine}\n{binds}export PATH=/usr/local/sbin:$PATH\n{MapToTestNetwork(script)}");
     }
 
