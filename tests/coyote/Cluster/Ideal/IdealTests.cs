@@ -11,12 +11,12 @@ public class IdealTests
     /// Pins the number of schedules, because a drop can mean that the search has lost coverage. Update the numbers after a protocol change.
     /// </summary>
     [Theory]
-    [InlineData("ideal-formation-2", 1926)]
-    [InlineData("ideal-crash-2", 441)]
-    [InlineData("ideal-cut-2", 524)]
+    [InlineData("ideal-formation-2", 2430)]
+    [InlineData("ideal-crash-2", 481)]
+    [InlineData("ideal-cut-2", 538)]
     [InlineData("ideal-loss-join-2", 26)]
     [InlineData("ideal-loss-commit-token-2", 53)]
-    [InlineData("ideal-loss-token-2", 48)]
+    [InlineData("ideal-loss-token-2", 50)]
     [InlineData("ideal-loss-data-2", 18)]
     public void Exhaustive_search_of_a_two_node_model_completes_without_violations(string name, long iterations)
     {
