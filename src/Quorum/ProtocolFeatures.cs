@@ -61,4 +61,10 @@ public static class ProtocolFeatures
 
     /// <summary>A manual move outlasts a brief absence of its node, and a pin outlasts the removal of its constraint.</summary>
     public const uint LastingIntent = ProtocolVersions.V6;
+
+    /// <summary>The load of a node includes its running resources that come later in the configuration.</summary>
+    public const uint WholeLoad = ProtocolVersions.V6;
+
+    /// <summary>All members take part in the dry run of a configuration change, and report which resources they could not start.</summary>
+    public const uint CheckedChanges = ProtocolVersions.V6;
 }

@@ -77,6 +77,9 @@ internal sealed class InstanceCatalog(ActivityTable activity)
     /// <inheritdoc cref="ProtocolFeatures.Observations"/>
     public bool UsesObservations => activity.ProtocolVersion >= ProtocolFeatures.Observations;
 
+    /// <inheritdoc cref="ProtocolFeatures.WholeLoad"/>
+    public bool CountsWholeLoad => activity.ProtocolVersion >= ProtocolFeatures.WholeLoad;
+
     /// <inheritdoc cref="ProtocolFeatures.LastingIntent"/>
     public bool KeepsIntent => activity.ProtocolVersion >= ProtocolFeatures.LastingIntent;
 

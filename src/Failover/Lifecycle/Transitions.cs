@@ -18,22 +18,24 @@ internal sealed class Transitions
         var entries = catalog.Entries;
         var pins = new DependencyGraph(catalog).FindPins();
         PlacementFacts[] facts = [.. entries.Select(entry => ActivitySummary.Summarize(catalog, entry, pins.ContainsKey(entry)))];
-        var steps = Place(entries, facts, members);
+        var steps = Place(catalog, facts, members);
 
         // A move that the stop rule will refuse is deferred, so that a follower that is down starts beside its leader meanwhile.
         var deferred = entries.Where(IsMoveBlocked).ToList();
         foreach (var index in deferred.Select(static head => head.Instance.Index))
             facts[index] = facts[index] with { IsPinned = true, OnlyMovableTo = null };
-        return deferred.Count == 0 ? steps : steps + Place(entries, facts, members);
+        return deferred.Count == 0 ? steps : steps + Place(catalog, facts, members);
 
         bool IsMoveBlocked(InstanceEntry head) =>
             head is { IsRunning: true, Wish: { Cause: PlacementCause.Moved or PlacementCause.Preferred, Target: { } target } }
             && target != head.Holder && StartOutlook.FindBlockedStart(catalog, pins, head, target) is not null;
     }
 
-    private static long Place(IReadOnlyList<InstanceEntry> entries, PlacementFacts[] facts, Candidate[] members)
+    private static long Place(InstanceCatalog catalog, PlacementFacts[] facts, Candidate[] members)
     {
-        var (wishes, steps) = PlacementPlanner.Place([.. entries.Select(static entry => entry.Instance)], facts, members);
+        var entries = catalog.Entries;
+        var (wishes, steps) =
+            PlacementPlanner.Place([.. entries.Select(static entry => entry.Instance)], facts, members, catalog.CountsWholeLoad);
         for (var i = 0; i < wishes.Length; i++) entries[i].Wish = wishes[i];
         foreach (var member in members.Where(static each => each.Obstacle is ObstacleKind.Standby or ObstacleKind.Leaving))
         {

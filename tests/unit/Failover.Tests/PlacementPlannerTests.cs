@@ -21,6 +21,14 @@ public sealed class PlacementPlannerTests
         Assert.Equal(expected, Format(Place(resources)));
 
     [Fact]
+    public void Load_includes_the_running_instances_that_are_placed_later()
+    {
+        var wishes = Place("a; b; c", Idle, new PlacementFacts { Holder = One }, new PlacementFacts { Holder = Two });
+
+        Assert.Equal([Three, One, Two], wishes.Select(static wish => wish.Target));
+    }
+
+    [Fact]
     public void Move_ranks_above_adoption_and_adoption_above_preference()
     {
         var adoptable = new PlacementFacts { AdoptableOn = Two };
