@@ -113,6 +113,7 @@ internal sealed class DaemonCommandServer(
             else if (command is KeeperCommand.Install install) _installs.HandleAsync(install, events).LogOnFailure("an installation");
             else if (command is KeeperCommand.AddReadinessTarget target) readiness.AddTarget(target);
             else if (command is KeeperCommand.WatchReadiness) await readiness.WatchAddedTargetsAsync();
+            else if (command is KeeperCommand.CheckReadiness) await readiness.CheckAddedTargetsAsync();
             else resources.HandleCommands([command], events);
         }
     }

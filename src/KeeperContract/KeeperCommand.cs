@@ -21,6 +21,7 @@ namespace Membership.KeeperContract;
 [JsonDerivedType(typeof(Scan), "look")]
 [JsonDerivedType(typeof(AddReadinessTarget), "readiness-target")]
 [JsonDerivedType(typeof(WatchReadiness), "watch-readiness")]
+[JsonDerivedType(typeof(CheckReadiness), "check-readiness")]
 [JsonDerivedType(typeof(Ping), "ping")]
 [JsonDerivedType(typeof(Announce), "announce")]
 [JsonDerivedType(typeof(Probe), "probe")]
@@ -214,6 +215,12 @@ public abstract record KeeperCommand
     /// <see cref="KeeperEvent.Readiness"/> in response and after each change.
     /// </summary>
     public sealed record WatchReadiness : KeeperCommand;
+
+    /// <summary>
+    /// Checks the resources that were added on this connection once, and changes nothing on the host. Needs no <see cref="Hello"/>, and is
+    /// answered by <see cref="KeeperEvent.Readiness"/>.
+    /// </summary>
+    public sealed record CheckReadiness : KeeperCommand;
 
     /// <summary>
     /// Asks for <see cref="KeeperEvent.Pong"/>, which shows that the keeper is not frozen.

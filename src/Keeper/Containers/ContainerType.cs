@@ -51,7 +51,11 @@ internal sealed class ContainerType(KeeperServices services) : IResourceType
         return new PrerequisiteCheck(target.Name, ReadsFiles: true, () =>
             !settings.GetProgram().IsInstalled ? NotReadyCause.ProgramMissing
             : IsImageMissing() ? NotReadyCause.ImageMissing
-            : null);
+            : null)
+        {
+            RefreshAsync = () =>
+                settings.IsNspawn || mayPull || !settings.GetProgram().IsInstalled ? Task.CompletedTask : GetImage(settings).RefreshAsync(),
+        };
     }
 
     private ImageProbe GetImage(ContainerSettings settings) => _engines[settings.Runtime].GetImage(settings.Image);

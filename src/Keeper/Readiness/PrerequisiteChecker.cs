@@ -26,7 +26,7 @@ internal sealed class PrerequisiteChecker(IReadOnlyList<IResourceType> types, St
             return type is not { Descriptor.IsAddress: true }
                 && ResourceCommonSettings.Parse(target.Settings).Health?.Command is [var command, ..]
                 && CreateFileCheck(target, NotReadyCause.ProgramMissing, [command]) is { } health
-                ? health with { FindFault = () => check?.FindFault() ?? health.FindFault() }
+                ? (check ?? health) with { ReadsFiles = true, FindFault = () => check?.FindFault() ?? health.FindFault() }
                 : check;
         }
         catch (ResourceException)
@@ -64,4 +64,10 @@ internal sealed record PrerequisiteCheck(string Name, bool ReadsFiles, Func<NotR
 {
     /// <summary>Returns a task that completes when the result may have changed. Null if only the periodic check can tell.</summary>
     public Func<Task>? GetNextChange { get; init; }
+
+    /// <summary>Updates the cached facts that <see cref="FindFault"/> reads. Null if it reads none.</summary>
+    public Func<Task>? RefreshAsync { get; init; }
+
+    /// <summary>Called when the resource becomes part of the configuration, and not if it is only proposed.</summary>
+    public Action? OnWatched { get; init; }
 }

@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using System.Threading.Channels;
 using Membership.KeeperContract;
 
@@ -15,6 +16,9 @@ internal sealed class ReadinessMonitor(PrerequisiteChecker checker, ChannelWrite
     /// <summary>How long a round waits for the file systems. After that, it reports the previous findings about files.</summary>
     private static readonly TimeSpan FileTimeout = TimeSpan.FromMilliseconds(200);
 
+    /// <summary>How long a single check waits. A resource without a result by then is not reported.</summary>
+    private static readonly TimeSpan CheckTimeout = TimeSpan.FromSeconds(3);
+
     private List<PrerequisiteCheck> _added = [];
     private CancellationTokenSource? _stop;
     private Task _watching = Task.CompletedTask;
@@ -30,9 +34,32 @@ internal sealed class ReadinessMonitor(PrerequisiteChecker checker, ChannelWrite
     {
         await DisposeAsync();
         (var checks, _added, _stop) = (_added, [], new CancellationTokenSource());
+        foreach (var check in checks) check.OnWatched?.Invoke();
         var stopped = _stop.Token;
         _watching = Task.Run(() => WatchAsync(checks, stopped), CancellationToken.None);
         _watching.LogOnFailure("checking whether resources could start");
+    }
+
+    /// <summary>Reports once on the resources that were added since the last call.</summary>
+    public async Task CheckAddedTargetsAsync()
+    {
+        (var checks, _added) = (_added, []);
+        ConcurrentQueue<NotReadyResource> found = [];
+        using var limit = new CancellationTokenSource(CheckTimeout, time);
+        var expired = limit.Token;
+
+        // The checks that can hang come last, and at most one thread waits for them.
+        var checking = Task.Run(async () =>
+        {
+            foreach (var check in checks.OrderBy(static each => each.ReadsFiles).TakeWhile(_ => !expired.IsCancellationRequested))
+            {
+                if (check.RefreshAsync is { } refresh) await refresh();
+                if (check.FindFault() is { } cause) found.Enqueue(new NotReadyResource(check.Name, cause));
+            }
+        });
+        checking.LogOnFailure("checking whether proposed resources could start");
+        await checking.WaitAsync(expired).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        events.TryWrite(new KeeperEvent.Readiness([.. found]));
     }
 
     public async ValueTask DisposeAsync()

@@ -38,13 +38,17 @@ internal sealed class SystemdType(KeeperServices services) : IResourceType
     {
         static TimeSpan? ToDuration(long? milliseconds) => milliseconds is { } given ? TimeSpan.FromMilliseconds(given) : null;
         var settings = SystemdSettings.Parse(target.Settings);
-        _dropIns.SetTimeouts(settings.Unit, new(ToDuration(settings.ConfiguredStartTimeoutMs), ToDuration(target.StopTimeoutMs)));
         return new PrerequisiteCheck(target.Name, ReadsFiles: false, () => _scanner.GetLoadState(settings.Unit) switch
         {
             "not-found" => NotReadyCause.UnitMissing,
             "masked" => NotReadyCause.UnitMasked,
             _ => null,
-        });
+        })
+        {
+            RefreshAsync = () => _scanner.RefreshLoadStateAsync(settings.Unit),
+            OnWatched = () =>
+                _dropIns.SetTimeouts(settings.Unit, new(ToDuration(settings.ConfiguredStartTimeoutMs), ToDuration(target.StopTimeoutMs))),
+        };
     }
 
     public Task UpdateHostAsync(IReadOnlyList<KeeperCommand.AddScanTarget> resources)

@@ -17,6 +17,7 @@ internal sealed class UnitScanner(string directory, ChildProcesses children, Kee
     private readonly ConcurrentDictionary<string, string> _loadStates = [];
     private List<ScanWarning> _warnings = [];
     private HashSet<string> _previousNames = [];
+    private int _refreshCount;
 
     /// <summary>Returns the state that the output of <see cref="SystemdService.BuildStatesQuery"/> shows for one unit.</summary>
     public static ScannedState GetState(UnitValues unit) => unit.GetValueOrDefault("ActiveState", "") switch
@@ -29,6 +30,15 @@ internal sealed class UnitScanner(string directory, ChildProcesses children, Kee
 
     /// <summary>Returns a unit's LoadState as of the last scan that covered it, or null if there was none. Thread-safe.</summary>
     public string? GetLoadState(string unit) => _loadStates.GetValueOrDefault(unit);
+
+    /// <summary>Updates the LoadState of one unit, which no scan may cover yet. May run beside a scan.</summary>
+    public async Task RefreshLoadStateAsync(string unit)
+    {
+        var pipeName = $"load-{Interlocked.Increment(ref _refreshCount)}.answer";
+        var text = await RunAsync(SystemdService.BuildStatesQuery([unit]), pipeName);
+        File.Delete(Path.Combine(directory, pipeName));
+        RememberLoadState(unit, UnitProperties.Parse(text ?? "", 1)[0]);
+    }
 
     /// <summary>
     /// Queries all units with one systemctl call, because a node may have hundreds. A second call covers the sockets, timers and path units
@@ -45,8 +55,7 @@ internal sealed class UnitScanner(string directory, ChildProcesses children, Kee
         foreach (var ((name, unit), report) in units.Zip(reports))
         {
             states[name] = GetState(report);
-            if (report.GetValueOrDefault("LoadState", SystemdService.IsHostBooted ? "" : "not-found") is not "" and var loadState)
-                _loadStates[unit] = loadState;
+            RememberLoadState(unit, report);
             var isAnswered = report.ContainsKey("ActiveState") && GetTriggers(report).All(each => triggers[each] != ScannedState.Unknown);
             warnings.AddRange(isAnswered ? GetWarnings(name, unit, report, triggers) : _warnings.Where(warning => warning.Name == name));
         }
@@ -74,6 +83,12 @@ internal sealed class UnitScanner(string directory, ChildProcesses children, Kee
     private static string[] GetTriggers(UnitValues unit) =>
         unit.GetValueOrDefault("TriggeredBy", "").Split(' ', StringSplitOptions.RemoveEmptyEntries);
 
+    private void RememberLoadState(string unit, UnitValues report)
+    {
+        if (report.GetValueOrDefault("LoadState", SystemdService.IsHostBooted ? "" : "not-found") is not "" and var loadState)
+            _loadStates[unit] = loadState;
+    }
+
     /// <summary>Returns the properties of each unit, which are empty if systemd did not report them.</summary>
     private async Task<IReadOnlyList<UnitValues>> QueryAsync(string[] units)
     {
@@ -87,11 +102,11 @@ internal sealed class UnitScanner(string directory, ChildProcesses children, Kee
         return [.. await QueryAsync(units[..half]), .. await QueryAsync(units[half..])];
     }
 
-    private async Task<string?> RunAsync(IReadOnlyList<string> command)
+    private async Task<string?> RunAsync(IReadOnlyList<string> command, string pipeName = "look.answer")
     {
         try
         {
-            using var outputPipe = new CommandOutputPipe(Path.Combine(directory, "look.answer"));
+            using var outputPipe = new CommandOutputPipe(Path.Combine(directory, pipeName));
             return await SystemdService.QueryAsync(outputPipe, children, command, QueryTimeout);
         }
         catch (ResourceException e)
