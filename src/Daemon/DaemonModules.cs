@@ -20,7 +20,6 @@ using Membership.Daemon.Views;
 using Membership.Daemon.Web;
 using Membership.Daemon.WhatIf;
 using Membership.Links;
-using Membership.Settings;
 using Membership.Web;
 using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.Logging;
@@ -47,15 +46,21 @@ internal sealed class DaemonModules
         var keeper = new KeeperActivation(
             RingHost, StartupConfiguration, CurrentConfiguration, resources, parts.OpenKeeperDirectory, CreateKeeperSession);
         var keys = new KeyRequests(node, records.Distribution);
+        CommittedFilesLoop? committedFiles = null;   // needs the reloader, and is set before the first reload
         var reload = new ConfigurationReloader(RingHost, StartupConfiguration, Self.Name, parts.Keys, CurrentConfiguration, reloaded =>
         {
             if (reloaded.Installed is { } installed) ReportKeysReloaded(reloaded.InUse, installed);
+            if (reloaded.Installed is not null) committedFiles?.SaveKeys();
             if (reloaded.LastValidFile is { } file) parts.Access.ApplyReloadedFile(file);
         })
-        { Keeper = keeper, OfferKey = keys.OfferAsync };
+        { Keeper = keeper, OfferKey = keys.OfferAsync, Source = parts.ConfigurationSource };
+        committedFiles = new CommittedFilesLoop(node, parts.ConfigurationSource, reload, TimeProvider.System);
+        parts.Witness.GetLoadedKeys = () => reload.Keys;
+        var store = new BundleStore(node.StateDirectory);
+        var edits = new LocalEdits(parts.ConfigurationSource, store, reload);
         var logins = new LoginSessionsFile(node.StateDirectory, parts.Access.AccessControl.Logins, node.Counters.RecordDiskError);
         var disk = DiskProbe.Create(node.StateDirectory, node.Counters.RecordDiskError);
-        var problems = CreateProblemMonitor(reload, logins, disk);
+        var problems = CreateProblemMonitor(reload, edits, logins, disk);
         _membership = CreateMembershipApi(problems, slowClients, leaving);
         _groups = CreateGroupApi(slowClients, fastPath, leaving);
         var operations = new ResourceOperationSubmitter(RingHost, resources, TimeProvider.System);
@@ -80,7 +85,8 @@ internal sealed class DaemonModules
             problems,
             whatIf,
             CreateReconfigurationModule(reload),
-            .. CreateDistributionModules(reload, keys),
+            .. CreateDistributionModules(reload, store, edits, keys),
+            committedFiles,
             new AdminApi(
                 RingHost, CurrentConfiguration, records, node.QuorumFormatter, reload, stopGuards,
                 () => resources.StateHistory.Current?.State,
@@ -158,20 +164,19 @@ internal sealed class DaemonModules
         }
     }
 
-    private IDaemonModule[] CreateDistributionModules(ConfigurationReloader reload, KeyRequests keys)
+    private IDaemonModule[] CreateDistributionModules(ConfigurationReloader reload, BundleStore store, LocalEdits edits, KeyRequests keys)
     {
-        var (node, queue) = (_parts.DaemonContext, _parts.RingRecords.Distribution);
-        var (directory, store) = (new ManagedDirectory(StartupConfiguration.FilePath), new BundleStore(node.StateDirectory));
-        var review = new BundleReview(node, directory, reload, store);
-        var applier = new ConfigurationApplier(node, directory, queue, store, review, reload);
+        var (node, source, queue) = (_parts.DaemonContext, _parts.ConfigurationSource, _parts.RingRecords.Distribution);
+        var review = new BundleReview(node, source.Directory, reload, store);
+        var applier = new ConfigurationApplier(node, source, queue, store, review, edits, reload);
         return
         [
-            new DistributionWorker(node, directory, queue, store, review, CreateConfigurationInstaller(reload), reload),
-            new ConfigurationApi(node, directory, store, review, applier, keys, reload, _parts.Access.AccessControl),
+            new DistributionWorker(node, source, queue, store, review, edits, CreateConfigurationInstaller(reload), reload),
+            new ConfigurationApi(node, source, store, review, edits, applier, keys, reload, _parts.Access.AccessControl),
         ];
     }
 
-    private ProblemMonitor CreateProblemMonitor(ConfigurationReloader reload, LoginSessionsFile logins, DiskProbe disk)
+    private ProblemMonitor CreateProblemMonitor(ConfigurationReloader reload, LocalEdits edits, LoginSessionsFile logins, DiskProbe disk)
     {
         var (node, records) = (_parts.DaemonContext, _parts.RingRecords);
         var ring = new RingSnapshotSource<RingSnapshot>(
@@ -186,7 +191,7 @@ internal sealed class DaemonModules
         var facts = new ProblemFactsCollector(
             Self, CurrentConfiguration, ring, records.QuorumStates, _parts.ResourceFeed, SampleProcess, inspector, node.QuorumFormatter,
             _parts.Problems, reload, _parts.CommandLine.AllowFaultInjection)
-        { Disk = disk };
+        { Disk = disk, NextStart = new NextStartInspector(Self, _parts.ConfigurationSource, reload, edits) };
         return new ProblemMonitor(RingHost, _parts.Problems, facts.CollectAsync, TimeProvider.System, hidden, facts.GetLocalStateHash)
         {
             WrongKeys = new WrongKeyLog(Logger, Self.Name),

@@ -107,17 +107,19 @@ internal sealed class DaemonProcess
         commandLine = commandLine.WithStateDirectory(StateLocation.Resolve(commandLine.StateDirectory));
         var (bridge, isStopped) = await BridgeWait.RunAsync(commandLine);
         if (isStopped) return ExitCode.Ok;
-        var result = ConfigurationCheck.Read(commandLine.ConfigFile, commandLine.NodeName);
+        var files = StartupFiles.Choose(commandLine.ConfigFile, commandLine.StateDirectory);
+        var result = files.ReadConfiguration(commandLine.NodeName);
         if (result.Configuration is not { } configuration)
             throw new DaemonStartException(ExitCode.Configuration, string.Join('\n', result.Errors));
         var self = StartupIdentity.Choose(commandLine, configuration);
         using var loggers = LogSetup.CreateLoggerFactory(commandLine.LogFormat ?? LogSetup.DefaultFormat, commandLine.LogLevel);
         var daemon = new DaemonProcess(commandLine, loggers, configuration, self);
         foreach (var warning in result.Warnings) Log.ConfigurationWarning(daemon._logger, warning.ToString());
+        if (files.Warning is { } choice) Log.ConfigurationWarning(daemon._logger, choice);
         if (MemoryLock.LockUsedPages() is { } reason) Log.MemoryNotLocked(daemon._logger, self.Name, reason);
         try
         {
-            return await daemon.RunAsync(bridge);
+            return await daemon.RunAsync(files, bridge);
         }
         finally
         {
@@ -126,7 +128,7 @@ internal sealed class DaemonProcess
         }
     }
 
-    private async Task<int> RunAsync(TiedBridge? bridge)
+    private async Task<int> RunAsync(StartupFiles files, TiedBridge? bridge)
     {
         using var failures = BackgroundTaskSupervisor.SubscribeToFailures(
             _logger, _stopRequested, static exception => exception is RingStoppedException);
@@ -135,7 +137,7 @@ internal sealed class DaemonProcess
         using var term = Signals.Register(PosixSignal.SIGTERM, () => _stopRequested.TrySetResult(SigTerm));
         using var interrupt = Signals.Register(PosixSignal.SIGINT, () => _stopRequested.TrySetResult("SIGINT"));
         using var hangup = Signals.Register(PosixSignal.SIGHUP, _configurationSignals.RequestReload);
-        var keys = ConfigurationReloader.ReadKeys(_startupConfiguration.KeyFile, out var errors)
+        var keys = files.ReadKeys(_startupConfiguration.KeyFile, out var errors)
             ?? throw new DaemonStartException(ExitCode.Configuration, string.Join('\n', errors));
         WitnessSetup.ValidateNodeCertificate(_startupConfiguration, _self);
         using var state = OpenStateDirectory();
@@ -171,7 +173,9 @@ internal sealed class DaemonProcess
             Expelled = OnExpelled,
             StopRequested = from => _stopRequested.TrySetResult($"mbr cluster stop on {_currentConfiguration.GetDisplayName(from)}"),
         };
-        await using var host = StartRing(keys, incarnation, seed, state, observer, hostNames);
+        var source = new ConfigurationSource(new(_startupConfiguration.FilePath), _commandLine.StateDirectory, files.Committed);
+        var origin = source.FindOrigin(_startupConfiguration.FileContent, out _);   // the install loop reports any objection
+        await using var host = StartRing(keys, origin, incarnation, seed, state, observer, hostNames);
         var resolving = hostNames.RunAsync(host);   // not a module: the ring needs its peers before the client API has started
         resolving.StopProcessOnFailure("host name resolution");
         var witness = WitnessSetup.CreateClientSupervisor(_currentConfiguration.Value, _self, incarnation, feed, host, _logger);
@@ -186,6 +190,7 @@ internal sealed class DaemonProcess
             CommandLine = _commandLine,
             StartupConfiguration = _startupConfiguration,
             Keys = keys,
+            ConfigurationSource = source,
             RingRecords = _records,
             RingMetrics = observer.Metrics,
             GroupLog = _groupLog,
@@ -312,7 +317,7 @@ internal sealed class DaemonProcess
     }
 
     private RingHost StartRing(
-        IReadOnlyList<ClusterKey> keys, IncarnationId incarnation, int seed, StateDirectory state, RingObserver observer,
+        IReadOnlyList<ClusterKey> keys, FileOrigin origin, IncarnationId incarnation, int seed, StateDirectory state, RingObserver observer,
         HostNameMonitor hostNames)
     {
         var options = new RingHostOptions
@@ -336,7 +341,7 @@ internal sealed class DaemonProcess
         {
             ConfigurationText = ConfigurationDigest.ToCanonicalText(_startupConfiguration),
             Resources = _startupConfiguration.Resources,
-            FileOrigin = FileOriginReader.Read(_startupConfiguration, out _),   // the install loop reports any objection
+            FileOrigin = origin,
             Grace = _currentConfiguration.Value.Timing.Grace,
             PersistedTables = state.Tables,
             Checkpoints = state.Checkpoints,

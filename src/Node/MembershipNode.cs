@@ -335,10 +335,10 @@ public sealed partial class MembershipNode : IDisposable
     /// Has every member check and store a bundle, and then commits it as the given version. <see cref="INodeObserver.ApplyDone"/> reports
     /// the result, possibly before this method returns.
     /// </summary>
-    public void ApplyBundle(Instant now, DesiredVersion version, Bundle bundle, bool mayOverwrite, INodeEffects effects)
+    public void ApplyBundle(Instant now, BundleProposal proposal, INodeEffects effects)
     {
         BeginInput(now, effects);
-        Distribution.Apply(now, version, bundle, mayOverwrite);
+        Distribution.Apply(now, proposal);
         EndInput();
     }
 

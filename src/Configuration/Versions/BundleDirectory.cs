@@ -22,6 +22,9 @@ public sealed record StoredVersion(DesiredVersion Version, DateTimeOffset Stored
 /// </remarks>
 public class BundleDirectory(string stateDirectory)
 {
+    /// <summary>The file in the state directory that makes a managed node start from its configuration directory.</summary>
+    public const string LocalStartMarker = "start-from-file";
+
     protected const string BundleExtension = ".bundle";
     protected const string VersionExtension = ".version";
 

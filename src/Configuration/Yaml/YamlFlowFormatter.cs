@@ -11,7 +11,7 @@ public static partial class YamlFlowFormatter
         MappingSpan map =>
             $"{{ {string.Join(", ", map.Entries.Select(entry => $"{Format(entry.Key, asJson)}: {Format(entry.Value, asJson)}"))} }}",
         SequenceSpan list => $"[{string.Join(", ", list.Items.Select(item => Format(item, asJson)))}]",
-        ScalarSpan { Text: var text } when (asJson ? JsonLiteralPattern() : PlainPattern()).IsMatch(text) => text,
+        ScalarSpan { NeedsQuotes: false, Text: var text } when (asJson ? JsonLiteralPattern() : PlainPattern()).IsMatch(text) => text,
         _ => $"\"{string.Concat(((ScalarSpan)value).Text.Select(EscapeCharacter))}\"",
     };
 

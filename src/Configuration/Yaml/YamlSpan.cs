@@ -76,6 +76,9 @@ public sealed record ScalarSpan(string Text, ScalarStyle Style, int Start, int E
     /// <summary>The 1-based line on which the scalar starts.</summary>
     public int Line { get; init; }
 
+    /// <summary>Other YAML parsers could take the text for a number, so it is written in quotes.</summary>
+    public bool NeedsQuotes { get; init; }
+
     public override string CanonicalForm => $"\"{Text.Replace("\"", "\"\"", StringComparison.Ordinal)}\"";
 }
 

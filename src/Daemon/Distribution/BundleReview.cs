@@ -1,12 +1,28 @@
+using System.Collections.Concurrent;
 using Membership.Configuration;
 using Membership.Daemon.Reconfiguration;
 using Membership.Daemon.Views;
 using Membership.Daemon.Witness.Client;
+using Membership.Links;
 using Membership.Quorum;
 using Membership.Settings;
 using Proto = Membership.V1;
 
 namespace Membership.Daemon.Distribution;
+
+/// <summary>The result of a <see cref="BundleReview"/>.</summary>
+internal abstract record ReviewResult
+{
+    private ReviewResult()
+    {
+    }
+
+    public sealed record Refused(string Reason) : ReviewResult;
+
+    /// <param name="Changes">The differences from the running settings.</param>
+    public sealed record Accepted(ClusterConfiguration File, Proto.ReloadResponse Changes, NodeChangeRules Nodes, StartForecast Starts)
+        : ReviewResult;
+}
 
 /// <summary>Decides whether this node accepts a proposed version of the configuration. Changes nothing.</summary>
 internal sealed class BundleReview(DaemonContext node, ManagedDirectory directory, ConfigurationReloader reload, BundleStore store)
@@ -17,43 +33,47 @@ internal sealed class BundleReview(DaemonContext node, ManagedDirectory director
     /// </summary>
     private static readonly string[] ManualSettings = ["cluster", "ring", "link_policy", "link_priorities", "datagram_max", "key_file"];
 
-    /// <summary>Checks the content as this node's own file. Returns the reason for a refusal, or else the differences.</summary>
-    public async Task<(string? Refusal, Proto.ReloadResponse Changes)> ReviewAsync(
-        BundleContent content, CancellationToken cancellationToken)
+    private readonly ConcurrentDictionary<string, IReadOnlyList<NodeConfiguration>> _nodesByDigest = [];
+
+    /// <summary>Checks the content as this node's own file.</summary>
+    public async Task<ReviewResult> ReviewAsync(BundleContent content, CancellationToken cancellationToken)
     {
         var result = await ConfigurationCheck.CheckAsync(directory.ConfigurationFile, content.File, null);
-        if (result.Configuration is not { } file) return (string.Join('\n', result.Errors), new Proto.ReloadResponse());
+        if (result.Configuration is not { } file) return new ReviewResult.Refused(string.Join('\n', result.Errors));
+        var (state, members) = await node.Host.QueryAsync(
+            static ring => (ring.Node.Resources, ring.Node.View?.Members.Select(static member => member.Node).ToList() ?? []),
+            cancellationToken);
+        var nodes = new NodeChangeRules(node.CurrentConfiguration.Value, file, state, members);
         var (_, changes) = await reload.CompareAsync(() => result, cancellationToken);
         var refusal = changes.Mistakes.FirstOrDefault()?.Message
             ?? CheckManualSettings(changes)
             ?? CheckSecretNames(file, content)
             ?? CheckAbsentNodes(file)
+            ?? nodes.CheckReusedIds(id => ListFormerNodes().FirstOrDefault(each => each.Id == id))
             ?? NextStartReview.FindRefusal(file, node.Identity.Self, reload.LastValidFile)
             ?? await CheckQuorumAsync(file, cancellationToken)
             ?? await CheckPrerequisitesAsync(result, content)
             ?? await WitnessTrial.FindRefusalAsync(
-                file, node.CurrentConfiguration.Value, node.Identity.Self, node.Identity.Incarnation, cancellationToken);
-        return (refusal, changes);
+                file, node.CurrentConfiguration.Value, node.Identity.Self, node.Identity.Incarnation, reload.Keys, cancellationToken);
+        if (refusal is not null) return new ReviewResult.Refused(refusal);
+        var starts = new StartForecast(state, file.Resources, members.FindAll(member => file.FindNode(member) is not null));
+        return new ReviewResult.Accepted(file, changes, nodes, starts);
     }
 
-    /// <summary>Returns the path of a file that was edited by hand and that the content would replace, or null.</summary>
-    public string? FindEditedFile(BundleContent content)
+    /// <summary>Returns the highest id of a configured node, of a node in a stored version, and of an absent node that matters.</summary>
+    public async Task<NodeId> FindHighestNodeIdAsync(CancellationToken cancellationToken)
     {
-        var installed = directory.ReadInstalledVersion();
-        if (ReadFile() is { } file && !file.SequenceEqual(content.File) && IsEdited(file, installed)) return directory.ConfigurationFile;
-
-        // Before the first installation, any secret that differs is this node's own.
-        var previous = store.LoadContent(installed?.BundleDigest)?.Secrets;
-        return (
-            from secret in content.Secrets
-            let path = Path.Combine(directory.Location, secret.Key)
-            where BundledSecrets.Read(path) is { } local && !local.SequenceEqual(secret.Value)
-                && !local.SequenceEqual(previous?.GetValueOrDefault(secret.Key) ?? [])
-            select path).FirstOrDefault();
+        var state = await node.Host.QueryAsync(static ring => ring.Node.Resources, cancellationToken);
+        return node.CurrentConfiguration.Value.Nodes.Concat(ListFormerNodes()).Select(static each => each.Id)
+            .Concat(state.Awaited.Select(static absence => absence.Node)).Concat(state.ConfirmedDown).Max();
     }
 
-    /// <summary>Returns true if the configuration file was changed or deleted after it was installed.</summary>
-    public bool IsFileEdited() => ReadFile() is not { } file || IsEdited(file, directory.ReadInstalledVersion());
+    /// <summary>Returns the nodes of the stored versions, newest version first.</summary>
+    private IEnumerable<NodeConfiguration> ListFormerNodes() => store.ListVersions().SelectMany(version => _nodesByDigest.GetOrAdd(
+        version.Digest,
+        digest => store.LoadContent(digest) is { } content
+            ? ConfigurationReader.Read(directory.ConfigurationFile, content.File, null).Configuration?.Nodes ?? []
+            : []));
 
     private static string? CheckManualSettings(Proto.ReloadResponse changes) =>
         changes.Differences.FirstOrDefault(static each => ManualSettings.Contains(each.What.Split('.')[0])) is { } change
@@ -82,12 +102,6 @@ internal sealed class BundleReview(DaemonContext node, ManagedDirectory director
             select $"{absent} is absent, and could not rejoin without knowing the address of {other.Name}. "
                 + $"First start {absent}, or remove it with mbr node remove {absent}.").FirstOrDefault();
     }
-
-    private byte[]? ReadFile() => File.Exists(directory.ConfigurationFile) ? YamlReader.ReadFile(directory.ConfigurationFile) : null;
-
-    // Before the first installation, the file counts as edited if it has changed since the daemon loaded it.
-    private bool IsEdited(byte[] file, InstalledVersion? installed) =>
-        InstalledVersion.DigestOf(file) != (installed?.FileDigest ?? InstalledVersion.DigestOf(reload.LastValidFile.FileContent));
 
     private async Task<string?> CheckQuorumAsync(ClusterConfiguration file, CancellationToken cancellationToken)
     {

@@ -9,7 +9,6 @@ using Membership.Grpc.Errors;
 using Membership.Grpc.Server;
 using Membership.Node;
 using Membership.Quorum;
-using Membership.Settings;
 using Microsoft.AspNetCore.Routing;
 using Proto = Membership.V1;
 
@@ -18,9 +17,10 @@ namespace Membership.Daemon.Distribution;
 /// <summary>Implements ConfigurationService (proto/membership/v1/configuration.proto).</summary>
 internal sealed class ConfigurationApi(
     DaemonContext node,
-    ManagedDirectory directory,
+    ConfigurationSource source,
     BundleStore store,
     BundleReview review,
+    LocalEdits edits,
     ConfigurationApplier applier,
     KeyRequests keys,
     ConfigurationReloader reload,
@@ -30,7 +30,11 @@ internal sealed class ConfigurationApi(
 
     public override Task<Proto.ManagedConfiguration> GetManagedConfiguration(
         Proto.GetManagedConfigurationRequest request, ServerCallContext context) =>
-        ServeRootAsync(context, allowsBrowser: true, _ => DescribeAsync(context.CancellationToken));
+        ServeRootAsync(context, allowsBrowser: true, _ => DescribeAsync(request.IncludeFile, context.CancellationToken));
+
+    public override Task<Proto.GetClusterKeysResponse> GetClusterKeys(Proto.GetClusterKeysRequest request, ServerCallContext context) =>
+        ServeRootAsync(context, allowsBrowser: false, _ =>
+            Task.FromResult(new Proto.GetClusterKeysResponse { KeyFile = ByteString.CopyFromUtf8(KeyFile.Format(reload.Keys)) }));
 
     public override Task<Proto.ConfigurationBundleContent> GetConfigurationBundle(
         Proto.GetConfigurationBundleRequest request, ServerCallContext context) =>
@@ -45,7 +49,7 @@ internal sealed class ConfigurationApi(
     public override Task<Proto.RotateKeyResponse> RotateKey(Proto.RotateKeyRequest request, ServerCallContext context) =>
         ServeRootAsync(context, allowsBrowser: false, async _ =>
         {
-            if (!directory.IsManaged)
+            if (!source.Directory.IsManaged)
                 throw RichError.Of(StatusCode.FailedPrecondition, "NOT_MANAGED", DistributionWorker.UnmanagedError).ToException();
             if (await keys.RotateAsync(context.CancellationToken) is { } reason)
                 throw RichError.Of(StatusCode.FailedPrecondition, "ROTATION_STOPPED", reason).ToException();
@@ -86,18 +90,21 @@ internal sealed class ConfigurationApi(
         }
     }
 
-    private async Task<Proto.ManagedConfiguration> DescribeAsync(CancellationToken cancellationToken)
+    private async Task<Proto.ManagedConfiguration> DescribeAsync(bool includesFile, CancellationToken cancellationToken)
     {
         var (state, view, isActive) = await node.Host.QueryAsync(
             ring => (DistributionSnapshot.Capture(ring.Node), ring.Node.View, IsActive(ring.Node)), cancellationToken);
-        var stored = store.ListVersions();
+        var (stored, committed) = (store.ListVersions(), source.Committed);
         return new Proto.ManagedConfiguration
         {
-            Managed = directory.IsManaged,
-            File = directory.ConfigurationFile,
+            Managed = source.Directory.IsManaged,
+            File = source.Directory.ConfigurationFile,
             Desired = state is null ? null : ToProto(state.Desired, stored),
-            InstalledVersion = directory.ReadInstalledVersion()?.Version ?? 0,
-            Edited = review.IsFileEdited(),
+            InstalledVersion = (committed is null ? source.Installed : committed.Installed)?.Version ?? 0,
+            FileContent = includesFile && committed is { Installed: not null } ? ByteString.CopyFrom(committed.Content) : ByteString.Empty,
+            HighestNodeId = (await review.FindHighestNodeIdAsync(cancellationToken)).Value,
+            StateDirectory = Path.GetFullPath(node.StateDirectory),
+            Edited = edits.IsFileEdited(),
             Stored = { stored.Where(static each => each.Version.Version > 0).Select(each => ToProto(each.Version, stored)) },
             Active = isActive,
             Nodes =

@@ -13,10 +13,11 @@ namespace Membership.Daemon.Distribution;
 /// <summary>Performs the node's <see cref="DistributionTask"/>s, one at a time. An unmanaged node writes nothing.</summary>
 internal sealed class DistributionWorker(
     DaemonContext node,
-    ManagedDirectory directory,
+    ConfigurationSource source,
     DistributionQueue queue,
     BundleStore store,
     BundleReview review,
+    LocalEdits edits,
     IConfigurationInstaller installer,
     ConfigurationReloader reload) : IDaemonModule
 {
@@ -27,11 +28,13 @@ internal sealed class DistributionWorker(
 
     private string? _loggedError;
 
+    private ManagedDirectory Directory => source.Directory;
+
     public IEnumerable<Task> Start(CancellationToken cancellationToken) => [RunAsync(cancellationToken)];
 
     private async Task RunAsync(CancellationToken cancellationToken)
     {
-        using var keys = new KeyStepRunner(node, directory, installer, reload);
+        using var keys = new KeyStepRunner(node, source, installer, reload);
         try
         {
             while (true)
@@ -56,10 +59,10 @@ internal sealed class DistributionWorker(
             return task switch
             {
                 DistributionTask.Load load => new(Loaded: store.Load(load.Digest)),
-                DistributionTask.ChangeKeys { Step: var step } when step.Phase == KeyPhase.Offer || directory.IsManaged =>
+                DistributionTask.ChangeKeys { Step: var step } when step.Phase == KeyPhase.Offer || Directory.IsManaged =>
                     await keys.RunAsync(step, cancellationToken),
-                _ when !directory.IsManaged => new(UnmanagedError),
-                DistributionTask.Stage stage => new(await StageAsync(stage, cancellationToken)),
+                _ when !Directory.IsManaged => new(UnmanagedError),
+                DistributionTask.Stage stage => await StageAsync(stage, cancellationToken),
                 DistributionTask.Install install => new(await InstallAsync(install, cancellationToken)),
                 _ => throw new UnreachableException($"unknown task {task.GetType().Name}"),
             };
@@ -70,41 +73,49 @@ internal sealed class DistributionWorker(
         }
     }
 
-    private async Task<string?> StageAsync(DistributionTask.Stage stage, CancellationToken cancellationToken)
+    private async Task<DistributionTaskResult> StageAsync(DistributionTask.Stage stage, CancellationToken cancellationToken)
     {
         var content = BundleContent.Unpack(stage.Bundle.Content.Span);
-        if (await review.ReviewAsync(content, cancellationToken) is ({ } refusal, _)) return refusal;
-        if (stage.Sender != node.LocalNodeId && !stage.MayOverwrite && review.FindEditedFile(content) is { } edited)
-            return $"{edited} was edited by hand. Run mbr config apply on that node first, or replace the file with --overwrite.";
-        if (await installer.CheckAsync(directory, stage.Bundle.Content.Length, cancellationToken) is { } error) return error;
-        store.Save(stage.Bundle);
-        return null;
+        var result = await review.ReviewAsync(content, cancellationToken);
+        if (result is ReviewResult.Refused refused) return new(refused.Reason);
+        var accepted = (ReviewResult.Accepted)result;
+        if (!stage.IsDryRun && accepted.Nodes.CheckVacated() is { } occupied) return new(occupied);
+        if (stage.Sender != node.LocalNodeId && !stage.MayOverwrite && edits.FindEditReplacedBy(content) is { } edited)
+            return new($"{edited} was edited by hand. Run mbr config apply on that node first, or replace the file with --overwrite.");
+        if (await installer.CheckAsync(Directory, stage.Bundle.Content.Length, cancellationToken) is { } error) return new(error);
+        if (!stage.IsDryRun) store.Save(stage.Bundle);
+        var targets = KeeperReadiness.ListTargets(
+            accepted.File.Resources, node.LocalNodeId, spec => accepted.Starts.NeedsCheck(spec, node.LocalNodeId));
+        return new(Findings: new(await installer.CheckReadinessAsync([.. targets], cancellationToken), edits.DiffersFrom(content)));
     }
 
     private async Task<string?> InstallAsync(DistributionTask.Install install, CancellationToken cancellationToken)
     {
-        var (version, installed) = (install.Version, directory.ReadInstalledVersion());
-        if (installed is null && store.ListVersions().Count == 0) SaveOriginalFiles();
+        var (version, installed) = (install.Version, source.Installed);
+        if ((installed?.Version ?? 0) < version.Version && store.ListVersions().Count == 0) SaveOriginalFiles(installed?.Version ?? 0);
         store.Save(install.Bundle, version);
         if (installed?.BundleDigest != version.Digest)
         {
             var content = BundleContent.Unpack(install.Bundle.Content.Span);
             var record = new InstalledVersion(version.Version, version.Digest, InstalledVersion.DigestOf(content.File));
-            if (await installer.InstallAsync(directory, record, content.File, content.Secrets, cancellationToken) is { } error)
+            if (await installer.InstallAsync(Directory, record, content.File, content.Secrets, cancellationToken) is { } error)
                 return error;
-            DistributionLog.Installed(node.Logger, version.Version, Printable.Escape(version.Author), directory.ConfigurationFile);
+            source.SaveVersion(record, content.File, () => reload.Keys);
+            DistributionLog.Installed(node.Logger, version.Version, Printable.Escape(version.Author), Directory.ConfigurationFile);
         }
 
         var loaded = await node.Host.QueryAsync(static ring => ring.Node.Distribution.LocalFileOrigin, cancellationToken);
         if (loaded.BundleDigest == version.Digest) return null;
+        if (source.Committed is null && edits.IsFileEdited())
+            return $"it runs from {Directory.ConfigurationFile}, which differs from that version. Run mbr config apply on that node.";
         return (await reload.ApplyAsync(null, cancellationToken)).Mistakes.FirstOrDefault()?.Message;
     }
 
-    /// <summary>Stores the loaded file as version 0, so that the first apply can be rolled back.</summary>
-    private void SaveOriginalFiles()
+    /// <summary>Stores the loaded file, so that the first apply of a new or rebuilt cluster can be rolled back.</summary>
+    private void SaveOriginalFiles(ulong version)
     {
         var original = new Bundle(BundledSecrets.Collect(reload.LastValidFile).Pack());
-        store.Save(original, new DesiredVersion(0, original.Digest, ""));
+        store.Save(original, new DesiredVersion(version, original.Digest, ""));
     }
 
     // A failed installation is retried every few seconds, so each error is logged only once.

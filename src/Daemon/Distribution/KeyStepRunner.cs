@@ -4,13 +4,12 @@ using Membership.Daemon.Resources;
 using Membership.Daemon.Views;
 using Membership.Links;
 using Membership.Node.Distribution;
-using Membership.Settings;
 
 namespace Membership.Daemon.Distribution;
 
 /// <summary>Carries out this node's part in a key rotation, one step at a time.</summary>
 internal sealed class KeyStepRunner(
-    DaemonContext node, ManagedDirectory directory, IConfigurationInstaller installer, ConfigurationReloader reload) : IDisposable
+    DaemonContext node, ConfigurationSource source, IConfigurationInstaller installer, ConfigurationReloader reload) : IDisposable
 {
     private KeySealer? _sealer;   // from the survey to the next step
 
@@ -39,11 +38,12 @@ internal sealed class KeyStepRunner(
 
     private async Task<DistributionTaskResult> SurveyAsync(CancellationToken cancellationToken)
     {
-        if (Path.GetDirectoryName(reload.KeyFilePath) != directory.Location || new FileInfo(reload.KeyFilePath).LinkTarget is not null)
-            return new($"{reload.KeyFilePath} is not a regular file in {directory.Location}, so the key must be rotated by hand");
+        var location = source.Directory.Location;
+        if (Path.GetDirectoryName(reload.KeyFilePath) != location || new FileInfo(reload.KeyFilePath).LinkTarget is not null)
+            return new($"{reload.KeyFilePath} is not a regular file in {location}, so the key must be rotated by hand");
 
         // The keeper works in order, so an earlier write whose answer was late is on disk when this check returns.
-        if (await installer.CheckAsync(directory, KeyFile.FileBytesMax, cancellationToken) is { } error) return new(error);
+        if (await installer.CheckAsync(source.Directory, KeyFile.FileBytesMax, cancellationToken) is { } error) return new(error);
         _sealer?.Dispose();
         _sealer = new KeySealer();
         return new(Keys: KeyInventory.Of([.. reload.Keys, .. ReadFile()], _sealer.PublicKey));
@@ -64,8 +64,9 @@ internal sealed class KeyStepRunner(
         var (text, errors) = (KeyFile.Format(keys), new ConfigurationErrorList(reload.KeyFilePath));
         KeyFile.Parse(reload.KeyFilePath, System.Text.Encoding.UTF8.GetBytes(text), errors);
         if (!errors.HasNoErrors) return errors.Errors[0].Text;
-        if (await installer.InstallKeysAsync(directory, Path.GetFileName(reload.KeyFilePath), text, cancellationToken) is { } error)
+        if (await installer.InstallKeysAsync(source.Directory, Path.GetFileName(reload.KeyFilePath), text, cancellationToken) is { } error)
             return error;
+        source.SaveKeys(() => keys);
         await reload.InstallKeysAsync(keys, cancellationToken);
         return null;
     }

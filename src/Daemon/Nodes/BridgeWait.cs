@@ -1,5 +1,6 @@
 using System.Runtime.InteropServices;
 using Membership.Configuration;
+using Membership.Daemon.Reconfiguration;
 using Membership.KeeperContract;
 using Membership.Linux;
 
@@ -52,8 +53,9 @@ internal static class BridgeWait
     {
         try
         {
-            if (!mark.Exists || ConfigurationCheck.Read(commandLine.ConfigFile, commandLine.NodeName).Configuration is not { } file)
-                return null;
+            if (!mark.Exists) return null;
+            var files = StartupFiles.Choose(commandLine.ConfigFile, commandLine.StateDirectory);
+            if (files.ReadConfiguration(commandLine.NodeName).Configuration is not { } file) return null;
             if (file.Resources.Count == 0 && mark.IsProgramInstalled) return file;
             mark.Delete();
             return null;

@@ -24,11 +24,6 @@ internal static class DistributionProblems
                     ? "Install it again: run `mbr config apply --overwrite` on a node that has it."
                     : "Copy it from another node.")
             { IsObservedLocally = true };
-        if (facts.KeyFileError is { } keys)
-            yield return new Problem(
-                ProblemKind.ConfigurationFileError, $"{facts.Self.Name}:keys", $"The key file of {facts.Self.Name} {keys.Text}",
-                "Do not restart its daemon until a reload has accepted the key file.")
-            { SuggestedCommand = facts.IsManaged ? "mbr key rotate" : "", IsObservedLocally = true };
         if (!facts.IsManaged || facts.Ring?.Distribution is not { } state) yield break;
         if (state.IsBundleMissing)
             yield return new Problem(

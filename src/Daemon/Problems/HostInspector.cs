@@ -49,6 +49,7 @@ internal sealed class HostInspector(string file, string stateDirectory, TimeProv
                 stateDirectory, _parsedConfiguration is { Errors: [var first, ..] } ? first : null,
                 _parsedConfiguration?.Configuration?.ResourcesDigest, GetWitnessCertificateTimeLeft(activeConfiguration))
             {
+                Configuration = _parsedConfiguration?.Configuration,
                 ConfigurationText = _configurationText,
                 IsConfigReadableByOthers = FenceConfigurationReview.IsReadableByOthers(file),
                 FenceAgentMetadata = _agents.GetResults(activeConfiguration),

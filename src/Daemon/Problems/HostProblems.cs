@@ -125,14 +125,18 @@ internal static class HostProblems
             var text = error.Path.Length > 0 ? $"{error.Path} {error.Text}" : error.Text;
             yield return new Problem(
                 ProblemKind.ConfigurationFileError, self,
-                $"The configuration file of {self} has an error{location}, so its daemon would fail to restart: {text.TrimEnd('.')}.",
+                $"The configuration file of {self} has an error{location}, so "
+                + $"{(facts.NextStart.StartsFromCopy ? "it cannot be applied" : "its daemon would fail to restart")}: {text.TrimEnd('.')}.",
                 $"Fix {error.File} on {self}.")
             { SuggestedCommand = $"mbr config check {error.File}", NodeToRunCommandOn = self };
         }
-        else if (facts is { IsManaged: true, IsReloadNeeded: true })
+        else if (facts.NextStart.PendingEdit is not null || facts is { IsManaged: true, IsReloadNeeded: true })
             yield return new Problem(
-                ProblemKind.ConfigurationNotApplied, self, $"The configuration file of {self} has a change that was not applied.",
-                "Apply the change to the cluster, or undo it.")
+                ProblemKind.ConfigurationNotApplied, self,
+                $"{facts.NextStart.PendingEdit ?? "The configuration file"} on {self} has a change that was not applied.",
+                facts.Ring?.Distribution is { Desired.Version: var version }
+                    ? $"Apply the change to the cluster, or discard it with `mbr config rollback {version} --overwrite`."
+                    : "Apply the change to the cluster, or undo it.")
             { SuggestedCommand = "mbr config apply", NodeToRunCommandOn = self };
         else if (facts.Resources?.State is { IsPrimary: true, ConfigurationDigest: not 0 and var section }
             && facts.Host.ResourcesDigest is { } fileDigest && fileDigest != section)

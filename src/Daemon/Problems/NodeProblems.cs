@@ -69,7 +69,8 @@ internal static class NodeProblems
 
     private static Problem CreateWrongKeyProblem(ProblemFacts facts, string node) => new(
         ProblemKind.WrongKey, node, $"{node} uses a different cluster key from {facts.Self.Name}, so its packets cannot be decrypted.",
-        $"Copy the key file ({facts.Configuration.KeyFile}) from another node to {node}, then restart its daemon."
+        $"Copy the key file ({facts.Configuration.KeyFile}) from another node to {node}, "
+        + $"{(facts.IsManaged ? "run `mbr config apply --local` there, " : "")}then restart its daemon."
         + (facts.IsManaged ? " If that host was replaced, run `mbr cluster leave --force` on it instead." : ""))
     { SuggestedCommand = "systemctl restart membershipd", NodeToRunCommandOn = node };
 

@@ -23,6 +23,7 @@ internal static class ProblemDetectors
         HostProblems.Detect,
         ClusterProblems.Detect,
         DistributionProblems.Detect,
+        NextStartProblems.Detect,
         DisturbanceProblems.Detect,
     ];
 

@@ -46,6 +46,9 @@ internal sealed record ProblemFacts(
     /// <summary>A secret file that a resource would need on this node and that does not exist, or null.</summary>
     public string? MissingSecretFile { get; init; }
 
+    /// <summary>What the daemon would find at its next start.</summary>
+    public NextStartFacts NextStart { get; init; } = NextStartFacts.Healthy;
+
     /// <summary>Why a reload has refused the key file, or null.</summary>
     public ConfigurationError? KeyFileError { get; init; }
 
@@ -109,6 +112,9 @@ internal sealed record KeeperFacts(bool IsResponding, string? Version)
 internal sealed record HostFacts(
     string StateDirectory, ConfigurationError? ConfigurationError, ulong? ResourcesDigest, TimeSpan? WitnessCertificateLeft)
 {
+    /// <summary>The file on disk, or null if it has errors.</summary>
+    public ClusterConfiguration? Configuration { get; init; }
+
     /// <summary>The effective configuration in the file on disk, as text, or null if the file cannot be read.</summary>
     public string? ConfigurationText { get; init; }
 

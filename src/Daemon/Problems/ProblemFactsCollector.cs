@@ -40,7 +40,10 @@ internal sealed class ProblemFactsCollector(
     /// <summary>Null if the node has no state directory.</summary>
     public DiskProbe? Disk { get; init; }
 
-    /// <summary>Returns a hash of local state, used to detect changes cheaply. Costs three system calls.</summary>
+    /// <summary>If null, the files for the next start are not inspected.</summary>
+    public NextStartInspector? NextStart { get; init; }
+
+    /// <summary>Returns a hash of local state, used to detect changes cheaply. Costs five system calls.</summary>
     /// <remarks>
     /// The hash changes when the free space level changes, when the keeper connects, disconnects, freezes or has new findings, and when the
     /// configuration file is written or reloaded, or the state of a host name changes.
@@ -49,8 +52,8 @@ internal sealed class ProblemFactsCollector(
         HashCode.Combine(
             (hostInspector.FreeSpaceLevel, Disk?.IsHung), resources.IsKeeperResponding,
             resources.IsKeeperFrozen,
-            (hostInspector.ConfigurationWriteTime, hostInspector.DirectoryWriteTime), hostInspector.CompletedAgentQueries,
-            reload.ReloadCount, configuration.ResolvedNames,
+            (hostInspector.ConfigurationWriteTime, hostInspector.DirectoryWriteTime, NextStart?.GetKeyFileStamp()),
+            hostInspector.CompletedAgentQueries, reload.ReloadCount, configuration.ResolvedNames,
             resources.ScanWarnings.Aggregate(0, static (hash, remark) => HashCode.Combine(hash, remark.Name, remark.Kind)));
 
     /// <summary>Collects the current facts. Waits at most <see cref="RingSnapshotSource{T}.QueryTimeout"/> for the ring thread.</summary>
@@ -70,6 +73,7 @@ internal sealed class ProblemFactsCollector(
                 && File.Exists(new Settings.ManagedDirectory(reload.LastValidFile.FilePath).UnfinishedSetupFile),
             MissingSecretFile = _secretFiles.Get(self, reload.LastValidFile, file => [.. BundledSecrets.ListResourcePaths(file, self.Id)])
                 .FirstOrDefault(static path => !File.Exists(path)),
+            NextStart = NextStart?.CollectFacts(hostFacts.Configuration) ?? NextStartFacts.Healthy,
             KeyFileError = reload.KeyFileError,
             SettingsAwaitingRestart = reload.SettingsAwaitingRestart,
             IsReloadNeeded = hostFacts.ConfigurationText is { } text

@@ -44,6 +44,9 @@ internal sealed class ConfigurationReloader(
     /// <summary>Connects to the keeper before a file that needs one is announced. Null if the node runs nothing.</summary>
     public IKeeperActivation? Keeper { get; init; }
 
+    /// <summary>Supplies the configuration file. If null, the node counts as unmanaged.</summary>
+    public ConfigurationSource? Source { get; init; }
+
     /// <summary>Asks the members whether they accept a key. Returns null, or the reason why this node must not encrypt with it.</summary>
     public Func<ClusterKey, CancellationToken, Task<string?>>? OfferKey { get; init; }
 
@@ -64,7 +67,7 @@ internal sealed class ConfigurationReloader(
     /// <summary>The path of the key file.</summary>
     public string KeyFilePath => running.KeyFile;
 
-    /// <summary>Why the key file was last refused. A restart would load it nevertheless.</summary>
+    /// <summary>Why the key file was last refused.</summary>
     public ConfigurationError? KeyFileError => Volatile.Read(ref _keyFileError);
 
     /// <summary>The keys in use.</summary>
@@ -78,6 +81,7 @@ internal sealed class ConfigurationReloader(
     public async Task<Proto.ReloadResponse> RunAsync(bool apply, CancellationToken cancellationToken)
     {
         var (file, response) = await ReadAsync(cancellationToken);
+        if (Source?.FindPendingEdit() is { } edit) response.Mistakes.Add(ToProtoError(edit));
         var keyFile = (file.Configuration ?? running).KeyFile;
         var keys = ReadKeys(keyFile, out var errors);
         response.Mistakes.Add(errors.Select(ToProtoError));
@@ -196,9 +200,10 @@ internal sealed class ConfigurationReloader(
 
     private ConfigurationResult ReadFile()
     {
-        var result = ConfigurationCheck.Read(running.FilePath);
+        var result = Source?.Read() ?? ConfigurationCheck.Read(running.FilePath);
         if (result.Configuration is not { } file) return result;
-        var origin = FileOriginReader.Read(file, out var objection);
+        ConfigurationError? objection = null;
+        var origin = Source?.FindOrigin(file.FileContent, out objection) ?? FileOrigin.Unmanaged;
         if (SecretRedactor.FindPlaceholder(running.FilePath, running.FileContent) is null) objection ??= result.MissingPassword;
         return objection is null ? result with { Origin = origin } : new ConfigurationResult(null, [objection], result.Warnings);
     }

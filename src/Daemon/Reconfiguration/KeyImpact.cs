@@ -32,13 +32,20 @@ internal static class KeyImpact
                 + "Keep the old key as accepted until all nodes have loaded the new key and use it.";
     }
 
+    /// <summary>Returns true if a node with the file's keys and a node with the loaded keys accept each other's packets.</summary>
+    public static bool AreCompatible(IReadOnlyList<ClusterKey> now, IReadOnlyList<ClusterKey> file) =>
+        Accepts(now, file) && Accepts(file, now);
+
     /// <summary>Returns the file's active key if this node does not encrypt with it yet; otherwise null.</summary>
     public static ClusterKey? FindNewActiveKey(IReadOnlyList<ClusterKey> now, IReadOnlyList<ClusterKey> file) =>
         file.FirstOrDefault(key => key.Active && !now.Any(known => known.Active && IsSame(known, key)));
 
     public static string DescribeRefusedKey(ClusterKey key, string refusal) =>
-        $"makes key {key.Id} active, but {refusal}. This node would be cut off, now or at its next start, so the keys were not changed. "
+        $"makes key {key.Id} active, but {refusal}. This node would be cut off, so the keys were not changed. "
         + "In a managed cluster, run mbr key rotate, which also repairs this file. Otherwise copy the file to all nodes first.";
+
+    private static bool Accepts(IReadOnlyList<ClusterKey> receiver, IReadOnlyList<ClusterKey> sender) =>
+        sender.Any(used => used.Active && receiver.Any(key => !key.IsRetired && IsSame(key, used)));
 
     private static bool IsSame(ClusterKey one, ClusterKey other) =>
         one.Id == other.Id && CryptographicOperations.FixedTimeEquals(one.Secret, other.Secret);

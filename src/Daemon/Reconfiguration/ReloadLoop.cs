@@ -40,6 +40,12 @@ internal sealed class ReloadLoop(ConfigurationSignals signals, ConfigurationRelo
     {
         foreach (var error in response.Mistakes) Log.ConfigurationReloadFailed(logger, error.Message);
         if (response.Mistakes.Count > 0) return;
+        if (reload.Source?.FindPendingEdit() is { } edit)
+        {
+            Log.ConfigurationReloadFailed(logger, edit.ToString());
+            return;
+        }
+
         var file = reload.LastValidFile.FilePath;
         var (restart, cluster) = (ListChangedSettings(response, needsRestart: true), ListChangedSettings(response, needsRestart: false));
         Log.ConfigurationReloaded(

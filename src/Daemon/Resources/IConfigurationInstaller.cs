@@ -1,3 +1,4 @@
+using Membership.KeeperContract;
 using Membership.Settings;
 
 namespace Membership.Daemon.Resources;
@@ -7,6 +8,9 @@ internal interface IConfigurationInstaller
 {
     /// <summary>Checks, without changing anything, that files of this total size could be installed. Returns null or an error.</summary>
     Task<string?> CheckAsync(ManagedDirectory directory, long sizeBytes, CancellationToken cancellationToken);
+
+    /// <summary>Returns the resources that are known to be unable to start here. Returns none if the keeper cannot tell.</summary>
+    Task<IReadOnlyList<NotReadyResource>> CheckReadinessAsync(IReadOnlyList<KeeperCommand> targets, CancellationToken cancellationToken);
 
     /// <summary>Durably replaces the secrets, the configuration file and the installed version. Returns null or an error.</summary>
     /// <remarks>After an error or cancellation, each file is whole but may be old or new. A repeated call completes the work.</remarks>

@@ -18,6 +18,7 @@ internal sealed class KeeperInstallClient(
     string keeperDirectory, Func<IReadOnlyList<string>> getKeyFiles, Action launchKeeper, TimeProvider time) : IConfigurationInstaller
 {
     private static readonly TimeSpan CheckTimeout = TimeSpan.FromSeconds(8);
+    private static readonly TimeSpan ReadinessTimeout = TimeSpan.FromSeconds(4);
     private static readonly TimeSpan InstallTimeout = TimeSpan.FromSeconds(30);
     private static readonly TimeSpan ReconnectDelay = TimeSpan.FromMilliseconds(100);
 
@@ -28,6 +29,14 @@ internal sealed class KeeperInstallClient(
     public async Task<string?> CheckAsync(ManagedDirectory directory, long sizeBytes, CancellationToken cancellationToken) =>
         KeeperDirectory.CheckInstallSize(sizeBytes)
         ?? await RequestAsync(new KeeperCommand.CheckInstall(directory.ConfigurationFile, sizeBytes), CheckTimeout, cancellationToken);
+
+    public async Task<IReadOnlyList<NotReadyResource>> CheckReadinessAsync(
+        IReadOnlyList<KeeperCommand> targets, CancellationToken cancellationToken) =>
+        targets.Count > 0
+        && await ExchangeAsync([.. targets, new KeeperCommand.CheckReadiness()], ReadinessTimeout, cancellationToken)
+            is KeeperEvent.Readiness readiness
+            ? readiness.NotReady
+            : [];
 
     public async Task<string?> InstallAsync(
         ManagedDirectory directory, InstalledVersion version, ReadOnlyMemory<byte> file, IReadOnlyDictionary<string, byte[]> secrets,
@@ -45,39 +54,46 @@ internal sealed class KeeperInstallClient(
             new KeeperCommand.InstallKeys(directory.ConfigurationFile, name, Encoding.UTF8.GetBytes(content), Until), InstallTimeout,
             cancellationToken);
 
-    private async Task<string?> RequestAsync(KeeperCommand command, TimeSpan timeout, CancellationToken cancellationToken)
+    private async Task<string?> RequestAsync(KeeperCommand command, TimeSpan timeout, CancellationToken cancellationToken) =>
+        await ExchangeAsync([command], timeout, cancellationToken) switch
+        {
+            KeeperEvent.InstallResult result => result.Error,
+            null => $"the keeper in {keeperDirectory} did not respond within {(int)timeout.TotalSeconds} s. "
+                + "Check that membership-keeper is running and that the disk with the configuration file responds.",
+            _ => "the running keeper is too old to install a configuration. Run `systemctl restart membership-keeper`, or without "
+                + "systemd send the keeper SIGTERM; resources keep running.",
+        };
+
+    /// <summary>Returns the first response, or null after the timeout.</summary>
+    private async Task<KeeperEvent?> ExchangeAsync(KeeperCommand[] commands, TimeSpan timeout, CancellationToken cancellationToken)
     {
         using var timer = new CancellationTokenSource(timeout, time);
         using var limit = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, timer.Token);
         try
         {
             KeeperEvent? response;
-            while ((response = await TryExchangeAsync(command, limit.Token)) is null)
+            while ((response = await TryExchangeAsync(commands, limit.Token)) is null)
             {
                 lock (_launching) launchKeeper();
                 await Task.Delay(ReconnectDelay, time, limit.Token);
             }
 
-            return response is KeeperEvent.InstallResult result
-                ? result.Error
-                : "the running keeper is too old to install a configuration. Run `systemctl restart membership-keeper`, or without "
-                    + "systemd send the keeper SIGTERM; resources keep running.";
+            return response;
         }
         catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
         {
-            return $"the keeper in {keeperDirectory} did not respond within {(int)timeout.TotalSeconds} s. "
-                + "Check that membership-keeper is running and that the disk with the configuration file responds.";
+            return null;
         }
     }
 
     /// <summary>Returns the response, or null if no keeper is listening or the keeper exited first.</summary>
-    private async Task<KeeperEvent?> TryExchangeAsync(KeeperCommand command, CancellationToken cancellationToken)
+    private async Task<KeeperEvent?> TryExchangeAsync(KeeperCommand[] commands, CancellationToken cancellationToken)
     {
         try
         {
             await using var link = await KeeperConnection.ConnectAsync(keeperDirectory, cancellationToken);
             // The write blocks if the keeper is frozen. If it fails, an older keeper may still have answered that the line is too long.
-            await link.SendAsync(command, cancellationToken).AsTask().WaitAsync(cancellationToken);
+            foreach (var command in commands) await link.SendAsync(command, cancellationToken).AsTask().WaitAsync(cancellationToken);
             return await link.ReadAsync(cancellationToken).FirstOrDefaultAsync(cancellationToken);
         }
         catch (ArgumentOutOfRangeException)

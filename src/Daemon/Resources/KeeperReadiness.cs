@@ -8,18 +8,19 @@ namespace Membership.Daemon.Resources;
 internal static class KeeperReadiness
 {
     /// <summary>Returns the commands that make the keeper watch the resources that it may have to run.</summary>
-    public static IEnumerable<KeeperCommand> CreateCommands(IReadOnlyList<ResourceSpec> resources, NodeId self)
+    public static IEnumerable<KeeperCommand> CreateCommands(IReadOnlyList<ResourceSpec> resources, NodeId self) =>
+        ListTargets(resources, self, static _ => true).Append(new KeeperCommand.WatchReadiness());
+
+    /// <summary>Returns a command that adds each selected resource that the keeper may have to run.</summary>
+    public static IEnumerable<KeeperCommand> ListTargets(
+        IReadOnlyList<ResourceSpec> resources, NodeId self, Func<ResourceSpec, bool> isSelected)
     {
         var byName = resources.ToDictionary(static spec => spec.Name);
-        foreach (var spec in resources.Where(spec => spec.MayRunOn(self) && !spec.Capabilities.RunsInClient))
-        {
-            yield return new KeeperCommand.AddReadinessTarget(spec.Name, spec.Type, spec.Settings, StartsAfterOthers(spec, byName))
+        return resources.Where(spec => spec.MayRunOn(self) && !spec.Capabilities.RunsInClient && isSelected(spec))
+            .Select(spec => new KeeperCommand.AddReadinessTarget(spec.Name, spec.Type, spec.Settings, StartsAfterOthers(spec, byName))
             {
                 StopTimeoutMs = spec.StopTimeout == ResourceSpec.StopTimeoutDefault ? null : (long)spec.StopTimeout.TotalMilliseconds,
-            };
-        }
-
-        yield return new KeeperCommand.WatchReadiness();
+            });
     }
 
     /// <summary>Returns true if something other than an address starts before the resource. Constraints have no cycles.</summary>

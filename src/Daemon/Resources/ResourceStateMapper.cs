@@ -150,6 +150,7 @@ internal sealed class ResourceStateMapper(CurrentConfiguration configuration, Qu
         },
         NeedsOperator = resource.NeedsOperator,
         Prefer = { resource.Spec.Prefer.Select(node => (uint)node.Value) },
+        Address = resource.Spec.FindSettings<ResourceTypes.IpSettings>()?.Address ?? "",
         With = resource.Spec.With ?? "",
         CopyOf = resource.Spec.CopyOf ?? "",
         WithCopy = { resource.Spec.WithCopy },

@@ -13,7 +13,8 @@ internal sealed class ApplyCoordinator(QuorumNode quorum, BundleTransfers transf
     private static readonly TimeSpan SilenceMax = TimeSpan.FromSeconds(10);
 
     private readonly SortedSet<NodeId> _awaited = [];
-    private DesiredVersion? _proposed;   // null while no apply is in progress
+    private SortedDictionary<NodeId, BundleFindings> _findings = [];
+    private BundleProposal? _proposal;   // null while no apply is in progress
     private bool _wasCommitInterrupted;
     private ulong _quorumTag = FirstQuorumTag;
 
@@ -21,40 +22,39 @@ internal sealed class ApplyCoordinator(QuorumNode quorum, BundleTransfers transf
 
     private bool IsStaging => _awaited.Count > 0;
 
+    private DesiredVersion? Proposed => _proposal?.Version;
+
     /// <summary>Returns the result with which an apply of this version would end at once, or null if the apply could begin.</summary>
     public ApplyResult? FindRefusal(DesiredVersion version)
     {
-        if (_proposed is not null) return new(version.Digest, ApplyOutcome.Conflict, "another change is being applied on this node");
+        if (Proposed is not null) return new(version.Digest, ApplyOutcome.Conflict, "another change is being applied on this node");
         if (quorum.State.IsSynchronizing) return new(version.Digest, ApplyOutcome.Refused, "the membership is changing; try again");
         return DesiredVersionRule.FindRefusal(quorum.State, quorum.Desired, version.Version, quorum.PermanentlyDown) is { } reason
             ? new ApplyResult(version.Digest, ClassifyRefusal(version), reason)
             : null;
     }
 
-    public void Begin(Instant now, DesiredVersion version, Bundle bundle, TransferPurpose purpose)
+    public void Begin(Instant now, BundleProposal proposal)
     {
-        if (FindRefusal(version) is { } refusal)
+        if (FindRefusal(proposal.Version) is { } refusal)
         {
             router.Observer.ApplyDone(refusal);
             return;
         }
 
-        (_proposed, _wasCommitInterrupted, NextDeadline) = (version, false, now + SilenceMax);
+        (_proposal, _findings, _wasCommitInterrupted, NextDeadline) = (proposal, [], false, now + SilenceMax);
         _awaited.UnionWith(quorum.State.View!.Members.Select(static member => member.Node));   // a quorate state has a view
-        transfers.Send(bundle, purpose);
+        transfers.Send(proposal.Bundle, proposal.Purpose);
     }
 
     public void OnMessage(Instant now, NodeId sender, DistributionMessage message)
     {
-        if (!IsStaging || message.Digest != _proposed?.Digest) return;
+        if (!IsStaging || _proposal is not { } proposal || message.Digest != proposal.Version.Digest) return;
         NextDeadline = now + SilenceMax;
+        if (message is DistributionMessage.Findings findings) _findings[sender] = findings.Content;
         if (message is not DistributionMessage.Answer answer) return;
         if (answer.Refusal.Length > 0) Finish(ApplyOutcome.Refused, $"node {sender} refused the change: {answer.Refusal}");
-        else if (_awaited.Remove(sender) && !IsStaging)
-        {
-            NextDeadline = Instant.Never;
-            quorum.RequestChange(now, new QuorumChange.SetDesired(_proposed), ++_quorumTag, router);
-        }
+        else if (_awaited.Remove(sender) && !IsStaging) Decide(now, proposal);
     }
 
     public void OnViewChanged()
@@ -75,7 +75,7 @@ internal sealed class ApplyCoordinator(QuorumNode quorum, BundleTransfers transf
     /// </summary>
     public void OnCommitDone(NodeText? refusal)
     {
-        if (_proposed is not { } version) return;
+        if (Proposed is not { } version) return;
         if (refusal is null) Finish(ApplyOutcome.Committed, NodeText.Empty);
         else if (_wasCommitInterrupted && quorum.Desired?.Version != version.Version) Finish(ApplyOutcome.Unknown, refusal);
         else Finish(ClassifyRefusal(version), refusal);
@@ -84,9 +84,18 @@ internal sealed class ApplyCoordinator(QuorumNode quorum, BundleTransfers transf
     /// <summary>Ends an apply that is committed. Quorum reports no result for a round that was resumed within its view.</summary>
     public void Settle()
     {
-        if (_proposed is null || _proposed.Digest != quorum.Desired?.Digest) return;
+        if (Proposed is null || Proposed.Digest != quorum.Desired?.Digest) return;
         quorum.ForgetChange(_quorumTag);
         Finish(ApplyOutcome.Committed, NodeText.Empty);
+    }
+
+    /// <summary>Every member has accepted the bundle.</summary>
+    private void Decide(Instant now, BundleProposal proposal)
+    {
+        NextDeadline = Instant.Never;
+        if (proposal.FindObjection?.Invoke(_findings) is { } objection) Finish(ApplyOutcome.Refused, objection);
+        else if (proposal.IsDryRun) Finish(ApplyOutcome.Checked, NodeText.Empty);
+        else quorum.RequestChange(now, new QuorumChange.SetDesired(proposal.Version), ++_quorumTag, router);
     }
 
     private ApplyOutcome ClassifyRefusal(DesiredVersion version) =>
@@ -94,9 +103,9 @@ internal sealed class ApplyCoordinator(QuorumNode quorum, BundleTransfers transf
 
     private void Finish(ApplyOutcome outcome, NodeText reason)
     {
-        var digest = _proposed!.Digest;   // called only during an apply
-        (_proposed, NextDeadline) = (null, Instant.Never);
+        var digest = Proposed!.Digest;   // called only during an apply
+        (_proposal, NextDeadline) = (null, Instant.Never);
         _awaited.Clear();
-        router.Observer.ApplyDone(new ApplyResult(digest, outcome, reason));
+        router.Observer.ApplyDone(new ApplyResult(digest, outcome, reason) { Findings = _findings });
     }
 }

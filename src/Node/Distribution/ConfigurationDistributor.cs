@@ -54,8 +54,7 @@ public sealed class ConfigurationDistributor
     /// <inheritdoc cref="ApplyCoordinator.FindRefusal"/>
     public ApplyResult? FindRefusal(DesiredVersion version) => _apply.FindRefusal(version);
 
-    internal void Apply(Instant now, DesiredVersion version, Bundle bundle, bool mayOverwrite) =>
-        _apply.Begin(now, version, bundle, mayOverwrite ? TransferPurpose.StageAndOverwrite : TransferPurpose.Stage);
+    internal void Apply(Instant now, BundleProposal proposal) => _apply.Begin(now, proposal);
 
     internal void RotateKey(Instant now, string id, Func<byte[], byte[]> seal) => _keys.BeginRotation(now, id, seal);
 
@@ -82,16 +81,19 @@ public sealed class ConfigurationDistributor
         if (message is DistributionMessage.KeyStep step) _keys.OnStep(step);
         if (message is DistributionMessage.KeyAnswer answer) _keys.OnAnswer(now, sender, answer);
         if (message is not DistributionMessage.Chunk chunk || _transfers.Receive(sender, chunk) is not { } bundle) return;
-        var mayOverwrite = chunk.Purpose == TransferPurpose.StageAndOverwrite;
         if (chunk.Purpose == TransferPurpose.Supply) _install.OnBundle(bundle);
-        else _router.Observer.RunDistributionTask(new DistributionTask.Stage(bundle, sender, mayOverwrite));
+        else _router.Observer.RunDistributionTask(CreateStage(bundle, sender, chunk.Purpose));
     }
 
     internal void OnTaskDone(Instant now, DistributionTask task, DistributionTaskResult result)
     {
         switch (task)
         {
-            case DistributionTask.Stage stage: Send(new DistributionMessage.Answer(stage.Bundle.Digest, result.Error ?? "")); break;
+            case DistributionTask.Stage stage:
+                if (result.Findings is { } findings && _quorum.State.ProtocolVersion >= ProtocolFeatures.CheckedChanges)
+                    Send(new DistributionMessage.Findings(stage.Bundle.Digest, findings));
+                Send(new DistributionMessage.Answer(stage.Bundle.Digest, result.Error ?? ""));
+                break;
             case DistributionTask.Load load: _install.OnLoaded(now, load.Digest, result.Loaded); break;
             case DistributionTask.Install install: _install.OnInstalled(now, install.Version.Digest, result.Error); break;
             case DistributionTask.ChangeKeys { Step: var step }:
@@ -114,6 +116,12 @@ public sealed class ConfigurationDistributor
     {
         if (_ring is { } ring) ((IQuorumEffects)_router).Submit(message.ToBytes(ring));
     }
+
+    private static DistributionTask.Stage CreateStage(Bundle bundle, NodeId sender, TransferPurpose purpose) =>
+        new(bundle, sender, MayOverwrite: purpose is TransferPurpose.StageAndOverwrite or TransferPurpose.CheckAndOverwrite)
+        {
+            IsDryRun = purpose is TransferPurpose.Check or TransferPurpose.CheckAndOverwrite,
+        };
 
     private static Instant Earlier(Instant one, Instant other) => one < other ? one : other;
 }

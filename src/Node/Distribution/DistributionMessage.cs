@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using Membership.KeeperContract;
 using Membership.Links;
 using Membership.Quorum;
 using Membership.Totem;
@@ -16,7 +17,18 @@ public enum TransferPurpose : byte
 
     /// <summary>A member lacks the bundle of the desired version.</summary>
     Supply = 3,
+
+    /// <summary>A dry run of <see cref="Stage"/>: no member stores the bundle, and it is never committed.</summary>
+    Check = 4,
+
+    /// <summary>A dry run of <see cref="StageAndOverwrite"/>.</summary>
+    CheckAndOverwrite = 5,
 }
+
+/// <summary>What a member has found out about a proposed bundle that it does not refuse.</summary>
+/// <param name="NotReady">The new and changed resources that could not start on the member.</param>
+/// <param name="HasOtherFiles">A file in the member's configuration directory is missing or differs from the bundle.</param>
+public sealed record BundleFindings(IReadOnlyList<NotReadyResource> NotReady, bool HasOtherFiles);
 
 /// <summary>A message about one bundle or one change of keys. It is valid only on the ring on which it was sent.</summary>
 /// <remarks>
@@ -37,6 +49,7 @@ public abstract record DistributionMessage
         Progress = 3,
         KeyStep = 4,
         KeyAnswer = 5,
+        Findings = 6,
     }
 
     /// <summary>The digest of the bundle, the id of the key rotation, or the fingerprint of the offered key.</summary>
@@ -54,6 +67,7 @@ public abstract record DistributionMessage
             MessageKind.Chunk when (TransferPurpose)reader.ReadByte() is var purpose && Enum.IsDefined(purpose) =>
                 new Chunk(digest, purpose, reader.ReadUInt32(), reader.ReadBoolean(), reader.ReadBlob().ToArray()),
             MessageKind.Answer => new Answer(digest, reader.ReadString()),
+            MessageKind.Findings => new Findings(digest, new BundleFindings(ReadNotReady(ref reader), reader.ReadBoolean())),
             MessageKind.Progress => new Progress(digest, reader.ReadBoolean(), reader.ReadBoolean(), reader.ReadString()),
             MessageKind.KeyStep when (KeyPhase)reader.ReadByte() is var phase && Enum.IsDefined(phase) =>
                 new KeyStep(digest, phase, reader.ReadByte(), reader.ReadBlob().ToArray(), ReadEnvelopes(ref reader)),
@@ -90,12 +104,26 @@ public abstract record DistributionMessage
                 writer.WriteBoolean(progress.IsInstalled);
                 writer.WriteString(progress.Error);
                 break;
+            case Findings findings: Write(writer, findings.Content); break;
             case KeyStep step: Write(writer, step); break;
             case KeyAnswer answer: Write(writer, answer); break;
             default: throw new UnreachableException($"unknown message {GetType().Name}");
         }
 
         return writer.ToArray();
+    }
+
+    private static void Write(StateWriter writer, BundleFindings findings)
+    {
+        writer.WriteByte((byte)MessageKind.Findings);
+        writer.WriteUInt16((ushort)findings.NotReady.Count);
+        foreach (var (name, cause) in findings.NotReady)
+        {
+            writer.WriteString(name);
+            writer.WriteByte((byte)cause);
+        }
+
+        writer.WriteBoolean(findings.HasOtherFiles);
     }
 
     private static void Write(StateWriter writer, KeyStep step)
@@ -122,6 +150,19 @@ public abstract record DistributionMessage
         writer.WriteBlob(answer.Inventory.PublicKey);
     }
 
+    /// <summary>A cause that only a later release knows is left out, so the resource counts as ready.</summary>
+    private static List<NotReadyResource> ReadNotReady(ref StateReader reader)
+    {
+        List<NotReadyResource> resources = [];
+        for (var left = reader.ReadCount(sizeof(uint) + sizeof(byte)); left > 0; left--)
+        {
+            var (name, cause) = (reader.ReadString(), (NotReadyCause)reader.ReadByte());
+            if (Enum.IsDefined(cause)) resources.Add(new NotReadyResource(name, cause));
+        }
+
+        return resources;
+    }
+
     private static List<KeyEnvelope> ReadEnvelopes(ref StateReader reader)
     {
         List<KeyEnvelope> envelopes = [];
@@ -136,6 +177,9 @@ public abstract record DistributionMessage
 
     /// <summary>The sender's answer to a proposed bundle. The refusal is empty if the sender has checked and stored the bundle.</summary>
     public sealed record Answer(string Digest, string Refusal) : DistributionMessage(Digest);
+
+    /// <summary>Precedes the sender's <see cref="Answer"/>.</summary>
+    public sealed record Findings(string Digest, BundleFindings Content) : DistributionMessage(Digest);
 
     /// <summary>The sender's progress with the desired version. The error is empty unless its last installation failed.</summary>
     public sealed record Progress(string Digest, bool HasBundle, bool IsInstalled, string Error) : DistributionMessage(Digest);

@@ -17,7 +17,11 @@ public abstract record DistributionTask
     /// <param name="Bundle">The proposed bundle.</param>
     /// <param name="Sender">The node on which the operator applies the bundle.</param>
     /// <param name="MayOverwrite">True if the operator agreed to replace files that were edited by hand.</param>
-    public sealed record Stage(Bundle Bundle, NodeId Sender, bool MayOverwrite) : DistributionTask;
+    public sealed record Stage(Bundle Bundle, NodeId Sender, bool MayOverwrite) : DistributionTask
+    {
+        /// <summary>The bundle is only checked, and not stored.</summary>
+        public bool IsDryRun { get; init; }
+    }
 
     /// <summary>Reads a stored bundle. The result has no bundle if it is missing or unreadable.</summary>
     public sealed record Load(string Digest) : DistributionTask;
@@ -35,4 +39,6 @@ public abstract record DistributionTask
 /// <param name="Error">The reason why the task failed, or null.</param>
 /// <param name="Loaded">The bundle that a <see cref="DistributionTask.Load"/> found.</param>
 /// <param name="Keys">The result of a <see cref="KeyPhase.Survey"/>.</param>
-public readonly record struct DistributionTaskResult(string? Error = null, Bundle? Loaded = null, KeyInventory? Keys = null);
+/// <param name="Findings">The result of a <see cref="DistributionTask.Stage"/> without an error.</param>
+public readonly record struct DistributionTaskResult(
+    string? Error = null, Bundle? Loaded = null, KeyInventory? Keys = null, BundleFindings? Findings = null);

@@ -130,6 +130,12 @@ internal sealed class ApplySimulator
     {
         _world.ScheduleAt(at, ApplyRandomEdit);
         if (_random.Chance(0.3)) _world.ScheduleAt(at + PickDuration(0.0001, 0.2), ApplyRandomEdit);
+        if (_random.Chance(0.4))
+        {
+            var (host, kind) = (PickHost(), _random.Chance(0.5) ? ApplyKind.DryRun : ApplyKind.Objectionable);
+            _world.ScheduleAt(at + _random.Between(0, Second), () => _cluster.Apply(host, null, Resources[..1], kind: kind));
+        }
+
         if (_random.Chance(0.15)) _world.ScheduleAt(at + PickDuration(0.01, 0.5), HangInstaller);
         if (_random.Chance(0.05)) _world.ScheduleAt(at, () => _cluster.Installers[PickHost().NodeIndex].RefusesUntil = at + Second);
         for (var left = _random.Next(3); left > 0; left--)

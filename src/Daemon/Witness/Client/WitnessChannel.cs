@@ -26,7 +26,9 @@ internal static class WitnessChannel
     private static SslClientAuthenticationOptions CreateOptions(WitnessSettings settings, WitnessEnrollment enrollment, string node)
     {
         var errors = new ConfigurationErrorList(settings.KeyFile);
-        var keys = KeyFile.Read(settings.KeyFile, errors);
+        var keys = settings.GetLoadedKeys?.Invoke() is { } loaded && enrollment.CheckKeys(settings.KeyFile, loaded) is null
+            ? loaded
+            : KeyFile.Read(settings.KeyFile, errors);
         if ((errors.HasNoErrors ? enrollment.CheckKeys(settings.KeyFile, keys) : errors.Errors[0]) is { } error)
             throw new TlsFileException(settings.KeyFile, error.ToString());
         var certificate = DerivedAuthority.Issue(

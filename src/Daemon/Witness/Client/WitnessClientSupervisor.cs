@@ -21,13 +21,16 @@ internal sealed class WitnessClientSupervisor(
     private DesiredWitness? _desired;
     private WitnessClient? _client;
 
+    /// <summary>Returns the keys in use, which may differ from the key file. Set it before the module starts.</summary>
+    public Func<IReadOnlyList<ClusterKey>>? GetLoadedKeys { get; set; }
+
     /// <summary>Applies a new active configuration. Callable from any thread.</summary>
     public void ApplyConfiguration(ClusterConfiguration configuration)
     {
         Volatile.Write(
             ref _desired,
             new DesiredWitness(
-                WitnessSetup.CreateSettings(configuration, self, incarnation),
+                WitnessSetup.CreateSettings(configuration, self, incarnation, () => GetLoadedKeys?.Invoke() ?? []),
                 configuration.Quorum.Witness is { HasClientCertificate: true }));
         _changes.Writer.TryWrite(true);
     }

@@ -16,7 +16,11 @@ namespace Membership.Daemon.Witness.Client;
 /// <param name="Votes">The configured votes of each node, keyed by node id.</param>
 /// <param name="KeyFile">The file with the cluster keys.</param>
 internal sealed record WitnessSettings(
-    string Cluster, WitnessConfiguration Witness, WitnessSessionHello Hello, IReadOnlyDictionary<ushort, ulong> Votes, string KeyFile);
+    string Cluster, WitnessConfiguration Witness, WitnessSessionHello Hello, IReadOnlyDictionary<ushort, ulong> Votes, string KeyFile)
+{
+    /// <summary>Returns the keys in use. The key file serves only if they lack the witness's key.</summary>
+    public Func<IReadOnlyList<ClusterKey>>? GetLoadedKeys { get; init; }
+}
 
 /// <summary>Builds the witness client's settings from a node's configuration.</summary>
 internal static class WitnessSetup
@@ -52,11 +56,13 @@ internal static class WitnessSetup
     }
 
     /// <summary>Returns the witness settings of a configuration, or null if it has no witness.</summary>
-    public static WitnessSettings? CreateSettings(ClusterConfiguration configuration, NodeConfiguration self, IncarnationId incarnation) =>
+    public static WitnessSettings? CreateSettings(
+        ClusterConfiguration configuration, NodeConfiguration self, IncarnationId incarnation, Func<IReadOnlyList<ClusterKey>> getKeys) =>
         configuration.Quorum.Witness is { } witness
             ? new WitnessSettings(
                 configuration.ClusterName, witness, CreateHello(configuration, witness, self, incarnation),
                 configuration.Nodes.ToDictionary(node => node.Id.Value, node => node.Votes), configuration.KeyFile)
+            { GetLoadedKeys = getKeys }
             : null;
 
     /// <summary>

@@ -18,11 +18,11 @@ internal static class WitnessTrial
     /// <summary>Returns why the witness is of no use with this file, or null. Unchanged settings are not tried.</summary>
     public static async Task<string?> FindRefusalAsync(
         ClusterConfiguration file, ClusterConfiguration active, NodeConfiguration self, IncarnationId incarnation,
-        CancellationToken cancellationToken)
+        IReadOnlyList<ClusterKey> keys, CancellationToken cancellationToken)
     {
         if (file.Quorum.Witness is not { Enrollment: not null } next || file.FindNode(self.Id) is null
             || (next.Address, next.Enrollment) == (active.Quorum.Witness?.Address, active.Quorum.Witness?.Enrollment)
-            || WitnessSetup.CreateSettings(file, self, incarnation) is not { } settings)
+            || WitnessSetup.CreateSettings(file, self, incarnation, () => keys) is not { } settings)
             return null;
         try
         {

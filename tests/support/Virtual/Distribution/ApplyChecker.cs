@@ -37,6 +37,9 @@ internal sealed class ApplyChecker(SimulatedCluster world)
     public void OnApplyBegan(SimulatedHost host, DesiredVersion version) =>
         _awaited.Add(version.Digest, (host, host.DaemonGeneration, version));
 
+    /// <summary>A dry run, and a bundle that the members' findings forbid, must never be committed.</summary>
+    public void ForbidCommit(string digest) => _refused.Add(digest);
+
     public void OnApplyDone(SimulatedHost host, ApplyResult result)
     {
         world.WriteTraceLine(host, $"apply of {result.Digest[..8]}: {result.Outcome} {result.Reason}");

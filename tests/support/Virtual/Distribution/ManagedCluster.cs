@@ -4,6 +4,16 @@ using Membership.Quorum;
 
 namespace Membership.Virtual;
 
+/// <summary>What is to become of a simulated operator's file.</summary>
+internal enum ApplyKind
+{
+    Commit,
+    DryRun,
+
+    /// <summary>The file is refused if the findings of every member have arrived.</summary>
+    Objectionable,
+}
+
 /// <summary>Opts a simulated cluster in to the managed configuration, and applies files to it as an operator would.</summary>
 internal sealed class ManagedCluster
 {
@@ -37,7 +47,9 @@ internal sealed class ManagedCluster
     /// <param name="options">The new quorum options, or null to keep them.</param>
     /// <param name="resources">The new resources, or null to keep them.</param>
     /// <param name="bytes">The size of the bundle; at least 4.</param>
-    public void Apply(SimulatedHost host, QuorumOptions? options, IReadOnlyList<ResourceSpec>? resources, int bytes = 100) =>
+    /// <param name="kind">Whether the apply is a dry run, or one that a member's findings forbid.</param>
+    public void Apply(
+        SimulatedHost host, QuorumOptions? options, IReadOnlyList<ResourceSpec>? resources, int bytes = 100, ApplyKind kind = default) =>
         host.DeliverToNode(host.DaemonGeneration, node =>
         {
             var basis = node.Distribution is { IsBundleMissing: true, Desired: { } lost }
@@ -53,7 +65,16 @@ internal sealed class ManagedCluster
             _files.Add(bundle.Digest, file);
             _world.WriteTraceLine(host, $"applies {bundle.Digest[..8]} as version {number}");
             Checker.OnApplyBegan(host, file.Version);
-            node.ApplyBundle(host.LocalTime, file.Version, bundle, mayOverwrite: false, host);
+            if (node.Quorum.ProtocolVersion < ProtocolFeatures.CheckedChanges) kind = ApplyKind.Commit;
+            if (kind != ApplyKind.Commit) Checker.ForbidCommit(bundle.Digest);
+            var members = node.View?.Members.Count;
+            var proposal = new BundleProposal(file.Version, bundle)
+            {
+                IsDryRun = kind == ApplyKind.DryRun,
+                FindObjection = findings =>
+                    kind == ApplyKind.Objectionable && findings.Count == members ? (NodeText)"no node is ready" : null,
+            };
+            node.ApplyBundle(host.LocalTime, proposal, host);
         });
 
     /// <summary>Checks that each apply has a result, and that the newest version is installed and active on the nodes it lists.</summary>

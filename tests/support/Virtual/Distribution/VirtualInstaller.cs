@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using Membership.KeeperContract;
 using Membership.Node;
 using Membership.Node.Distribution;
 using Membership.Quorum;
@@ -66,8 +67,8 @@ internal sealed class VirtualInstaller(SimulatedCluster world, SimulatedHost hos
             case DistributionTask.ChangeKeys { Step: var step }: ChangeKeys(node, step); break;
             case DistributionTask.Stage when world.Now < RefusesUntil: Complete(node, new("a program is missing")); break;
             case DistributionTask.Stage stage:
-                _stored[stage.Bundle.Digest] = stage.Bundle;
-                Complete(node, default);
+                if (!stage.IsDryRun) _stored[stage.Bundle.Digest] = stage.Bundle;
+                Complete(node, new(Findings: new([new("web", NotReadyCause.ProgramMissing)], HasOtherFiles: false)));
                 break;
             case DistributionTask.Install install:
                 _stored[install.Bundle.Digest] = install.Bundle;

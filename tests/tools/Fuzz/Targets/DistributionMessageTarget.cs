@@ -21,6 +21,8 @@ internal sealed class DistributionMessageTarget : FuzzTarget
         yield return new SeedInput(
             "chunk", new DistributionMessage.Chunk(bundle.Digest, TransferPurpose.Stage, 0, true, bundle.Content).ToBytes(ring));
         yield return new SeedInput("answer", new DistributionMessage.Answer(bundle.Digest, "a program is missing").ToBytes(ring));
+        var findings = new BundleFindings([new("web", KeeperContract.NotReadyCause.UnitMissing)], HasOtherFiles: true);
+        yield return new SeedInput("findings", new DistributionMessage.Findings(bundle.Digest, findings).ToBytes(ring));
         yield return new SeedInput("progress", new DistributionMessage.Progress(bundle.Digest, true, false, "disk full").ToBytes(ring));
         yield return new SeedInput("path-as-digest", new DistributionMessage.Answer("../bundle", "").ToBytes(ring));
     }
