@@ -196,7 +196,9 @@ internal static class Mbr
             EnableDefaultExceptionHandler = false,
             ProcessTerminationTimeout = host.HandlesSignals ? TerminationTimeout : null,
         };
-        return await parse.InvokeAsync(invocation, cancellationToken);
+        var exitCode = await parse.InvokeAsync(invocation, cancellationToken);
+        if (parse.Action is HelpAction) ResourceTypeHelp.Write(host.Out, parse);
+        return exitCode;
     }
 
     // Runs the command and converts exceptions into entries of the error catalogue.

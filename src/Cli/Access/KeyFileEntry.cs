@@ -28,18 +28,25 @@ internal sealed record KeyFileEntry(int Id, byte[] Secret)
     /// <summary>Reads all keys, active and accepted, from a key file. Error messages never include any part of a secret.</summary>
     public static IReadOnlyList<KeyFileEntry> Read(string file)
     {
-        string[] lines;
+        byte[] content;
         try
         {
             if (new FileInfo(file).Length > FileBytesMax)
                 throw new CliException(
                     ErrorCatalogue.BadKeyFile, ("file", file), ("line", 1), ("problem", $"the file is larger than {FileBytesMax} bytes"));
-            lines = File.ReadAllLines(file);
+            content = File.ReadAllBytes(file);
         }
         catch (Exception error) when (error is IOException or UnauthorizedAccessException)
         {
             throw new CliException(ErrorCatalogue.CannotReadFile, error, ("file", file), ("detail", error.Message));
         }
+        return Parse(file, content);
+    }
+
+    /// <summary>Parses the content of a key file.</summary>
+    public static IReadOnlyList<KeyFileEntry> Parse(string file, byte[] content)
+    {
+        var lines = TextFileDecoder.Decode(content).Split('\n');
         var keys = new List<KeyFileEntry>();
         for (var index = 0; index < lines.Length; index++)
         {

@@ -1,5 +1,6 @@
 using System.Text.Json.Serialization;
 using System.Text.Json.Serialization.Metadata;
+using Membership.Changes;
 using Membership.Cli.Resources;
 
 namespace Membership.Cli.Configuration;
@@ -23,7 +24,15 @@ internal sealed record ApplyJson(
 internal record ChangePreviewJson(
     IEnumerable<LineChangeJson> Lines, IEnumerable<string> ChangedSecrets, IEnumerable<PredictedMoveJson> Moves,
     IEnumerable<string> AbsentNodes, IEnumerable<string> RestartSettings, IEnumerable<string> Warnings, IEnumerable<string> Kept,
-    string QuorumBefore, string QuorumAfter);
+    string QuorumBefore, string QuorumAfter)
+{
+    public static ChangePreviewJson From(ChangePreview preview) => new(
+        preview.Lines.Select(LineChangeJson.From), preview.DryRun.ChangedSecrets,
+        preview.Moves.Select(move => new PredictedMoveJson(
+            move.Name, preview.GetNodeName(move.From), preview.GetNodeName(move.To), move.Reason, move.NeedsOperator)),
+        preview.DryRun.AbsentNodes, preview.DryRun.RestartSettings, preview.DryRun.Warnings, preview.Simulation.ResourceNotes,
+        preview.DryRun.QuorumBefore, preview.DryRun.QuorumAfter);
+}
 
 /// <summary>A line that an edit adds (<c>new</c>) or removes (<c>old</c>).</summary>
 internal sealed record LineChangeJson(
@@ -42,6 +51,12 @@ internal sealed record PredictedMoveJson(string Name, string? From, string? To, 
 internal sealed record NodeProgressJson(string Name, string State, string Message)
 {
     public static NodeProgressJson From(NodeProgress node) => new(node.Name, node.State, node.Message);
+}
+
+/// <summary>The output of <c>mbr config apply --local</c>.</summary>
+internal sealed record LocalStartJson(string File, bool Local, bool Committed, IEnumerable<string> Next) : IJsonDocument
+{
+    JsonTypeInfo IJsonDocument.TypeInfo => ConfigurationJsonContext.Default.LocalStartJson;
 }
 
 /// <summary>The output of <c>mbr config edit</c> if the file was not changed.</summary>

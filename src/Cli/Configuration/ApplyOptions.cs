@@ -3,8 +3,10 @@ using System.CommandLine;
 namespace Membership.Cli.Configuration;
 
 /// <summary>The options of every command that changes the managed configuration.</summary>
-internal sealed record ApplyOptions(bool IsConfirmed, bool IsDryRun, bool MayOverwrite, TimeSpan Wait)
+internal sealed record ApplyOptions(bool IsConfirmed, bool IsDryRun, bool MayOverwrite, bool IsForced, TimeSpan Wait)
 {
+    public static readonly TimeSpan DefaultWait = TimeSpan.FromMinutes(2);
+
     /// <summary>Adds these options and those of the daemon connection to a command, and sets its handler.</summary>
     public static Command AddTo(
         Command command, CliHost host, Func<CommandContext, ApplyOptions, ParseResult, CancellationToken, Task> action)
@@ -15,6 +17,7 @@ internal sealed record ApplyOptions(bool IsConfirmed, bool IsDryRun, bool MayOve
         {
             Description = "Replace configuration files that were edited by hand. Each node keeps a copy of its edited file.",
         };
+        var force = new Option<bool>("--force") { Description = "Apply the change even if a running resource could not start again." };
         var wait = new Option<string>("--wait")
         {
             Description = "How long to wait for the change to take effect (0: do not wait).",
@@ -22,10 +25,13 @@ internal sealed record ApplyOptions(bool IsConfirmed, bool IsDryRun, bool MayOve
             DefaultValueFactory = static _ => "2m",
         };
         foreach (var option in (Option[])[yes, dryRun, overwrite, wait]) command.Options.Add(option);
+        var hasForce = command.Options.All(option => option.Name != force.Name);   // cluster leave has its own
+        if (hasForce) command.Options.Add(force);
         return command.WithDaemon(host, async (context, parse, cancellationToken) =>
         {
             var limit = OptionValues.ParseDuration(parse, wait, TimeSpan.Zero, CommonOptions.TimeoutMax);
-            var options = new ApplyOptions(parse.GetValue(yes), parse.GetValue(dryRun), parse.GetValue(overwrite), limit);
+            var options = new ApplyOptions(
+                parse.GetValue(yes), parse.GetValue(dryRun), parse.GetValue(overwrite), hasForce && parse.GetValue(force), limit);
             await action(context, options, parse, cancellationToken);
             return ExitCode.Ok;
         });

@@ -1,37 +1,43 @@
+using Membership.Changes;
 using Membership.Cli.Resources;
-using Membership.Configuration;
 using Membership.Text;
 using Membership.V1;
 
 namespace Membership.Cli.Configuration;
 
-/// <summary>Takes one change of the managed configuration through its steps: show, ask, commit and wait.</summary>
-internal sealed class ApplyWorkflow(ManagedConfigurationClient client, ApplyOptions options, ConfigurationChange change)
+/// <summary>Takes one change through the steps of <see cref="ChangeWorkflow"/> at a terminal: show, ask, commit and wait.</summary>
+internal sealed class ApplyWorkflow(ManagedConfigurationClient client, ApplyOptions options, ConfigurationChange proposed)
 {
     private readonly CommandContext _context = client.Context;
+    private readonly ConfigurationChange _change = proposed with { MayOverwrite = options.MayOverwrite, IsForced = options.IsForced };
     private List<NodeProgress> _nodes = [];
-    private ResourceTable _started = new();
+    private ResourceOutcome _resources = new(new(), [], [], []);
     private bool _isActive;
+
+    /// <summary>Replaces the usual question.</summary>
+    public string? Question { get; init; }
+
+    /// <summary>The steps that remain for the operator.</summary>
+    public IReadOnlyList<string> NextSteps { get; init; } = [];
 
     /// <summary>True once the cluster has committed the change, even if the wait fails afterwards.</summary>
     public bool IsCommitted { get; private set; }
 
-    /// <summary>Has this node check the change, and predicts its consequences.</summary>
-    public async Task<ChangePreview> PreviewAsync(CancellationToken cancellationToken) =>
-        await ChangePreview.CreateAsync(client, change.File, await ApplyAsync(isDryRun: true, cancellationToken), cancellationToken);
-
     /// <summary>Runs the steps and prints their results.</summary>
     public async Task RunAsync(CancellationToken cancellationToken)
     {
-        var preview = await PreviewAsync(cancellationToken);
+        var workflow = new ChangeWorkflow(client, _change);
+        var preview = await workflow.PreviewAsync(cancellationToken);
         var response = preview.DryRun;
         if (!response.Unchanged) Print(preview.Describe());
         if (!response.Unchanged && !options.IsDryRun)
         {
-            var question = change.Question ?? $"Apply this as version {response.Version} on all nodes?";
+            var question = Question ?? $"Apply this as version {response.Version} on all nodes?";
             if (!options.IsConfirmed) await Prompt.RequireConfirmationAsync(_context, question, cancellationToken);
-            if (change.Prepare is { } prepare) await prepare(cancellationToken);
-            response = await ApplyAsync(isDryRun: false, cancellationToken);
+            Print(response.LeavingNodes.Where(node => preview.Before.Resources.Any(each => each.Owner == node))
+                .Select(node => $"moving the resources off {preview.GetNodeName(node)}"));
+            var stopTimeout = options.Wait > TimeSpan.Zero ? options.Wait : ApplyOptions.DefaultWait;
+            response = await workflow.CommitAsync(preview, stopTimeout, cancellationToken);
             IsCommitted = !response.Unchanged;
         }
 
@@ -40,8 +46,13 @@ internal sealed class ApplyWorkflow(ManagedConfigurationClient client, ApplyOpti
             : "dry run: nothing was changed");
         try
         {
-            if (IsCommitted && options.Wait > TimeSpan.Zero) await WaitAsync(response.Version, cancellationToken);
-            if (IsCommitted) Print(change.NextSteps.Select(static step => $"next: {step}"));
+            if (IsCommitted && options.Wait > TimeSpan.Zero)
+            {
+                await WaitUntilActiveAsync(response.Version, cancellationToken);
+                await WaitForResourcesAsync(preview, cancellationToken);
+            }
+
+            if (IsCommitted) Print(NextSteps.Select(static step => $"next: {step}"));
         }
         finally
         {
@@ -49,35 +60,12 @@ internal sealed class ApplyWorkflow(ManagedConfigurationClient client, ApplyOpti
         }
     }
 
-    private async Task<ApplyConfigurationResponse> ApplyAsync(bool isDryRun, CancellationToken cancellationToken)
-    {
-        var request = new ApplyConfigurationRequest
-        {
-            Content = new ConfigurationBundleContent { File = change.File },
-            BaseVersion = change.BaseVersion,
-            Overwrite = options.MayOverwrite,
-            DryRun = isDryRun,
-        };
-        try
-        {
-            return await client.ApplyAsync(request, cancellationToken);
-        }
-        catch (CliException error)
-        {
-            // The daemon quotes the values that it rejects.
-            var file = TextFileDecoder.Decode(change.File.ToByteArray());
-            throw error.With(SecretRedactor.RedactMessage(error.Message, file), error.Fix);
-        }
-    }
-
-    private async Task WaitAsync(ulong version, CancellationToken cancellationToken)
+    private async Task WaitUntilActiveAsync(ulong version, CancellationToken cancellationToken)
     {
         HashSet<NodeProgress> printed = [];
         var final = await client.WaitUntilActiveAsync(version, options.Wait, Observe, cancellationToken);
         _isActive = true;
         Print($"version {final.Desired.Version} is active");
-        if (change.AddedResource is { } added) await WaitForStartAsync(added, cancellationToken);
-        if (change.RemovedResource is { } removed) await WaitForRemovalAsync(removed, cancellationToken);
 
         void Observe(ManagedConfiguration state)
         {
@@ -88,29 +76,30 @@ internal sealed class ApplyWorkflow(ManagedConfigurationClient client, ApplyOpti
         }
     }
 
-    private async Task WaitForStartAsync(string name, CancellationToken cancellationToken)
+    /// <summary>A slow start is an error only for the resource that the command names.</summary>
+    private async Task WaitForResourcesAsync(ChangePreview preview, CancellationToken cancellationToken)
     {
-        var table = await ReadResourcesAsync(cancellationToken);
-        var others = new ResourceTable { Resources = { table.Resources.Except(ResourceTableReader.FindResources(table, name)) } };
-        var started = await new ResourceWaiter(_context, client.Daemon, options.Wait).WaitAsync(others, table, cancellationToken);
-        _started = new ResourceTable { Nodes = { table.Nodes }, Resources = { started } };
-        Print(started.Select(new ResourceFormatter(table).Describe));
-    }
-
-    private async Task WaitForRemovalAsync(string name, CancellationToken cancellationToken)
-    {
-        var table = await client.PollAsync(ReadResourcesAsync, each => Find(each) is null, options.Wait, cancellationToken);
-        if (Find(table) is { } remaining)
+        HashSet<string> announced = [];
+        _resources = await ResourceOutcome.WaitAsync(client, _change, preview, options.Wait, Observe, cancellationToken);
+        var text = new ResourceFormatter(_resources.Table);
+        Print(_resources.Reached.Select(text.Describe));
+        if (_resources.Failed is [var failed, ..])
             throw new CliException(
-                ErrorCatalogue.ResourceWaitTimedOut, ("resource", name), ("limit", DurationAndSizeText.FormatDuration(options.Wait)),
-                ("detail", new ResourceFormatter(table).Describe(remaining)));
-        Print($"{name} is removed");
+                ErrorCatalogue.ResourceTargetNotReached, ("resource", failed.Name),
+                ("detail", string.Join("; ", _resources.Failed.Select(text.Describe))));
+        if (_resources.Pending.FirstOrDefault(_change.Names) is { } late)
+            throw new CliException(
+                ErrorCatalogue.ResourceWaitTimedOut, ("resource", late.Name), ("limit", DurationAndSizeText.FormatDuration(options.Wait)),
+                ("detail", text.Describe(late)));
+        Print(_resources.Pending.Select(each => $"still pending: {text.Describe(each)}"));
+        if (_change.RemovesNamedResource) Print($"{_change.NamedResource} is removed");
 
-        ResourceStatus? Find(ResourceTable each) => each.Resources.FirstOrDefault(found => found.Name == name || found.CopyOf == name);
+        void Observe(ResourceOutcome outcome)
+        {
+            if (_context.Host.Terminal.SupportsRedraw)
+                Print(outcome.Pending.Select(new ResourceFormatter(outcome.Table).Describe).Where(announced.Add));
+        }
     }
-
-    private Task<ResourceTable> ReadResourcesAsync(CancellationToken cancellationToken) =>
-        ResourceTableReader.ReadAsync(_context, client.Daemon, cancellationToken);
 
     private void Print(params IEnumerable<string> lines)
     {
@@ -119,7 +108,9 @@ internal sealed class ApplyWorkflow(ManagedConfigurationClient client, ApplyOpti
     }
 
     private ApplyJson ToJson(ApplyConfigurationResponse response, ChangePreview preview) => new(
-        response.Version, change.BaseVersion, response.Unchanged, IsCommitted, _isActive, preview.ToJson(),
+        response.Version, _change.BaseVersion, response.Unchanged, IsCommitted, _isActive, ChangePreviewJson.From(preview),
         _nodes.Select(NodeProgressJson.From),
-        _started.Resources.Select(each => ResourceSummaryJson.From(each, new ResourceFormatter(_started))), change.NextSteps);
+        _resources.Reached.Concat(_resources.Failed).Concat(_resources.Pending)
+            .Select(each => ResourceSummaryJson.From(each, new ResourceFormatter(_resources.Table))),
+        NextSteps);
 }

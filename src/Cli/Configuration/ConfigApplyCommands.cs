@@ -1,5 +1,6 @@
 using System.CommandLine;
 using Google.Protobuf;
+using Membership.Changes;
 
 namespace Membership.Cli.Configuration;
 
@@ -19,17 +20,32 @@ internal static class ConfigApplyCommands
             Description = "The version from which FILE was copied. The change is refused if a later version exists.",
             HelpName = "N",
         };
+        var local = new Option<bool>("--local")
+        {
+            Description = "Only make this node start from its own files, for a cluster that has lost its network or its quorum.",
+        };
         var command = new Command(
             "apply",
             "Install a configuration file and its secret files on all nodes of a managed cluster. "
-            + "Shows the changed lines and the predicted moves, and asks first.") { file, baseVersion };
+            + "Shows the changed lines and the predicted moves, and asks first.") { file, baseVersion, local };
+        var files = new NodeFileOptions(command);
         return ApplyOptions.AddTo(command, host, async (context, options, parse, cancellationToken) =>
         {
+            if (parse.GetValue(local))
+            {
+                if (parse.GetValue(file) is not null)
+                    throw new CliException(
+                        ErrorCatalogue.InvalidCommandLine, ("problem", "--local takes this node's own file, and no other"),
+                        ("help", "mbr config apply --help"));
+                await LocalStart.RunAsync(context, options, await files.OpenAsync(context, parse, cancellationToken), cancellationToken);
+                return;
+            }
+
             await using var client = await ManagedConfigurationClient.ConnectAsync(context, cancellationToken);
             var state = await client.GetInstalledStateAsync(cancellationToken);
             var path = parse.GetValue(file) ?? state.File;
             var content = ByteString.CopyFrom(AtomicallyEditedFile.ReadContent(path));
-            if (!options.MayOverwrite && Path.GetFullPath(path) != state.File) ManagedConfigurationClient.ThrowIfEdited(state);
+            if (!options.MayOverwrite && !DurableFile.HasContent(state.File, content.Span)) ConfigurationClient.ThrowIfEdited(state);
             var change = new ConfigurationChange(content, parse.GetValue(baseVersion) ?? state.InstalledVersion);
             await new ApplyWorkflow(client, options, change).RunAsync(cancellationToken);
         });

@@ -2,6 +2,7 @@ using System.CommandLine;
 using System.Diagnostics;
 using System.Security.Cryptography;
 using Google.Protobuf;
+using Membership.Changes;
 using Membership.Text;
 
 namespace Membership.Cli.Configuration;
@@ -46,9 +47,8 @@ internal sealed class ConfigEditCommand(ManagedConfigurationClient client, Apply
                     throw new CliException(ErrorCatalogue.ProposedConfigurationInvalid, ("detail", "see above"));
             }
         }
-        catch (Exception failure) when (failure is CliException or OperationCanceledException && File.Exists(draft))
+        catch (Exception failure) when (File.Exists(draft) && Translate(failure) is { } error)
         {
-            var error = failure as CliException ?? new CliException(ErrorCatalogue.Interrupted, failure);
             if (error.Entry == ErrorCatalogue.ConfigurationConflict) advice = $"your edit of version {start.Version} is saved in {draft}";
             throw error.With(error.Message, $"{error.Fix}; {Escape.ForTerminal(advice)}");
         }
@@ -56,6 +56,10 @@ internal sealed class ConfigEditCommand(ManagedConfigurationClient client, Apply
         if (options.IsDryRun && File.Exists(draft)) await _host.Error.WriteLineAsync(Escape.ForTerminal(advice));
         else File.Delete(draft);
     }
+
+    private CliException? Translate(Exception failure) => failure is OperationCanceledException
+        ? new CliException(ErrorCatalogue.Interrupted, failure)
+        : ChangeErrors.Translate(failure, client.Context);
 
     /// <summary>Runs the editor and applies the draft. Returns false if the draft has errors that the operator can correct now.</summary>
     private async Task<bool> TryEditAsync(CancellationToken cancellationToken)
@@ -77,10 +81,9 @@ internal sealed class ConfigEditCommand(ManagedConfigurationClient client, Apply
             await workflow.RunAsync(cancellationToken);
             return true;
         }
-        catch (CliException error)
-            when (error.Entry == ErrorCatalogue.ProposedConfigurationInvalid && !options.IsConfirmed && Prompt.IsAvailable(client.Context))
+        catch (ChangeException error) when (error.Error == ChangeError.Invalid && !options.IsConfirmed && Prompt.IsAvailable(client.Context))
         {
-            await _host.Error.WriteLineAsync(error.Message);
+            await _host.Error.WriteLineAsync(Translate(error)?.Message);
             return false;
         }
         finally

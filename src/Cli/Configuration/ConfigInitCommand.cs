@@ -3,6 +3,7 @@ using System.Globalization;
 using System.Net;
 using System.Net.Sockets;
 using System.Text;
+using Membership.Changes.Editing;
 using Membership.Cli.Access;
 using Membership.Import;
 using Membership.Settings;

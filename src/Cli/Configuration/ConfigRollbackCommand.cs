@@ -1,4 +1,5 @@
 using System.CommandLine;
+using Membership.Changes;
 using Membership.Configuration;
 using Membership.Settings;
 using Membership.Text;
@@ -71,7 +72,7 @@ internal static class ConfigRollbackCommand
 
         var version = Choose(number, state, state.Desired?.Version ?? 0);
         var earlier = await client.ReadBundleAsync(version, includeSecrets: false, cancellationToken);
-        if (!options.MayOverwrite && !HasContent(state.File, earlier.File.Span)) ManagedConfigurationClient.ThrowIfEdited(state);
+        if (!options.MayOverwrite && !DurableFile.HasContent(state.File, earlier.File.Span)) ConfigurationClient.ThrowIfEdited(state);
         await new ApplyWorkflow(client, options, new ConfigurationChange(earlier.File, state.InstalledVersion)).RunAsync(cancellationToken);
     }
 
@@ -87,7 +88,9 @@ internal static class ConfigRollbackCommand
     {
         var version = Choose(number, state, state.InstalledVersion);
         if (number is not null || !state.Edited) return version;
-        return await find(version) is { } previous && HasContent(state.File, previous.File) ? version : state.InstalledVersion;
+        return await find(version) is { } previous && DurableFile.HasContent(state.File, previous.File)
+            ? version
+            : state.InstalledVersion;
     }
 
     private static async Task RestoreAsync(
@@ -117,6 +120,7 @@ internal static class ConfigRollbackCommand
             if (!options.IsConfirmed)
                 await Prompt.RequireConfirmationAsync(context, $"Restore version {version} on this node only?", cancellationToken);
             Replace(state, present, earlier.File);
+            LocalVersions.Of(state).SetStartsFromFile(version != state.InstalledVersion);
         }
 
         Print([options.IsDryRun ? "dry run: nothing was changed" : $"restored version {version} as {state.File}"]);
@@ -141,7 +145,4 @@ internal static class ConfigRollbackCommand
         var isPrivate = present.Length == 0 || SecretRedactor.RedactFile(text) != text;
         DurableFile.Write(state.File, content, isPrivate ? NewFile.SecretMode : File.GetUnixFileMode(state.File));
     }
-
-    private static bool HasContent(string file, ReadOnlySpan<byte> content) =>
-        File.Exists(file) && content.SequenceEqual(DurableFile.Read(file));
 }

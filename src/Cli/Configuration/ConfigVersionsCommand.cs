@@ -1,5 +1,6 @@
 using System.CommandLine;
 using System.Globalization;
+using Membership.Changes;
 using Membership.Configuration;
 using Membership.V1;
 
@@ -49,6 +50,8 @@ internal static class ConfigVersionsCommand
         var screen = new Screen(host.Terminal);
         screen.AddLine(new StyledSpan(state.Desired is { } desired
             ? $"version {desired.Version} by {desired.Author} is {(state.Active ? "active" : "committed, but not active yet")}"
+            : state.Nodes.Count > 0 && state.InstalledVersion > 0
+                ? $"the files are version {state.InstalledVersion} of an earlier cluster; this one has not applied a version yet"
             : state.InstalledVersion > 0 ? $"version {state.InstalledVersion} is installed; the daemon is not running"
             : "no version has been applied yet"));
         foreach (var node in ListNodes(state)) screen.AddLine(new StyledSpan($"  {node}"));

@@ -8,6 +8,7 @@ namespace Membership.Cli.Configuration;
 [JsonSourceGenerationOptions(
     GenerationMode = JsonSourceGenerationMode.Serialization, PropertyNamingPolicy = JsonKnownNamingPolicy.SnakeCaseLower)]
 [JsonSerializable(typeof(ApplyJson))]
+[JsonSerializable(typeof(LocalStartJson))]
 [JsonSerializable(typeof(UnchangedEditJson))]
 [JsonSerializable(typeof(ConfigurationDiffJson))]
 [JsonSerializable(typeof(ReloadJson))]

@@ -1,4 +1,5 @@
 using System.Text.Json.Serialization.Metadata;
+using Membership.Changes;
 using Membership.V1;
 
 namespace Membership.Cli.Configuration;

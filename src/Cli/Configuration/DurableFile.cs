@@ -26,6 +26,8 @@ internal static class DurableFile
     /// <summary>Reads UTF-8 text without its byte order mark.</summary>
     public static string ReadText(string file) => Decode(Read(file));
 
+    public static bool HasContent(string file, ReadOnlySpan<byte> content) => File.Exists(file) && content.SequenceEqual(Read(file));
+
     public static string Decode(ReadOnlySpan<byte> content) => Encoding.UTF8.GetString(content).TrimStart('\uFEFF');
 
     public static void Write(string file, string text, UnixFileMode mode) => Write(file, Encoding.UTF8.GetBytes(text), mode);

@@ -9,14 +9,38 @@ internal sealed record LocalVersions(ManagedDirectory Files, string StateDirecto
 {
     public const string DefaultStateDirectory = "/var/lib/membership";
 
+    // The daemon uses a subdirectory if other users can write to its state directory.
+    private string Location => Path.Join(StateDirectory, "node") is var inner && Directory.Exists(inner) ? inner : StateDirectory;
+
+    /// <summary>Returns the files of a running daemon.</summary>
+    public static LocalVersions Of(ManagedConfiguration state) =>
+        new(new ManagedDirectory(state.File), state.StateDirectory.Length > 0 ? state.StateDirectory : DefaultStateDirectory);
+
+    /// <summary>Decides whether the daemon starts from the configuration directory, or from the committed version.</summary>
+    public void SetStartsFromFile(bool startsFromFile)
+    {
+        if (!Directory.Exists(Location))
+            throw new CliException(
+                ErrorCatalogue.CannotWriteFile, ("file", Location),
+                ("detail", "it does not exist; name the state directory with --state-dir"));
+        var marker = Path.Join(Location, BundleDirectory.LocalStartMarker);
+        if (startsFromFile) DurableFile.Write(marker, "", NewFile.SecretMode);
+        else DurableFile.Delete(marker);
+    }
+
     /// <summary>Returns what the daemon would report, as far as the files tell it.</summary>
     public ManagedConfiguration ReadState() => Read(store =>
     {
+        // The record in the configuration directory may come from a backup.
         var installed = Files.ReadInstalledVersion();
+        if (store.ListVersions() is [var newest, ..] && newest.Number > installed?.Version
+            && store.LoadContent(newest.Digest) is { } bundle)
+            installed = new InstalledVersion(newest.Number, newest.Digest, InstalledVersion.DigestOf(bundle.File));
         return new ManagedConfiguration
         {
             Managed = Files.IsManaged,
             File = Files.ConfigurationFile,
+            StateDirectory = StateDirectory,
             InstalledVersion = installed?.Version ?? 0,
             Edited = installed is not null && (!File.Exists(Files.ConfigurationFile)
                 || InstalledVersion.DigestOf(File.ReadAllBytes(Files.ConfigurationFile)) != installed.FileDigest),
@@ -37,13 +61,11 @@ internal sealed record LocalVersions(ManagedDirectory Files, string StateDirecto
     public BundleContent? Find(ulong version) =>
         Read(store => store.LoadContent(store.ListVersions().FirstOrDefault(each => each.Number == version)?.Digest));
 
-    // The daemon uses a subdirectory if other users can write to its state directory.
     private T Read<T>(Func<BundleDirectory, T> read)
     {
         try
         {
-            var inner = Path.Join(StateDirectory, "node");
-            return read(new BundleDirectory(Directory.Exists(inner) ? inner : StateDirectory));
+            return read(new BundleDirectory(Location));
         }
         catch (Exception error) when (error is IOException or UnauthorizedAccessException or InvalidDataException)
         {

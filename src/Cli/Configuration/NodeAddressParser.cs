@@ -1,3 +1,4 @@
+using Membership.Changes.Editing;
 using Membership.Import;
 using Membership.Settings;
 using Membership.Text;

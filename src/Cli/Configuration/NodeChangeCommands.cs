@@ -1,5 +1,7 @@
 using System.CommandLine;
 using System.Globalization;
+using Membership.Changes;
+using Membership.Changes.Editing;
 using Membership.Cli.Status;
 using Membership.Import;
 using Membership.Settings;
@@ -38,13 +40,13 @@ internal static class NodeChangeCommands
             var node = new NodeListEntry(
                 requestedName,
                 parse.GetValue(id) is { } number ? OptionValues.RequireInRange(id.Name, number, 1U, IdMax) : text.ChooseId(requestedName),
-                NodeAddressParser.Read(requestedName, parse.GetRequiredValue(addresses), text.ListedNodes),
+                NodeAddressParser.Read(requestedName, parse.GetRequiredValue(addresses), text.Nodes),
                 parse.GetValue(votes) is { } count
                     ? OptionValues.RequireInRange(votes.Name, count, 0UL, QuorumCommands.VotesPerNodeMax)
                     : null);
-            var after = new NodeListEditor(file, text.WithNode(node)).WithoutHostSettings(node.Name);
+            var after = text.With(node).Text;
             return new NodeListChange(
-                "added", node, after, NodeChangeInstructions.AfterAdding(file, new NodeListEditor(file, after), node),
+                "added", node, after, NodeChangeInstructions.AfterAdding(file, new NodeList(file, after), node),
                 [$"to set up {node.Name}, run: mbr cluster invite --node {node.Name}"]);
         });
     }
@@ -59,10 +61,10 @@ internal static class NodeChangeCommands
             + "Otherwise, follow the steps that this command lists before you stop the node's daemon.") { name };
         return WithEdit(command, host, (parse, file, text) =>
         {
-            var node = FindNode(text.ListedNodes, parse.GetRequiredValue(name));
-            var after = NodeRemoval.Apply(file, text, node);
+            var node = FindNode(text.Nodes, parse.GetRequiredValue(name));
+            var after = NodeRemoval.Apply(text, node);
             return new NodeListChange(
-                "removed", node, after, NodeChangeInstructions.AfterRemoving(file, new NodeListEditor(file, after), node),
+                "removed", node, after, NodeChangeInstructions.AfterRemoving(file, new NodeList(file, after), node),
                 [
                     $"on {node.Name}, run: mbr cluster leave --force",
                     $"run mbr key rotate and change the passwords, because {node.Name} still has them",
@@ -70,7 +72,7 @@ internal static class NodeChangeCommands
         });
     }
 
-    private static Command WithEdit(Command command, CliHost host, Func<ParseResult, string, NodeListEditor, NodeListChange> edit)
+    private static Command WithEdit(Command command, CliHost host, Func<ParseResult, string, NodeList, NodeListChange> edit)
     {
         var config = new Option<string>("--config")
         {
@@ -85,7 +87,7 @@ internal static class NodeChangeCommands
             if (context.SocketOption is null && !new ManagedDirectory(Path.GetFullPath(file)).IsManaged)
             {
                 var before = AtomicallyEditedFile.Read(file);
-                var local = edit(parse, file, new NodeListEditor(file, before.Text));
+                var local = edit(parse, file, new NodeList(file, before.Text));
                 await ValidateAndSaveAsync(context, file, before, local, options.IsDryRun, cancellationToken);
                 return;
             }
@@ -96,9 +98,9 @@ internal static class NodeChangeCommands
                 throw new CliException(
                     ErrorCatalogue.InvalidCommandLine, ("problem", $"the daemon at {context.Socket} uses {start.File}, not {file}"),
                     ("help", $"{context.ClientName} --help"));
-            var edited = edit(parse, start.File, new NodeListEditor(start.File, start.Text));
-            var change = new ConfigurationChange(edited.Text, start) { NextSteps = edited.ManagedNextSteps };
-            await new ApplyWorkflow(client, options, change).RunAsync(cancellationToken);
+            var edited = edit(parse, start.File, new NodeList(start.Edit()) { HighestKnownId = start.HighestNodeId });
+            var change = new ConfigurationChange(edited.Text, start);
+            await new ApplyWorkflow(client, options, change) { NextSteps = edited.ManagedNextSteps }.RunAsync(cancellationToken);
         });
     }
 

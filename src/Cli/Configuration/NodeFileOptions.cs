@@ -33,6 +33,20 @@ internal sealed class NodeFileOptions
         new ManagedDirectory(Path.GetFullPath(runningFile ?? parse.GetValue(_file) ?? ConfigCommands.DefaultFile)),
         Path.GetFullPath(parse.GetValue(_stateDirectory) ?? LocalVersions.DefaultStateDirectory));
 
+    /// <summary>Returns the files of the running daemon, or else those that the options name.</summary>
+    public async Task<LocalVersions> OpenAsync(CommandContext context, ParseResult parse, CancellationToken cancellationToken)
+    {
+        try
+        {
+            await using var client = await ManagedConfigurationClient.ConnectAsync(context, cancellationToken);
+            return LocalVersions.Of(await client.GetStateAsync(cancellationToken));
+        }
+        catch (CliException error) when (IsDaemonStopped(error, context, parse))
+        {
+            return Open(parse);
+        }
+    }
+
     /// <summary>Returns true if the error means that the daemon of these files is not running.</summary>
     public bool IsDaemonStopped(CliException error, CommandContext context, ParseResult parse) =>
         (error.Entry == ErrorCatalogue.SocketMissing || error.Entry == ErrorCatalogue.ConnectionRefused)

@@ -1,6 +1,6 @@
 using System.CommandLine;
-using Membership.Configuration;
-using Membership.ResourceTypes;
+using Membership.Changes;
+using Membership.Changes.Editing;
 
 namespace Membership.Cli.Configuration;
 
@@ -27,11 +27,7 @@ internal static class ResourceChangeCommands
             var resource = ResourceDefinition.Parse(resourceName, resourceType, parse.GetValue(settings) ?? []);
             await using var client = await ManagedConfigurationClient.ConnectAsync(context, cancellationToken);
             var start = await client.ReadBaseAsync(cancellationToken);
-            var change = new ConfigurationChange(new ResourceListEditor(start.File, start.Text).WithResource(resource), start)
-            {
-                // A consumer starts only when its application connects.
-                AddedResource = ResourceDescriptor.Named(resourceType).RunsInClient ? null : resourceName,
-            };
+            var change = new ConfigurationChange(start.Edit().WithResource(resource).Text, start) { NamedResource = resourceName };
             await new ApplyWorkflow(client, options, change).RunAsync(cancellationToken);
         });
     }
@@ -54,27 +50,10 @@ internal static class ResourceChangeCommands
             if (changed.Count + removed.Length == 0) throw CreateSetError("give at least one KEY=VALUE or --unset KEY");
             await using var client = await ManagedConfigurationClient.ConnectAsync(context, cancellationToken);
             var start = await client.ReadBaseAsync(cancellationToken);
-            string[] resource = ["resources", parse.GetRequiredValue(name)];
-            var editor = SetResource(start.File, start.Text, resource[1], changed, removed);
-            var isConsumer = editor.Find([.. resource, "type"]) is ScalarSpan type && ResourceDescriptor.Named(type.Text).RunsInClient;
-            var change = new ConfigurationChange(editor.Text, start) { AddedResource = isConsumer ? null : resource[1] };
+            var edited = start.Edit().WithSettings(parse.GetRequiredValue(name), changed, removed);
+            var change = new ConfigurationChange(edited.Text, start) { NamedResource = parse.GetRequiredValue(name) };
             await new ApplyWorkflow(client, options, change).RunAsync(cancellationToken);
         });
-    }
-
-    /// <summary>Removes and then sets keys of one resource in the text of a file.</summary>
-    public static SettingEditor SetResource(
-        string file, string text, string name, IEnumerable<ResourceDefinition.Setting> changed, IEnumerable<string> removed)
-    {
-        new ResourceListEditor(file, text).Require(name);
-        var editor = new SettingEditor(file, text);
-        foreach (var key in removed)
-        {
-            string[] path = ["resources", name, .. key.Split('.')];
-            editor = editor.Find(path) is null ? throw CreateSetError($"{name} does not set {key}") : editor.With(path, null);
-        }
-
-        return changed.Aggregate(editor, (each, setting) => each.With(["resources", name, .. setting.Path], setting.Value));
     }
 
     /// <summary>Builds <c>resource remove</c>.</summary>
@@ -86,8 +65,8 @@ internal static class ResourceChangeCommands
         {
             await using var client = await ManagedConfigurationClient.ConnectAsync(context, cancellationToken);
             var start = await client.ReadBaseAsync(cancellationToken);
-            var text = new ResourceListEditor(start.File, start.Text).WithoutResource(parse.GetRequiredValue(name));
-            var change = new ConfigurationChange(text, start) { RemovedResource = parse.GetRequiredValue(name) };
+            var text = start.Edit().WithoutResource(parse.GetRequiredValue(name)).Text;
+            var change = new ConfigurationChange(text, start) { NamedResource = parse.GetRequiredValue(name), RemovesNamedResource = true };
             await new ApplyWorkflow(client, options, change).RunAsync(cancellationToken);
         });
     }

@@ -274,11 +274,12 @@ internal static class ProblemCatalogue
             "The checkpoints use over 90 % of their space, beyond which writes are refused.",
             "Find unneeded ones with `mbr checkpoint list`, and remove them with `mbr checkpoint delete`."),
         new("file-mistake", "warning",
-            "The configuration file has an error. The daemon keeps running, but would fail to restart.",
-            "Run `mbr config check FILE` on that node."),
+            "The configuration file, the key file, a secret or a certificate is unusable. The daemon keeps running, and the problem "
+            + "states whether it would fail to restart.",
+            "Run `mbr config check FILE` on that node. In a managed cluster, `mbr key rotate` replaces the key files."),
         new("configuration", "note",
             "A change is not active yet because the nodes' configuration files differ. Or a daemon has not reloaded its file since the "
-            + "file changed.",
+            + "file changed, or a managed node has a [pending edit](changes.md#pending-edits).",
             "Run `mbr config diff`. Then run `mbr config apply` on the node whose file is right, or see [pending "
             + "changes](../recipes/manual-setup.md#pending-changes) in a manual setup."),
         new("join-unfinished", "warning",

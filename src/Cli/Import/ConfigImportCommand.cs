@@ -1,6 +1,7 @@
 using System.CommandLine;
 using System.Net;
 using System.Net.Sockets;
+using Membership.Changes.Editing;
 using Membership.Cli.Configuration;
 using Membership.Import;
 using Membership.Settings;

@@ -19,14 +19,16 @@ internal sealed record ResourceListJson(
 /// <summary>The output of <c>mbr resource show</c>. Only a resource with roles has copies.</summary>
 internal sealed record ResourceDetailsJson(
     [property: JsonIgnore] ResourceJson Resource,
-    [property: JsonPropertyOrder(2), JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] IEnumerable<ResourceJson>? Copies)
+    [property: JsonPropertyOrder(2), JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] IEnumerable<ResourceJson>? Copies,
+    [property: JsonPropertyOrder(3)] IReadOnlyDictionary<string, string> Settings)
     : ResourceJson(Resource), IJsonDocument
 {
     JsonTypeInfo IJsonDocument.TypeInfo => ResourcesJsonContext.Default.ResourceDetailsJson;
 }
 
 /// <summary>The output of <c>mbr resource show</c> for a clone.</summary>
-internal sealed record CloneJson(string Name, string Type, IEnumerable<ResourceJson> Copies) : IJsonDocument
+internal sealed record CloneJson(
+    string Name, string Type, IEnumerable<ResourceJson> Copies, IReadOnlyDictionary<string, string> Settings) : IJsonDocument
 {
     JsonTypeInfo IJsonDocument.TypeInfo => ResourcesJsonContext.Default.CloneJson;
 }

@@ -47,9 +47,14 @@ internal sealed class ResourceFormatter(ResourceTable table)
         screen.AddLine();
         if (table.Resources.Count > 0)
         {
-            var rows = new Table(SummaryHeadings);
+            var hasAddresses = table.Resources.Any(static resource => resource.Address.Length > 0);
+            var rows = new Table(hasAddresses ? [.. SummaryHeadings, "ADDRESS"] : SummaryHeadings);
             foreach (var resource in table.Resources)
-                rows.AddRow(CreateSummaryRow(resource, FormatIntent(resource)));
+            {
+                var cells = CreateSummaryRow(resource, FormatIntent(resource));
+                rows.AddRow(resource.Address.Length > 0 ? [.. cells, new(resource.Address)] : cells);
+            }
+
             rows.WriteTo(screen);
         }
         if (showNotes) AddNotes(screen);
@@ -80,10 +85,14 @@ internal sealed class ResourceFormatter(ResourceTable table)
     }
 
     /// <summary>Draws all details of one resource, or of each copy of a clone, for <c>mbr resource show</c>.</summary>
-    public Screen Draw(IEnumerable<ResourceStatus> resources, Terminal terminal)
+    public Screen Draw(IEnumerable<ResourceStatus> resources, IReadOnlyList<ResourceSetting> settings, Terminal terminal)
     {
         var screen = new Screen(terminal);
         foreach (var resource in resources) AddDetails(screen, resource);
+        if (settings.Count > 0) screen.AddLine();
+        var width = settings.Select(static setting => setting.Key.Length).DefaultIfEmpty().Max();
+        foreach (var setting in settings)   // Not a Table: a narrow terminal would drop the values.
+            screen.AddLine(new StyledSpan($" {setting.Key.PadRight(width)}  ", TextStyle.Dim), new StyledSpan(setting.Value));
         return screen;
     }
 

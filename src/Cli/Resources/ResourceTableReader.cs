@@ -40,6 +40,23 @@ internal static class ResourceTableReader
         }
     }
 
+    /// <summary>Reads a resource's keys as they are in the file, without passwords. Empty if the daemon does not show them.</summary>
+    public static async Task<IReadOnlyList<ResourceSetting>> ReadSettingsAsync(
+        MembershipClient daemon, string name, CancellationToken cancellationToken)
+    {
+        try
+        {
+            var details = await daemon.CallAsync(
+                "Reading the resource", call => daemon.RawResourceService.GetResourceDetailsAsync(new() { Name = name }, call),
+                cancellationToken);
+            return details.Settings;
+        }
+        catch (MembershipException refused) when (refused.Reason is MembershipReason.Unsupported or MembershipReason.Denied)
+        {
+            return [];
+        }
+    }
+
     /// <summary>Finds a resource by name, or the first copy of a clone. Throws MB1016 if there is no such resource.</summary>
     public static ResourceStatus FindResource(ResourceTable table, string name) => FindResources(table, name)[0];
 

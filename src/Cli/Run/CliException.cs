@@ -23,8 +23,8 @@ internal sealed class CliException : Exception
         Fix = FillPlaceholders(entry.Fix, values);
     }
 
-    private CliException(CliException original, string message, string fix)
-        : base(message, original.InnerException) => (Entry, Cause, Fix) = (original.Entry, original.Cause, fix);
+    private CliException(CliException original, string message, string fix, string cause)
+        : base(message, original.InnerException) => (Entry, Cause, Fix) = (original.Entry, cause, fix);
 
     /// <summary>The catalogue entry of this error.</summary>
     public ErrorEntry Entry { get; }
@@ -36,7 +36,7 @@ internal sealed class CliException : Exception
     public string Fix { get; }
 
     /// <summary>Returns the same error with other texts, which must already be escaped.</summary>
-    public CliException With(string message, string fix) => new(this, message, fix);
+    public CliException With(string message, string fix, string? cause = null) => new(this, message, fix, cause ?? Cause);
 
     private static string FillPlaceholders(string template, ReadOnlySpan<(string Name, object Value)> values)
     {

@@ -1,5 +1,4 @@
 using System.CommandLine;
-using Membership.Client;
 using Membership.Grpc.Unix;
 
 namespace Membership.Cli.Run;
@@ -65,9 +64,9 @@ internal static class CommonOptions
             {
                 return await action(context, parse, cancellationToken);
             }
-            catch (MembershipException failure)
+            catch (Exception failure) when (failure is not CliException && ChangeErrors.Translate(failure, context) is { } error)
             {
-                throw DaemonErrors.Translate(failure, context.Socket);
+                throw error;
             }
         });
         return command;

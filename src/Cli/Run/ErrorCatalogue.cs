@@ -372,8 +372,8 @@ internal static partial class ErrorCatalogue
 
     public static readonly ErrorEntry CannotEditConfiguration = new("MB1607", ExitCode.Configuration,
         "cannot edit {file}: {problem}",
-        "mbr edits only the lists of nodes and resources, and only in a valid configuration file; nothing was written",
-        "run mbr config check {file}, or edit the list by hand");
+        "mbr edits only a valid configuration file with a usual layout; nothing was written",
+        "run mbr config check {file}, or make the change by hand");
 
     public static readonly ErrorEntry ConfigurationEditRejected = new("MB1608", ExitCode.Configuration,
         "{file} was not changed, because the result would be invalid: {problem}",

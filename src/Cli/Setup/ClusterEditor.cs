@@ -1,4 +1,6 @@
+using Membership.Changes;
 using Membership.Cli.Configuration;
+using Membership.Client;
 using Membership.V1;
 
 namespace Membership.Cli.Setup;
@@ -23,6 +25,9 @@ internal sealed class ClusterEditor(CommandContext context, ManagedConfiguration
     /// <summary>Returns the files of the desired version, with their secrets.</summary>
     public Task<ConfigurationBundleContent> ReadBundleAsync(SettledCluster cluster, CancellationToken cancellationToken) =>
         client.ReadBundleAsync(cluster.State.Desired.Version, includeSecrets: true, cancellationToken);
+
+    /// <summary>Returns the keys that the daemon uses, in the format of a key file. This node's own key file may differ.</summary>
+    public Task<byte[]> ReadKeysAsync(CancellationToken cancellationToken) => client.ReadKeysAsync(cancellationToken);
 
     /// <summary>Waits until no change is in progress. Throws if this node is unmanaged or its file was edited by hand.</summary>
     public async Task<SettledCluster> ReadSettledAsync(CancellationToken cancellationToken)
@@ -64,9 +69,9 @@ internal sealed class ClusterEditor(CommandContext context, ManagedConfiguration
             await client.ApplyAsync(text, before.State.InstalledVersion, cancellationToken);
             return true;
         }
-        catch (CliException error)
+        catch (Exception error) when (error is ChangeException or MembershipException)
         {
-            if (error.Entry == ErrorCatalogue.ConfigurationConflict) return false;
+            if (error is ChangeException { Error: ChangeError.Conflict }) return false;
             var after = await ReadSettledAsync(cancellationToken);
             if (after.Status.View.Id == before.Status.View.Id && Equals(after.State.Desired, before.State.Desired)) throw;
             return false;
@@ -84,7 +89,7 @@ internal sealed class ClusterEditor(CommandContext context, ManagedConfiguration
             || (state.Desired is not null && state.Desired.Version != state.InstalledVersion)
             || !state.Equals(await ReadStateAsync(cancellationToken)))
             return null;
-        ManagedConfigurationClient.ThrowIfEdited(state);
+        ConfigurationClient.ThrowIfEdited(state);
         return state.Active || state.Desired is null || !status.Quorate ? new(state, status, new ClusterFile(state.File, text)) : null;
     }
 }

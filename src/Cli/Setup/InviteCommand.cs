@@ -1,6 +1,7 @@
 using System.CommandLine;
 using System.Net;
 using System.Net.Sockets;
+using Membership.Changes.Editing;
 using Membership.Cli.Configuration;
 using Membership.Cli.Status;
 using Membership.Settings;
@@ -122,12 +123,25 @@ internal sealed class InviteCommand
             $"within {lifetimeText}, run mbr cluster join TOKEN on the {(isWitness ? "witness" : "new node")}, with this secret token:");
         WriteToken(context, invitation.CreateToken(address, isWitness), lifetime);
 
-        var result = await invitation.ServeAsync(handler, lifetime, cancellationToken)
+        var result = await invitation.ServeAsync(HandleAsync, lifetime, cancellationToken)
             ?? throw new CliException(ErrorCatalogue.InvitationExpired, ("lifetime", lifetimeText));
         // Without --json, standard output has only the token, so that it can be piped to mbr cluster join.
         if (context.Json) result.Write(context);
         else result.Report(context);
         return ExitCode.Ok;
+
+        // The invitation passes an error from the catalogue on to the joining host.
+        async Task<JoinReply> HandleAsync(JoinRequest request, string fingerprint, CancellationToken token)
+        {
+            try
+            {
+                return await handler(request, fingerprint, token);
+            }
+            catch (Exception failure) when (failure is not CliException && ChangeErrors.Translate(failure, context) is { } error)
+            {
+                throw error;
+            }
+        }
     }
 
     private static void WriteToken(CommandContext context, JoinToken token, TimeSpan lifetime)

@@ -1,6 +1,7 @@
 using System.CommandLine;
+using Membership.Changes;
+using Membership.Changes.Editing;
 using Membership.Cli.Configuration;
-using Membership.Cli.Resources;
 using Membership.V1;
 
 namespace Membership.Cli.Setup;
@@ -88,33 +89,12 @@ internal static class LeaveCommand
         ManagedConfigurationClient client, ApplyOptions options, CancellationToken cancellationToken)
     {
         var start = await client.ReadBaseAsync(cancellationToken);
-        var (nodes, status) =
-            (new NodeListEditor(start.File, start.Text), await client.Context.ReadStatusAsync(client.Daemon, cancellationToken));
-        if (nodes.ListedNodes.FirstOrDefault(node => node.Id == status.Node) is not { } self || nodes.ListedNodes.Count == 1) return false;
-        var change = new ConfigurationChange(NodeRemoval.Apply(start.File, nodes, self), start)
-        {
-            Question = $"Apply this on all nodes? {Question}",
-            Prepare = token => VacateAsync(client, self.Id, options.Wait, token),
-        };
+        var (nodes, status) = (new NodeList(start.Edit()), await client.Context.ReadStatusAsync(client.Daemon, cancellationToken));
+        if (nodes.Nodes.FirstOrDefault(node => node.Id == status.Node) is not { } self || nodes.Nodes.Count == 1) return false;
+        var change = new ConfigurationChange(NodeRemoval.Apply(nodes, self), start);
         var wait = options.Wait > TimeSpan.Zero ? options.Wait : client.Context.Timeout;   // the others may need this node's vote for it
-        await new ApplyWorkflow(client, options with { Wait = wait }, change).RunAsync(cancellationToken);
+        await new ApplyWorkflow(client, options with { Wait = wait }, change) { Question = $"Apply this on all nodes? {Question}" }
+            .RunAsync(cancellationToken);
         return true;
-    }
-
-    private static async Task VacateAsync(ManagedConfigurationClient client, uint node, TimeSpan limit, CancellationToken cancellationToken)
-    {
-        var context = client.Context;
-        if ((await ReadAsync(cancellationToken)).Resources.Count == 0) return;
-        context.ReportProgress("moving the resources to other nodes");
-        await context.WithinTimeoutAsync(
-            "changing the node", token => client.Daemon.Resources.SetStandbyAsync(node, standby: true, token), cancellationToken);
-        var table =
-            await client.PollAsync(ReadAsync, each => each.Resources.All(resource => resource.Owner != node), limit, cancellationToken);
-        if (table.Resources.FirstOrDefault(resource => resource.Owner == node) is { } left)
-            throw SetupReports.Fail(
-                $"this node is now in standby, but {new ResourceFormatter(table).Describe(left)}",
-                    $"see mbr why {left.Name}, then repeat the command");
-
-        Task<ResourceTable> ReadAsync(CancellationToken token) => ResourceTableReader.ReadAsync(context, client.Daemon, token);
     }
 }

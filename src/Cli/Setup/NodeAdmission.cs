@@ -1,5 +1,6 @@
 using System.Net;
 using System.Security.Cryptography;
+using Membership.Changes.Editing;
 using Membership.Cli.Access;
 using Membership.Cli.Configuration;
 using Membership.Cli.Status;
@@ -57,7 +58,7 @@ internal sealed class NodeAdmission
     private async Task<JoinReply> PrepareAsync(JoinRequest request, CancellationToken cancellationToken)
     {
         var present = await _cluster.ReadSettledAsync(cancellationToken);
-        if (request.IsConfigured && !KeyFileEntry.Read(present.File.KeyFile).Any(key =>
+        if (request.IsConfigured && !KeyFileEntry.Parse(present.File.KeyFile, await _cluster.ReadKeysAsync(cancellationToken)).Any(key =>
             CryptographicOperations.FixedTimeEquals(HMACSHA256.HashData(key.Secret, request.Secret), request.KeyProof)))
             throw SetupReports.Fail(
                 $"{request.Name} has the files of another cluster", "run mbr cluster leave --force on it");
@@ -75,7 +76,7 @@ internal sealed class NodeAdmission
         return new JoinReply(Node: new NodeFiles(
             present.State.Desired.Version, present.State.Desired.Digest, bundle.File.ToByteArray(),
             bundle.Secrets.ToDictionary(static secret => secret.Key, static secret => secret.Value.ToByteArray()),
-            DurableFile.Read(present.File.KeyFile), !File.GetUnixFileMode(present.File.Location).HasFlag(UnixFileMode.OtherRead)));
+            await _cluster.ReadKeysAsync(cancellationToken), !File.GetUnixFileMode(present.File.Location).HasFlag(UnixFileMode.OtherRead)));
     }
 
     private ClusterFile? AddNode(SettledCluster present, JoinRequest request)
@@ -86,7 +87,7 @@ internal sealed class NodeAdmission
             present.RequireAllVoters(AbsenceConsequence);
             // Joins take turns: a node that has received its files could not enter a ring with a node that those files lack.
             if (!file.Nodes.All(other => present.IsPresent(other.Name))) return null;
-            return file.WithNode(name, ChooseLinks(present, request));
+            return file.WithNode(name, ChooseLinks(present, request), present.State.HighestNodeId);
         }
 
         if (present.IsPresent(name) && !request.IsConfigured) throw CreateRunningError(name);

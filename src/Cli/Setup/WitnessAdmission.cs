@@ -2,6 +2,7 @@ using System.Net;
 using System.Net.Security;
 using System.Net.Sockets;
 using System.Security.Authentication;
+using Membership.Changes.Editing;
 using Membership.Cli.Access;
 using Membership.Cli.Configuration;
 using Membership.Settings;
@@ -31,7 +32,8 @@ internal sealed class WitnessAdmission
     public async Task<JoinReply> HandleAsync(JoinRequest request, string fingerprint, CancellationToken cancellationToken) =>
         request.Step switch
         {
-            JoinStep.Prepare => Prepare(await _cluster.ReadSettledAsync(cancellationToken), request, fingerprint),
+            JoinStep.Prepare => Prepare(
+                await _cluster.ReadSettledAsync(cancellationToken), await _cluster.ReadKeysAsync(cancellationToken), request, fingerprint),
             JoinStep.Complete when _prepared is { } witness => await CompleteAsync(witness, cancellationToken),
             _ => throw SetupReports.Fail("the request is out of order", "repeat mbr cluster join"),
         };
@@ -48,7 +50,7 @@ internal sealed class WitnessAdmission
         present.RequireAllVoters("quorum could depend on the witness while it is being set up");
     }
 
-    private JoinReply Prepare(SettledCluster present, JoinRequest request, string fingerprint)
+    private JoinReply Prepare(SettledCluster present, byte[] keys, JoinRequest request, string fingerprint)
     {
         RequireSuitable(present);
         var file = present.File;
@@ -65,7 +67,8 @@ internal sealed class WitnessAdmission
         var listen = address.Address is { } ip && (IPAddress.IsLoopback(ip) || request.HostAddresses.Contains(address.Host)) ? ip
             : request.HostAddresses.Any(static each => each.Contains(':', StringComparison.Ordinal)) ? IPAddress.IPv6Any
             : IPAddress.Any;
-        _prepared = new PreparedWitness(file.Cluster, present.Self.Name, address, fingerprint, file.ReadActiveKey());
+        var key = KeyFileEntry.Parse(file.KeyFile, keys).First(static each => each.IsActive);
+        _prepared = new PreparedWitness(file.Cluster, present.Self.Name, address, fingerprint, key);
         return new JoinReply(Witness: new WitnessFiles(
             file.Cluster, new IPEndPoint(listen, address.Port).ToString(),
             DerivedAuthority.ExportCertificate(file.Cluster, _prepared.Key.Secret)));

@@ -28,9 +28,25 @@ internal static class StatusCommand
             Description = "Redraw whenever the view, quorum, a resource or a problem changes. With --json, write one status per line.",
         };
         command.Options.Add(watch);
-        return command.WithDaemon(host, (context, parse, cancellationToken) =>
-            parse.GetValue(watch) ? WatchAsync(context, cancellationToken) : ShowOnceAsync(context, cancellationToken));
+        return command.WithDaemon(host, async (context, parse, cancellationToken) =>
+        {
+            try
+            {
+                return await (parse.GetValue(watch) ? WatchAsync(context, cancellationToken) : ShowOnceAsync(context, cancellationToken));
+            }
+            catch (CliException error) when (error.Entry == ErrorCatalogue.SocketMissing && IsNewHost(context))
+            {
+                throw error.With(
+                    "this host is not part of a cluster yet",
+                    "to create one, run mbr cluster init NAME; to join one, run mbr cluster invite on a member; or try mbr demo",
+                    "it has no configuration in /etc/membership, and no daemon is running");
+            }
+        });
     }
+
+    private static bool IsNewHost(CommandContext context) =>
+        context.Socket == CommonOptions.DefaultSocket && context.Host.InspectLocalHost() is { HostName.Length: > 0 } facts
+        && !facts.HasFile("/etc/membership/membership.yaml") && !facts.HasFile("/etc/membership/witness.yaml");
 
     // One timeout covers the connection and both calls, so that the user never waits for several timeouts in a row.
     private static async Task<int> ShowOnceAsync(CommandContext context, CancellationToken cancellationToken)

@@ -1,5 +1,5 @@
 using System.CommandLine;
-using Membership.Cli.Configuration;
+using Membership.Changes;
 
 namespace Membership.Cli.Web;
 
@@ -30,7 +30,7 @@ internal static class PageCommand
                     new PageDaemonSet([daemon]), OptionValues.RequireInRange(parse, port, 0, 65_535));
                 if (parse.GetValue(configure))
                 {
-                    await using var client = ManagedConfigurationClient.Over(context, daemon);
+                    var client = new ConfigurationClient(daemon, context.Timeout, host.Time);
                     await client.GetInstalledStateAsync(cancellationToken);   // fails if this user or this node cannot apply a change
                     page.Configuring = context;
                 }

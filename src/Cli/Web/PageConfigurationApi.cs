@@ -1,7 +1,8 @@
 using System.Net;
 using System.Text.Json;
 using System.Text.Json.Nodes;
-using Membership.Cli.Configuration;
+using Membership.Changes;
+using Membership.Changes.Editing;
 using Membership.Client;
 using Membership.Configuration;
 using static Membership.Web.WebPageJsonSerializer;
@@ -17,7 +18,7 @@ internal sealed record PageDraft(string Text, ulong Base, PageEdit? Edit = null)
 internal sealed record PageEdit(string Verb, string Name, string Type, string[] Settings, string[] Unset);
 
 /// <summary>Opens, edits, tries and applies a draft, with the editors and the workflow of the commands.</summary>
-internal sealed class PageConfigurationApi(ManagedConfigurationClient client, EditBase installed)
+internal sealed class PageConfigurationApi(ConfigurationClient client, EditBase installed)
 {
     /// <summary>How long an apply waits for the version to become active. The live view then shows the resources.</summary>
     private static readonly TimeSpan ActivationWait = TimeSpan.FromSeconds(20);
@@ -25,8 +26,7 @@ internal sealed class PageConfigurationApi(ManagedConfigurationClient client, Ed
     public static async Task<string> HandleAsync(
         CommandContext context, MembershipClient daemon, WebPageRequest request, CancellationToken cancellationToken)
     {
-        var silent = new CliHost(Stream.Null, Stream.Null, Stream.Null) { Connector = context.Host.Connector, Time = context.Host.Time };
-        await using var client = ManagedConfigurationClient.Over(context with { Host = silent }, daemon);
+        var client = new ConfigurationClient(daemon, context.Timeout, context.Host.Time);
         // The daemon authorizes this call before the file or the body is read.
         var api = new PageConfigurationApi(client, await client.ReadBaseAsync(cancellationToken));
         if (request.Path == "/config/open") return api.Open().ToJsonString();
@@ -52,7 +52,7 @@ internal sealed class PageConfigurationApi(ManagedConfigurationClient client, Ed
         }),
     };
 
-    private string? DescribeLogin(string validText) => new SettingEditor(installed.File, validText).Find(["api", "login"])?.CanonicalForm;
+    private string? DescribeLogin(string validText) => new YamlEditor(installed.File, validText).Find(["api", "login"])?.CanonicalForm;
 
     private JsonObject Open()
     {
@@ -80,15 +80,15 @@ internal sealed class PageConfigurationApi(ManagedConfigurationClient client, Ed
     {
         if (draft.Edit is not { } edit) return Describe(draft.Text);
         if (edit.Settings.Concat(edit.Unset).Any(string.IsNullOrEmpty)) throw new JsonException();
-        return Describe(edit.Verb switch
+        var editor = new YamlEditor(installed.File, draft.Text);
+        var edited = edit.Verb switch
         {
-            "add" => new ResourceListEditor(installed.File, draft.Text)
-                .WithResource(ResourceDefinition.Parse(edit.Name, edit.Type, edit.Settings)),
-            "set" => ResourceChangeCommands
-                .SetResource(installed.File, draft.Text, edit.Name, edit.Settings.Select(ResourceDefinition.ParseSetting), edit.Unset).Text,
-            "remove" => new ResourceListEditor(installed.File, draft.Text).WithoutResource(edit.Name),
+            "add" => editor.WithResource(ResourceDefinition.Parse(edit.Name, edit.Type, edit.Settings)),
+            "set" => editor.WithSettings(edit.Name, edit.Settings.Select(ResourceDefinition.ParseSetting), edit.Unset),
+            "remove" => editor.WithoutResource(edit.Name),
             _ => throw new JsonException(),
-        });
+        };
+        return Describe(edited.Text);
     }
 
     private async Task<JsonObject> TryAsync(PageDraft draft, CancellationToken cancellationToken)
@@ -98,12 +98,11 @@ internal sealed class PageConfigurationApi(ManagedConfigurationClient client, Ed
         {
             preview = await CreateWorkflow(draft).PreviewAsync(cancellationToken);
         }
-        catch (CliException error) when (error.Entry == ErrorCatalogue.ProposedConfigurationInvalid
-            || error.Entry == ErrorCatalogue.ConfigurationRefused)
+        catch (ChangeException error) when (error.Error is ChangeError.Invalid or ChangeError.Refused)
         {
-            // Each error begins with the name of the file and its line.
-            var errors = error.Message.Split($"{installed.File}:", StringSplitOptions.TrimEntries);
-            return new JsonObject { ["errors"] = ToJsonArray(errors.Length > 1 ? errors.Skip(1) : errors, static text => text) };
+            // The page shows the line number, but not the name of the file.
+            var errors = error.Message.Split('\n').Select(line => line.Replace($"{installed.File}:", "", StringComparison.Ordinal).Trim());
+            return new JsonObject { ["errors"] = ToJsonArray(errors, static text => text) };
         }
 
         if (DescribeLogin(installed.Text) != DescribeLogin(draft.Text))
@@ -130,7 +129,7 @@ internal sealed class PageConfigurationApi(ManagedConfigurationClient client, Ed
                 ["runs"] = ToJsonArray(after!.Resources.Where(each => each.Owner == node.Node), static each => each.Name),   // it has nodes
             }),
             ["moves"] = ToJsonArray(
-                preview.Simulation.Changes, static move => new JsonObject { ["name"] = move.Name, ["from"] = move.From, ["to"] = move.To }),
+                preview.Moves, static move => new JsonObject { ["name"] = move.Name, ["from"] = move.From, ["to"] = move.To }),
         };
     }
 
@@ -139,18 +138,20 @@ internal sealed class PageConfigurationApi(ManagedConfigurationClient client, Ed
         var workflow = CreateWorkflow(draft);
         try
         {
-            await workflow.RunAsync(cancellationToken);
-            return new JsonObject { ["result"] = workflow.IsCommitted ? $"Version {draft.Base + 1} is active." : "Nothing has changed." };
+            var response = await workflow.CommitAsync(await workflow.PreviewAsync(cancellationToken), ActivationWait, cancellationToken);
+            if (response.Unchanged) return new JsonObject { ["result"] = "Nothing has changed." };
+            await client.WaitUntilActiveAsync(response.Version, ActivationWait, static _ => { }, cancellationToken);
+            return new JsonObject { ["result"] = $"Version {response.Version} is active." };
         }
-        catch (CliException error) when (workflow.IsCommitted)
+        catch (ChangeException error) when (error.Error == ChangeError.NotActive)
         {
             return new JsonObject
             {
-                ["result"] = $"Version {draft.Base + 1} is committed, but the wait for its installation has ended: {error.Message}",
+                ["result"] = $"Version {error.Subject} is committed, but the wait for its installation has ended: {error.Message}",
                 ["pending"] = true,
             };
         }
-        catch (CliException error) when (error.Entry == ErrorCatalogue.ConfigurationConflict)
+        catch (ChangeException error) when (error.Error == ChangeError.Conflict)
         {
             throw CreateConflict(draft);
         }
@@ -160,9 +161,6 @@ internal sealed class PageConfigurationApi(ManagedConfigurationClient client, Ed
         HttpStatusCode.PreconditionFailed,
         $"Someone else has changed the configuration since version {draft.Base}, on which this draft is based. Nothing was applied.");
 
-    private ApplyWorkflow CreateWorkflow(PageDraft draft) => draft.Base != installed.Version
-        ? throw CreateConflict(draft)
-        : new ApplyWorkflow(
-            client, new ApplyOptions(IsConfirmed: true, IsDryRun: false, MayOverwrite: false, ActivationWait),
-            new ConfigurationChange(draft.Text, installed));
+    private ChangeWorkflow CreateWorkflow(PageDraft draft) =>
+        draft.Base != installed.Version ? throw CreateConflict(draft) : new(client, new ConfigurationChange(draft.Text, installed));
 }

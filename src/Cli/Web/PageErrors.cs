@@ -1,5 +1,6 @@
 using System.Net;
 using System.Text.Json;
+using Membership.Changes;
 using Membership.Client;
 
 namespace Membership.Cli.Web;
@@ -24,6 +25,7 @@ internal static class PageErrors
     {
         MembershipException { Reason: MembershipReason.Denied } denied => (HttpStatusCode.Forbidden, denied.Detail),
         MembershipException refused => (HttpStatusCode.Conflict, refused.Message),
+        ChangeException change => Describe(ChangeErrors.Translate(change, "the form's hints")),
         CliException { Entry: var entry } when entry == ErrorCatalogue.InvalidCommandLine => (HttpStatusCode.BadRequest, error.Message),
         CliException failure => (
             failure.Entry == ErrorCatalogue.LocalRootRequired ? HttpStatusCode.Forbidden : HttpStatusCode.Conflict,

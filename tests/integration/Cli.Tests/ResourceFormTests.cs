@@ -1,4 +1,4 @@
-using Membership.Cli.Configuration;
+using Membership.Changes.Editing;
 using Membership.Configuration;
 
 namespace Membership.Cli.Tests;
@@ -24,7 +24,7 @@ public sealed class ResourceFormTests
         var shown = Assert.Single(WrittenResource.ListAll(File));
 
         var settings = shown.Settings.Select(static setting => $"{setting.Key}={setting.Value}").Select(ResourceDefinition.ParseSetting);
-        var edited = ResourceChangeCommands.SetResource("f", File, "web", settings, []).Text;
+        var edited = new YamlEditor("f", File).WithSettings("web", settings, []).Text;
 
         Assert.Equal(["command", "environment", "health.http", "health.every", "user", "directory"], shown.Settings.Select(each => each.Key));
         Assert.Equal(YamlSpan.Read(File).CanonicalForm, YamlSpan.Read(edited).CanonicalForm);

@@ -36,7 +36,8 @@ public class ProjectReferenceTests
         ["Corosync"] = ["Proto", "KeeperContract", "Linux"],
         ["Client"] = ["Grpc", "Proto"],
         ["Testing"] = ["Requests", "Client"],
-        ["Cli"] = ["Client", "Configuration", "Import", "Web"],
+        ["Changes"] = ["Client", "Configuration"],
+        ["Cli"] = ["Changes", "Import", "Web"],
         ["DistributedLock"] = ["Client"],
     };
 

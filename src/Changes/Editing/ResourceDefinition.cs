@@ -1,12 +1,13 @@
 using System.Text.RegularExpressions;
 using Membership.Configuration;
 using YamlDotNet.Core;
+using static Membership.Changes.Editing.YamlEditor;
 
-namespace Membership.Cli.Configuration;
+namespace Membership.Changes.Editing;
 
 /// <summary>Converts the arguments of <c>resource add</c> into an item of the <c>resources</c> list.</summary>
 /// <remarks>Keys and values are left to the daemon to validate. Errors never quote a value, which may be a secret.</remarks>
-internal static partial class ResourceDefinition
+public static partial class ResourceDefinition
 {
     /// <summary>Parses settings of the form KEY=VALUE. Dots in a key nest maps. A value in brackets, braces or quotes is YAML.</summary>
     public static MappingSpan Parse(string name, string type, IEnumerable<string> settings) =>
@@ -48,10 +49,7 @@ internal static partial class ResourceDefinition
         return new MappingSpan(entries, IsFlow: true, 0, 0);
     }
 
-    public static ScalarSpan CreateScalar(string text) => new(text, ScalarStyle.Any, 0, 0);
-
-    private static CliException CreateError(string problem) =>
-        new(ErrorCatalogue.InvalidCommandLine, ("problem", problem), ("help", "mbr resource add --help"));
+    private static ChangeException CreateError(string problem) => new(ChangeError.BadArgument, problem);
 
     /// <summary>A value, and the keys that lead to it.</summary>
     public sealed record Setting(string[] Path, YamlSpan Value);

@@ -1,15 +1,15 @@
 using Membership.Configuration;
 
-namespace Membership.Cli.Configuration;
+namespace Membership.Changes.Editing;
 
 /// <summary>Removes a node from the text of a configuration, with the settings that make no sense without it. Does no I/O.</summary>
-internal static class NodeRemoval
+public static class NodeRemoval
 {
-    /// <exception cref="CliException">A resource can run only on that node.</exception>
-    public static string Apply(string file, NodeListEditor nodes, NodeListEntry node)
+    /// <exception cref="ChangeException">A resource can run only on that node.</exception>
+    public static string Apply(NodeList nodes, NodeListEntry node)
     {
-        var editor = new SettingEditor(file, nodes.WithoutNode(node));
-        if (nodes.ListedNodes.Count == 2)
+        var editor = nodes.Without(node);
+        if (nodes.Nodes.Count == 2)
         {
             editor = editor.With(["quorum", "witness"], null);
             if (editor.Find(["quorum", "mode"]) is ScalarSpan { Text: "two-node" }) editor = editor.With(["quorum", "mode"], null);
@@ -25,10 +25,10 @@ internal static class NodeRemoval
                 var kept = items.Where(item => (item as ScalarSpan)?.Text != node.Name).ToList();
                 if (kept.Count == items.Count) continue;
                 if (kept.Count == 0 && key != "prefer")
-                    throw new CliException(
-                        ErrorCatalogue.ConfigurationEditRejected, ("file", file),
-                        ("problem", $"{name} can run only on {node.Name}; first change its key {key}, or remove it"));
-                editor = editor.With(["resources", name, key], kept.Count == 0 ? null : new SequenceSpan(kept, IsFlow: true, 0, 0));
+                    throw new ChangeException(
+                        ChangeError.EditRejected, $"{name} can run only on {node.Name}; first change its key {key}, or remove it",
+                        editor.File);
+                editor = editor.With(["resources", name, key], kept.Count == 0 ? null : YamlEditor.CreateList(kept));
             }
         }
 

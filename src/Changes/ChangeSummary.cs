@@ -2,10 +2,10 @@ using Membership.Configuration;
 using Membership.Text;
 using YamlDotNet.Core;
 
-namespace Membership.Cli.Configuration;
+namespace Membership.Changes;
 
 /// <summary>Says in one line what a version has changed. It names keys, resources and nodes, but no values. Does no I/O.</summary>
-internal static class ChangeSummary
+public static class ChangeSummary
 {
     private const int ItemsMax = 6;
 

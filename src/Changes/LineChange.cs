@@ -1,12 +1,12 @@
 using System.Globalization;
 
-namespace Membership.Cli.Configuration;
+namespace Membership.Changes;
 
 /// <summary>A line that an edit removes or adds.</summary>
 /// <param name="Number">The 1-based line number: in the old text for a removed line, in the new text for an added line.</param>
 /// <param name="IsAdded">True if the line was added, false if it was removed.</param>
 /// <param name="Text">The line's text, without the line terminator.</param>
-internal sealed record LineChange(int Number, bool IsAdded, string Text)
+public sealed record LineChange(int Number, bool IsAdded, string Text)
 {
     /// <summary>Bounds the time and memory of <see cref="DiffMinimal"/>. Larger changes are listed as one block.</summary>
     private const long LinePairsMax = 25_000_000;

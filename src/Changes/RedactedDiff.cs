@@ -1,9 +1,9 @@
 using Membership.Configuration;
 
-namespace Membership.Cli.Configuration;
+namespace Membership.Changes;
 
 /// <summary>Compares two configuration files for display.</summary>
-internal static class RedactedDiff
+public static class RedactedDiff
 {
     /// <summary>Returns the changed lines without their secrets. A line in which only a secret changed is still listed.</summary>
     /// <remarks>Lines must end with LF.</remarks>

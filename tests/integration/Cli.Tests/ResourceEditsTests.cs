@@ -1,10 +1,10 @@
-using Membership.Cli.Configuration;
-using Membership.Cli.Run;
+using Membership.Changes;
+using Membership.Changes.Editing;
 
 namespace Membership.Cli.Tests;
 
 /// <summary>The text edits of <c>resource add</c> and <c>resource remove</c>. In the examples, NEW stands for the resource b.</summary>
-public sealed class ResourceListEditorTests
+public sealed class ResourceEditsTests
 {
     private static readonly string[] LineEndings = ["\n", "\r\n"];
 
@@ -33,12 +33,18 @@ public sealed class ResourceListEditorTests
     [Fact]
     public void Unknown_resource_and_unsupported_layout_are_errors()
     {
-        var editor = new ResourceListEditor("f", "x: 1\n...\n");
+        var (editor, added) = (new YamlEditor("f", "resources: 1\n"), ResourceDefinition.Parse("b", "ip", []));
 
-        Assert.Equal(ErrorCatalogue.NoSuchResource, Assert.Throws<CliException>(() => editor.WithoutResource("b")).Entry);
-        Assert.Equal(
-            ErrorCatalogue.CannotEditConfiguration,
-            Assert.Throws<CliException>(() => editor.WithResource(ResourceDefinition.Parse("b", "ip", []))).Entry);
+        Assert.Equal(ChangeError.NoSuchResource, Assert.Throws<ChangeException>(() => editor.WithoutResource("b")).Error);
+        Assert.Equal(ChangeError.CannotEdit, Assert.Throws<ChangeException>(() => editor.WithResource(added)).Error);
+    }
+
+    [Fact]
+    public void Resource_that_is_present_with_the_same_settings_is_not_added_again()
+    {
+        var editor = new YamlEditor("f", "resources:\n  - type: ip\n    address: '10.0.0.1/24'\n    name: b\n");
+
+        Assert.Same(editor, editor.WithResource(ResourceDefinition.Parse("b", "ip", ["address=10.0.0.1/24"])));
     }
 
     [Theory]
@@ -49,7 +55,7 @@ public sealed class ResourceListEditorTests
     [InlineData("a: \"\", b: \"null\", c: \"[x]\"", "a=", "b=null", "c=\"[x]\"")]
     public void Settings_are_nested_and_quoted(string expected, params string[] settings) => Assert.Equal(
         $"resources:\n  - {{ name: b, type: ip, {expected} }}\n",
-        new ResourceListEditor("f", "resources: []\n").WithResource(ResourceDefinition.Parse("b", "ip", settings)));
+        new YamlEditor("f", "resources: []\n").WithResource(ResourceDefinition.Parse("b", "ip", settings)).Text);
 
     [Theory]
     [InlineData("setting 2 is not of the form KEY=VALUE", "a=1", "nginx")]
@@ -59,10 +65,10 @@ public sealed class ResourceListEditorTests
     [InlineData("the value of a is not", "a=[b, {]")]
     [InlineData("the value of a is not", "a=[b] [c]")]
     public void Malformed_setting_is_a_usage_error(string problem, params string[] settings) => Assert.Contains(
-        problem, Assert.Throws<CliException>(() => ResourceDefinition.Parse("b", "ip", settings)).Message, StringComparison.Ordinal);
+        problem, Assert.Throws<ChangeException>(() => ResourceDefinition.Parse("b", "ip", settings)).Message, StringComparison.Ordinal);
 
-    private static void AssertEdit(string before, string after, Func<ResourceListEditor, string> edit) =>
-        Assert.All(LineEndings, ending => Assert.Equal(Expand(after, ending), edit(new ResourceListEditor("f", Expand(before, ending)))));
+    private static void AssertEdit(string before, string after, Func<YamlEditor, YamlEditor> edit) =>
+        Assert.All(LineEndings, ending => Assert.Equal(Expand(after, ending), edit(new YamlEditor("f", Expand(before, ending))).Text));
 
     private static string Expand(string text, string ending) =>
         text.Replace("NEW", "{ name: b, type: ip }", StringComparison.Ordinal).ReplaceLineEndings(ending);

@@ -3,10 +3,10 @@ using System.Net;
 using System.Net.Sockets;
 using Membership.Settings;
 
-namespace Membership.Cli.Configuration;
+namespace Membership.Changes.Editing;
 
 /// <summary>Parses addresses entered by a user.</summary>
-internal static class AddressLiteral
+public static class AddressLiteral
 {
     /// <summary>
     /// Parses an IP address with an optional port. Rejects misleading IPv4 forms: the system parser reads <c>10.1</c> as 10.0.0.1 and

@@ -1,11 +1,12 @@
 using System.Text;
-using Membership.Cli.Configuration;
+using Membership.Changes;
+using Membership.Changes.Editing;
 using Membership.Configuration;
 
 namespace Membership.Cli.Tests;
 
 /// <summary>Tests the edits behind <c>resource set</c> and <c>node remove</c>, and their summaries in <c>config versions</c>.</summary>
-public class SettingEditorTests
+public class YamlEditorTests
 {
     private const string Pair = """
         cluster: web
@@ -36,20 +37,20 @@ public class SettingEditorTests
     {
         var (path, value) = ResourceDefinition.ParseSetting(setting, 0);
 
-        Assert.Equal(Pair.Replace(old, next), new SettingEditor("f", Pair).With(["resources", resource, .. path], value).Text);
+        Assert.Equal(Pair.Replace(old, next), new YamlEditor("f", Pair).With(["resources", resource, .. path], value).Text);
     }
 
     [Fact]
     public void Map_goes_with_its_last_key() => Assert.Equal(
         Pair.Replace("    health:\n      tcp: \"127.0.0.1:80\"\n", ""),
-        new SettingEditor("f", Pair).With(["resources", "b", "health", "tcp"], null).Text);
+        new YamlEditor("f", Pair).With(["resources", "b", "health", "tcp"], null).Text);
 
     [Fact]
     public void Removing_a_node_of_a_pair_removes_the_witness_and_the_preferences()
     {
-        var nodes = new NodeListEditor("f", Pair);
+        var nodes = new NodeList("f", Pair);
 
-        var after = NodeRemoval.Apply("f", nodes, nodes.ListedNodes[1]);
+        var after = NodeRemoval.Apply(nodes, nodes.Nodes[1]);
 
         Assert.Equal(
             "removed node n2; changed prefer of a; changed prefer of b; removed quorum.witness; changed secret s",

@@ -1,25 +1,25 @@
 using System.Net;
-using Membership.Cli.Configuration;
-using Membership.Cli.Run;
+using Membership.Changes;
+using Membership.Changes.Editing;
 
 namespace Membership.Cli.Tests;
 
 /// <summary>
 /// Tests editing of hand-written node lists. A new node is formatted like the existing nodes, and no other character changes.
 /// </summary>
-public class NodeListEditorTests
+public class NodeListTests
 {
     private const string Header = "# by hand\ncluster: web   # ours\nkey_file: 'web.key'\n";
 
     private static NodeListEntry Node(string name, uint id, params string[] links) =>
         new(name, id, [.. links.Select(IPEndPoint.Parse)], null);
 
-    private static string Add(string text, NodeListEntry node) => new NodeListEditor("m.yaml", text).WithNode(node);
+    private static string Add(string text, NodeListEntry node) => new NodeList("m.yaml", text).With(node).Text;
 
     private static string Remove(string text, string name)
     {
-        var list = new NodeListEditor("m.yaml", text);
-        return list.WithoutNode(list.ListedNodes.Single(node => node.Name == name));
+        var list = new NodeList("m.yaml", text);
+        return list.Without(list.Nodes.Single(node => node.Name == name)).Text;
     }
 
     /// <summary>YAML layouts of a node list. The text between the two § marks is what adding a third node must insert.</summary>
@@ -56,10 +56,10 @@ public class NodeListEditorTests
 
             Assert.Equal(after, added);
             Assert.Equal(
-                added, new NodeListEditor("", removed) is var remaining && remaining.ListedNodes.Count == 2 ? AddAgain(remaining) : null);
+                added, new NodeList("", removed) is var remaining && remaining.Nodes.Count == 2 ? AddAgain(remaining) : null);
         }
 
-        static string AddAgain(NodeListEditor text) => text.WithNode(Node("n3", text.ChooseId("n3"), "10.0.0.3:5405"));
+        static string AddAgain(NodeList text) => text.With(Node("n3", text.ChooseId("n3"), "10.0.0.3:5405")).Text;
     }
 
     [Fact]
@@ -92,8 +92,8 @@ public class NodeListEditorTests
             parsed.RootElement.GetProperty("nodes").EnumerateArray().Select(static node => node.GetProperty("name").GetString()));
         Assert.Equal(2, parsed.RootElement.GetProperty("nodes")[2].GetProperty("votes").GetInt32());
         Assert.Equal(TwoNodes, Remove(three, "n3"));
-        Assert.Equal(["n2", "n3"], new NodeListEditor("", Remove(three, "n1")).ListedNodes.Select(static node => node.Name));
-        Assert.Equal(["n1", "n3"], new NodeListEditor("", Remove(three, "n2")).ListedNodes.Select(static node => node.Name));
+        Assert.Equal(["n2", "n3"], new NodeList("", Remove(three, "n1")).Nodes.Select(static node => node.Name));
+        Assert.Equal(["n1", "n3"], new NodeList("", Remove(three, "n2")).Nodes.Select(static node => node.Name));
         using var shorter = System.Text.Json.JsonDocument.Parse(Remove(three, "n2"));
     }
 
@@ -142,9 +142,10 @@ public class NodeListEditorTests
             + "[\"10.0.0.2:1\"] }\n  - { name: n3, id: 7, links: [\"10.0.0.3:1\"] }\nx: 1\n";
 
         var two = Remove(ThreeNodes, "n3");
-        var list = new NodeListEditor("", two);
+        var list = new NodeList("", two);
 
         Assert.Equal((8U, 7U), (list.ChooseId("n4"), list.ChooseId("n3")));
+        Assert.Equal(10U, new NodeList("", two) { HighestKnownId = 9 }.ChooseId("n4"));
         Assert.Equal(ThreeNodes, Add(two, Node("n3", 7, "10.0.0.3:1")));
         Assert.Equal(ThreeNodes, Add(Remove(ThreeNodes, "n1"), Node("n1", 1, "10.0.0.1:1")));
     }
@@ -169,9 +170,9 @@ public class NodeListEditorTests
     [InlineData("a: &x 1\nb: *x\nnodes:\n  - { name: n1, id: 1, links: [] }\n", "line 2 is not valid YAML")]
     public void File_that_cannot_be_edited_is_rejected_with_the_reason(string text, string problem)
     {
-        var error = Assert.Throws<CliException>(() => Add(text, Node("n2", 2, "10.0.0.2:1")));
+        var error = Assert.Throws<ChangeException>(() => Add(text, Node("n2", 2, "10.0.0.2:1")));
 
-        Assert.Equal(ErrorCatalogue.CannotEditConfiguration, error.Entry);
+        Assert.Equal(ChangeError.CannotEdit, error.Error);
         Assert.Contains(problem, error.Message, StringComparison.Ordinal);
     }
 
@@ -179,6 +180,6 @@ public class NodeListEditorTests
     public void The_only_node_cannot_be_removed() =>
         Assert.Contains(
             "n1 is its only node",
-            Assert.Throws<CliException>(() => Remove("nodes: [{ name: n1, id: 1, links: [\"10.0.0.1:1\"] }]", "n1")).Message,
+            Assert.Throws<ChangeException>(() => Remove("nodes: [{ name: n1, id: 1, links: [\"10.0.0.1:1\"] }]", "n1")).Message,
             StringComparison.Ordinal);
 }

@@ -1,12 +1,12 @@
 using Membership.V1;
 
-namespace Membership.Cli.Configuration;
+namespace Membership.Changes;
 
 /// <summary>The progress of one node towards a version of the managed configuration.</summary>
 /// <param name="Name">The node name.</param>
 /// <param name="State">The code in JSON: installed, absent, failed or pending.</param>
 /// <param name="Message">The state as a phrase.</param>
-internal sealed record NodeProgress(string Name, string State, string Message)
+public sealed record NodeProgress(string Name, string State, string Message)
 {
     private const string Pending = "pending";
 

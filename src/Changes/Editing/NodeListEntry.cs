@@ -2,14 +2,14 @@ using System.Globalization;
 using Membership.Configuration;
 using Membership.Settings;
 
-namespace Membership.Cli.Configuration;
+namespace Membership.Changes.Editing;
 
 /// <summary>An entry in the <c>nodes</c> list of a configuration file.</summary>
 /// <param name="Name">The node name.</param>
 /// <param name="Id">The node id.</param>
 /// <param name="Links">The address and port of each link, starting with link A.</param>
 /// <param name="Votes">The node's votes, or null if the file does not set them (the default is 1).</param>
-internal sealed record NodeListEntry(string Name, uint Id, IReadOnlyList<LinkAddress> Links, ulong? Votes)
+public sealed record NodeListEntry(string Name, uint Id, IReadOnlyList<LinkAddress> Links, ulong? Votes)
 {
     /// <summary>Parses an item of the <c>nodes</c> list. Returns null if the item lacks a valid name, id or links.</summary>
     public static NodeListEntry? FromYaml(YamlSpan item)

@@ -1,0 +1,104 @@
+using Membership.Client;
+using Membership.Configuration;
+using Membership.Text;
+using Membership.V1;
+
+namespace Membership.Changes;
+
+/// <summary>Checks and commits one change of the managed configuration.</summary>
+public sealed class ChangeWorkflow(ConfigurationClient client, ConfigurationChange change)
+{
+    /// <summary>How long the cluster may take to install a competing change, which may turn out to be this one.</summary>
+    private static readonly TimeSpan CompetitorTimeout = TimeSpan.FromSeconds(45);
+
+    /// <summary>Has every member check the change, and predicts its consequences.</summary>
+    public async Task<ChangePreview> PreviewAsync(CancellationToken cancellationToken)
+    {
+        var dryRun = await ApplyAsync(isDryRun: true, cancellationToken);
+        var table = await client.Daemon.Resources.ListAsync(cancellationToken);
+        var simulation = dryRun.Unchanged ? new SimulateResponse() : await SimulateAsync(dryRun, cancellationToken);
+        var before = TextFileDecoder.Decode(dryRun.PreviousFile.ToByteArray());
+        var after = TextFileDecoder.Decode(change.File.ToByteArray());
+        if (SecretRedactor.ReplacesSecret(before, after)) dryRun.Warnings.Add("A value that is hidden in the changed lines changes too.");
+        return new ChangePreview(dryRun, RedactedDiff.Compare(before, after), simulation, table);
+    }
+
+    /// <summary>Moves the resources off the members that the change removes, and commits it.</summary>
+    /// <param name="stopTimeout">How long those resources may take to stop.</param>
+    /// <returns>The version, which is unchanged if another operator has just committed the same files.</returns>
+    public async Task<ApplyConfigurationResponse> CommitAsync(
+        ChangePreview preview, TimeSpan stopTimeout, CancellationToken cancellationToken)
+    {
+        var evacuation = new NodeEvacuation(client, preview.DryRun.LeavingNodes);
+        try
+        {
+            await evacuation.RunAsync(stopTimeout, cancellationToken);
+            return await ApplyAsync(isDryRun: false, cancellationToken);
+        }
+        catch (ChangeException error) when (error.Error != ChangeError.OutcomeUnknown && evacuation.HasChangedNodes)
+        {
+            throw new ChangeException(error.Error, $"{error.Message}. {await evacuation.UndoAsync(cancellationToken)}");
+        }
+    }
+
+    private async Task<SimulateResponse> SimulateAsync(ApplyConfigurationResponse dryRun, CancellationToken cancellationToken)
+    {
+        Supposition[] scenario =
+        [
+            .. dryRun.LeavingNodes.Select(static node => new Supposition { Standby = new() { Node = node, Standby = true } }),
+            new() { File = new SupposedFile { Name = "the new file", Yaml = change.File } },
+        ];
+        try
+        {
+            return await client.Daemon.WhatIf.SimulateAsync(scenario, cancellationToken);
+        }
+        catch (MembershipException error)
+        {
+            // The prediction is only advice, and its failure must not block a repair of the configuration.
+            dryRun.Warnings.Add($"The moves of resources could not be predicted: {error.Detail.TrimEnd('.')}.");
+            return new SimulateResponse();
+        }
+    }
+
+    /// <summary>A change that has lost against an equal one has succeeded, so a tool may apply one file on all nodes at once.</summary>
+    private async Task<ApplyConfigurationResponse> ApplyAsync(bool isDryRun, CancellationToken cancellationToken)
+    {
+        try
+        {
+            return await client.ApplyAsync(CreateRequest(change.BaseVersion, isDryRun), cancellationToken);
+        }
+        catch (ChangeException error) when (error.Error is ChangeError.Conflict or ChangeError.Refused)
+        {
+            if (await FindEqualVersionAsync(cancellationToken) is not { } equal) throw;
+            return equal;
+        }
+    }
+
+    private async Task<ApplyConfigurationResponse?> FindEqualVersionAsync(CancellationToken cancellationToken)
+    {
+        try
+        {
+            var state = await client.PollAsync(
+                client.GetStateAsync, each => !IsOvertaken(each) || each.Active || each.Nodes.Any(static node => node.Error.Length > 0),
+                CompetitorTimeout, cancellationToken);
+            if (!IsOvertaken(state)) return null;
+            var latest = await client.ApplyAsync(CreateRequest(state.Desired.Version, isDryRun: true), cancellationToken);
+            return latest.Unchanged ? latest : null;
+        }
+        catch (Exception error) when (error is ChangeException or MembershipException or OperationCanceledException)
+        {
+            return null;   // The caller reports the original error.
+        }
+
+        bool IsOvertaken(ManagedConfiguration state) => state.Desired?.Version > change.BaseVersion;
+    }
+
+    private ApplyConfigurationRequest CreateRequest(ulong baseVersion, bool isDryRun) => new()
+    {
+        Content = new ConfigurationBundleContent { File = change.File },
+        BaseVersion = baseVersion,
+        Overwrite = change.MayOverwrite,
+        Force = change.IsForced,
+        DryRun = isDryRun,
+    };
+}

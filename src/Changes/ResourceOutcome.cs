@@ -1,0 +1,61 @@
+using Membership.Client;
+using Membership.ResourceTypes;
+using Membership.V1;
+
+namespace Membership.Changes;
+
+/// <summary>The state of the resources that an active change starts, moves or restarts.</summary>
+/// <param name="Table">The last state of all resources.</param>
+/// <param name="Reached">The resources that are as the cluster wants them.</param>
+/// <param name="Failed">The resources that will not get there without an operator.</param>
+/// <param name="Pending">The resources that were still on their way when the wait ended.</param>
+public sealed record ResourceOutcome(
+    ResourceTable Table, IReadOnlyList<ResourceStatus> Reached, IReadOnlyList<ResourceStatus> Failed, IReadOnlyList<ResourceStatus> Pending)
+{
+    /// <summary>A keeper counts as silent after 2 s, which a busy host can cause. The wait gives up on it only after this time.</summary>
+    private static readonly TimeSpan SilentKeeperTimeout = TimeSpan.FromSeconds(15);
+
+    /// <summary>Waits for the predicted starts and for the named resource. If the change removes that one, it is awaited to go.</summary>
+    public static async Task<ResourceOutcome> WaitAsync(
+        ConfigurationClient client, ConfigurationChange change, ChangePreview preview, TimeSpan limit, Action<ResourceOutcome> observe,
+        CancellationToken cancellationToken)
+    {
+        var starts = preview.Simulation.Changes.Where(static move => move.To != 0).Select(static move => move.Name);
+
+        // The simulation shows no start for a resource that is between two attempts.
+        var repaired = preview.Before.Resources.Where(each => each.State != ResourceState.Running
+            && preview.DryRun.RedefinedResources.Contains(each.CopyOf.Length > 0 ? each.CopyOf : each.Name))
+            .Select(static each => each.Name);
+        HashSet<string?> names = [.. starts, .. repaired, .. preview.DryRun.Unstartable.Keys, change.NamedResource];
+        var restarts = preview.Moves.Where(static move => move.To != 0 && move.From == move.To).Select(static move => move.Name);
+        var earlierRuns = preview.Before.Resources.IntersectBy(restarts, static each => each.Name)
+            .ToDictionary(static each => each.Name, static each => each.Hold);
+        var keeperHeardAt = client.Time.GetTimestamp();
+        return await client.PollAsync(ReadAsync, static each => each.Pending.Count == 0, limit, cancellationToken);
+
+        async Task<ResourceOutcome> ReadAsync(CancellationToken token)
+        {
+            var table = await client.Daemon.Resources.ListAsync(token);
+            var isKeeperSilent = table.Resources.Any(static each => each.Code == "keeper-silent")
+                || table.Nodes.Any(static node => node.KeeperMissing);
+            if (!isKeeperSilent) keeperHeardAt = client.Time.GetTimestamp();
+            var mayRecover = isKeeperSilent && client.Time.GetElapsedTime(keeperHeardAt) < SilentKeeperTimeout;
+
+            // A consumer starts only when its application connects.
+            var awaited = table.Resources.Where(each => (names.Contains(each.Name) || names.Contains(each.CopyOf))
+                && (IsLeaving(each) || !ResourceDescriptor.Named(each.Type).RunsInClient)).ToList();
+            var pending = awaited.FindAll(each => !table.Quorate || IsLeaving(each) || IsRestartDue(each)
+                || !ResourceConvergence.IsSettled(each) || (mayRecover && !ResourceConvergence.HasReachedTarget(each)));
+            var isReached = awaited.Except(pending).ToLookup(ResourceConvergence.HasReachedTarget);
+            var outcome = new ResourceOutcome(table, [.. isReached[true]], [.. isReached[false]], pending);
+            observe(outcome);
+            return outcome;
+        }
+
+        bool IsLeaving(ResourceStatus each) => change.RemovesNamedResource && change.Names(each);
+
+        // A resource keeps running until its followers have stopped.
+        bool IsRestartDue(ResourceStatus each) => each is { State: ResourceState.Running, Held: false, NeedsOperator: false }
+            && earlierRuns.TryGetValue(each.Name, out var run) && each.Hold <= run;
+    }
+}
