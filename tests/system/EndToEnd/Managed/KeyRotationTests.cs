@@ -32,6 +32,7 @@ public sealed class KeyRotationTests : IAsyncLifetime, IAsyncDisposable
         await _cluster.Daemons.WaitForQuorateViewAsync();
         await _cluster.RunAsync(1, "key rotate", 65, "n3 would miss the new key");
         _cluster.Write(3, KeyFile, old);
+        await _cluster.RunAsync(3, $"config apply --local --yes {_cluster.GetFileOptions(3)}");
         _cluster.Daemons.Start(3);
         foreach (var node in (int[])[1, 3])
             await Eventually.HoldsAsync($"n{node} names the key", ManagedCluster.WaitTimeout, async () =>

@@ -32,6 +32,9 @@ internal sealed class ManagedCluster : IAsyncDisposable
 
     public string GetBundleDirectory(int node) => Path.Combine(Daemons.Folder, $"state{node}", "configurations");
 
+    /// <summary>Returns the options that locate a node's files without its daemon.</summary>
+    public string GetFileOptions(int node) => $"--config {GetPath(node)} --state-dir {Path.Combine(Daemons.Folder, $"state{node}")}";
+
     public string Read(int node, string name = "membership.yaml") => File.ReadAllText(GetPath(node, name));
 
     public void Write(int node, string name, string text)
@@ -41,10 +44,13 @@ internal sealed class ManagedCluster : IAsyncDisposable
     }
 
     /// <summary>Writes the original file with a suffix to a new path, and returns the command that applies it.</summary>
-    public string PrepareApply(string suffix)
+    public string PrepareApply(string suffix) => PrepareFile(Original + suffix);
+
+    /// <summary>Writes a text to a new path, and returns the command that applies it.</summary>
+    public string PrepareFile(string text)
     {
         var path = Path.Combine(Daemons.Folder, Path.GetRandomFileName());
-        File.WriteAllText(path, Original + suffix);
+        File.WriteAllText(path, text);
         return $"config apply {path} --yes";
     }
 
@@ -84,6 +90,26 @@ internal sealed class ManagedCluster : IAsyncDisposable
             code == exitCode && expected.All(part => text.Contains(part, StringComparison.Ordinal)),
             $"mbr {arguments}: expected exit code {exitCode} and [{string.Join('|', expected)}], got {code}:\n{text}\n{Daemons.Log}");
         return text;
+    }
+
+    /// <summary>Repeats a command until its output contains a text, and returns the output.</summary>
+    public async Task<string> WaitForAsync(int node, string command, string expected)
+    {
+        var text = "";
+        await Eventually.HoldsAsync(
+            $"{command} on n{node} shows {expected}", WaitTimeout,
+            async () => (text = (await ExecuteAsync(node, command)).Text).Contains(expected, StringComparison.Ordinal),
+            () => $"{text}\n{Daemons.Log}");
+        return text;
+    }
+
+    /// <summary>Kills a daemon, and waits until a new one has joined.</summary>
+    public async Task RestartAsync(int node)
+    {
+        Daemons.Kill(node);
+        await Daemons.WaitForQuorateViewAsync();
+        Daemons.Start(node);
+        await Daemons.WaitForQuorateViewAsync();
     }
 
     /// <summary>Waits until all nodes have installed the latest version, and returns its number.</summary>

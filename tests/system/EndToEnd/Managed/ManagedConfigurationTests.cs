@@ -142,7 +142,7 @@ public sealed class ManagedConfigurationTests : IAsyncLifetime, IAsyncDisposable
         [
             await _cluster.RunAsync(1, _cluster.PrepareApply(
                 "resources:\n  - { name: gw, type: ip, address: 192.0.2.1/24, interface: none0,\n"
-                + "      vrrp: { id: 7, version: 2, secret_file: vrrp.secret } }\n"), 0, "secret changed: vrrp.secret"),
+                + "      vrrp: { id: 7, version: 2, secret_file: vrrp.secret } }\n"), 1, "secret changed: vrrp.secret"),
             await _cluster.RunAsync(2, $"resource add a process command=[/usr/bin/sleep,infinity] environment.PGPASSWORD={Secret}b --yes"),
             await _cluster.RunAsync(2, $"resource add b process command=[--password={Secret}] --yes", 78),
         ];

@@ -40,7 +40,7 @@ public sealed class RepairTests : IAsyncLifetime, IAsyncDisposable
         foreach (var node in ManagedCluster.Nodes)
         {
             _cluster.Daemons.Start(node);
-            await WaitForAsync(node, "quorum status", $"{node} of 3 votes");
+            await _cluster.WaitForAsync(node, "quorum status", $"{node} of 3 votes");
         }
 
         await _cluster.RunAsync(2, "config rollback 0 --yes", 0, "version 2 is active");
@@ -55,13 +55,13 @@ public sealed class RepairTests : IAsyncLifetime, IAsyncDisposable
         await _cluster.RunAsync(1, "config rollback --yes", 0, "quorum afterwards: needs 2 of 3 votes, and survives 1 node failure");
         _cluster.Daemons.Kill(2);
         _cluster.Daemons.Kill(3);
-        await WaitForAsync(1, "status", "NO QUORUM");
+        await _cluster.WaitForAsync(1, "status", "NO QUORUM");
 
         await _cluster.RunAsync(1, "config rollback --yes", 0, "only its own file", "restored version 1");
         _cluster.Daemons.Kill(1);
         _cluster.Daemons.Start(1);
 
-        await WaitForAsync(1, "quorum status", "1 of 3 votes");
+        await _cluster.WaitForAsync(1, "quorum status", "1 of 3 votes");
         await _cluster.RunAsync(1, "quorum status", 2);
     }
 
@@ -76,8 +76,8 @@ public sealed class RepairTests : IAsyncLifetime, IAsyncDisposable
 
         _cluster.Daemons.Start(3);
 
-        Assert.DoesNotContain("cable", await WaitForAsync(3, "problem list", "node-removed:n3"), StringComparison.Ordinal);
-        await WaitForAsync(1, "problem list", "node-unknown:3");
+        Assert.DoesNotContain("cable", await _cluster.WaitForAsync(3, "problem list", "node-removed:n3"), StringComparison.Ordinal);
+        await _cluster.WaitForAsync(1, "problem list", "node-unknown:3");
         await _cluster.RunAsync(3, $"cluster leave --yes {Files(3)}", 65, "no quorum");
         await _cluster.RunAsync(3, $"cluster leave --force --yes {Files(3)}", 0, "has left");
         Assert.False(File.Exists(_cluster.GetPath(3, "cluster.key")));
@@ -124,8 +124,8 @@ public sealed class RepairTests : IAsyncLifetime, IAsyncDisposable
 
         await _cluster.RunAsync(1, $"node remove n3 --yes --config {_cluster.GetPath(1)}", 0, "warning: n3 will no longer vote");
 
-        await WaitForAsync(1, "problem list", "node-removed:n3");
-        await WaitForAsync(3, "problem list", "node-removed:n3");
+        await _cluster.WaitForAsync(1, "problem list", "node-removed:n3");
+        await _cluster.WaitForAsync(3, "problem list", "node-removed:n3");
     }
 
     [Fact]
@@ -137,11 +137,11 @@ public sealed class RepairTests : IAsyncLifetime, IAsyncDisposable
         await _cluster.RunAsync(1, Add + "${secret_file:db.secret}");
 
         File.Delete(_cluster.GetPath(2, "db.secret"));
-        await WaitForAsync(1, "problem list", "db.secret is missing on n2");
+        await _cluster.WaitForAsync(1, "problem list", "db.secret is missing on n2");
         await _cluster.RunAsync(1, "config apply --overwrite --yes");
 
         Assert.Equal("planted-password\n", _cluster.Read(2, "db.secret"));
-        await _cluster.RunAsync(1, "resource set a command=[/bin/nonesuch] --yes", 1);
+        await _cluster.RunAsync(1, "resource set a command=[/bin/nonesuch] --force --yes", 1);
         await _cluster.RunAsync(1, "resource set a command=[/bin/sleep,700] --yes", 0, "a is running");
         await _cluster.RunAsync(1, "resource stop a");
         await _cluster.RunAsync(1, "resource set a command=[/bin/sleep,800] --yes");
@@ -165,23 +165,8 @@ public sealed class RepairTests : IAsyncLifetime, IAsyncDisposable
         _cluster.AssertFiles("");
     }
 
-    private string Files(int node) =>
-        $"--config {_cluster.GetPath(node)} --state-dir {Path.Combine(_cluster.Daemons.Folder, $"state{node}")}";
+    private string Files(int node) => _cluster.GetFileOptions(node);
 
-    private string PrepareReplacing(string old, string next)
-    {
-        var path = Path.Combine(_cluster.Daemons.Folder, Path.GetRandomFileName());
-        File.WriteAllText(path, _cluster.Original.Replace(old, next, StringComparison.Ordinal));
-        return $"config apply {path} --yes";
-    }
-
-    private async Task<string> WaitForAsync(int node, string command, string expected)
-    {
-        var text = "";
-        await Eventually.HoldsAsync(
-            $"{command} on n{node} shows {expected}", ManagedCluster.WaitTimeout,
-            async () => (text = (await _cluster.ExecuteAsync(node, command)).Text).Contains(expected, StringComparison.Ordinal),
-            () => $"{text}\n{_cluster.Daemons.Log}");
-        return text;
-    }
+    private string PrepareReplacing(string old, string next) =>
+        _cluster.PrepareFile(_cluster.Original.Replace(old, next, StringComparison.Ordinal));
 }

@@ -28,6 +28,19 @@ public sealed class UnwritableConfigurationTests
         ];
     }
 
+    [Fact]
+    public async Task Unmanaged_node_reports_the_files_with_which_it_could_not_start_again()
+    {
+        await using var cluster = new ManagedCluster("api: { tcp: \"{api}\" }\n", isManaged: false);
+        await cluster.Daemons.StartAllAsync();
+
+        File.SetUnixFileMode(cluster.GetPath(2, "cluster.key"), UnixFileMode.UserRead | UnixFileMode.OtherRead);
+        Directory.Delete(cluster.GetPath(3, "tls"), recursive: true);
+
+        await cluster.WaitForAsync(1, "problem list", "The daemon of n2 could not start or rejoin with its key file");
+        await cluster.WaitForAsync(1, "problem list", "The daemon of n3 could not start again");
+    }
+
     [RootFact("unshare")]
     public async Task Full_disk_on_one_node_refuses_the_change_until_there_is_room()
     {
