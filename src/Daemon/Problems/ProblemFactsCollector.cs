@@ -1,6 +1,5 @@
 using Membership.Configuration;
 using Membership.Daemon.Configuration;
-using Membership.Daemon.Distribution;
 using Membership.Daemon.Metrics;
 using Membership.Daemon.Reconfiguration;
 using Membership.Daemon.Resources;

@@ -1,12 +1,11 @@
-using Membership.Configuration;
 using Membership.Links;
 using Membership.Node.Distribution;
 using Membership.Settings;
 
-namespace Membership.Daemon.Distribution;
+namespace Membership.Configuration;
 
 /// <summary>Finds the secret files that travel with a configuration file: those that it names in its own directory.</summary>
-internal static class BundledSecrets
+public static class BundledSecrets
 {
     /// <summary>Returns the file with its secrets. A secret that is neither supplied nor on this host is left out.</summary>
     /// <exception cref="IOException">A secret file cannot be read.</exception>
