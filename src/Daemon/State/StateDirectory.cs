@@ -1,4 +1,5 @@
 using System.Buffers.Binary;
+using Membership.Configuration;
 using Membership.Node.Checkpoints;
 using Membership.Quorum;
 using Membership.Replication;
@@ -207,9 +208,13 @@ internal sealed class StateDirectory : INodeStateStore, IDisposable
     {
         try
         {
-            return (_checkpointFile.Read(), false);
+            var restored = new RestoredCheckpointsFile(_directory.Path);
+            var stored = _checkpointFile.Read();
+            if (stored is null && (stored = restored.Read()) is not null) _checkpointFile.Write(stored);
+            restored.Delete();
+            return (stored, false);
         }
-        catch (IOException failure)
+        catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
         {
             AddWarning($"{failure.Message}. The node starts without checkpoints, and takes them from the other nodes. Check the disk.");
             return (null, true);

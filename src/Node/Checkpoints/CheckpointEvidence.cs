@@ -26,7 +26,9 @@ internal sealed class CheckpointEvidence(View view)
     public CheckpointHeader? Newest { get; private set; }
 
     /// <summary>No member shows that a checkpoint has ever been written.</summary>
-    public bool IsUnused => Newest is not { Voters.Count: > 0 } && !Reports.Values.Any(static report => report.IsDamaged);
+    public bool IsUnused => Newest is not { IsUsed: true } && !IsAnyDamaged;
+
+    private bool IsAnyDamaged => Reports.Values.Any(static report => report.IsDamaged);
 
     public void Add(NodeId sender, CheckpointMessage.Report report)
     {
@@ -50,8 +52,8 @@ internal sealed class CheckpointEvidence(View view)
 
         NodeId[] unknown =
             [.. quorum.Members.Select(static member => member.Node).Where(node => Reports.GetValueOrDefault(node)?.IsDamaged != false)];
-        if (!IsUnused) return new CheckpointWait(CheckpointWaitReason.ReadQuorum, unknown);
-        return unknown.Length == 0 ? null : new CheckpointWait(CheckpointWaitReason.FirstTable, unknown);
+        if (unknown.Length == 0 && !IsAnyDamaged) return null;
+        return new CheckpointWait(IsUnused ? CheckpointWaitReason.FirstTable : CheckpointWaitReason.ReadQuorum, unknown);
     }
 
     /// <summary>Returns why a table would not be durable even on the disks of all members, or null if it would.</summary>
@@ -88,7 +90,7 @@ internal sealed class CheckpointEvidence(View view)
         bool IsOnBranch(NodeId node) => Reports.GetValueOrDefault(node)?.Header?.Branch == newest.Branch;
     }
 
-    private bool Remembers(NodeId node) => Reports.GetValueOrDefault(node)?.Header is not null;
+    private bool Remembers(NodeId node) => Reports.GetValueOrDefault(node)?.Header is { WasAdopted: true };
 
     private static IEnumerable<NodeId> ListNodes(IReadOnlyList<RecordVoters> all) =>
         all.SelectMany(static voters => voters.Votes).Select(static voter => voter.Node).Distinct().Order();

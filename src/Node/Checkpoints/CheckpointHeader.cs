@@ -17,6 +17,15 @@ internal sealed record CheckpointHeader(
     /// <summary>Orders tables. Those with equal positions are equal.</summary>
     public (ulong Branch, ulong Era, ulong Author, ulong Step) Position => (Branch, Era, Author, Step);
 
+    /// <summary>The table descends from a backup, so it has content even before it has voters (C8).</summary>
+    public bool IsRestored { get; init; }
+
+    /// <summary>Whether clients may expect entries in the table.</summary>
+    public bool IsUsed => Voters.Count > 0 || IsRestored;
+
+    /// <summary>False for a backup's table as the restore has written it, which every other table outranks.</summary>
+    public bool WasAdopted => Era > 0;
+
     public void Write(StateWriter writer)
     {
         writer.WriteUInt64(Branch);
@@ -26,11 +35,15 @@ internal sealed record CheckpointHeader(
         WriteVoters(writer, Voters);
         Grant.Write(writer);
         writer.WriteUInt64(LastVersion);
+        writer.WriteBoolean(IsRestored);
     }
 
     public static CheckpointHeader Read(ref StateReader reader) => new(
         reader.ReadUInt64(), reader.ReadUInt64(), reader.ReadUInt64(), reader.ReadUInt64(), ReadVoters(ref reader),
-        WitnessGrantId.Read(ref reader), reader.ReadUInt64());
+        WitnessGrantId.Read(ref reader), reader.ReadUInt64())
+    {
+        IsRestored = reader.ReadBoolean(),
+    };
 
     public static void WriteVoters(StateWriter writer, IReadOnlyList<RecordVoters> all)
     {

@@ -5,7 +5,7 @@ using Membership.Totem;
 
 namespace Membership.Node.Checkpoints;
 
-/// <summary>One node's part in keeping the checkpoints. docs/internals/protocol/checkpoints.md has the rules C1 to C7.</summary>
+/// <summary>One node's part in keeping the checkpoints. docs/internals/protocol/checkpoints.md has the rules C1 to C8.</summary>
 /// <remarks>It reads the other layers, and none of them waits for it. It sends and stores nothing until a client asks.</remarks>
 public sealed class CheckpointNode
 {
@@ -40,7 +40,7 @@ public sealed class CheckpointNode
 
     private bool IsQuorumCurrent => _regularView is not null && !Quorum.IsSynchronizing && Quorum.View?.Id == _regularView.Id;
 
-    private bool IsUsed => _copy.Table is { Header.Voters.Count: > 0 } || _copy.IsDamaged;
+    private bool IsUsed => _copy.Table is { Header.IsUsed: true } || _copy.IsDamaged;
 
     private bool IsNeededAfterRemoval => Quorum.Members.All(member => member.Node != _self.Node) && _copy.Table is { } table
         && (AreVotersChanging || table.Header.Voters.Any(voters => voters.Votes.Any(voter => voter.Node == _self.Node)));

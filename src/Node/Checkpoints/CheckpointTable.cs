@@ -1,3 +1,4 @@
+using System.Text;
 using Membership.Failover;
 using Membership.Quorum;
 
@@ -25,18 +26,34 @@ public sealed class CheckpointTable
 
     internal CheckpointHeader Header { get; }
 
+    /// <summary>Creates the table with which a restored node starts (C8). Returns null if no table can have these entries.</summary>
+    /// <param name="backupNumber">Differs between backups, and is higher for a later one.</param>
+    /// <param name="saved">The entries of the backup. Their tokens are dropped.</param>
+    public static CheckpointTable? FromBackup(ulong backupNumber, IEnumerable<CheckpointEntry> saved)
+    {
+        CheckpointEntry[] entries = [.. saved.OrderBy(static entry => entry.Name, StringComparer.Ordinal)];
+        if (!entries.All(IsValid) || CountBytes(entries) > BytesMax
+            || entries.DistinctBy(static entry => entry.Name).Count() < entries.Length)
+            return null;
+        var lastVersion = entries.Select(static entry => entry.Version).DefaultIfEmpty().Max();
+        var header = new CheckpointHeader(0, 0, backupNumber, 0, [], default, lastVersion) { IsRestored = true };
+        return new CheckpointTable(header, entries, CountBytes(entries));
+
+        static bool IsValid(CheckpointEntry entry) => Encoding.UTF8.GetByteCount(entry.Name) is > 0 and <= CheckpointEntry.NameBytesMax
+            && entry.Value.Length <= CheckpointEntry.ValueBytesMax && entry.Version <= long.MaxValue;
+    }
+
     internal static CheckpointTable CreateEmpty(ulong era) => new(new CheckpointHeader(0, 0, 0, 0, [], default, era << EraShift), [], 0);
 
     internal CheckpointTable WithHeader(CheckpointHeader header) => new(header, _entries, Bytes);
 
     /// <summary>Begins a branch that outranks whatever the absent nodes have (C7).</summary>
-    internal CheckpointTable AcceptLoss(ulong era, RecordVoters voters)
-    {
-        var version = Header.LastVersion + VersionsSkippedOnLoss;
-        return new CheckpointTable(
-            Header with { Branch = Math.Max(Header.Branch + 1, era), Voters = [voters], LastVersion = version },
-            [.. _entries.Select(entry => new CheckpointEntry(entry.Name, entry.Value, version, Token: 0) { MayBeStale = true })], Bytes);
-    }
+    internal CheckpointTable AcceptLoss(ulong era, RecordVoters voters) =>
+        MarkStale(Header with { Branch = Math.Max(Header.Branch + 1, era), Voters = [voters] });
+
+    /// <summary>Takes a backup's table into use, with versions above those that the lost cluster can have issued (C8).</summary>
+    internal CheckpointTable ResumeFromBackup(ulong era) =>
+        MarkStale(Header with { Era = era, LastVersion = Math.Max(Header.LastVersion, era << EraShift) });
 
     /// <summary>Executes a request by compare and swap (C1). Returns this table if nothing changes.</summary>
     internal (CheckpointTable Table, CheckpointResult Result) Apply(CheckpointRequest request)
@@ -88,6 +105,14 @@ public sealed class CheckpointTable
         && request.ExpectedVersion < current.Version && request.Value.AsSpan().SequenceEqual(current.Value);
 
     private static int CountBytes(CheckpointEntry[] entries) => entries.Sum(static entry => entry.Bytes);
+
+    private CheckpointTable MarkStale(CheckpointHeader header)
+    {
+        var version = header.LastVersion + VersionsSkippedOnLoss;
+        return new CheckpointTable(
+            header with { LastVersion = version },
+            [.. _entries.Select(entry => new CheckpointEntry(entry.Name, entry.Value, version, Token: 0) { MayBeStale = true })], Bytes);
+    }
 
     private (CheckpointTable, CheckpointResult) Answer(CheckpointOutcome outcome, IEnumerable<CheckpointEntry> entries) =>
         (this, new CheckpointResult(outcome, [.. entries]));

@@ -138,6 +138,7 @@ internal sealed class CheckpointView(ViewMember self, View view, CheckpointCopy 
         if (isBlocked ? _start is not { AcceptsLoss: true } : Evidence.IsUnused && _start is null) return;
         var era = Math.Max(view.Id.Ring.Sequence, Evidence.Reports.Values.Max(static report => report.Header?.Era ?? 0) + 1);
         var table = copy.Table ?? CheckpointTable.CreateEmpty(era);
+        if (table.Header is { IsRestored: true, WasAdopted: false }) table = table.ResumeFromBackup(era);
         if (isBlocked) table = table.AcceptLoss(era, RecordVoters.From(quorum));
         _transfer.Begin(
             table.WithHeader(table.Header with { Era = era, Author = self.Incarnation, Step = 0 }),

@@ -11,6 +11,9 @@ public sealed partial class SimulatedHost
     /// <summary>Writes of checkpoints that begin before this time complete only then. Other files are not affected.</summary>
     public long CheckpointFileHangsUntil { get; set; }
 
+    /// <summary>Puts a backup's table on the disk of a host whose daemon is not running.</summary>
+    public void RestoreCheckpoints(CheckpointTable table) => CheckpointsOnDisk = new StoredCheckpoints(table, IsMarked: false);
+
     /// <summary>Passes a client's request to the node. It gets no answer if the daemon is paused or ends.</summary>
     public void RequestCheckpoint(CheckpointRequest request, Action<CheckpointResult> done)
     {

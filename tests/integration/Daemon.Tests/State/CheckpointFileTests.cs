@@ -5,7 +5,7 @@ namespace Membership.Daemon.Tests.State;
 
 public sealed class CheckpointFileTests : IDisposable
 {
-    private static readonly StoredCheckpoints Older = StoredCheckpoints.Decode(new byte[57])!;   // an empty table is all zeros
+    private static readonly StoredCheckpoints Older = StoredCheckpoints.Decode(new byte[58])!;   // an empty table is all zeros
     private static readonly StoredCheckpoints Newer = Older with { IsMarked = true };
 
     private readonly TemporaryStateDirectory _directory = new();

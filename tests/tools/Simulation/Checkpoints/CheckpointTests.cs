@@ -218,6 +218,67 @@ public sealed class CheckpointTests
         long? CountFlushes() => Hosts[0].Node?.Checkpoints.GetStatus(Hosts[0].LocalTime)?.WriteCount;
     }
 
+    [Theory]
+    [InlineData(1)]
+    [InlineData(3)]
+    public void The_latest_backup_is_served_from_the_first_read_despite_power_losses(int restoredNodes)
+    {
+        const ulong SavedVersion = 1UL << 60;
+        // The power fails in each of the steps from the first view to the first answer.
+        for (var writes = 0; writes <= 2; writes++)
+        {
+            _cluster = new CheckpointCluster(new SimulatedClusterOptions { NodeCount = 3, Quorum = Three });
+            for (var host = 0; host < restoredNodes; host++) Restore(2 - host, (byte)(9 - host), SavedVersion);
+            _cluster.StartAll();
+            _cluster.Advance(30 * Second, () => Hosts[2].Node?.Checkpoints.GetStatus(Hosts[2].LocalTime)?.WriteCount >= writes);
+            _cluster.CutPower();
+            Then(_cluster.StartAll);
+
+            var entry = Assert.Single(Get(0).Entries);
+            Assert.Equal((9, 0UL, true), (entry.Value[0], entry.Token, entry.MayBeStale));
+            Assert.True(entry.Version > SavedVersion);
+            Write(1, 10);
+            Assert.Equal(10, Read(2));
+        }
+    }
+
+    [Fact]
+    public void A_backup_neither_replaces_a_write_nor_stands_in_for_a_lost_disk()
+    {
+        Start(Three);
+        Write(0, 1);
+        Then(Hosts[1].LosePower);
+        Write(0, 2);
+        _cluster.CutPower();
+        Restore(2, 9, 1UL << 60);
+
+        Then(() => Array.ForEach([1, 2], host => Hosts[host].Start(hasDisk: true)));
+        Assert.Equal(CheckpointWaitReason.ReadQuorum, Get(1).Wait?.Reason);
+
+        Then(() => Hosts[0].Start(hasDisk: true));
+        Assert.Equal(2, Read(2));
+    }
+
+    [Fact]
+    public void A_backup_waits_for_an_absent_node_until_its_loss_is_accepted()
+    {
+        _cluster = new CheckpointCluster(new SimulatedClusterOptions { NodeCount = 3, Quorum = Three });
+        foreach (var host in (int[])[0, 1]) Restore(host, 9, 1);
+        Then(() => Array.ForEach([0, 1], host => Hosts[host].Start(hasDisk: true)));
+        Then(() => _cluster.ForceQuorum(Hosts[0]));
+        AssertWaits(Get(0), CheckpointWaitReason.ReadQuorum, 2);
+
+        Assert.True(AcceptLoss(0).IsLossAccepted);
+        Assert.Equal(9, Read(1));
+    }
+
+    private void Restore(int host, byte value, ulong version)
+    {
+        var table = CheckpointTable.FromBackup(value, [new CheckpointEntry("a", [value], version, Token: 77)]);
+        Assert.NotNull(table);
+        Hosts[host].RestoreCheckpoints(table);
+    }
+
     private void Start(QuorumOptions quorum)
     {
         _cluster = new CheckpointCluster(new SimulatedClusterOptions { NodeCount = quorum.Voters.Count, Quorum = quorum });
