@@ -27,6 +27,6 @@ internal static partial class ErrorCatalogue
         HostInUse, SetupFailed, LoginDisabled, PageNotServed, CannotServePage,
         NoSuchCheckpoint, CheckpointConflict, CheckpointFenced, CheckpointsFull, CheckpointsUnavailable, CheckpointOutcomeUnknown,
         NoSuchState, StateInUse, StateUnreadable, StateListsReplicas,
-        NoFreeDemoPort, InternalError,
+        NoFreeDemoPort, OtherMember, BadBackup, RestoreRefused, BackupLacksCheckpoints, InternalError,
     ];
 }

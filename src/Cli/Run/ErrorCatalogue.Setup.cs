@@ -46,10 +46,30 @@ internal static partial class ErrorCatalogue
     public static readonly ErrorEntry HostInUse = new("MB1858", ExitCode.Configuration,
         "this host already belongs to a cluster: {path} exists",
         "with an earlier configuration or state, the host could mix up two clusters",
-        "to reuse the host, run mbr cluster leave, or stop its service and delete {file} and {state}");
+        "to reuse the host, {remedy}");
 
     public static readonly ErrorEntry SetupFailed = new("MB1859", ExitCode.Failed,
         "{problem}",
         "this host or the cluster does not meet a condition of mbr cluster (docs/guide/changing.md)",
         "{fix}");
+
+    public static readonly ErrorEntry OtherMember = new("MB1920", ExitCode.Configuration,
+        "this host already belongs {difference}",
+        "the command may be repeated only with the cluster, the name and the addresses that the host has",
+        "correct the command; or, to reuse the host, first run mbr cluster leave");
+
+    public static readonly ErrorEntry BadBackup = new("MB1921", ExitCode.BadData,
+        "{file} is not a usable backup: {problem}",
+        "the file is damaged or incomplete, or mbr cluster backup has not written it",
+        "use another copy of the backup; nothing was changed");
+
+    public static readonly ErrorEntry RestoreRefused = new("MB1922", ExitCode.Configuration,
+        "nothing was restored, because {problem}",
+        "a restore builds a new cluster, and must not mix a backup with what remains of the old one (docs/recipes/backup.md)",
+        "{fix}");
+
+    public static readonly ErrorEntry BackupLacksCheckpoints = new("MB1923", ExitCode.TemporaryFailure,
+        "no backup was written: {detail}",
+        "only a cluster that can read its checkpoints knows their latest values",
+        "repeat the command when mbr status reports no such problem, or add --without-checkpoints");
 }

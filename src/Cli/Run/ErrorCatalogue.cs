@@ -7,7 +7,7 @@ namespace Membership.Cli.Run;
 /// </summary>
 /// <remarks>
 /// Code ranges: MB10xx command line, MB12xx connecting to a daemon, MB13xx daemon responses, MB15xx streams, MB16xx files, MB17xx the
-/// membershipd executable, MB18xx benchmarks, MB19xx the demo.
+/// membershipd executable, MB18xx benchmarks, MB190x the demo, MB192x repeated setup and backups.
 /// </remarks>
 internal static partial class ErrorCatalogue
 {

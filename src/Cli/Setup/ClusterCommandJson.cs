@@ -4,7 +4,7 @@ namespace Membership.Cli.Setup;
 
 /// <summary>The output of <c>mbr cluster init</c>.</summary>
 internal sealed record NewClusterJson(
-    string Cluster, string Node, IEnumerable<string> Addresses, string Configuration, bool Started) : IJsonDocument
+    string Cluster, string Node, IEnumerable<string> Addresses, string Configuration, bool Started, bool Unchanged) : IJsonDocument
 {
     JsonTypeInfo IJsonDocument.TypeInfo => SetupJsonContext.Default.NewClusterJson;
 }
@@ -17,7 +17,7 @@ internal sealed record InvitationJson(string Token, string Address, long Expires
 
 /// <summary>The output of <c>mbr cluster join</c>, and the last line of <c>invite</c>. A witness has no node name.</summary>
 internal sealed record JoinedHostJson(
-    string Cluster, string? Node, bool Witness, IEnumerable<string> Addresses, IEnumerable<string> Warnings) : IJsonDocument
+    string Cluster, string? Node, bool Witness, IEnumerable<string> Addresses, IEnumerable<string> Warnings, bool Unchanged) : IJsonDocument
 {
     JsonTypeInfo IJsonDocument.TypeInfo => SetupJsonContext.Default.JoinedHostJson;
 }

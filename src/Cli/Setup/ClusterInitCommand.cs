@@ -14,20 +14,38 @@ internal static class ClusterInitCommand
     public static Command Create(CliHost host)
     {
         var clusterName = new Argument<string>("CLUSTER") { Description = "The name of the new cluster." };
-        var command = new Command("init", "Create a cluster with this host as its first node, and start the node.") { clusterName };
+        var unlessMember = new Option<bool>("--unless-member")
+        {
+            Description = "Change nothing and exit with 0 if this host is already this node of the cluster.",
+        };
+        var command = new Command("init", "Create a cluster with this host as its first node, and start the node.")
+        {
+            clusterName, unlessMember,
+        };
         var options = new HostOptions(command);
         return command.WithSystemDaemon(host, async (context, parse, cancellationToken) =>
         {
             var facts = host.InspectLocalHost();
             var cluster = HostOptions.RequireName(clusterName.Name, parse.GetRequiredValue(clusterName));
-            using var setup = options.OpenSetup(context, parse, isWitness: false);
+            using var setup = options.Service.OpenSetup(context, parse, isWitness: false);
+            var (name, addresses) = (options.GetName(parse, facts), options.GetAddresses(parse));
+            if (parse.GetValue(unlessMember) && ExistingMember.Find(setup, cluster, name, addresses) is { } member)
+            {
+                string[] links = [.. member.Links.Select(static link => link.ToString())];
+                context.WriteResult(
+                    () => new NewClusterJson(cluster, name, links, setup.Files.ConfigurationFile, Started: false, Unchanged: true),
+                    $"{name} ({string.Join(", ", links)}) already belongs to the cluster {cluster}; nothing was changed");
+                return ExitCode.Ok;
+            }
+
             setup.RequireUnused();
-            var node = DescribeNode(options.GetName(parse, facts), options.GetAddresses(parse), facts);
+            var node = DescribeNode(name, addresses, facts);
             WriteFiles(setup, cluster, node);
             await setup.StartNodeAsync(node.Name, restart: false, cancellationToken);
             setup.Finish();
             context.WriteResult(
-                () => new NewClusterJson(cluster, node.Name, node.Links, setup.Files.ConfigurationFile, setup.StartsService),
+                () => new NewClusterJson(
+                    cluster, node.Name, node.Links, setup.Files.ConfigurationFile, setup.StartsService, Unchanged: false),
                 $"created the cluster {cluster} with the node {node.Name} ({string.Join(", ", node.Links)})");
             context.ReportProgress(ManageCommands.TrustNotice);
             context.ReportProgress("next: mbr cluster invite");

@@ -1,4 +1,5 @@
 using Membership.Cli.Configuration;
+using Membership.Configuration;
 using Membership.Linux;
 using Membership.Settings;
 
@@ -11,6 +12,9 @@ namespace Membership.Cli.Setup;
 /// <param name="units">The systemd units, in the order in which they stop.</param>
 internal sealed class HostCleanup(string configurationFile, string stateDirectory, string[] files, string[] units)
 {
+    /// <summary>An operator who copies the units by hand may have left this one out.</summary>
+    private const string PageUnit = "membership-page";
+
     private static readonly TimeSpan ExitTimeout = TimeSpan.FromSeconds(15);
 
     public IReadOnlyList<string> Paths => [stateDirectory, .. files.Where(File.Exists)];
@@ -22,19 +26,24 @@ internal sealed class HostCleanup(string configurationFile, string stateDirector
             return new(HostOptions.WitnessFile, HostOptions.WitnessStateDirectory, witnessFiles, ["membership-witness"]);
         if (!File.Exists(file))
             throw SetupReports.Fail($"{file} does not exist", "this host is in no cluster, so nothing needs to be done");
-        if (!directory.IsManaged) throw new CliException(ErrorCatalogue.NotManaged);
+        string[] units = [PageUnit, "membershipd", "membership-keeper"];
+        string[] records =
+            [directory.InstalledVersionFile, directory.UnfinishedSetupFile, new RestoredCheckpointsFile(node.StateDirectory).Location];
+        // A purge of the package deletes the marker and the state. Nothing then shows who wrote the key and the secrets, so they stay.
+        if (!directory.IsManaged)
+            return NodeState.Exists(node.StateDirectory)
+                ? throw new CliException(ErrorCatalogue.NotManaged)
+                : new(file, node.StateDirectory, records, units);
         var secrets = node.ReadState().Stored.SelectMany(version => node.Find(version.Version)?.Secrets.Keys ?? []).Distinct();
         string[] keys = [ClusterFile.Read(file).KeyFile, .. secrets.Select(name => Path.Join(directory.Location, name))];
-        return new(
-            file, node.StateDirectory,
-            [.. keys.SelectMany(static key => new[] { key, $"{key}.old" }), directory.InstalledVersionFile, directory.UnfinishedSetupFile],
-            ["membershipd", "membership-keeper"]);
+        return new(file, node.StateDirectory, [.. keys.SelectMany(static key => new[] { key, $"{key}.old" }), .. records], units);
     }
 
     public async Task StopUnitsAsync(CancellationToken cancellationToken)
     {
         foreach (var unit in units)
         {
+            if (unit == PageUnit && !await IsInstalledAsync(unit, cancellationToken)) continue;
             await HostSetup.RunSystemctlAsync("disable", unit, cancellationToken);
             await HostSetup.RunSystemctlAsync("stop", unit, cancellationToken);
         }
@@ -63,6 +72,12 @@ internal sealed class HostCleanup(string configurationFile, string stateDirector
         {
             throw new CliException(ErrorCatalogue.CannotWriteFile, error, ("file", stateDirectory), ("detail", error.Message));
         }
+    }
+
+    private static async Task<bool> IsInstalledAsync(string unit, CancellationToken cancellationToken)
+    {
+        var query = new CapturedProgram(["systemctl", "show", "--property=LoadState", "--value", unit], ExitTimeout);
+        return (await query.RunAsync(cancellationToken)).Output.Trim() != "not-found";
     }
 
     private bool IsStateLocked()

@@ -9,7 +9,7 @@ using Microsoft.Win32.SafeHandles;
 
 namespace Membership.Cli.Setup;
 
-/// <summary>One run of <c>init</c> or <c>join</c> on this host: the locked configuration directory and the service to start.</summary>
+/// <summary>One run of <c>init</c>, <c>join</c> or <c>restore</c>: the locked configuration directory and the service to start.</summary>
 /// <remarks>
 /// A file beside the configuration exists from <see cref="Begin"/> to <see cref="Finish"/>. That file allows a later run to continue, and
 /// holds the TLS key to which an invitation is bound.
@@ -47,6 +47,9 @@ internal sealed class HostSetup : IDisposable
     /// <summary>Whether an earlier run was interrupted.</summary>
     public bool IsResumed { get; }
 
+    /// <summary>Whether a configuration has outlived the node's state and marker, as after a purge of the package.</summary>
+    public bool HasOnlyLeftovers => IsConfigured && !Files.IsManaged && !NodeState.Exists(StateDirectory);
+
     /// <summary>Whether this command starts the service.</summary>
     public bool StartsService => _unit is not null;
 
@@ -65,8 +68,7 @@ internal sealed class HostSetup : IDisposable
         }
     }
 
-    public CliException CreateInUseError(string path) =>
-        new(ErrorCatalogue.HostInUse, ("path", path), ("file", Files.ConfigurationFile), ("state", StateDirectory));
+    public CliException CreateInUseError(string path) => new(ErrorCatalogue.HostInUse, ("path", path), ("remedy", DescribeCleanup()));
 
     /// <summary>Records that the setup is unfinished, and returns the host's TLS identity.</summary>
     /// <param name="identityFile">The identity of a host that is already set up, which is then not marked as unfinished.</param>
@@ -126,6 +128,17 @@ internal sealed class HostSetup : IDisposable
         // A child process shares the descriptor until it calls exec, so closing alone might not release the lock.
         _ = FileCalls.Lock((int)_lock.DangerousGetHandle(), FileCalls.Unlock);
         _lock.Dispose();
+    }
+
+    /// <summary>Names only the ways that work on this host: <c>leave</c> refuses an unmanaged node, and needs a configuration.</summary>
+    private string DescribeCleanup()
+    {
+        if (!IsConfigured) return $"stop its service and delete {StateDirectory}";
+        var byHand = $"stop its service and delete {Files.ConfigurationFile} and {StateDirectory}";
+        if (Files.IsManaged) return $"run mbr cluster leave, or {byHand}";
+        return Files.ConfigurationFile == ConfigCommands.DefaultFile && HasOnlyLeftovers
+            ? $"run mbr cluster leave --force, or delete {Files.ConfigurationFile}"
+            : byHand;
     }
 
     private static string GenerateIdentity()

@@ -23,6 +23,11 @@ internal sealed class InviteCommand
         HelpName = "NAME",
     };
 
+    private readonly Option<bool> _unlessMember = new("--unless-member")
+    {
+        Description = "Print no token and exit with 0 if the node that --node names has joined and is running.",
+    };
+
     private readonly Option<ulong?> _votes = new("--votes")
     {
         Description = "The votes for a node that has none yet (default: 1).",
@@ -55,7 +60,7 @@ internal sealed class InviteCommand
         var invite = new InviteCommand();
         return new Command("invite", "Print a one-time token, and wait until a host has joined with it.")
         {
-            invite._witness, invite._node, invite._votes, invite._address, invite._port, invite._expires,
+            invite._witness, invite._node, invite._unlessMember, invite._votes, invite._address, invite._port, invite._expires,
         }.WithSystemDaemon(host, invite.RunAsync);
     }
 
@@ -86,17 +91,31 @@ internal sealed class InviteCommand
     private static Task<JoinHandler> CreateWitnessHandler(ClusterEditor cluster, SettledCluster present) =>
         Task.FromResult<JoinHandler>(WitnessAdmission.Create(cluster.Context, cluster, present).HandleAsync);
 
-    private Task<int> RunAsync(CommandContext context, ParseResult parse, CancellationToken cancellationToken)
+    private async Task<int> RunAsync(CommandContext context, ParseResult parse, CancellationToken cancellationToken)
     {
         var votes = OptionValues.RequireInRange(_votes.Name, parse.GetValue(_votes) ?? 1, 0UL, QuorumCommands.VotesPerNodeMax);
         var name = parse.GetValue(_node) is { } text ? HostOptions.RequireName(_node.Name, text) : null;
         var isWitness = parse.GetValue(_witness);
         if (isWitness && (name is not null || parse.GetValue(_votes) is not null))
             throw CreateUsageError("--witness cannot be combined with --node or --votes");
-        return ServeAsync(context, parse, isWitness ? CreateWitnessHandler : CreateNodeHandler, isWitness, cancellationToken);
+        if (parse.GetValue(_unlessMember)
+            && await FindMemberAsync(context, name ?? throw CreateUsageError("--unless-member needs --node"), votes, cancellationToken)
+                is { } member)
+            return WriteResult(context, member);
+        return await ServeAsync(context, parse, isWitness ? CreateWitnessHandler : CreateNodeHandler, isWitness, cancellationToken);
 
         Task<JoinHandler> CreateNodeHandler(ClusterEditor cluster, SettledCluster present) =>
             Task.FromResult<JoinHandler>(NodeAdmission.Create(context, cluster, present, name, votes).HandleAsync);
+    }
+
+    private static async Task<JoinedHost?> FindMemberAsync(
+        CommandContext context, string name, ulong votes, CancellationToken cancellationToken)
+    {
+        await using var client = await ManagedConfigurationClient.ConnectAsync(context, cancellationToken);
+        var present = await new ClusterEditor(context, client).ReadSettledAsync(cancellationToken);
+        return present.IsPresent(name) && present.File.FindNode(name) is { } node && (node.Votes != 0 || votes == 0)
+            ? JoinedHost.ForMember(present.File.Cluster, node)
+            : null;
     }
 
     private async Task<int> ServeAsync(
@@ -124,6 +143,11 @@ internal sealed class InviteCommand
 
         var result = await invitation.ServeAsync(handler, lifetime, cancellationToken)
             ?? throw new CliException(ErrorCatalogue.InvitationExpired, ("lifetime", lifetimeText));
+        return WriteResult(context, result);
+    }
+
+    private static int WriteResult(CommandContext context, JoinedHost result)
+    {
         // Without --json, standard output has only the token, so that it can be piped to mbr cluster join.
         if (context.Json) result.Write(context);
         else result.Report(context);

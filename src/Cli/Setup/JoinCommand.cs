@@ -10,6 +10,9 @@ internal interface IJoiningHost
     /// <summary>The file with a TLS identity that the host must keep, or null.</summary>
     string? IdentityFile { get; }
 
+    /// <summary>Returns the host as a member if its files show a completed setup for this cluster; otherwise null.</summary>
+    JoinedHost? FindMembership(string cluster, string[] addresses);
+
     /// <summary>Adds the host's existing files to the request. Throws if those files forbid a join.</summary>
     JoinRequest Describe(JoinRequest request);
 
@@ -30,29 +33,55 @@ internal static class JoinCommand
         {
             Description = "The token from mbr cluster invite, or - to read it from standard input.",
         };
-        var command = new Command("join", "Make this host a node or the witness of the cluster that issued the token.") { tokenText };
+        var unlessMemberOf = new Option<string?>("--unless-member-of")
+        {
+            Description = "Change nothing and exit with 0 if this host is already this member of CLUSTER. The token may then be empty.",
+            HelpName = "CLUSTER",
+        };
+        var command = new Command("join", "Make this host a node or the witness of the cluster that issued the token.")
+        {
+            tokenText, unlessMemberOf,
+        };
         var options = new HostOptions(command);
         return command.WithSystemDaemon(host, async (context, parse, cancellationToken) =>
         {
-            var text = parse.GetRequiredValue(tokenText);
-            var token = JoinToken.Parse(text == "-" ? await ReadLineAsync(host.Input, cancellationToken) : text);
-            var facts = host.InspectLocalHost();
-            var request = new JoinRequest(
-                JoinStep.Prepare, token.Secret, token.IsWitness ? "" : options.GetName(parse, facts), VersionCommand.CurrentVersion,
-                options.GetAddresses(parse), [.. facts.Addresses.Select(static each => each.Address.ToString())]);
-            using var setup = options.OpenSetup(context, parse, token.IsWitness);
-            IJoiningHost joining = token.IsWitness ? new JoiningWitness(setup) : new JoiningNode(context, setup, request.Name);
-            var result = await JoinAsync(context, setup, joining, token, joining.Describe(request), cancellationToken);
+            var (text, cluster) = (parse.GetRequiredValue(tokenText), parse.GetValue(unlessMemberOf));
+            if (text == "-") text = await ReadLineAsync(host.Input, cancellationToken);
+            // mbr cluster invite --unless-member prints no token for a member.
+            var token = cluster is not null && string.IsNullOrWhiteSpace(text) ? null : JoinToken.Parse(text);
+            var (facts, isWitness) = (host.InspectLocalHost(), token?.IsWitness == true);
+            var (name, addresses) = (isWitness ? "" : options.GetName(parse, facts), options.GetAddresses(parse));
+            using var setup = options.Service.OpenSetup(context, parse, isWitness);
+            IJoiningHost joining = isWitness ? new JoiningWitness(setup) : new JoiningNode(context, setup, name);
+            if (cluster is not null && joining.FindMembership(cluster, addresses) is { } member)
+            {
+                member.Write(context);
+                return ExitCode.Ok;
+            }
+
+            var result = token is null
+                ? await FindEarlierResultAsync(setup, joining, cancellationToken)
+                : await JoinAsync(context, setup, joining, token, joining.Describe(CreateRequest(token.Secret)), cancellationToken);
             setup.Finish();
             result.Write(context);
-            if (!token.IsWitness) context.ReportProgress(ManageCommands.TrustNotice);
+            if (!isWitness) context.ReportProgress(ManageCommands.TrustNotice);
             return ExitCode.Ok;
+
+            JoinRequest CreateRequest(byte[] secret) => new(
+                JoinStep.Prepare, secret, name, VersionCommand.CurrentVersion, addresses,
+                [.. facts.Addresses.Select(static each => each.Address.ToString())]);
         });
     }
 
     /// <summary>Creates the error for a reply that lacks the content that its step requires.</summary>
     public static CliException CreateInvalidReplyError() =>
         SetupReports.Fail("the inviting node sent an invalid reply", "install the same version of Membership on both hosts");
+
+    /// <summary>Without a token, a join can only be completed if the cluster has already admitted this host.</summary>
+    private static async Task<JoinedHost> FindEarlierResultAsync(
+        HostSetup setup, IJoiningHost joining, CancellationToken cancellationToken) =>
+        (setup is { IsConfigured: true, IsResumed: true } ? await joining.FindEarlierResultAsync(cancellationToken) : null)
+        ?? throw SetupReports.Fail("this host is not a member, and the token is empty", "see the output of mbr cluster invite");
 
     private static async Task<JoinedHost> JoinAsync(
         CommandContext context, HostSetup setup, IJoiningHost joining, JoinToken token, JoinRequest request,

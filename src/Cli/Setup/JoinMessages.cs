@@ -1,4 +1,5 @@
 using System.Text.Json.Serialization;
+using Membership.Cli.Configuration;
 
 namespace Membership.Cli.Setup;
 
@@ -53,12 +54,22 @@ internal sealed record WitnessFiles(string Cluster, string Listen, string Author
 /// <param name="Node">The name of the node, or null for a witness.</param>
 internal sealed record JoinedHost(string Cluster, string? Node, IReadOnlyList<string> Addresses, IReadOnlyList<string> Warnings)
 {
-    private string Summary => $"{Node ?? "the witness"} ({string.Join(", ", Addresses)}) has joined the cluster {Cluster}";
+    /// <summary>The host was a member before the command.</summary>
+    [JsonIgnore]
+    public bool IsUnchanged { get; init; }
+
+    private string Summary => IsUnchanged
+        ? $"{Node ?? "the witness"} already belongs to the cluster {Cluster}; nothing was changed"
+        : $"{Node ?? "the witness"} ({string.Join(", ", Addresses)}) has joined the cluster {Cluster}";
+
+    /// <summary>Describes a node that needs no join.</summary>
+    public static JoinedHost ForMember(string cluster, NodeListEntry node) =>
+        new(cluster, node.Name, [.. node.Links.Select(static link => link.ToString())], []) { IsUnchanged = true };
 
     /// <summary>Prints the result to standard output and the warnings to standard error.</summary>
     public void Write(CommandContext context)
     {
-        context.WriteResult(() => new JoinedHostJson(Cluster, Node, Witness: Node is null, Addresses, Warnings), Summary);
+        context.WriteResult(() => new JoinedHostJson(Cluster, Node, Witness: Node is null, Addresses, Warnings, IsUnchanged), Summary);
         ReportWarnings(context);
     }
 

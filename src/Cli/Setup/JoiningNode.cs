@@ -11,6 +11,9 @@ internal sealed class JoiningNode(CommandContext context, HostSetup setup, strin
 
     public string? IdentityFile => null;
 
+    public JoinedHost? FindMembership(string cluster, string[] addresses) =>
+        ExistingMember.Find(setup, cluster, name, addresses) is { } node ? JoinedHost.ForMember(cluster, node) : null;
+
     public JoinRequest Describe(JoinRequest request)
     {
         setup.RequireUnused();

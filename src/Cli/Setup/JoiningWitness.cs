@@ -23,6 +23,12 @@ internal sealed class JoiningWitness(HostSetup setup) : IJoiningHost
             ? [.. new[] { IdentityName, AuthorityName }.Select(name => Path.Join(Path.GetDirectoryName(configurationFile), name))]
             : null;
 
+    public JoinedHost? FindMembership(string cluster, string[] addresses) =>
+        !setup.IsResumed && ListFiles(setup.Files.ConfigurationFile) is not null
+        && DurableFile.ReadText(setup.Files.ConfigurationFile).Split('\n').Contains(FormatClusterList(cluster))
+            ? new JoinedHost(cluster, Node: null, [], []) { IsUnchanged = true }
+            : null;
+
     public JoinRequest Describe(JoinRequest request)
     {
         if (!setup.IsConfigured)
@@ -48,7 +54,7 @@ internal sealed class JoiningWitness(HostSetup setup) : IJoiningHost
             {{Heading}}
             listen: "{{listen}}"
             tls: { ca: {{AuthorityName}}, certificate: {{IdentityName}}, key: {{IdentityName}} }
-            clusters: [{ name: "{{files.Cluster}}" }]
+            {{FormatClusterList(files.Cluster)}}
 
             """,
             NewFile.PublicMode);
@@ -57,4 +63,6 @@ internal sealed class JoiningWitness(HostSetup setup) : IJoiningHost
 
     // A witness cannot query the cluster.
     public Task<JoinedHost?> FindEarlierResultAsync(CancellationToken cancellationToken) => Task.FromResult<JoinedHost?>(null);
+
+    private static string FormatClusterList(string cluster) => $$"""clusters: [{ name: "{{cluster}}" }]""";
 }

@@ -130,9 +130,7 @@ internal sealed class SetupHosts(ITestOutputHelper output) : IDisposable
         foreach (var (_, process) in _processes) process.Dispose();
     }
 
-    private string[] DescribeHost(int host) =>
-    [
-        "--name", $"n{host}", "--address", $"{_network}.{host}", "--no-start", "--config", FileOf(host),
-        "--state-dir", PathOf(host, "state"),
-    ];
+    public string[] DescribeHost(int host) => ["--name", $"n{host}", "--address", $"{_network}.{host}", "--no-start", .. LocateFiles(host)];
+
+    public string[] LocateFiles(int host) => ["--config", FileOf(host), "--state-dir", PathOf(host, "state")];
 }
