@@ -1,6 +1,7 @@
 using System.CommandLine;
 using System.CommandLine.Help;
 using Membership.Cli.Access;
+using Membership.Cli.Backup;
 using Membership.Cli.Balancing;
 using Membership.Cli.Bench;
 using Membership.Cli.Checkpoints;
@@ -64,7 +65,8 @@ internal static class Mbr
         root.Subcommands.Add(CreateCommandGroup(
             "cluster", "Create or stop a cluster, and add nodes or a witness with a one-time token.", ClusterInitCommand.Create(host),
             InviteCommand.Create(host), JoinCommand.Create(host), LeaveCommand.Create(host), ManageCommands.CreateManageCommand(host),
-            ManageCommands.CreateUnmanageCommand(host), ClusterStopCommand.Create(host)));
+            ManageCommands.CreateUnmanageCommand(host), ClusterStopCommand.Create(host), BackupCommand.Create(host),
+            RestoreCommand.Create(host)));
         root.Subcommands.Add(CreateCommandGroup(
             "witness", "Add or remove the witness, which lets either node of a pair continue alone.", InviteCommand.CreateForWitness(host),
             FenceChangeCommands.CreateRemoveWitnessCommand(host)));

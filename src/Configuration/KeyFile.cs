@@ -104,6 +104,14 @@ public static class KeyFile
         return errors.HasNoErrors ? keys : [];
     }
 
+    /// <summary>Returns the first error in the contents of a key file, or null if they are valid.</summary>
+    public static ConfigurationError? FindError(string path, ReadOnlySpan<byte> bytes)
+    {
+        var errors = new ConfigurationErrorList(path);
+        Parse(path, bytes, errors);
+        return errors.HasNoErrors ? null : errors.Errors[0];
+    }
+
     /// <summary>Returns the content of a key file.</summary>
     public static string Format(IEnumerable<ClusterKey> keys) =>
         "# Keys of a membership cluster: id active|accepted base64. The same on every node; readable by the daemon alone.\n"

@@ -25,6 +25,8 @@ public readonly record struct FileStatus(int Mode, uint Owner, ulong Inode, Devi
 
     public bool IsDirectory => (Mode & TypeBits) == 0x4000;
 
+    public bool IsRegularFile => (Mode & TypeBits) == 0x8000;
+
     public bool IsBlockDevice => (Mode & TypeBits) == 0x6000;
 
     public bool IsSocket => (Mode & TypeBits) == 0xC000;

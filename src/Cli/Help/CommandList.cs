@@ -28,7 +28,7 @@ internal static class CommandList
         ]),
         ("Set up and change the cluster",
         [
-            ("cluster", "Create or stop a cluster, invite a host, join or leave"),
+            ("cluster", "Create, stop or back up a cluster, invite, join or leave"),
             ("node", "List, replace and remove nodes, or put one in standby"),
             ("witness", "Add or remove the witness of a pair"),
             ("fence", "Add and test fence devices, and power nodes off and on"),

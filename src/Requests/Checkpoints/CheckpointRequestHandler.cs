@@ -74,7 +74,8 @@ public abstract class CheckpointRequestHandler : CheckpointService.CheckpointSer
         var error = outcome == CheckpointOutcome.Unknown
             ? RichError.Of(StatusCode.Aborted, "CHECKPOINT_OUTCOME_UNKNOWN", $"the change is unconfirmed, because {cause}. {remedy}")
             : RichError.Of(
-                StatusCode.FailedPrecondition, "CHECKPOINTS_UNAVAILABLE", $"checkpoints are unavailable, because {cause}. {remedy}");
+                StatusCode.FailedPrecondition, "CHECKPOINTS_UNAVAILABLE", $"checkpoints are unavailable, because {cause}. {remedy}",
+                ("unused", wait.Reason == CheckpointWaitReason.FirstTable ? "true" : "false"));
         return error.ToException();
     }
 

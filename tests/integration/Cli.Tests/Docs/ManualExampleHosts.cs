@@ -23,7 +23,7 @@ internal sealed partial class ManualExampleHosts : IDisposable
     private static readonly string[] PerHostDirectories =
     [
         "/etc/membership", "/etc/corosync", "/etc/systemd/system", "/run/membership", "/var/lib/membership", "/opt/membership", "/usr/bin",
-        "/usr/sbin",
+        "/usr/sbin", "/var/backups",
     ];
 
     private static readonly string[] InProcessCommands = ["mbr quorum ", "mbr check ", "mbr config diff", "mbr config reload", "mbr ca "];
@@ -220,6 +220,9 @@ internal sealed partial class ManualExampleHosts : IDisposable
         mbr() {
             case "${1-} ${2-}" in
                 "node add"|"node remove") command mbr "$@" --config "$top/$machine/etc/membership/membership.yaml" ;;
+                "cluster restore")
+                    command mbr "$@" --name "$machine" --no-start --config "$top/$machine/etc/membership/membership.yaml" \
+                        --state-dir "$top/$machine/var/lib/membership" && systemctl start membershipd ;;
                 *) command mbr "$@" ;;
             esac
         }

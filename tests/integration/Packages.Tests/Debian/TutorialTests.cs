@@ -92,7 +92,13 @@ public sealed class TutorialTests(ITestOutputHelper output)
         Erase(hosts, "n3", "/etc/membership /var/lib/membership");
         await RecoverAsync(hosts, "Reinstall a node");
 
-        foreach (var node in Nodes) Erase(hosts, node, "/var/lib/membership");
+        var archive = hosts.Run("n1", "base64 -w 0 /var/backups/web.tar").Trim();
+        foreach (var node in Nodes)
+        {
+            Erase(hosts, node, "/etc/membership /var/lib/membership");
+            hosts.Run(node, $"echo {archive} | base64 -d >/var/backups/web.tar");
+        }
+
         await RecoverAsync(hosts, "Rebuild the whole cluster");
 
         hosts.Run("n3", "systemctl stop membershipd");

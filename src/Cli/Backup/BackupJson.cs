@@ -1,0 +1,46 @@
+using System.Text.Json.Serialization;
+using System.Text.Json.Serialization.Metadata;
+
+namespace Membership.Cli.Backup;
+
+/// <summary>The first file of a backup.</summary>
+/// <param name="Format">Rises when an older release could no longer restore the archive correctly.</param>
+/// <param name="Release">The version of the mbr that wrote the archive.</param>
+/// <param name="Managed">Whether the restored nodes are managed.</param>
+/// <param name="Private">Whether other users must not read the configuration, which may contain passwords.</param>
+internal sealed record BackupManifest(int Format, string Release, string Cluster, DateTimeOffset Created, bool Managed, bool Private)
+{
+    public const int CurrentFormat = 1;
+}
+
+/// <summary>A checkpoint in a backup.</summary>
+/// <param name="Version">A decimal string in JSON, because many parsers round large numbers.</param>
+internal sealed record SavedCheckpoint(
+    string Name,
+    [property: JsonPropertyName("value_base64")] byte[] Value,
+    [property: JsonNumberHandling(JsonNumberHandling.AllowReadingFromString | JsonNumberHandling.WriteAsString)] ulong Version);
+
+/// <summary>The output of <c>mbr cluster backup</c>.</summary>
+internal sealed record WrittenBackupJson(string File, string Cluster, IEnumerable<string> Secrets, int Checkpoints) : IJsonDocument
+{
+    JsonTypeInfo IJsonDocument.TypeInfo => BackupJsonContext.Default.WrittenBackupJson;
+}
+
+/// <summary>The output of <c>mbr cluster restore</c>.</summary>
+/// <param name="Created">When the backup was made.</param>
+internal sealed record RestoredNodeJson(
+    string Cluster, string Node, string Configuration, DateTimeOffset Created, int Checkpoints, bool Started) : IJsonDocument
+{
+    JsonTypeInfo IJsonDocument.TypeInfo => BackupJsonContext.Default.RestoredNodeJson;
+}
+
+/// <summary>The generated serializer for the files of a backup and for the output of the commands.</summary>
+[JsonSourceGenerationOptions(
+    PropertyNamingPolicy = JsonKnownNamingPolicy.SnakeCaseLower,
+    RespectNullableAnnotations = true,
+    RespectRequiredConstructorParameters = true)]
+[JsonSerializable(typeof(BackupManifest))]
+[JsonSerializable(typeof(SavedCheckpoint[]))]
+[JsonSerializable(typeof(WrittenBackupJson))]
+[JsonSerializable(typeof(RestoredNodeJson))]
+internal sealed partial class BackupJsonContext : JsonSerializerContext;
