@@ -49,6 +49,7 @@ install -D src/Keeper/Drbd/drbd-fence-peer "$files/usr/lib/membership/drbd-fence
 install -D -m 644 -t "$files/usr/lib/systemd/system" packaging/systemd/*.service
 install -d "$files/etc/membership"
 install -D -m 644 -t "$files/usr/share/membership" packaging/schema/membership.schema.json
+(cd packaging/ansible && find membership -type f -exec install -D -m 644 {} "$files/usr/share/ansible/roles/{}" \;)
 "$work/mbr/mbr" man --out "$work/man" >/dev/null
 for section in 1 5 8; do install -D -m 644 -t "$files/usr/share/man/man$section" "$work/man/"*."$section"; done
 gzip -9n "$files"/usr/share/man/man?/*

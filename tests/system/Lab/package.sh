@@ -16,6 +16,10 @@ for path in bin/mbr sbin/membershipd sbin/membership-keeper; do
 done
 install -t "$files/usr/lib/membership" "$checkout"/src/Keeper/{Ocf/Shims/ocf-shim,Drbd/drbd-fence-peer}
 install -D -m 644 -t "$files/usr/lib/systemd/system" "$checkout"/packaging/systemd/*.*
+if [[ -d $checkout/packaging/ansible ]]; then
+    mkdir -p "$files/usr/share/ansible"
+    cp -r "$checkout/packaging/ansible" "$files/usr/share/ansible/roles"
+fi
 install -t "$files/DEBIAN" "$checkout"/packaging/debian/{pre,post}*
 cat >"$files/DEBIAN/control" <<END
 Package: membership
