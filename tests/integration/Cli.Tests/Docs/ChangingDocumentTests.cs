@@ -61,7 +61,7 @@ public sealed class ChangingDocumentTests
         cluster.CrashHosts(["n3"]);
         await cluster.RunSectionAsync("Reinstall a node");
         foreach (var node in nodes) await cluster.RunCommandAsync(node, "mkdir /var/backups");
-        await cluster.RunCommandAsync("n1", "mbr cluster backup /var/backups/web.tar");
+        await cluster.RunCommandAsync("n1", "mbr cluster backup /var/backups/web.tar --without-checkpoints");
         await cluster.RunCommandAsync("n1", "for node in n2 n3; do scp /var/backups/web.tar $node:/var/backups/; done");
         cluster.CrashHosts(nodes);
         await cluster.RunCheckedAsync(ReadPage("recipes/backup.md")["Rebuild the whole cluster"]);
