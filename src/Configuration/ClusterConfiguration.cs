@@ -75,6 +75,9 @@ public sealed record ClusterConfiguration
     /// <summary>The settings for exporting metrics and traces.</summary>
     public required TelemetryConfiguration Telemetry { get; init; }
 
+    /// <summary>The receivers of alerts, in file order.</summary>
+    public IReadOnlyList<AlertReceiver> Alerts { get; init; } = [];
+
     /// <summary>The resources that the cluster keeps running, in file order.</summary>
     public required IReadOnlyList<ResourceSpec> Resources { get; init; }
 

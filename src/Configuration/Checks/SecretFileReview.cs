@@ -1,6 +1,6 @@
 namespace Membership.Configuration;
 
-/// <summary>Checks on this host a file from which the keeper reads a resource's secret.</summary>
+/// <summary>Checks on this host a file with a secret of a resource or of a receiver of alerts.</summary>
 internal static class SecretFileReview
 {
     /// <param name="file">The absolute path of the file.</param>
@@ -14,10 +14,11 @@ internal static class SecretFileReview
         }
         catch (Exception failed) when (failed is IOException or UnauthorizedAccessException)
         {
+            var consequence = path.StartsWith("alerts", StringComparison.Ordinal) ? "this alert fails" : "the resource cannot start here";
             errors.AddWarning(
                 at, path,
                 failed is FileNotFoundException or DirectoryNotFoundException
-                    ? "does not exist on this host, so the resource cannot start here. "
+                    ? $"does not exist on this host, so {consequence}. "
                       + $"Copy the file from another node, or create it: (umask 077; cat > {Printable.Escape(file, 200)})"
                     : $"cannot be checked: {failed.Message} Run the check as root.");
         }

@@ -26,7 +26,8 @@ public static class SecretReferenceReview
         {
             var path = string.Join('.', keys);
             if (!SecretReferences.IsIn(value.Text)) errors.AddWarning(value, path, Misspelt);
-            else if (keys is ["resources", ..] && keys.Intersect(ExpandedKeys).Any())
+            else if (keys is ["alerts", "url" or "headers" or "command", ..]
+                || (keys is ["resources", ..] && keys.Intersect(ExpandedKeys).Any()))
                 foreach (var name in SecretReferences.ListFiles(value.Text))
                     SecretFileReview.Check(errors, configuration.ResolvePath(name), value, path);
             else

@@ -113,6 +113,12 @@ public static class ConfigurationKeys
             Meaning = "The export of metrics and traces.",
             Scope = KeyScope.Restart,
         },
+        new("alerts", ListOf(Map(AlertKeys.Receiver), max: AlertReceiver.CountMax))
+        {
+            Meaning = "The receivers of [alerts](../recipes/alerts.md). Each has one of `mail`, `url` and `command`.",
+            Scope = KeyScope.Reload,
+            Effective = static c => c.Alerts.Count > 0 ? c.Alerts : null,
+        },
         ConfigurationKey.Derived("resources_digest", static c => $"{c.ResourcesDigest:x16}"),
         new("resources", ListOf(Map(ResourceKeys.Common), max: ConfigurationLimits.ResourcesMax))
         {

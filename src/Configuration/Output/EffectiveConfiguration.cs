@@ -108,6 +108,9 @@ public static class EffectiveConfiguration
             case Enum member: return CreateSetting(name, key, JsonNamingPolicy.KebabCaseLower.ConvertName($"{member}"));
             case IEnumerable<string> items:
                 return FromText(ValueShapes.Join(items, "; "), ValueShapes.Join(items.Select(InlineSecrets.Redact), "; "));
+            case IEnumerable<AlertReceiver> receivers:
+                return FromText(
+                    string.Join("; ", receivers.Select(static each => each.FormatForComparison())), string.Join("; ", receivers));
             case bool flag: return From(flag ? "true" : "false", name, flag);
             case TimeSpan duration: return From(Units.Format(duration), $"{name}_ms", duration.TotalMilliseconds);
             default:

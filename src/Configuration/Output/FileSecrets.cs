@@ -45,8 +45,9 @@ internal static class FileSecrets
     /// <param name="parent">The key of the enclosing map.</param>
     /// <remarks>For example, <c>timing.token</c> is a duration, and <c>secret_files</c> maps the names of secrets to paths.</remarks>
     public static bool NamesSecret(string parent, string name) =>
-        InlineSecrets.IsSecretName(name) && !KeysWithoutSecrets[parent].Any(key =>
-            key.Shape is ValueShape.FreeMap || key.Shape.FindSection()?.Find(name) is { MayHoldSecrets: false });
+        (parent, name) is ("alerts", "url") or ("headers", _)   // a webhook's token may be anywhere in its URL, or in any header
+        || (InlineSecrets.IsSecretName(name) && !KeysWithoutSecrets[parent].Any(key =>
+            key.Shape is ValueShape.FreeMap || key.Shape.FindSection()?.Find(name) is { MayHoldSecrets: false }));
 
     private static YamlSpan ToSpan(YamlNode node) => node switch
     {

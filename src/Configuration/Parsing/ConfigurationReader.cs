@@ -116,6 +116,7 @@ public sealed partial class ConfigurationReader
             NodeOrder = listed.ConvertAll(static node => node.Id),
             Api = ReadApi(file),
             Telemetry = ReadTelemetry(file),
+            Alerts = new AlertReader(_directory).Read(file),
             Resources = ReadResources(file, nodes, quorum, timing),
             Fencing = ReadFencingSection(file, nodes, timing),
             NodeTable = new NodeTable(nodes.Count == 0 || !_errors.HasNoErrors ? [new NodeId(1)] : nodes.Select(n => n.Id)),
