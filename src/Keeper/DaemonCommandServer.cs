@@ -1,5 +1,6 @@
 using System.Net.Sockets;
 using System.Threading.Channels;
+using Membership.Keeper.Alerts;
 using Membership.Keeper.Fencing;
 using Membership.Keeper.Installation;
 using Membership.Keeper.Readiness;
@@ -10,13 +11,13 @@ namespace Membership.Keeper;
 /// <summary>Accepts connections from the daemon and dispatches its commands. Resources keep running when the daemon disconnects.</summary>
 internal sealed class DaemonCommandServer(
     Socket listener, HeldResources resources, ProbeRunner probes, FenceExecutor fencing, PrerequisiteChecker prerequisites, KeeperLog log,
-    TimeProvider time)
+    AlertCommandRunner alerts, TimeProvider time)
 {
     /// <summary>The maximum number of events queued for a daemon that is not reading. On overflow its connection is closed.</summary>
     private const int QueuedEventsMax = 4096;
 
     /// <summary>The maximum number of concurrent connections. Further connections are closed immediately.</summary>
-    private const int ConnectionsMax = 16;
+    private const int ConnectionsMax = 32;
 
     private readonly InstallCommandHandler _installs = new(log, time);
     private int _connectionCount;
@@ -106,6 +107,7 @@ internal sealed class DaemonCommandServer(
             if (command is null) events.TryWrite(new KeeperEvent.Rejected(error));
             // Not awaited: a probe can take seconds.
             else if (command is KeeperCommand.Probe probe) probes.HandleAsync(probe, events).LogOnFailure("a probe");
+            else if (command is KeeperCommand.Alert alert) alerts.HandleAsync(alert, events).LogOnFailure("an alert");
             else if (command is KeeperCommand.Fence fenceCommand && resources.IsActiveDaemon(events))
                 fencing.HandleAsync(fenceCommand, events).LogOnFailure("a fencing operation");
             else if (command is KeeperCommand.CheckInstall check) _installs.HandleAsync(check, events).LogOnFailure("a directory check");

@@ -3,6 +3,7 @@ using System.Globalization;
 using System.Net.Sockets;
 using System.Runtime.InteropServices;
 using Membership.Keeper.Addresses;
+using Membership.Keeper.Alerts;
 using Membership.Keeper.Balancing;
 using Membership.Keeper.Commands;
 using Membership.Keeper.Fencing;
@@ -136,7 +137,8 @@ internal static class KeeperProcess
         log.WriteLine($"listening in {options.RuntimeDirectory}");
         var server = new DaemonCommandServer(
             listener, resources, new ProbeRunner(children, time), fencing,
-            new PrerequisiteChecker(types, new StateFileCheck(options.RuntimeDirectory, resources.CanSaveState)), log, time);
+            new PrerequisiteChecker(types, new StateFileCheck(options.RuntimeDirectory, resources.CanSaveState)), log,
+            new AlertCommandRunner(options.RuntimeDirectory, children), time);
         var serving = server.RunAsync(shutdown.Token);
         var idle = options.ExitWhenIdle
             ? WaitUntilIdleAsync(() => resources.IsEmpty && !fencing.DependsOnLease && !server.IsConnected, time, shutdown.Token)

@@ -24,6 +24,7 @@ namespace Membership.KeeperContract;
 [JsonDerivedType(typeof(Ping), "ping")]
 [JsonDerivedType(typeof(Announce), "announce")]
 [JsonDerivedType(typeof(Probe), "probe")]
+[JsonDerivedType(typeof(Alert), "alert")]
 [JsonDerivedType(typeof(Fence), "power")]
 [JsonDerivedType(typeof(ConfigureWatchdog), "guard")]
 [JsonDerivedType(typeof(SetClusterState), "cluster")]
@@ -316,6 +317,16 @@ public abstract record KeeperCommand
     /// <summary>The response to <see cref="KeeperEvent.AttributeRequest"/>.</summary>
     /// <param name="Value">The attribute's durable value, or null if it has none.</param>
     public sealed record AttributeAnswer(ulong Number, string? Value) : KeeperCommand;
+
+    /// <summary>
+    /// Runs the program of a receiver of alerts. Needs no <see cref="Hello"/>, and is answered by <see cref="KeeperEvent.AlertResult"/>.
+    /// </summary>
+    /// <param name="Name">The receiver's name.</param>
+    /// <param name="Command">The program and its arguments.</param>
+    /// <param name="User">The account that runs the program, or null for the keeper's.</param>
+    /// <param name="Input">The program's standard input.</param>
+    /// <param name="TimeoutMs">The time in milliseconds after which the program is killed.</param>
+    public sealed record Alert(string Name, IReadOnlyList<string> Command, string? User, string Input, int TimeoutMs) : KeeperCommand;
 
     /// <summary>Replaces the definitions of all balancers, including those that run on other nodes.</summary>
     public sealed record SetBalancers(IReadOnlyList<BalancerDefinition> Balancers) : KeeperCommand;

@@ -22,6 +22,7 @@ namespace Membership.KeeperContract;
 [JsonDerivedType(typeof(Troubled), "troubled")]
 [JsonDerivedType(typeof(PrerequisitesRestored), "possible")]
 [JsonDerivedType(typeof(ProbeResult), "probed")]
+[JsonDerivedType(typeof(AlertResult), "alerted")]
 [JsonDerivedType(typeof(FenceResult), "powered")]
 [JsonDerivedType(typeof(WatchdogStatus), "guarded")]
 [JsonDerivedType(typeof(TransientAttributes), "attributes")]
@@ -34,6 +35,10 @@ public abstract record KeeperEvent
     private KeeperEvent()
     {
     }
+
+    /// <summary>The response to <see cref="KeeperCommand.Alert"/>.</summary>
+    /// <param name="Error">Why the program failed, or null if it exited with code 0.</param>
+    public sealed record AlertResult(string? Error) : KeeperEvent;
 
     /// <summary>
     /// The response to hello, sent before any other event. It lists the held resources, and how the last run of each other resource ended.

@@ -1,6 +1,5 @@
 using System.Buffers.Binary;
 using System.Diagnostics;
-using System.Runtime.InteropServices;
 using Microsoft.Win32.SafeHandles;
 
 namespace Membership.Linux;
@@ -12,10 +11,8 @@ namespace Membership.Linux;
 /// <remarks>
 /// A shared file is used instead of messages, so that a reader that was frozen sees the latest deadline and not the oldest queued one.
 /// </remarks>
-public sealed partial class CommandDeadline(SafeFileHandle file) : IDisposable
+public sealed class CommandDeadline(SafeFileHandle file) : IDisposable
 {
-    private const uint CloseOnExec = 1;
-
     /// <summary>The file size. The deadline is stored twice, so a reader can detect a concurrent write and read again.</summary>
     private const int Bytes = 2 * sizeof(long);
 
@@ -33,7 +30,7 @@ public sealed partial class CommandDeadline(SafeFileHandle file) : IDisposable
     /// <exception cref="IOException">The in-memory file cannot be created.</exception>
     public static CommandDeadline Create()
     {
-        var descriptor = CreateMemoryFile("time of a command", CloseOnExec);
+        var descriptor = FileCalls.CreateMemoryFile("time of a command", FileCalls.MemoryFileCloseOnExec);
         if (descriptor < 0) throw new IOException($"cannot create shared memory for the command's deadline: {Libc.Describe(Libc.Errno)}");
         var time = new CommandDeadline(new SafeFileHandle(descriptor, ownsHandle: true));
         time.Write(0);
@@ -62,7 +59,4 @@ public sealed partial class CommandDeadline(SafeFileHandle file) : IDisposable
     }
 
     public void Dispose() => file.Dispose();
-
-    [LibraryImport("libc", EntryPoint = "memfd_create", SetLastError = true, StringMarshalling = StringMarshalling.Utf8)]
-    private static partial int CreateMemoryFile(string name, uint flags);
 }

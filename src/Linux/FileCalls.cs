@@ -16,6 +16,7 @@ public static unsafe partial class FileCalls
     public const int ExclusiveFlag = 0x80;
     public const int Nonblocking = 0x800;
     public const int CloseOnExec = 0x80000;
+    public const uint MemoryFileCloseOnExec = 1;
 
     public const int LockExclusive = 2;
     public const int LockNonblocking = 4;
@@ -220,6 +221,9 @@ public static unsafe partial class FileCalls
 
     [LibraryImport("libc", EntryPoint = "readlink", SetLastError = true, StringMarshalling = StringMarshalling.Utf8)]
     private static partial nint ReadLink(string path, byte* target, nuint length);
+
+    [LibraryImport("libc", EntryPoint = "memfd_create", SetLastError = true, StringMarshalling = StringMarshalling.Utf8)]
+    public static partial int CreateMemoryFile(string name, uint flags);
 
     [LibraryImport("libc", EntryPoint = "pipe2", SetLastError = true)]
     private static partial int Pipe(int* ends, int flags);
