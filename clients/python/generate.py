@@ -54,7 +54,8 @@ def compile_descriptors() -> Any:
                 file.ClearField(field)
         if file.name == "membership/v1/problems.proto":
             # Only the daemons exchange reports, and nothing else uses the sessions of the web page.
-            file.message_type.remove(next(message for message in file.message_type if message.name == "ProblemReport"))
+            for name in "ProblemReport", "AlertReport", "ProblemEpisode":
+                file.message_type.remove(next(message for message in file.message_type if message.name == name))
             file.dependency.remove("membership/v1/login.proto")
     return descriptors
 

@@ -1,4 +1,5 @@
 using Membership.Configuration;
+using Membership.Daemon.Alerts;
 using Membership.Daemon.Checkpoints;
 using Membership.Daemon.Configuration;
 using Membership.Daemon.Distribution;
@@ -90,6 +91,7 @@ internal sealed class DaemonModules
             new FaultInjectionApi(RingHost, CurrentConfiguration, parts.CommandLine.AllowFaultInjection),
             new ServiceManagerNotifier(parts.ServiceManager, node, records.Views),
             history,
+            .. CreateAlertModules(reload),
             parts.Access,
             new LoginApi(
                 parts.Access.AccessControl, new LoginAddresses(CurrentConfiguration, Self, () => reload.LastValidFile.Api), Self.Name,
@@ -192,6 +194,22 @@ internal sealed class DaemonModules
             WrongKeys = new WrongKeyLog(Logger, Self.Name),
             Logins = logins,
         };
+    }
+
+    private IDaemonModule[] CreateAlertModules(ConfigurationReloader reload)
+    {
+        var (launcher, time) = (CreateKeeperLauncher(), TimeProvider.System);
+        var transport = new AlertTransport(new KeeperAlertClient(_parts.KeeperDirectory, LaunchKeeper, time), time);
+        var dispatcher = new AlertDispatcher(
+            Self.Id, CurrentConfiguration, () => reload.LastValidFile.Alerts, _parts.Problems, _parts.RingRecords.QuorumStates, transport,
+            Logger, time);
+        _parts.HistoryRecorder.Recorded += dispatcher.OnRecorded;
+        return [dispatcher, new AlertApi(dispatcher)];
+
+        void LaunchKeeper()
+        {
+            if (!_parts.ResourceFeed.HasKeeper) launcher?.StartIfNeeded();   // otherwise the session launches it
+        }
     }
 
     private KeeperLauncher? CreateKeeperLauncher() =>

@@ -61,4 +61,7 @@ public static class ProtocolFeatures
 
     /// <summary>A manual move outlasts a brief absence of its node, and a pin outlasts the removal of its constraint.</summary>
     public const uint LastingIntent = ProtocolVersions.V6;
+
+    /// <summary>The configuration can have receivers of alerts, and the problem reports coordinate who sends them.</summary>
+    public const uint Alerts = ProtocolVersions.V6;
 }

@@ -269,6 +269,15 @@ internal static class LogEventCatalogue
         new("6059", "warning", "the daemon runs in [development mode](development-daemon.md); the line explains how clients connect"),
     ];
 
+    private static readonly DocumentationEntry[] AlertEvents =
+    [
+        new("6400", "information", "a receiver has accepted an alert"),
+        new("6401", "warning", "an alert could not be delivered, and is retried", "fix the reported error, then run `mbr alert test`"),
+        new("6402", "error",
+            "events were given up, because `retry_for` has passed or more than 1,000 were waiting",
+            "read `mbr history`, and repair the receiver"),
+    ];
+
     /// <summary>The events, grouped by topic.</summary>
     public static readonly (string Title, DocumentationEntry[] Events)[] Sections =
     [
@@ -278,6 +287,7 @@ internal static class LogEventCatalogue
         ("Startup, shutdown and internal errors", LifecycleEvents),
         ("Configuration and keys", ConfigurationEvents),
         ("Clients, access control and telemetry", ClientsEvents),
+        ("Alerts", AlertEvents),
     ];
 
     public static IEnumerable<DocumentationEntry> All => Sections.SelectMany(static section => section.Events);

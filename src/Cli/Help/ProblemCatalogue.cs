@@ -318,6 +318,10 @@ internal static class ProblemCatalogue
         new("client-slow", "note",
             "A client was disconnected within the last minute because it stopped reading.",
             "Find the client in the daemon's log."),
+        new("alert-failing", "warning",
+            "A node's last delivery to a receiver of alerts failed or timed out. The problem ends when that receiver accepts an alert "
+            + "from any member, or a test from that node.",
+            "Fix the reported error, then run `mbr alert test NAME` on that node."),
         new("fault-injection", "note", "A daemon was started with `--allow-fault-injection`.", "Restart the daemon without this flag."),
         new("report-unreadable", "warning", "This node cannot parse another node's problem report.", "Run `mbr status` on that node."),
     ];

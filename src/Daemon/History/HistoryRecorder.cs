@@ -31,6 +31,9 @@ internal sealed class HistoryRecorder(NodeId self, CurrentConfiguration current,
     private int _droppedCount;
     private volatile bool _isStopping;
 
+    /// <summary>Raised on the recorder's loop with each batch of entries, before it is written. Handlers must not block.</summary>
+    public event Action<IReadOnlyList<HistoryEntry>>? Recorded;
+
     /// <summary>Queues a ring event if it is relevant to the history. Called on the ring thread; never blocks.</summary>
     public void RecordRingEvent(RingEvent ringEvent)
     {
@@ -106,6 +109,7 @@ internal sealed class HistoryRecorder(NodeId self, CurrentConfiguration current,
             });
         }
 
+        Recorded?.Invoke(entries);
         file.Append(entries);
     }
 

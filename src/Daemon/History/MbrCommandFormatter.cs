@@ -46,6 +46,7 @@ internal static class MbrCommandFormatter
         RevokeLoginsRequest logins => logins.User is "" ? "page revoke --all" : $"page revoke --user {Escape(logins.User)}",
         RotateKeyRequest => "key rotate",
         ApplyConfigurationRequest apply => apply.Overwrite ? "config apply --overwrite" : "config apply",
+        TestAlertsRequest test => test.Name is "" ? "alert test" : $"alert test {Escape(test.Name)}",
         HideProblemRequest { ForMs: 0 } problem => $"problem show {Escape(problem.Id)}",
         HideProblemRequest problem => $"problem hide {Escape(problem.Id)} --for {FormatDuration(problem.ForMs)}",
         _ => null,

@@ -22,6 +22,9 @@ internal sealed record MemberProblemReport(
     /// <summary>The sessions of the web page that the member knows of.</summary>
     public IReadOnlyList<LoginSession> Logins { get; private init; } = [];
 
+    /// <summary>The member's part in sending alerts, or null if it has no receivers.</summary>
+    public AlertReport? Alerts { get; private init; }
+
     /// <summary>Parses a member's report. An unparsable report yields a single <c>report-unreadable</c> problem.</summary>
     /// <param name="from">The node that sent the report.</param>
     /// <param name="report">The serialized report.</param>
@@ -40,7 +43,7 @@ internal sealed record MemberProblemReport(
                 ],
                 [.. parsed.Hidden.Where(static entry => entry.Id.Length is > 0 and <= NameLengthMax).Take(HiddenProblems.EntriesMax)],
                 at, parsed.UnixMs == 0 ? null : TimeSpan.FromMilliseconds(parsed.UnixMs - clock.ToUnixTimeMilliseconds()))
-            { Logins = parsed.Logins };
+            { Logins = parsed.Logins, Alerts = parsed.Alerts };
         }
         catch (InvalidProtocolBufferException)
         {

@@ -24,6 +24,7 @@ internal static class ProblemDetectors
         ClusterProblems.Detect,
         DistributionProblems.Detect,
         DisturbanceProblems.Detect,
+        AlertProblems.Detect,
     ];
 
     /// <summary>Runs all detectors. Of several problems with the same id, returns the first of the gravest.</summary>

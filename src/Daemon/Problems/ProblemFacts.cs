@@ -69,6 +69,9 @@ internal sealed record ProblemFacts(
     /// <summary>The host names in links that do not lead to their nodes.</summary>
     public IReadOnlyList<HostNameFault> HostNameFaults { get; init; } = [];
 
+    /// <summary>By receiver: why this node cannot deliver alerts to it.</summary>
+    public IReadOnlyDictionary<string, string> AlertFailures { get; init; } = new Dictionary<string, string>();
+
     /// <summary>True if this daemon allows fault injection.</summary>
     public bool AllowsFaultInjection { get; init; }
 

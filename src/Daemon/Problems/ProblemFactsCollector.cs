@@ -90,6 +90,7 @@ internal sealed class ProblemFactsCollector(
             LatePowerOffs = resources.FencingClient.LatePowerOffs.DelaysByNode,
             HostNameFaults = configuration.ResolvedNames.Faults,
             ClockOffsets = registry.ClockOffsets,
+            AlertFailures = registry.AlertFailures,
             AllowsFaultInjection = allowsFaults,
         };
     }

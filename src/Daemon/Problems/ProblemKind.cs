@@ -109,6 +109,7 @@ internal sealed record ProblemKind(string Name, params ProblemLevel[] Levels)
     public static readonly ProblemKind MixedVersions = new("versions", Note);
     public static readonly ProblemKind RingThreadStalls = new("stalls", Note);
     public static readonly ProblemKind LocksBlocked = new("locks-blocked", Warning);
+    public static readonly ProblemKind AlertFailing = new("alert-failing", Warning);
     public static readonly ProblemKind ClientSlow = new("client-slow", Note);
     public static readonly ProblemKind FaultInjection = new("fault-injection", Note);
     public static readonly ProblemKind ReportUnreadable = new("report-unreadable", Warning);
@@ -143,5 +144,6 @@ internal sealed record ProblemKind(string Name, params ProblemLevel[] Levels)
         JoinUnfinished, ResourcesSectionMismatch, LinkSlow, NodeSlow, Disturbance, NodeFileOutdated,
         NodeRemoved, NodeUnknown, LinkUnbound, ResourceCircle,
         CertificateExpiring, ClockSkew, UpgradeIncomplete, MixedVersions, RingThreadStalls, ClientSlow, FaultInjection, ReportUnreadable,
+        AlertFailing,
     ];
 }

@@ -37,6 +37,7 @@ internal sealed class ProblemRegistry(NodeId self, TimeProvider time)
     private Dictionary<string, string> _rootCauses = [];   // by problem id; replaced together with the list
     private long _viewInstalledAt;
     private LoginSessions? _logins;
+    private AlertReport? _alerts;
     private bool _mustReport = true;
     private bool _hasChanged;
     private int _changeCount;
@@ -65,6 +66,16 @@ internal sealed class ProblemRegistry(NodeId self, TimeProvider time)
                     .ToDictionary(static reported => reported.Key, static reported => reported.Value.ClockOffset!.Value);
         }
     }
+
+    /// <summary>By receiver: why this node cannot deliver alerts to it. A different content triggers an evaluation.</summary>
+    public IReadOnlyDictionary<string, string> AlertFailures
+    {
+        get => Volatile.Read(ref field);
+        set
+        {
+            if (!Interlocked.Exchange(ref field, value).SequenceEqual(value)) NotifyChanged();
+        }
+    } = new Dictionary<string, string>();
 
     /// <summary>Signals that the cluster state has changed and problems must be evaluated again. Called on the ring thread.</summary>
     public void NotifyChanged()
@@ -120,6 +131,29 @@ internal sealed class ProblemRegistry(NodeId self, TimeProvider time)
                     node => node == self || _memberReports.GetValueOrDefault(node)?.ReceivedAt >= Volatile.Read(ref _viewInstalledAt));
             }
         };
+    }
+
+    /// <summary>Includes this node's part in sending alerts in its reports. An urgent change triggers a report.</summary>
+    public void ShareAlerts(AlertReport? report, bool isUrgent)
+    {
+        lock (_gate) _alerts = report;
+        if (isUrgent) ScheduleReportRetry(retrySoon: true);
+    }
+
+    /// <summary>Returns the latest alert report of each other member that has receivers.</summary>
+    public IReadOnlyDictionary<NodeId, AlertReport> ReadAlertReports()
+    {
+        lock (_gate)
+        {
+            ParsePendingReports();
+            Dictionary<NodeId, AlertReport> reports = [];
+            foreach (var (node, reported) in _memberReports)
+            {
+                if (reported.Alerts is { } alerts) reports[node] = alerts;
+            }
+
+            return reports;
+        }
     }
 
     /// <summary>Restores the hidden problems that an earlier daemon run saved.</summary>
@@ -219,6 +253,7 @@ internal sealed class ProblemRegistry(NodeId self, TimeProvider time)
                 Problems = { localProblems },
                 Hidden = { _hidden.Entries },
                 Logins = { _logins?.All ?? [] },
+                Alerts = _alerts,
                 UnixMs = time.GetUtcNow().ToUnixTimeMilliseconds(),
             }.ToByteArray();
         }

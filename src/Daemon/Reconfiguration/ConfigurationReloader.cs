@@ -214,7 +214,8 @@ internal sealed class ConfigurationReloader(
         var file = readFile();
         if (file.Configuration is { } read
             && (CheckNodeIdsUnchanged(read, members) ?? CheckWitnessChange(read, members) ?? CheckResources(read, resources)
-                ?? CheckResourceGraces(read, quorum)) is { } error)
+                ?? CheckResourceGraces(read, quorum)
+                ?? AlertVersionCheck.Check(read, LastValidFile, quorum, current.GetDisplayName)) is { } error)
             file = new ConfigurationResult(null, [error], file.Warnings);
         var response = new Proto.ReloadResponse();
         response.Mistakes.Add(file.Errors.Select(ToProtoError));
@@ -280,6 +281,7 @@ internal sealed class ConfigurationReloader(
         {
             Api = running.Api with { Roles = LastValidFile.Api.Roles, LockLeaseMax = LastValidFile.Api.LockLeaseMax },
             Telemetry = running.Telemetry,
+            Alerts = LastValidFile.Alerts,
             KeyFile = running.KeyFile,
         };
         return ConfigurationDifferences.Compare(now, file).Select(static difference =>

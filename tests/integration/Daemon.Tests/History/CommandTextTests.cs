@@ -50,6 +50,7 @@ public class CommandTextTests
         (new HideProblemRequest { Id = "link:n1", ForMs = 28_800_000 }, "ran `mbr problem hide link:n1 --for 8h`"),
         (new HideProblemRequest { Id = "link:n1" }, "ran `mbr problem show link:n1`"),
         (new RevokeLocksRequest { Node = 2, Session = 4 }, "revoked the locks of session 4 of n2 with `mbr lock release`"),
+        (new TestAlertsRequest { Name = "ops" }, "ran `mbr alert test ops`"),
         (new AcceptCheckpointLossRequest(), "ran `mbr checkpoint accept-loss`"),
         (new SetFaultsRequest { Faults = { new Fault(), new Fault() } }, "injected 2 network faults"),
         (new SetFaultsRequest(), "removed all injected network faults"),

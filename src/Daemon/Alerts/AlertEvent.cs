@@ -1,0 +1,39 @@
+using System.Buffers.Binary;
+using System.Security.Cryptography;
+using System.Text;
+
+namespace Membership.Daemon.Alerts;
+
+/// <summary>Something that the receivers of alerts are notified of.</summary>
+/// <param name="Kind">One of <see cref="Membership.Configuration.AlertKinds"/>.</param>
+/// <param name="Key">Tells the event from all others of its kind. It is the same on every node that observes the event.</param>
+/// <param name="At">The time of the event on the wall clock.</param>
+/// <param name="About">The name of the node or resource, or the subject of the problem.</param>
+/// <param name="Text">A sentence of names and fixed words.</param>
+internal sealed record AlertEvent(string Kind, string Key, DateTimeOffset At, string About, string Text)
+{
+    private const int IdBytes = 16;
+
+    /// <summary>The cause or the explanation. It may quote a program's output.</summary>
+    public string Detail { get; init; } = "";
+
+    /// <summary>The node on which the resource now runs, or on which it failed.</summary>
+    public string? Node { get; init; }
+
+    /// <summary>The node on which the resource ran before its move.</summary>
+    public string? From { get; init; }
+
+    /// <summary>The id of the problem that began or ended.</summary>
+    public string? Problem { get; init; }
+
+    /// <summary>The level of the problem: <c>warning</c> or <c>critical</c>.</summary>
+    public string? Level { get; init; }
+
+    /// <summary>Returns the id by which a receiver recognizes a repeated event.</summary>
+    public string GetId(string cluster) => Convert.ToHexStringLower(Hash(cluster), 0, IdBytes);
+
+    /// <summary>Returns the number by which the members report that a receiver has this event.</summary>
+    public ulong GetReceipt(string receiver) => BinaryPrimitives.ReadUInt64LittleEndian(Hash(receiver));
+
+    private byte[] Hash(string scope) => SHA256.HashData(Encoding.UTF8.GetBytes($"{scope}\n{Kind}\n{Key}"));
+}

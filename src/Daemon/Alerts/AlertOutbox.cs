@@ -1,0 +1,111 @@
+using Membership.Configuration;
+using Membership.Daemon.Problems;
+
+namespace Membership.Daemon.Alerts;
+
+/// <summary>The events that one receiver may still lack, and the decision when this node sends them.</summary>
+/// <remarks>
+/// Every member keeps each event until some member reports its delivery. The members that saw the event take turns at sending it, so a
+/// sender that is lost, stalled or unable to reach the receiver needs no further agreement. Deterministic and not thread-safe.
+/// </remarks>
+internal sealed class AlertOutbox(AlertSender self, AlertReceiver receiver)
+{
+    /// <summary>The maximum number of waiting events. Beyond it, the oldest are dropped.</summary>
+    public const int PendingMax = 1000;
+
+    /// <summary>The maximum number of events in one message.</summary>
+    public const int BatchMax = 100;
+
+    /// <summary>How long an event waits for related ones, and for the members' reports.</summary>
+    public static readonly TimeSpan BatchDelay = TimeSpan.FromSeconds(5);
+
+    /// <summary>The pause after a delivery, unless the message was full, and the longest pause after a failure.</summary>
+    public static readonly TimeSpan Pause = TimeSpan.FromSeconds(15);
+
+    /// <summary>How long one member tries to deliver an event before the next one does.</summary>
+    public static readonly TimeSpan Turn = TimeSpan.FromMinutes(1);
+
+    private static readonly TimeSpan FirstRetryDelay = TimeSpan.FromSeconds(2);
+
+    private readonly List<Pending> _pending = [];
+    private List<Pending>? _inFlight;
+    private TimeSpan _notBefore;
+    private TimeSpan _retryDelay = FirstRetryDelay;
+
+    public AlertReceiver Receiver { get; private set; } = receiver;
+
+    /// <summary>Why this node's last delivery failed. Null once the receiver has accepted anything since, from any member.</summary>
+    public string? Error { get; private set; }
+
+    /// <summary>Replaces the receiver's settings. The waiting events go to the new destination.</summary>
+    public void Configure(AlertReceiver changed)
+    {
+        if (ReferenceEquals(changed, Receiver)) return;
+        if (changed.FormatForComparison() != Receiver.FormatForComparison()) ForgetFailure();
+        Receiver = changed;
+    }
+
+    /// <param name="senders">The present members that have this receiver, in the order of their turns.</param>
+    public void Add(TimeSpan now, AlertEvent alert, IReadOnlyList<AlertSender> senders)
+    {
+        if (Receiver.Events.Contains(alert.Kind)) _pending.Add(new Pending(alert, alert.GetReceipt(Receiver.Name), now, senders));
+    }
+
+    /// <summary>Removes the events that other members have delivered.</summary>
+    public void RemoveDelivered(Func<ulong, bool> hasReceipt)
+    {
+        if (_pending.RemoveAll(each => hasReceipt(each.Receipt)) > 0) ForgetFailure();
+    }
+
+    /// <summary>Gives up on the events that are too old or too many, and returns their number.</summary>
+    public int DropExcess(TimeSpan now)
+    {
+        var expired = _pending.RemoveAll(each => now - each.Since >= Receiver.RetryFor);
+        var surplus = Math.Max(_pending.Count - PendingMax, 0);
+        _pending.RemoveRange(0, surplus);
+        return expired + surplus;
+    }
+
+    /// <summary>Returns the events to send now, or null. <see cref="Complete"/> must follow a batch.</summary>
+    public IReadOnlyList<AlertEvent>? TakeBatch(TimeSpan now, IReadOnlySet<AlertSender> present)
+    {
+        if (_inFlight is not null || now < _notBefore) return null;
+        var own = _pending.Where(each => IsOwnTurn(each, now, present)).Take(BatchMax).ToList();
+        if (own.Count == 0 || now - own[0].Since < BatchDelay) return null;
+        _inFlight = own;
+        return own.ConvertAll(static each => each.Event);
+    }
+
+    /// <summary>Ends the delivery of the last batch, and returns the receipts to report.</summary>
+    /// <param name="error">Why the delivery failed, or null if the receiver accepted the batch.</param>
+    public IReadOnlyList<ulong> Complete(TimeSpan now, string? error)
+    {
+        var batch = _inFlight ?? throw new InvalidOperationException($"no delivery to {Receiver.Name} is in progress");
+        _inFlight = null;
+        if (error is not null)
+        {
+            // If alerts about failed deliveries raised that problem again, one broken node would cause alerts forever.
+            if (!batch.TrueForAll(static each => IsAboutDelivery(each.Event))) Error = error;
+            (_notBefore, _retryDelay) = (now + _retryDelay, _retryDelay * 2 < Pause ? _retryDelay * 2 : Pause);
+            return [];
+        }
+
+        _pending.RemoveAll(batch.Contains);
+        (Error, _retryDelay, _notBefore) = (null, FirstRetryDelay, batch.Count < BatchMax ? now + Pause : now);
+        return batch.ConvertAll(static each => each.Receipt);
+    }
+
+    /// <summary>Ends the problem, because the receiver has accepted something or has new settings.</summary>
+    public void ForgetFailure() => (Error, _retryDelay) = (null, FirstRetryDelay);
+
+    private bool IsOwnTurn(Pending pending, TimeSpan now, IReadOnlySet<AlertSender> present)
+    {
+        var senders = pending.Senders.Where(present.Contains).ToList();
+        return senders[(int)((now - pending.Since) / Turn) % senders.Count] == self;
+    }
+
+    private static bool IsAboutDelivery(AlertEvent alert) => alert.Problem == ProblemKind.AlertFailing.FormatId(alert.About);
+
+    /// <param name="Senders">The members at the time of the event. This node is always among them.</param>
+    private sealed record Pending(AlertEvent Event, ulong Receipt, TimeSpan Since, IReadOnlyList<AlertSender> Senders);
+}

@@ -1,0 +1,127 @@
+using Membership.Configuration;
+using Membership.Daemon.Alerts;
+using Membership.Links;
+using Membership.V1;
+
+namespace Membership.Daemon.Tests.Alerts;
+
+/// <summary>One attempt to deliver a batch.</summary>
+internal sealed record Attempt(int Second, int Node, string Receiver, IReadOnlyList<AlertEvent> Events, bool IsAccepted);
+
+/// <summary>The planners of several nodes in virtual time. As in the daemon, a report travels only if it is urgent, or at a view.</summary>
+internal sealed class AlertCluster
+{
+    public static readonly AlertReceiver Ops =
+        new("ops", new AlertTarget.Mail(["root"]), AlertKinds.Selectable, TimeSpan.FromSeconds(10), TimeSpan.FromMinutes(10));
+
+    private readonly SortedDictionary<int, Member> _members = [];
+    private int _second;
+
+    public AlertCluster(params int[] nodes)
+    {
+        foreach (var node in nodes) Start(node);
+        Run(seconds: 3);
+    }
+
+    public List<Attempt> Attempts { get; } = [];
+
+    /// <summary>The accepted events, each as its sender and its text.</summary>
+    public IEnumerable<string> Delivered =>
+        from attempt in Attempts where attempt.IsAccepted from alert in attempt.Events select $"n{attempt.Node}: {alert.Text}";
+
+    public List<Problem> Problems { get; } = [];
+
+    /// <summary>By node and receiver: true to accept, false to refuse, and null to hang.</summary>
+    public Func<int, string, bool?> Answer { get; set; } = static (_, _) => true;
+
+    public bool IsQuorate { get; set; } = true;
+
+    public Member this[int node] => _members[node];
+
+    public void Start(int node) => _members[node] = new Member(this, node);
+
+    public void Stop(int node) => _members.Remove(node);
+
+    /// <summary>Moves the given nodes to one side of a partition. All nodes begin on side 0.</summary>
+    public void MoveToSide(int side, params int[] nodes)
+    {
+        foreach (var node in nodes) _members[node].Side = side;
+        foreach (var member in _members.Values) member.Reported = member.Latest;
+    }
+
+    /// <summary>Lets the given nodes, or else all, observe an event.</summary>
+    public void Observe(string text, params int[] nodes)
+    {
+        foreach (var node in nodes.Length > 0 ? nodes : [.. _members.Keys])
+            _members[node].Observed.Add(new AlertEvent(AlertKinds.NodeLost, text, DateTimeOffset.UnixEpoch, "n9", text));
+    }
+
+    public void Run(int seconds)
+    {
+        for (var end = _second + seconds; _second < end; _second++)
+        {
+            foreach (var member in _members.Values) member.Tick();
+        }
+    }
+
+    internal sealed class Member : IAlertEffects
+    {
+        private readonly AlertCluster _cluster;
+        private readonly int _node;
+        private readonly List<(string Receiver, string? Error)> _results = [];
+
+        public Member(AlertCluster cluster, int node)
+        {
+            (_cluster, _node) = (cluster, node);
+            Planner = new AlertPlanner(new AlertSender(Id, cluster._second * 1000L), this);
+        }
+
+        public AlertPlanner Planner { get; }
+
+        public IReadOnlyList<AlertReceiver> Receivers { get; set; } = [Ops];
+
+        public List<AlertEvent> Observed { get; } = [];
+
+        public int DroppedCount { get; private set; }
+
+        public int Side { get; set; }
+
+        public AlertReport? Latest { get; private set; }
+
+        public AlertReport? Reported { get; set; }
+
+        private NodeId Id => new((ushort)_node);
+
+        public void Tick()
+        {
+            var now = TimeSpan.FromSeconds(_cluster._second);
+            foreach (var (receiver, error) in _results) Planner.OnDeliveryEnded(now, receiver, error);
+            _results.Clear();
+            Dictionary<NodeId, AlertReport> reports = [];
+            foreach (var other in _cluster._members.Values.Where(other => other != this && other.Side == Side))
+            {
+                if (other.Reported is { } report) reports[other.Id] = report;
+            }
+
+            // Each node's wall clock is different.
+            Planner.Tick(new AlertInputs(now, DateTimeOffset.UnixEpoch.AddHours(_node) + now, Receivers, reports)
+            {
+                Events = [.. Observed],
+                Problems = _cluster.Problems,
+                IsQuorate = _cluster.IsQuorate,
+            });
+            Observed.Clear();
+        }
+
+        public void Send(AlertReceiver receiver, IReadOnlyList<AlertEvent> events)
+        {
+            var answer = _cluster.Answer(_node, receiver.Name);
+            _cluster.Attempts.Add(new Attempt(_cluster._second, _node, receiver.Name, events, answer == true));
+            if (answer is { } isAccepted) _results.Add((receiver.Name, isAccepted ? null : "refused"));
+        }
+
+        public void Dropped(AlertReceiver receiver, int count) => DroppedCount += count;
+
+        public void Publish(AlertReport? report, bool isUrgent) => (Latest, Reported) = (report, isUrgent ? report : Reported);
+    }
+}
