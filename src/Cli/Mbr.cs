@@ -1,6 +1,7 @@
 using System.CommandLine;
 using System.CommandLine.Help;
 using Membership.Cli.Access;
+using Membership.Cli.Alerts;
 using Membership.Cli.Balancing;
 using Membership.Cli.Bench;
 using Membership.Cli.Checkpoints;
@@ -71,6 +72,7 @@ internal static class Mbr
         root.Subcommands.Add(CreateCommandGroup(
             "problem", "List cluster problems and how to fix them, or hide a known problem.", ProblemCommands.CreateListCommand(host),
             ProblemCommands.CreateHideCommand(host), ProblemCommands.CreateShowCommand(host)));
+        root.Subcommands.Add(CreateCommandGroup("alert", "Test the receivers of alerts.", AlertTestCommand.Create(host)));
         root.Subcommands.Add(CreateCommandGroup(
             "node", "List and manage the configured nodes.", NodeListCommand.Create(host), NodeChangeCommands.CreateAddCommand(host),
             NodeChangeCommands.CreateRemoveCommand(host), InviteCommand.CreateForReplacement(host), NodeStopCommand.Create(host),

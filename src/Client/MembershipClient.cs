@@ -53,6 +53,7 @@ public sealed class MembershipClient : IMembershipClient, IAsyncDisposable
         History = new HistoryClient(new HistoryService.HistoryServiceClient(calls), this);
         WhatIf = new WhatIfClient(new WhatIfService.WhatIfServiceClient(calls), this);
         Problems = new ProblemClient(new ProblemService.ProblemServiceClient(calls), this);
+        Alerts = new AlertClient(new AlertService.AlertServiceClient(calls), this);
         var locks = new LockService.LockServiceClient(calls);
         Locks = new LockClient(locks, daemons.Locks, this, options, random);
         Checkpoints = new CheckpointClient(RawCheckpointService, this, options);
@@ -76,6 +77,8 @@ public sealed class MembershipClient : IMembershipClient, IAsyncDisposable
 
     /// <summary>Lists and hides the cluster's current problems, each with a suggested next step.</summary>
     public ProblemClient Problems { get; }
+
+    internal AlertClient Alerts { get; }
 
     /// <summary>Acquires and inspects cluster-wide distributed locks.</summary>
     public LockClient Locks { get; }

@@ -63,6 +63,7 @@ internal static class AuthCommands
         ["fence on"] = "FencingService/SwitchMachine",
         ["fence request"] = "FencingService/RequestFencing",
         ["fence history"] = "FencingService/GetFencingHistory",
+        ["alert test"] = "AlertService/TestAlerts",
         ["why"] = "ResourceService/ExplainResource",
         ["history"] = "HistoryService/GetHistory",
         ["whatif"] = "WhatIfService/Simulate",

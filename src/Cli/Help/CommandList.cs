@@ -44,6 +44,7 @@ internal static class CommandList
         ("Monitor and diagnose",
         [
             ("check", "Answer a monitoring system with one line and an exit code"),
+            ("alert", "Send a test alert"),
             ("doctor", "Examine this host, also without a running daemon"),
             ("link", "Show the network links between the nodes"),
             ("explain", "Explain an error code, a log event or a problem"),

@@ -7,6 +7,7 @@ internal static class CommandNotes
     public static readonly (string Command, string Text)[] All =
     [
         ("problem hide", "The longest duration is 30 days."),
+        ("alert test", "The exit code is 1 if a receiver did not accept the test. Any node may have to send alerts, so test on each."),
         ("whatif",
             "Failures and recoveries are simulated together, starting from the current state, and operator commands follow them. The "
             + "result is the state after everything has settled. A node that is not ready for a resource counts as unable to run it."),
