@@ -80,7 +80,9 @@ internal sealed class LdirectordSettings(IReadOnlyList<LdirectordSetting> lines,
                 "maintenancedir" => (ImportNoteSeverity.Decision, "use mbr balancer drain or disable instead"),
                 "execute" => (ImportNoteSeverity.Decision, "import that configuration separately"),
                 "netmask" => (ImportNoteSeverity.Difference, "persistence applies to single client addresses"),
-                "emailalert" => (ImportNoteSeverity.Decision, "not imported; no email is sent unless a command in notify sends it"),
+                "emailalert" => (ImportNoteSeverity.Decision, $"not imported; no email is sent {ImportedAlerts.UntilMailIsAdded}"),
+                "emailalertfrom" or "emailalertfreq" or "emailalertstatus" or "smtp" =>
+                    (ImportNoteSeverity.Difference, $"not imported; {ImportedAlerts.MailDifferences}"),
                 _ => (ImportNoteSeverity.Difference, "not imported; it has no equivalent, no check uses it, or another line overrides it"),
             };
             Report(kind, setting, reason);

@@ -291,6 +291,7 @@ internal sealed partial class HeartbeatImport
             return new ImportedResource(name, "systemd").WithSettings(("unit", ImportedConfiguration.Quote(script)));
         if (!isHeartbeatScript && !_options.Machine.HasFile($"/etc/init.d/{script}") && !script.StartsWith('/'))
             ReportActionNeeded(origin, $"{script}: {HeartbeatScripts.DescribeMissingScript(script)}");
+        if (fileName == "MailTo") ReportInformation(origin, $"{name}: stays a script; {ImportedAlerts.ReplaceMailTo}");
         var resource = HeartbeatScripts.CreateResource(name, script, arguments);
         if (resource.Type == "script")
             ReportDifference(

@@ -133,6 +133,9 @@ internal sealed class CibReader(PacemakerFile file, List<ImportNote> notes)
             case "fencing-level":
                 ReadFencingLevel(element);
                 break;
+            case "alert":
+                file.Alerts.Add(CreateOrigin(element, $"{kind} {id}".TrimEnd()));
+                break;
             default:
                 file.UnsupportedItems.Add(CreateOrigin(element, $"{kind} {id}".TrimEnd()));
                 break;

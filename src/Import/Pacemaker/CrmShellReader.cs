@@ -12,7 +12,7 @@ internal sealed class CrmShellReader(PacemakerFile file, List<ImportNote> notes)
 
     /// <summary>The statements and commands of crm that define no resource and no constraint.</summary>
     private static readonly string[] OtherStatements =
-        ["alert", "role", "user", "acl_target", "acl_group", "cib", "verify", "show", "end", "up", "quit", "exit", "bye"];
+        ["role", "user", "acl_target", "acl_group", "cib", "verify", "show", "end", "up", "quit", "exit", "bye"];
 
     private readonly Dictionary<string, List<string>> _templates = new(StringComparer.Ordinal);
 
@@ -95,6 +95,9 @@ internal sealed class CrmShellReader(PacemakerFile file, List<ImportNote> notes)
             case ["xml" or "bundle", .. var rest]:
                 file.RawStatements.Add((at(Describe(words)), rest));
                 file.UnsupportedItems.Add(at(Describe(words)));
+                break;
+            case ["alert", ..]:
+                file.Alerts.Add(at(Describe(words)));
                 break;
             default:
                 (OtherStatements.Contains(words[0]) ? file.UnsupportedItems : file.UnknownStatements).Add(at(Describe(words)));

@@ -93,8 +93,11 @@ internal sealed partial record PacemakerFile(string Name)
     /// <summary>The groups and clones, each with the ids of its members and the settings that the members inherit.</summary>
     public List<(string Name, IReadOnlyList<string> Members, IReadOnlyList<SourceSetting> Settings)> Parents { get; } = [];
 
-    /// <summary>The configuration elements that are not imported and are only reported, such as alerts.</summary>
+    /// <summary>The configuration elements that are not imported and are only reported, such as ACLs.</summary>
     public List<ImportSourceLine> UnsupportedItems { get; } = [];
+
+    /// <summary>The alert agents, which are only reported.</summary>
+    public List<ImportSourceLine> Alerts { get; } = [];
 
     /// <summary>The statements that crm does not have. Each may be a garbled resource or constraint.</summary>
     public List<ImportSourceLine> UnknownStatements { get; } = [];

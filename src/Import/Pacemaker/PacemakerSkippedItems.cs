@@ -19,6 +19,8 @@ internal static class PacemakerSkippedItems
     {
         foreach (var item in file.UnsupportedItems)
             notes.Add(ImportNote.At(item, ImportNoteSeverity.Decision, $"{item.Text}: not imported; {Hint}"));
+        foreach (var alert in file.Alerts)
+            notes.Add(ImportNote.At(alert, ImportNoteSeverity.Decision, $"{alert.Text}: not imported; {ImportedAlerts.ReplaceAgent}"));
         foreach (var property in properties.Unused.Where(static each => !PacemakerClusterOptions.Reads(each.Name)))
             notes.Add(InternalProperties.Contains(property.Name)
                 ? ImportNote.At(property.Origin, ImportNoteSeverity.Information,

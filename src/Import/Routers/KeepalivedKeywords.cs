@@ -22,7 +22,7 @@ internal static class KeepalivedKeywords
         ("track_bfd bfd_instance", Decision,
             "the BFD neighbor is no longer monitored; write a probe such as \"/usr/bin/ping -c 1 10.0.0.254\""),
         ("smtp_alert* notification_email* smtp_* no_email_faults", Difference,
-            "no email is sent; use mbr check resources in your monitoring system"),
+            $"no email is sent {ImportedAlerts.UntilMailIsAdded}"),
         ("debug log_*", Information, "membershipd logs to the journal"),
         ("notify_fifo notify_fifo_script vrrp_notify_fifo vrrp_notify_fifo_script", Decision,
             "no changes of state are written or read any more; run the commands in a resource of type: hook"),

@@ -150,7 +150,8 @@ public sealed class BalancerImportTests : IDisposable
     [InlineData("\tservice=dns\n\trequest=\"10.0.0.9\"\n\treceive=\"a.example\"", "dns: '9.0.0.10.in-addr.arpa', record: PTR")]
     [InlineData("fallbackcommand=/bin/f", "unavailable: ['/bin/f', 'start', '10.0.0.100:80', 'tcp']")]
     [InlineData("fallback=10.0.0.20:80\nfallback6=[::1]:80", "fallback: { address: '10.0.0.20' }")]
-    [InlineData("emailalert=root", "emailalert=root: not imported")]
+    [InlineData("emailalert=root", "emailalert=root: not imported; no email is sent until you add alerts")]
+    [InlineData("emailalertfreq=60", "emailalertfreq=60: not imported; alerts go through")]
     public async Task Each_line_of_ldirectord_is_imported_or_reported(string lines, string expected) =>
         Assert.Contains(expected, await _harness.ImportAsync(Ldirectord + lines), StringComparison.Ordinal);
 

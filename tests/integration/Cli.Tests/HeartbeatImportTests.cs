@@ -126,6 +126,7 @@ public sealed class HeartbeatImportTests : IDisposable
         "name: \"drbd-r1\", type: drbd, resource: \"r1\", copies: [\"node1\", \"node2\"], prefer: \"node2\"")]
     [InlineData("node1 drbddisk", "script: \"drbddisk\", status: text, prefer: \"node1\", failback: always, exclusive: true }")]
     [InlineData("node1 nginx", "{ name: \"nginx\", type: systemd, unit: \"nginx\"")]
+    [InlineData("node1 MailTo::root", "MailTo: stays a script; the section alerts")]
     [InlineData("node1 MailTo::root", "MailTo: this heartbeat script is not installed on this host; keep the heartbeat package installed")]
     [InlineData("node1 drbdupper::r0::", "arguments: [\"r0\"], status: text")]
     [InlineData("node1 Filesystem::/dev/sdb1::::/data", "type: mount, device: \"/dev/sdb1\", at: \"/data\", prefer")]

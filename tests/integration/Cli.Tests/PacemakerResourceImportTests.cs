@@ -105,7 +105,7 @@ public sealed class PacemakerResourceImportTests : IDisposable
     [InlineData("primitive a Dummy op monitor interval=5 on-fail=fence", "not imported: monitor on-fail=fence")]
     [InlineData("primitive a Dummy op reload timeout=5 op migrate_to timeout=9", "op reload timeout=5, op migrate_to timeout=9")]
     [InlineData("primitive a ocf:linbit:drbd drbd_resource=r0 wfc_timeout=5\nms m a", "parameters that are not imported: wfc_timeout")]
-    [InlineData("primitive a Dummy\nalert mail /bin/mail", "alert mail: not imported")]
+    [InlineData("primitive a Dummy\nalert mail /bin/mail", "alert mail: not imported; add a receiver under alerts")]
     public async Task Setting_without_an_equivalent_is_reported(string pacemaker, string expected)
     {
         var run = await ImportAsync(pacemaker, "--strict");

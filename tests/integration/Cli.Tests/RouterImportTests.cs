@@ -212,7 +212,7 @@ public sealed class RouterImportTests : IDisposable
         Assert.Contains(
             "{ name: \"V3-notify\", type: hook, started: [\"/etc/all.sh\", \"up\"], with: \"V3\"", text, StringComparison.Ordinal);
         Assert.Contains("{ name: \"V2\", type: ip, address: \"10.0.0.102/32\", interface: \"eth0\", split", text, StringComparison.Ordinal);
-        Assert.Contains("smtp_alert: no email is sent", text, StringComparison.Ordinal);
+        Assert.Contains("smtp_alert: no email is sent until you add alerts", text, StringComparison.Ordinal);
     }
 
     private const string Scripts = """
