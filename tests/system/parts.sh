@@ -10,7 +10,7 @@ system_parts=(owners python-faults client-faults cluster quorum configuration fe
     agents containers databases postgresql-manual postgresql-pool balancer balancer-layouts balancer-firewalls
     install upgrade package native network-recipes guests guest-storage guest-nfs guest-drbd guest-drbd-witness
     guest-drbd-procedures guest-drbd-settings guest-gfs2 guest-ocfs2 guest-serial-ipvs rpm distributed-lock host-names scale stand-in
-    debian-13 guest-gfs2-pacemaker year lab shared-state ties host-addresses patch-day generative generative-mutant release)
+    debian-13 guest-gfs2-pacemaker year lab shared-state ties host-addresses patch-day alerts generative generative-mutant release)
 
 # A part selects the tests whose full name contains one of these strings.
 declare -A system_filters=(
@@ -28,6 +28,7 @@ declare -A system_filters=(
     [lab]='EndToEnd.LabTests'
     [host-addresses]='EndToEnd.HostAddresses.'
     [patch-day]='EndToEnd.PatchDay.'
+    [alerts]='EndToEnd.Alerts.'
     [host-names]='EndToEnd.HostNames.'
     [install]='Samples.Tests.Installation. Packages.Tests.InstallTests'
     [browser]='EndToEnd.Browser.'
@@ -171,6 +172,9 @@ system_host-addresses() { run_lab_part host-addresses; }
 
 # needrestart, package upgrades and reboots under systemd.
 system_patch-day() { run_lab_part patch-day; }
+
+# Power losses of the owner and of the sender of alerts reach a webhook, a command and a mailbox.
+system_alerts() { run_lab_part alerts; }
 
 # Real services through the faults and operations that MEMBERSHIP_TEST_SEED draws, for MEMBERSHIP_FAULT_MINUTES.
 # The programs are the native ones, because a daemon that compiles its code as it starts can outlast the grace on a busy host.
