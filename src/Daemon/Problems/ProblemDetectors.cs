@@ -25,6 +25,7 @@ internal static class ProblemDetectors
         DistributionProblems.Detect,
         NextStartProblems.Detect,
         DisturbanceProblems.Detect,
+        AlertProblems.Detect,
     ];
 
     /// <summary>Runs all detectors. Of several problems with the same id, returns the first of the gravest.</summary>
