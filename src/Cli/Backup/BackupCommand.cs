@@ -1,4 +1,5 @@
 using System.CommandLine;
+using Membership.Changes;
 using Membership.Cli.Configuration;
 using Membership.Cli.Setup;
 using Membership.Cli.Status;
@@ -36,7 +37,7 @@ internal static class BackupCommand
             var manifest = new BackupManifest(
                 BackupManifest.CurrentFormat, VersionCommand.CurrentVersion, configuration.ClusterName, host.Time.GetUtcNow(),
                 state.Managed, Private: !File.Exists(state.File) || !File.GetUnixFileMode(state.File).HasFlag(UnixFileMode.OtherRead));
-            BackupArchive.Write(file, new ClusterBackup(manifest, files, ReadKeys(configuration), checkpoints));
+            BackupArchive.Write(file, new ClusterBackup(manifest, files, await client.ReadKeysAsync(cancellationToken), checkpoints));
             context.WriteResult(
                 () => new WrittenBackupJson(file, manifest.Cluster, files.Secrets.Keys.Order(StringComparer.Ordinal), checkpoints.Length),
                 $"wrote {file} (mode 0600): the configuration and the key of {manifest.Cluster}, "
@@ -52,13 +53,6 @@ internal static class BackupCommand
             : throw new CliException(
                 ErrorCatalogue.InvalidCommandLine, ("problem", $"{file.Name} must be a path"), ("help", $"{context.ClientName} --help"));
 
-    /// <summary>Returns the keys in use, as the content of a key file.</summary>
-    private static byte[] ReadKeys(ClusterConfiguration configuration)
-    {
-        var keys = DurableFile.Read(configuration.KeyFile);
-        return KeyFile.FindError(configuration.KeyFile, keys) is { } error ? throw CreateInvalidFileError(error) : keys;
-    }
-
     /// <summary>Returns the committed version. The files on the disk count only where no version describes what the node runs.</summary>
     private static async Task<BundleContent> ReadFilesAsync(
         ManagedConfigurationClient client, ManagedConfiguration state, CancellationToken cancellationToken)
@@ -67,15 +61,14 @@ internal static class BackupCommand
         state = await client.GetInstalledStateAsync(cancellationToken);
         if ((state.Desired?.Version ?? state.InstalledVersion) is not (> 0 and var version))
         {
-            ManagedConfigurationClient.ThrowIfEdited(state);
+            ConfigurationClient.ThrowIfEdited(state);
             return ReadLocalFiles(state.File);
         }
 
         var committed = await client.FindBundleAsync(version, cancellationToken)
             ?? throw SetupReports.Fail($"this node does not have the committed version {version}", "make the backup on another node");
         // A change between mbr cluster unmanage and manage is in effect, but in no version yet.
-        var isSuperseded =
-            !state.Edited && state.InstalledVersion == version && !DurableFile.Read(state.File).SequenceEqual(committed.File);
+        var isSuperseded = !state.Edited && state.InstalledVersion == version && !DurableFile.HasContent(state.File, committed.File);
         return isSuperseded ? ReadLocalFiles(state.File) : committed;
     }
 

@@ -1,3 +1,4 @@
+using Membership.Changes.Editing;
 using Membership.Cli.Configuration;
 
 namespace Membership.Cli.Setup;

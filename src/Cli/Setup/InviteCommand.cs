@@ -145,14 +145,6 @@ internal sealed class InviteCommand
         var result = await invitation.ServeAsync(HandleAsync, lifetime, cancellationToken)
             ?? throw new CliException(ErrorCatalogue.InvitationExpired, ("lifetime", lifetimeText));
         return WriteResult(context, result);
-    }
-
-    private static int WriteResult(CommandContext context, JoinedHost result)
-    {
-        // Without --json, standard output has only the token, so that it can be piped to mbr cluster join.
-        if (context.Json) result.Write(context);
-        else result.Report(context);
-        return ExitCode.Ok;
 
         // The invitation passes an error from the catalogue on to the joining host.
         async Task<JoinReply> HandleAsync(JoinRequest request, string fingerprint, CancellationToken token)
@@ -166,6 +158,14 @@ internal sealed class InviteCommand
                 throw error;
             }
         }
+    }
+
+    private static int WriteResult(CommandContext context, JoinedHost result)
+    {
+        // Without --json, standard output has only the token, so that it can be piped to mbr cluster join.
+        if (context.Json) result.Write(context);
+        else result.Report(context);
+        return ExitCode.Ok;
     }
 
     private static void WriteToken(CommandContext context, JoinToken token, TimeSpan lifetime)

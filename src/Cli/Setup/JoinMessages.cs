@@ -1,5 +1,5 @@
 using System.Text.Json.Serialization;
-using Membership.Cli.Configuration;
+using Membership.Changes.Editing;
 
 namespace Membership.Cli.Setup;
 

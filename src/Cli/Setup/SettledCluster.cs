@@ -1,5 +1,4 @@
 using Membership.Changes.Editing;
-using Membership.Cli.Configuration;
 using Membership.V1;
 
 namespace Membership.Cli.Setup;

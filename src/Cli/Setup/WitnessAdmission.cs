@@ -4,7 +4,6 @@ using System.Net.Sockets;
 using System.Security.Authentication;
 using Membership.Changes.Editing;
 using Membership.Cli.Access;
-using Membership.Cli.Configuration;
 using Membership.Settings;
 using Membership.Settings.Enrollment;
 

@@ -1,7 +1,6 @@
 using System.Text;
 using Membership.Configuration;
 using Membership.Daemon.Configuration;
-using Membership.Daemon.Distribution;
 using Membership.Daemon.Reconfiguration;
 using Membership.Links;
 using Membership.Quorum;

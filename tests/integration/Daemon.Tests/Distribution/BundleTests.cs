@@ -72,12 +72,13 @@ public sealed class BundleTests : IDisposable
         var directory = new ManagedDirectory(file.FilePath);
         var installed = new InstalledVersion(3, digest, InstalledVersion.DigestOf(file.FileContent));
         File.WriteAllText(directory.InstalledVersionFile, installed.Format());
-        Assert.Equal(FileOrigin.Unmanaged, FileOriginReader.Read(file, out _));
+        var source = new ConfigurationSource(directory, _directory, null);
+        Assert.Equal(FileOrigin.Unmanaged, source.FindOrigin(file.FileContent, out _));
 
         File.WriteAllText(directory.MarkerFile, "");
 
-        Assert.Equal(new FileOrigin(true, digest), FileOriginReader.Read(file, out _));
-        Assert.Equal(new FileOrigin(true, ""), FileOriginReader.Read(Parse("b.secret"), out var objection));
+        Assert.Equal(new FileOrigin(true, digest), source.FindOrigin(file.FileContent, out _));
+        Assert.Equal(new FileOrigin(true, ""), source.FindOrigin(Parse("b.secret").FileContent, out var objection));
         Assert.Contains("mbr config apply", objection?.Text, StringComparison.Ordinal);
     }
 
