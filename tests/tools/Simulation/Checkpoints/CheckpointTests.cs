@@ -265,7 +265,7 @@ public sealed class CheckpointTests
         _cluster = new CheckpointCluster(new SimulatedClusterOptions { NodeCount = 3, Quorum = Three });
         foreach (var host in (int[])[0, 1]) Restore(host, 9, 1);
         Then(() => Array.ForEach([0, 1], host => Hosts[host].Start(hasDisk: true)));
-        Then(() => _cluster.ForceQuorum(Hosts[0]));
+        Then(() => Hosts[0].ChangeQuorum(new QuorumChange.CancelWaitForAll()));
         AssertWaits(Get(0), CheckpointWaitReason.ReadQuorum, 2);
 
         Assert.True(AcceptLoss(0).IsLossAccepted);
