@@ -65,8 +65,8 @@ public sealed class AlertTests(ITestOutputHelper output)
         var daemons = lab.Names.Select(host => lab.Run(host, ShowDaemon)).ToList();
         Assert.Equal(4, lab.Execute("n2", "mbr alert test").Code);
 
-        lab.WriteFile("n2", "/root/alerts.yaml", $"{LabReceivers.Section}\n  - {{ name: typo, command: [/no/such/program] }}\n");
-        lab.Run("n2", "cat /etc/membership/membership.yaml alerts.yaml >new.yaml; mbr config apply --yes new.yaml");
+        lab.WriteFile("n2", "/srv/alerts.yaml", $"{LabReceivers.Section}\n  - {{ name: typo, command: [/no/such/program] }}\n");
+        lab.Run("n2", "cat /etc/membership/membership.yaml /srv/alerts.yaml >new.yaml; mbr config apply --yes new.yaml");
         var test = lab.Execute("n3", "mbr alert test");
         lab.Run("n1", "systemctl kill --signal=KILL nginx");
 
