@@ -1,5 +1,4 @@
 using Membership.Changes;
-using Membership.Cli.Configuration;
 using Membership.Configuration;
 
 namespace Membership.Cli.Tests;
