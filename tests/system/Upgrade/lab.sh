@@ -56,7 +56,7 @@ END
 start() {
     local node
     for node in "${@:2}"; do
-        install -D -m 600 -t "$lab/etc$node" "$lab/membership.yaml" "$lab/cluster.key"
+        [[ -e $lab/etc$node/managed ]] || install -D -m 600 -t "$lab/etc$node" "$lab/membership.yaml" "$lab/cluster.key"
         [[ ! -e $lab/n$node.log ]] || mv "$lab/n$node.log" "$lab/n$node-before.log"
         "$1/membershipd/membershipd" --config "$lab/etc$node/membership.yaml" --node "n$node" --state-dir "$lab/state$node" \
             --socket "$lab/n$node.sock" >"$lab/n$node.log" 2>&1 </dev/null &
@@ -107,6 +107,25 @@ is_quorate() { reports "$1" '"quorate":true' quorum status; }
 has_members() { reports "$1" "\"members\":\\[$2\\]" status; }
 runs_on() { reports "$1" "\"state\":\"running\",\"owner\":\"$2\"" resource show once; }
 print_token() { mbr "$1" lock run report --wait 30s -- printenv MBR_LOCK_TOKEN; }
+
+has_connected_to_a_keeper() { (($(grep -c -F 'membershipd[5001]' "$lab/n$1.log") >= $2)); }
+
+# replace BUILD NODE VERSION: restarts the daemon and then the keeper, like the package's postinst script. The resource is on n2.
+replace() {
+    local node=$2 starts
+    starts=$(wc -l <"$lab/starts")
+    stop_daemons "$node"
+    start "$1" "$node"
+    await "the daemon of n$node works with the other release's keeper" has_connected_to_a_keeper "$node" 1
+    await "n$node sees the resource on n2" runs_on "$node" n2
+    stop_keepers "$node"
+    await "the daemon of n$node has started its own keeper" has_connected_to_a_keeper "$node" 2
+    await "n$node has rejoined" is_healthy "$node"
+    await "n$node uses protocol version $3" reports "$node" "\"rules\":$3," quorum status
+    await "n$node sees the resource on n2" runs_on "$node" n2
+    assert "the resource was not restarted" test "$(wc -l <"$lab/starts")" = "$starts"
+    assert "clients of n$node can acquire locks" print_token "$node"
+}
 
 # partition "NODE..." "NODE...": drops all traffic between two sets of nodes. Both still reach the witness.
 partition() {

@@ -9,7 +9,7 @@ here=$(dirname "$(readlink -f "${BASH_SOURCE[0]}")")
 cd "$here/../../.." || exit 74
 
 # Each scenario is a script, a commit and the script's options. 4b542a6b is release 0.1.0, and the other commits are older builds.
-scenarios=("rolling 4b542a6b" "before-switch 4b542a6b f49aff1" "package 4b542a6b restarts")
+scenarios=("rolling 4b542a6b" "managed 4b542a6b" "before-switch 4b542a6b f49aff1" "package 4b542a6b restarts")
 for release in f49aff1 cafea3b a2ae137; do scenarios+=("stop-all $release" "package $release waits"); done
 for release in f49aff1 cafea3b; do
     for topology in three-nodes two-node witness; do
