@@ -1,3 +1,4 @@
+using Google.Protobuf;
 using Membership.Client;
 using Membership.Configuration;
 using Membership.Text;
@@ -35,9 +36,12 @@ public sealed class ChangeWorkflow(ConfigurationClient client, ConfigurationChan
             await evacuation.RunAsync(stopTimeout, cancellationToken);
             return await ApplyAsync(isDryRun: false, cancellationToken);
         }
-        catch (ChangeException error) when (error.Error != ChangeError.OutcomeUnknown && evacuation.HasChangedNodes)
+        catch (Exception error) when (evacuation.HasChangedNodes
+            && error is ChangeException { Error: not ChangeError.OutcomeUnknown } or MembershipException or OperationCanceledException)
         {
-            throw new ChangeException(error.Error, $"{error.Message}. {await evacuation.UndoAsync(cancellationToken)}");
+            var reason = error is OperationCanceledException ? "the change was interrupted" : error.Message.TrimEnd('.');
+            throw new ChangeException(
+                (error as ChangeException)?.Error ?? ChangeError.Refused, $"{reason}. {await evacuation.UndoAsync()}", inner: error);
         }
     }
 
@@ -95,7 +99,11 @@ public sealed class ChangeWorkflow(ConfigurationClient client, ConfigurationChan
 
     private ApplyConfigurationRequest CreateRequest(ulong baseVersion, bool isDryRun) => new()
     {
-        Content = new ConfigurationBundleContent { File = change.File },
+        Content = new ConfigurationBundleContent
+        {
+            File = change.File,
+            Secrets = { change.Secrets.ToDictionary(static each => each.Key, static each => ByteString.CopyFrom(each.Value)) },
+        },
         BaseVersion = baseVersion,
         Overwrite = change.MayOverwrite,
         Force = change.IsForced,

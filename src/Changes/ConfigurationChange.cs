@@ -20,6 +20,9 @@ public sealed record ConfigurationChange(ByteString File, ulong BaseVersion)
     {
     }
 
+    /// <summary>The content of secret files. The daemon takes any other from its configuration directory.</summary>
+    public IReadOnlyDictionary<string, byte[]> Secrets { get; init; } = new Dictionary<string, byte[]>();
+
     /// <summary>The resource that the operator has named. The wait covers it even if no start or stop is predicted.</summary>
     public string? NamedResource { get; init; }
 

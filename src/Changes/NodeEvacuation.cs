@@ -34,13 +34,13 @@ internal sealed class NodeEvacuation(ConfigurationClient client, IReadOnlyList<u
                 ChangeError.Refused, $"{left.Name} has not left a node that the change removes: {left.Reason.TrimEnd('.')}");
     }
 
-    /// <summary>Ends the standby after a refused change, and returns a clause about the result.</summary>
-    public async Task<string> UndoAsync(CancellationToken cancellationToken)
+    /// <summary>Ends the standby after a refused or interrupted change, and returns a clause about the result.</summary>
+    public async Task<string> UndoAsync()
     {
         var names = string.Join(", ", _changed.Select(static node => node.Name));
         try
         {
-            foreach (var node in _changed) await Resources.SetStandbyAsync(node.Node, standby: false, cancellationToken);
+            foreach (var node in _changed) await Resources.SetStandbyAsync(node.Node, standby: false, CancellationToken.None);
             return $"Resources may have moved off {names} meanwhile; the standby has ended";
         }
         catch (MembershipException error)

@@ -141,6 +141,7 @@ internal sealed class DaemonProcess
             ?? throw new DaemonStartException(ExitCode.Configuration, string.Join('\n', errors));
         WitnessSetup.ValidateNodeCertificate(_startupConfiguration, _self);
         using var state = OpenStateDirectory();
+        var source = OpenConfigurationSource(files, keys);
         _currentConfiguration.Value = CommittedConfigurationApplier.ResolveStartupConfiguration(
             _startupConfiguration, state.QuorumRecord, out var parseError);
         if (parseError.Length > 0) Log.ConfigurationNotUnderstood(_logger, _self.Name, parseError);
@@ -173,7 +174,6 @@ internal sealed class DaemonProcess
             Expelled = OnExpelled,
             StopRequested = from => _stopRequested.TrySetResult($"mbr cluster stop on {_currentConfiguration.GetDisplayName(from)}"),
         };
-        var source = new ConfigurationSource(new(_startupConfiguration.FilePath), _commandLine.StateDirectory, files.Committed);
         var origin = source.FindOrigin(_startupConfiguration.FileContent, out _);   // the install loop reports any objection
         await using var host = StartRing(keys, origin, incarnation, seed, state, observer, hostNames);
         var resolving = hostNames.RunAsync(host);   // not a module: the ring needs its peers before the client API has started
@@ -277,6 +277,22 @@ internal sealed class DaemonProcess
         await backgroundStop.CancelAsync();
         await backgroundLoops;
         return exit?.Code ?? ExitCode.Ok;
+    }
+
+    /// <summary>A full disk must not prevent a start. The write is repeated later.</summary>
+    private ConfigurationSource OpenConfigurationSource(StartupFiles files, IReadOnlyList<ClusterKey> keys)
+    {
+        var source = new ConfigurationSource(new(_startupConfiguration.FilePath), _commandLine.StateDirectory, files.Committed);
+        try
+        {
+            source.RecordStart(_startupConfiguration.FileContent, keys);
+        }
+        catch (Exception error) when (error is IOException or UnauthorizedAccessException or InvalidDataException)
+        {
+            Log.StateDirectoryWarning(_logger, _commandLine.StateDirectory, error.Message);
+        }
+
+        return source;
     }
 
     private StateDirectory OpenStateDirectory()

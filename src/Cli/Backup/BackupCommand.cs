@@ -37,7 +37,8 @@ internal static class BackupCommand
             var manifest = new BackupManifest(
                 BackupManifest.CurrentFormat, VersionCommand.CurrentVersion, configuration.ClusterName, host.Time.GetUtcNow(),
                 state.Managed, Private: !File.Exists(state.File) || !File.GetUnixFileMode(state.File).HasFlag(UnixFileMode.OtherRead));
-            BackupArchive.Write(file, new ClusterBackup(manifest, files, await client.ReadKeysAsync(cancellationToken), checkpoints));
+            var keys = await client.ReadKeysAsync(configuration.KeyFile, cancellationToken);
+            BackupArchive.Write(file, new ClusterBackup(manifest, files, keys, checkpoints));
             context.WriteResult(
                 () => new WrittenBackupJson(file, manifest.Cluster, files.Secrets.Keys.Order(StringComparer.Ordinal), checkpoints.Length),
                 $"wrote {file} (mode 0600): the configuration and the key of {manifest.Cluster}, "

@@ -77,7 +77,7 @@ internal sealed class RestorePlan
         {
             var directory = Directory.CreateDirectory(stateDirectory, StateDirectoryMode);
             if (directory.UnixFileMode.HasFlag(UnixFileMode.OtherWrite))
-                directory = Directory.CreateDirectory(Path.Join(directory.FullName, NodeState.PrivateSubdirectory), StateDirectoryMode);
+                directory = Directory.CreateDirectory(Path.Join(directory.FullName, LocalVersions.PrivateSubdirectory), StateDirectoryMode);
             var file = new RestoredCheckpointsFile(directory.FullName);
             if (_backup.Checkpoints.Count > 0 && _backup.EncodeCheckpoints() is { } content)
                 DurableFile.Write(file.Location, content, NewFile.SecretMode);

@@ -73,7 +73,11 @@ internal static class ConfigRollbackCommand
         var version = Choose(number, state, state.Desired?.Version ?? 0);
         var earlier = await client.ReadBundleAsync(version, includeSecrets: false, cancellationToken);
         if (!options.MayOverwrite && !DurableFile.HasContent(state.File, earlier.File.Span)) ConfigurationClient.ThrowIfEdited(state);
-        await new ApplyWorkflow(client, options, new ConfigurationChange(earlier.File, state.InstalledVersion)).RunAsync(cancellationToken);
+        var change = new ConfigurationChange(earlier.File, state.InstalledVersion);
+        // This node's edited secrets are discarded like its edited file.
+        if (options.MayOverwrite && await client.FindBundleAsync(state.InstalledVersion, cancellationToken) is { } installed)
+            change = change with { Secrets = installed.Secrets };
+        await new ApplyWorkflow(client, options, change).RunAsync(cancellationToken);
     }
 
     private static ulong Choose(ulong? number, ManagedConfiguration state, ulong latest) =>

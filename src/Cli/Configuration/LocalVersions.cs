@@ -9,8 +9,11 @@ internal sealed record LocalVersions(ManagedDirectory Files, string StateDirecto
 {
     public const string DefaultStateDirectory = "/var/lib/membership";
 
-    // The daemon uses a subdirectory if other users can write to its state directory.
-    private string Location => Path.Join(StateDirectory, "node") is var inner && Directory.Exists(inner) ? inner : StateDirectory;
+    /// <summary>The daemon uses this subdirectory if other users can write to its state directory.</summary>
+    public const string PrivateSubdirectory = "node";
+
+    private string Location =>
+        Path.Join(StateDirectory, PrivateSubdirectory) is var inner && Directory.Exists(inner) ? inner : StateDirectory;
 
     /// <summary>Returns the files of a running daemon.</summary>
     public static LocalVersions Of(ManagedConfiguration state) =>

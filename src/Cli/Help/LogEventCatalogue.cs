@@ -62,7 +62,8 @@ internal static class LogEventCatalogue
         new("1031", "information", "the daemon may not lock its memory", "set `LimitMEMLOCK=infinity`, as the packaged unit does"),
         new("1032", "error",
             "this node or another uses a different cluster key",
-            "copy the key file from a member to the node that the line names, and restart its daemon"),
+            "copy the key file from a member to the node that the line names, run `mbr config apply --local` if it is managed, "
+            + "and restart its daemon"),
         new("1098", "warning", "log lines were suppressed by the rate limit"),
         new("1099", "information", "a log line was repeated; the line gives the count"),
     ];

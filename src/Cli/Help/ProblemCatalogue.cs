@@ -198,7 +198,7 @@ internal static class ProblemCatalogue
             "Stop one of them. A cloned host needs its own name, id and addresses."),
         new("wrong-key", "warning",
             "A node encrypts its packets with a different cluster key.",
-            "Copy the key file to that node and restart its daemon."),
+            "Copy the key file to that node, run `mbr config apply --local` if it is managed, and restart its daemon."),
         new("node-standby", "note", "An operator put a node in standby, so its services move away.", "Run `mbr node online NODE`."),
         new("node-unhealthy", "warning",
             "A [health agent](../recipes/placement.md#node-health) has set one of the node's `#health` attributes to `red`, or the "
@@ -240,7 +240,7 @@ internal static class ProblemCatalogue
             "Look for its cause. `mbr history` has the time."),
         new("node-file-differs", "warning",
             "A running node cannot join, and its configuration file differs from the cluster's. Usually it lacks a node that was added.",
-            "Copy the file to that node, and restart its daemon."),
+            "Copy the file to that node, run `mbr config apply --local` if it is managed, and restart its daemon."),
         new("node-removed", "warning",
             "A node runs, but is not in the cluster's configuration: it was removed, or has not been added yet.",
             "If it was removed, stop its daemon, or run [`mbr cluster leave --force`](../guide/changing.md#remove-a-node) on it."),

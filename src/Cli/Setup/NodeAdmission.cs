@@ -58,7 +58,8 @@ internal sealed class NodeAdmission
     private async Task<JoinReply> PrepareAsync(JoinRequest request, CancellationToken cancellationToken)
     {
         var present = await _cluster.ReadSettledAsync(cancellationToken);
-        if (request.IsConfigured && !KeyFileEntry.Parse(present.File.KeyFile, await _cluster.ReadKeysAsync(cancellationToken)).Any(key =>
+        var keys = KeyFileEntry.Parse(present.File.KeyFile, await _cluster.ReadKeysAsync(present, cancellationToken));
+        if (request.IsConfigured && !keys.Any(key =>
             CryptographicOperations.FixedTimeEquals(HMACSHA256.HashData(key.Secret, request.Secret), request.KeyProof)))
             throw SetupReports.Fail(
                 $"{request.Name} has the files of another cluster", "run mbr cluster leave --force on it");
@@ -76,7 +77,8 @@ internal sealed class NodeAdmission
         return new JoinReply(Node: new NodeFiles(
             present.State.Desired.Version, present.State.Desired.Digest, bundle.File.ToByteArray(),
             bundle.Secrets.ToDictionary(static secret => secret.Key, static secret => secret.Value.ToByteArray()),
-            await _cluster.ReadKeysAsync(cancellationToken), !File.GetUnixFileMode(present.File.Location).HasFlag(UnixFileMode.OtherRead)));
+            await _cluster.ReadKeysAsync(present, cancellationToken),
+            !File.GetUnixFileMode(present.File.Location).HasFlag(UnixFileMode.OtherRead)));
     }
 
     private ClusterFile? AddNode(SettledCluster present, JoinRequest request)

@@ -1,3 +1,4 @@
+using Membership.Cli.Configuration;
 using Membership.Configuration;
 
 namespace Membership.Cli.Setup;
@@ -5,15 +6,12 @@ namespace Membership.Cli.Setup;
 /// <summary>Examines a state directory from outside the daemon.</summary>
 internal static class NodeState
 {
-    /// <summary>The daemon uses this subdirectory if other users can write to its state directory.</summary>
-    public const string PrivateSubdirectory = "node";
-
     /// <summary>Returns true if a daemon has left anything in the directory.</summary>
     public static bool Exists(string stateDirectory)
     {
         try
         {
-            return new[] { stateDirectory, Path.Join(stateDirectory, PrivateSubdirectory) }
+            return new[] { stateDirectory, Path.Join(stateDirectory, LocalVersions.PrivateSubdirectory) }
                 .SelectMany(static directory => new[] { directory, Path.Join(directory, "configurations") })
                 .Where(Directory.Exists)
                 .SelectMany(Directory.EnumerateFiles)

@@ -31,8 +31,7 @@ internal sealed class WitnessAdmission
     public async Task<JoinReply> HandleAsync(JoinRequest request, string fingerprint, CancellationToken cancellationToken) =>
         request.Step switch
         {
-            JoinStep.Prepare => Prepare(
-                await _cluster.ReadSettledAsync(cancellationToken), await _cluster.ReadKeysAsync(cancellationToken), request, fingerprint),
+            JoinStep.Prepare => await PrepareAsync(request, fingerprint, cancellationToken),
             JoinStep.Complete when _prepared is { } witness => await CompleteAsync(witness, cancellationToken),
             _ => throw SetupReports.Fail("the request is out of order", "repeat mbr cluster join"),
         };
@@ -49,8 +48,9 @@ internal sealed class WitnessAdmission
         present.RequireAllVoters("quorum could depend on the witness while it is being set up");
     }
 
-    private JoinReply Prepare(SettledCluster present, byte[] keys, JoinRequest request, string fingerprint)
+    private async Task<JoinReply> PrepareAsync(JoinRequest request, string fingerprint, CancellationToken cancellationToken)
     {
+        var present = await _cluster.ReadSettledAsync(cancellationToken);
         RequireSuitable(present);
         var file = present.File;
         var isKnown = file.Witness?.GetScalarText("fingerprint") == fingerprint;
@@ -66,7 +66,8 @@ internal sealed class WitnessAdmission
         var listen = address.Address is { } ip && (IPAddress.IsLoopback(ip) || request.HostAddresses.Contains(address.Host)) ? ip
             : request.HostAddresses.Any(static each => each.Contains(':', StringComparison.Ordinal)) ? IPAddress.IPv6Any
             : IPAddress.Any;
-        var key = KeyFileEntry.Parse(file.KeyFile, keys).First(static each => each.IsActive);
+        var key = KeyFileEntry.Parse(file.KeyFile, await _cluster.ReadKeysAsync(present, cancellationToken))
+            .First(static each => each.IsActive);
         _prepared = new PreparedWitness(file.Cluster, present.Self.Name, address, fingerprint, key);
         return new JoinReply(Witness: new WitnessFiles(
             file.Cluster, new IPEndPoint(listen, address.Port).ToString(),

@@ -80,6 +80,9 @@ internal sealed class ConfigurationApplier(
             && state?.Members.Values.All(static member => member.Error.Length == 0) == true;
         if (response.Unchanged) return response;
 
+        // Without the members' dry run, what is known already must still refuse the change before a node is vacated.
+        if (findings is null && proposal.FindObjection?.Invoke(new Dictionary<NodeId, BundleFindings>()) is { } objection)
+            throw ToError(new ApplyResult(bundle.Digest, ApplyOutcome.Refused, objection));
         response.Version = version.Version;
         AddConsequences(response, accepted, quorum);
         if (!request.DryRun) findings = await ProposeAsync(proposal, cancellationToken);
@@ -101,9 +104,7 @@ internal sealed class ConfigurationApplier(
     private BundleContent ReadContent(Proto.ConfigurationBundleContent content)
     {
         var result = ConfigurationReader.Read(Directory.ConfigurationFile, content.File.Span, null);
-        if (result.MissingPassword is { } missing
-            && SecretRedactor.FindPlaceholder(Directory.ConfigurationFile, reload.LastValidFile.FileContent) is null)
-            throw ApiErrors.InvalidArgument("CONFIGURATION_INVALID", missing.ToString());
+        if (reload.FindNewPlaceholder(result) is { } missing) throw ApiErrors.InvalidArgument("CONFIGURATION_INVALID", missing.ToString());
         var file = result.Configuration
             ?? throw ApiErrors.InvalidArgument("CONFIGURATION_INVALID", string.Join('\n', result.Errors.Take(10)));
         return BundledSecrets.Collect(file, content.Secrets.ToDictionary(each => each.Key, each => each.Value.ToByteArray()));
@@ -144,6 +145,10 @@ internal sealed class ConfigurationApplier(
         var absent = quorum.Members.Where(static member => !member.IsPresent);
         response.AbsentNodes.Add(absent.Select(member => node.CurrentConfiguration.GetDisplayName(member.Node)));
         response.RestartSettings.Add(changes.Differences.Where(static each => each.NeedsRestart).Select(static each => each.What));
+        if (quorum.ProtocolVersion < ProtocolFeatures.CheckedChanges && response.RedefinedResources.Count > 0)
+            response.Warnings.Add("Until all nodes are upgraded, the cluster cannot check whether the changed resources could start.");
+        response.Warnings.Add(accepted.Nodes.ReturningInStandby.Select(static each =>
+            $"{each.Name} is still in standby from before its removal. Afterwards, run mbr node online {each.Name}."));
         if (changes.Caution.Length > 0) response.Warnings.Add(changes.Caution);
         if (quorum.WitnessVotes > 0 && response.AbsentNodes.Count > 0)
             response.Warnings.Add(

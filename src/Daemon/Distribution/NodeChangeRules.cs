@@ -14,6 +14,10 @@ internal sealed class NodeChangeRules(
     /// <summary>The members that the change removes.</summary>
     public IEnumerable<NodeId> Leaving => members.Where(member => FindConfigured(member) is not null && file.FindNode(member) is null);
 
+    /// <summary>The added nodes whose id is in standby, as that of a vacated member is.</summary>
+    public IEnumerable<NodeConfiguration> ReturningInStandby =>
+        file.Nodes.Where(node => FindConfigured(node.Id) is null && state.Standby.Contains(node.Id));
+
     /// <summary>
     /// Refuses to give another host the id of an absent node that may still run something. The new host would report that it runs nothing,
     /// and the cluster would take that as a fact about the old one.

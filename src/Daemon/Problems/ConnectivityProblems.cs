@@ -58,7 +58,7 @@ internal static class ConnectivityProblems
         return new Problem(
             ProblemKind.NodeFileOutdated, node,
             $"{node} cannot join: its configuration file differs from the cluster's, and it does not talk to {NameListFormatter.Join(unheard)}.",
-            $"Copy the configuration file from {facts.Self.Name} to {node}, then restart its daemon.")
+            $"Copy the configuration file from {facts.Self.Name} to {node}, {facts.RestartFromFiles}")
         {
             SuggestedCommand = "systemctl restart membershipd",
             NodeToRunCommandOn = node,

@@ -69,8 +69,7 @@ internal static class NodeProblems
 
     private static Problem CreateWrongKeyProblem(ProblemFacts facts, string node) => new(
         ProblemKind.WrongKey, node, $"{node} uses a different cluster key from {facts.Self.Name}, so its packets cannot be decrypted.",
-        $"Copy the key file ({facts.Configuration.KeyFile}) from another node to {node}, "
-        + $"{(facts.IsManaged ? "run `mbr config apply --local` there, " : "")}then restart its daemon."
+        $"Copy the key file ({facts.Configuration.KeyFile}) from another node to {node}, {facts.RestartFromFiles}"
         + (facts.IsManaged ? " If that host was replaced, run `mbr cluster leave --force` on it instead." : ""))
     { SuggestedCommand = "systemctl restart membershipd", NodeToRunCommandOn = node };
 
@@ -98,7 +97,7 @@ internal static class NodeProblems
         "configuration" => new Problem(
             ProblemKind.NodeLost, node,
             $"{node} is running but cannot join: its configuration differs in settings that must match on all nodes.",
-            $"Copy the configuration file from another node to {node}, then restart its daemon.")
+            $"Copy the configuration file from another node to {node}, {facts.RestartFromFiles}")
         {
             SuggestedCommand = "mbr doctor",
             NodeToRunCommandOn = node,

@@ -46,6 +46,9 @@ internal sealed record ProblemFacts(
     /// <summary>A secret file that a resource would need on this node and that does not exist, or null.</summary>
     public string? MissingSecretFile { get; init; }
 
+    /// <summary>The advice that follows the copying of a file to a node that cannot join.</summary>
+    public string RestartFromFiles => $"{(IsManaged ? "run `mbr config apply --local` there, " : "")}then restart its daemon.";
+
     /// <summary>What the daemon would find at its next start.</summary>
     public NextStartFacts NextStart { get; init; } = NextStartFacts.Healthy;
 

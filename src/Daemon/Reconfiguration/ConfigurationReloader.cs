@@ -148,6 +148,12 @@ internal sealed class ConfigurationReloader(
     public async Task<IReadOnlyList<Proto.ConfigurationMistake>> PrepareKeeperAsync(CancellationToken cancellationToken) =>
         Keeper is { IsComplete: false } ? (await ReadAndActivateKeeperAsync(cancellationToken)).Response.Mistakes : [];
 
+    /// <summary>Returns an error if a file has the text that stands for a hidden password, unless the loaded file has it too.</summary>
+    public ConfigurationError? FindNewPlaceholder(ConfigurationResult file) =>
+        file.MissingPassword is { } error && SecretRedactor.FindPlaceholder(running.FilePath, LastValidFile.FileContent) is null
+            ? error
+            : null;
+
     /// <summary>Reads a key file. Returns null if it has errors.</summary>
     public static IReadOnlyList<ClusterKey>? ReadKeys(string file, out IReadOnlyList<ConfigurationError> errors)
     {
@@ -204,7 +210,7 @@ internal sealed class ConfigurationReloader(
         if (result.Configuration is not { } file) return result;
         ConfigurationError? objection = null;
         var origin = Source?.FindOrigin(file.FileContent, out objection) ?? FileOrigin.Unmanaged;
-        if (SecretRedactor.FindPlaceholder(running.FilePath, running.FileContent) is null) objection ??= result.MissingPassword;
+        objection ??= FindNewPlaceholder(result);
         return objection is null ? result with { Origin = origin } : new ConfigurationResult(null, [objection], result.Warnings);
     }
 

@@ -1,5 +1,6 @@
 using Membership.Configuration;
 using Membership.Links;
+using Membership.Linux;
 using Membership.Quorum;
 using Membership.Settings;
 
@@ -23,10 +24,12 @@ internal sealed class ConfigurationSource(ManagedDirectory directory, string sta
     public CommittedFiles? Committed => Volatile.Read(ref _committed) is { } copy && directory.IsManaged ? copy : null;
 
     /// <summary>An operator has asked that the next start ignore the copy.</summary>
-    public bool IsLocalStartRequested => File.Exists(Path.Join(stateDirectory, BundleDirectory.LocalStartMarker));
+    public bool IsLocalStartRequested => File.Exists(MarkerPath);
 
     /// <summary>The installed version. The record in the configuration directory may come from a backup, so the copy goes first.</summary>
     public InstalledVersion? Installed => Committed is { } copy ? copy.Installed : directory.ReadInstalledVersion();
+
+    private string MarkerPath => Path.Join(stateDirectory, BundleDirectory.LocalStartMarker);
 
     /// <summary>Reads the file for a reload. Once the cluster has committed a version, only an installation changes the result.</summary>
     public ConfigurationResult Read()
@@ -71,6 +74,23 @@ internal sealed class ConfigurationSource(ManagedDirectory directory, string sta
         return objection;
     }
 
+    /// <summary>Makes the choice of <see cref="StartupFiles"/> last. Call it as soon as the state directory is locked.</summary>
+    public void RecordStart(byte[] loaded, IReadOnlyList<ClusterKey> keys)
+    {
+        lock (_writing)
+        {
+            if (!directory.IsManaged) DeleteCopy();
+            else if (Committed is { } copy)
+            {
+                _isWritten = CommittedFiles.Read(stateDirectory) is { } stored
+                    && stored.Installed == copy.Installed && stored.Keys == copy.Keys;
+                SaveKeys(() => keys);
+            }
+            else if (Installed is { } installed && installed.FileDigest != InstalledVersion.DigestOf(loaded))
+                new AtomicFile(MarkerPath, Durability.PowerLoss) { Mode = AtomicFile.OwnerOnly }.Write([]);
+        }
+    }
+
     /// <summary>Records a version that the keeper has installed.</summary>
     public void SaveVersion(InstalledVersion version, byte[] content, Func<IReadOnlyList<ClusterKey>> getKeys)
     {
@@ -92,12 +112,7 @@ internal sealed class ConfigurationSource(ManagedDirectory directory, string sta
     {
         lock (_writing)
         {
-            if (!directory.IsManaged)
-            {
-                Volatile.Write(ref _committed, null);
-                if (_mayHaveCopy) File.Delete(Path.Join(stateDirectory, CommittedFiles.FileName));
-                _mayHaveCopy = false;
-            }
+            if (!directory.IsManaged) DeleteCopy();
             else if (Committed is { } copy && (copy.Installed is not null || copy.Content.SequenceEqual(loaded)))
             {
                 if (!_isWritten) SaveKeys(getKeys);
@@ -108,11 +123,18 @@ internal sealed class ConfigurationSource(ManagedDirectory directory, string sta
         }
     }
 
+    private void DeleteCopy()
+    {
+        Volatile.Write(ref _committed, null);
+        if (_mayHaveCopy) File.Delete(Path.Join(stateDirectory, CommittedFiles.FileName));
+        _mayHaveCopy = false;
+    }
+
     /// <summary>New content also ends an operator's request to start from the configuration directory.</summary>
     private void Replace(CommittedFiles copy)
     {
         Write(copy);
-        File.Delete(Path.Join(stateDirectory, BundleDirectory.LocalStartMarker));
+        File.Delete(MarkerPath);
     }
 
     private void Write(CommittedFiles copy)

@@ -16,7 +16,7 @@ internal sealed record StartupFiles(string FilePath, CommittedFiles? Committed, 
         var directory = new ManagedDirectory(Path.GetFullPath(configurationFile));
         if (!directory.IsManaged || File.Exists(directory.UnfinishedSetupFile)) return new(configurationFile, null);
         if (File.Exists(Path.Join(stateDirectory, BundleDirectory.LocalStartMarker)))
-            return new(configurationFile, null, $"starting from {configurationFile}, as an operator has requested");
+            return new(configurationFile, null, $"starting from {configurationFile}, and not from the committed configuration");
         try
         {
             if (FindCommitted(directory, stateDirectory) is not { } committed) return new(configurationFile, null);

@@ -206,12 +206,22 @@ internal sealed class StateDirectory : INodeStateStore, IDisposable
 
     private (StoredCheckpoints? Stored, bool IsDamaged) LoadCheckpoints()
     {
+        StoredCheckpoints? stored = null;
         try
         {
             var restored = new RestoredCheckpointsFile(_directory.Path);
-            var stored = _checkpointFile.Read();
-            if (stored is null && (stored = restored.Read()) is not null) _checkpointFile.Write(stored);
+            if ((stored = _checkpointFile.Read()) is null && restored.Read() is { } fromBackup)
+            {
+                _checkpointFile.Write(fromBackup);
+                stored = fromBackup;
+            }
+
             restored.Delete();
+            return (stored, false);
+        }
+        catch (Exception failure) when (failure is IOException or UnauthorizedAccessException && stored is not null)
+        {
+            AddWarning($"{failure.Message}. Delete that file by hand.");
             return (stored, false);
         }
         catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)

@@ -34,9 +34,7 @@ internal sealed class UnitScanner(string directory, ChildProcesses children, Kee
     /// <summary>Updates the LoadState of one unit, which no scan may cover yet. May run beside a scan.</summary>
     public async Task RefreshLoadStateAsync(string unit)
     {
-        var pipeName = $"load-{Interlocked.Increment(ref _refreshCount)}.answer";
-        var text = await RunAsync(SystemdService.BuildStatesQuery([unit]), pipeName);
-        File.Delete(Path.Combine(directory, pipeName));
+        var text = await RunAsync(SystemdService.BuildStatesQuery([unit]), $"load-{Interlocked.Increment(ref _refreshCount)}.answer");
         RememberLoadState(unit, UnitProperties.Parse(text ?? "", 1)[0]);
     }
 

@@ -67,6 +67,11 @@ public sealed class StartupFilesTests : IDisposable
         var started = File.GetLastWriteTimeUtc(Path.Combine(_state, "lock"));
         File.SetLastWriteTimeUtc(_files.ConfigurationFile, started.AddHours(hoursAfterTheStart));
 
+        var first = StartupFiles.Choose(_files.ConfigurationFile, _state);
+        new ConfigurationSource(_files, _state, first.Committed).RecordStart(CreateFile(expected), [Second]);
+        Assert.Equal(expected, first.ReadConfiguration(null).Configuration?.ClusterName);
+
+        File.SetLastWriteTimeUtc(_files.ConfigurationFile, started.AddHours(-hoursAfterTheStart));
         Assert.Equal(expected, Start());
     }
 

@@ -71,6 +71,7 @@ public sealed class ChangeRuleTests : IAsyncLifetime, IAsyncDisposable
         var text = await _cluster.RunAsync(1, removal, 0, "predicted: db moves from n3", "moving the resources off n3");
 
         Assert.Matches("db is running on n[12]", text);
+        await _cluster.RunAsync(1, "config rollback --yes", 0, "mbr node online n3");
     }
 
     [Fact]

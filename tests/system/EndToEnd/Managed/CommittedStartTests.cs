@@ -60,6 +60,19 @@ public sealed class CommittedStartTests : IAsyncLifetime, IAsyncDisposable
     }
 
     [Fact]
+    public async Task Edited_secret_is_pending_and_the_advised_rollback_discards_it()
+    {
+        _cluster.Write(1, "db.secret", "current\n");
+        await _cluster.RunAsync(1, "resource add a process command=[/bin/sleep,600] environment.PGPASSWORD=${secret_file:db.secret} --yes");
+        _cluster.Write(2, "db.secret", "expired\n");
+        await _cluster.WaitForAsync(1, "problem list", "mbr config rollback 1 --overwrite");
+
+        await _cluster.RunAsync(2, "config rollback 1 --overwrite --yes");
+
+        Assert.All(ManagedCluster.Nodes, node => Assert.Equal("current\n", _cluster.Read(node, "db.secret")));
+    }
+
+    [Fact]
     public async Task Key_file_that_others_can_read_is_reported_and_prevents_no_start()
     {
         await _cluster.RunAsync(1, _cluster.PrepareApply("# one\n"));

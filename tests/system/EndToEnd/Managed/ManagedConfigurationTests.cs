@@ -86,6 +86,7 @@ public sealed class ManagedConfigurationTests : IAsyncLifetime, IAsyncDisposable
     public async Task File_that_is_invalid_or_that_one_node_refuses_changes_no_node()
     {
         await _cluster.RunAsync(1, "resource add web systemd unti=nginx --yes", 78, "unti");
+        await _cluster.RunAsync(1, "resource add a process command=[/bin/true] environment.PGPASSWORD=(hidden) --yes", 78, "(hidden)");
         await _cluster.RunAsync(1, _cluster.PrepareApply("link_policy: active\n"), 65, "link_policy cannot be changed");
 
         // A secret in a subdirectory is not distributed.
