@@ -21,10 +21,12 @@ internal sealed class MapLayout(YamlText source, MappingSpan map)
             return Text.Insert(end, $",{(hasOwnLine ? source.NewLine + indentation : " ")}{key}: {source.Format(entry.Value)}");
         }
 
+        var lineEnd = source.LineEnd(end);
         var value = entry.Value is SequenceSpan { IsFlow: false } list
             ? string.Concat(list.Items.Select(item => $"{source.NewLine}{indentation}  - {source.Format(item)}"))
+                + (lineEnd == Text.Length ? source.NewLine : "")
             : $" {source.Format(entry.Value)}";
-        return Text.Insert(source.LineEnd(end), $"{source.NewLine}{indentation}{key}:{value}");
+        return Text.Insert(lineEnd, $"{source.NewLine}{indentation}{key}:{value}");
     }
 
     /// <summary>Removes an entry that is not the only one.</summary>

@@ -81,7 +81,8 @@ internal sealed class ConfigEditCommand(ManagedConfigurationClient client, Apply
             await workflow.RunAsync(cancellationToken);
             return true;
         }
-        catch (ChangeException error) when (error.Error == ChangeError.Invalid && !options.IsConfirmed && Prompt.IsAvailable(client.Context))
+        catch (ChangeException error)
+            when (error.Error == ChangeError.Invalid && !options.IsConfirmed && Prompt.IsAvailable(client.Context))
         {
             await _host.Error.WriteLineAsync(Translate(error)?.Message);
             return false;

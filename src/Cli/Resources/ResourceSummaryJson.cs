@@ -21,7 +21,8 @@ internal record ResourceSummaryJson(
     public static ResourceSummaryJson From(ResourceStatus resource, ResourceFormatter names) => new(
         resource.Name, resource.Type, KebabCaseEnumNames.Format(resource.State), names.GetNodeName(resource.Owner), resource.Reason,
         ResourceFormatter.FormatCode(resource.Code), resource.Stopped, resource.Held, resource.CopyOf.Length > 0 ? resource.CopyOf : null,
-        resource.PrimaryRole, resource.Copy is { } copy ? CopyJson.From(copy) : null, resource.Address.Length > 0 ? resource.Address : null);
+        resource.PrimaryRole, resource.Copy is { } copy ? CopyJson.From(copy) : null,
+        resource.Address.Length > 0 ? resource.Address : null);
 }
 
 /// <summary>The role and the sync state of one copy of replicated data. Values that are not known are left out.</summary>

@@ -35,7 +35,10 @@ public sealed class MethodTableTests
 
         // RedeemLogin writes an audit line of its own, because its request is a secret.
         Assert.Equal(
-            ["GetConfigurationBundle", "GetDecisions", "GetManagedConfiguration", "GuardStop", "RedeemLogin", "TestMachine"],
+            [
+                "GetClusterKeys", "GetConfigurationBundle", "GetDecisions", "GetManagedConfiguration", "GuardStop", "RedeemLogin",
+                "TestMachine",
+            ],
             unaudited.Order(StringComparer.Ordinal));
     }
 
