@@ -39,7 +39,7 @@ internal static class NodeProblems
             else if (standing == NodeMembershipState.HeldOut && connectivity.DisconnectedPairs.Count == 0)
                 problem = CreateNotAdmittedProblem(nodes[position].Name);
             else if (standing == NodeMembershipState.Unreachable && !connectivity.RunningNodes.Contains(position))
-                problem = DescribeKnownAbsence(nodes[position].Name, ring.AbsenceReasons[position]);
+                problem = DescribeKnownAbsence(facts, nodes[position].Name, ring.AbsenceReasons[position]);
             if (problem is not null) yield return problem with { Duration = ring.Now - since };
         }
     }
@@ -80,7 +80,7 @@ internal static class NodeProblems
         };
 
     /// <summary>Returns the problem of a node whose reason for being absent is known, or null if the reason is unknown.</summary>
-    private static Problem? DescribeKnownAbsence(string node, string reason) => reason switch
+    private static Problem? DescribeKnownAbsence(ProblemFacts facts, string node, string reason) => reason switch
     {
         "left" => new Problem(ProblemKind.NodeLost, node, $"{node} was stopped and left the cluster.", $"Start membershipd on {node}.")
         {

@@ -280,7 +280,7 @@ public sealed class MutualExclusionTests
         Assert.StartsWith("db blocked: it was on node 3, which is absent", cluster.ResourceStatesText, StringComparison.Ordinal);
         cluster[3].Start();
         cluster.ConfirmDown(3);
-        Assert.StartsWith("db@1 running", cluster.ResourceStatesText, StringComparison.Ordinal);
+        Assert.Equal("db@2 running; web@1 running", cluster.ResourceStatesText);
     }
 
     [Fact]
