@@ -17,6 +17,7 @@ public sealed class ChangeWorkflow(ConfigurationClient client, ConfigurationChan
     {
         var dryRun = await ApplyAsync(isDryRun: true, cancellationToken);
         var table = await client.Daemon.Resources.ListAsync(cancellationToken);
+        new NodeEvacuation(client, dryRun.LeavingNodes).ThrowIfHeld(table);
         var simulation = dryRun.Unchanged ? new SimulateResponse() : await SimulateAsync(dryRun, cancellationToken);
         var before = TextFileDecoder.Decode(dryRun.PreviousFile.ToByteArray());
         var after = TextFileDecoder.Decode(change.File.ToByteArray());

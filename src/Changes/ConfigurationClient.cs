@@ -29,9 +29,18 @@ public class ConfigurationClient(MembershipClient daemon, TimeSpan timeout, Time
     /// <summary>Throws if this node's file has a pending edit.</summary>
     public static void ThrowIfEdited(ManagedConfiguration state)
     {
-        if (!state.Edited) return;
-        var discard = state.InstalledVersion == 0 ? "restore the file" : $"run mbr config rollback {state.InstalledVersion} --overwrite";
-        throw new ChangeException(ChangeError.PendingEdit, discard, state.File);
+        if (state.Edited) throw CreatePendingEditError(state, state.File);
+    }
+
+    /// <summary>Throws if a change would distribute an edited secret that the operator has not named.</summary>
+    /// <param name="settings">The settings that the operator has typed.</param>
+    public static void ThrowIfSecretEdited(ManagedConfiguration state, params IEnumerable<string> settings)
+    {
+        foreach (var path in state.EditedSecrets)
+        {
+            if (!settings.Any(each => each.Contains(Path.GetFileName(path), StringComparison.Ordinal)))
+                throw CreatePendingEditError(state, path);
+        }
     }
 
     /// <summary>Returns the versions and the progress of each node. Also works on an unmanaged node.</summary>
@@ -47,11 +56,13 @@ public class ConfigurationClient(MembershipClient daemon, TimeSpan timeout, Time
     }
 
     /// <summary>Reads the installed file. Throws if it has a pending edit, so that no command replaces a forgotten one.</summary>
-    public async Task<EditBase> ReadBaseAsync(CancellationToken cancellationToken)
+    /// <param name="settings">The settings that the operator has typed. A secret that they name may have new content.</param>
+    public async Task<EditBase> ReadBaseAsync(IEnumerable<string> settings, CancellationToken cancellationToken)
     {
         // The version is read first: if another one is installed before a file is read from disk, the apply fails as a conflict.
         var state = await GetInstalledStateAsync(cancellationToken);
         ThrowIfEdited(state);
+        ThrowIfSecretEdited(state, settings);
         try
         {
             var content = state.FileContent.IsEmpty ? await File.ReadAllBytesAsync(state.File, cancellationToken) : [.. state.FileContent];
@@ -203,4 +214,8 @@ public class ConfigurationClient(MembershipClient daemon, TimeSpan timeout, Time
 
     private Task<ManagedConfiguration> GetStateAsync(GetManagedConfigurationRequest request, CancellationToken cancellationToken) =>
         CallAsync(daemon, "reading the configuration", call => Service.GetManagedConfigurationAsync(request, call), cancellationToken);
+
+    private static ChangeException CreatePendingEditError(ManagedConfiguration state, string file) => new(
+        ChangeError.PendingEdit,
+        state.InstalledVersion == 0 ? "restore the file" : $"run mbr config rollback {state.InstalledVersion} --overwrite", file);
 }

@@ -13,15 +13,21 @@ internal sealed class NodeEvacuation(ConfigurationClient client, IReadOnlyList<u
 
     private ResourceClient Resources => client.Daemon.Resources;
 
+    /// <summary>Throws if a resource is on hold on one of the members.</summary>
+    public void ThrowIfHeld(ResourceTable table)
+    {
+        if (ListRemaining(table).FirstOrDefault(static each => each.Held) is { } held)
+            throw new ChangeException(
+                ChangeError.Refused, $"{held.Name} is on hold on a node that the change removes. Run mbr resource release {held.Name}");
+    }
+
     /// <exception cref="ChangeException">A resource does not leave its node.</exception>
     public async Task RunAsync(TimeSpan limit, CancellationToken cancellationToken)
     {
         if (leaving.Count == 0) return;
         var table = await Resources.ListAsync(cancellationToken);
         if (table.Resources.Count == 0) return;
-        if (ListRemaining(table).FirstOrDefault(static each => each.Held) is { } held)
-            throw new ChangeException(
-                ChangeError.Refused, $"{held.Name} is on hold on a node that the change removes. Run mbr resource release {held.Name}");
+        ThrowIfHeld(table);
         foreach (var node in table.Nodes.Where(node => leaving.Contains(node.Node) && !node.Standby))
         {
             await SetStandbyAsync(node, cancellationToken);

@@ -15,6 +15,9 @@ public sealed record ResourceOutcome(
     /// <summary>A keeper counts as silent after 2 s, which a busy host can cause. The wait gives up on it only after this time.</summary>
     private static readonly TimeSpan SilentKeeperTimeout = TimeSpan.FromSeconds(15);
 
+    /// <summary>A program counts as running once it is spawned, but exits at once if its arguments are wrong.</summary>
+    private static readonly TimeSpan SettlingTime = TimeSpan.FromSeconds(1);
+
     /// <summary>Waits for the predicted starts and for the named resource. If the change removes that one, it is awaited to go.</summary>
     public static async Task<ResourceOutcome> WaitAsync(
         ConfigurationClient client, ConfigurationChange change, ChangePreview preview, TimeSpan limit, Action<ResourceOutcome> observe,
@@ -30,7 +33,9 @@ public sealed record ResourceOutcome(
         var restarts = preview.Moves.Where(static move => move.To != 0 && move.From == move.To).Select(static move => move.Name);
         var earlierRuns = preview.Before.Resources.IntersectBy(restarts, static each => each.Name)
             .ToDictionary(static each => each.Name, static each => each.Hold);
-        var keeperHeardAt = client.Time.GetTimestamp();
+        var startedAt = client.Time.GetTimestamp();
+        var keeperHeardAt = startedAt;
+        Dictionary<(string Name, ulong Hold), long> runningSince = [];
         return await client.PollAsync(ReadAsync, static each => each.Pending.Count == 0, limit, cancellationToken);
 
         async Task<ResourceOutcome> ReadAsync(CancellationToken token)
@@ -44,7 +49,7 @@ public sealed record ResourceOutcome(
             // A consumer starts only when its application connects.
             var awaited = table.Resources.Where(each => (names.Contains(each.Name) || names.Contains(each.CopyOf))
                 && (IsLeaving(each) || !ResourceDescriptor.Named(each.Type).RunsInClient)).ToList();
-            var pending = awaited.FindAll(each => !table.Quorate || IsLeaving(each) || IsRestartDue(each)
+            var pending = awaited.FindAll(each => !table.Quorate || IsLeaving(each) || IsRestartDue(each) || IsSettling(each)
                 || !ResourceConvergence.IsSettled(each) || (mayRecover && !ResourceConvergence.HasReachedTarget(each)));
             var isReached = awaited.Except(pending).ToLookup(ResourceConvergence.HasReachedTarget);
             var outcome = new ResourceOutcome(table, [.. isReached[true]], [.. isReached[false]], pending);
@@ -53,6 +58,15 @@ public sealed record ResourceOutcome(
         }
 
         bool IsLeaving(ResourceStatus each) => change.RemovesNamedResource && change.Names(each);
+
+        bool IsSettling(ResourceStatus each)
+        {
+            if (each is not { State: ResourceState.Running, Type: "process" or "systemd" }) return false;
+            if (preview.Before.Resources.Any(before => before.Name == each.Name && before.Hold == each.Hold)) return false;
+            runningSince.TryAdd((each.Name, each.Hold), client.Time.GetTimestamp());
+            return client.Time.GetElapsedTime(runningSince[(each.Name, each.Hold)]) < SettlingTime
+                && client.Time.GetElapsedTime(startedAt) + SettlingTime < limit;
+        }
 
         // A resource keeps running until its followers have stopped.
         bool IsRestartDue(ResourceStatus each) => each is { State: ResourceState.Running, Held: false, NeedsOperator: false }

@@ -54,6 +54,7 @@ public readonly record struct NotReadyNode(NodeId Node, NotReadyCause Cause)
         NotReadyCause.RouterListening => (ReasonCodes.RouterListening, "it is still listening for other routers"),
         NotReadyCause.StateUnwritable => (ReasonCodes.StateUnwritable, "the keeper's directory is full or read-only"),
         NotReadyCause.ProbeFails => (ReasonCodes.ProbeFails, "its probe cannot tell whether it is running"),
+        NotReadyCause.AccountMissing => (ReasonCodes.AccountMissing, "its user or group does not exist"),
         _ => throw new UnreachableException($"cause {Cause}"),
     };
 }

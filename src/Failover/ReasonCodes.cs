@@ -108,6 +108,7 @@ public static class ReasonCodes
     public const string RouterListening = "router-listening";
     public const string StateUnwritable = "state-unwritable";
     public const string ProbeFails = "probe-fails";
+    public const string AccountMissing = "account-missing";
 
     // Why this node cannot report on an instance, or another node cannot run it. The daemon sets these.
     public const string NoQuorum = "no-quorum";

@@ -50,4 +50,8 @@ public enum NotReadyCause : byte
     /// <summary>The keeper cannot write its state file, so it would refuse every start.</summary>
     [JsonStringEnumMemberName("state-unwritable")]
     StateUnwritable = 12,
+
+    /// <summary>Reported only for a proposed resource, because a member of release 0.1.0 cannot decode it.</summary>
+    [JsonStringEnumMemberName("account-missing")]
+    AccountMissing = 13,
 }

@@ -23,10 +23,16 @@ internal static class AlertTestCommand
                     context.Socket, cancellationToken, options => options.CallTimeout = Timeout + CommandContext.TimeoutMargin);
                 var response = await (context with { Timeout = Timeout }).WithinTimeoutAsync(
                     "sending the test alert", token => daemon.Alerts.TestAsync(parse.GetValue(name) ?? "", token), cancellationToken);
-                context.WriteResult(
-                    () => AlertTestJson.From(response), string.Join('\n', response.Results.Select(each => Describe(each, response.Node))));
+                context.WriteResult(() => AlertTestJson.From(response), () => Draw(context.Host.Terminal, response));
                 return response.Results.All(static each => each.Error.Length == 0) ? ExitCode.Ok : ExitCode.Failed;
             });
+    }
+
+    private static Screen Draw(Terminal terminal, TestAlertsResponse response)
+    {
+        var screen = new Screen(terminal);
+        foreach (var result in response.Results) screen.AddLine(new StyledSpan(Describe(result, response.Node)));
+        return screen;
     }
 
     private static string Describe(AlertTestResult result, string node) => result.Error.Length == 0

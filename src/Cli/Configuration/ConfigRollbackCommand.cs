@@ -73,6 +73,7 @@ internal static class ConfigRollbackCommand
         var version = Choose(number, state, state.Desired?.Version ?? 0);
         var earlier = await client.ReadBundleAsync(version, includeSecrets: false, cancellationToken);
         if (!options.MayOverwrite && !DurableFile.HasContent(state.File, earlier.File.Span)) ConfigurationClient.ThrowIfEdited(state);
+        if (!options.MayOverwrite) ConfigurationClient.ThrowIfSecretEdited(state);
         var change = new ConfigurationChange(earlier.File, state.InstalledVersion);
         // This node's edited secrets are discarded like its edited file.
         if (options.MayOverwrite && await client.FindBundleAsync(state.InstalledVersion, cancellationToken) is { } installed)

@@ -56,7 +56,7 @@ internal static class FenceChangeCommands
         ApplyOptions.AddTo(command, host, async (context, options, parse, cancellationToken) =>
         {
             await using var client = await ManagedConfigurationClient.ConnectAsync(context, cancellationToken);
-            var start = await client.ReadBaseAsync(cancellationToken);
+            var start = await client.ReadBaseAsync(parse.Tokens.Select(static token => token.Value), cancellationToken);
             var change = new ConfigurationChange(edit(start.Edit(), parse).Text, start);
             await new ApplyWorkflow(client, options, change) { NextSteps = listNextSteps(parse) }.RunAsync(cancellationToken);
         });

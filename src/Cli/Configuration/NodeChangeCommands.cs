@@ -93,7 +93,7 @@ internal static class NodeChangeCommands
             }
 
             await using var client = await ManagedConfigurationClient.ConnectAsync(context, cancellationToken);
-            var start = await client.ReadBaseAsync(cancellationToken);
+            var start = await client.ReadBaseAsync([], cancellationToken);
             if (parse.GetResult(config) is { Implicit: false } && Path.GetFullPath(file) != start.File)
                 throw new CliException(
                     ErrorCatalogue.InvalidCommandLine, ("problem", $"the daemon at {context.Socket} uses {start.File}, not {file}"),

@@ -26,7 +26,7 @@ internal static class ResourceChangeCommands
             var (resourceName, resourceType) = (parse.GetRequiredValue(name), parse.GetRequiredValue(type));
             var resource = ResourceDefinition.Parse(resourceName, resourceType, parse.GetValue(settings) ?? []);
             await using var client = await ManagedConfigurationClient.ConnectAsync(context, cancellationToken);
-            var start = await client.ReadBaseAsync(cancellationToken);
+            var start = await client.ReadBaseAsync(parse.GetValue(settings) ?? [], cancellationToken);
             var change = new ConfigurationChange(start.Edit().WithResource(resource).Text, start) { NamedResource = resourceName };
             await new ApplyWorkflow(client, options, change).RunAsync(cancellationToken);
         });
@@ -49,7 +49,7 @@ internal static class ResourceChangeCommands
             var removed = parse.GetValue(unset) ?? [];
             if (changed.Count + removed.Length == 0) throw CreateSetError("give at least one KEY=VALUE or --unset KEY");
             await using var client = await ManagedConfigurationClient.ConnectAsync(context, cancellationToken);
-            var start = await client.ReadBaseAsync(cancellationToken);
+            var start = await client.ReadBaseAsync(parse.GetValue(settings) ?? [], cancellationToken);
             var edited = start.Edit().WithSettings(parse.GetRequiredValue(name), changed, removed);
             var change = new ConfigurationChange(edited.Text, start) { NamedResource = parse.GetRequiredValue(name) };
             await new ApplyWorkflow(client, options, change).RunAsync(cancellationToken);
@@ -64,7 +64,7 @@ internal static class ResourceChangeCommands
         return ApplyOptions.AddTo(command, host, async (context, options, parse, cancellationToken) =>
         {
             await using var client = await ManagedConfigurationClient.ConnectAsync(context, cancellationToken);
-            var start = await client.ReadBaseAsync(cancellationToken);
+            var start = await client.ReadBaseAsync([], cancellationToken);
             var text = start.Edit().WithoutResource(parse.GetRequiredValue(name)).Text;
             var change = new ConfigurationChange(text, start) { NamedResource = parse.GetRequiredValue(name), RemovesNamedResource = true };
             await new ApplyWorkflow(client, options, change).RunAsync(cancellationToken);

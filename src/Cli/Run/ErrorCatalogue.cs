@@ -427,7 +427,7 @@ internal static partial class ErrorCatalogue
 
     public static readonly ErrorEntry ConfigurationRefused = new("MB1834", ExitCode.BadData,
         "nothing was changed: {detail}",
-        "a change needs quorum, and every member must check and store the new file first",
+        "a change is committed only if it passes the checks of the cluster and of every member",
         "remove the obstacle named above, then try again");
 
     public static readonly ErrorEntry ConfigurationConflict = new("MB1835", ExitCode.TemporaryFailure,

@@ -91,6 +91,7 @@ internal sealed class ClusterEditor(CommandContext context, ManagedConfiguration
             || !state.Equals(await ReadStateAsync(cancellationToken)))
             return null;
         ConfigurationClient.ThrowIfEdited(state);
+        ConfigurationClient.ThrowIfSecretEdited(state);
         return state.Active || state.Desired is null || !status.Quorate ? new(state, status, new ClusterFile(state.File, text)) : null;
     }
 }

@@ -88,7 +88,7 @@ internal static class LeaveCommand
     private static async Task<bool> RemoveFromClusterAsync(
         ManagedConfigurationClient client, ApplyOptions options, CancellationToken cancellationToken)
     {
-        var start = await client.ReadBaseAsync(cancellationToken);
+        var start = await client.ReadBaseAsync([], cancellationToken);
         var (nodes, status) = (new NodeList(start.Edit()), await client.Context.ReadStatusAsync(client.Daemon, cancellationToken));
         if (nodes.Nodes.FirstOrDefault(node => node.Id == status.Node) is not { } self || nodes.Nodes.Count == 1) return false;
         var change = new ConfigurationChange(NodeRemoval.Apply(nodes, self), start);

@@ -28,7 +28,7 @@ internal sealed class PageConfigurationApi(ConfigurationClient client, EditBase 
     {
         var client = new ConfigurationClient(daemon, context.Timeout, context.Host.Time);
         // The daemon authorizes this call before the file or the body is read.
-        var api = new PageConfigurationApi(client, await client.ReadBaseAsync(cancellationToken));
+        var api = new PageConfigurationApi(client, await client.ReadBaseAsync([], cancellationToken));
         if (request.Path == "/config/open") return api.Open().ToJsonString();
         var draft = JsonSerializer.Deserialize(await request.ReadBodyAsync(cancellationToken), PageRequestJsonContext.Default.PageDraft)
             ?? throw new JsonException();

@@ -14,10 +14,12 @@ internal sealed class LocalEdits(ConfigurationSource source, BundleStore store, 
     /// <summary>Returns true if the configuration file was changed or deleted after it was installed.</summary>
     public bool IsFileEdited() => ReadFile() is not { } file || IsEdited(file);
 
-    /// <summary>Returns the path of an edited file, or null. A missing secret is not an edit.</summary>
-    public string? FindPendingEdit() =>
-        IsFileEdited() ? Directory.ConfigurationFile
-        : ListDifferingSecrets(ReadInstalledSecrets()).FirstOrDefault(static each => each.Local is not null).Path;
+    /// <summary>Returns the paths of the secrets that were changed after they were installed. A missing secret is not an edit.</summary>
+    public IEnumerable<string> ListEditedSecrets() =>
+        ListDifferingSecrets(ReadInstalledSecrets()).Where(static each => each.Local is not null).Select(static each => each.Path);
+
+    /// <summary>Returns the path of an edited file, or null.</summary>
+    public string? FindPendingEdit() => IsFileEdited() ? Directory.ConfigurationFile : ListEditedSecrets().FirstOrDefault();
 
     /// <summary>Returns the path of a file that was edited by hand and that the content would replace, or null.</summary>
     public string? FindEditReplacedBy(BundleContent content)

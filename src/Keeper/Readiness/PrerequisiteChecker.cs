@@ -1,5 +1,6 @@
 using Membership.Keeper.Resources;
 using Membership.KeeperContract;
+using Membership.Linux;
 
 namespace Membership.Keeper.Readiness;
 
@@ -41,6 +42,21 @@ internal sealed class PrerequisiteChecker(IReadOnlyList<IResourceType> types, St
         target.StartsAfterOthers && !paths.All(IsInSystemDirectory)
             ? null
             : new PrerequisiteCheck(target.Name, true, () => paths.Any(MayBeExecutable) ? null : fault);
+
+    /// <summary>Returns true if the resource names a user or group that does not exist. Blocks while a directory service hangs.</summary>
+    public static bool LacksAccount(KeeperCommand.AddReadinessTarget target)
+    {
+        try
+        {
+            var settings = ResourceCommonSettings.Parse(target.Settings);
+            return new[] { settings.User, settings.Health?.User }.OfType<string>().Any(static user => Accounts.FindUser(user) is null)
+                || new[] { settings.Group, settings.Health?.Group }.OfType<string>().Any(static name => Accounts.FindGroupId(name) is null);
+        }
+        catch (Exception e) when (e is ResourceException or IOException)
+        {
+            return false;   // Nothing is known to be missing. The start reports the error.
+        }
+    }
 
     private static bool IsInSystemDirectory(string path) => SystemDirectories.Any(each => path.StartsWith(each, StringComparison.Ordinal));
 

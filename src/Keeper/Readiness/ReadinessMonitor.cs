@@ -19,21 +19,20 @@ internal sealed class ReadinessMonitor(PrerequisiteChecker checker, ChannelWrite
     /// <summary>How long a single check waits. A resource without a result by then is not reported.</summary>
     private static readonly TimeSpan CheckTimeout = TimeSpan.FromSeconds(3);
 
-    private List<PrerequisiteCheck> _added = [];
+    private List<KeeperCommand.AddReadinessTarget> _added = [];
     private CancellationTokenSource? _stop;
     private Task _watching = Task.CompletedTask;
 
     public void AddTarget(KeeperCommand.AddReadinessTarget target)
     {
-        if (_added.Count < KeeperDirectory.ResourcesMax)
-            _added.Add(checker.CreateCheck(target) ?? new PrerequisiteCheck(target.Name, ReadsFiles: false, static () => null));
+        if (_added.Count < KeeperDirectory.ResourcesMax) _added.Add(target);
     }
 
     /// <summary>Replaces the watched resources with those that were added since the last call.</summary>
     public async Task WatchAddedTargetsAsync()
     {
         await DisposeAsync();
-        (var checks, _added, _stop) = (_added, [], new CancellationTokenSource());
+        (var checks, _added, _stop) = (_added.ConvertAll(CreateCheck), [], new CancellationTokenSource());
         foreach (var check in checks) check.OnWatched?.Invoke();
         var stopped = _stop.Token;
         _watching = Task.Run(() => WatchAsync(checks, stopped), CancellationToken.None);
@@ -43,7 +42,7 @@ internal sealed class ReadinessMonitor(PrerequisiteChecker checker, ChannelWrite
     /// <summary>Reports once on the resources that were added since the last call.</summary>
     public async Task CheckAddedTargetsAsync()
     {
-        (var checks, _added) = (_added, []);
+        (var targets, var checks, _added) = (_added, _added.ConvertAll(CreateCheck), []);
         ConcurrentQueue<NotReadyResource> found = [];
         using var limit = new CancellationTokenSource(CheckTimeout, time);
         var expired = limit.Token;
@@ -56,6 +55,10 @@ internal sealed class ReadinessMonitor(PrerequisiteChecker checker, ChannelWrite
                 if (check.RefreshAsync is { } refresh) await refresh();
                 if (check.FindFault() is { } cause) found.Enqueue(new NotReadyResource(check.Name, cause));
             }
+
+            var unreported = targets.ExceptBy(found.Select(static each => each.Name), static target => target.Name);
+            foreach (var target in unreported.TakeWhile(_ => !expired.IsCancellationRequested).Where(PrerequisiteChecker.LacksAccount))
+                found.Enqueue(new NotReadyResource(target.Name, NotReadyCause.AccountMissing));
         });
         checking.LogOnFailure("checking whether proposed resources could start");
         await checking.WaitAsync(expired).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
@@ -79,6 +82,9 @@ internal sealed class ReadinessMonitor(PrerequisiteChecker checker, ChannelWrite
            where fault is not null
            select new NotReadyResource(check.Name, fault.Value),
     ];
+
+    private PrerequisiteCheck CreateCheck(KeeperCommand.AddReadinessTarget target) =>
+        checker.CreateCheck(target) ?? new PrerequisiteCheck(target.Name, ReadsFiles: false, static () => null);
 
     private NotReadyResource[] CheckFiles(List<PrerequisiteCheck> checks) =>
         checks.Count > 0 && checker.FindCommonFault() is { } fault

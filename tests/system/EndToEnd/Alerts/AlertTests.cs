@@ -71,7 +71,7 @@ public sealed class AlertTests(ITestOutputHelper output)
         lab.Run("n1", "systemctl kill --signal=KILL nginx");
 
         Assert.Equal(1, test.Code);
-        Assert.Matches("(?s)hook accepted.*script accepted.*ops accepted.*typo did not accept.*/no/such/program", test.Output);
+        Assert.Matches("(?s)hook accepted.*\nscript accepted.*\nops accepted.*\ntypo did not accept.*/no/such/program", test.Output);
         Assert.Equal("n1", (await receivers.WaitForAllAsync("resource-failed", "web")).Node);
         Assert.Equal(daemons, lab.Names.Select(host => lab.Run(host, ShowDaemon)));
     }

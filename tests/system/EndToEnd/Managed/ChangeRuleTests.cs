@@ -25,6 +25,7 @@ public sealed class ChangeRuleTests : IAsyncLifetime, IAsyncDisposable
 
         await _cluster.RunAsync(1, $"{misspelt} --dry-run", 65, "app is running", "its program is missing", "--force");
         await _cluster.RunAsync(3, misspelt, 65, "nothing was changed");
+        await _cluster.RunAsync(1, "resource set app user=nobdy --yes", 65, "its user or group does not exist");
         await _cluster.RunAsync(1, Apply("{ name: app, type: systemd, unit: ngnix }"), 65, "its systemd unit is not installed");
         await _cluster.RunAsync(
             1, Apply("{ name: ip, type: ip, address: 192.0.2.1/24, interface: eht0 }", $"{{ name: app, {Sleep}, with: ip }}"), 65,
@@ -52,6 +53,7 @@ public sealed class ChangeRuleTests : IAsyncLifetime, IAsyncDisposable
         const string Unhealthy = "start_timeout: 5m, health: { command: [/usr/bin/false] }";
 
         await _cluster.RunAsync(1, Apply("{ name: a, type: process, command: [/usr/bin/nonesuch] }"), 1, "a does not start", "MB1310");
+        await _cluster.RunAsync(1, Apply("{ name: d, type: process, command: [/usr/bin/sleep, infinty] }"), 1, "MB1310");
         await _cluster.RunAsync(
             1, Apply($"{{ name: b, {Sleep}, restarts: 0, start_timeout: 1s, health: {{ command: [/usr/bin/false] }} }}"), 1);
         await _cluster.RunAsync(1, Apply($"{{ name: c, {Sleep}, {Unhealthy} }}") + " --wait 8s", 0, "still pending: c is starting");
@@ -65,6 +67,7 @@ public sealed class ChangeRuleTests : IAsyncLifetime, IAsyncDisposable
         await _cluster.RunAsync(1, "resource move db n3");
         var removal = _cluster.PrepareFile(WithoutNode3() + resources);
         await _cluster.RunAsync(1, "resource hold db");
+        await _cluster.RunAsync(1, $"{removal} --dry-run", 65, "db is on hold");
         await _cluster.RunAsync(1, removal, 65, "db is on hold");
         await _cluster.RunAsync(1, "resource release db");
 

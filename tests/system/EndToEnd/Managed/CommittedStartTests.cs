@@ -60,16 +60,20 @@ public sealed class CommittedStartTests : IAsyncLifetime, IAsyncDisposable
     }
 
     [Fact]
-    public async Task Edited_secret_is_pending_and_the_advised_rollback_discards_it()
+    public async Task Edited_secret_is_distributed_only_on_request()
     {
         _cluster.Write(1, "db.secret", "current\n");
         await _cluster.RunAsync(1, "resource add a process command=[/bin/sleep,600] environment.PGPASSWORD=${secret_file:db.secret} --yes");
         _cluster.Write(2, "db.secret", "expired\n");
         await _cluster.WaitForAsync(1, "problem list", "mbr config rollback 1 --overwrite");
 
+        await _cluster.RunAsync(2, "resource set a restarts=5 --yes", 65, "db.secret was edited by hand");
         await _cluster.RunAsync(2, "config rollback 1 --overwrite --yes");
-
         Assert.All(ManagedCluster.Nodes, node => Assert.Equal("current\n", _cluster.Read(node, "db.secret")));
+
+        _cluster.Write(2, "db.secret", "next\n");
+        await _cluster.RunAsync(2, "resource set a environment.PGPASSWORD=${secret_file:db.secret} --yes");
+        Assert.All(ManagedCluster.Nodes, node => Assert.Equal("next\n", _cluster.Read(node, "db.secret")));
     }
 
     [Fact]
