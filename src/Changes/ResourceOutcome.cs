@@ -61,7 +61,7 @@ public sealed record ResourceOutcome(
 
         bool IsSettling(ResourceStatus each)
         {
-            if (each is not { State: ResourceState.Running, Type: "process" or "systemd" }) return false;
+            if (each.State != ResourceState.Running || ResourceDescriptor.Named(each.Type).IsAddress) return false;
             if (preview.Before.Resources.Any(before => before.Name == each.Name && before.Hold == each.Hold)) return false;
             runningSince.TryAdd((each.Name, each.Hold), client.Time.GetTimestamp());
             return client.Time.GetElapsedTime(runningSince[(each.Name, each.Hold)]) < SettlingTime
