@@ -56,13 +56,15 @@ public class ConfigurationClient(MembershipClient daemon, TimeSpan timeout, Time
     }
 
     /// <summary>Reads the installed file. Throws if it has a pending edit, so that no command replaces a forgotten one.</summary>
-    /// <param name="settings">The settings that the operator has typed. A secret that they name may have new content.</param>
-    public async Task<EditBase> ReadBaseAsync(IEnumerable<string> settings, CancellationToken cancellationToken)
+    /// <param name="settings">
+    /// The settings that the operator has typed. A secret that they name may have new content. Null if any secret may.
+    /// </param>
+    public async Task<EditBase> ReadBaseAsync(IEnumerable<string>? settings, CancellationToken cancellationToken)
     {
         // The version is read first: if another one is installed before a file is read from disk, the apply fails as a conflict.
         var state = await GetInstalledStateAsync(cancellationToken);
         ThrowIfEdited(state);
-        ThrowIfSecretEdited(state, settings);
+        if (settings is not null) ThrowIfSecretEdited(state, settings);
         try
         {
             var content = state.FileContent.IsEmpty ? await File.ReadAllBytesAsync(state.File, cancellationToken) : [.. state.FileContent];

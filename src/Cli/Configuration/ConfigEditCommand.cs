@@ -25,7 +25,7 @@ internal sealed class ConfigEditCommand(ManagedConfigurationClient client, Apply
         async (context, options, _, cancellationToken) =>
         {
             await using var client = await ManagedConfigurationClient.ConnectAsync(context, cancellationToken);
-            var start = await client.ReadBaseAsync([], cancellationToken);
+            var start = await client.ReadBaseAsync(settings: null, cancellationToken);
             var draft = Path.GetFullPath(Path.Combine(
                 ReadVariable(host, "TMPDIR") ?? DefaultDraftDirectory,
                 $"membership-v{start.Version}-{RandomNumberGenerator.GetHexString(8, lowercase: true)}.yaml"));

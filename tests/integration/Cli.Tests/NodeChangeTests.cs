@@ -102,9 +102,9 @@ public sealed class NodeChangeTests : IDisposable
 
     [Theory]
     [Trait("Depth", "daemons")]
-    [InlineData("node add n1 10.0.0.3 fd00::4 --id 2",
-        "nodes[3].name is n1, which the node on line 4 already uses. Give each node a unique name. "
-        + "nodes[3].id is 2, which the node on line 5 already uses. Give each node a unique id. " +
+    [InlineData("node add n1 10.0.0.4 fd00::4", "there already is a node named n1")]
+    [InlineData("node add n4 10.0.0.3 fd00::4 --id 2",
+        "nodes[3].id is 2, which the node on line 5 already uses. Give each node a unique id. " +
         "nodes[3].links[0] is 10.0.0.3:5405, which is already used on line 6.")]
     [InlineData("node remove n3", "db can run only on n3; first change its key only, or remove it")]
     public async Task Invalid_change_is_rejected_with_the_daemon_error_and_nothing_is_written(string line, string message)

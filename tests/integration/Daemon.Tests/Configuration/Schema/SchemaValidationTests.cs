@@ -33,6 +33,7 @@ public sealed partial class SchemaValidationTests
             .SelectMany(static page => YamlBlock().Matches(File.ReadAllText(page)).Select(static block => block.Groups[1].Value))
             .Concat(Directory.GetFiles($"{root}/tests/integration/Packages.Tests/Data/configuration", "*.yaml").Select(File.ReadAllText))
             .Select(ParseYaml)
+            .Where(static example => example is not JsonArray list || list[0]?["hosts"] is null)   // an Ansible playbook
             .Select(static example => example is JsonArray ? new JsonObject { ["resources"] = example } : example.AsObject());
         var topLevel = SchemaSection.ReadAll()[0].Keys;
 
