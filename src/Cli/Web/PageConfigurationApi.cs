@@ -139,21 +139,31 @@ internal sealed class PageConfigurationApi(ConfigurationClient client, EditBase 
         try
         {
             var response = await workflow.CommitAsync(await workflow.PreviewAsync(cancellationToken), ActivationWait, cancellationToken);
-            if (response.Unchanged) return new JsonObject { ["result"] = "Nothing has changed." };
-            await client.WaitUntilActiveAsync(response.Version, ActivationWait, static _ => { }, cancellationToken);
-            return new JsonObject { ["result"] = $"Version {response.Version} is active." };
-        }
-        catch (ChangeException error) when (error.Error == ChangeError.NotActive)
-        {
-            return new JsonObject
-            {
-                ["result"] = $"Version {error.Subject} is committed, but the wait for its installation has ended: {error.Message}",
-                ["pending"] = true,
-            };
+            return response.Unchanged
+                ? new JsonObject { ["result"] = "Nothing has changed." }
+                : await WaitUntilActiveAsync(response.Version, cancellationToken);
         }
         catch (ChangeException error) when (error.Error == ChangeError.Conflict)
         {
             throw CreateConflict(draft);
+        }
+    }
+
+    /// <summary>No error undoes the commit. The change may even have withdrawn this session's right to read the configuration.</summary>
+    private async Task<JsonObject> WaitUntilActiveAsync(ulong version, CancellationToken cancellationToken)
+    {
+        try
+        {
+            await client.WaitUntilActiveAsync(version, ActivationWait, static _ => { }, cancellationToken);
+            return new JsonObject { ["result"] = $"Version {version} is active." };
+        }
+        catch (Exception error) when (error is ChangeException or MembershipException)
+        {
+            return new JsonObject
+            {
+                ["result"] = $"Version {version} is committed, but the wait for its installation has ended: {error.Message}",
+                ["pending"] = true,
+            };
         }
     }
 
