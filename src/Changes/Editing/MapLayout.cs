@@ -22,11 +22,15 @@ internal sealed class MapLayout(YamlText source, MappingSpan map)
         }
 
         var lineEnd = source.LineEnd(end);
-        var value = entry.Value is SequenceSpan { IsFlow: false } list
-            ? string.Concat(list.Items.Select(item => $"{source.NewLine}{indentation}  - {source.Format(item)}"))
-                + (lineEnd == Text.Length ? source.NewLine : "")
-            : $" {source.Format(entry.Value)}";
-        return Text.Insert(lineEnd, $"{source.NewLine}{indentation}{key}:{value}");
+        if (entry.Value is not SequenceSpan { IsFlow: false } list)
+            return Text.Insert(lineEnd, $"{source.NewLine}{indentation}{key}: {source.Format(entry.Value)}");
+        var section = $"{indentation}{key}:"
+            + string.Concat(list.Items.Select(item => $"{source.NewLine}{indentation}  - {source.Format(item)}"));
+
+        // The comments at the end of a file belong to what precedes them.
+        return indentation.Length == 0 && Text[lineEnd..].Split('\n').All(static line => line.Trim() is "" or ['#', ..])
+            ? $"{Text}{(Text.EndsWith('\n') ? "" : source.NewLine)}{section}{source.NewLine}"
+            : Text.Insert(lineEnd, source.NewLine + section);
     }
 
     /// <summary>Removes an entry that is not the only one.</summary>
