@@ -5,7 +5,7 @@ namespace Membership.Changes.Editing;
 /// <summary>Edits the fence devices, the watchdogs and the witness of a configuration file.</summary>
 public static class FenceEdits
 {
-    /// <summary>The word that stands for a watchdog in place of an agent.</summary>
+    /// <summary>The agent name that selects the watchdog.</summary>
     private const string Watchdog = "watchdog";
 
     /// <summary>Adds a device as a new level, or to the node's last level. An equal device is not added again.</summary>

@@ -19,7 +19,7 @@ public static class AlertKinds
         [ResourceMoved, ResourceFailed, NodeLost, NodeFenced, ProblemBegan, ProblemEnded];
 }
 
-/// <summary>Where alerts go. Values may contain secrets, and references to secret files by absolute path.</summary>
+/// <summary>An alert receiver. Values may contain secrets, and references to secret files by absolute path.</summary>
 public abstract record AlertTarget
 {
     private AlertTarget()

@@ -40,7 +40,7 @@ internal sealed class AlertDispatcher(
         foreach (var alert in entries.SelectMany(HistoryAlerts.From)) _observed.Enqueue(alert);
     }
 
-    /// <summary>Sends a test event from this node, whoever's turn it is. May be called on any thread.</summary>
+    /// <summary>Sends a test event from this node, even if it is not the sender. May be called on any thread.</summary>
     public async Task<AlertTestResult> TestAsync(AlertReceiver receiver, CancellationToken cancellationToken)
     {
         var test = new AlertEvent(

@@ -109,7 +109,7 @@ internal sealed class ProblemEpisodes
         };
     }
 
-    /// <summary>What this node has seen of one problem.</summary>
+    /// <summary>The locally observed state of one problem.</summary>
     private sealed class Observation
     {
         /// <summary>Null if this node knows the problem only from another member's episode.</summary>

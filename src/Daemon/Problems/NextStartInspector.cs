@@ -7,7 +7,7 @@ using Membership.Linux;
 
 namespace Membership.Daemon.Problems;
 
-/// <summary>What <see cref="NextStartInspector"/> has found.</summary>
+/// <summary>The findings of <see cref="NextStartInspector"/>.</summary>
 /// <param name="StartsFromCopy">The daemon would start from the committed configuration and keys, whatever its files contain.</param>
 /// <param name="PendingEdit">On a managed node, a file that differs from the installed version, or null.</param>
 /// <param name="KeyFileFault">Why the key file is of no use, as a sentence, or null.</param>

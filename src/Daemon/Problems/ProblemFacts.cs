@@ -49,7 +49,7 @@ internal sealed record ProblemFacts(
     /// <summary>The advice that follows the copying of a file to a node that cannot join.</summary>
     public string RestartFromFiles => $"{(IsManaged ? "run `mbr config apply --local` there, " : "")}then restart its daemon.";
 
-    /// <summary>What the daemon would find at its next start.</summary>
+    /// <summary>The result of checking the daemon's startup files.</summary>
     public NextStartFacts NextStart { get; init; } = NextStartFacts.Healthy;
 
     /// <summary>Why a reload has refused the key file, or null.</summary>

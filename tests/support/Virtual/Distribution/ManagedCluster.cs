@@ -4,7 +4,7 @@ using Membership.Quorum;
 
 namespace Membership.Virtual;
 
-/// <summary>What is to become of a simulated operator's file.</summary>
+/// <summary>The intended outcome of a simulated operator's file.</summary>
 internal enum ApplyKind
 {
     Commit,

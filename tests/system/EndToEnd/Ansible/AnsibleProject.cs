@@ -33,7 +33,7 @@ internal sealed class AnsibleProject
         Write("group_vars/membership.yml", Fencing);
     }
 
-    /// <summary>What all runs have printed, which includes each task's result.</summary>
+    /// <summary>The output of all runs, which includes each task's result.</summary>
     public string AllOutput => string.Concat(_outputs);
 
     public void Write(string file, string text) => _lab.WriteFile(ControlHost, $"/srv/site/{file}", text);
