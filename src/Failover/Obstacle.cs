@@ -24,6 +24,8 @@ internal enum ObstacleKind : byte
     NotPromotable,
     NoReadableSecondary,
     HeldElsewhere,
+    RequiredProbeFails,
+    RequiredProbePending,
 }
 
 /// <summary>Why a copy cannot be promoted, with the nodes that may have a newer in-sync record.</summary>
@@ -53,6 +55,8 @@ public readonly record struct Obstacle
         ObstacleKind.Failed => ReasonCodes.TooManyFailures,
         ObstacleKind.Apart => ReasonCodes.Apart,
         ObstacleKind.WorseConnected => ReasonCodes.WorseConnected,
+        ObstacleKind.RequiredProbeFails => ReasonCodes.RequiredProbeFails,
+        ObstacleKind.RequiredProbePending => ReasonCodes.RequiredProbePending,
         ObstacleKind.Going => ReasonCodes.BeingFenced,
         ObstacleKind.NotReady => ReasonCodes.NotReady,
         ObstacleKind.NoCopy => ReasonCodes.NoCopy,
@@ -70,7 +74,7 @@ public readonly record struct Obstacle
 
     /// <summary>
     /// The <see cref="ResourceFailure"/>, <see cref="NotReadyCause"/>, <see cref="PromotionRefusal"/> or
-    /// <see cref="Placement.CapacityShortage"/> on the member, or the name of the other resource, the clone or the attributes concerned.
+    /// <see cref="Placement.CapacityShortage"/> on the member, or the other resource, clone, attributes or probe concerned.
     /// </summary>
     internal object? Detail { get; }
 

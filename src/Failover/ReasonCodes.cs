@@ -71,6 +71,8 @@ public static class ReasonCodes
     public const string TooManyFailures = "too-many-failures";
     public const string Apart = "apart";
     public const string WorseConnected = "worse-connected";
+    public const string RequiredProbeFails = "required-probe-fails";
+    public const string RequiredProbePending = "required-probe-pending";
     public const string BeingFenced = "being-fenced";
     public const string NotReady = "not-ready";
     public const string NoCopy = "no-copy";

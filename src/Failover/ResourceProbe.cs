@@ -2,15 +2,19 @@ using System.Globalization;
 
 namespace Membership.Failover;
 
-/// <summary>One entry of <see cref="ResourceSpec.Probes"/>: a command whose result ranks the nodes.</summary>
+/// <summary>One entry of <see cref="ResourceSpec.Probes"/>: a command whose result ranks or excludes nodes.</summary>
 /// <remarks>
 /// The replicated text of a probe with default settings is its words, joined with spaces. Any other begins with its settings, as
 /// NAME=NUMBER, and has its words percent-encoded.
 /// </remarks>
 public sealed record ResourceProbe(IReadOnlyList<string> Command)
 {
-    private const string WeightName = "weight=", EmptyWord = "%00";
+    /// <summary>Marks a required probe. It exceeds all configured weights, which is all that protocol version 5 makes of it.</summary>
+    public const int RequiredWeight = 100_000;
+
+    private const string WeightName = "weight=", EmptyWord = "%00", PassPrefix = "passes ";
     private const int SettingCount = 6, ScoreCount = 2;
+    private static readonly string RequiredPrefix = string.Create(CultureInfo.InvariantCulture, $"{WeightName}{RequiredWeight} ");
 
     /// <summary>The amount that a failure of this probe adds to a node's failure score.</summary>
     public int Weight { get; init; } = 1;
@@ -57,6 +61,15 @@ public sealed record ResourceProbe(IReadOnlyList<string> Command)
             $"{WeightName}{Weight} tolerance={Tolerance} every_ms={EveryMs} timeout_ms={TimeoutMs} fall={Fall} rise={Rise} ")
             + string.Join(' ', words);
     }
+
+    /// <summary>Returns true for the text of a probe that excludes a node while it fails there.</summary>
+    public static bool IsRequired(string text) => text?.StartsWith(RequiredPrefix, StringComparison.Ordinal) == true;
+
+    /// <summary>
+    /// Returns the entry by which a node's list of failed probes reports that a required probe passes. Without either entry, the probe has
+    /// no result yet.
+    /// </summary>
+    public static string FormatPass(string text) => PassPrefix + text;
 
     /// <summary>Reads the settings on which placement depends.</summary>
     internal static (int Weight, int Tolerance) ReadScore(string text) =>

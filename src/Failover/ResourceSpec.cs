@@ -105,6 +105,9 @@ public sealed record ResourceSpec(string Name, string Type, string Settings)
     /// <summary>Connectivity probes: commands that every node runs periodically. The resource runs where the fewest fail.</summary>
     public IReadOnlyList<string> Probes { get; init; } = [];
 
+    /// <summary>Those of <see cref="Probes"/> that exclude a node while they fail there.</summary>
+    public IEnumerable<string> RequiredProbes => Probes.Where(ResourceProbe.IsRequired);
+
     /// <summary>The capabilities of <see cref="Type"/>.</summary>
     public ResourceDescriptor Capabilities => ResourceDescriptor.Named(Type);
 

@@ -68,6 +68,6 @@ public static class ProtocolFeatures
     /// <summary>All members take part in the dry run of a configuration change, and report which resources they could not start.</summary>
     public const uint CheckedChanges = ProtocolVersions.V6;
 
-    /// <summary>The configuration can have receivers of alerts, and the problem reports coordinate who sends them.</summary>
-    public const uint Alerts = ProtocolVersions.V6;
+    /// <summary>A required probe excludes a node while it fails there.</summary>
+    public const uint RequiredProbes = ProtocolVersions.V6;
 }

@@ -6,8 +6,8 @@
 # To add a part, write a function system_NAME and append NAME to system_parts. If it runs xunit tests, add their filter to system_filters:
 # the part "cluster" runs every test with [Trait("Depth", "system")] that no other part selects, so no such test is left out.
 
-system_parts=(owners python-faults client-faults cluster quorum configuration fencing diagnosis migration routers pacemaker corosync browser
-    agents containers databases postgresql-manual postgresql-pool balancer balancer-layouts balancer-firewalls
+system_parts=(owners python-faults client-faults cluster quorum configuration fencing diagnosis migration differential routers pacemaker
+    corosync browser agents containers databases postgresql-manual postgresql-pool balancer balancer-layouts balancer-firewalls
     install upgrade package native network-recipes guests guest-storage guest-nfs guest-drbd guest-drbd-witness
     guest-drbd-procedures guest-drbd-settings guest-gfs2 guest-ocfs2 guest-serial-ipvs rpm distributed-lock host-names scale stand-in
     debian-13 guest-gfs2-pacemaker year lab shared-state ties host-addresses patch-day ansible alerts generative
@@ -20,6 +20,7 @@ declare -A system_filters=(
     [fencing]='EndToEnd.Fencing EndToEnd.Watchdog EndToEnd.MaintenanceTests'
     [diagnosis]='EndToEnd.Diagnosis.'
     [migration]='EndToEnd.MovingTests'
+    [differential]='EndToEnd.Differential.'
     [routers]='EndToEnd.Routers.'
     [pacemaker]='EndToEnd.PacemakerMigrationTests Daemon.Tests.Pacemaker.'
     [corosync]='EndToEnd.Corosync.'
@@ -114,6 +115,9 @@ system_diagnosis() { run_system_part diagnosis '^tests/system/EndToEnd/'; }
 
 # Takes over from Debian's heartbeat, keepalived and ucarp while they serve.
 system_migration() { run_system_part migration '^tests/system/EndToEnd/'; }
+
+# keepalived and heartbeat beside the unedited imports of their files, through the same faults.
+system_differential() { run_lab_part differential; }
 
 # VRRP and CARP against Debian's keepalived and ucarp, virtual MAC addresses and routes.
 system_routers() { run_system_part routers '^tests/system/EndToEnd/'; }

@@ -66,6 +66,9 @@ internal static class ProblemCatalogue
         new("resource-checks-fail", "warning",
             "At least four of a service's last ten health checks failed, but too few in a row to restart it.",
             "Read the service's log, or lower `fall` in its check."),
+        new("hook-failed", "warning",
+            "The latest command of a hook on a node has failed. The failure of a `stopped` command is shown for 10 minutes.",
+            "Correct the command or its exit code. `mbr resource restart HOOK` runs both commands again."),
         new("file-system-unwritable", "warning",
             "The file system of a `mount` resource is full, or has been frozen for longer than its `check_timeout`.",
             "Free space, or run `fsfreeze --unfreeze` on its node."),
@@ -75,8 +78,8 @@ internal static class ProblemCatalogue
             "Bring that node back or repair its probe, or see [the other ways to end the wait](resources.md#start-without-a-probe)."),
         new("resource-not-ready", "warning, note",
             "A node [could not start](resources.md#readiness-of-the-standby-nodes) a running service, because its unit, "
-            + "script, program, OCF agent, device, container image or network interface is missing there, or the keeper's directory is "
-            + "full. This is a warning if no other node is ready to take over.",
+            + "script, program, OCF agent, device, container image or network interface is missing there, a required probe fails, or "
+            + "the keeper's directory is full. This is a warning if no other node is ready to take over.",
             "Install the service on that node, repair its link or free space. If it should never run there, use `only:`."),
         new("resource-writes-blocked", "critical",
             "The primary of [replicated data](replicated-data.md) acknowledges no writes, because too few copies are in sync, the "

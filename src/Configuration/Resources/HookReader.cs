@@ -12,16 +12,21 @@ internal sealed class HookReader() : ResourceReader(Table)
         new("started", Command)
         {
             Meaning = "Runs when the resource named in `with` has started on this node. Resources that start after the hook wait for this "
-                + "command, which is killed after 30 s. A failure is only logged.",
+                + "command, which is killed after 30 s. A failure is reported, and moves nothing.",
             DefaultText = "`started` or `stopped` is required",
             MayHoldSecrets = true,
         },
         new("stopped", Command)
         {
-            Meaning = "Runs when this node gives that resource up. Its time limit is `stop_timeout`, but at least 10 s. A failure is only "
-                + "logged.",
+            Meaning = "Runs when this node gives that resource up. Its time limit is `stop_timeout`, but at least 10 s.",
             DefaultText = "`started` or `stopped` is required",
             MayHoldSecrets = true,
+        },
+        new("wait", Flag)
+        {
+            Meaning = "`false` only starts the commands, like keepalived's notify scripts: nothing waits for them, nothing kills them, and "
+                + "their output is discarded.",
+            Default = true,
         },
         SharedKeys.Environment,
         SharedKeys.User,
@@ -47,6 +52,6 @@ internal sealed class HookReader() : ResourceReader(Table)
         return SettingsJson.Write(new HookSettings(
             ReadCommand(map, "started", "[/usr/local/bin/notify, master]"), ReadCommand(map, "stopped", "[/usr/local/bin/notify, backup]"),
             ReadEnvironment(map), ReadAccount(map, "user"), ReadAccount(map, "group"), startTimeout,
-            CheckSettingsReader.ReadHealthOrCommand(map, startTimeout, interval, timeout)));
+            CheckSettingsReader.ReadHealthOrCommand(map, startTimeout, interval, timeout), IsDetached: !map.ReadFlag("wait")));
     }
 }

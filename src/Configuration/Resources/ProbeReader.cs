@@ -49,6 +49,12 @@ internal static class ProbeReader
             Meaning = "What a failure counts against the node.",
             Default = Defaults.Weight,
         },
+        new("required", Flag)
+        {
+            Meaning = "The resource never runs on a node while the probe fails there, even if it fails on all nodes. It starts on a node "
+                + "only after a first result. Conflicts with `weight`.",
+            Default = false,
+        },
     ])
     {
         Example = """{ "command": ["/usr/bin/pidof", "haproxy"] }""",
@@ -88,13 +94,16 @@ internal static class ProbeReader
         const string Program = "[/usr/bin/pidof, haproxy]";
         if (resource.ReadSection(item, path, Remedy, Keys) is not { } map) return null;
         map.Require("command", $"Example: command: {Program}.");
+        var isRequired = map.ReadFlag("required");
+        if (isRequired && map.Find("weight") is not null)
+            map.AddError("weight", "has no effect on a required probe, whose failure excludes the node. Delete weight or required.");
         return SharedResourceKeys.ReadCommand(map, "command", Program) is not { } command ? null : new(command)
         {
             EveryMs = map.ReadMilliseconds("every"),
             TimeoutMs = map.ReadMilliseconds("timeout"),
             Fall = (int)map.ReadNumber("fall"),
             Rise = (int)map.ReadNumber("rise"),
-            Weight = (int)map.ReadNumber("weight"),
+            Weight = isRequired ? ResourceProbe.RequiredWeight : (int)map.ReadNumber("weight"),
         };
     }
 }

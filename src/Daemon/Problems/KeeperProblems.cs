@@ -101,6 +101,9 @@ internal static class KeeperProblems
             "writes-fail" => new Problem(
                 ProblemKind.FileSystemUnwritable, finding.Name, text,
                 "Free space, or end the freeze with `fsfreeze --unfreeze`. The cluster does not act, because a move would not help."),
+            "hook-failed" => new Problem(
+                ProblemKind.HookFailed, $"{finding.Name}:{self}", text,
+                $"Check on {self} that the command has done its work, and correct it or its exit code."),
             "firewall-drops" => new Problem(
                 ProblemKind.FirewallDrops, $"{finding.Name}:{self}", text,
                 $"Change the firewall of {self} accordingly, and reload it."),

@@ -16,7 +16,7 @@ internal static class ReadinessProblems
 
     public static IEnumerable<Problem> Detect(ProblemFacts facts)
     {
-        if (facts is not { Resources.State: { IsPrimary: true } state, Quorum.Members: { } nodes }) yield break;
+        if (facts is not { Resources.State: { IsPrimary: true } state, Quorum.Members: not null }) yield break;
         ColocationGroups? groups = null;
         foreach (var resource in state.Resources)
         {
@@ -28,6 +28,13 @@ internal static class ReadinessProblems
                 continue;
             }
 
+            if (resource is { Owner: not null, IsStopped: false, IsRemoved: false, Spec.With: null }
+                && resource.Obstacles.Where(static each => each.Code == ReasonCodes.RequiredProbeFails).ToList() is [_, ..] excluded)
+            {
+                yield return CreateProbeProblem(facts, resource, excluded);
+                continue;
+            }
+
             if (resource is not { NotReady.Count: > 0, Owner: { } owner, IsStopped: false, IsRemoved: false }) continue;
             groups ??= new ColocationGroups(state.Resources);
             var head = groups.FindHead(resource);
@@ -35,14 +42,27 @@ internal static class ReadinessProblems
                 .Where(each => each.Cause != NotReadyCause.RouterListening && !IsExcludedAnyway(head, each.Node)).ToList();
             if (notReady.Count == 0) continue;
 
-            // The head's obstacles cover its whole group: a standby must be ready for all of it.
-            var hasReadyStandby = nodes.Any(member =>
-                member.IsPresent && member.Node != owner
-                && head.Obstacles.All(obstacle =>
-                    obstacle.Node != member.Node || obstacle.Code is ReasonCodes.WorseConnected or ReasonCodes.Unhealthy)
-                && notReady.TrueForAll(each => each.Node != member.Node));
+            var hasReadyStandby = ListStandbys(facts, head).Any(node => node != owner && notReady.TrueForAll(each => each.Node != node));
             yield return CreateProblem(facts, resource.Spec.Name, notReady, hasReadyStandby);
         }
+    }
+
+    /// <summary>The head's obstacles cover its whole group: a standby must be ready for all of it.</summary>
+    private static IEnumerable<NodeId> ListStandbys(ProblemFacts facts, ResourceStatus head) =>
+        from member in facts.Quorum?.Members ?? []
+        where member.IsPresent && head.Obstacles.All(
+            obstacle => obstacle.Node != member.Node || obstacle.Code is ReasonCodes.WorseConnected or ReasonCodes.Unhealthy)
+        select member.Node;
+
+    private static Problem CreateProbeProblem(ProblemFacts facts, ResourceStatus head, List<Failover.Obstacle> excluded)
+    {
+        var (name, hasStandby) = (head.Spec.Name, ListStandbys(facts, head).Any(node => node != head.Owner));
+        var nodes = NameListFormatter.Join([.. excluded.Select(each => facts.NameOf(each.Node))]);
+        return new Problem(
+            ProblemKind.ResourceNotReady, name, hasStandby ? ProblemLevel.Note : ProblemLevel.Warning,
+            $"{name} {(hasStandby ? "could not fail over to every node" : "has no ready standby")}: a required probe fails on {nodes}.",
+            $"Repair what the probe checks on {nodes}.")
+        { SuggestedCommand = $"mbr why {name}" };
     }
 
     private static Problem CreateUnwritableProblem(string name, string owner) => new(

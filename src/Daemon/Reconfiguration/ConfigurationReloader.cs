@@ -225,8 +225,7 @@ internal sealed class ConfigurationReloader(
         var file = readFile();
         if (file.Configuration is { } read
             && (CheckNodeIdsUnchanged(read, members) ?? CheckWitnessChange(read, members) ?? CheckResources(read, resources)
-                ?? CheckResourceGraces(read, quorum)
-                ?? AlertVersionCheck.Check(read, LastValidFile, quorum, current.GetDisplayName)) is { } error)
+                ?? ProtocolVersionCheck.Check(read, LastValidFile, quorum, current.GetDisplayName)) is { } error)
             file = new ConfigurationResult(null, [error], file.Warnings);
         var response = new Proto.ReloadResponse();
         response.Mistakes.Add(file.Errors.Select(ToProtoError));
@@ -266,16 +265,6 @@ internal sealed class ConfigurationReloader(
 
     private static ConfigurationError? CheckResources(ClusterConfiguration file, FailoverState state) =>
         new ResourceChange(state, file.Resources).FindRefusal() is { } reason ? new(file.FilePath, 0, 0, "resources", reason) : null;
-
-    private ConfigurationError? CheckResourceGraces(ClusterConfiguration file, QuorumState quorum) =>
-        quorum is { ProtocolVersion: < ProtocolFeatures.ResourceGrace, NodesBlockingUpgrade.Count: > 0 }
-        && file.Resources.FirstOrDefault(static spec => spec.Grace is not null) is { } spec
-        && LastValidFile.Resources.All(static each => each.Grace is null)
-            ? new ConfigurationError(
-                file.FilePath, 0, 0, $"resources.{spec.ConfiguredName}.grace",
-                $"needs cluster protocol version {ProtocolFeatures.ResourceGrace}. First upgrade or start "
-                + $"{NameListFormatter.Join([.. quorum.NodesBlockingUpgrade.Select(current.GetDisplayName)])}.")
-            : null;
 
     private ConfigurationError? CheckWitnessChange(ClusterConfiguration file, List<NodeId> members) =>
         members.Count > 0 && QuorumImpact.CheckWitnessReplacement(file, current.Value, members) is { } reason

@@ -13,7 +13,7 @@ internal sealed class ProbeFailureTracker
     /// <param name="Contrary">The number of results in a row that contradict <paramref name="Fails"/>.</param>
     private readonly record struct Verdict(bool Fails, int Contrary = 0);
 
-    /// <summary>The probes that currently count as failed, in the order of the outcomes.</summary>
+    /// <summary>The probes that count as failed, followed by the entries for the required probes that pass.</summary>
     public IReadOnlyList<string> FailedProbes { get; private set; } = [];
 
     /// <summary>Applies new results. Returns true if the set of failed probes has changed.</summary>
@@ -28,7 +28,8 @@ internal sealed class ProbeFailureTracker
             else if (result is { } first) verdicts[probe] = new(first);
         }
 
-        string[] failed = [.. outcomes.Select(static each => each.Probe).Where(probe => verdicts.GetValueOrDefault(probe).Fails)];
+        var known = outcomes.Select(static each => each.Probe).Where(verdicts.ContainsKey).ToLookup(probe => verdicts[probe].Fails);
+        string[] failed = [.. known[true], .. known[false].Where(ResourceProbe.IsRequired).Select(ResourceProbe.FormatPass)];
         var hasChanged = !failed.SequenceEqual(FailedProbes);
         (_verdicts, FailedProbes) = (verdicts, failed);
         return hasChanged;

@@ -13,10 +13,10 @@ namespace Membership.Daemon.Resources;
 /// <param name="time">The clock that schedules the probes.</param>
 internal sealed class ProbeScheduler(RingHost host, ResourceHistory states, KeeperProbeClient keeper, TimeProvider time)
 {
-    /// <summary>How soon a newly configured probe is noticed.</summary>
-    private static readonly TimeSpan Interval = TimeSpan.FromSeconds(2);
-
     private static readonly TimeSpan PeriodMin = TimeSpan.FromMilliseconds(100);
+
+    /// <summary>The longest time until a probe without a result runs again.</summary>
+    private static readonly TimeSpan RetryInterval = TimeSpan.FromSeconds(2);
 
     private readonly ProbeFailureTracker _tracker = new();
 
@@ -31,13 +31,12 @@ internal sealed class ProbeScheduler(RingHost host, ResourceHistory states, Keep
         try
         {
             await keeper.FirstConnection.WaitAsync(cancellationToken);   // no resource can start on this node before a keeper connects
-            var timer = new HousekeepingTimer(Interval, time);
-            Task tick = Task.CompletedTask;
+            var change = Task.CompletedTask;
             while (true)
             {
-                await Task.WhenAny([tick, .. _runs.Values]);
+                await Task.WhenAny([change, .. _runs.Values]);
                 cancellationToken.ThrowIfCancellationRequested();
-                if (tick.IsCompleted) tick = WaitForTickAsync(timer, cancellationToken);
+                if (change.IsCompleted) change = WaitForOtherProbesAsync(ListProbes().ToHashSet(), cancellationToken);
                 await CollectResultsAsync(cancellationToken);
             }
         }
@@ -47,8 +46,11 @@ internal sealed class ProbeScheduler(RingHost host, ResourceHistory states, Keep
         }
     }
 
-    private static async Task WaitForTickAsync(HousekeepingTimer timer, CancellationToken cancellationToken) =>
-        await timer.WaitForNextTickAsync(cancellationToken);
+    private async Task WaitForOtherProbesAsync(HashSet<string> known, CancellationToken cancellationToken)
+    {
+        while ((states.Current?.Revision ?? 0) is var seen && known.SetEquals(ListProbes()))
+            await states.WaitForNewerRevisionAsync(seen, cancellationToken);
+    }
 
     private IEnumerable<string> ListProbes() => (states.Current?.State.Resources ?? []).SelectMany(static resource => resource.Spec.Probes);
 
@@ -83,6 +85,9 @@ internal sealed class ProbeScheduler(RingHost host, ResourceHistory states, Keep
         var probe = ResourceProbe.Parse(text);
         var (every, timeout) = (TimeSpan.FromMilliseconds(probe.EveryMs), TimeSpan.FromMilliseconds(probe.TimeoutMs));
         var nextAt = Now + (every > PeriodMin ? every : PeriodMin);
-        return (!await keeper.RunProbeAsync(probe.Command, timeout, cancellationToken), nextAt);
+        var fails = !await keeper.RunProbeAsync(probe.Command, timeout, cancellationToken);
+
+        // A start may be waiting for the result.
+        return (fails, fails is null && Now + RetryInterval < nextAt ? Now + RetryInterval : nextAt);
     }
 }

@@ -32,6 +32,8 @@ public static class DecisionLogAnonymizer
         foreach (var type in types) replacements[type] = type;
         foreach (var (number, name) in names.Index())
             replacements[name] = ResourceProbe.Anonymize(name, string.Create(CultureInfo.InvariantCulture, $"r{number + 1:D4}"));
+        foreach (var probe in names.Where(ResourceProbe.IsRequired))
+            replacements[ResourceProbe.FormatPass(probe)] = ResourceProbe.FormatPass(replacements[probe]);
         return [.. steps.Select(step => step with
         {
             Bytes = Rewrite(step, MapText),

@@ -35,6 +35,7 @@ internal static class PlacementSentences
                 wish.Obstacles is [var obstacle] ? Describe(obstacle) : (NodeText)$"node {instance.Spec.Only[0]} is not a member"),
             PlacementCause.NoEligibleNode when instance.Clone is not null => new(ReasonCodes.NoEligibleNode, Describe(wish.Obstacles[0])),
             PlacementCause.NoEligibleNode => new(ReasonCodes.NoEligibleNode, $"no node can run it: {DescribeAll(wish.Obstacles)}"),
+            PlacementCause.AwaitsProbe => new(ReasonCodes.RequiredProbePending, Describe(wish.Obstacles[0])),
             PlacementCause.LeaderNotPlaced => new(ReasonCodes.LeaderNotPlaced, $"it runs with {leader}, which is not placed on any node"),
             PlacementCause.CannotFollow =>
                 new(ReasonCodes.CannotFollow, $"it runs with {leader}, but cannot run on that node: {Describe(wish.Obstacles[0])}"),
@@ -59,6 +60,8 @@ internal static class PlacementSentences
             ObstacleKind.Apart => $"{detail} is on node {node}, and {resource} has to be apart from it",
             ObstacleKind.WorseConnected =>
                 $"more probes fail on node {node} ({obstacle.FailedProbes}) than elsewhere ({obstacle.FewestFailedProbes})",
+            ObstacleKind.RequiredProbeFails => $"{DescribeProbe(obstacle)} fails on node {node}",
+            ObstacleKind.RequiredProbePending => $"{DescribeProbe(obstacle)} has no result yet on node {node}",
             ObstacleKind.NotReady when obstacle.Detail is NotReadyCause cause =>
                 $"{resource} is not ready on node {node}: {new NotReadyNode(node, cause).Reason}",
             ObstacleKind.NoCopy => $"{resource} needs a copy of {detail}, and none runs on node {node}",
@@ -73,6 +76,10 @@ internal static class PlacementSentences
             _ => throw new UnreachableException($"obstacle kind {obstacle.Kind}"),
         };
     }
+
+    // The arguments are left out, because they may contain a password.
+    private static string DescribeProbe(in Obstacle obstacle) =>
+        $"the required probe {ResourceProbe.Parse(obstacle.Detail as string ?? "").Command[0]} of {obstacle.Resource}";
 
     private static NodeText DescribeAll(IReadOnlyList<Obstacle> obstacles) =>
         obstacles.Count == 0 ? "the view has no members" : NodeText.Join("; ", obstacles.Select(static obstacle => Describe(obstacle)));

@@ -65,6 +65,7 @@ internal sealed class NodeFilter(
         if (member.Obstacle is { } kind) return new Obstacle(node, kind, name);
         if (facts[instance.Index].HeldFollower is { } held && held.Node != node)
             return new Obstacle(node, ObstacleKind.HeldElsewhere, name, held.Name);
+        if (member.FindFailingProbe(instance.Spec) is { } probe) return new Obstacle(node, ObstacleKind.RequiredProbeFails, name, probe);
         if (countsFailures && FindFinalFailure(instance, node) is { } failure)
             return new Obstacle(node, ObstacleKind.Failed, name, failure);
         foreach (var clone in instance.RequiredClones)
@@ -78,6 +79,18 @@ internal sealed class NodeFilter(
             && (replicas.FindObstacle(node) ?? FindWaitForPeer(instance, replicas, node)) is { } cause)
             return new Obstacle(node, ObstacleKind.NotPromotable, name, new PromotionRefusal(cause, replicas.Unheard));
         return taken?.GetValueOrDefault(node) is { } other ? new Obstacle(node, ObstacleKind.Apart, name, other) : null;
+    }
+
+    /// <summary>Returns the obstacle if a required probe of the group has no result on a member yet, or null.</summary>
+    public Obstacle? FindPendingProbe(List<Instance> group, int member)
+    {
+        foreach (var instance in group)
+        {
+            if (members[member].FindPendingProbe(instance.Spec) is { } probe)
+                return new Obstacle(members[member].Node, ObstacleKind.RequiredProbePending, instance.Name, probe);
+        }
+
+        return null;
     }
 
     /// <summary>A cold copy is also compared with an in-sync copy that is about to start, after its mount or in a restart.</summary>
@@ -226,6 +239,7 @@ internal sealed class NodeFilter(
     {
         if (!_isAnyUnhealthy && !group.Exists(static instance => instance.Spec.Probes.Count > 0)) return;
         var probes = group.SelectMany(static instance => instance.Spec.Probes)
+            .Where(text => members[0].LatestProbeReport is null || !ResourceProbe.IsRequired(text))
             .Select(static text => (Text: text, Score: ResourceProbe.ReadScore(text))).ToList();
         var tolerance = probes.Count == 0 ? 0 : probes.Max(static probe => probe.Score.Tolerance);
         var unhealthyWeight = probes.Aggregate(tolerance + 1, static (most, probe) => Math.Max(most, probe.Score.Weight));

@@ -8,6 +8,12 @@ namespace Membership.Failover.Placement;
 /// <param name="FailedProbes">The connectivity probes that fail there.</param>
 internal readonly record struct Candidate(NodeId Node, ObstacleKind? Obstacle, IReadOnlyList<string> FailedProbes)
 {
+    /// <summary>The member's latest list of failed probes, by which required probes are judged. Null in protocol version 5.</summary>
+    public IReadOnlyList<string>? LatestProbeReport { get; init; }
+
+    /// <summary>A required probe without a result counts as passing. Set only in a forecast.</summary>
+    public bool AssumesProbesPass { get; init; }
+
     /// <summary>The instances that the member could not start now; null if there are none.</summary>
     public IReadOnlyDictionary<string, NotReadyCause>? NotReady { get; init; }
 
@@ -22,6 +28,15 @@ internal readonly record struct Candidate(NodeId Node, ObstacleKind? Obstacle, I
 
     /// <summary>Only the keeper's silence keeps instances off the member. Those that it has stay, because it may just be late.</summary>
     public bool IsKeeperLate { get; init; }
+
+    /// <summary>Returns a required probe of the resource that fails on the member, or null.</summary>
+    public string? FindFailingProbe(ResourceSpec spec) =>
+        spec.Probes.Count > 0 && LatestProbeReport is { } report ? spec.RequiredProbes.FirstOrDefault(report.Contains) : null;
+
+    /// <summary>Returns a required probe of the resource that has no result on the member yet, or null.</summary>
+    public string? FindPendingProbe(ResourceSpec spec) => spec.Probes.Count > 0 && !AssumesProbesPass && LatestProbeReport is { } report
+        ? spec.RequiredProbes.FirstOrDefault(probe => !report.Contains(probe) && !report.Contains(ResourceProbe.FormatPass(probe)))
+        : null;
 }
 
 /// <summary>The operator's intent for an instance and a summary of its activity. Placement does not see the evidence behind it.</summary>

@@ -130,6 +130,15 @@ internal sealed class PlacementPlanner(IReadOnlyList<PlacementFacts> facts, Cand
     {
         var own = facts[head.Index];
         var (target, cause) = Choose(head, group, eligible);
+
+        // The group waits for the result instead of going elsewhere, or the quickest probe would override the preference.
+        if (target != own.Occupies && Filter.FindPendingProbe(group, IndexOf(target)) is { } pending)
+        {
+            return couldStay
+                ? new Wish(own.Holder, own.HolderCause, [.. obstacles, pending])
+                : new Wish(null, PlacementCause.AwaitsProbe, [pending, .. obstacles]);
+        }
+
         if (!couldStay || target == own.Holder || group.TrueForAll(instance => CanMove(facts[instance.Index], target)))
             return new Wish(target, cause, obstacles);
         return new Wish(own.Holder, own.HolderCause, obstacles) { DeferredTarget = target };

@@ -27,6 +27,9 @@ internal enum PlacementCause : byte
 
     /// <summary>An instance on hold stands on it, or on the instance that it runs with.</summary>
     KeptForHold = 16,
+
+    /// <summary>A required probe has no result yet on the node that the instance would go to.</summary>
+    AwaitsProbe = 17,
 }
 
 /// <summary>Where an instance should be, and why.</summary>

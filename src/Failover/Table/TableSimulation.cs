@@ -17,7 +17,7 @@ internal sealed class TableSimulation(ResourceTable table, QuorumState quorum)
     /// <summary>A group starts in one round per link of its <c>with</c> chain. A chain longer than this counts as not started.</summary>
     private const int RoundsMax = 16;
 
-    private TableState State => table.State;
+    private TableState State { get; } = AssumePassingProbes(table.State);
 
     private NodeEvidence Nodes => table.State.Nodes;
 
@@ -285,5 +285,11 @@ internal sealed class TableSimulation(ResourceTable table, QuorumState quorum)
         }
 
         return waiting.ConvertAll(static entry => entry.Name);
+    }
+
+    private static TableState AssumePassingProbes(TableState state)
+    {
+        state.AssumesProbesPass = true;
+        return state;
     }
 }

@@ -16,7 +16,7 @@ internal sealed record MemberStatus(ulong Digest, bool IsLeaving, IReadOnlyList<
     /// <summary>A hold on this member was released while its daemon was stopping, perhaps too late for that daemon to wait.</summary>
     public bool WasReleasedWhileLeaving { get; init; }
 
-    /// <summary>The member's latest report, which counts once it has been stable for a while.</summary>
+    /// <summary>The member's latest report, which counts at once for required probes, and for others when it has been stable.</summary>
     public IReadOnlyList<string> ReportedFailedProbes { get; init; } = FailedProbes;
 
     /// <summary>The member's transient attributes.</summary>
@@ -82,6 +82,11 @@ internal sealed class TableState(InstanceCatalog catalog, FencingState fencing) 
     /// <summary>See <see cref="Candidate.IsReadinessCertain"/>. Set only in the copy that a forecast uses.</summary>
     public bool IsReadinessCertain { get; set; }
 
+    /// <summary>See <see cref="Candidate.AssumesProbesPass"/>.</summary>
+    public bool AssumesProbesPass { get; set; }
+
+    private bool HasRequiredProbes => Activity.ProtocolVersion >= ProtocolFeatures.RequiredProbes;
+
     private DependencyGraph Graph => new(catalog);
 
     // An instance that keeps running while its daemon restarts has no grant, but waits for no other node.
@@ -104,6 +109,8 @@ internal sealed class TableState(InstanceCatalog catalog, FencingState fencing) 
         [
             .. Members.Select(member => new Candidate(member.Key, FindObstacle(member.Key, member.Value), member.Value.FailedProbes)
             {
+                LatestProbeReport = HasRequiredProbes ? member.Value.ReportedFailedProbes : null,
+                AssumesProbesPass = AssumesProbesPass,
                 NotReady = member.Value.NotReady,
                 Unhealthy = member.Value.Unhealthy,
                 IsReadinessCertain = IsReadinessCertain,
@@ -183,7 +190,8 @@ internal sealed class TableState(InstanceCatalog catalog, FencingState fencing) 
     };
 
     private bool IsSuitable(InstanceEntry entry, NodeId node) =>
-        entry.Instance.MayRunOn(node) && !entry.HasFailedOn(node) && HasCapacityAndCopies(entry, node);
+        entry.Instance.MayRunOn(node) && !entry.HasFailedOn(node) && HasCapacityAndCopies(entry, node)
+        && !(HasRequiredProbes && entry.Spec.RequiredProbes.Any(Members[node].ReportedFailedProbes.Contains));
 
     /// <summary>Capacity that others use now does not count, because it may be free by the time the instance can start.</summary>
     public bool HasCapacityAndCopies(InstanceEntry entry, NodeId node) =>

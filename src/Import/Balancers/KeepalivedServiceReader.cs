@@ -144,7 +144,9 @@ internal sealed class KeepalivedServiceReader(
         foreach (var (key, name) in events)
         {
             if (section.Children.Find(line => line.Key == key) is not { } script || commands.Read(script) is not { } command) continue;
-            notes.Add(script.CreateNote(ImportNoteSeverity.Difference, "runs only on the director, not on the standby nodes"));
+            notes.Add(script.CreateNote(
+                ImportNoteSeverity.Difference,
+                "runs only on the director, after the previous script has ended, and is killed with its children after 30 s"));
             found.Add((name, command));
         }
         return found;

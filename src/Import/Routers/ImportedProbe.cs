@@ -1,13 +1,13 @@
 namespace Membership.Import.Routers;
 
-/// <summary>Something that keepalived tracks, as a command that ranks the nodes.</summary>
+/// <summary>Something that keepalived tracks, as a command that ranks or excludes nodes.</summary>
 /// <param name="Origin">The entry of <c>track_script</c>, <c>track_interface</c> or <c>track_process</c>.</param>
 /// <param name="Command">The program's absolute path and its arguments. It succeeds on the better node.</param>
 /// <param name="Weight">By how much the result changes the priority, or 0 if a failure releases the addresses.</param>
 internal sealed record ImportedProbe(ImportSourceLine Origin, IReadOnlyList<string> Command, int Weight)
 {
-    /// <summary>The keys of the probe's schedule, or null for the default one.</summary>
-    public string? Schedule { get; init; }
+    /// <summary>The default is for an interface or a process, which keepalived does not poll.</summary>
+    public ScriptSchedule Schedule { get; init; } = new(Every: 1, Timeout: 5, Fall: 1, Rise: 1);
 
     /// <summary>The probe's <c>weight</c>, or null if it need not be compared with others.</summary>
     public int? Penalty { get; init; }
@@ -23,11 +23,7 @@ internal sealed record ImportedProbe(ImportSourceLine Origin, IReadOnlyList<stri
 
     private string Format()
     {
-        if (Schedule is null && Penalty is null
-            && Command.All(static word => word.Length > 0 && !word.Contains(' ', StringComparison.Ordinal)))
-            return ImportedConfiguration.Quote(Text);
-        string?[] keys =
-            [$"command: {ImportedConfiguration.FormatList(Command)}", Schedule, Penalty is { } weight ? $"weight: {weight}" : null];
-        return $"{{ {string.Join(", ", keys.OfType<string>())} }}";
+        var effect = Weight == 0 ? ", required: true" : Penalty is { } weight ? $", weight: {weight}" : "";
+        return $"{{ command: {ImportedConfiguration.FormatList(Command)}, {Schedule}{effect} }}";
     }
 }

@@ -32,7 +32,7 @@ internal sealed class KeepalivedHookReader(KeepalivedCommandReader commands, Kee
                 ImportNoteSeverity.Difference, "a hook adds and deletes the rule; it is not restored if another program deletes it"));
         return new VirtualIpHook(line.Origin, [IpProgram, family, "rule", "add", .. words], [IpProgram, family, "rule", "del", .. words])
         {
-            Suffix = "-rule",
+            IsRule = true,
         };
     }
 
@@ -76,7 +76,7 @@ internal sealed class KeepalivedHookReader(KeepalivedCommandReader commands, Kee
     private void ReportStandbyBehavior(KeepalivedLine line) => notes.Add(line.Key is "notify" or "notify_backup"
         ? line.CreateNote(
             ImportNoteSeverity.Decision,
-            "runs when a node releases the virtual IP, but no longer when a node starts as the standby; "
+            "runs when a node releases the virtual IP for any reason, but no longer when a node starts as the standby; "
             + "if the script demotes a database to a replica or stops a service, run it at boot too: "
             + "docs/migration/from-keepalived.md#notify-scripts-on-the-standby")
         : line.CreateNote(ImportNoteSeverity.Difference, "runs whenever the node releases the virtual IP, for any reason"));

@@ -19,7 +19,6 @@ internal sealed class KeepalivedImport
     private readonly KeepalivedMacDevices _macDevices;
     private readonly KeepalivedHookReader _hooks;
     private readonly KeepalivedTrackReader _tracks;
-    private readonly TrackScriptTranslator _trackScripts;
     private readonly HashSet<string> _instancesInSyncGroups = new(StringComparer.Ordinal);
 
     private KeepalivedImport(IReadOnlyList<KeepalivedLine> lines, ImportOptions options, List<ImportNote> notes)
@@ -28,7 +27,6 @@ internal sealed class KeepalivedImport
         (_commands, _macDevices) = (new KeepalivedCommandReader(options.Machine, notes), new KeepalivedMacDevices(lines));
         _hooks = new KeepalivedHookReader(_commands, _macDevices, notes);
         _tracks = new KeepalivedTrackReader(lines, _commands, _macDevices, notes);
-        _trackScripts = new TrackScriptTranslator(options.Machine, notes);
     }
 
     /// <summary>Reads the virtual routers from one node's keepalived.conf.</summary>
@@ -75,18 +73,16 @@ internal sealed class KeepalivedImport
     // An instance without an address is still imported if it has routes, or notify scripts that learn which node is the master.
     private static bool HasResources(VirtualRouter router) => router.Addresses.Count + router.Routes.Count + router.Hooks.Count > 0;
 
-    // A sync group fails over as a unit. Each member is colocated with the previous one, and the first member gets the probes of all
-    // members.
+    // A sync group fails over as a unit. Each member is colocated with the first, which gets the probes of all members.
     private void MergeSyncGroup(KeepalivedLine group, List<VirtualRouter> routers)
     {
         var all = FindMembers(group, routers);
         if (all.Count == 0) return;
         var members = all.Exists(HasResources) ? all.FindAll(HasResources) : all[..1];
         var insertIndex = routers.FindIndex(members.Contains);
-        var orphanedChecks = all.Except(members).SelectMany(static router => router.HealthChecks).ToList();
         routers.RemoveAll(members.Contains);
         for (var index = 1; index < members.Count; index++)
-            members[index] = members[index] with { ColocatedWith = members[index - 1].Name, Probes = [] };
+            members[index] = members[index] with { ColocatedWith = members[0].Name, Probes = [] };
 
         var probes = all.SelectMany(static router => router.Probes).ToList();
         if (group.ConsumeLastChild("sync_group_tracking_weight", "global_tracking") is null && all.Count > 1)
@@ -95,15 +91,9 @@ internal sealed class KeepalivedImport
                 TrackWeightEvaluator.DescribeOmission(probe, "keepalived ignores the weights of an instance in a sync group")));
             probes.RemoveAll(static probe => probe.Weight != 0);
         }
-        var scripts = _tracks.ReadScripts(group);
-        var carrier = Math.Max(0, members.FindIndex(static member => member is { Addresses.Count: > 0, HealthChecks.Count: 0 }));
-        members[carrier] = members[carrier] with
-        {
-            HealthChecks = [.. members[carrier].HealthChecks, .. orphanedChecks, .. _trackScripts.Translate(scripts)],
-        };
         members[0] = members[0] with
         {
-            Probes = [.. _tracks.ReadProbes(group, scripts, all.SelectMany(static router => router.Addresses)), .. probes],
+            Probes = [.. _tracks.ReadProbes(group, all.SelectMany(static router => router.Addresses)), .. probes],
         };
         members[^1] = members[^1] with { Hooks = [.. members[^1].Hooks, .. _hooks.Read(group, "GROUP", 0)] };
         routers.InsertRange(insertIndex, members);
@@ -129,7 +119,7 @@ internal sealed class KeepalivedImport
     {
         var (interval, priority, isMaster) =
             (ReadNumber(instance.ConsumeLastChild("advert_int"), 1), ReadPriority(instance), IsMaster(instance));
-        var (addresses, scripts) = (ReadAddresses(instance), _tracks.ReadScripts(instance));
+        var addresses = ReadAddresses(instance);
         var router = new VirtualRouter(
             instance.MarkUsed().Value, instance.FindLastChild("virtual_router_id")?.Value ?? instance.Value, instance.Origin)
         {
@@ -140,6 +130,7 @@ internal sealed class KeepalivedImport
             // Keepalived ignores nopreempt and preempt_delay with state MASTER and for the address owner.
             Preempts = isMaster || instance.FindLastChild("nopreempt", "preempt")?.MarkUsed(1).Key != "nopreempt",
             PreemptDelay = TimeSpan.FromSeconds(isMaster ? 0 : ReadNumber(instance.ConsumeLastChild("preempt_delay"), 0)),
+            AdvertisementInterval = TimeSpan.FromSeconds(interval),
             FailoverTimeout = TimeSpan.FromSeconds(
                 (3 * interval) + ((PrioritySkewDivisor - Math.Clamp(priority, 1, 254)) / PrioritySkewDivisor * Math.Min(interval, 1))),
             SourceAddress = ReadPeer(instance.FindLastChild("unicast_src_ip") ?? instance.FindLastChild("mcast_src_ip"), 1),
@@ -149,8 +140,7 @@ internal sealed class KeepalivedImport
                     .SelectMany(section => (_coexists ? section.MarkUsed(1) : section).Children)
                     .Select(line => ReadPeer(line, 0)).OfType<IPAddress>(),
             ],
-            Probes = _tracks.ReadProbes(instance, scripts, addresses),
-            HealthChecks = _trackScripts.Translate(scripts),
+            Probes = _tracks.ReadProbes(instance, addresses),
             Hooks = _hooks.Read(instance, "INSTANCE", priority),
             Routes =
             [

@@ -6,8 +6,6 @@ namespace Membership.Import.Routers;
 /// <summary>Explains the statements of keepalived.conf that the import has not used. Whether one is listed is not decided here.</summary>
 internal static class KeepalivedKeywords
 {
-    private const string ProbeReaction = "not imported; a probe moves the address once its result has differed between nodes for about 7 s";
-
     /// <summary>Each row has keywords, which may be preceded by their section and a slash, and may end in a wildcard.</summary>
     private static readonly (string Keywords, ImportNoteSeverity Kind, string Reason)[] Explanations =
     [
@@ -42,8 +40,8 @@ internal static class KeepalivedKeywords
         ("vrrp_script vrrp_track_process virtual_server_group", Difference, "not imported; nothing that is imported refers to it"),
         ("vrrp_script/interval vrrp_script/timeout", Difference, "not imported as it is; the value must be from 0.1 to 3600"),
         ("vrrp_script/fall vrrp_script/rise", Difference, "not imported as it is; the value must be from 1 to 100"),
-        ("vrrp_track_process/*delay", Difference, ProbeReaction),
-        ("vrrp_script/init_fail", Information, "not imported; a probe counts from its first result"),
+        ("vrrp_track_process/*delay", Difference, "not imported; the process is checked every second, and each result counts at once"),
+        ("vrrp_script/init_fail", Information, "not needed; a node waits for the first result of a required probe"),
         ("script_user vrrp_script/user", Difference, "not imported; scripts run as root"),
         ("garp_* vrrp_garp_* vrrp_gna_*", Information, "not imported; a new owner announces its addresses on a fixed schedule"),
         ("virtual_router_id router_id unicast_peer unicast_src_ip mcast_src_ip", Information,

@@ -9,28 +9,28 @@ internal sealed class KeepalivedTrackReader(
 {
     private const int WeightMax = 254;
 
-    /// <summary>Returns the tracked scripts.</summary>
-    public List<TrackedScript> ReadScripts(KeepalivedLine section) =>
-        [.. section.OpenSections("track_script").Select(ReadScript).OfType<TrackedScript>()];
-
-    /// <summary>Returns the probes for the scripts, and for the tracked interfaces and processes.</summary>
-    public List<ImportedProbe> ReadProbes(KeepalivedLine section, List<TrackedScript> scripts, IEnumerable<ImportedVirtualIp> addresses)
+    /// <summary>Returns the probes for the tracked scripts, interfaces and processes.</summary>
+    public List<ImportedProbe> ReadProbes(KeepalivedLine section, IEnumerable<ImportedVirtualIp> addresses)
     {
         var ownInterfaces = addresses.Select(static address => address.Interface)
             .Append(KeepalivedGlobals.ReadInterfaceName(lines, section)).ToHashSet();
         return
         [
-            .. scripts.Select(static script => script.Probe),
+            .. section.OpenSections("track_script").Select(ReadScript).OfType<ImportedProbe>(),
             .. section.OpenSections("track_interface").Select(entry => ReadInterface(entry, ownInterfaces)).OfType<ImportedProbe>(),
             .. section.OpenSections("track_process").Select(ReadProcess).OfType<ImportedProbe>(),
         ];
     }
 
-    private TrackedScript? ReadScript(KeepalivedLine entry)
+    private ImportedProbe? ReadScript(KeepalivedLine entry)
     {
         if (FindDefinition("vrrp_script", entry, "script") is not var (section, script)) return null;
-        if (commands.Read(script) is { } command && ScriptSchedule.Read(section) is var schedule)
-            return new TrackedScript(entry, section, CreateProbe(entry, section, command) with { Schedule = $"{schedule}" }, schedule);
+        if (commands.Read(script) is { } command)
+        {
+            if (section.FindLastChild("user") is { Value: "root" } user) user.MarkUsed();
+            return CreateProbe(entry, section, command) with { Schedule = ScriptSchedule.Read(section) };
+        }
+
         notes.Add(entry.Skip(ImportNoteSeverity.Decision, "its script cannot be imported"));
         return null;
     }

@@ -7,50 +7,35 @@ namespace Membership.Import.Routers;
 internal sealed class RouterResourceBuilder(bool isTwoNode)
 {
     private readonly HashSet<string> _names = new(StringComparer.Ordinal);
-    private readonly Dictionary<string, string> _lastNameByRouter = new(StringComparer.Ordinal);
     private readonly Dictionary<string, string> _nameByAddress = new(StringComparer.Ordinal);
 
     /// <summary>The resources so far.</summary>
     public List<ImportedResource> Resources { get; } = [];
 
-    /// <summary>Adds a router's virtual IPs, checks, routes and hooks as one group, in that order.</summary>
-    /// <param name="election">The settings of the router's <c>vrrp</c> or <c>carp</c> key, if it has an advertisement.</param>
-    public void AddRouter(VirtualRouter router, VirtualIpPreference preference, IReadOnlyList<(string Key, string Value)> election)
+    /// <summary>Adds the virtual IPs, routes, rules and notify scripts of routers that share a node, in that order.</summary>
+    /// <param name="group">The routers. The first has the probes of all.</param>
+    public void AddGroup(IReadOnlyList<VirtualRouter> group, VirtualIpPreference preference)
     {
-        var previous = router.ColocatedWith is { } other ? _lastNameByRouter[other] : null;
-        var checks = new Queue<ImportedHealthCheck>(router.HealthChecks);
-        void AddToGroup(ImportedResource resource, ImportedHealthCheck? check = null)
-        {
-            if (previous is null) resource = resource with { SourceLines = [.. resource.SourceLines.Prepend(router.Origin).Distinct()] };
-            resource = previous is null
-                ? resource.WithSettings([.. ListPlacement(router, preference)])
-                : resource.WithSettings(("with", ImportedConfiguration.Quote(previous)));
-            Add(resource.WithSettings([.. check?.Settings ?? []]));
-            (previous, _lastNameByRouter[router.Name]) = (resource.Name, resource.Name);
-        }
+        List<ImportedResource> addresses = [.. group.SelectMany(CreateAddresses)];
+        List<ImportedResource> members =
+        [
+            .. addresses,
+            .. group.SelectMany(router => router.Routes.Select(route =>
+                Create(router.Name, "-route", "route", route.Origin).WithSettings([.. route.Settings]))),
+            .. group.SelectMany(static router => router.Hooks.Select(hook => (router.Name, Hook: hook)))
+                .OrderByDescending(static each => each.Hook.IsRule).Select(each => CreateHook(each.Name, each.Hook)),
+        ];
+        var first = members[0] with { SourceLines = [.. members[0].SourceLines.Prepend(group[0].Origin).Distinct()] };
+        Add(first.WithSettings([.. ListPlacement(group[0], preference)]));
 
-        string? advertiser = null;
-        foreach (var address in router.Addresses)
+        // Beside foreign routers, nothing may start before the election has been won.
+        var areIndependent = addresses.Count > 0 && group.All(static router => router.Advertisement is null);
+        foreach (var (index, member) in members.Index().Skip(1))
         {
-            var resource = Create(router.Name, "", "ip", address.Origin)
-                .WithSettings(("address", ImportedConfiguration.Quote(address.Text)));
-            _nameByAddress[address.WithoutPrefixLength] = resource.Name;
-            if (address.Interface is { } name) resource = resource.WithSettings(("interface", ImportedConfiguration.Quote(name)));
-            if (advertiser is not null && address.IsAdvertised)
-                (resource, previous) = (resource.WithSettings(("vrrp", ImportedConfiguration.Quote(advertiser))), advertiser);
-            else if (address.Mac is { } mac) resource = resource.WithSettings(("mac", ImportedConfiguration.Quote(mac)));
-            if (advertiser is null && router.Advertisement is { } advertisement)
-                (resource, advertiser) = (WithAdvertisement(resource, advertisement, election), resource.Name);
-            AddToGroup(resource, address == router.Addresses[0] && checks.TryDequeue(out var first) ? first : null);
+            var leader = member.Settings.FirstOrDefault(static setting => setting is ("vrrp", ['"', ..])).Value
+                ?? ImportedConfiguration.Quote(areIndependent || index < addresses.Count ? first.Name : members[index - 1].Name);
+            Add(member.WithSettings((areIndependent ? "same_node_as" : "with", leader)));
         }
-        // A resource has one health check, so a hook that does nothing carries each further one. Its failure moves the group.
-        foreach (var check in checks)
-            AddToGroup(Create(router.Name, "-check", "hook", check.Origin).WithSettings([.. ListCommand("started", ["/bin/true"])]), check);
-        foreach (var route in router.Routes)
-            AddToGroup(Create(router.Name, "-route", "route", route.Origin).WithSettings([.. route.Settings]));
-        foreach (var hook in router.Hooks)
-            AddToGroup(Create(router.Name, hook.Suffix, "hook", hook.Origin)
-                .WithSettings([.. ListCommand("started", hook.Started), .. ListCommand("stopped", hook.Stopped)]));
     }
 
     /// <summary>Adds a balancer. Its address must have been added.</summary>
@@ -59,6 +44,31 @@ internal sealed class RouterResourceBuilder(bool isTwoNode)
         var address = _nameByAddress[balancer.Address.ToString()];
         Add(Create(address, $"-lb{balancer.Port}", "balancer", balancer.Origin)
             .WithSettings([("with", ImportedConfiguration.Quote(address)), .. balancer.Settings]));
+    }
+
+    private IEnumerable<ImportedResource> CreateAddresses(VirtualRouter router)
+    {
+        string? advertiser = null;
+        foreach (var address in router.Addresses)
+        {
+            var resource = Create(router.Name, "", "ip", address.Origin)
+                .WithSettings(("address", ImportedConfiguration.Quote(address.Text)));
+            _nameByAddress[address.WithoutPrefixLength] = resource.Name;
+            if (address.Interface is { } name) resource = resource.WithSettings(("interface", ImportedConfiguration.Quote(name)));
+            if (advertiser is not null && address.IsAdvertised)
+                resource = resource.WithSettings(("vrrp", ImportedConfiguration.Quote(advertiser)));
+            else if (address.Mac is { } mac) resource = resource.WithSettings(("mac", ImportedConfiguration.Quote(mac)));
+            if (advertiser is null && router.Advertisement is { } advertisement)
+                (resource, advertiser) = (WithAdvertisement(resource, advertisement, router.Election), resource.Name);
+            yield return resource;
+        }
+    }
+
+    private ImportedResource CreateHook(string router, VirtualIpHook hook)
+    {
+        var resource = Create(router, hook.IsRule ? "-rule" : "-notify", "hook", hook.Origin)
+            .WithSettings([.. ListCommand("started", hook.Started), .. ListCommand("stopped", hook.Stopped)]);
+        return hook.IsRule ? resource : resource.WithSettings(("wait", "false"));
     }
 
     private static ImportedResource WithAdvertisement(

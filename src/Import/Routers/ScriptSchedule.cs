@@ -5,9 +5,7 @@ namespace Membership.Import.Routers;
 /// <summary>The schedule of a <c>vrrp_script</c>, with keepalived's defaults. Times are in seconds.</summary>
 internal sealed record ScriptSchedule(double Every, double Timeout, double Fall, double Rise)
 {
-    public const double SecondsMin = 0.1, SecondsMax = 3600;
-
-    private const double CountMax = 100;
+    private const double SecondsMin = 0.1, SecondsMax = 3600, CountMax = 100;
 
     /// <summary>Reads the schedule. A value that is out of range is limited, and its line stays unused, so that it is reported.</summary>
     public static ScriptSchedule Read(KeepalivedLine section)
@@ -18,7 +16,7 @@ internal sealed record ScriptSchedule(double Every, double Timeout, double Fall,
             Math.Ceiling(ReadValue(section, "rise", 1, 1, CountMax)));
     }
 
-    /// <summary>Returns the keys, which are the same for a health check and a probe.</summary>
+    /// <summary>Returns the keys of the probe.</summary>
     public override string ToString() => string.Create(
         CultureInfo.InvariantCulture,
         $"every: {ImportRules.FormatSeconds(Every)}, timeout: {ImportRules.FormatSeconds(Timeout)}, fall: {Fall}, rise: {Rise}");

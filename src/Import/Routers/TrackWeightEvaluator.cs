@@ -7,9 +7,6 @@ internal static class TrackWeightEvaluator
 {
     private const int AddressOwnerPriority = 255;
 
-    /// <summary>The failure of an entry without a weight outweighs all others.</summary>
-    private const int FaultPenalty = 10_000;
-
     /// <summary>Returns the probes of a router, and reports the effect of each weight.</summary>
     /// <param name="definitions">The router in the file of each node that is known. The first takes precedence.</param>
     public static List<ImportedProbe> SelectProbes(IReadOnlyList<VirtualRouter> definitions, int nodeCount, List<ImportNote> notes)
@@ -22,19 +19,21 @@ internal static class TrackWeightEvaluator
             : gap is not null && !definitions.Any(static router => router.Preempts) ? "with nopreempt on all nodes, a weight moves nothing"
             : total <= gap ? $"the weights ({total}) do not exceed the difference in priority ({gap}), so they moved nothing"
             : null;
-        foreach (var probe in all.Where(static probe => probe.Weight != 0))
-            notes.Add(obstacle is null ? DescribeEffect(probe, gap, nodeCount) : DescribeOmission(probe, obstacle));
+        foreach (var probe in all)
+            notes.Add(probe.Weight == 0 ? DescribeRequired(probe)
+                : obstacle is null ? DescribeEffect(probe, gap, nodeCount) : DescribeOmission(probe, obstacle));
 
-        var kept = all.Where(probe => probe.Weight == 0 || obstacle is null).DistinctBy(static probe => probe.Text).ToList();
+        var kept = all.Where(probe => probe.Weight == 0 || obstacle is null)
+            .DistinctBy(static probe => (probe.Text, probe.Weight == 0)).ToList();
         foreach (var probe in kept.Skip(ConfigurationLimits.HealthCommandsMax))
             notes.Add(CreateNote(
                 probe, ImportNoteSeverity.Decision,
                 $"not imported; a resource has at most {ConfigurationLimits.HealthCommandsMax} probes"));
-        var mustCompare = kept.Count > 1 && kept.Exists(static probe => probe.Weight != 0);
+        var mustCompare = kept.Count(static probe => probe.Weight != 0) > 1;
         return
         [
             .. kept.Take(ConfigurationLimits.HealthCommandsMax).Select(probe => !mustCompare ? probe
-                : probe with { Penalty = probe.Weight == 0 ? FaultPenalty : Math.Abs(probe.Weight), Tolerance = gap ?? 0 }),
+                : probe with { Penalty = Math.Abs(probe.Weight), Tolerance = gap ?? 0 }),
         ];
     }
 
@@ -44,9 +43,15 @@ internal static class TrackWeightEvaluator
         $"not imported, because {reason}. If its failure should move the address, or if it must still run, add "
         + $"probes: {ImportedProbe.FormatList([probe])}");
 
+    private static ImportNote DescribeRequired(ImportedProbe probe) => CreateNote(
+        probe, ImportNoteSeverity.Difference,
+        "becomes a required probe, so a node has no address while it fails there, as before. "
+        + "If its program is missing or not executable, it fails too, whereas keepalived ignored it");
+
     private static ImportNote DescribeEffect(ImportedProbe probe, int? gap, int nodeCount) => CreateNote(
-        probe, gap is null || nodeCount > 2 ? ImportNoteSeverity.Difference : ImportNoteSeverity.Information,
-        $"weight {probe.Weight} becomes a probe, so the address moves to a node where it succeeds, and stays if it fails on all nodes. "
+        probe, ImportNoteSeverity.Difference,
+        $"weight {probe.Weight} becomes a probe: 5 s after it has failed, the address moves to a node where it succeeds. "
+        + "If it fails on all nodes, the address stays. "
         + (gap is null
             ? "keepalived did that only if the weight exceeded the difference in priority; specify every node's file to have that checked"
             : Math.Abs(probe.Weight) > gap ? "Its failure alone is enough, as under keepalived"

@@ -112,6 +112,7 @@ internal static class UcarpImport
             Priority = -(int)skew,
             StartsAsMaster = preempts ? true : null,
             Preempts = preempts,
+            AdvertisementInterval = TimeSpan.FromSeconds(interval),
             FailoverTimeout = TimeSpan.FromSeconds((ReadNumber("deadratio", 3) * interval) + (skew / SkewPerSecond)),
             SourceAddress = settings["srcip"] is { } source ? ImportedAddressParser.Parse(source) : null,
         };

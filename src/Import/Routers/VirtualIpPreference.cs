@@ -64,7 +64,7 @@ internal sealed class VirtualIpPreferenceResolver
     private static VirtualIpPreference ResolveFromSingleFile(string node, VirtualRouter router, List<ImportNote> notes)
     {
         var preference = new VirtualIpPreference(router.StartsAsMaster is true ? [node] : [], FormatFailback(router));
-        if (router.PriorityText is { } rank && router.ColocatedWith is null)
+        if (router.PriorityText is { } rank)
             notes.Add(ImportNote.At(router.Origin, ImportNoteSeverity.Decision, router.StartsAsMaster is true
                 ? $"{router.Name} ({rank}): {node} is preferred, because its file makes it start as master. "
                   + $"The higher priority normally wins, so specify the other node's file too to have the priorities compared"

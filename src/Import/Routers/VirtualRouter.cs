@@ -34,22 +34,22 @@ internal sealed record VirtualRouter(string Name, string Id, ImportSourceLine Or
     /// <summary>How long a backup node waits without advertisements before it takes over.</summary>
     public TimeSpan FailoverTimeout { get; init; }
 
+    /// <summary>The time between the master's advertisements.</summary>
+    public TimeSpan AdvertisementInterval { get; init; }
+
     /// <summary>The node's own source address, or null if unspecified.</summary>
     public IPAddress? SourceAddress { get; init; }
 
     /// <summary>The addresses of the other nodes, if the configuration lists them.</summary>
     public IReadOnlyList<IPAddress> PeerAddresses { get; init; } = [];
 
-    /// <summary>The probe commands whose success makes a node preferred.</summary>
+    /// <summary>The commands that rank or exclude nodes.</summary>
     public IReadOnlyList<ImportedProbe> Probes { get; init; } = [];
-
-    /// <summary>The health checks. The first virtual IP gets the first, and each other one becomes a hook.</summary>
-    public IReadOnlyList<ImportedHealthCheck> HealthChecks { get; init; } = [];
 
     /// <summary>The commands that run when the node acquires or releases the virtual IPs.</summary>
     public IReadOnlyList<VirtualIpHook> Hooks { get; init; } = [];
 
-    /// <summary>The name of the earlier router with which this one is colocated, or null if it is placed independently.</summary>
+    /// <summary>The name of the first router of this one's group, or null if it is the first.</summary>
     public string? ColocatedWith { get; init; }
 
     /// <summary>The routes that move with the virtual IPs.</summary>
@@ -58,16 +58,15 @@ internal sealed record VirtualRouter(string Name, string Id, ImportSourceLine Or
     /// <summary>The advertisement that the cluster sends with <c>--coexist</c>, or null.</summary>
     public ImportedAdvertisement? Advertisement { get; init; }
 
+    /// <summary>The settings of the <c>vrrp</c> or <c>carp</c> key, once they have been derived from the files of all nodes.</summary>
+    public IReadOnlyList<(string Key, string Value)> Election { get; init; } = [];
+
     /// <summary>The id as a number, or null if it is not one from 1 to 255.</summary>
     public byte? WireId => byte.TryParse(Id, NumberStyles.None, CultureInfo.InvariantCulture, out var id) && id > 0 ? id : null;
 
     /// <summary>The number of resources that the router becomes.</summary>
-    public int ResourceCount =>
-        Addresses.Count + Routes.Count + Hooks.Count + Math.Max(0, HealthChecks.Count - Math.Min(Addresses.Count, 1));
+    public int ResourceCount => Addresses.Count + Routes.Count + Hooks.Count;
 }
-
-/// <summary>The keys and YAML values that give a resource a health check.</summary>
-internal sealed record ImportedHealthCheck(ImportSourceLine Origin, IReadOnlyList<(string Key, string Value)> Settings);
 
 /// <summary>The keys and YAML values of a resource of <c>type: route</c>.</summary>
 internal sealed record ImportedRoute(ImportSourceLine Origin, IReadOnlyList<(string Key, string Value)> Settings);
@@ -99,8 +98,8 @@ internal sealed record ImportedVirtualIp(string Text, string? Interface, ImportS
 /// <summary>The commands to run when a node acquires (started) or releases (stopped) a virtual IP. Either may be null.</summary>
 internal sealed record VirtualIpHook(ImportSourceLine Origin, IReadOnlyList<string>? Started, IReadOnlyList<string>? Stopped)
 {
-    /// <summary>What follows the router's name in the name of the resource.</summary>
-    public string Suffix { get; init; } = "-notify";
+    /// <summary>The commands add and delete a routing rule. The cluster waits for them, unlike for a notify script.</summary>
+    public bool IsRule { get; init; }
 }
 
 /// <summary>The virtual routers defined in one node's files.</summary>

@@ -55,24 +55,11 @@ internal sealed record VirtualRouterConfiguration(string Name, string NewKeyReas
             .Select(static (node, index) => new ImportedNode(index + 1, node.Name, [.. node.Links.Select(IPEndPoint.Parse)], 1))
             .ToList();
         var isTwoNode = nodes.Count == 2;
-        // A foreign backup takes over after three intervals, so the cluster must fail over sooner than the old routers did.
-        var failoverTimeout = routers.Min(static router => router.Advertisement?.Interval ?? router.FailoverTimeout);
-        var token = Math.Clamp(
-            (long)failoverTimeout.TotalMilliseconds, ConfigurationLimits.TokenTimeoutMinMs, ConfigurationLimits.TokenTimeoutMaxMs);
+        var timing = RouterTiming.Derive(routers.Select(ListDefinitions));
         var builder = new RouterResourceBuilder(isTwoNode);
         var preferences = new VirtualIpPreferenceResolver(Hosts, nodes, options.Machine);
-        foreach (var router in routers)
-        {
-            List<VirtualRouter> definitions =
-                [router, .. Hosts.Skip(1).Select(host => host.FindMatchingRouter(router)).OfType<VirtualRouter>()];
-            builder.AddRouter(
-                router with
-                {
-                    Addresses = [.. router.Addresses.Select(address => ReconcileInterface(address, router, notes))],
-                    Probes = TrackWeightEvaluator.SelectProbes(definitions, nodes.Count, notes),
-                },
-                preferences.Resolve(router, notes), router.Advertisement?.Outrank(definitions, notes) ?? []);
-        }
+        foreach (var group in SplitIntoGroups(routers))
+            builder.AddGroup([.. group.Select(router => Reconcile(router, nodes.Count, notes))], preferences.Resolve(group[0], notes));
         balancers.ForEach(builder.AddBalancer);
         RemoveDuplicateNotes(notes);
         ReportAddressConflicts(routers, nodes, notes);
@@ -87,29 +74,59 @@ internal sealed record VirtualRouterConfiguration(string Name, string NewKeyReas
                 routers[0].Origin,
                 "during a network partition both nodes hold the virtual IPs (split brain), as before (split: serve-both); "
                 + "a witness prevents this: docs/recipes/two-node.md"));
-        var failover = string.Create(
-            CultureInfo.InvariantCulture, $"failover starts {failoverTimeout.TotalSeconds:0.##} s after a node fails");
-        if (Hosts[0].Routers.Count > 0)
-            notes.Add(CreateInformationNote(routers[0].Origin, options.Coexists
-                ? $"{failover}, before the old routers would take over; migrate one node at a time: docs/recipes/vrrp.md"
-                : $"{failover}, as before; with timing: lan it would start after 1.1 s, with fast after 0.3 s"));
+        else if (nodes.Count > 2)
+            notes.Add(ImportNote.At(
+                routers[0].Origin, ImportNoteSeverity.Decision,
+                $"the virtual IPs now need a majority, {(nodes.Count / 2) + 1} of the {nodes.Count} nodes, which prevents split brain; "
+                + "before, one surviving node was enough. To serve with fewer, see docs/guide/quorum.md"));
+        if (Hosts[0].Routers.Count > 0) notes.Add(CreateInformationNote(routers[0].Origin, timing.Describe(options.Coexists)));
         return notes.Exists(static note => note.IsError) ? null : new ImportedConfiguration
         {
             ClusterName = options.Cluster ?? "cluster",
             SourceDescription = Name,
             NewKeyReason = NewKeyReason,
-            TokenTimeoutMs = token,
+            TokenTimeoutMs = timing.TokenMs,
             QuorumSettings = isTwoNode
                 ?
                 [
                     ("mode", "two-node"), ("wait_for_all", "false"),
-                    ("start_wait", string.Create(CultureInfo.InvariantCulture, $"{token}ms")),
+                    ("start_wait", string.Create(CultureInfo.InvariantCulture, $"{timing.StartWaitMs}ms")),
                 ]
                 : [("mode", "majority")],
             Nodes = nodes,
             Resources = builder.Resources,
             OmittedResources = translator.Omitted,
             ResourceComments = isTwoNode ? TwoNodeRemarks : [],
+        };
+    }
+
+    /// <summary>Names can repeat, so a router belongs to the latest earlier one of the name that it refers to.</summary>
+    private static List<List<VirtualRouter>> SplitIntoGroups(List<VirtualRouter> routers)
+    {
+        List<List<VirtualRouter>> groups = [];
+        Dictionary<string, List<VirtualRouter>> groupByName = new(StringComparer.Ordinal);
+        foreach (var router in routers)
+        {
+            if (router.ColocatedWith is null) groups.Add([]);
+            (groupByName[router.Name] = router.ColocatedWith is { } first ? groupByName[first] : groups[^1]).Add(router);
+        }
+
+        return groups;
+    }
+
+    /// <summary>Returns the router in each node's file, beginning with the given one.</summary>
+    private List<VirtualRouter> ListDefinitions(VirtualRouter router) =>
+        [router, .. Hosts.Skip(1).Select(host => host.FindMatchingRouter(router)).OfType<VirtualRouter>()];
+
+    /// <summary>Completes a router with what follows from the files of all nodes.</summary>
+    private VirtualRouter Reconcile(VirtualRouter router, int nodeCount, List<ImportNote> notes)
+    {
+        var definitions = ListDefinitions(router);
+        return router with
+        {
+            Addresses = [.. router.Addresses.Select(address => ReconcileInterface(address, router, notes))],
+            Probes = TrackWeightEvaluator.SelectProbes(definitions, nodeCount, notes),
+            Election = router.Advertisement?.Outrank(definitions, notes) ?? [],
         };
     }
 
@@ -132,7 +149,6 @@ internal sealed record VirtualRouterConfiguration(string Name, string NewKeyReas
             {
                 Addresses = [new ImportedVirtualIp(address, null, origin)],
                 ColocatedWith = routers.FirstOrDefault()?.Name,
-                FailoverTimeout = routers.FirstOrDefault()?.FailoverTimeout ?? TimeSpan.FromSeconds(1),
             });
         }
         return routers;
@@ -234,7 +250,6 @@ internal sealed record VirtualRouterConfiguration(string Name, string NewKeyReas
             .. router.Hooks.Where(static hook => hook.Stopped is not null)
                 .Select(static hook => (string.Join(' ', hook.Stopped?.TakeWhile(static word => word != "BACKUP") ?? []), hook.Origin)),
             .. router.Probes.Select(static probe => (probe.Weight == 0 ? probe.Text : $"{probe.Text} (with a weight)", probe.Origin)),
-            .. router.HealthChecks.Select(static check => ($"health {check.Settings[0].Value}", check.Origin)),
             .. router.Addresses.Where(static address => address.Mac is not null).Select(static each => ($"mac {each.Mac}", each.Origin)),
             .. new[] { router.ColocatedWith }.OfType<string>().Select(other => ($"the sync group with {other}", router.Origin)),
         ];

@@ -50,6 +50,13 @@ internal sealed unsafe class ResourceOutputPipe : IDisposable
         }
     }
 
+    /// <summary>Makes <see cref="LastLine"/> empty until there is new output.</summary>
+    public void ForgetLastLine()
+    {
+        Flush();
+        lock (_gate) _log.ForgetLastLine();
+    }
+
     /// <summary>Sets <see cref="RotatingResourceLog.LineFilter"/>.</summary>
     public void FilterLines(Func<string, string> filter)
     {

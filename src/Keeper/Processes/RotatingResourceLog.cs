@@ -56,6 +56,8 @@ internal sealed class RotatingResourceLog(string path, TimeProvider time) : IDis
     /// </summary>
     public bool HasSuppressedOutput => _suppressedBytes > 0;
 
+    public void ForgetLastLine() => _lastLineLength = 0;
+
     /// <summary>Appends a chunk of output of any size.</summary>
     public void AppendOutput(ReadOnlySpan<byte> printed)
     {

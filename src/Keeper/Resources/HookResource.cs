@@ -1,27 +1,15 @@
+using Membership.Keeper.Fencing;
 using Membership.Keeper.Processes;
+using Membership.KeeperContract;
 using Membership.Linux;
 
 namespace Membership.Keeper.Resources;
 
 /// <summary>
 /// The <c>hook</c> resource type: runs a command when this node acquires or releases the resources that the hook is colocated with. A
-/// failed hook is only logged.
+/// failed command is reported, but does not fail the resource.
 /// </summary>
-/// <param name="marker">The environment variable (NAME=VALUE) that identifies the hook's processes.</param>
-/// <param name="hasStartedFinished">
-/// For an adopted hook, whether the previous keeper saw <c>started</c> finish. An interrupted <c>stopped</c> command is harmless, because
-/// the next one reports the same event.
-/// </param>
-/// <param name="openOutput">Opens the pipe and log for the hook's output.</param>
-/// <param name="log">Writes a message to the keeper's log.</param>
-internal sealed class HookResource(
-    HookSettings settings,
-    string marker,
-    bool hasStartedFinished,
-    ChildProcesses children,
-    Func<ResourceOutputPipe> openOutput,
-    Action<string> log,
-    TimeProvider time) : IResource
+internal sealed class HookResource(RunContext run, ChildProcesses children, HookOutputs outputs, HookFailures failures) : IResource
 {
     /// <summary>The timeout of the <c>started</c> command, and so the longest that dependent resources wait for the hook.</summary>
     private static readonly TimeSpan StartedCommandTimeout = TimeSpan.FromSeconds(30);
@@ -33,7 +21,7 @@ internal sealed class HookResource(
     private static readonly TimeSpan StoppedCommandTimeoutMin = TimeSpan.FromSeconds(10);
 
     private readonly TaskCompletionSource<string> _ended = new();
-    private readonly ProgramAccount _account = new(settings.User, settings.Group, settings.Environment);
+    private readonly HookSettings _settings = HookSettings.Parse(run.Record.Settings);
     private bool _isStarted;
     private bool _isInterrupted;
 
@@ -48,10 +36,12 @@ internal sealed class HookResource(
     public Task StartAsync(CancellationToken cancellationToken)
     {
         _isStarted = true;
-        return RunHookCommandAsync(settings.Started, StartedCommandTimeout, cancellationToken);
+        return RunCommandAsync(isStarted: true, StartedCommandTimeout, cancellationToken);
     }
 
-    public void Adopt(ProcessKey? mainProcess) => (_isStarted, _isInterrupted) = (true, !hasStartedFinished);
+    /// <remarks>An interrupted <c>stopped</c> command is harmless, because the next one reports the same event.</remarks>
+    public void Adopt(ProcessKey? mainProcess) =>
+        (_isStarted, _isInterrupted) = (true, run.Record.State is RunState.Starting && !_settings.IsDetached);
 
     public Task<HealthCheckResult> CheckHealthAsync(CancellationToken cancellationToken) => Task.FromResult(HealthCheckResult.Healthy);
 
@@ -61,8 +51,8 @@ internal sealed class HookResource(
     {
         if (!_isStarted) return;
         if (_isInterrupted) await TerminateInterruptedAsync(timeout);
-        await RunHookCommandAsync(
-            settings.Stopped, timeout > StoppedCommandTimeoutMin ? timeout : StoppedCommandTimeoutMin, CancellationToken.None);
+        await RunCommandAsync(
+            isStarted: false, timeout > StoppedCommandTimeoutMin ? timeout : StoppedCommandTimeoutMin, CancellationToken.None);
     }
 
     /// <remarks>
@@ -78,35 +68,67 @@ internal sealed class HookResource(
     /// </summary>
     private async Task TerminateInterruptedAsync(TimeSpan timeout)
     {
-        var startedAt = time.GetTimestamp();
-        await new ProcessFamily(marker, leader: null, group: null, time)
+        var startedAt = run.Time.GetTimestamp();
+        await new ProcessFamily(run.MarkerVariable, leader: null, group: null, run.Time)
             .TerminateAsync(
-                sendSigterm: timeout > TimeSpan.Zero, () => time.GetElapsedTime(startedAt) >= timeout, static () => { });
+                sendSigterm: timeout > TimeSpan.Zero, () => run.Time.GetElapsedTime(startedAt) >= timeout, static () => { });
     }
 
-    private async Task RunHookCommandAsync(IReadOnlyList<string>? command, TimeSpan timeout, CancellationToken cancellationToken)
+    private async Task RunCommandAsync(bool isStarted, TimeSpan timeout, CancellationToken cancellationToken)
     {
-        if (command is null) return;
+        var onFailure = failures.Begin(run.Record.Name, isStarted);
+        if ((isStarted ? _settings.Started : _settings.Stopped) is not { } command) return;
         try
         {
-            using var output = openOutput();
-            var (process, exited) = children.Start(
-                new SpawnRequest(_account.Wrap(command), "/", ProgramEnvironment.Build(settings.Environment, marker), output.Path));
-            try
-            {
-                var exitStatus = await PipeDrainer.WaitAsync(exited, output.Drain, timeout, time, cancellationToken);
-                if (!exitStatus.IsSuccess) log($"{command[0]} {exitStatus}{output.LastOutputSuffix}");
-            }
-            catch (Exception late) when (late is TimeoutException or OperationCanceledException)
-            {
-                _ = ProcessCalls.Kill(-process.Id, ProcessCalls.SignalKill);
-                log($"{command[0]} timed out and was killed{output.LastOutputSuffix}");
-                cancellationToken.ThrowIfCancellationRequested();
-            }
+            if (_settings.IsDetached) StartDetached(command, Report);
+            else Report(await RunToEndAsync(command, timeout, cancellationToken));
         }
         catch (ResourceException startError)
         {
-            log(startError.Message);
+            Report(startError.Message);
+        }
+
+        void Report(string? failure)
+        {
+            if (failure is null) return;
+            var text = SecretFile.Hide(failure, run.Record.Settings);
+            run.Log(text);
+            onFailure(text);
         }
     }
+
+    /// <summary>The output is discarded, so that the command and its children do not depend on a keeper that reads it.</summary>
+    private void StartDetached(IReadOnlyList<string> command, Action<string?> onExit)
+    {
+        var (_, exited) = Spawn(command, $"MEMBERSHIP_HOOK={run.Record.Name}", "/dev/null");
+        ReportExitAsync().LogOnFailure($"waiting for a command of {run.Record.Name}");
+
+        async Task ReportExitAsync() => onExit(await exited is { IsSuccess: false } status ? $"{command[0]} {status}" : null);
+    }
+
+    /// <summary>Returns why the command has failed, or null.</summary>
+    private async Task<string?> RunToEndAsync(IReadOnlyList<string> command, TimeSpan timeout, CancellationToken cancellationToken)
+    {
+        var output = outputs.Open(run.Record.Name);
+        output.ForgetLastLine();
+        var (process, exited) = Spawn(command, run.MarkerVariable, output.Path);
+        try
+        {
+            var status = await exited.WaitAsync(timeout, run.Time, cancellationToken);
+            output.Flush();
+            return status.IsSuccess ? null : $"{command[0]} {status}{output.LastOutputSuffix}";
+        }
+        catch (Exception late) when (late is TimeoutException or OperationCanceledException)
+        {
+            _ = ProcessCalls.Kill(-process.Id, ProcessCalls.SignalKill);
+            if (late is TimeoutException) return $"{command[0]} timed out and was killed{output.LastOutputSuffix}";
+            run.Log($"{command[0]} was killed, because the hook is being stopped");
+            throw;
+        }
+    }
+
+    private (ProcessKey Process, Task<ExitStatus> Exited) Spawn(IReadOnlyList<string> command, string marker, string output) =>
+        children.Start(new SpawnRequest(
+            new ProgramAccount(_settings.User, _settings.Group, _settings.Environment).Wrap(command), "/",
+            ProgramEnvironment.Build(_settings.Environment, marker), output));
 }

@@ -6,11 +6,17 @@ namespace Membership.Keeper.Resources;
 /// <summary>The resource type <c>hook</c>.</summary>
 internal sealed class HookType(KeeperServices services) : IResourceType
 {
+    private readonly HookOutputs _outputs = new(services.Directory, services.Time);
+
     public ResourceDescriptor Descriptor => ResourceDescriptor.For<HookSettings>();
 
-    public IResource Create(RunContext run) => new HookResource(
-        HookSettings.Parse(run.Record.Settings), run.MarkerVariable, run.Record.State is not RunState.Starting, services.Children,
-        run.OpenOutput, run.Log, run.Time);
+    public IResource Create(RunContext run) => new HookResource(run, services.Children, _outputs, services.HookFailures);
+
+    public Task PrepareAdoptionAsync(IReadOnlyList<StoredRun> records)
+    {
+        _outputs.Reopen();
+        return Task.CompletedTask;
+    }
 
     public PrerequisiteCheck? CreateReadinessCheck(KeeperCommand.AddReadinessTarget target) =>
         HookSettings.Parse(target.Settings).Started is [var program, ..]

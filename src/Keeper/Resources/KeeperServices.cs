@@ -26,4 +26,6 @@ internal sealed record KeeperServices(string Directory, LeasePage LeasePage, Lea
     public ManagedUnits Units { get; } = new();
 
     public ProbeWarnings ProbeWarnings { get; } = new(Log);
+
+    public HookFailures HookFailures { get; } = new(Time);
 }

@@ -94,7 +94,7 @@ internal sealed class ResourceFactory(KeeperServices services, IReadOnlyList<IRe
 
     private ResourceOutputPipe OpenOutput(StoredRun record)
     {
-        CreateOutputDirectories();
+        CreateOutputDirectories(_logDirectory, _pipeDirectory);
         return new ResourceOutputPipe(
             Path.Combine(_pipeDirectory, $"{record.StartNumber}"),
             new RotatingResourceLog(Path.Combine(_logDirectory, $"{record.Name}.log"), services.Time));
@@ -102,16 +102,17 @@ internal sealed class ResourceFactory(KeeperServices services, IReadOnlyList<IRe
 
     private CommandOutputPipe OpenCommandOutput(StoredRun record, string purpose)
     {
-        CreateOutputDirectories();
+        CreateOutputDirectories(_logDirectory, _pipeDirectory);
         return new CommandOutputPipe(Path.Combine(_pipeDirectory, $"{record.StartNumber}.{purpose}"));
     }
 
-    private void CreateOutputDirectories()
+    /// <exception cref="ResourceException">A directory cannot be created.</exception>
+    internal static void CreateOutputDirectories(string logs, string pipes)
     {
         try
         {
-            Directory.CreateDirectory(_logDirectory);
-            Directory.CreateDirectory(_pipeDirectory);
+            Directory.CreateDirectory(logs);
+            Directory.CreateDirectory(pipes);
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {

@@ -14,13 +14,15 @@ internal sealed class TypeMessageRelay(ActiveDaemon daemon, KeeperServices servi
         services.Node.Attributes.Changed += SendAttributes;
         services.Node.Warnings.Changed += onWarningsChanged;
         services.Routers.WarningsChanged += onWarningsChanged;
+        services.HookFailures.Changed += onWarningsChanged;
         services.Routers.Restore();
         services.Node.Durable.Requested += daemon.LockAndSend;
         services.Copies.StatusChanged += SendCopyStatus;
         balancers.Observed += daemon.LockAndSend;
     }
 
-    public IEnumerable<ScanWarning> ListWarnings() => [.. services.Node.Warnings.GetAll(), .. services.Routers.Warnings];
+    public IEnumerable<ScanWarning> ListWarnings() =>
+        [.. services.Node.Warnings.GetAll(), .. services.Routers.Warnings, .. services.HookFailures.Warnings];
 
     /// <summary>Executes a command, unless it is for another part of the keeper. The caller holds the lock.</summary>
     public void Dispatch(KeeperCommand command)

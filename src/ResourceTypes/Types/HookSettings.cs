@@ -5,6 +5,7 @@ namespace Membership.ResourceTypes;
 /// <param name="Stopped">The command to run when this node releases those resources, or null for none.</param>
 /// <param name="Environment">Environment variables in addition to those inherited from the keeper.</param>
 /// <param name="Health">See <see cref="ResourceCommonSettings"/>, also for the user, the group and the start timeout.</param>
+/// <param name="IsDetached"><c>wait: false</c>. Nothing waits for a command, and nothing kills it.</param>
 public sealed record HookSettings(
     IReadOnlyList<string>? Started = null,
     IReadOnlyList<string>? Stopped = null,
@@ -12,7 +13,8 @@ public sealed record HookSettings(
     string? User = null,
     string? Group = null,
     int? StartTimeoutMs = null,
-    HealthSettings? Health = null)
+    HealthSettings? Health = null,
+    bool IsDetached = false)
 {
     private static readonly SettingsReader Reader = new("hook");
 

@@ -71,4 +71,50 @@ public class HookTests
         await keeper.WaitForLogAsync("/bin/sh exited with code 3; last output: no mail today");
         await keeper.WaitForLogAsync("cannot start /nonexistent");
     }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task Server_that_a_hook_has_left_in_the_background_can_print_without_limit(bool restartsKeeper)
+    {
+        await using var keeper = await KeeperHarness.StartAsync();
+        var flag = Path.Combine(keeper.Directory, "flag");
+        var server = $"until [ -e {flag} ] || [ ! -d {keeper.Directory} ]; do sleep 0.01; done; head -c 5M /dev/zero; touch {flag}.done";
+        await using (var daemon = await keeper.ConnectDaemonAsync())
+        {
+            await daemon.StartResourceAsync("web", 1, $$"""{"started":["/bin/sh","-c","({{server}}) &"]}""", type: "hook");
+            await daemon.WaitForRunningAsync(1);
+            await daemon.StopResourceAsync("web", 1);
+            await daemon.WaitForStoppedAsync(1);
+        }
+
+        if (restartsKeeper)
+        {
+            await keeper.KillKeeperAsync();
+            await keeper.StartKeeperAsync();
+        }
+
+        await File.WriteAllTextAsync(flag, "");
+        await Eventually.HoldsAsync("the end of the output", WaitTimeout, () => File.Exists(flag + ".done"));
+    }
+
+    [Fact]
+    public async Task Detached_commands_are_neither_awaited_nor_killed()
+    {
+        await using var keeper = await KeeperHarness.StartAsync();
+        await using var daemon = await keeper.ConnectDaemonAsync();
+        var flag = Path.Combine(keeper.Directory, "flag");
+        string Command(int code) =>
+            $"""["/bin/sh","-c","until [ -e {flag} ] || [ ! -d {keeper.Directory} ]; do sleep 0.01; done; exit {code}"]""";
+
+        await daemon.StartResourceAsync(
+            "web", 1, $$"""{"started":{{Command(3)}},"stopped":{{Command(4)}},"is_detached":true}""", type: "hook");
+        await daemon.WaitForRunningAsync(1);
+        keeper.GrantLease(TimeSpan.Zero);
+        await daemon.WaitForStoppedAsync(1);
+        await File.WriteAllTextAsync(flag, "");
+
+        await keeper.WaitForLogAsync("/bin/sh exited with code 3");
+        await keeper.WaitForLogAsync("/bin/sh exited with code 4");
+    }
 }

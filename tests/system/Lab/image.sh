@@ -10,7 +10,7 @@ image=$images/image-$(sha256sum <"$recipe" | cut -c 1-12)
 packages=(
     systemd systemd-sysv dbus libpam-systemd network-manager openssh-server openssh-client needrestart
     iproute2 iputils-ping iputils-arping nftables tcpdump socat curl procps psmisc kmod e2fsprogs less nano jq python3
-    nginx mariadb-server postgresql pgbouncer ansible-core dma
+    nginx mariadb-server postgresql pgbouncer ansible-core dma keepalived heartbeat
 )
 # The hosts can reinstall these without a network.
 export REINSTALLABLE='libc6 libssl3 nginx nginx-common mariadb-server mariadb-server-core postgresql-15'

@@ -33,5 +33,5 @@ echo 'deb [trusted=yes] file:/var/local/packages ./' >/etc/apt/sources.list
 apt-get update
 dpkg --install membership.deb
 
-systemctl disable nginx mariadb postgresql pgbouncer
+systemctl disable nginx mariadb postgresql pgbouncer keepalived heartbeat logd
 echo manual >/etc/postgresql/15/main/start.conf

@@ -9,6 +9,9 @@ internal static class ResourceSpecParser
     public static ResourceSpec[] Parse(string line) =>
         [.. line.Split(';', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries).SelectMany(ParseOne)];
 
+    public static string FormatRequiredProbe(string program) =>
+        new ResourceProbe([program]) { Weight = ResourceProbe.RequiredWeight }.ToString();
+
     private static IEnumerable<ResourceSpec> ParseOne(string line)
     {
         var tokens = line.Split(' ');
@@ -33,6 +36,7 @@ internal static class ResourceSpecParser
             "failback" => spec with { Failback = Failback.After, FailbackAfter = TimeSpan.FromSeconds(ParseNumber(value.TrimEnd('s'))) },
             "restarts" => spec with { Restarts = ParseNumber(value) },
             "weighted" => spec with { Probes = [.. value.Split(',').Select(Uri.UnescapeDataString)] },
+            "required" => spec with { Probes = [FormatRequiredProbe(value)] },
             "probes" => spec with { Probes = value.Split(',') },
             "type" => spec with { Type = value },
             // The default for an exclusive resource in a configuration file.

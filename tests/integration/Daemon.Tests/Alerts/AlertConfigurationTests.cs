@@ -82,7 +82,7 @@ public sealed class AlertConfigurationTests
         Assert.Null(Check(with, mixed with { ProtocolVersion = ProtocolVersions.V6 }));
 
         ConfigurationError? Check(ClusterConfiguration file, QuorumState quorum) =>
-            AlertVersionCheck.Check(file, without, quorum, static node => $"n{node}");
+            ProtocolVersionCheck.Check(file, without, quorum, static node => $"n{node}");
     }
 
     private static ConfigurationResult Read(string receivers) =>

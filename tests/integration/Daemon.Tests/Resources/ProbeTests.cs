@@ -35,6 +35,19 @@ public class ProbeTests
     }
 
     [Fact]
+    public void Required_probe_is_also_reported_while_it_passes_but_not_before_its_first_result()
+    {
+        var tracker = new ProbeFailureTracker();
+        var probe = new Failover.ResourceProbe(["a"]) { Weight = Failover.ResourceProbe.RequiredWeight, Fall = 1 }.ToString();
+
+        Assert.False(tracker.ApplyProbeResults([(probe, null)]));
+        Assert.True(tracker.ApplyProbeResults([(probe, false)]));
+        Assert.Equal([Failover.ResourceProbe.FormatPass(probe)], tracker.FailedProbes);
+        Assert.True(tracker.ApplyProbeResults([(probe, true)]));
+        Assert.Equal([probe], tracker.FailedProbes);
+    }
+
+    [Fact]
     public async Task Probe_result_is_unknown_if_the_keeper_is_missing_or_disconnects()
     {
         using var probes = new KeeperProbeClient(TimeProvider.System);

@@ -1,0 +1,37 @@
+using Membership.Configuration;
+using Membership.Failover;
+using Membership.Links;
+using Membership.Quorum;
+using Membership.ResourceTypes;
+
+namespace Membership.Daemon.Reconfiguration;
+
+/// <summary>Finds the settings that need the newest protocol version, and refuses them while the cluster has older nodes.</summary>
+internal static class ProtocolVersionCheck
+{
+    /// <summary>Each function returns the path of the first use of one feature in a file, or null.</summary>
+    private static readonly Func<ClusterConfiguration, string?>[] Features =
+    [
+        static file => FindKey(file, "grace", static spec => spec.Grace is not null),
+        static file => FindKey(file, "probes", static spec => spec.RequiredProbes.Any()),
+        static file => FindKey(file, "wait", static spec => spec.FindSettings<HookSettings>() is { IsDetached: true }),
+        static file => file.Alerts.Count > 0 ? "alerts" : null,
+    ];
+
+    /// <summary>Returns true if the previous release could not read the file.</summary>
+    public static bool NeedsNewestVersion(ClusterConfiguration file) => Features.Any(find => find(file) is not null);
+
+    /// <param name="loaded">The file as it was last loaded. A feature that it uses already is not refused.</param>
+    public static ConfigurationError? Check(
+        ClusterConfiguration file, ClusterConfiguration loaded, QuorumState quorum, Func<NodeId, string> nameOf) =>
+        quorum is { ProtocolVersion: < ProtocolVersions.V6, NodesBlockingUpgrade.Count: > 0 }
+        && Features.Where(find => find(loaded) is null).Select(find => find(file)).OfType<string>().FirstOrDefault() is { } path
+            ? new ConfigurationError(
+                file.FilePath, 0, 0, path,
+                $"needs cluster protocol version {ProtocolVersions.V6}. First upgrade or start "
+                + $"{NameListFormatter.Join([.. quorum.NodesBlockingUpgrade.Select(nameOf)])}.")
+            : null;
+
+    private static string? FindKey(ClusterConfiguration file, string key, Func<ResourceSpec, bool> isUsed) =>
+        file.Resources.FirstOrDefault(isUsed) is { } spec ? $"resources.{spec.ConfiguredName}.{key}" : null;
+}
