@@ -34,6 +34,8 @@ public static class ImportSourceReader
         var files = sources.Select(FindConfigurationFile).ToList();
         var texts = await Task.WhenAll(files.Select(file => ReadAsync(file, cancellationToken)));
         var text = TextFileDecoder.Decode(texts[0]);
+        if (text.Split('\n').All(static line => line.TrimStart() is "" or ['#' or '!', ..]))
+            throw new ImportSourceException(files[0], "the file is empty or has only comments, so there is nothing to import");
         if (Path.GetFileName(files[0]) == KeepalivedFileName || KeepalivedFile.Recognizes(text))
         {
             var machines = new List<(string, IReadOnlyList<ImportSourceLine>)>();

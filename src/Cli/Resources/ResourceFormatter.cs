@@ -74,7 +74,9 @@ internal sealed class ResourceFormatter(ResourceTable table)
         var screen = rows.ToScreen(terminal);
         if (table.Resources.Count == 0)
             screen.AddLine(new StyledSpan(
-                $" {TerminalSymbols.ForTerminal(terminal).Bar} no resources: the active configuration has no `resources:` section"));
+                $" {TerminalSymbols.ForTerminal(terminal).Bar} " + (table.Quorate
+                    ? "no resources: the active configuration has no `resources:` section"
+                    : "no resources are known: a `resources:` section becomes active only with quorum, which this partition lacks")));
         else if (!table.Quorate)
             screen.AddLine(new StyledSpan(
                 $" {TerminalSymbols.ForTerminal(terminal).Bar} this partition has no quorum; showing the last known state.",

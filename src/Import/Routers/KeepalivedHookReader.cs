@@ -78,6 +78,6 @@ internal sealed class KeepalivedHookReader(KeepalivedCommandReader commands, Kee
             ImportNoteSeverity.Decision,
             "runs when a node releases the virtual IP for any reason, but no longer when a node starts as the standby; "
             + "if the script demotes a database to a replica or stops a service, run it at boot too: "
-            + "docs/migration/from-keepalived.md#notify-scripts-on-the-standby")
+            + "docs/migration/from-keepalived.md#notify-scripts")
         : line.CreateNote(ImportNoteSeverity.Difference, "runs whenever the node releases the virtual IP, for any reason"));
 }

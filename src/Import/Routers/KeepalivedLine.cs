@@ -4,13 +4,17 @@ namespace Membership.Import.Routers;
 /// <remarks>A reader marks the words that it uses. <see cref="KeepalivedUnusedLines"/> lists all others.</remarks>
 internal sealed class KeepalivedLine(ImportSourceLine origin, IReadOnlyList<string> words)
 {
+    // Each of thousands of real servers looks up the settings that it inherits from its section.
+    private readonly Dictionary<string, int> _lastIndexByKey = new(StringComparer.Ordinal);
+    private int _indexedCount;
+
     /// <summary>The statement's source location and display text.</summary>
     public ImportSourceLine Origin { get; } = origin;
 
     /// <summary>The statement's words. There is always at least one.</summary>
     public IReadOnlyList<string> Words { get; } = words;
 
-    /// <summary>The lines nested in this statement's braces.</summary>
+    /// <summary>The lines nested in this statement's braces. Lines are only ever appended.</summary>
     public List<KeepalivedLine> Children { get; } = [];
 
     /// <summary>The statement's keyword, which is its first word.</summary>
@@ -26,7 +30,11 @@ internal sealed class KeepalivedLine(ImportSourceLine origin, IReadOnlyList<stri
     public int UsedWordCount { get; private set; }
 
     /// <summary>Finds the last nested line with one of the keywords, which is the one that keepalived applies.</summary>
-    public KeepalivedLine? FindLastChild(params string[] keys) => Children.FindLast(line => keys.Contains(line.Key));
+    public KeepalivedLine? FindLastChild(params string[] keys)
+    {
+        for (; _indexedCount < Children.Count; _indexedCount++) _lastIndexByKey[Children[_indexedCount].Key] = _indexedCount;
+        return keys.Max(key => _lastIndexByKey.GetValueOrDefault(key, -1)) is >= 0 and var index ? Children[index] : null;
+    }
 
     /// <summary>Like <see cref="FindLastChild"/>, but also marks the line's keyword and value as used.</summary>
     public KeepalivedLine? ConsumeLastChild(params string[] keys) => FindLastChild(keys)?.MarkUsed();

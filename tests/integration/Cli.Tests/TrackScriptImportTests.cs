@@ -40,6 +40,27 @@ public sealed class TrackScriptImportTests : IDisposable
     }
 
     [Fact]
+    public async Task Import_for_three_nodes_says_that_they_need_a_majority()
+    {
+        await File.WriteAllTextAsync(_scratch["keepalived.conf"], FormatInstance("V", 100, ""));
+
+        var import = await RunAsync("import", _scratch["keepalived.conf"], "--nodes", "a=10.0.0.1,b=10.0.0.2,c=10.0.0.3");
+
+        Assert.Contains("need a majority, 2 of the 3 nodes", import.Output, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task File_without_settings_is_refused()
+    {
+        await File.WriteAllTextAsync(_scratch["x.conf"], "# nothing\n\n");
+
+        var import = await RunAsync("import", _scratch["x.conf"], "--nodes", "a=10.0.0.1,b=10.0.0.2");
+
+        Assert.NotEqual(0, import.ExitCode);
+        Assert.Contains("nothing to import", import.Error, StringComparison.Ordinal);
+    }
+
+    [Fact]
     [Trait("Depth", "daemons")]
     public async Task Notes_do_not_show_the_credentials_in_a_URL()
     {
