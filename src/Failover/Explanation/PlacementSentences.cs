@@ -35,7 +35,7 @@ internal static class PlacementSentences
                 wish.Obstacles is [var obstacle] ? Describe(obstacle) : (NodeText)$"node {instance.Spec.Only[0]} is not a member"),
             PlacementCause.NoEligibleNode when instance.Clone is not null => new(ReasonCodes.NoEligibleNode, Describe(wish.Obstacles[0])),
             PlacementCause.NoEligibleNode => new(ReasonCodes.NoEligibleNode, $"no node can run it: {DescribeAll(wish.Obstacles)}"),
-            PlacementCause.AwaitsProbe => new(ReasonCodes.RequiredProbePending, Describe(wish.Obstacles[0])),
+            PlacementCause.AwaitsProbe => new(ReasonCodes.RequiredProbePending, $"it waits, because {Describe(wish.Obstacles[0])}"),
             PlacementCause.LeaderNotPlaced => new(ReasonCodes.LeaderNotPlaced, $"it runs with {leader}, which is not placed on any node"),
             PlacementCause.CannotFollow =>
                 new(ReasonCodes.CannotFollow, $"it runs with {leader}, but cannot run on that node: {Describe(wish.Obstacles[0])}"),

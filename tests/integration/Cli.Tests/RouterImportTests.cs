@@ -72,7 +72,7 @@ public sealed class RouterImportTests : IDisposable
 
     [Fact]
     [Trait("Depth", "daemons")]
-    public async Task Keepalived_instance_imports_as_valid_virtual_IPs_with_a_health_check_and_a_hook()
+    public async Task Keepalived_instance_imports_as_valid_virtual_IPs_with_a_required_probe_and_a_hook()
     {
         await Import(await WriteFile("keepalived.conf", KeepalivedConf), "--out", _scratch.Folder);
         var check = await Run("check", _scratch["membership.yaml"]);
@@ -80,17 +80,17 @@ public sealed class RouterImportTests : IDisposable
         Assert.True(check.ExitCode == 0, check.Output + check.Error);
         var text = await System.IO.File.ReadAllTextAsync(_scratch["membership.yaml"]);
         Assert.Contains(
-            "timing: { token: 3414ms }\nquorum: { mode: two-node, wait_for_all: false, start_wait: 3414ms }\n", text,
+            "timing: { token: 2605ms }\nquorum: { mode: two-node, wait_for_all: false, start_wait: 3414ms }\n", text,
             StringComparison.Ordinal);
         Assert.Contains("""
-              - { name: "VI_1", type: ip, address: "10.0.0.100/24", interface: "eth1", prefer: ["lb1"], failback: always, probes: [{ command: ["/usr/bin/killall", "-0", "haproxy"], every: 2s, timeout: 2s, fall: 1, rise: 1 }], health: { command: ["/usr/bin/killall", "-0", "haproxy"], every: 2s, timeout: 2s, fall: 1, rise: 1 }, restarts: 0, start_timeout: 4s, split: serve-both }
+              - { name: "VI_1", type: ip, address: "10.0.0.100/24", interface: "eth1", prefer: ["lb1"], failback: always, probes: [{ command: ["/usr/bin/killall", "-0", "haproxy"], every: 2s, timeout: 2s, fall: 1, rise: 1, required: true }], split: serve-both }
             """, text, StringComparison.Ordinal);
         Assert.Contains("""
-            , type: ip, address: "10.0.0.101/32", interface: "eth0", with: "VI_1", split: serve-both }
+            , type: ip, address: "10.0.0.101/32", interface: "eth0", same_node_as: "VI_1", split: serve-both }
             """, text, StringComparison.Ordinal);
         Assert.Contains("""
-            type: hook, started: ["/etc/keepalived/notify.sh", "master"], stopped: ["/etc/keepalived/notify.sh", "backup"], with: 
-            """.TrimEnd(), text, StringComparison.Ordinal);
+            type: hook, started: ["/etc/keepalived/notify.sh", "master"], stopped: ["/etc/keepalived/notify.sh", "backup"], wait: false
+            """, text, StringComparison.Ordinal);
     }
 
     // The higher priority selects the preferred node, but a single file does not contain the other node's priority.
@@ -104,7 +104,7 @@ public sealed class RouterImportTests : IDisposable
         "state MASTER", "state MASTER\nnopreempt\npreempt_delay 300", "prefer: [\"lb1\"], failback: always",
         "VI_1 (priority 150): lb1 is preferred, because its file makes it start as master. "
         + "The higher priority normally wins, so specify the other node's file too")]
-    [InlineData("advert_int 1", "advert_int 0.1", "token: 341ms", "as before")]
+    [InlineData("advert_int 1", "advert_int 0.1", "token: 260ms", "as before")]
     public async Task Import_of_a_single_file_reports_its_assumptions(string replaced, string replacement, string expected, string note)
     {
         var text = await Import(
@@ -182,7 +182,7 @@ public sealed class RouterImportTests : IDisposable
         var text = await Import(mine, other);
 
         Assert.Contains("prefer: [\"lb2\", \"lb1\"]", text, StringComparison.Ordinal);
-        Assert.Matches("name: \"VI_2\", type: ip, address: \"10.0.0.200/24\", interface: \"eth1\", with: \"VI_1", text);
+        Assert.Matches("name: \"VI_2\", type: ip, address: \"10.0.0.200/24\", interface: \"eth1\", same_node_as: \"VI_1", text);
     }
 
     private static string FormatVrrpInstance(string name, int routerId, string extraLines = "") =>
@@ -206,11 +206,12 @@ public sealed class RouterImportTests : IDisposable
             "{ name: \"V10\", type: ip, address: \"10.0.0.110/32\", interface: \"eth0\", probes: [{ command: [\"/etc/chk.sh\"],", text,
             StringComparison.Ordinal);
         Assert.Contains(
-            "{ name: \"V1\", type: ip, address: \"10.0.0.101/32\", interface: \"eth0\", with: \"V10\"", text, StringComparison.Ordinal);
+            """{ name: "V1", type: ip, address: "10.0.0.101/32", interface: "eth0", same_node_as: "V10",""", text,
+            StringComparison.Ordinal);
+        Assert.Matches("""name: "V3", type: ip.*same_node_as: "V10",""", text);
         Assert.Contains(
-            "{ name: \"V3\", type: ip, address: \"10.0.0.103/32\", interface: \"eth0\", with: \"V1\"", text, StringComparison.Ordinal);
-        Assert.Contains(
-            "{ name: \"V3-notify\", type: hook, started: [\"/etc/all.sh\", \"up\"], with: \"V3\"", text, StringComparison.Ordinal);
+            """{ name: "V3-notify", type: hook, started: ["/etc/all.sh", "up"], wait: false, same_node_as: "V10",""", text,
+            StringComparison.Ordinal);
         Assert.Contains("{ name: \"V2\", type: ip, address: \"10.0.0.102/32\", interface: \"eth0\", split", text, StringComparison.Ordinal);
         Assert.Contains("smtp_alert: no email is sent until you add alerts", text, StringComparison.Ordinal);
     }
@@ -259,8 +260,9 @@ public sealed class RouterImportTests : IDisposable
         + "a wrong result. Make the script exit with code 1")]
     [InlineData("track_script { asks }", "pidof keepalived: keepalived will no longer be running")]
     [InlineData("track_script { slow weight 5 reverse }", """{ command: ["/bin/sh", "-c", "! \"$@\"", "sh", "/etc/slow.sh"]""")]
-    [InlineData("track_interface {\neth0\neth1 weight 10\n}", "probes: [\"/usr/bin/grep -q 1 /sys/class/net/eth1/carrier\"]")]
-    [InlineData("track_process { web }", "probes: [\"/usr/bin/pidof haproxy\"]")]
+    [InlineData(
+        "track_interface {\neth0\neth1 weight 10\n}", "\"/sys/class/net/eth1/carrier\"], every: 1s, timeout: 5s, fall: 1, rise: 1 }]")]
+    [InlineData("track_process { web }", "[\"/usr/bin/pidof\", \"haproxy\"], every: 1s, timeout: 5s, fall: 1, rise: 1, required: true")]
     [InlineData("track_script { slow }", "timeout: 20s, fall: 3, rise: 1 }]")]
     [InlineData("virtual_ipaddress_excluded {\n10.0.0.50 label eth0:1\n}", "address: \"10.0.0.50/32\"")]
     [InlineData(
@@ -338,7 +340,7 @@ public sealed class RouterImportTests : IDisposable
     {
         var configuration = await Import(await WriteFile("vip-001.conf", text));
 
-        Assert.Contains("timing: { token: 3000ms }", configuration, StringComparison.Ordinal);
+        Assert.Contains("timing: { token: 2222ms }", configuration, StringComparison.Ordinal);
         Assert.Contains(
             "- { name: \"10.0.0.100\", type: ip, address: \"10.0.0.100\", interface: \"eth0\", prefer: [\"lb1\"], failback: always, split: "
             + "serve-both }",

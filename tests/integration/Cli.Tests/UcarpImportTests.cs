@@ -76,8 +76,8 @@ public sealed class UcarpImportTests : IDisposable
     }
 
     [Theory]
-    [InlineData("", "timing: { token: 3000ms }", "failback: always", false)]
-    [InlineData("  ucarp-master yes\n  ucarp-deadratio 10\n", "timing: { token: 10000ms }", "prefer: [\"gate1\"], failback: always", true)]
+    [InlineData("", "timing: { token: 2222ms }", "failback: always", false)]
+    [InlineData("  ucarp-master yes\n  ucarp-deadratio 10\n", "timing: { token: 8703ms }", "prefer: [\"gate1\"], failback: always", true)]
     [InlineData("  ucarp-master on\n", "address: \"10.0.0.100/32\"", "prefer: [\"gate1\"], failback: always", true)]
     [InlineData("  ucarp-master no\n", "address: \"10.0.0.100/32\"", "failback: always", false)]
     [InlineData("  ucarp-master 0\n", "address: \"10.0.0.100/32\"", "failback: always", false)]

@@ -10,14 +10,14 @@ public sealed class RequiredProbeTests
     {
         var cluster = CreatePair("web prefer=1 failback=always required=/bin/check; mail with=web");
 
-        cluster[1].FailProbes(Fails);
+        Report(cluster, 1, Fails);
         Assert.Equal("web@2 running; mail@2 running", cluster.ResourceStatesText);
-        cluster[2].FailProbes(Fails);
+        Report(cluster, 2, Fails);
         cluster.RunForSeconds(300);
         Assert.DoesNotContain("running", cluster.ResourceStatesText, StringComparison.Ordinal);
-        cluster[2].FailProbes(Passes);
+        Report(cluster, 2, Passes);
         Assert.Equal("web@2 running; mail@2 running", cluster.ResourceStatesText);
-        cluster[1].FailProbes(Passes);
+        Report(cluster, 1, Passes);
         Assert.Equal("web@1 running; mail@1 running", cluster.ResourceStatesText);
     }
 
@@ -26,10 +26,10 @@ public sealed class RequiredProbeTests
     {
         var cluster = FailoverTestCluster.CreateFormed(2, "web prefer=1 required=/bin/check");
 
-        cluster[2].FailProbes(Passes);
+        Report(cluster, 2, Passes);
         cluster.RunForSeconds(10);
         Assert.DoesNotContain("running", cluster.ResourceStatesText, StringComparison.Ordinal);
-        cluster[1].FailProbes(Passes);
+        Report(cluster, 1, Passes);
         Assert.Equal("web@1 running", cluster.ResourceStatesText);
     }
 
@@ -38,11 +38,11 @@ public sealed class RequiredProbeTests
     {
         var cluster = CreatePair("web prefer=1 failback=always required=/bin/check");
 
-        cluster[1].FailProbes();
+        Report(cluster, 1);
         cluster.RunForSeconds(10);
         Assert.Equal("web@1 running", cluster.ResourceStatesText);
-        cluster[1].FailProbes(Fails);
-        cluster[1].FailProbes();
+        Report(cluster, 1, Fails);
+        Report(cluster, 1);
         cluster.RunForSeconds(10);
         Assert.Equal("web@2 running", cluster.ResourceStatesText);
     }
@@ -51,7 +51,7 @@ public sealed class RequiredProbeTests
     public void Results_outlast_a_change_of_the_view()
     {
         var cluster = CreatePair("web prefer=1 failback=always required=/bin/check");
-        cluster[1].FailProbes(Fails);
+        Report(cluster, 1, Fails);
 
         cluster.FormViews([1, 2]);
         cluster.RunForSeconds(10);
@@ -59,12 +59,18 @@ public sealed class RequiredProbeTests
         Assert.Equal("web@2 running", cluster.ResourceStatesText);
     }
 
+    /// <summary>Waits for much less than the time for which an ordinary probe must be stable.</summary>
+    private static void Report(FailoverTestCluster cluster, ushort node, params string[] results)
+    {
+        cluster[node].FailProbes(results);
+        cluster.RunForSeconds(1);
+    }
+
     private static FailoverTestCluster CreatePair(string resources)
     {
         var cluster = FailoverTestCluster.CreateFormed(2, resources);
-        cluster[1].FailProbes(Passes);
-        cluster[2].FailProbes(Passes);
-        cluster.RunForSeconds(2);
+        Report(cluster, 1, Passes);
+        Report(cluster, 2, Passes);
         Assert.StartsWith("web@1 running", cluster.ResourceStatesText, StringComparison.Ordinal);
         return cluster;
     }
