@@ -62,6 +62,7 @@ internal sealed record BenchmarkCase(FailoverSystem System, FailoverSystem Confi
                 _roundResults.Add(outcome);
                 var (done, time, splitBrain) = (_roundResults.Count, outcome.Time.TotalSeconds, outcome.SplitBrainTime.TotalSeconds);
                 LogProgress($"{done}/{options.Rounds}: {time:0.000} s, split brain {splitBrain:0.000} s, {outcome.LostPings} pings lost");
+                if (outcome.FirstToLast is { } spread) LogProgress($"{done}/{options.Rounds}: first to last {spread.TotalSeconds:0.000} s");
             }
         }
         finally

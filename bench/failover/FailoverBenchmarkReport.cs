@@ -32,6 +32,8 @@ internal sealed class FailoverBenchmarkReport(FailoverBenchmarkOptions options, 
                     .. row.Select(benchmarkCase => FormatTimes(benchmarkCase, outcome => outcome.Time)),
                     FormatMinutes(row.Aggregate(TimeSpan.Zero, (sum, benchmarkCase) => sum + (benchmarkCase?.Duration ?? TimeSpan.Zero))),
                 ]);
+            if (row.Any(static each => each?.Outcomes is [{ FirstToLast: not null }, ..]))
+                yield return FormatRow(["from the first virtual IP to the last", .. row.Select(FormatFirstToLast), ""]);
             if (failure.ReportsLostPings) yield return FormatRow(["pings lost (one sent every 10 ms)", .. row.Select(FormatLostPings), ""]);
             yield return FormatRow(
                 [
@@ -68,6 +70,7 @@ internal sealed class FailoverBenchmarkReport(FailoverBenchmarkOptions options, 
             measured = benchmarkCase.Failure.MetricName,
             took_s = benchmarkCase.Duration.TotalSeconds,
             time_s = benchmarkCase.Outcomes.Select(outcome => outcome.Time.TotalSeconds),
+            first_to_last_s = benchmarkCase.Outcomes.Select(outcome => outcome.FirstToLast?.TotalSeconds),
             two_owners_s = benchmarkCase.Outcomes.Select(outcome => outcome.SplitBrainTime.TotalSeconds),
             ends_with_two_owners = benchmarkCase.Outcomes.Select(outcome => outcome.EndsInSplitBrain),
             pings_lost = benchmarkCase.Outcomes.Select(outcome => outcome.LostPings),
@@ -92,6 +95,9 @@ internal sealed class FailoverBenchmarkReport(FailoverBenchmarkOptions options, 
 
     private static string FormatTimes(BenchmarkCase? benchmarkCase, Func<RoundResult, TimeSpan> time) =>
         FormatMedianAndRange(benchmarkCase, outcome => time(outcome).TotalSeconds, "0.00");
+
+    private static string FormatFirstToLast(BenchmarkCase? benchmarkCase) =>
+        FormatMedianAndRange(benchmarkCase, outcome => outcome.FirstToLast.GetValueOrDefault().TotalSeconds, "0.000");
 
     private static string FormatLostPings(BenchmarkCase? benchmarkCase) =>
         FormatMedianAndRange(benchmarkCase, outcome => outcome.LostPings, "0");

@@ -43,13 +43,23 @@ internal sealed class FailoverRoundRunner(FailoverSystem system, FailoverTestBed
         await WaitForStableOwnerAsync();
     }
 
-    public async Task<RoundResult> MeasureOwnerPowerOffAsync()
+    public Task<RoundResult> MeasureOwnerPowerOffAsync() => PowerOffOwnerAsync(MeasureFailoverTime);
+
+    /// <summary>Takes the times from the new owner's announcements. Each virtual IP must also answer a ping.</summary>
+    public Task<RoundResult> MeasureAnnouncementsAsync() => PowerOffOwnerAsync((owner, at) =>
+        bed.IpMonitor.FindAnnouncements(at, owner.MacAddress) is var (_, last)
+            ? MeasureFailoverTime(owner, at) with { Time = Stopwatch.GetElapsedTime(at, last) }
+            : throw new InvalidOperationException("the new owner has not announced every virtual IP"));
+
+    private async Task<RoundResult> PowerOffOwnerAsync(Func<EmulatedMachine, long, RoundResult> measure)
     {
         var owner = await WaitForStableOwnerAsync();
         var at = Stopwatch.GetTimestamp();
         owner.PowerOff();
         await WaitForTakeoverAsync(owner, at);
-        var outcome = MeasureFailoverTime(owner, at);
+        var outcome = measure(owner, at);
+        if (bed.VirtualIps.Count > 1 && bed.IpMonitor.FindAnnouncements(at, owner.MacAddress) is var (first, last))
+            outcome = outcome with { FirstToLast = Stopwatch.GetElapsedTime(first, last) };
         PowerOn(owner);
         return outcome;
     }

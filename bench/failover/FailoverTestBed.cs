@@ -27,12 +27,18 @@ internal sealed class FailoverTestBed : IDisposable
     /// <param name="links">The number of networks between the machines.</param>
     public FailoverTestBed(int machines, int addresses, int links = 1)
     {
-        VirtualIps = [.. Enumerable.Range(FirstAddress, addresses).Select(static last => $"10.98.0.{last}")];
+        var hasOwnNetwork = FirstAddress + addresses > ClientHost;
+        VirtualIps =
+        [
+            .. Enumerable.Range(0, addresses).Select(i => hasOwnNetwork ? $"10.99.{i / 250}.{i % 250 + 1}" : $"10.98.0.{FirstAddress + i}"),
+        ];
         Folder = Directory.CreateTempSubdirectory("membership-failover.").FullName;
         Network = new VirtualNetwork(machines, links, externalHosts: 2);
         try
         {
             Machines = [.. Enumerable.Range(1, machines).Select(host => new EmulatedMachine(this, host))];
+            if (hasOwnNetwork)
+                ExternalCommand.Run("ip", "-n", Network.GetNamespaceName(ClientHost), "route", "add", "10.99.0.0/16", "dev", "l0");
             IpMonitor = new VirtualIpMonitor(
                 Network, ClientHost, ArpProberHost, [.. VirtualIps.Select(IPAddress.Parse)],
                 addresses == 1 ? PingInterval : ManyAddressesPingInterval);

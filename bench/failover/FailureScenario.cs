@@ -7,7 +7,11 @@ namespace Membership.Bench.Failover;
 /// Whether the split brain lasted to the end of the round, so that only the recovery after the round ended it.
 /// </param>
 /// <param name="LostPings">The number of pings that got no reply.</param>
-internal sealed record RoundResult(TimeSpan Time, TimeSpan SplitBrainTime, bool EndsInSplitBrain, int LostPings);
+internal sealed record RoundResult(TimeSpan Time, TimeSpan SplitBrainTime, bool EndsInSplitBrain, int LostPings)
+{
+    /// <summary>The time from the first to the last virtual IP that the new owner announced, if there are several.</summary>
+    public TimeSpan? FirstToLast { get; init; }
+}
 
 /// <summary>The cluster configuration that a failure is measured on.</summary>
 internal enum ClusterSetupKind
@@ -20,6 +24,12 @@ internal enum ClusterSetupKind
 
     /// <summary>One machine holds <see cref="FailureScenario.ManyVirtualIpsCount"/> virtual IPs.</summary>
     ManyAddresses,
+
+    /// <summary>Two machines share one set of <see cref="FailureScenario.SetSize"/> virtual IPs, as after a keepalived import.</summary>
+    AddressSet,
+
+    /// <summary>The same with <see cref="FailureScenario.LargeSetSize"/> virtual IPs.</summary>
+    LargeAddressSet,
 
     /// <summary>The virtual IP is exclusive (it must never be on two machines), and each machine has a fence device.</summary>
     FenceDevices,
@@ -41,7 +51,7 @@ internal enum ClusterSetupKind
 /// <param name="RunAsync">Runs one round.</param>
 internal sealed record FailureScenario(string Name, string Title, string MetricName, Func<FailoverRoundRunner, Task<RoundResult>> RunAsync)
 {
-    public const int ManyVirtualIpsCount = 50;
+    public const int ManyVirtualIpsCount = 50, SetSize = 200, LargeSetSize = 500;
 
     /// <summary>The cluster configuration that this failure requires.</summary>
     public ClusterSetupKind Setup { get; init; }
@@ -50,6 +60,7 @@ internal sealed record FailureScenario(string Name, string Title, string MetricN
     public bool ReportsLostPings { get; init; }
 
     private const string FailoverTimeMetric = "failover time";
+    private const string LastAnnouncementMetric = "time until the last virtual IP is announced";
     private const string DowntimeMetric = "longest downtime";
     private const string ServedAgainMetric = "time until a client is served again";
 
@@ -73,6 +84,12 @@ internal sealed record FailureScenario(string Name, string Title, string MetricN
             DowntimeMetric, round => round.MeasureTwoNodePartitionHealAsync()) { Setup = ClusterSetupKind.TwoNodeServeBoth },
         new("many-off", $"the node with {ManyVirtualIpsCount} virtual IPs loses power", "failover time of the last virtual IP", round =>
             round.MeasureOwnerPowerOffAsync()) { Setup = ClusterSetupKind.ManyAddresses },
+        new("set-off", $"the active node of a pair with {SetSize} virtual IPs loses power", LastAnnouncementMetric, round =>
+            round.MeasureAnnouncementsAsync()) { Setup = ClusterSetupKind.AddressSet },
+        new("set-moved", $"manual switchover of {SetSize} virtual IPs, each pinged every {SetSize} ms", DowntimeMetric, round =>
+            round.MeasureManualMoveAsync()) { Setup = ClusterSetupKind.AddressSet },
+        new("large-set-off", $"the active node of a pair with {LargeSetSize} virtual IPs loses power", LastAnnouncementMetric, round =>
+            round.MeasureAnnouncementsAsync()) { Setup = ClusterSetupKind.LargeAddressSet },
         new(
             "exclusive-off", "the node with an exclusive virtual IP loses power, and its fence device confirms it", FailoverTimeMetric,
             round => round.MeasureOwnerPowerOffAsync()) { Setup = ClusterSetupKind.FenceDevices },

@@ -35,6 +35,8 @@ internal sealed record KeepalivedSystem(bool IsFast)
     public override FailoverSystem? ForSetup(ClusterSetupKind setup) => setup switch
     {
         ClusterSetupKind.ManyAddresses => this with { VirtualIpCount = FailureScenario.ManyVirtualIpsCount },
+        ClusterSetupKind.AddressSet => this with { VirtualIpCount = FailureScenario.SetSize },
+        ClusterSetupKind.LargeAddressSet => this with { VirtualIpCount = FailureScenario.LargeSetSize },
         ClusterSetupKind.WebServerOnEveryMachine => this with { WebServerRole = WebServerRole.OnEveryMachine },
         ClusterSetupKind.TwoNodeServeBoth => this,
         _ => base.ForSetup(setup),

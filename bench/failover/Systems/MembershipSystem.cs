@@ -44,6 +44,8 @@ internal sealed record MembershipSystem(string Timing, ResourceGroupKind Group =
         ClusterSetupKind.TwoNodeServeBoth when Group == ResourceGroupKind.None => this with { MachineCount = 2, IsTwoNode = true },
         ClusterSetupKind.ManyAddresses when Group == ResourceGroupKind.None =>
             this with { VirtualIpCount = FailureScenario.ManyVirtualIpsCount },
+        ClusterSetupKind.AddressSet when Group == ResourceGroupKind.None => AsPairWithSet(FailureScenario.SetSize),
+        ClusterSetupKind.LargeAddressSet when Group == ResourceGroupKind.None => AsPairWithSet(FailureScenario.LargeSetSize),
         ClusterSetupKind.FenceDevices when Group == ResourceGroupKind.None => this with { HasFenceDevices = true },
         ClusterSetupKind.WebServerOnEveryMachine when Group == ResourceGroupKind.None =>
             this with { WebServerRole = WebServerRole.OnEveryMachine },
@@ -52,6 +54,8 @@ internal sealed record MembershipSystem(string Timing, ResourceGroupKind Group =
             this with { WebServerRole = WebServerRole.ManagedOnSharedDisk, HasFenceDevices = true },
         _ => base.ForSetup(setup),
     };
+
+    private bool HasAddressSet => IsTwoNode && VirtualIpCount > 1;
 
     /// <summary>The name of the first resource of the group. The other resources are colocated with it.</summary>
     private string FirstResourceName => Group == ResourceGroupKind.None ? VirtualIpResourceName : "one";
@@ -110,9 +114,10 @@ internal sealed record MembershipSystem(string Timing, ResourceGroupKind Group =
     /// <summary>Returns the configuration key or resource type that this setup needs and a build lacks, or null if there is none.</summary>
     public string? FindMissingFeature(BuildExecutables build)
     {
-        if (WebServerRole == WebServerRole.None) return null;
-        var (feature, resource) = WebServerRole == WebServerRole.ManagedOnSharedDisk
-            ? ("mount", MountResource)
+        if (WebServerRole == WebServerRole.None && !HasAddressSet) return null;
+        var (feature, resource) = WebServerRole == WebServerRole.ManagedOnSharedDisk ? ("mount", MountResource)
+            : HasAddressSet ? ("same_node_as", "{ name: a, type: ip, address: 10.98.0.100/24 }, "
+                + "{ name: b, type: ip, address: 10.98.0.101/24, same_node_as: a }")
             : ("health", $"{{ name: web-ip, type: ip, address: 10.98.0.100/24, {HealthCheck} }}");
         var folder = Directory.CreateTempSubdirectory("membership-failover.").FullName;
         try
@@ -134,6 +139,12 @@ internal sealed record MembershipSystem(string Timing, ResourceGroupKind Group =
         }
     }
 
+    private MembershipSystem AsPairWithSet(int size) => this with { MachineCount = 2, IsTwoNode = true, VirtualIpCount = size };
+
+    private static string FormatSetMember(string address, int index) =>
+        $"- {{ name: {VirtualIpResourceName}{(index == 0 ? "" : $"-{index}")}, type: ip, address: {address}/24, interface: l0, "
+        + $"split: serve-both{(index == 0 ? "" : $", same_node_as: {VirtualIpResourceName}")} }}";
+
     private static string FormatNameSuffix(ResourceGroupKind group) =>
         group == ResourceGroupKind.None ? "" : $"-{group.ToString().ToLowerInvariant()}-group";
 
@@ -151,6 +162,7 @@ internal sealed record MembershipSystem(string Timing, ResourceGroupKind Group =
     private string FormatResources(FailoverTestBed bed)
     {
         var address = $"- {{ name: {VirtualIpResourceName}, type: ip, address: {bed.VirtualIps[0]}/24";
+        if (HasAddressSet) return string.Join("\n  ", bed.VirtualIps.Select(FormatSetMember));
         if (IsTwoNode) return address + ", split: serve-both }";
         if (WebServerRole == WebServerRole.OnEveryMachine) return $"{address}, {HealthCheck}, restarts: 0 }}";
         var server = $"- {{ name: {WebServerResourceName}, type: process, with: {VirtualIpResourceName}, "

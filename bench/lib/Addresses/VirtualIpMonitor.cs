@@ -21,6 +21,10 @@ internal sealed class VirtualIpMonitor : IDisposable
     private const int EthernetHeaderBytes = 14;
     private const int ArpBytes = 28;
     private const int PollMicroseconds = 100_000;
+    private const int SocketLevel = 1, ForceReceiveBuffer = 33;
+
+    /// <summary>Holds the repeated announcements of hundreds of addresses.</summary>
+    private const int ArpBufferBytes = 8 << 20;
 
     private static readonly TimeSpan ArpInterval = TimeSpan.FromMilliseconds(5);
 
@@ -32,6 +36,7 @@ internal sealed class VirtualIpMonitor : IDisposable
     private readonly Thread[] _threads;
     private readonly List<PingRecord> _sentPings = [];
     private readonly List<ArpProbe> _arpProbes = [];
+    private readonly List<(IPAddress Address, long At, ulong Mac)> _announcements = [];
     private volatile bool _isStopped;
 
     /// <summary>Starts probing.</summary>
@@ -50,6 +55,7 @@ internal sealed class VirtualIpMonitor : IDisposable
         _pingSocket = client.OpenSocket(SocketType.Raw, ProtocolType.Icmp);
         _pingReplySocket = client.OpenSocket(SocketType.Raw, LinkLayerEndPoint.ToProtocolType(Ipv4), AddressFamily.Packet);
         _arpSocket = arpProber.OpenSocket(SocketType.Raw, LinkLayerEndPoint.ToProtocolType(Arp), AddressFamily.Packet);
+        _arpSocket.SetRawSocketOption(SocketLevel, ForceReceiveBuffer, BitConverter.GetBytes(ArpBufferBytes));
         var proberInterface = new NamespaceInterface(arpProber.Name, proberNic);
         _proberMac = proberInterface.MacAddress;
         _broadcast = new LinkLayerEndPoint(proberInterface.Index, Arp);
@@ -67,6 +73,20 @@ internal sealed class VirtualIpMonitor : IDisposable
         return new VirtualIpProbeResults(pings, probes, _addresses.Count, now);
 
         static int First<T>(List<T> all, Predicate<T> isSince) => all.FindLastIndex(one => !isSince(one)) + 1;
+    }
+
+    /// <summary>
+    /// Returns when the first and the last virtual IP were first announced by a new owner after a timestamp, or null if one has not been.
+    /// Unlike the pings, which take turns, this is exact for any number of addresses.
+    /// </summary>
+    public (long First, long Last)? FindAnnouncements(long since, ulong previousOwnerMac)
+    {
+        lock (_announcements)
+        {
+            var times = _announcements.Where(each => each.At >= since && each.Mac != previousOwnerMac).DistinctBy(each => each.Address)
+                .IntersectBy(_addresses, each => each.Address).Select(each => each.At).ToList();
+            return times.Count < _addresses.Count ? null : (times.Min(), times.Max());
+        }
     }
 
     /// <summary>Stops probing.</summary>
@@ -173,6 +193,12 @@ internal sealed class VirtualIpMonitor : IDisposable
         const ushort Reply = 2;
         if (frame.Length < EthernetHeaderBytes + ArpBytes) return;
         var reply = frame[EthernetHeaderBytes..];
+        if (reply[14..18].SequenceEqual(reply[24..28]))
+        {
+            var announcement = (new IPAddress(reply[14..18]), Stopwatch.GetTimestamp(), NamespaceInterface.ReadMacAddress(reply[8..]));
+            lock (_announcements) _announcements.Add(announcement);
+        }
+
         if (BinaryPrimitives.ReadUInt16BigEndian(reply[6..]) != Reply) return;
         var number = BinaryPrimitives.ReadUInt32BigEndian(reply[20..]);
         var mac = NamespaceInterface.ReadMacAddress(reply[8..]);
